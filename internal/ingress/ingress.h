@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/ingress/claim.h"
 #include "internal/ingress/mirroring.h"
 #include "internal/model/backlog.h"
 #include "pkg/async/event.h"

@@ -1,10 +1,10 @@
 #pragma once
-// What the ingress WAL and its mirrors (internal/replication/mirror) know of each other. Used on
-// the node's loop.
+// The interface through which the ingress WAL uses its mirrors (internal/replication/mirror). Used
+// on the node's loop.
 #include <memory>
 #include <span>
 
-#include "internal/model/backlog.h"
+#include "internal/model/message.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"
 
@@ -27,16 +27,6 @@ class Mirrors {
   // none does. Called as the group's own write begins.
   virtual std::shared_ptr<GroupCopies> send(OriginId origin, Sequence first,
                                             std::span<const MessagePtr> messages) = 0;
-};
-
-// What a WAL vouches for among the records of one origin. The default vouches for nothing.
-struct Claim {
-  // The WAL holds or has dispatched every record of the origin below this.
-  Sequence end{0};
-  // These two say which records below `end` are dispatched. They describe the whole WAL, in which
-  // another origin may use the sequences from `end` on.
-  Sequence checkpoint{0};
-  Backlog backlog;
 };
 
 }  // namespace narad::ingress

@@ -21,7 +21,7 @@
 #include <string>
 #include <string_view>
 
-#include "internal/ingress/mirroring.h"
+#include "internal/ingress/claim.h"
 #include "internal/ingress/wal_format.h"
 
 namespace narad::mirror {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/ingress/mirroring.h"
+#include "internal/ingress/claim.h"
 #include "internal/ingress/wal_format.h"
 
 namespace narad::mirror {
