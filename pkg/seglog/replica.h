@@ -4,24 +4,12 @@
 #include <functional>
 #include <string>
 
-#include "pkg/base/bytes.h"
 #include "pkg/env/fs.h"
+#include "pkg/seglog/chunk.h"
 #include "pkg/seglog/scan.h"
 #include "pkg/seglog/view.h"
 
 namespace narad::seglog {
-
-// Consecutive whole frames of one segment.
-struct Chunk {
-  Position from;
-  Offset end{0};  // the offset after its last record
-  // The sender's own bytes are damaged or missing, and could not be repaired. The receiver takes
-  // them as they are.
-  bool damaged = false;
-  Bytes bytes;
-
-  Position to() const { return {from.segment, from.byte + bytes.size(), end}; }
-};
 
 // Returns about `bytes_max` bytes that follow `from`, and at least one frame. At the end of a
 // sealed segment, they are the beginning of the next one. REQUIRES: view.start() <= from <

@@ -7,7 +7,8 @@
 
 #include "internal/model/names.h"
 #include "pkg/base/result.h"
-#include "pkg/seglog/replica.h"
+#include "pkg/seglog/chunk.h"
+#include "pkg/seglog/view.h"
 
 namespace narad::replica_repair {
 
