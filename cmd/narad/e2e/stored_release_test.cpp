@@ -165,6 +165,21 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
     }
   }
 
+  // Two of the messages were accepted while a follower was down, and are not committed yet.
+  void expect_replicated() {
+    const json::value* stored = expected_.as_object().if_contains("replicated");
+    if (stored == nullptr) return;
+    const auto partition = stored->at("partition").to_number<std::size_t>();
+    EXPECT_EQ(get("/v1/topics/ledger").at("partition_stats").at(partition).at("replica_nodes"),
+              stored->at("replica_nodes"));
+    const auto unacked = json::value_to<std::set<int>>(stored->at("unacked_ids"));
+    std::set<int> delivered;
+    while (delivered.size() < unacked.size()) {
+      delivered.insert(get("/v1/topics/ledger/consume").at("payload").at("id").to_number<int>());
+    }
+    EXPECT_EQ(delivered, unacked);
+  }
+
   void finish_paused_move() {
     const json::value& move = expected_.at("paused_move");
     const std::string topic = text_of(move.at("topic"));
@@ -189,10 +204,11 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   expect_only_unacked_orders();
   expect_history();
   expect_plan_and_pins();
+  expect_replicated();
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 
   // Also after the feature level has risen, and through the files that this release has written.
-  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 5; },
+  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 6; },
                    60s, 100ms));
   for (const auto& node : nodes_) node->kill9();
   ASSERT_NO_FATAL_FAILURE(start());
@@ -210,7 +226,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
 
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
                          ::testing::Values("bccbb52", "level2", "level3", "level4", "level5",
-                                           "level6"),
+                                           "level6", "level7"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace
