@@ -238,7 +238,8 @@ TEST(ConfigContract, DefaultReplicationFactorInACluster_IsAtMostSeven) {
   EXPECT_EQ(load_config(input).value().topic.default_replication_factor, 7u);
   input.env["NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR"] = "8";
   EXPECT_EQ(load_config(input).error().text(),
-            "config: topic.default_replication_factor: must be from 1 to 7");
+            "config: topic.default_replication_factor: must be from 1 to 7 "
+            "(NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR)");
 }
 
 TEST(ConfigContract, Peers_NeedASecretUnlessSecurityIsOff) {

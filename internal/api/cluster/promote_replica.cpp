@@ -3,6 +3,7 @@
 
 #include "internal/api/cluster/replica_json.h"
 #include "internal/api/cluster/replica_verdicts.h"
+#include "internal/api/cluster/replicas.h"
 #include "internal/api/gate.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"

@@ -1,6 +1,7 @@
 // The formats, the rules and the store. internal/nodetest/mirror_test.cpp tests whole nodes.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <fstream>
 
