@@ -219,6 +219,7 @@ class World {
   void rot_replica(int node, std::uint64_t number);
   void roll_back_later(int node, Nanos age, bool with_raft_log);
   void rejoin_when_safe(int node, int looks);
+  void reset_metastore_if_stopped(int node);
   void roll_back_all(const sim::SimFs& earlier);
 
   // ---- retention and clocks (expiry.cpp)

@@ -304,6 +304,25 @@ void World::rejoin_when_safe(int node, int looks) {
     if (!agreed && looks < kLooksMax) return rejoin_when_safe(node, looks + 1);
     if (!agreed) machine(node).disk().wipe();
     switch_on(node);
+    reset_metastore_if_stopped(node);
+  });
+}
+
+// A leader that remembers more acknowledged entries than the node has makes it stop its metadata
+// replica. The operator then does what the error says.
+void World::reset_metastore_if_stopped(int node) {
+  sim_.after(3 * kHealPollInterval, sim::kWorld, "operator", [this, node](bool) {
+    sim::Machine& restored = machine(node);
+    if (restored.up() && !restored.paused() && restored.component<App>().started()) {
+      if (restored.component<App>().node().metastore().caught_up()) return;
+      const std::optional<Error> fault = raft_status_of(restored).fault;
+      if (fault && fault->text().find("move metastore/ out") != std::string::npos) {
+        reach_.hit("replicas: metastore of a restored node reset");
+        restored.kill(sim::Machine::Kill::power_cut);
+        return remove_durably(restored.disk(), std::string(kRaftDirectory));
+      }
+    }
+    reset_metastore_if_stopped(node);
   });
 }
 
