@@ -43,6 +43,10 @@ class FsckCheck {
   void expect(std::initializer_list<fsck::Code> codes) { expected_.insert(codes); }
   // A replica was emptied, rolled back or damaged, until the cluster has healed.
   void replica_lost();
+  // A replica with damage may be quarantined, and the damage then stays.
+  void replica_rotted(const std::string& directory) {
+    rotted_copies_.insert(directory + ".quarantine");
+  }
   void recovered() { expected_.clear(); }
 
   // ---- checks

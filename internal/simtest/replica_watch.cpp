@@ -82,6 +82,7 @@ void ReplicaWatch::shown(const metastore::ViewPtr& state) {
 }
 
 void ReplicaWatch::stepped(sim::Machine& machine, storage::Partitions& partitions) {
+  for (const auto& open : partitions.open_now()) note_opening(machine, open);
   for (const auto& replicas : {partitions.open_now(), partitions.followed_now()}) {
     for (const auto& open : replicas) {
       const LogName log{open->id, open->incarnation};
@@ -90,6 +91,22 @@ void ReplicaWatch::stepped(sim::Machine& machine, storage::Partitions& partition
       if (const auto first = take_frames(machine, *open, before)) check_members(log, *first);
     }
   }
+}
+
+// An owner whose write has failed begins a new epoch, and may reopen the partition for it. That
+// ends the leases.
+void ReplicaWatch::note_opening(sim::Machine& machine,
+                                const std::shared_ptr<storage::OpenPartition>& open) {
+  const LogName log{open->id, open->incarnation};
+  const Assignment* row = row_of(log);
+  if (row == nullptr) return;
+  Opening& known = openings_[{machine.id(), log}];
+  if (known.partition.lock() == open) return;
+  if (known.owned_since == row->owned_by_move && known.epoch != RaftIndex(0) &&
+      known.epoch != row->owner_epoch && known.boots == machine.boots()) {
+    oracle_.moved(log, Nanos(0), -1);
+  }
+  known = {open, row->owned_by_move, row->owner_epoch, machine.boots()};
 }
 
 // A control frame counts as committed once a record behind it does.

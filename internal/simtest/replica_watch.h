@@ -61,6 +61,13 @@ class ReplicaWatch {
   std::string why_uncopied() const;
 
  private:
+  // The last opening of a partition by its owner.
+  struct Opening {
+    std::weak_ptr<storage::OpenPartition> partition;
+    RaftIndex owned_since{0};
+    RaftIndex epoch{0};
+    int boots = 0;
+  };
   // The committed frames of a segment, by their position.
   using Frames = std::map<std::uint64_t, Bytes>;
   struct Committed {
@@ -70,6 +77,7 @@ class ReplicaWatch {
 
   // Returns null unless the newest state has the log, with replicas.
   const Assignment* row_of(const LogName& log) const;
+  void note_opening(sim::Machine& machine, const std::shared_ptr<storage::OpenPartition>& open);
   sim::Machine& machine_of(const PartitionReplica& replica) const;
   // Records the frames up to the high watermark. Returns the first segment with a new one.
   std::optional<Offset> take_frames(sim::Machine& machine, const storage::OpenPartition& open,
@@ -85,6 +93,7 @@ class ReplicaWatch {
   std::map<LogName, Committed> logs_;
   // The high watermark that each node's replica of a log showed last.
   std::map<std::pair<int, LogName>, Offset> watermarks_;
+  std::map<std::pair<int, LogName>, Opening> openings_;
   std::set<int> excused_;
   bool reported_ = false;  // a replica that lacks one frame would fail every later check too
 };
