@@ -268,6 +268,16 @@ TEST_F(ThreeReplicas, PartitionReopened_ContinuesItsEpoch) {
   EXPECT_EQ(row().owner_epoch, before);
 }
 
+TEST_F(ThreeReplicas, PartitionReopenedWithALowerWatermark_BeginsANewEpoch) {
+  machine(first).disk().fail_call(sim::FsCall::pwrite, 1, true, EIO, "/hwm");
+  commit(3);
+  const RaftIndex before = row().owner_epoch;
+  ASSERT_TRUE(on(first, close_replica(partitions(first), id)));
+  machine(first).disk().clear_failures();
+  expect_all_delivered();
+  EXPECT_GT(row().owner_epoch, before);
+}
+
 TEST_F(ThreeReplicas, OwnersFilesRemoved_FollowerTakesOver) {
   for (int i = 1; i <= 3; ++i) kill(i);
   restore(first, {});

@@ -64,7 +64,9 @@ bool Context::is_unwritten(const TopicPartition& id, RaftIndex epoch) const {
 bool Context::resume_writing(const TopicPartition& id, RaftIndex epoch, const ReplicaState& log) {
   const auto found = written_.find(id);
   if (found == written_.end() || found->second.epoch != epoch) return false;
-  return std::exchange(found->second.paused_at, std::nullopt) == log.end && log.last_epoch == epoch;
+  const std::optional<ReplicaState> paused = std::exchange(found->second.paused_at, std::nullopt);
+  return paused && paused->end == log.end && paused->committed <= log.committed &&
+         log.last_epoch == epoch;
 }
 
 bool Context::failed_recently(const TopicPartition& id) const {

@@ -71,10 +71,11 @@ class Context {
   // Call before the first write in an epoch.
   void begin_writing(const TopicPartition& id, RaftIndex epoch) { written_[id] = {epoch}; }
   // Records that the partition was closed in good order, so that its epoch can continue.
-  void pause_writing(const TopicPartition& id, seglog::Position end) {
-    written_[id].paused_at = end;
+  void pause_writing(const TopicPartition& id, const ReplicaState& log) {
+    written_[id].paused_at = log;
   }
-  // Returns true, once, if the epoch was paused with the log as it is now.
+  // Returns true, once, if the epoch was paused with the log as it is now. That includes the high
+  // watermark: with a lower one, the owner would admit a follower that lacks committed records.
   bool resume_writing(const TopicPartition& id, RaftIndex epoch, const ReplicaState& log);
 
   // Remembers for some seconds that the partition's log could not be written on this node.
@@ -117,7 +118,7 @@ class Context {
  private:
   struct Written {
     RaftIndex epoch{0};
-    std::optional<seglog::Position> paused_at = {};
+    std::optional<ReplicaState> paused_at = {};
   };
 
   peer::Caller& caller_;

@@ -38,12 +38,15 @@ Reconciliation reconcile(const seglog::LogView& own, const AppendCall& call) {
 }
 
 Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const ReplicaState& own,
-                         bool suspect, const std::vector<MemberAnswer>& others) {
+                         bool suspect, const std::vector<MemberAnswer>& others,
+                         std::size_t spares) {
   using Step = Takeover::Step;
   const MemberAnswer* furthest = nullptr;
   Offset committed = own.committed;
+  std::size_t available = 1 + spares;
   for (const MemberAnswer& other : others) {
     if (!other.state) continue;
+    ++available;
     committed = std::max(committed, other.state->committed);
     if (is_ahead(*other.state, furthest != nullptr ? *furthest->state : own)) furthest = &other;
   }
@@ -55,9 +58,12 @@ Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const
   const bool loss_accepted = row.promoted_epoch > own.last_epoch;
   const bool incomplete =
       (short_log || suspect || own.last_epoch == RaftIndex(0)) && !loss_accepted;
+  // The owner may have lost records without knowing it. Passing over a dead member is worth that
+  // risk only if the partition can then commit.
+  const bool passes_dead = !incomplete && (available >= min_in_sync || loss_accepted);
   std::vector<PartitionReplica> silent;
   for (const MemberAnswer& other : others) {
-    if (other.state || other.lost || (other.dead && !incomplete)) continue;
+    if (other.state || other.lost || (other.dead && passes_dead)) continue;
     silent.push_back(other.replica);
   }
   if (silent.empty()) return {Step::write, {}, short_log ? committed : Offset(0)};

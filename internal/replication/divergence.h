@@ -52,8 +52,9 @@ struct Takeover {
 };
 
 // Decides whether the owner of a used partition may begin its epoch. `others` are the other members
-// of the in-sync set. `suspect` says that damage may hide a marker of the owner's log.
+// of the in-sync set. `suspect` says that damage may hide a marker of the owner's log. `spares`
+// is the number of replicas outside the set whose nodes are not marked dead.
 Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const ReplicaState& own,
-                         bool suspect, const std::vector<MemberAnswer>& others);
+                         bool suspect, const std::vector<MemberAnswer>& others, std::size_t spares);
 
 }  // namespace narad::replication

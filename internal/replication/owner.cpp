@@ -54,7 +54,7 @@ Task<void> Owner::stop() {
   if (const Row row = current(); row && epoch_ && row->owner_epoch == epoch_->number && !failure_ &&
                                  !log_->writing_since() &&
                                  !epoch_->in_sync.admission_pending(*row)) {
-    context_.pause_writing(id_, log_->view()->end());
+    context_.pause_writing(id_, own_state());
   }
   epoch_.reset();
 }
@@ -150,8 +150,14 @@ Task<Result<bool>> Owner::begin_epoch(Row row) {
 Task<Result<bool>> Owner::compare_logs(Row row) {
   const Nanos asked_at = context_.env.clock.mono();
   const std::vector<MemberAnswer> others = co_await context_.ask_in_sync(id_, row);
+  const auto spares = std::ranges::count_if(row->replicas, [&](const PartitionReplica& replica) {
+    const metastore::Member* member = row.view->members.find(replica.node);
+    return !row->is_in_sync(replica) && member != nullptr &&
+           member->status != metastore::MemberStatus::dead;
+  });
   const Takeover takeover =
-      decide_takeover(*row, row.min_in_sync, own_state(), log_->view()->may_lack_markers, others);
+      decide_takeover(*row, row.min_in_sync, own_state(), log_->view()->may_lack_markers, others,
+                      static_cast<std::size_t>(spares));
   const Error silent(Errc::unavailable,
                      cat("its in-sync replica on ", nodes_of(takeover.members),
                          " does not answer, and may hold records that the owner lacks"));

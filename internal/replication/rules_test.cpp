@@ -158,7 +158,7 @@ ReplicaState log_with(std::uint64_t epoch, std::uint64_t end, std::uint64_t comm
 TEST(Takeover, MemberThatIsFurthestAhead_GetsThePartition) {
   const Takeover takeover =
       decide_takeover(row_with("abc"), 2, log_with(1, 5), false,
-                      {{members("b")[0], log_with(1, 9)}, {members("c")[0], log_with(2, 4)}});
+                      {{members("b")[0], log_with(1, 9)}, {members("c")[0], log_with(2, 4)}}, 1);
   EXPECT_EQ(takeover.step, Takeover::Step::hand_over);
   EXPECT_EQ(takeover.members, members("c"));
 }
@@ -166,7 +166,7 @@ TEST(Takeover, MemberThatIsFurthestAhead_GetsThePartition) {
 TEST(Takeover, SilentMember_IsPassedOverOnlyIfDroppedDeadOrLost) {
   const auto step = [](std::uint32_t min_in_sync, bool dead, bool lost) {
     return decide_takeover(row_with("ab"), min_in_sync, log_with(1, 5), false,
-                           {{members("b")[0], std::nullopt, dead, lost}})
+                           {{members("b")[0], std::nullopt, dead, lost}}, 1)
         .step;
   };
   EXPECT_EQ(step(2, false, false), Takeover::Step::wait);
@@ -175,13 +175,22 @@ TEST(Takeover, SilentMember_IsPassedOverOnlyIfDroppedDeadOrLost) {
   EXPECT_EQ(step(2, false, true), Takeover::Step::write);
 }
 
+TEST(Takeover, DeadMember_IsAwaitedIfNoOtherReplicaCanTakeItsPlace) {
+  const std::vector<MemberAnswer> dead{{members("b")[0], std::nullopt, true}};
+  const auto step = [&](std::size_t spares) {
+    return decide_takeover(row_with("ab"), 2, log_with(1, 5), false, dead, spares).step;
+  };
+  EXPECT_EQ(step(0), Takeover::Step::wait);
+  EXPECT_EQ(step(1), Takeover::Step::write);
+}
+
 TEST(Takeover, OwnerThatLacksCommittedRecords_WaitsForADeadMemberUntilItIsPromoted) {
   Assignment row = row_with("ab");
   const std::vector<MemberAnswer> dead{{members("b")[0], std::nullopt, true}};
-  EXPECT_EQ(decide_takeover(row, 1, log_with(1, 5, 8), false, dead).step, Takeover::Step::wait);
-  EXPECT_EQ(decide_takeover(row, 1, log_with(1, 5), true, dead).step, Takeover::Step::wait);
+  EXPECT_EQ(decide_takeover(row, 1, log_with(1, 5, 8), false, dead, 1).step, Takeover::Step::wait);
+  EXPECT_EQ(decide_takeover(row, 1, log_with(1, 5), true, dead, 1).step, Takeover::Step::wait);
   row.promoted_epoch = RaftIndex(2);
-  const Takeover promoted = decide_takeover(row, 1, log_with(1, 5, 8), false, dead);
+  const Takeover promoted = decide_takeover(row, 1, log_with(1, 5, 8), false, dead, 1);
   EXPECT_EQ(promoted.step, Takeover::Step::write);
   EXPECT_EQ(promoted.lost_up_to, Offset(8));
 }
