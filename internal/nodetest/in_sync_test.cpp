@@ -278,6 +278,18 @@ TEST_F(ThreeReplicas, PartitionReopenedWithALowerWatermark_BeginsANewEpoch) {
   EXPECT_GT(row().owner_epoch, before);
 }
 
+TEST_F(ThreeReplicas, FollowerOfAnIdleOwnerDies_IsDroppedOnce) {
+  sim.run_for(2s);
+  kill(third);
+  sim.run_for(10s);
+  const Assignment dropped = row();
+  EXPECT_EQ(dropped.in_sync.size(), 2u);
+  sim.run_for(12s);
+  EXPECT_EQ(row().changed_at, dropped.changed_at);
+  machine(third).boot();
+  expect_healed();
+}
+
 TEST_F(ThreeReplicas, OwnersFilesRemoved_FollowerTakesOver) {
   for (int i = 1; i <= 3; ++i) kill(i);
   restore(first, {});

@@ -198,8 +198,20 @@ Task<void> Owner::lead() {
   for (std::size_t i = 0; i < epoch_->links.size(); ++i)
     epoch_->senders.spawn("replica sender", send_to(i));
   update();
+  std::vector<PartitionReplica> seen;
   for (Row row = current(); row && row->owner_epoch == epoch_->number && !failure_;
        row = current()) {
+    // The leader drops a follower that is gone, which an idle owner has not noticed. Such a
+    // follower must answer another call before it is admitted again.
+    for (std::size_t i = 0; i < epoch_->links.size(); ++i) {
+      FollowerProgress& follower = epoch_->in_sync.followers()[i];
+      if (follower.failing || row->is_in_sync(follower.replica)) continue;
+      if (std::ranges::find(seen, follower.replica) == seen.end()) continue;
+      follower.failing = true;
+      epoch_->links[i].committed = log_->hwm().next();  // makes the sender call
+      news_.notify_all();
+    }
+    seen = row->in_sync;
     if (auto members = epoch_->in_sync.proposal(*row, log_->hwm())) {
       epoch_->in_sync.proposing(*row, *members);
       co_await change_in_sync(std::move(row), std::move(*members));

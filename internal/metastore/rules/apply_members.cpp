@@ -265,8 +265,8 @@ CommandResult run(State& state, RaftIndex index, const RemoveMember& c) {
     return {ResultCode::conflict, cat("member ", c.id, " is not leaving yet"), *old};
   }
   Member gone = *old;
-  // Proof that the member is empty: `leaving` was set while no assignment named
-  // it, and no command gives a partition to a leaving member.
+  // Proof that the member is empty: `leaving` was set while no assignment named it, and no command
+  // gives a partition to a leaving member.
   state.members.erase(c.id);
   state.tombstones.put(std::make_shared<const Tombstone>(Tombstone{c.id, index, c.now}));
   state.versions.members = index;
