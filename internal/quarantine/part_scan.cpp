@@ -243,6 +243,9 @@ Task<Result<void>> PartScan::commit(std::vector<CommitRecord> records) {
   batches[0].origin = progress_.origin;
   batches[0].records.assign(records.begin(), detached);
   batches[1].records.assign(detached, records.end());
+  // A commit to another node needs rising sequences. Without an origin, they identify nothing.
+  Sequence number{0};
+  for (CommitRecord& record : batches[1].records) record.sequence = number = number.next();
   for (CommitBatch& batch : batches) {
     if (batch.records.empty()) continue;
     batch.incarnation = order_.to.incarnation;
