@@ -103,22 +103,36 @@ class Witnesses {
 
   void consume(std::uint16_t port, std::size_t partition) {
     Http http(port);
+    Clock::time_point last_delivery;
+    double pause_ms = 0;
     while (!stop_) {
       const auto got =
           http.get(cat("/v1/topics/busy/consume?wait=100ms&max=100&partition=", partition));
+      if (got && got->status == 204) continue;
       if (!got || got->status != 200) {
+        count_consume_error();
         std::this_thread::sleep_for(5ms);
         continue;
       }
       {
         const std::lock_guard lock(mutex_);
+        if (fault_at_ != Clock::time_point())
+          pause_ms = std::max(pause_ms, seconds_since(last_delivery) * 1e3);
+        last_delivery = Clock::now();
         const bool wanted = got->body.find(cat('"', payload_.load(), '"')) != std::string::npos;
         if (wanted && delivered_.insert(partition).second) {
           outage_.delivers_again_s = seconds_since(fault_at_);
         }
       }
-      (void)ack_batch(http, "busy", handles_in(got->body));
+      if (!ack_batch(http, "busy", handles_in(got->body))) count_consume_error();
     }
+    const std::lock_guard lock(mutex_);
+    outage_.pauses_ms.push_back(pause_ms);
+  }
+
+  void count_consume_error() {
+    const std::lock_guard lock(mutex_);
+    ++outage_.consume_errors;
   }
 
   std::size_t watched_ = 0;
@@ -146,6 +160,7 @@ Result<Outage> measure_outage(const OutageOptions& options) {
   const std::size_t victim = options.of_leader ? *leader : (*leader + 1) % 3;
   return Witnesses(cluster, victim).watch([&] {
     if (options.fault == Fault::kill) cluster.node(victim).kill9();
+    if (options.fault == Fault::stop) (void)cluster.node(victim).terminate();
     if (options.fault == Fault::hang) cluster.node(victim).child().signal(SIGSTOP);
     if (options.fault == Fault::cut) cluster.relay().cut_off(victim);
   });

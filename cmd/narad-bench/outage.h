@@ -1,12 +1,13 @@
 #pragma once
 // Measures what the clients of the surviving nodes notice when one of three nodes fails.
 #include <cstddef>
+#include <vector>
 
 #include "pkg/base/result.h"
 
 namespace narad::e2e {
 
-enum class Fault { kill, hang, cut };
+enum class Fault { kill, hang, cut, stop };
 
 struct OutageOptions {
   Fault fault = Fault::kill;
@@ -19,6 +20,9 @@ struct Outage {
   int produce_errors = 0;
   // From the fault until each partition of the node has delivered a message that was sent after it.
   double delivers_again_s = 0;
+  // For each partition of the node, the longest time between two deliveries.
+  std::vector<double> pauses_ms;
+  int consume_errors = 0;  // includes failed acks
 };
 
 // Starts a cluster, puts a topic with three copies under load, and applies the fault once. Blocks.

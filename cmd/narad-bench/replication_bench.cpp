@@ -23,14 +23,15 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr const char* kUsage = R"(usage: ./dev bench replication [OPTION...] [ROW...]
-rows (default: all): kill hang cut idle steady produce baseline
+rows (default: all): kill hang cut stop idle steady produce baseline
   --rounds N          runs of each fault, and pairs of runs of each rate (5)
   --idle N            idle partitions in the row idle (10000)
   --steady-seconds N  duration of the row steady (600)
   --baseline PATH     the narad binary that the row baseline compares with
   --check             exit 1 if a target is missed
 )";
-const std::set<std::string> kRows{"kill", "hang", "cut", "idle", "steady", "produce", "baseline"};
+const std::set<std::string> kRows{"kill", "hang",   "cut",     "stop",
+                                  "idle", "steady", "produce", "baseline"};
 
 struct Options {
   std::set<std::string> rows;
@@ -82,6 +83,22 @@ void outages(Fault fault, std::size_t rounds, std::size_t idle) {
     }
     report("  failed produce requests", errors, "", 0, true);
   }
+}
+
+void planned_stops(std::size_t rounds) {
+  std::vector<double> pauses_ms;
+  int errors = 0;
+  for (std::size_t round = 0; round < 2 * rounds; ++round) {
+    const Result<Outage> outage = measure_outage({Fault::stop, round % 2 == 1});
+    require(outage);
+    pauses_ms.insert(pauses_ms.end(), outage.value().pauses_ms.begin(),
+                     outage.value().pauses_ms.end());
+    errors += outage.value().produce_errors + outage.value().consume_errors;
+  }
+  std::printf("a node is stopped with SIGTERM\n");
+  state("  pause in delivery, p50", percentile(pauses_ms, 0.5), "ms");
+  report("  pause in delivery, p99", percentile(pauses_ms, 0.99), "ms", 20, true);
+  report("  failed requests at the other nodes", errors, "", 0, true);
 }
 
 void steady_load(std::size_t seconds) {
@@ -180,6 +197,7 @@ void bench(const Options& options) {
   if (wanted("kill")) outages(Fault::kill, options.rounds, 0);
   if (wanted("hang")) outages(Fault::hang, options.rounds, 0);
   if (wanted("cut")) outages(Fault::cut, options.rounds, 0);
+  if (wanted("stop")) planned_stops(options.rounds);
   for (const Fault fault : {Fault::kill, Fault::hang, Fault::cut}) {
     if (wanted("idle")) outages(fault, 1, options.idle);
   }

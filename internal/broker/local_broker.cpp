@@ -147,12 +147,15 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(
   auto opened = co_await partitions_.open(id, incarnation, storage::OpenFor::read);
   if (!opened) co_return unless_moved(opened.error());
   const storage::Pin& pin = opened.value();
+  const auto handing_over = [&pin] { return pin->role && !pin->role->grants_leases(); };
+  // A consume that leases nothing would wake the waiting consumers again, without end.
+  if (handing_over()) co_return messages;
   pin->delivery->set_retry_rules(retry_rules_of(row->topic));
   options.caps = caps_of(row->topic);
   // Checked when leases are taken, so that a freeze that began meanwhile counts.
   if (moves_ != nullptr) {
-    options.may_lease = [this, &id, &pin] {
-      if (!may_lease(id, pin->incarnation)) return false;
+    options.may_lease = [this, &id, &pin, &handing_over] {
+      if (!may_lease(id, pin->incarnation) || handing_over()) return false;
       const metastore::ViewPtr view = metastore_.view();
       return view->assignment(id.topic, id.partition)->owned_by_move == pin->by_move;
     };
@@ -227,6 +230,7 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   stat.next_offset = pin->log->log_end();
   stat.high_watermark = pin->log->hwm();
   stat.size_bytes = log.bytes;
+  if (pin->role) stat.commits_wait = pin->role->why_waiting();
   const delivery::DeliveryStats consumers = pin->delivery->stats();
   stat.consumers = ConsumerProgress{consumers.frontier, consumers.backlog(), consumers.in_flight};
   // A lone segment was last modified by the last commit.

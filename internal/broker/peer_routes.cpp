@@ -83,6 +83,7 @@ Task<http::Response> stats(LocalBroker* local, http::Request request) {
     out.push_back({s.index, s.segments, s.oldest_offset, s.next_offset, s.high_watermark,
                    s.size_bytes, s.oldest_segment_at_s});
     if (c.with_consumers) out.back().consumers = s.consumers;
+    out.back().commits_wait = s.commits_wait;
   }
   co_return answer(wire::encode(out));
 }

@@ -103,6 +103,7 @@ Task<Result<std::vector<PartitionStat>>> RemoteOwners::stats(std::string node,
     stats.push_back({s.index, s.segments, s.oldest_offset, s.next_offset, s.high_watermark,
                      s.size_bytes, s.oldest_segment_at_s, owner});
     stats.back().consumers = s.consumers;
+    stats.back().commits_wait = s.commits_wait;
   }
   co_return stats;
 }

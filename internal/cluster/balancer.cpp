@@ -95,6 +95,7 @@ Task<void> Balancer::wait_for_work(std::uint64_t term) {
 bool Balancer::any_move_ended() const {
   const metastore::ViewPtr view = consensus_.view();
   if (view->versions.assignments == seen_assignments_) return false;
+  if (healing_) return true;
   return std::any_of(watched_.begin(), watched_.end(), [&](const MoveInFlight& m) {
     const Assignment* a = view->assignment(m.partition.topic, m.partition.partition);
     return a == nullptr || a->move_id != m.move_id;
@@ -143,6 +144,7 @@ Task<Result<RebalanceOutcome>> Balancer::pass() {
   seen_assignments_ = consensus_.view()->versions.assignments;
   seen_plans_ = consensus_.view()->versions.plans;
   RebalanceOutcome out;
+  co_await heal_replicas();
   co_await clear_targets(out);
   co_await set_targets(out);
   co_await advance_plans();

@@ -1,15 +1,15 @@
 #pragma once
 // The leader's rebalance and decommission loop. It cancels moves whose destination cannot finish
 // them, sets move targets that even out the cluster and empty draining members and disks, starts
-// the queued entries of operators' plans, and marks a drained member as leaving. It never copies
-// data: the destination copies the partition and proposes the flip. Every node has a Balancer on
-// its loop; it is idle unless the node is the leader.
+// the queued entries of operators' plans, replaces lost and departing replicas, and marks a drained
+// member as leaving. It never copies data: the destination copies the partition and proposes the
+// flip. Every node has a Balancer on its loop; it is idle unless the node is the leader.
 //
-// The decisions are made in planner.h, targets.h and decommission.h, and apply() checks each entry
-// again. A pass runs every ten seconds, on gaining leadership, when membership, a plan or a pin
-// changes, and when a move ends. Passes run one at a time, each after a read barrier. The lock that
-// serialises them is also held from the final decommission check until its entry is written, so
-// that no pass gives the member a partition in between.
+// The decisions are made in planner.h, targets.h, healing_rules.h and decommission.h, and apply()
+// checks each entry again. A pass runs every ten seconds, on gaining leadership, when membership, a
+// plan or a pin changes, and when a move ends. Passes run one at a time, each after a read barrier.
+// The lock that serialises them is also held from the final decommission check until its entry is
+// written, so that no pass gives the member a partition in between.
 #include <memory>
 #include <set>
 #include <string>
@@ -18,6 +18,7 @@
 #include "internal/cluster/capacity.h"
 #include "internal/cluster/consensus.h"
 #include "internal/cluster/decommission.h"
+#include "internal/cluster/healing_rules.h"
 #include "internal/cluster/leadership.h"
 #include "internal/cluster/targets.h"
 #include "internal/model/operations.h"
@@ -32,6 +33,7 @@ struct BalancerOptions {
   Nanos hold_aborted = kHoldAborted;
   Nanos barrier_deadline = std::chrono::seconds(5);
   Nanos hand_over_deadline = std::chrono::milliseconds(500);
+  Nanos replace_after = std::chrono::minutes(15);  // the replicas of a dead member; 0: never
   std::size_t voters_max = 5;
   TargetRules targets;
   PlannerLimits planner;
@@ -74,6 +76,8 @@ class Balancer {
   Task<void> clear_targets(RebalanceOutcome& out);
   Task<void> set_targets(RebalanceOutcome& out);
   Task<void> advance_plans();
+  Task<void> heal_replicas();
+  Task<HealingPlan> plan_healing_with_sizes(metastore::ViewPtr view);
   // One result per entry, in order; nullopt if the entry was not applied or its outcome is unknown.
   using Results = std::vector<std::optional<metastore::CommandResult>>;
   Task<Results> propose_all(std::vector<metastore::Command> entries);
@@ -101,6 +105,7 @@ class Balancer {
   RaftIndex seen_members_{0};          // versions at the start of the last pass
   RaftIndex seen_assignments_{0};
   RaftIndex seen_plans_{0};
+  bool healing_ = false;  // HealingPlan::unfinished of the last pass
   bool removing_member_ = false;
   std::shared_ptr<RequestedPass> waiting_;  // a requested pass that has not started
   bool more_at_once_ = false;  // the last pass may have left unused partitions to reassign

@@ -52,9 +52,7 @@ class DrainCheck {
       for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
         const Assignment& a = row->assignments[p];
         if (has_replica_on(a, id())) {
-          if (replicas_++ == 0) {
-            first_replica_ = to_string(TopicPartition{row->topic.name, PartitionId(p)});
-          }
+          count_replica(row->topic, a, p);
           continue;
         }
         if (a.used && !a.target_node.empty() && occupies_move_slot(state_, a)) ++in_flight_;
@@ -63,6 +61,16 @@ class DrainCheck {
         if (a.target_node == id() && a.owner_node != id()) count_inbound(*row, a, p);
       }
     });
+  }
+
+  void count_replica(const Topic& topic, const Assignment& a, std::uint32_t p) {
+    const auto name = [&] { return to_string(TopicPartition{topic.name, PartitionId(p)}); };
+    if (replicas_++ == 0) first_replica_ = name();
+    if (widest_ == nullptr || topic.replication_factor > widest_->replication_factor)
+      widest_ = &topic;
+    const auto works = [&](const PartitionReplica& r) { return state_.can_hold(r); };
+    if (a.used && first_offline_.empty() && std::ranges::none_of(a.in_sync, works))
+      first_offline_ = name();
   }
 
   void count_owned(const metastore::TopicRow& row, const Assignment& a, std::uint32_t p) {
@@ -91,12 +99,29 @@ class DrainCheck {
 
   void check_replicas() {
     if (replicas_ == 0) return;
-    add_reason(DrainRule::no_receiver,
-               cat(id(), " holds ", counted(replicas_, "replica"), " (", first_replica_,
-                   replicas_ > 1 ? " and more" : "",
-                   "), and this release cannot move replicas. To replace the machine, start a node "
-                   "with the same id and an empty data directory"),
-               true);
+    std::size_t remaining = 0;
+    state_.members.for_each(
+        [&](const auto& m) { remaining += m->id != id() && !m->draining ? 1 : 0; });
+    if (remaining < widest_->replication_factor) {
+      return add_reason(DrainRule::no_receiver,
+                        cat("topic ", widest_->name, " keeps ", widest_->replication_factor,
+                            " copies on different nodes, but ", counted(remaining, "member"),
+                            " would remain without ", id(), ": add a node first"),
+                        true);
+    }
+    if (!first_offline_.empty()) {
+      return add_reason(DrainRule::no_receiver,
+                        cat(id(), " holds a replica of ", first_offline_,
+                            ", which has no working replica in sync to copy from. Start a node "
+                            "that was in sync, or see narad cluster promote-replica"),
+                        true);
+    }
+    add_reason(
+        DrainRule::owns_partitions,
+        cat(id(), " holds ", counted(replicas_, "replica"), " (", first_replica_,
+            replicas_ > 1 ? " and more" : "",
+            "). Each is removed once its partition has all its copies in sync on other nodes",
+            state_.moves_paused || member_.moves_paused ? pause_or_abort_hint() : ""));
   }
 
   void check_partitions() {
@@ -251,7 +276,7 @@ class DrainCheck {
       return;
     }
     if (asked_ == DrainAsked::before || !inputs_.status->unchecked_copies) return;
-    if (verdict_.partitions + verdict_.inbound > 0) return;
+    if (verdict_.partitions + verdict_.inbound + replicas_ > 0) return;
     add_reason(DrainRule::stale_copies,
                cat(id(),
                    " is checking that the new owners of its partitions have all its records; if "
@@ -350,7 +375,8 @@ class DrainCheck {
   std::uint64_t paused_ = 0, paused_elsewhere_ = 0, in_flight_ = 0;
   std::uint64_t stranded_ = 0;  // partitions with messages, on disks that the member is missing
   std::uint64_t replicas_ = 0;
-  std::string first_stranded_, first_replica_;
+  const Topic* widest_ = nullptr;  // the topic with the most copies among those replicas
+  std::string first_stranded_, first_replica_, first_offline_;
   std::string first_used_, first_unused_, first_inbound_, first_rescue_;
   DrainVerdict verdict_;
 };

@@ -12,10 +12,6 @@
 namespace narad::cluster {
 namespace {
 
-bool lists_replica(const std::vector<PartitionReplica>& list, const PartitionReplica& replica) {
-  return std::ranges::find(list, replica) != list.end();
-}
-
 std::size_t estimated_bytes(const metastore::ReplicaChange& change) {
   std::size_t bytes = 128 + change.name.size();
   for (const auto* list : {&change.replicas, &change.in_sync}) {
@@ -34,7 +30,7 @@ class FailoverPlanner {
   bool is_settled(const Assignment& row) const {
     return row.in_sync.size() == row.replicas.size() &&
            std::ranges::all_of(row.in_sync, [&](const PartitionReplica& r) {
-             return is_usable(r) && lists_replica(row.replicas, r);
+             return is_usable(r) && lists(row.replicas, r);
            });
   }
 
@@ -47,9 +43,8 @@ class FailoverPlanner {
     take_back_disks();
     if (!row.used) admit_all();
     // These go first, so that an old owner, which may still have the records, is the one to stay.
-    drop_if(ChangeReason::follower_disk_lost, [&](const PartitionReplica& r) {
-      return is_lost(r) || !lists_replica(change_.replicas, r);
-    });
+    drop_if(ChangeReason::follower_disk_lost,
+            [&](const PartitionReplica& r) { return is_lost(r) || !lists(change_.replicas, r); });
     replace_owner();
     if (inputs_.drops_absent) {
       drop_if(ChangeReason::follower_absent,
@@ -75,7 +70,7 @@ class FailoverPlanner {
   }
   // REQUIRES: !is_lost(replica).
   bool is_faulty(const PartitionReplica& replica) const {
-    return disk_fault::refuses(state_.members.find(replica.node)->fault_of(replica.disk));
+    return disk_fault::refuses_replicas(state_.members.find(replica.node)->fault_of(replica.disk));
   }
   bool is_usable(const PartitionReplica& replica) const {
     return presence(replica.node) <= Presence::lagging && !is_lost(replica) && !is_faulty(replica);
@@ -100,7 +95,7 @@ class FailoverPlanner {
   // the log start again with the new members.
   void admit_all() {
     for (const PartitionReplica& replica : change_.replicas) {
-      if (lists_replica(change_.in_sync, replica) || !is_usable(replica)) continue;
+      if (lists(change_.in_sync, replica) || !is_usable(replica)) continue;
       change_.in_sync.push_back(replica);
       change_.new_epoch = true;
       note(ChangeReason::follower_returned, replica.node);
@@ -141,7 +136,7 @@ class FailoverPlanner {
     };
     const PartitionReplica* best = nullptr;
     for (const PartitionReplica& replica : change_.replicas) {
-      if (!lists_replica(change_.in_sync, replica)) continue;
+      if (!lists(change_.in_sync, replica)) continue;
       if (is_usable(replica) && (best == nullptr || rank(replica) < rank(*best))) best = &replica;
     }
     return best;
@@ -168,7 +163,8 @@ class FailoverPlanner {
       };
       const std::string* best = nullptr;
       for (const std::string& disk : member.disks) {
-        if (member.receives_on(disk) && (best == nullptr || rank(disk) < rank(*best))) best = &disk;
+        if (member.is_draining(disk) || is_faulty({member.id, disk})) continue;
+        if (best == nullptr || rank(disk) < rank(*best)) best = &disk;
       }
       if (best == nullptr) continue;
       replica.disk = *best;

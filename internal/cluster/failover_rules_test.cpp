@@ -109,9 +109,9 @@ TEST(FailoverRules, SilentFollowers_AreDroppedWhenAbsentAndWithinTheMinimum) {
 
 TEST(FailoverRules, OwnerReturnsEmpty_ItsNewDiskIsAReplicaOutOfSync) {
   WithReplicas f;
-  f.report("n1", "e", disk_fault::kReplaced);
+  f.report("n1", "e", disk_fault::kDataMissing);
   EXPECT_EQ(f.settled(), "n2 | n1d n2d n3d | n2d n3d");
-  f.report("n1", "e");
+  f.report("n1", "e", disk_fault::kReplaced);
   EXPECT_EQ(f.settled(), "n2 | n1e n2d n3d | n2d n3d");
 }
 

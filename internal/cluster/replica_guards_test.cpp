@@ -68,16 +68,35 @@ TEST_F(ReplicaGuards, SafeToStop_PassesOnlyIfEnoughOthersAreInSyncAndRespond) {
   EXPECT_EQ(stop_rules(other), "");
 }
 
-TEST_F(ReplicaGuards, Decommission_IsRefusedForEveryReplicaDeadOrAlive) {
+TEST_F(ReplicaGuards, SafeToStop_AdvisesWaitingOnlyIfAReplicaIsSpare) {
+  ASSERT_TRUE(run(metastore::CreateTopic{.name = "all",
+                                         .incarnation = Incarnation(8),
+                                         .partitions = 1,
+                                         .max_in_flight_per_partition = 1,
+                                         .max_acked_ahead_per_partition = 1,
+                                         .owner = {},
+                                         .schema = {},
+                                         .replication_factor = 4,
+                                         .min_in_sync = 4})
+                  .done());
+  EXPECT_THAT(check_stop(state, spare, inputs.configuration, facts, {}).reasons.at(0).detail,
+              HasSubstr("lower it with narad topic edit"));
+}
+
+TEST_F(ReplicaGuards, Decommission_WaitsForReplicasAndNeedsRoomAndASource) {
+  const auto verdict = [&] {
+    return check_drain(state, follower, inputs, DrainAsked::before, true);
+  };
+  EXPECT_TRUE(verdict().has(DrainRule::owns_partitions));
+  EXPECT_THAT(verdict().reasons.at(0).detail, HasSubstr("holds 1 replica (r/0)"));
+  EXPECT_FALSE(verdict().hopeless());
   leave_in_sync({owner, follower});
-  EXPECT_FALSE(check_drain(state, spare, inputs, DrainAsked::before).hopeless());
   die(owner);
-  for (const std::string& node : {owner, follower, other}) {
-    const DrainVerdict verdict = check_drain(state, node, inputs, DrainAsked::before, true);
-    ASSERT_TRUE(verdict.hopeless()) << node;
-    EXPECT_THAT(verdict.reasons[0].detail, HasSubstr("holds 1 replica (r/0)"));
-    EXPECT_FALSE(verdict.has(DrainRule::dead_owner)) << "that reason advises a reset";
-  }
+  die(follower);
+  EXPECT_THAT(verdict().reasons.at(0).detail, HasSubstr("no working replica in sync"));
+  drain(spare);
+  EXPECT_THAT(verdict().reasons.at(0).detail, HasSubstr("2 members would remain"));
+  EXPECT_TRUE(verdict().reasons.at(0).hopeless);
 }
 
 TEST_F(ReplicaGuards, DiskOfAFollower_CountsItAndCannotBeDrained) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "internal/cluster/replicas.h"
+#include "internal/metastore/rules/replica_rules.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -62,12 +63,17 @@ class StopCheck {
   }
 
   void scan_partitions() {
+    std::set<std::string> doubted;
+    state_.members.for_each([&](const std::shared_ptr<const Member>& m) {
+      if (!trouble_with(m->id).empty()) doubted.insert(m->id);
+    });
     state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
       for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
         const Assignment& a = row->assignments[p];
         const std::string name = to_string(TopicPartition{row->topic.name, PartitionId(p)});
         if (a.replicated()) {
-          if (is_needed(row->topic, a)) needed_.add(name);
+          if (!metastore::needs_replica_on(state_, row->topic, a, node_, doubted)) continue;
+          (a.replicas.size() > row->topic.min_in_sync ? needed_ : always_needed_).add(name);
           continue;
         }
         const bool moves = !a.target_node.empty();
@@ -81,25 +87,22 @@ class StopCheck {
     });
   }
 
-  // Whether the node is in sync, and too few of the other replicas in sync can be counted on.
-  bool is_needed(const Topic& topic, const Assignment& a) const {
-    const PartitionReplica* own = a.replica_on(node_);
-    if (own == nullptr || !a.is_in_sync(*own)) return false;
-    const auto others = std::ranges::count_if(a.in_sync, [&](const PartitionReplica& r) {
-      return r.node != node_ && trouble_with(r.node).empty() &&
-             state_.members.find(r.node)->can_read(r.disk);
-    });
-    return others < topic.min_in_sync;
-  }
-
   void check_replicas() {
-    if (needed_.count == 0) return;
-    add_reason(StopRule::min_in_sync,
-               cat("without ", node_, ", ", counted(needed_.count, "replicated partition"), " ",
-                   needed_.example(),
-                   " would have fewer working replicas in sync than min_in_sync, and would take no "
-                   "commits. If another replica is down or catching up, wait until narad topic "
-                   "info shows it in sync"));
+    const auto report = [&](const Tally& partitions, std::string_view advice) {
+      if (partitions.count == 0) return;
+      add_reason(
+          StopRule::min_in_sync,
+          cat("without ", node_, ", ", counted(partitions.count, "replicated partition"), " ",
+              partitions.example(),
+              " would have fewer working replicas in sync than min_in_sync, and would take no "
+              "commits. ",
+              advice));
+    };
+    report(needed_,
+           "Another replica is down or catching up: wait until narad topic info shows it in sync");
+    report(always_needed_,
+           "The topic's min_in_sync equals its replication factor: lower it with narad topic edit, "
+           "or accept the pause");
   }
 
   void check_partitions() {
@@ -203,7 +206,7 @@ class StopCheck {
   const raft::Configuration& configuration_;
   const wire::LeaderFacts& facts_;
   const std::set<std::string>& absent_;
-  Tally owned_, needed_, sources_, inbound_, rescues_;
+  Tally owned_, needed_, always_needed_, sources_, inbound_, rescues_;
   StopVerdict verdict_;
 };
 

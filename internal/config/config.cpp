@@ -130,6 +130,10 @@ class Schema {
            c.topic.default_replication_factor);
     duration("replication.failover_after", "NARAD_REPLICATION_FAILOVER_AFTER",
              c.replication.failover_after);
+    duration("replication.replace_after", "NARAD_REPLICATION_REPLACE_AFTER",
+             c.replication.replace_after);
+    duration("replication.return_after", "NARAD_REPLICATION_RETURN_AFTER",
+             c.replication.return_after);
     number("replication.scrub_bytes_per_second", "NARAD_REPLICATION_SCRUB_BYTES_PER_SECOND",
            c.replication.scrub_bytes_per_second);
     number("replication.mirror_max_bytes", "NARAD_REPLICATION_MIRROR_MAX_BYTES",

@@ -93,6 +93,8 @@ struct Config {
 
   struct Replication {
     Nanos failover_after = std::chrono::milliseconds(1500);  // of a silent owner or follower
+    Nanos replace_after = std::chrono::minutes(15);          // of a dead node; 0: never
+    Nanos return_after = std::chrono::minutes(1);            // to the preferred replica; 0: never
     std::uint64_t scrub_bytes_per_second = 4u << 20;         // 0: no scrub
     std::uint64_t mirror_max_bytes = 10ull << 30;            // of other nodes' WAL records
   } replication;

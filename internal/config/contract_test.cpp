@@ -52,6 +52,8 @@ constexpr Row kRows[] = {
      "NARAD_TOPIC_DEFAULT_MAX_ACKED_AHEAD_PER_PARTITION", "1024"},
     {"topic.default_replication_factor", "NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR", "1"},
     {"replication.failover_after", "NARAD_REPLICATION_FAILOVER_AFTER", "1.5s"},
+    {"replication.replace_after", "NARAD_REPLICATION_REPLACE_AFTER", "15m0s"},
+    {"replication.return_after", "NARAD_REPLICATION_RETURN_AFTER", "1m0s"},
     {"replication.scrub_bytes_per_second", "NARAD_REPLICATION_SCRUB_BYTES_PER_SECOND", "4194304"},
     {"replication.mirror_max_bytes", "NARAD_REPLICATION_MIRROR_MAX_BYTES", "10737418240"},
     {"fanout.max_batch_records", "NARAD_FANOUT_MAX_BATCH_RECORDS", "4096"},
@@ -161,6 +163,8 @@ const std::vector<Bound> kBounds = {
     {"topic.default_max_acked_ahead_per_partition", {"1"}, {"0", "9223372036854775808"}},
     {"topic.default_replication_factor", {"1"}, {"0", "2"}},  // without peers
     {"replication.failover_after", {"100ms", "10m"}, {"0", "99ms", "601s"}},
+    {"replication.replace_after", {"0", "1s", "720h"}, {"999ms", "721h", "-1m"}},
+    {"replication.return_after", {"0", "1s", "720h"}, {"999ms", "721h", "-1m"}},
     {"replication.scrub_bytes_per_second", {"0", "1"}, {"-1"}},
     {"replication.mirror_max_bytes", {"67108864"}, {"67108863"}},
     {"fanout.max_batch_records", {"1"}, {"0"}},

@@ -114,6 +114,12 @@ constexpr Meaning kMeanings[] = {
     {"replication.failover_after",
      "How long a node may be silent before its replicated partitions get other owners, and before "
      "it is dropped from their in-sync sets. From 100ms to 10m."},
+    {"replication.replace_after",
+     "How long a dead node must have been silent before its replicas are rebuilt on other nodes. "
+     "The leader's value applies. From 1s to 720h; 0 turns off every automatic replacement."},
+    {"replication.return_after",
+     "How long a partition's preferred replica must be in sync before this node hands the "
+     "partition back to it. From 1s to 720h; 0 turns this off."},
     {"replication.scrub_bytes_per_second",
      "Rate at which this node reads its replicated partitions in the background, to find and "
      "repair damage. 0 turns this off."},

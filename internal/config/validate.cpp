@@ -149,6 +149,11 @@ void validate_replication(const Config& c, Problems& problems) {
       c.replication.failover_after > std::chrono::minutes(10)) {
     problems.emplace_back("replication.failover_after: must be from 100ms to 10m");
   }
+  for (const auto& [name, delay] : {std::pair("replace_after", c.replication.replace_after),
+                                    std::pair("return_after", c.replication.return_after)}) {
+    if (delay != Nanos(0) && (delay < std::chrono::seconds(1) || delay > std::chrono::hours(720)))
+      problems.push_back(cat("replication.", name, ": must be from 1s to 720h, or 0 for never"));
+  }
   if (c.replication.mirror_max_bytes < 64u << 20) {
     problems.emplace_back("replication.mirror_max_bytes: must be at least 67108864 (64 MiB)");
   }

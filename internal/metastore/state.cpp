@@ -96,6 +96,13 @@ bool State::has_disk(const PartitionReplica& replica) const {
   return member != nullptr && std::ranges::find(member->disks, replica.disk) != member->disks.end();
 }
 
+bool State::can_hold(const PartitionReplica& replica) const {
+  if (!has_disk(replica)) return false;
+  const Member& member = *members.find(replica.node);
+  return member.status == MemberStatus::alive &&
+         !disk_fault::refuses_replicas(member.fault_of(replica.disk));
+}
+
 bool State::needs_home(const Assignment& a) const {
   if (a.replicated()) return false;
   if (a.owner_node.empty()) return true;

@@ -229,6 +229,8 @@ struct State {
   bool needs_home(const Assignment& assignment) const;
   // Whether the replica's node is a member, alive or dead, that lists the replica's disk.
   bool has_disk(const PartitionReplica& replica) const;
+  // Whether, in addition, the member is alive and no fault keeps the disk from holding a replica.
+  bool can_hold(const PartitionReplica& replica) const;
   // Whether this incarnation of the topic is known to have been deleted, which is permanent.
   bool was_deleted(std::string_view topic, Incarnation incarnation) const;
 };

@@ -25,6 +25,12 @@ inline constexpr std::string_view kNearlyFull = "nearly_full";
 // Whether a disk with this fault must not be given a partition. True for an unknown code.
 constexpr bool refuses(std::string_view fault) { return !fault.empty() && fault != kNearlyFull; }
 
+// Whether a disk with this fault cannot hold a replica. A mount over a replaced data directory
+// hides the replicas on it, but that is one lost disk, which the other replicas make up for.
+constexpr bool refuses_replicas(std::string_view fault) {
+  return refuses(fault) && fault != kReplaced;
+}
+
 // Whether the disk may be a bare mount point, so that a later mount would hide what is written now.
 constexpr bool may_be_unmounted(std::string_view fault) {
   return fault == kReplaced || fault == kDataMissing;

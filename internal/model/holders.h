@@ -3,10 +3,15 @@
 // copies. Pure.
 #include <algorithm>
 #include <string_view>
+#include <vector>
 
 #include "internal/model/topic.h"
 
 namespace narad {
+
+inline bool lists(const std::vector<PartitionReplica>& replicas, const PartitionReplica& replica) {
+  return std::ranges::find(replicas, replica) != replicas.end();
+}
 
 // Calls `visit(node, disk)` for the owner, if there is one, then for each follower, and then for
 // each replica that only `in_sync` names.
@@ -17,7 +22,7 @@ void for_each_holder(const Assignment& row, Visit visit) {
     if (replica.node != row.owner_node) visit(replica.node, replica.disk);
   }
   for (const PartitionReplica& replica : row.in_sync) {
-    if (std::ranges::count(row.replicas, replica) == 0) visit(replica.node, replica.disk);
+    if (!lists(row.replicas, replica)) visit(replica.node, replica.disk);
   }
 }
 

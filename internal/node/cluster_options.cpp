@@ -9,6 +9,7 @@ cluster::BalancerOptions balancer_options(const Config& config) {
   options.hold_aborted = config.timing.dead_after * 10;
   options.targets.dead_target_abort_after = dead_target_wait(config);
   options.planner.in_flight_max = config.moves.max_in_flight;
+  options.replace_after = config.replication.replace_after;
   return options;
 }
 

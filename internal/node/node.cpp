@@ -501,7 +501,8 @@ Task<Result<void>> Node::Impl::open_parts() {
 
 void Node::Impl::open_replication() {
   const replication::Options how{config.replication.failover_after,
-                                 config.moves.max_bytes_per_second};
+                                 config.moves.max_bytes_per_second,
+                                 config.replication.return_after};
   if (options.wrap_replica_metastore)
     wrapped_metastore = options.wrap_replica_metastore(*metastore);
   metastore::Proposer& proposer = wrapped_metastore ? *wrapped_metastore : *metastore;
@@ -844,6 +845,7 @@ Task<void> Node::Impl::stop() {
   }
   shutting_down = true;
   NARAD_LOG_INFO(env.log, "node stopping");
+  if (replicas) co_await replicas->hand_over_all();
   if (broker) broker->end_waits();  // long polls would delay the stop for their whole wait
   if (plane) co_await plane->transfer_leadership();
   if (server) co_await server->stop(config.http.shutdown_grace);

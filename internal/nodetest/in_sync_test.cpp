@@ -104,6 +104,10 @@ class ThreeReplicas : public ::testing::Test, public Cluster {
 
   void kill(int node) { machine(node).kill(sim::Machine::Kill::process_exit); }
 
+  bool publishes(int node, std::string_view text) {
+    return running(node).node.metrics().expose().find(text) != std::string::npos;
+  }
+
   void expect_healed() {
     const auto level = [&] {
       const Assignment now = row();
@@ -192,9 +196,6 @@ TEST_F(ThreeReplicas, NeededFollowerStopped_SurveyAndMetricsShowIt) {
     patch.min_in_sync = count;
     ASSERT_TRUE(on(first, broker(first).alter_topic(topic.name, patch)));
   };
-  const auto publishes = [&](int node, std::string_view text) {
-    return running(node).node.metrics().expose().find(text) != std::string::npos;
-  };
   set_min_in_sync(3);
   kill(third);
   (void)try_commit(first, committed + 1);
@@ -204,6 +205,8 @@ TEST_F(ThreeReplicas, NeededFollowerStopped_SurveyAndMetricsShowIt) {
   EXPECT_EQ(survey.log_on(cat("n", third)), nullptr);
   EXPECT_NE(survey.waiting.find(cat("n", third)), std::string::npos);
   EXPECT_EQ(api::judge_promotion(row(), survey, "").rule, "owner_serves");
+  EXPECT_EQ(on(second, broker(second).partition_stats(topic.name, {})).value().at(0).commits_wait,
+            survey.waiting);
   EXPECT_TRUE(publishes(first, "narad_partitions_waiting_for_replicas 1\n"));
   EXPECT_TRUE(publishes(second, "narad_partitions_followed 1\n"));
   set_min_in_sync(2);
@@ -235,6 +238,28 @@ TEST_F(ThreeReplicas, InSyncLogsLost_OperatorPromotesTheReplicaThatIsBehind) {
   expect_all_delivered();
 }
 
+TEST_F(ThreeReplicas, OnlyThePromotedReplicaHasALog_ItDeliversOnceMinInSyncIsLowered) {
+  kill(third);
+  commit(5);
+  for (const int node : {first, second}) {
+    kill(node);
+    restore(node, {});
+    machine(node).disk().fail_call(sim::FsCall::pwrite, 1, true, EIO, "/p00000/");
+  }
+  for (const int node : {first, second, third}) machine(node).boot();
+  sim.run_for(40s);
+  ASSERT_TRUE(
+      on(third, running(third).node.replicas().promote({id.topic, topic.incarnation, id.partition,
+                                                        row().changed_at, cat("n", third)})));
+  sim.run_for(10s);
+  committed = 20;
+  EXPECT_FALSE(try_commit(third, committed + 1));
+  metastore::TopicPatch patch;
+  patch.min_in_sync = 1;
+  ASSERT_TRUE(on(third, broker(third).alter_topic(topic.name, patch)));
+  expect_all_delivered();
+}
+
 TEST_F(ThreeReplicas, OwnerRolledBackWhileAllWereDown_HandsOverAndLosesNothing) {
   const Files earlier = files(first, "");
   commit(10);
@@ -245,6 +270,17 @@ TEST_F(ThreeReplicas, OwnerRolledBackWhileAllWereDown_HandsOverAndLosesNothing) 
   ASSERT_EQ(owner(), first);
   expect_all_delivered();
   expect_healed();
+}
+
+TEST_F(ThreeReplicas, OwnerHasStoppedReplicating_ItMarksNoPartitionUsed) {
+  metastore::TopicSpec spec = topic_spec("fresh", 1);
+  spec.replication_factor = 3;
+  const Topic fresh = on(1, broker(1).create_topic(spec)).value();
+  sim.run_for(1s);
+  const int node = owner_of(*this, fresh);
+  partitions(node).replicate_with(nullptr);
+  EXPECT_FALSE(on(node, commit_at_owner(partitions(node), fresh, 1)));
+  EXPECT_FALSE(broker(node).view()->assignment("fresh", PartitionId(0))->used);
 }
 
 TEST_F(ThreeReplicas, OwnerRestarts_WritesOnlyInANewEpoch) {
@@ -330,6 +366,53 @@ TEST_F(ThreeReplicas, FollowerBehindRetention_BeginsAgainAtTheOldestSegment) {
   commit(1);
   machine(second).boot();
   expect_healed();
+}
+
+TEST_F(ThreeReplicas, FollowerEndsWhereTheOwnersLogBegins_ContinuesItsLog) {
+  commit(4);  // fills the segment
+  kill(second);
+  commit(1);
+  const seglog::RetentionRule everything{UnixMillis(4'000'000'000'000), 1, true};
+  const auto log = partitions(first).find_open(id)->log;
+  ASSERT_EQ(on(first, log->apply_retention(everything)).value().oldest, Offset(24));
+  machine(second).boot();
+  expect_healed();
+  EXPECT_TRUE(publishes(second, "narad_replication_events_total{event=\"log_replaced\"} 0\n"));
+}
+
+TEST_F(ThreeReplicas, NewLogCannotBeWritten_NothingIsQuarantined) {
+  kill(second);
+  restore(second, {});
+  machine(second).disk().fail_call(sim::FsCall::pwrite, 1, true, EIO, "/p00000/");
+  machine(second).boot();
+  commit(1);
+  sim.run_for(10s);
+  machine(second).disk().clear_failures();
+  expect_healed();
+  for (const std::string& path : machine(second).disk().all_paths())
+    EXPECT_EQ(path.find("p00000.quarantine"), std::string::npos) << path;
+}
+
+TEST_F(ThreeReplicas, EmptiedNodeOwnsALostPartitionWithOneCopy_ItStillHoldsReplicas) {
+  const Topic single = on(1, broker(1).create_topic(topic_spec("single", 1))).value();
+  order_move(*this, single, second);
+  sim.run_for(5s);
+  produce_some(*this, single, 0, 1);
+  sim.run_for(2s);
+  kill(second);
+  machine(second).disk().wipe();
+  machine(second).boot();
+  sim.run_for(5s);
+  commit(5);
+  expect_healed();
+  ASSERT_TRUE(broker(first).view()->members.find(cat("n", second))->faulty());
+  kill(third);
+  commit(1);
+  kill(first);
+  machine(third).boot();
+  ASSERT_TRUE(sim.run_until([&] { return owner() == second; }, 1min));
+  sim.run_for(30s);  // until the former owner is marked dead
+  expect_all_delivered();
 }
 
 TEST_F(ThreeReplicas, ClosedPartition_IsOpenedForAThrottledCatchUpThatNoCommitWaitsFor) {
@@ -470,6 +553,20 @@ TEST_F(DamagedReplicas, Scrub_OpensAnIdlePartitionOnlyIfAFollowerLacksItsEnd) {
   ASSERT_TRUE(machine(second).disk().remove(segments.back()));
   sim.run_for(65s);
   EXPECT_EQ(files(second), files(first));
+}
+
+TEST_F(DamagedReplicas, Scrub_FindsAReplicaOfAnIdlePartitionThatWasRolledBack) {
+  for (const auto& [node, owner_is_open] :
+       {std::pair(second, true), {second, false}, {first, false}}) {
+    const Files earlier = files(node, "");
+    commit(3);
+    sim.run_for(6s);
+    close(node);
+    if (!owner_is_open && node != first) close(first);
+    restore(node, earlier);
+    sim.run_for(65s);
+    EXPECT_EQ(files(node), files(third)) << node << owner_is_open;
+  }
 }
 
 }  // namespace

@@ -56,6 +56,7 @@ class Replica : public ::testing::Test, public Cluster {
   }
   // Afterwards the leader's log holds nothing of what has happened so far; its snapshot is new.
   void outgrow_the_log() {
+    sim.run_for(5s);  // until then, the leader may queue its entries for a node that has just gone
     int n = 0;
     while (n < kSnapshotEntries) ASSERT_TRUE(create(leader, cat("filler", n++)));
     const std::string old = leaders_snapshot();

@@ -37,6 +37,11 @@ Task<void> ConsumerCapture::changed() {
   while (consumers && captured_ == consumers->changes()) co_await consumers->state_changed().wait();
 }
 
+bool ConsumerCapture::is_current() const {
+  const auto opened = opened_.lock();
+  return opened && captured_ == opened->delivery->changes();
+}
+
 Task<Result<std::string>> ConsumerCapture::capture() {
   const auto opened = opened_.lock();
   if (!opened) co_return Error(Errc::unavailable, "the partition has been closed");

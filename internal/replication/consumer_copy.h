@@ -25,6 +25,8 @@ class ConsumerCapture {
 
   // Returns once the state may differ from that of the last successful capture().
   Task<void> changed();
+  // Whether the state is still that of the last successful capture().
+  bool is_current() const;
   // Returns the encoded copy, or an empty string if there is no state yet. Errors: a disk error
   // from reading the cursors; unavailable if the partition has been closed.
   Task<Result<std::string>> capture();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/replication/hand_over_rules.h"
 #include "internal/wire/broker_messages.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
@@ -39,6 +40,16 @@ Row Context::row(const TopicPartition& id, Incarnation incarnation) const {
   if (assignment.replicated()) found.assignment = &assignment;
   found.min_in_sync = topic->topic.min_in_sync;
   return found;
+}
+
+void Context::for_each_owned(const metastore::State& state, const VisitOwned& visit) const {
+  state.topics.for_each([&](const metastore::TopicRowPtr& topic) {
+    if (topic->topic.replication_factor == 1) return;
+    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
+      const Assignment& assignment = topic->assignments[p];
+      if (assignment.owner_node == node_id) visit(topic->topic.name, PartitionId(p), assignment);
+    }
+  });
 }
 
 Task<void> Context::pass_first_barrier() {
@@ -131,11 +142,10 @@ Task<Result<void>> Context::propose(metastore::ReplicaChange change) {
 
 Task<Result<void>> Context::hand_over(TopicPartition id, Row row, PartitionReplica successor,
                                       bool leave, std::string why) {
-  metastore::ReplicaChange change = metastore::unchanged_replicas(id, *row);
-  if (leave && change.in_sync.size() > row.min_in_sync) std::erase(change.in_sync, change.owner);
-  change.owner = successor;
+  metastore::ReplicaChange change = handed_over(id, *row, row.min_in_sync, successor, leave);
   // The new view closes the partition, which may cancel the caller, so this is said beforehand.
   ++stats.hand_overs;
+  handing_over(id, row->incarnation);
   NARAD_LOG_WARN(env.log, "handing a partition over to another replica",
                  {"partition", to_string(id)}, {"to", successor.node}, {"why", why});
   co_return co_await propose(std::move(change));

@@ -1,6 +1,7 @@
 #pragma once
 // What the owners and followers of one node share: the node's parts, the calls to other replicas,
 // and the epochs in which this process has written. The Service owns it. Runs on the node's loop.
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,12 +27,15 @@ struct Options {
   Nanos silence = std::chrono::milliseconds(1500);
   // Of catching up, in each direction, unless the cluster has a move throttle. 0: no limit.
   std::uint64_t bytes_per_second = 0;
+  // How long the preferred replica must be in sync before it gets its partition back. 0: never.
+  Nanos return_after = std::chrono::minutes(1);
 };
 
 // Totals since the process started.
 struct Stats {
   std::uint64_t epochs_begun = 0;
-  std::uint64_t hand_overs = 0;  // to a replica that was further ahead, or after a disk failed
+  std::uint64_t hand_overs =
+      0;  // planned, to a replica that was further ahead, or after a disk failed
   std::uint64_t followers_dropped = 0;
   std::uint64_t followers_admitted = 0;
   std::uint64_t bytes_sent = 0;           // of logs, to all followers
@@ -60,6 +64,10 @@ class Context {
 
   // Returns an empty row unless the applied state has that partition, with replicas.
   Row row(const TopicPartition& id, Incarnation incarnation) const;
+
+  // Calls `visit` for each replicated partition that this node owns.
+  using VisitOwned = std::function<void(const std::string& topic, PartitionId, const Assignment&)>;
+  void for_each_owned(const metastore::State& state, const VisitOwned& visit) const;
 
   // Completes the barrier that must precede this process's first act as an owner or follower.
   Task<void> pass_first_barrier();
@@ -114,6 +122,9 @@ class Context {
   transfer::Throttle receiving;
   Event changed;  // notified when the first barrier has completed, and after each new view
   Stats stats;
+  // Called by hand_over() before its proposal.
+  std::function<void(const TopicPartition&, Incarnation)> handing_over = [](const TopicPartition&,
+                                                                            Incarnation) {};
 
  private:
   struct Written {

@@ -28,7 +28,8 @@ Reconciliation reconcile(const seglog::LogView& own, const AppendCall& call) {
     // The logs are equal until this epoch ends in one of them.
     seglog::Position equal_to = i + 1 < ours.size() ? ours[i + 1].at : own.end();
     if (++theirs != call.markers.end()) equal_to = std::min(equal_to, theirs->at);
-    if (equal_to.segment < call.oldest) {
+    // The owner's oldest segment continues a log that has every record below it.
+    if (equal_to.segment < call.oldest && equal_to.offset < call.oldest) {
       return {equal_to == own.end() ? Step::replace_expired : Step::replace};
     }
     if (equal_to.segment < own.oldest()) return {Step::replace};

@@ -24,7 +24,8 @@ Result<void> set_aside(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
   NARAD_TRY(const auto names, fs.list(datadir::partition_path(disk, id)));
   if (names.empty()) return ok();
   // Proof: the log holds no record, or only records that the owner's retention has removed.
-  if (disposable) return datadir::delete_partition_data(fs, log, disk, id);
+  if (disposable || seglog::is_unfinished_replica(names))
+    return datadir::delete_partition_data(fs, log, disk, id);
   NARAD_TRY(const std::string path,
             datadir::quarantine_partition(
                 fs, disk, id, "this replica's log could not be continued from the owner's"));
@@ -231,7 +232,7 @@ Task<Result<void>> Followers::replace(const std::string& caller, const AppendCal
                                       bool disposable) {
   const ReplicaRef& ref = call.to;
   NARAD_CO_TRY(const datadir::Disk disk, usable_disk(ref));
-  NARAD_CO_TRY(context_.partitions.health().check_mounted(disk));
+  NARAD_CO_TRY(context_.partitions.health().check_mounted_for_replica(disk));
   NARAD_CO_TRY(const Row row, check(caller, ref));
   auto may = [this, caller, ref]() -> Result<void> {
     NARAD_TRY(check(caller, ref));

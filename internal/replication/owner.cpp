@@ -28,6 +28,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       incarnation_(opened->incarnation),
       ownership_(opened->by_move),
       log_(opened->log),
+      delivery_(opened->delivery),
       reopen_(std::move(reopen)),
       waiting_since_(context.env.clock.mono()),
       capture_(context.env, opened),
@@ -35,6 +36,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       news_(context.env),
       activity_(context.env),
       progress_(context.env),
+      capture_due_(context.env),
       tasks_(context.env) {
   log_->observe_writes(this);
   tasks_.spawn("replica owner", run());
@@ -45,7 +47,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
 Task<void> Owner::stop() {
   if (std::exchange(stopped_, true)) co_return;
   log_->refuse_commits(
-      Error(Errc::unavailable, cat("partition ", to_string(id_), " is closing on this node")));
+      Error(refusal_code(), cat("partition ", to_string(id_), " is closing on this node")));
   progress_.notify_all();
   co_await tasks_.stop();
   if (epoch_) co_await epoch_->senders.stop();
@@ -66,6 +68,7 @@ Row Owner::current() const {
 }
 
 bool Owner::busy() const {
+  if (handing_ != Handing::no) return true;
   if (!epoch_ || !refusal_.empty()) return false;
   const seglog::Position end = log_->view()->end();
   for (std::size_t i = 0; i < epoch_->links.size(); ++i) {
@@ -208,7 +211,7 @@ Task<void> Owner::lead() {
       if (follower.failing || row->is_in_sync(follower.replica)) continue;
       if (std::ranges::find(seen, follower.replica) == seen.end()) continue;
       follower.failing = true;
-      epoch_->links[i].committed = log_->hwm().next();  // makes the sender call
+      epoch_->links[i].call_due = true;
       news_.notify_all();
     }
     seen = row->in_sync;
@@ -281,7 +284,7 @@ void Owner::refuse(std::string why) {
   }
   refusal_ = std::move(why);
   log_->refuse_commits(
-      Error(Errc::unavailable, cat("partition ", to_string(id_), " takes no commits: ", refusal_)));
+      Error(refusal_code(), cat("partition ", to_string(id_), " takes no commits: ", refusal_)));
   progress_.notify_all();
 }
 
@@ -312,6 +315,8 @@ void Owner::update() {
   if (const auto blockers = in_sync.blockers(*row, log_->hwm()); !blockers.empty()) {
     refuse(cat("min_in_sync is ", row.min_in_sync, ", and the replica on ", nodes_of(blockers),
                " is not available"));
+  } else if (handing_ == Handing::flushing) {
+    progress_.notify_all();
   } else if (committed == end && !log_->accepts_commits()) {
     if (!std::exchange(refusal_, {}).empty()) {
       NARAD_LOG_INFO(context_.env.log, "a replicated partition takes commits again",

@@ -4,7 +4,8 @@
 // changes of the in-sync set. The decisions are made in divergence.h and in_sync.h. It stores
 // nothing but the markers. Runs on the node's loop. See docs/internals/replication.md.
 //
-// owner.cpp has the epochs and the proposals, and owner_sending.cpp the calls to the followers.
+// owner.cpp has the epochs and the proposals, owner_sending.cpp the calls to the followers, and
+// owner_hand_over.cpp the planned change of owner.
 #include <deque>
 #include <memory>
 #include <optional>
@@ -24,19 +25,32 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
         std::function<void()> reopen);
 
   Task<Result<void>> wait_until_shared() override;
+  std::string why_waiting() const override { return refusal_; }
+  bool grants_leases() const override { return handing_ == Handing::no; }
+  void call_followers() override;
   bool busy() const override;
   Task<void> stop() override;
 
   // Call after each new view.
   void view_changed();
-  // Returns why commits are refused, or an empty string.
-  const std::string& why_waiting() const { return refusal_; }
+
+  // Begins to give the partition to the first of the successors that responds. If that fails, this
+  // node goes on serving it. With `leave`, this node also leaves the in-sync set if it can.
+  void begin_hand_over(std::vector<PartitionReplica> successors, bool leave);
+  // Returns once no hand-over is running.
+  Task<void> hand_over_ended();
 
  private:
+  enum class Handing : std::uint8_t {
+    no,
+    settling,  // no new lease is granted
+    flushing,  // commits are held too
+  };
   // The calls to one follower.
   struct Link {
     std::optional<seglog::Position> end;  // of its log; nullopt until it has answered
     bool needs_new_log = false;
+    bool call_due = false;           // even without news
     Offset committed{0};             // as last sent
     std::uint64_t consumers = 0;     // the version of the copy that it has taken
     std::optional<Nanos> called_at;  // while a call that is not throttled is in flight
@@ -68,10 +82,18 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   // Applies what has become known: commits records, and lets new ones in or not.
   void update();
   void refuse(std::string why);
+  // Returns the code with which commits are refused. `not_owner` makes their senders look again.
+  Errc refusal_code() const { return current() ? Errc::unavailable : Errc::not_owner; }
   // Notices calls, writes and commits that take too long.
   Task<void> watch();
   bool check_delays(Nanos awake_since);
   Task<void> resign_while_hung();
+
+  Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
+  // Returns an index into the epoch's followers.
+  std::optional<std::size_t> first_responsive(
+      const std::vector<PartitionReplica>& successors) const;
+  bool has_everything(const Assignment& row, std::size_t follower) const;
 
   Task<void> send_to(std::size_t follower);
   Task<void> wait_for_news(const Link& link);
@@ -87,6 +109,7 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   const Incarnation incarnation_;
   const RaftIndex ownership_;  // Assignment::owned_by_move
   const std::shared_ptr<Partition> log_;
+  const std::shared_ptr<delivery::Delivery> delivery_;
   const std::function<void()> reopen_;
 
   std::unique_ptr<Epoch> epoch_;  // null between epochs
@@ -95,6 +118,7 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   RaftIndex seen_version_{0};
   std::optional<Nanos> waiting_since_;  // for the epoch to begin, or the high watermark to advance
   std::optional<Nanos> silent_since_;   // since when a comparison has found silent members
+  Handing handing_ = Handing::no;
   bool resigning_ = false;
   bool stopped_ = false;
   std::deque<seglog::Chunk> recent_;  // the writes that are not committed yet
@@ -103,10 +127,11 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   std::string consumers_;
   std::uint64_t consumers_version_ = 0;
 
-  Event decide_;    // wakes run()
-  Event news_;      // wakes the senders
-  Event activity_;  // wakes watch()
-  Event progress_;  // wakes wait_until_shared()
+  Event decide_;       // wakes run()
+  Event news_;         // wakes the senders
+  Event activity_;     // wakes watch()
+  Event progress_;     // wakes wait_until_shared() and a hand-over
+  Event capture_due_;  // wakes capture_consumers()
   TaskGroup tasks_;
 };
 

@@ -26,6 +26,7 @@ Task<void> Owner::send_to(std::size_t follower) {
   FollowerProgress& progress = epoch_->in_sync.followers()[follower];
   for (Nanos retry = kSendRetryMin;;) {
     co_await wait_for_news(link);
+    link.call_due = false;
     const Result<void> sent = co_await send_once(follower);
     link.called_at.reset();
     if (sent) {
@@ -47,15 +48,22 @@ Task<void> Owner::send_to(std::size_t follower) {
   }
 }
 
+void Owner::call_followers() {
+  if (!epoch_) return;
+  for (Link& link : epoch_->links) link.call_due = true;
+  news_.notify_all();
+}
+
 Task<void> Owner::wait_for_news(const Link& link) {
   std::optional<Deadline> watermark_due;
-  while (link.end == log_->view()->end() && link.consumers == consumers_version_) {
+  while (!link.call_due && link.end == log_->view()->end() &&
+         link.consumers == consumers_version_) {
     if (link.committed == log_->hwm()) {
       co_await news_.wait();
       continue;
     }
     if (!watermark_due) watermark_due = Deadline::after(context_.env, kWatermarkDelay);
-    if (watermark_due->passed(context_.env)) break;
+    if (watermark_due->passed(context_.env) || handing_ == Handing::flushing) break;
     (void)co_await news_.wait_for(watermark_due->left(context_.env));
   }
 }
@@ -191,7 +199,11 @@ Task<void> Owner::capture_consumers() {
       ++consumers_version_;
       news_.notify_all();
     }
-    co_await sleep_for(context_.env, captured ? kCaptureInterval : 10 * kCaptureInterval);
+    if (captured && handing_ == Handing::flushing) {
+      progress_.notify_all();
+    } else {
+      (void)co_await capture_due_.wait_for(captured ? kCaptureInterval : 10 * kCaptureInterval);
+    }
     if (captured) co_await capture_.changed();
   }
 }

@@ -151,6 +151,12 @@ TEST(Reconcile, LogThatCannotBeContinued_IsReplaced) {
   EXPECT_EQ(reconciled({marker(1, 0)}, 9, {marker(1, 0), marker(3, 6)}, 50).step, Step::replace);
 }
 
+TEST(Reconcile, LogThatEndsWhereTheOwnersBegins_IsContinued) {
+  using Step = Reconciliation::Step;
+  EXPECT_EQ(reconciled({marker(1, 0)}, 6, {marker(1, 0)}, 6).step, Step::keep);
+  EXPECT_EQ(reconciled({marker(1, 0)}, 9, {marker(1, 0), marker(3, 6)}, 6).step, Step::cut);
+}
+
 ReplicaState log_with(std::uint64_t epoch, std::uint64_t end, std::uint64_t committed = 0) {
   return {LogId(1), RaftIndex(epoch), at(end), Offset(committed)};
 }

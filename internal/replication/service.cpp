@@ -1,6 +1,7 @@
 #include "internal/replication/service.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "internal/replication/owner.h"
@@ -17,6 +18,8 @@ namespace {
 constexpr Nanos kStateDeadline = std::chrono::seconds(5);
 constexpr Nanos kLaggingInterval = std::chrono::milliseconds(500);
 constexpr Nanos kResignInterval = std::chrono::seconds(1);
+// The successor may not have applied its ownership at the first of these.
+constexpr std::array<Nanos, 2> kWakeDelays{std::chrono::milliseconds(250), std::chrono::seconds(2)};
 constexpr Nanos kBusyPoll = std::chrono::milliseconds(20);
 // The last acks are captured within a tenth of a second.
 constexpr Nanos kStopDelayMin = std::chrono::milliseconds(120);
@@ -57,8 +60,14 @@ Task<http::Response> serve_append(Followers* followers, peer::Sender sender,
 
 Service::Service(Env& env, Options options, metastore::Proposer& metastore,
                  storage::Partitions& partitions, peer::Caller& caller)
-    : context_(env, options, metastore, partitions, caller), followers_(context_), tasks_(env) {
+    : context_(env, options, metastore, partitions, caller),
+      followers_(context_),
+      hand_overs_(context_),
+      tasks_(env) {
   partitions.replicate_with(this);
+  context_.handing_over = [this](const TopicPartition& id, Incarnation incarnation) {
+    tasks_.spawn("replication: wake successor", wake_successor(id, incarnation));
+  };
 }
 
 void Service::add_routes(peer::Server& server) {
@@ -77,6 +86,7 @@ void Service::add_routes(peer::Server& server) {
 void Service::start() {
   tasks_.spawn("replication: views", follow_views());
   tasks_.spawn("replication: lagging followers", open_lagging());
+  tasks_.spawn("replication: hand-overs", hand_overs_.run());
 }
 
 Task<void> Service::stop() {
@@ -136,6 +146,18 @@ Task<void> Service::resign(TopicPartition id, std::string why) {
   resigning_.erase(id);
 }
 
+// This node has given a partition away because its own log is behind or unusable. The successor of
+// an idle partition refills that log only once it has opened the partition, which any question
+// makes it do.
+Task<void> Service::wake_successor(TopicPartition id, Incarnation incarnation) {
+  for (const Nanos delay : kWakeDelays) {
+    co_await sleep_for(context_.env, delay);
+    const Row row = context_.row(id, incarnation);
+    if (row && row->owner_node != context_.node_id)
+      (void)co_await ask_state(row->owner(), id, incarnation);
+  }
+}
+
 Task<void> Service::follow_views() {
   co_await context_.pass_first_barrier();
   for (RaftIndex seen{0};; co_await context_.metastore.changed().wait()) {
@@ -176,19 +198,14 @@ Task<void> Service::open_lagging() {
 std::map<std::string, std::vector<Service::Lagging>> Service::find_lagging() const {
   std::map<std::string, std::vector<Lagging>> found;
   const metastore::ViewPtr view = context_.metastore.view();
-  view->topics.for_each([&](const metastore::TopicRowPtr& topic) {
-    for (std::uint32_t p = 0; topic->topic.replication_factor > 1 && p < topic->assignments.size();
-         ++p) {
-      const Assignment& row = topic->assignments[p];
-      if (!row.used || row.owner_node != context_.node_id) continue;
-      for (const PartitionReplica& replica : row.replicas) {
-        if (row.is_in_sync(replica) || !view->has_disk(replica)) continue;
-        if (view->members.find(replica.node)->status != metastore::MemberStatus::alive) continue;
-        found[replica.node].push_back(
-            {{topic->topic.name, PartitionId(p)}, row.incarnation, replica});
-      }
-    }
-  });
+  context_.for_each_owned(
+      *view, [&](const std::string& topic, PartitionId p, const Assignment& row) {
+        for (const PartitionReplica& replica : row.replicas) {
+          if (!row.used || row.is_in_sync(replica) || !view->has_disk(replica)) continue;
+          if (view->members.find(replica.node)->status != metastore::MemberStatus::alive) continue;
+          found[replica.node].push_back({{topic, p}, row.incarnation, replica});
+        }
+      });
   return found;
 }
 

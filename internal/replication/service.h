@@ -10,6 +10,7 @@
 #include "internal/peer/server.h"
 #include "internal/replication/context.h"
 #include "internal/replication/follower.h"
+#include "internal/replication/hand_overs.h"
 #include "pkg/async/task_group.h"
 
 namespace narad::replication {
@@ -22,6 +23,8 @@ class Service final : private storage::ReplicaHost {
 
   void add_routes(peer::Server& server);
   void start();
+  // Gives this node's partitions to other replicas. Call it while consumers can still ack.
+  Task<void> hand_over_all() { return hand_overs_.before_stop(); }
   // Gives the followers a moment to receive the last acks, and then ends all calls to other nodes.
   Task<void> stop();
 
@@ -44,6 +47,7 @@ class Service final : private storage::ReplicaHost {
       const std::shared_ptr<storage::OpenPartition>& opened) override;
   void owner_cannot_open(const TopicPartition& id, const Error& why) override;
   Task<void> resign(TopicPartition id, std::string why);
+  Task<void> wake_successor(TopicPartition id, Incarnation incarnation);
   Task<void> follow_views();
   Task<void> open_lagging();
   std::map<std::string, std::vector<Lagging>> find_lagging() const;
@@ -52,6 +56,7 @@ class Service final : private storage::ReplicaHost {
 
   Context context_;
   Followers followers_;
+  HandOvers hand_overs_;
   std::set<TopicPartition> resigning_;
   std::set<std::string> catching_up_;  // nodes
   TaskGroup tasks_;

@@ -613,7 +613,8 @@ Task<void> App::read_log(LogName name, Partition& log) {
     for (const auto& lost : part.value().lost) oracle.hole(name, lost.from, lost.to);
     for (auto& record : part.value().records) {
       oracle.seen(name, record);
-      records.push_back(std::move(record));
+      // A mirror may commit a duplicate meanwhile.
+      if (record.offset < hwm) records.push_back(std::move(record));
     }
     if (part.value().next <= at) break;
     at = part.value().next;

@@ -130,7 +130,8 @@ void FsckCheck::rotted(const Node& node, const sim::SimFs& before, const std::st
 
 void FsckCheck::replica_lost() {
   expect({Code::partition_missing, Code::replica_missing, Code::no_owner, Code::segment_corrupt,
-          Code::segment_short});
+          Code::segment_short, Code::acked_records_lost, Code::consumer_ahead_of_log,
+          Code::cursor_ahead_of_log});
 }
 
 fsck::Report FsckCheck::run(const std::vector<Node>& nodes) const {
@@ -158,6 +159,10 @@ fsck::Report FsckCheck::run(const std::vector<Node>& nodes) const {
 
 bool FsckCheck::is_injected(const fsck::Finding& finding) const {
   if (expected_.contains(finding.code)) return true;
+  // A rollback can restore the log that an earlier owner created before the partition was used.
+  if (finding.code == Code::replicas_differ) {
+    return expected_.contains(Code::replica_missing) && finding.what.ends_with("different logs");
+  }
   if (finding.code != Code::segment_corrupt && finding.code != Code::receipt_mismatch &&
       finding.code != Code::digests_damaged) {
     return false;

@@ -221,8 +221,12 @@ Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan) {
   timing.hwm_sync = r.below(2) == 0 ? Nanos(300ms) : Nanos(5s);
   timing.dead_after = plan.option("dead_marks", 0) != 0 ? Nanos(2s) : Nanos(60s);
   timing.heartbeat = 500ms;
+  k.config.replication.return_after = r.below(2) == 0 ? Nanos(0) : Nanos(1s);
+  k.config.replication.replace_after = r.below(3) == 0 ? Nanos(0) : Nanos(2s);
   k.text = cat("replication; segment ", k.log.segment_bytes, ", producers ", k.producers,
                ", failover after ", format_duration(k.config.replication.failover_after),
+               ", return after ", format_duration(k.config.replication.return_after),
+               ", replace after ", format_duration(k.config.replication.replace_after),
                ", catch-up rate ", k.config.moves.max_bytes_per_second, ", idle logs close after ",
                k.config.storage.idle_log_eviction_ms, " ms", k.reroutes ? ", reroutes" : "");
   return k;

@@ -69,7 +69,12 @@ void ReplicaWatch::shown(const metastore::ViewPtr& state) {
     if (row.owner_epoch != was->owner_epoch) {
       reach_.hit(row.owner_node == was->owner_node ? "replicas: new epoch" : "replicas: new owner");
     }
-    if (row.replicas != was->replicas) reach_.hit("replicas: lost disk replaced");
+    if (row.replicas.size() != was->replicas.size()) {
+      reach_.hit(row.replicas.size() > was->replicas.size() ? "replicas: replacement added"
+                                                            : "replicas: surplus removed");
+    } else if (row.replicas != was->replicas) {
+      reach_.hit("replicas: lost disk replaced");
+    }
     if (row.in_sync == was->in_sync) return;
     const bool grew = !std::ranges::all_of(
         row.in_sync, [&](const PartitionReplica& member) { return was->is_in_sync(member); });
@@ -81,14 +86,15 @@ void ReplicaWatch::shown(const metastore::ViewPtr& state) {
   });
 }
 
-void ReplicaWatch::stepped(sim::Machine& machine, storage::Partitions& partitions) {
+void ReplicaWatch::stepped(sim::Machine& machine, storage::Partitions& partitions, bool sees_all) {
   for (const auto& open : partitions.open_now()) note_opening(machine, open);
   for (const auto& replicas : {partitions.open_now(), partitions.followed_now()}) {
     for (const auto& open : replicas) {
       const LogName log{open->id, open->incarnation};
       const Offset before = std::exchange(watermarks_[{machine.id(), log}], open->log->hwm());
       if (open->log->hwm() <= before) continue;
-      if (const auto first = take_frames(machine, *open, before)) check_members(log, *first);
+      if (const auto first = take_frames(machine, *open, before); first && sees_all)
+        check_members(log, *first);
     }
   }
 }
@@ -135,6 +141,7 @@ std::optional<Offset> ReplicaWatch::take_frames(sim::Machine& machine,
       const ByteView bytes = ByteView(file).subspan(item.at, item.bytes);
       const auto [known, is_new] =
           committed.segments[segment.base].try_emplace(item.at, bytes.begin(), bytes.end());
+      if (item.from == item.to) committed.without_records.emplace(segment.base, item.at);
       if (is_new && !first_new) first_new = segment.base;
       if (as_chars(known->second) == as_chars(bytes)) continue;
       oracle_.violation(cat(machine.host(), " has committed other bytes than before at offset ",
@@ -152,12 +159,13 @@ std::optional<Offset> ReplicaWatch::take_frames(sim::Machine& machine,
 }
 
 std::string ReplicaWatch::why_lacking(const LogName& log, const PartitionReplica& replica,
-                                      Offset from_segment) const {
+                                      Offset from_segment, bool rot_may_remain) const {
   const auto committed = logs_.find(log);
   if (committed == logs_.end()) return {};
   const sim::SimFs& disk = machine_of(replica).disk();
   // Retention removes a prefix of the segments. It never removes the last one.
-  bool may_have_expired = newest_->topics.find(log.partition.topic)->topic.retention_ms > 0;
+  const bool expires = newest_->topics.find(log.partition.topic)->topic.retention_ms > 0;
+  bool may_have_expired = expires;
   const auto& segments = committed->second.segments;
   for (auto it = segments.lower_bound(from_segment); it != segments.end(); ++it) {
     const std::string path = replica_segment(log, it->first);
@@ -168,6 +176,10 @@ std::string ReplicaWatch::why_lacking(const LogName& log, const PartitionReplica
     const Bytes file = disk.durable_bytes(path).value_or(Bytes{});
     for (const auto& [at, frame] : it->second) {
       if (holds_frame(file, at, frame)) continue;
+      if (rot_may_remain && at + frame.size() <= file.size() && rotted_.contains({path, at}) &&
+          (expires || committed->second.without_records.contains({it->first, at}))) {
+        continue;
+      }
       return cat(replica.node, " lacks the committed frame at byte ", at, " of ", path);
     }
   }
@@ -180,7 +192,7 @@ void ReplicaWatch::check_members(const LogName& log, Offset from_segment) {
   if (row == nullptr || reported_ || oracle_.deleted(log)) return;
   for (const PartitionReplica& member : row->in_sync) {
     if (excused_.contains(machine_of(member).id())) continue;
-    const std::string why = why_lacking(log, member, from_segment);
+    const std::string why = why_lacking(log, member, from_segment, true);
     if (why.empty()) continue;
     reported_ = true;
     return oracle_.violation(cat("the in-sync replica on ", why));
@@ -223,7 +235,10 @@ std::string ReplicaWatch::why_uncommitted() const {
 
 std::string ReplicaWatch::why_out_of_sync() const {
   std::string why;
-  each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
+  each_log(newest_.get(), [&](const LogName& log, const Topic& topic, const Assignment& row) {
+    if (why.empty() && row.replicas.size() != topic.replication_factor) {
+      why = cat(to_string(log.partition), " has ", row.replicas.size(), " replicas");
+    }
     if (!row.used) return;
     for (const PartitionReplica& replica : row.replicas) {
       if (!why.empty()) return;
@@ -240,6 +255,15 @@ std::string ReplicaWatch::why_out_of_sync() const {
     if (why.empty() && row.in_sync.size() != row.replicas.size()) {
       why = cat(to_string(log.partition), " still lists a lost disk as in sync");
     }
+  });
+  return why;
+}
+
+std::string ReplicaWatch::why_not_returned() const {
+  std::string why;
+  each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
+    if (row.used && row.owner() != row.replicas.front())
+      why = cat(to_string(log.partition), " does not return to its preferred replica");
   });
   return why;
 }

@@ -35,15 +35,23 @@ class ReplicaWatch {
   // Takes a state that is newer than all before. Checks the partitions whose in-sync set changed.
   void shown(const metastore::ViewPtr& state);
   // Call after each step of a running node. Checks the frames that it has committed in that step.
-  void stepped(sim::Machine& machine, storage::Partitions& partitions);
+  // `sees_all` is false while a node is stopping: it may have dropped a follower unobserved. The
+  // frames are then checked when the in-sync set next changes, or by check_all().
+  void stepped(sim::Machine& machine, storage::Partitions& partitions, bool sees_all);
   // Checks that every in-sync replica durably holds every committed frame.
   void check_all();
 
   // ---- lost disks
   // The node's disk was emptied, rolled back or damaged. Until healed(), it may lack anything.
   void excuse(int node) { excused_.insert(node); }
+  // The frame has rotted on one node. If it holds no record, or its records can expire, the other
+  // replicas may have nothing to restore it from in time. A follower then copies it as it is.
+  void rotted(const std::string& path, std::uint64_t at) { rotted_.emplace(path, at); }
   const std::set<int>& excused() const { return excused_; }
-  void healed() { excused_.clear(); }
+  void healed() {
+    excused_.clear();
+    rotted_.clear();
+  }
   // Returns the path and position of each byte range on the node's disk that is a committed frame.
   struct Range {
     std::string path;
@@ -57,6 +65,8 @@ class ReplicaWatch {
   std::string why_uncommitted() const;
   // Every replica is in sync, holds every committed frame, and ends where the others do.
   std::string why_out_of_sync() const;
+  // Every used partition is owned by its preferred replica.
+  std::string why_not_returned() const;
   // Every message that a parent has committed is committed in its children.
   std::string why_uncopied() const;
 
@@ -72,6 +82,7 @@ class ReplicaWatch {
   using Frames = std::map<std::uint64_t, Bytes>;
   struct Committed {
     std::map<Offset, Frames> segments;
+    std::set<std::pair<Offset, std::uint64_t>> without_records;  // by segment and position
     std::set<std::uint64_t> messages;
   };
 
@@ -83,8 +94,8 @@ class ReplicaWatch {
   std::optional<Offset> take_frames(sim::Machine& machine, const storage::OpenPartition& open,
                                     Offset from);
   void check_members(const LogName& log, Offset from_segment);
-  std::string why_lacking(const LogName& log, const PartitionReplica& replica,
-                          Offset from_segment) const;
+  std::string why_lacking(const LogName& log, const PartitionReplica& replica, Offset from_segment,
+                          bool rot_may_remain = false) const;
 
   Oracle& oracle_;
   sim::Reach& reach_;
@@ -95,6 +106,7 @@ class ReplicaWatch {
   std::map<std::pair<int, LogName>, Offset> watermarks_;
   std::map<std::pair<int, LogName>, Opening> openings_;
   std::set<int> excused_;
+  std::set<std::pair<std::string, std::uint64_t>> rotted_;  // frames, by path and position
   bool reported_ = false;  // a replica that lacks one frame would fail every later check too
 };
 

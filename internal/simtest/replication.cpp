@@ -120,7 +120,10 @@ void World::watch_replicas() {
     if (!stepped.up() || !stepped.component<App>().started()) return;
     node::Node& running = stepped.component<App>().node();
     if (running.broker().view() != shown_[static_cast<std::size_t>(node)]) look();
-    replicas_->stepped(stepped, running.partitions());
+    const auto is_stopping = [](const auto& m) {
+      return m->up() && m->template component<App>().stopping();
+    };
+    replicas_->stepped(stepped, running.partitions(), std::ranges::none_of(machines_, is_stopping));
   });
   later(100ms, [this] { watch_healing(); });
 }
@@ -136,6 +139,8 @@ bool World::await_replicas() {
     why = replicas_->why_uncommitted();
     if (why.empty()) why = replicas_->why_uncopied();
     if (why.empty()) why = replicas_->why_out_of_sync();
+    if (why.empty() && knobs_.config.replication.return_after != Nanos(0))
+      why = replicas_->why_not_returned();
     return why.empty();
   };
   if (sim_.run_until(every(250ms, healed), kHealingMax)) {

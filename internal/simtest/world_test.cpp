@@ -251,7 +251,7 @@ std::vector<DefectInfo> planted_violations() {
 class PlantedViolation : public testing::TestWithParam<DefectInfo> {};
 
 TEST_P(PlantedViolation, IsReported_ByItsCheck) {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
     const sim::Plan plan = find_scenario(GetParam().scenario)->plan_of(seed);
     const std::string found = run(plan, {}, GetParam().defect).outcome.violation;
     if (found.find(GetParam().violation) != found.npos) return;

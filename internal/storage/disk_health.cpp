@@ -109,6 +109,12 @@ Result<void> DiskHealth::check_mounted(const datadir::Disk& disk) const {
                cat(disk.path, " receives no partitions: it ", disk_fault::describe(found)));
 }
 
+Result<void> DiskHealth::check_mounted_for_replica(const datadir::Disk& disk) const {
+  const auto known = disks_.find(disk.id);
+  const bool bare = known != disks_.end() && known->second.found.fault == disk_fault::kDataMissing;
+  return bare ? check_mounted(disk) : ok();
+}
+
 std::vector<std::string> DiskHealth::troubles() const {
   std::vector<std::string> out;
   for (const auto& [id, known] : disks_) {

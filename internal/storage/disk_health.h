@@ -44,6 +44,8 @@ class DiskHealth {
   // Fails with unavailable if a mount could hide a partition that is stored on the disk now. The
   // other faults need no such check, because they make the write fail.
   Result<void> check_mounted(const datadir::Disk& disk) const;
+  // The same for a replica, which may be stored in a replaced data directory.
+  Result<void> check_mounted_for_replica(const datadir::Disk& disk) const;
   // Returns one line for each disk that refuses partitions, for /readyz.
   std::vector<std::string> troubles() const;
 

@@ -344,6 +344,8 @@ Task<Result<Pin>> Partitions::begin_use(std::shared_ptr<OpenPartition> opened, A
     used = co_await role->wait_until_shared();
     if (used) used = check_opened(*opened);
     if (used) row = check(id, row.incarnation).value();
+  } else if (row.replicated()) {
+    used = Error(Errc::unavailable, "this node cannot reach other replicas");
   }
   if (used) used = co_await mark_used(id, row);
   guard = co_await slot->lock.lock();
@@ -385,7 +387,8 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   // An operator who resets a partition has confirmed that the disk's data is lost.
   const bool is_new = !row.used && row.log == LogId(0);
   if (is_new) {
-    NARAD_CO_TRY(health_.check_mounted(disk));
+    NARAD_CO_TRY(row.replicated() ? health_.check_mounted_for_replica(disk)
+                                  : health_.check_mounted(disk));
   }
   const std::string directory = datadir::partition_path(disk, id);
   auto prepare = [&fs = env_.fs, &log = env_.log, disk, id, row, is_new,

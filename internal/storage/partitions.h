@@ -35,6 +35,12 @@ class ReplicaRole {
   virtual ~ReplicaRole() = default;
   // Returns once every member of the in-sync set has the log, or fails if that takes too long.
   virtual Task<Result<void>> wait_until_shared() = 0;
+  // Returns why commits are refused, or an empty string.
+  virtual std::string why_waiting() const { return {}; }
+  // Makes an owner call its followers although it has nothing new for them.
+  virtual void call_followers() {}
+  // False while the partition is being handed over.
+  virtual bool grants_leases() const { return true; }
   // Whether the partition should not be closed as idle.
   virtual bool busy() const = 0;
   // Ends the work. Called once, while the log is still open.

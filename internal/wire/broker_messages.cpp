@@ -426,6 +426,11 @@ std::string encode(const std::vector<PartitionStat>& stats) {
     out.number(s.consumers->backlog);
     out.number(s.consumers->in_flight);
   }
+  // Only replicated partitions wait, so every node that is sent this trailer can read it.
+  const auto waits = [](const PartitionStat& s) { return s.consumers && !s.commits_wait.empty(); };
+  if (std::ranges::any_of(stats, waits)) {
+    for (const PartitionStat& s : stats) out.string(s.commits_wait);
+  }
   return out.take();
 }
 
@@ -449,6 +454,9 @@ Result<std::vector<PartitionStat>> decode_stats_answer(std::string_view body) {
     for (PartitionStat& s : stats) {
       s.consumers = ConsumerProgress{Offset(in.number()), in.number(), in.number()};
     }
+  }
+  if (in.has_trailer()) {
+    for (PartitionStat& s : stats) s.commits_wait = in.string();
   }
   NARAD_TRY(in.finish());
   return stats;

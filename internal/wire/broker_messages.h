@@ -86,6 +86,7 @@ struct PartitionStat {
   std::uint64_t size_bytes = 0;
   std::int64_t oldest_segment_at_s = 0;            // Unix seconds; 0: unknown
   std::optional<ConsumerProgress> consumers = {};  // for all partitions of an answer, or for none
+  std::string commits_wait = {};                   // sent only together with `consumers`
   friend bool operator==(const PartitionStat&, const PartitionStat&) = default;
 };
 std::string encode(const StatsCall& call);

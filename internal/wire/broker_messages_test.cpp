@@ -179,8 +179,8 @@ TEST(BrokerMessages, EveryPrefix_IsRefused) {
     for (std::size_t n = 0; n < s.body.size(); ++n) {
       EXPECT_FALSE(s.reads(std::string_view(s.body).substr(0, n))) << s.name << " cut at " << n;
     }
-    // Fields of a later release come behind, and another version is refused.
-    EXPECT_TRUE(s.reads(s.body + "later")) << s.name;
+    // Fields of a later release come behind the optional ones, and another version is refused.
+    EXPECT_TRUE(s.reads(s.body + std::string(8, '\0') + "later")) << s.name;
     std::string other = s.body;
     other[0] = 2;
     EXPECT_FALSE(s.reads(other)) << s.name;

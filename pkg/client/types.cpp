@@ -67,6 +67,7 @@ Result<PartitionStats> read_stats(json::Value value) {
   r.field("status", status).field("owner_liveness", s.owner_liveness);
   if (status != "ok" && s.owner_liveness.empty()) s.owner_liveness = "unknown";
   r.field("committed_offset", s.committed_offset).field("owner_epoch", s.owner_epoch);
+  r.field("commits_wait", s.commits_wait);
   read_names(r, "replica_nodes", s.replica_nodes);
   read_names(r, "in_sync_nodes", s.in_sync_nodes);
   NARAD_TRY(s.copies, read_list(r, "copies", read_copy));

@@ -40,6 +40,8 @@ struct PartitionStats {
   std::vector<std::string> replica_nodes{};  // in order of preference
   std::vector<std::string> in_sync_nodes{};
   std::uint64_t owner_epoch = 0;
+  std::string
+      commits_wait{};  // why the owner of a replicated partition refuses commits, if it does
 
   bool available() const { return owner_liveness.empty(); }
 };

@@ -109,6 +109,12 @@ Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId 
   return replace_file(fs, join_path(directory, kHwmName), encode_hwm_file(1, value));
 }
 
+bool is_unfinished_replica(const std::vector<std::string>& names) {
+  return std::ranges::all_of(names, [](const std::string& name) {
+    return parse_log_file_name(name, kStartSuffix) || parse_log_file_name(name, kFreshSuffix);
+  });
+}
+
 Result<void> keep_cut(FileSystem& fs, const std::string& directory, Offset segment,
                       std::uint64_t from) {
   const std::string path = file_of(directory, segment, kCutSuffix);

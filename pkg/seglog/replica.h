@@ -22,6 +22,10 @@ Result<Chunk> read_chunk(FileSystem& fs, const std::string& directory, const Log
 Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId log,
                             const Chunk& first);
 
+// Whether a directory with these files holds only what a failed create_replica() leaves behind
+// before it has stored a segment.
+bool is_unfinished_replica(const std::vector<std::string>& names);
+
 // Removes everything from `at` on from a closed log, and keeps those bytes in `.cut` files. After a
 // crash, the log ends at `at` or later. REQUIRES: at.byte > 0.
 Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at);

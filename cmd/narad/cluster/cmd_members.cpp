@@ -297,16 +297,26 @@ Task<Result<int>> safe_to_stop(Session& s) {
   const bool hold = s.args.given("hold");
   if (s.args.flag("release")) {
     if (hold) co_return usage(s, "--hold and --release cannot be combined");
+    if (s.args.given("wait")) co_return usage(s, "--wait and --release cannot be combined");
     auto released = co_await s.client.call(client::kNoContent, Method::delete_, std::move(target));
     if (!released) co_return with_member_hint(released.error(), "");
     co_return 0;
   }
   if (hold) target += cat("?hold_ms=", s.args.duration("hold") / std::chrono::milliseconds(1));
-  auto answer =
-      co_await s.client.call(client::kOk, hold ? Method::post : Method::get, std::move(target));
-  if (!answer) co_return with_member_hint(answer.error(), "");
-  NARAD_CO_TRY(const StopView verdict, read_stop(answer.value().body));
-  NARAD_CO_TRY(show_response(s, std::move(answer.value().body), read_stop, stop_page));
+  const Deadline deadline =
+      Deadline::after(s.env, s.args.given("wait") ? s.args.duration("wait") : Nanos(0));
+  std::string body;
+  StopView verdict;
+  for (;;) {
+    auto answer = co_await s.client.call(client::kOk, hold ? Method::post : Method::get, target);
+    if (!answer) co_return with_member_hint(answer.error(), "");
+    body = std::move(answer.value().body);
+    NARAD_CO_TRY(verdict, read_stop(body));
+    if (verdict.safe || deadline.passed(s.env)) break;
+    co_await sleep_for(s.env,
+                       std::min<Nanos>(deadline.left(s.env), std::chrono::milliseconds(500)));
+  }
+  NARAD_CO_TRY(show_response(s, std::move(body), read_stop, stop_page));
   if (verdict.safe) co_return 0;
   std::string rules;
   for (const DrainReasonView& r : verdict.reasons) rules += cat(rules.empty() ? "" : ", ", r.rule);
@@ -374,7 +384,8 @@ CommandSpec decommission_command() {
       .details =
           "Returns once draining has started; the cluster does the rest in the background. A "
           "draining node accepts no new messages or partitions. It leaves the cluster when its "
-          "partitions have moved to other nodes and every message in its ingress WAL (the log of "
+          "partitions and replicas have moved to other nodes and every message in its ingress WAL "
+          "(the log of "
           "accepted messages) has reached its partition.\n\n"
           "With --wait, the command shows the remaining work and anything that blocks it, until "
           "the node has left.\n\n"
@@ -418,6 +429,7 @@ CommandSpec safe_to_stop_command() {
           .details =
               "Run this before you restart a node. A node is not safe to stop if:\n\n"
               "- it has the only copy of a partition with messages,\n"
+              "- a replicated partition would have fewer than min_in_sync replicas without it,\n"
               "- it is the source or destination of a move,\n"
               "- it has accepted messages that have not reached their partitions yet, or\n"
               "- the cluster would lose its quorum without the node's vote.\n\n"
@@ -431,6 +443,8 @@ CommandSpec safe_to_stop_command() {
               "- 3: the check could not be completed.",
           .flags = {{"hold", 0, duration, "", "DURATION",
                      "if the node is safe to stop, reserve the stop for this long, such as 10m"},
+                    {"wait", 0, duration, "", "DURATION",
+                     "repeat the check until the node is safe to stop, for at most this long"},
                     {"release", 0, boolean, "false", "", "end the hold without stopping the node"},
                     kOutput},
           .connects = true,

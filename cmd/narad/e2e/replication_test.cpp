@@ -91,6 +91,32 @@ TEST_F(ReplicatedCluster, EachNodeCutOffInTurnUnderLoad_LosesNothing) {
       [&](std::size_t) { cluster.relay().heal(); });
 }
 
+TEST(ReplicationCommands, RollingRestart_EachNodeHandsOverAndNothingIsLost) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  ASSERT_TRUE(create_with_copies(cluster, "t", 3, R"("partitions":6)"));
+  std::set<std::string> accepted;
+  for (std::size_t i = 0; i < 3; ++i) {
+    Broker& other = cluster.node((i + 1) % 3);
+    Producers producers(cluster, "t", 1, cat("round ", i, " "));
+    producers.hold_to(600);
+    ASSERT_TRUE(soon([&] { return producers.accepted() >= 100; }, 60s));
+    ChildOptions options;
+    options.env = {{"NARAD_ADDR", cat("http://127.0.0.1:", other.port())},
+                   {"NARAD_CONFIG_DIR", cluster.directory() + "/config"}};
+    const auto check =
+        run({narad_binary(), "cluster", "safe-to-stop", Cluster::id(i), "--wait=50s", "--hold=5m"},
+            std::move(options), 60s);
+    ASSERT_EQ(check.exit.code, 0) << check.out << check.err;
+    ASSERT_TRUE(cluster.node(i).terminate());
+    EXPECT_THAT(cluster.node(i).log(), ::testing::HasSubstr("partitions handed over"));
+    producers.stop();
+    accepted.merge(producers.accepted_payloads());
+    ASSERT_TRUE(cluster.node(i).start()) << cluster.node(i).why();
+  }
+  EXPECT_THAT(consume_all(cluster, "t", accepted, 60s), ::testing::IsEmpty());
+}
+
 TEST(ReplicationCommands, InSyncLogsAreLost_OperatorSeesItAndPromotesAReplica) {
   using ::testing::HasSubstr;
   Cluster cluster(3);

@@ -24,12 +24,18 @@ Task<std::string> one_copy_note(Client& client, std::string topic_json) {
 
 std::string out_of_sync_note(const client::TopicInfo& topic) {
   std::map<std::string, std::vector<PartitionId>> behind;
+  std::map<std::string, std::size_t> waiting;
   for (const client::PartitionStats& p : topic.stats) {
+    if (!p.commits_wait.empty()) ++waiting[p.commits_wait];
     for (const std::string& node : p.replica_nodes) {
       if (std::ranges::count(p.in_sync_nodes, node) == 0) behind[node].push_back(p.index);
     }
   }
   std::string note;
+  for (const auto& [why, partitions] : waiting) {
+    note += cat("note: commits wait in ", counted(partitions, "partition"), ": ",
+                printable(why, false), "\n");
+  }
   for (const auto& [node, partitions] : behind) {
     note +=
         cat("note: ", printable(node, false), " is out of sync for ",

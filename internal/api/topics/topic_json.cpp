@@ -92,6 +92,7 @@ void write_stat_fields(json::Writer& w, const PartitionStat& s) {
   if (!s.owner_node.empty()) w.member("owner_node", s.owner_node);
   w.member("status", std::string_view(s.owner_liveness.empty() ? "ok" : "owner_unavailable"));
   if (!s.owner_liveness.empty()) w.member("owner_liveness", s.owner_liveness);
+  if (!s.commits_wait.empty()) w.member("commits_wait", s.commits_wait);
   if (s.consumers) {
     w.member("committed_offset", s.consumers->committed_offset)
         .member("backlog", s.consumers->backlog)

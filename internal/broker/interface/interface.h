@@ -64,6 +64,7 @@ struct PartitionStat {
   // Empty if the owner reported. Otherwise the figures are zero, and this says why: "dead",
   // "unreachable", "unknown" (the owner is not a member) or "unassigned".
   std::string owner_liveness = {};
+  std::string commits_wait = {};  // why a replicated partition takes no commits; empty if it does
 };
 
 struct Readiness {

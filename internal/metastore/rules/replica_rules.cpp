@@ -17,10 +17,6 @@ using Replicas = std::vector<PartitionReplica>;
 // A list may hold a replacement beside each replica.
 constexpr std::size_t kListedReplicasMax = std::size_t{2} * kReplicationFactorMax;
 
-bool lists(const Replicas& replicas, const PartitionReplica& replica) {
-  return std::ranges::find(replicas, replica) != replicas.end();
-}
-
 bool repeats_a_node(const Replicas& replicas) {
   return std::ranges::any_of(replicas, [&](const PartitionReplica& r) {
     return std::ranges::count(replicas, r.node, &PartitionReplica::node) > 1;
@@ -221,13 +217,13 @@ Result<Assignment> promoted_replica(const State& state, RaftIndex index, const T
 }
 
 bool needs_replica_on(const State& state, const Topic& topic, const Assignment& a,
-                      std::string_view node) {
+                      std::string_view node, const std::set<std::string>& doubted) {
   const PartitionReplica* own = a.replica_on(node);
   if (own == nullptr || !a.is_in_sync(*own)) return false;
   const auto others = std::ranges::count_if(a.in_sync, [&](const PartitionReplica& r) {
     const Member* m = state.members.find(r.node);
     return r.node != node && m != nullptr && m->status == MemberStatus::alive && !m->held() &&
-           m->can_read(r.disk);
+           m->can_read(r.disk) && !doubted.contains(r.node);
   });
   return others < topic.min_in_sync;
 }
@@ -237,8 +233,9 @@ std::string why_replicas_survive(const State& state, const Assignment& a) {
     for (const PartitionReplica& replica : *replicas) {
       if (!state.has_disk(replica)) continue;
       return cat("it is replicated, and ", replica.node, " may still have a replica on disk ",
-                 replica.disk, ". Start that node or promote its replica. If the disk is lost, ",
-                 "start the node with an empty one first");
+                 replica.disk,
+                 ". narad cluster promote-replica shows what it holds, and makes it the owner. If "
+                 "that node is down, start it first, with an empty disk if its own is lost");
     }
   }
   return {};

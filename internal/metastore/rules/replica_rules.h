@@ -2,6 +2,7 @@
 // The rules for replicated partitions: a topic's settings, where its replicas are placed, and how
 // their owner and in-sync set may change. Pure.
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -13,7 +14,8 @@ namespace narad::metastore {
 
 // Why the commands that move a partition refuse a replicated one.
 inline constexpr std::string_view kReplicasCannotMove =
-    "the partition is replicated, and this release cannot move replicas";
+    "the partition is replicated, and its replicas move only when one is lost or its node is "
+    "decommissioned";
 
 // Returns Topic::min_in_sync for a requested value, of which 0 means the default.
 constexpr std::uint32_t resolve_min_in_sync(std::uint32_t requested, const Topic& topic) {
@@ -49,9 +51,9 @@ Result<Assignment> promoted_replica(const State& state, RaftIndex index, const T
                                     const Assignment& old, const PromoteReplica& promotion);
 
 // Returns whether the node is in sync, and the partition could not commit without it. Members that
-// are dead, held for a stop or without their disk do not count.
+// are dead, held for a stop, without their disk or `doubted` do not count.
 bool needs_replica_on(const State& state, const Topic& topic, const Assignment& a,
-                      std::string_view node);
+                      std::string_view node, const std::set<std::string>& doubted = {});
 
 // Returns why a reset would give up records that a replica may still have, or an empty string.
 std::string why_replicas_survive(const State& state, const Assignment& a);

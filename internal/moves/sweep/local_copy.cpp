@@ -18,6 +18,7 @@ Result<void> find_segments(FileSystem& fs, const std::string& directory, LocalCo
   copy.empty_directory = names.empty();
   for (const std::string& name : names) {  // sorted, and so are the bases
     const auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix);
+    copy.has_cut_files = copy.has_cut_files || name.ends_with(seglog::kCutSuffix);
     if (!base) continue;
     NARAD_TRY(FileStat stat, fs.stat(join_path(directory, name)));
     copy.segments.push_back({*base, stat.size, true, stat.mtime});

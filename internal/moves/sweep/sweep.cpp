@@ -99,6 +99,7 @@ SweepTerms Sweep::terms(const StaleCopy& copy) const {
   const auto view = metastore_.view();
   if (const auto* row = view->topics.find(copy.partition.topic)) {
     terms.retention_ms = row->topic.retention_ms;
+    terms.replicated = row->topic.replication_factor > 1;
   }
   return terms;
 }

@@ -49,11 +49,13 @@ Classification quarantine_because(std::string why) {
 std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
                           const SweepTerms& terms) {
   if (!owner_has_records(owner)) return "the owner holds no records";
-  if (!owner.marker) return "the owner's records did not come from a move";
-  if (owner.marker->incarnation != owner.incarnation) {
+  if (terms.replicated) {
+    if (copy.has_cut_files) return "its .cut files hold records that the owner's log lacks";
+  } else if (!owner.marker) {
+    return "the owner's records did not come from a move";
+  } else if (owner.marker->incarnation != owner.incarnation) {
     return "the owner's move marker is from a different incarnation of the topic";
-  }
-  if (owner.marker->source != terms.self) {
+  } else if (owner.marker->source != terms.self) {
     return cat("the owner got its records from node ", owner.marker->source);
   }
   if (!copy.log) return "no file of this copy has a readable log id";
@@ -104,7 +106,7 @@ Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& o
     if (copy.empty_directory) return {SweepVerdict::reclaim, "it holds no file"};
     return quarantine_because("it holds files, but no segment");
   }
-  if (!holds_wanted_records(copy, terms)) {
+  if (!holds_wanted_records(copy, terms) && !(terms.replicated && copy.has_cut_files)) {
     return {SweepVerdict::reclaim, "it holds no record that retention keeps"};
   }
   if (owner.marker && !owner.marker->durable_at &&
@@ -113,7 +115,8 @@ Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& o
   }
   if (auto why = not_from_here(copy, owner, terms); !why.empty())
     return quarantine_because(std::move(why));
-  const Offset vouched = std::min(owner.hwm, owner.marker->promoted_hwm);
+  const Offset vouched =
+      terms.replicated ? owner.hwm : std::min(owner.hwm, owner.marker->promoted_hwm);
   std::string missing = missing_there(copy, owner, vouched, terms);
   if (copy.end > vouched) {
     return quarantine_because(cat("it extends to offset ", copy.end,

@@ -5,7 +5,8 @@
 // A copy with records that retention keeps is deleted only if the owner, queried after this node
 // lost the partition, shows that it has all of them: its last move took its records from this node,
 // none of them is missing there, and the copy does not extend past the end of that move. Otherwise
-// the copy is quarantined.
+// the copy is quarantined. A former replica has the owner's own bytes, so it needs no move: the
+// owner's log must only reach as far.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -29,14 +30,16 @@ struct LocalCopy {
   std::optional<LogId> log;            // empty if no file names the log
   std::vector<LocalSegment> segments;  // ascending base, the last one is not sealed
   Offset end{0};                       // the offset at which recovery would continue
-  bool empty_directory = false;        // not a single file in it
+  bool has_cut_files = false;
+  bool empty_directory = false;  // not a single file in it
 };
 
 struct SweepTerms {
   std::string self;
   UnixMillis now{0};
   std::int64_t retention_ms = 0;  // of the topic; 0: for ever
-  bool clock_trusted = false;     // if not, nothing counts as expired
+  bool replicated = false;
+  bool clock_trusted = false;  // if not, nothing counts as expired
 };
 
 enum class SweepVerdict : std::uint8_t {

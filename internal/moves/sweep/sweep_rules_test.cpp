@@ -222,5 +222,21 @@ TEST(SweepRules, NeverUsedPartition_GoesUnlessARecordIsFound) {
   EXPECT_EQ(classify_unused_copy(copy).verdict, SweepVerdict::quarantine) << "a sealed segment";
 }
 
+TEST(SweepRules, FormerReplica_NeedsNoMoveButTheSameLogAndNoCutFile) {
+  SweepTerms replicated = terms();
+  replicated.replicated = true;
+  wire::Listing listing = owner();
+  listing.marker.reset();
+  const auto verdict_after = [&](const std::function<void(LocalCopy&)>& edit) {
+    LocalCopy local = copy();
+    edit(local);
+    return classify_stale_copy(local, listing, replicated).verdict;
+  };
+  EXPECT_EQ(verdict_after([](LocalCopy&) {}), SweepVerdict::reclaim);
+  EXPECT_EQ(verdict_after([](LocalCopy& c) { c.end = Offset(51); }), SweepVerdict::quarantine);
+  EXPECT_EQ(verdict_after([](LocalCopy& c) { c.log = LogId(8); }), SweepVerdict::quarantine);
+  EXPECT_EQ(verdict_after([](LocalCopy& c) { c.has_cut_files = true; }), SweepVerdict::quarantine);
+}
+
 }  // namespace
 }  // namespace narad::moves

@@ -21,7 +21,8 @@ struct LogRange {
   bool contains(const LogRange& other) const;
 };
 
-// The body of `POST /peer/v1/replica/frames`.
+// The body of `POST /peer/v1/replica/frames`. `POST /peer/v1/replica/watermark` uses only `id`,
+// `incarnation` and `wanted.from.offset`, and is answered without frames.
 struct FetchCall {
   TopicPartition id;
   Incarnation incarnation{0};

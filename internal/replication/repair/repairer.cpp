@@ -15,6 +15,7 @@ namespace narad::replica_repair {
 namespace {
 
 constexpr std::string_view kFramesPath = "/peer/v1/replica/frames";
+constexpr std::string_view kWatermarkPath = "/peer/v1/replica/watermark";
 constexpr std::uint64_t kStepBytes = 4u << 20;  // of one check, and of one response
 constexpr Nanos kFetchDeadline = std::chrono::seconds(5);
 constexpr Nanos kRepairRetry = std::chrono::seconds(1);
@@ -144,7 +145,7 @@ Task<Result<bool>> Repairer::restore_some(std::shared_ptr<Partition> log, LogRan
                        view->log,   *view->markers,     view->may_lack_markers};
   for (const std::string& node : sources_of(*state, *row, node_id())) {
     if (failures.contains(node)) continue;
-    Result<Fetched> fetched = co_await fetch(node, call);
+    Result<Fetched> fetched = co_await fetch(node, kFramesPath, call);
     if (!fetched) {
       failures.emplace(node, fetched.error());
       continue;
@@ -167,8 +168,8 @@ Task<Result<bool>> Repairer::restore_some(std::shared_ptr<Partition> log, LogRan
   co_return false;
 }
 
-Task<Result<Fetched>> Repairer::fetch(std::string node, FetchCall call) {
-  peer::Call request(http::Method::post, std::string(kFramesPath), encode(call));
+Task<Result<Fetched>> Repairer::fetch(std::string node, std::string_view path, FetchCall call) {
+  peer::Call request(http::Method::post, std::string(path), encode(call));
   NARAD_CO_TRY(const http::Response response,
                co_await caller_.call(std::move(node), peer::Lane::replica, std::move(request),
                                      kFetchDeadline));
@@ -204,13 +205,19 @@ Task<Result<void>> Repairer::open_and_repair(TopicPartition id, Incarnation inca
     } while (at < std::min(offsets.to, view->hwm));
     if (log->known_committed() <= log->view()->hwm) co_return ok();
   }
+  co_return co_await report_watermark(std::move(id), incarnation, seglog::kNoOffset);
+}
+
+Task<Result<void>> Repairer::report_watermark(TopicPartition id, Incarnation incarnation,
+                                              Offset watermark) {
   const metastore::ViewPtr state = metastore_.view();
   const Assignment* row = row_with(*state, id, incarnation, node_id());
   if (row == nullptr || row->owner_node == node_id()) co_return ok();
-  FetchCall nothing;
-  nothing.id = std::move(id);
-  nothing.incarnation = incarnation;
-  NARAD_CO_TRY(co_await fetch(row->owner_node, std::move(nothing)));
+  FetchCall call;
+  call.id = std::move(id);
+  call.incarnation = incarnation;
+  call.wanted.from.offset = watermark;
+  NARAD_CO_TRY(co_await fetch(row->owner_node, kWatermarkPath, std::move(call)));
   co_return ok();
 }
 
@@ -219,13 +226,16 @@ Task<Result<void>> Repairer::open_and_repair(TopicPartition id, Incarnation inca
 void Repairer::add_route(peer::Server& server) {
   server.route(cat("POST ", kFramesPath), peer::Lane::replica,
                [this](peer::Sender sender, http::Request request) {
-                 return serve(std::move(sender), std::move(request));
+                 return respond(find_frames(std::move(sender.node_id), std::move(request.body)));
+               });
+  server.route(cat("POST ", kWatermarkPath), peer::Lane::replica,
+               [this](const peer::Sender&, http::Request request) {
+                 return respond(compare_watermark(std::move(request.body)));
                });
 }
 
-Task<http::Response> Repairer::serve(peer::Sender sender, http::Request request) {
-  const Result<Fetched> frames =
-      co_await find_frames(std::move(sender.node_id), std::move(request.body));
+Task<http::Response> Repairer::respond(Task<Result<Fetched>> finding) {
+  const Result<Fetched> frames = co_await std::move(finding);
   if (!frames)
     co_return http::json_response(wire::status_of(frames.error().code()),
                                   wire::encode_error(frames.error()));
@@ -233,6 +243,31 @@ Task<http::Response> Repairer::serve(peer::Sender sender, http::Request request)
   response.body = encode(frames.value());
   response.content_type = "application/octet-stream";
   co_return response;
+}
+
+// Either replica may be the one that was rolled back. A partition that is opened calls its
+// followers.
+Task<Result<Fetched>> Repairer::compare_watermark(std::string body) {
+  NARAD_CO_TRY(const FetchCall call, decode_fetch_call(body));
+  const Offset reported = call.wanted.from.offset;
+  if (const auto owned = partitions_.find_open(call.id)) {
+    if (owned->role && owned->log->hwm() != reported) owned->role->call_followers();
+    co_return Fetched();
+  }
+  const metastore::ViewPtr state = metastore_.view();
+  const Assignment* row = row_with(*state, call.id, call.incarnation, node_id());
+  const datadir::Disk* disk = row != nullptr && row->owner_node == node_id()
+                                  ? partitions_.data().disk(row->owner_disk)
+                                  : nullptr;
+  if (disk == nullptr) co_return no_replica(node_id(), call.id);
+  auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, call.id)] {
+    return view_of_files(fs, directory);
+  };
+  const auto stored = co_await blocking(env_, "replica watermark", std::move(job));
+  if (!stored || stored.value().hwm != reported) {
+    NARAD_CO_TRY(co_await open(call.id, call.incarnation));
+  }
+  co_return Fetched();
 }
 
 Task<Result<Fetched>> Repairer::find_frames(std::string caller, std::string body) {

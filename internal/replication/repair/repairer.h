@@ -34,6 +34,9 @@ class Repairer {
   // missing.
   Task<Result<void>> open_and_repair(TopicPartition id, Incarnation incarnation,
                                      seglog::LostRange offsets);
+  // Tells the owner this follower's stored high watermark. If its own is another, the owner calls
+  // its followers, which it would not do while the partition is idle. Does nothing on the owner.
+  Task<Result<void>> report_watermark(TopicPartition id, Incarnation incarnation, Offset watermark);
 
  private:
   // The repairs of one partition, which run one at a time.
@@ -54,10 +57,11 @@ class Repairer {
   // Restores some frames of the range. Returns false if no replica that answers has any.
   Task<Result<bool>> restore_some(std::shared_ptr<Partition> log, LogRange damage,
                                   Failures& failures);
-  Task<Result<Fetched>> fetch(std::string node, FetchCall call);
+  Task<Result<Fetched>> fetch(std::string node, std::string_view path, FetchCall call);
   void report_lost(const TopicPartition& id, const LogRange& damage);
-  Task<http::Response> serve(peer::Sender sender, http::Request request);
+  static Task<http::Response> respond(Task<Result<Fetched>> finding);
   Task<Result<Fetched>> find_frames(std::string caller, std::string body);
+  Task<Result<Fetched>> compare_watermark(std::string body);
 
   Env& env_;
   metastore::Proposer& metastore_;

@@ -81,6 +81,7 @@ Task<void> Scrub::check_replica(Replica replica) {
                                              {segment.base, segment.end});
     throttle_.take_now(segment.bytes);
   }
+  (void)co_await repairer_.report_watermark(replica.id, replica.incarnation, view->hwm);
 }
 
 Task<bool> Scrub::is_intact(const Replica& replica, seglog::LogViewPtr view, Offset segment) {

@@ -1,0 +1,116 @@
+#include "internal/replication/hand_overs.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/replication/hand_over_rules.h"
+#include "internal/replication/owner.h"
+#include "pkg/async/timeout.h"
+
+namespace narad::replication {
+namespace {
+
+constexpr Nanos kHandOverLook = std::chrono::milliseconds(500);
+constexpr Nanos kUrgentDelay = std::chrono::seconds(1);
+// Limits the partitions that pause at one time, unless the node stops.
+constexpr std::size_t kOpenHandOversMax = 32;
+constexpr std::size_t kChangesPerEntry = 500;
+// A hand-over fails if the assignment changes meanwhile, so a stop tries more than once.
+constexpr int kStopRounds = 3;
+
+}  // namespace
+
+Task<void> HandOvers::run() {
+  while (!context_.started()) co_await context_.changed.wait();
+  while (!stopping_) {
+    const metastore::Versions versions = context_.metastore.view()->versions;
+    co_await carry_out(take_due(), "another replica is preferred");
+    while (waiting_.empty() && context_.metastore.view()->versions == versions &&
+           !context_.metastore.view()->moves_paused) {
+      co_await context_.changed.wait();
+    }
+    co_await sleep_for(context_.env, kHandOverLook);
+  }
+}
+
+std::vector<HandOvers::Order> HandOvers::take_due() {
+  const metastore::ViewPtr view = context_.metastore.view();
+  const Nanos now = context_.env.clock.mono();
+  const std::map<TopicPartition, Waiting> before = std::exchange(waiting_, {});
+  std::vector<Order> due;
+  std::size_t open = 0;
+  context_.for_each_owned(
+      *view, [&](const std::string& topic, PartitionId p, const Assignment& row) {
+        const std::optional<WantedOwner> wanted = wanted_owner(*view, row);
+        if (!wanted) return;
+        const Nanos delay = wanted->urgent ? kUrgentDelay : context_.options.return_after;
+        if (delay == Nanos(0)) return;
+        const TopicPartition id{topic, p};
+        const auto known = before.find(id);
+        Waiting& waiting = waiting_[id] = {row.changed_at, now};
+        if (known == before.end() || known->second.version != row.changed_at) return;
+        const bool is_due = now - known->second.since >= delay;
+        if (is_due && (!context_.partitions.find_open(id) || ++open <= kOpenHandOversMax)) {
+          due.push_back({id, row.incarnation, {wanted->replica}});
+        } else {
+          waiting.since = known->second.since;
+        }
+      });
+  return due;
+}
+
+Task<void> HandOvers::before_stop() {
+  stopping_ = true;
+  if (!context_.started() || context_.metastore.leader().node.empty()) co_return;
+  (void)co_await finishes_within(context_.env, 2 * context_.options.silence, give_all_away());
+}
+
+Task<void> HandOvers::give_all_away() {
+  for (int round = 0; round < kStopRounds; ++round) {
+    const metastore::ViewPtr view = context_.metastore.view();
+    std::vector<Order> orders;
+    context_.for_each_owned(
+        *view, [&](const std::string& topic, PartitionId p, const Assignment& row) {
+          std::vector<PartitionReplica> successors = successors_of(*view, row);
+          if (!successors.empty())
+            orders.push_back({{topic, p}, row.incarnation, std::move(successors)});
+        });
+    co_await carry_out(std::move(orders), "this node is stopping");
+  }
+}
+
+// A closed partition has no lease and no write in progress, so it needs only the entry.
+Task<void> HandOvers::carry_out(std::vector<Order> orders, std::string_view why) {
+  std::vector<std::shared_ptr<Owner>> owners;
+  std::vector<metastore::ChangeReplicas> entries;
+  for (const Order& order : orders) {
+    if (const auto open = context_.partitions.find_open(order.id)) {
+      const auto owner = std::dynamic_pointer_cast<Owner>(open->role);
+      if (!owner) continue;
+      owner->begin_hand_over(order.successors, stopping_);
+      owners.push_back(owner);
+      continue;
+    }
+    if (entries.empty() || entries.back().changes.size() == kChangesPerEntry)
+      entries.emplace_back();
+    const Row row = context_.row(order.id, order.incarnation);
+    entries.back().changes.push_back(
+        handed_over(order.id, *row, row.min_in_sync, order.successors.front(), stopping_));
+  }
+  for (metastore::ChangeReplicas& entry : entries) {
+    metastore::Command command = std::move(entry);
+    (void)co_await context_.metastore.propose(std::move(command));
+  }
+  for (const std::shared_ptr<Owner>& owner : owners) co_await owner->hand_over_ended();
+
+  std::erase_if(orders, [this](const Order& order) {
+    const Row row = context_.row(order.id, order.incarnation);
+    return !row || row->owner_node == context_.node_id;
+  });
+  if (orders.empty()) co_return;
+  context_.stats.hand_overs += orders.size();
+  NARAD_LOG_INFO(context_.env.log, "partitions handed over to other replicas", {"why", why},
+                 {"partitions", orders.size()}, {"first", to_string(orders.front().id)});
+}
+
+}  // namespace narad::replication
