@@ -47,6 +47,7 @@ class FsckCheck {
   void replica_rotted(const std::string& directory) {
     rotted_copies_.insert(directory + ".quarantine");
   }
+  void stays_damaged(const std::string& path) { rotted_copies_.insert(path); }
   void recovered() { expected_.clear(); }
 
   // ---- checks

@@ -75,6 +75,7 @@ void ReplicaWatch::shown(const metastore::ViewPtr& state) {
     } else if (row.replicas != was->replicas) {
       reach_.hit("replicas: lost disk replaced");
     }
+    if (row.replicas.size() < was->replicas.size()) note_removal(log);
     if (row.in_sync == was->in_sync) return;
     const bool grew = !std::ranges::all_of(
         row.in_sync, [&](const PartitionReplica& member) { return was->is_in_sync(member); });
@@ -84,6 +85,13 @@ void ReplicaWatch::shown(const metastore::ViewPtr& state) {
     }
     check_members(log, Offset(0));
   });
+}
+
+void ReplicaWatch::note_removal(const LogName& log) {
+  for (const auto& [segment, at] : logs_[log].without_records) {
+    const std::pair frame(replica_segment(log, segment), at);
+    if (rotted_.contains(frame)) lasting_rot_.insert(frame);
+  }
 }
 
 void ReplicaWatch::stepped(sim::Machine& machine, storage::Partitions& partitions, bool sees_all) {
@@ -176,6 +184,7 @@ std::string ReplicaWatch::why_lacking(const LogName& log, const PartitionReplica
     const Bytes file = disk.durable_bytes(path).value_or(Bytes{});
     for (const auto& [at, frame] : it->second) {
       if (holds_frame(file, at, frame)) continue;
+      if (at + frame.size() <= file.size() && lasting_rot_.contains({path, at})) continue;
       if (rot_may_remain && at + frame.size() <= file.size() && rotted_.contains({path, at}) &&
           (expires || committed->second.without_records.contains({it->first, at}))) {
         continue;
@@ -233,6 +242,18 @@ std::string ReplicaWatch::why_uncommitted() const {
   return why;
 }
 
+// An owner may close an idle partition whose last records a failing follower did not take. They are
+// not committed, and the follower gets them when the partition is next opened.
+bool ReplicaWatch::ends_like_owner(const LogName& log, const Assignment& row,
+                                   const PartitionReplica& replica) const {
+  const sim::Machine& owner = machine_of(row.owner());
+  const auto own_end = end_of_replica(machine_of(replica).disk(), log);
+  const auto owner_end = end_of_replica(machine_of(row.owner()).disk(), log);
+  if (own_end >= owner_end) return own_end == owner_end;
+  const auto opening = openings_.find({owner.id(), log});
+  return opening != openings_.end() && opening->second.partition.expired();
+}
+
 std::string ReplicaWatch::why_out_of_sync() const {
   std::string why;
   each_log(newest_.get(), [&](const LogName& log, const Topic& topic, const Assignment& row) {
@@ -248,12 +269,24 @@ std::string ReplicaWatch::why_out_of_sync() const {
         why = cat(who, replica.node, " is not in sync");
       } else if (const std::string lack = why_lacking(log, replica, Offset(0)); !lack.empty()) {
         why = who + lack;
-      } else if (end_of_replica(disk, log) != end_of_replica(machine_of(row.owner()).disk(), log)) {
+      } else if (!ends_like_owner(log, row, replica)) {
         why = cat(who, replica.node, " does not end where the owner's log does");
       }
     }
     if (why.empty() && row.in_sync.size() != row.replicas.size()) {
       why = cat(to_string(log.partition), " still lists a lost disk as in sync");
+    }
+  });
+  return why;
+}
+
+std::string ReplicaWatch::why_not_swept() const {
+  std::string why;
+  each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
+    for (sim::Machine* machine : machines_) {
+      if (!row.used || row.disk_on(machine->host()) != nullptr) continue;
+      if (end_of_replica(machine->disk(), log).first.empty()) continue;
+      why = cat(machine->host(), " keeps its former replica of ", to_string(log.partition));
     }
   });
   return why;

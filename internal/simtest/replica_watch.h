@@ -47,6 +47,11 @@ class ReplicaWatch {
   // The frame has rotted on one node. If it holds no record, or its records can expire, the other
   // replicas may have nothing to restore it from in time. A follower then copies it as it is.
   void rotted(const std::string& path, std::uint64_t at) { rotted_.emplace(path, at); }
+  // The segments in which a rotted frame without records may stay: a replica that could have
+  // restored it was replaced first.
+  const std::set<std::pair<std::string, std::uint64_t>>& lasting_rot() const {
+    return lasting_rot_;
+  }
   const std::set<int>& excused() const { return excused_; }
   void healed() {
     excused_.clear();
@@ -65,6 +70,8 @@ class ReplicaWatch {
   std::string why_uncommitted() const;
   // Every replica is in sync, holds every committed frame, and ends where the others do.
   std::string why_out_of_sync() const;
+  // No node keeps the directory of a replica that was removed.
+  std::string why_not_swept() const;
   // Every used partition is owned by its preferred replica.
   std::string why_not_returned() const;
   // Every message that a parent has committed is committed in its children.
@@ -93,6 +100,9 @@ class ReplicaWatch {
   // Records the frames up to the high watermark. Returns the first segment with a new one.
   std::optional<Offset> take_frames(sim::Machine& machine, const storage::OpenPartition& open,
                                     Offset from);
+  void note_removal(const LogName& log);
+  bool ends_like_owner(const LogName& log, const Assignment& row,
+                       const PartitionReplica& replica) const;
   void check_members(const LogName& log, Offset from_segment);
   std::string why_lacking(const LogName& log, const PartitionReplica& replica, Offset from_segment,
                           bool rot_may_remain = false) const;
@@ -107,6 +117,7 @@ class ReplicaWatch {
   std::map<std::pair<int, LogName>, Opening> openings_;
   std::set<int> excused_;
   std::set<std::pair<std::string, std::uint64_t>> rotted_;  // frames, by path and position
+  std::set<std::pair<std::string, std::uint64_t>> lasting_rot_;
   bool reported_ = false;  // a replica that lacks one frame would fail every later check too
 };
 

@@ -139,13 +139,16 @@ bool World::await_replicas() {
     why = replicas_->why_uncommitted();
     if (why.empty()) why = replicas_->why_uncopied();
     if (why.empty()) why = replicas_->why_out_of_sync();
+    if (why.empty()) why = replicas_->why_not_swept();
     if (why.empty() && knobs_.config.replication.return_after != Nanos(0))
       why = replicas_->why_not_returned();
     return why.empty();
   };
   if (sim_.run_until(every(250ms, healed), kHealingMax)) {
     replicas_->healed();
-    if (fsck_) fsck_->recovered();
+    if (!fsck_) return true;
+    fsck_->recovered();
+    for (const auto& [path, at] : replicas_->lasting_rot()) fsck_->stays_damaged(path);
     return true;
   }
   replicas_->check_all();
