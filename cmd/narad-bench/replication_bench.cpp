@@ -6,12 +6,14 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <future>
 #include <stdexcept>
 
 #include "cmd/narad-bench/batches.h"
 #include "cmd/narad-bench/figures.h"
 #include "cmd/narad-bench/flow.h"
+#include "cmd/narad-bench/move_steps.h"
 #include "cmd/narad-bench/outage.h"
 #include "cmd/narad-bench/peers_load.h"
 #include "cmd/narad/e2e/replicas.h"
@@ -23,15 +25,15 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr const char* kUsage = R"(usage: ./dev bench replication [OPTION...] [ROW...]
-rows (default: all): kill hang cut stop idle steady produce baseline
+rows (default: all): kill hang cut stop idle steady produce copy baseline
   --rounds N          runs of each fault, and pairs of runs of each rate (5)
   --idle N            idle partitions in the row idle (10000)
   --steady-seconds N  duration of the row steady (600)
   --baseline PATH     the narad binary that the row baseline compares with
   --check             exit 1 if a target is missed
 )";
-const std::set<std::string> kRows{"kill", "hang",   "cut",     "stop",
-                                  "idle", "steady", "produce", "baseline"};
+const std::set<std::string> kRows{"kill",   "hang",    "cut",  "stop",    "idle",
+                                  "steady", "produce", "copy", "baseline"};
 
 struct Options {
   std::set<std::string> rows;
@@ -190,6 +192,43 @@ void compare(const Setup& measured, const Setup& reference, int batch, std::size
   state("  ratio, highest", percentile(ratios, 1), "x");
 }
 
+// Moves the owner's copy of partition 0 to a node that has none, and returns the seconds it took.
+// Returns once the old copy is deleted, so that its check disturbs no later move.
+double move_owners_copy(Cluster& cluster, const std::string& topic) {
+  const auto has_copy = [&](std::size_t node) {
+    return std::filesystem::exists(
+        cat(cluster.directory(), "/", Cluster::id(node), "/topics/", topic, "/p00000"));
+  };
+  const std::size_t from = owners(cluster, topic).at(0);
+  std::size_t to = 0;
+  while (has_copy(to)) ++to;
+  Http http(cluster.node(to).port());
+  ::sync();
+  const auto begin = Clock::now();
+  await_moved(cluster, http, order(http, topic, 0, to), 600s);
+  const double seconds = seconds_since(begin);
+  if (!soon([&] { return !has_copy(from); }, 600s, 50ms)) fail("an old copy is not deleted");
+  return seconds;
+}
+
+void copy_rates(std::size_t pairs) {
+  constexpr std::uint64_t kMib = 1020;
+  Cluster cluster(4);
+  start(cluster, 3, R"("partitions":1)");
+  require(create_with_copies(cluster, "one", 1, R"("partitions":1)"));
+  for (const char* topic : {"t", "one"}) put(cluster, topic, kMib, owners(cluster, topic).at(0));
+  std::vector<double> single, replica, ratios;
+  for (std::size_t pair = 0; pair < pairs; ++pair) {
+    if (pair % 2 == 0) single.push_back(kMib / move_owners_copy(cluster, "one"));
+    replica.push_back(kMib / move_owners_copy(cluster, "t"));
+    if (pair % 2 == 1) single.push_back(kMib / move_owners_copy(cluster, "one"));
+    ratios.push_back(replica.back() / single.back());
+  }
+  state("move of one copy", percentile(single, 0.5), "MiB/s");
+  state("move of a replica", percentile(replica, 0.5), "MiB/s");
+  report("  ratio, p50", percentile(ratios, 0.5), "x", 0.9);
+}
+
 void bench(const Options& options) {
   const auto wanted = [&](const char* row) {
     return options.rows.empty() || options.rows.contains(row);
@@ -207,6 +246,7 @@ void bench(const Options& options) {
     compare(three, one, 1, options.rounds, 0.6);
     compare(three, one, 100, options.rounds, 0.35);
   }
+  if (wanted("copy")) copy_rates(options.rounds);
   if (!wanted("baseline")) return;
   if (options.baseline.empty()) {
     std::printf("the row baseline is left out: it needs --baseline PATH\n");

@@ -7,6 +7,7 @@
 #include "internal/datadir/disk_contents.h"
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/model/holders.h"
+#include "internal/model/replica_moves.h"
 #include "internal/moves/host/remote_source.h"
 #include "internal/peer/server.h"
 #include "internal/storage/own_disks.h"
@@ -58,7 +59,8 @@ Result<void> measure(FileSystem& fs, const datadir::Disk& disk, const metastore:
     if (a != nullptr && ((a->owner_node == self && a->owner_disk == disk.id) ||
                          has_replica_on(*a, self, disk.id))) {
       ++served;
-    } else if (a != nullptr && a->target_node == self && a->target_disk == disk.id) {
+    } else if (a != nullptr && ((a->target_node == self && a->target_disk == disk.id) ||
+                                uses_disk(*a, {self, disk.id}))) {
       ++report.staged;
     } else {
       count_leftover(fs, disk, partition, state, stuck, report);

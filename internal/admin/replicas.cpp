@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "internal/peer/server.h"
+#include "internal/replication/repair/verifier.h"
 #include "internal/replication/service.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/shorten.h"
@@ -30,11 +31,13 @@ Task<http::Response> serve_waiting(const replication::Service* service, http::Re
 }  // namespace
 
 Replicas::Replicas(Env& env, std::string node_id, metastore::Proposer& metastore,
-                   replication::Service& service, peer::Caller& peers)
+                   replication::Service& service, replica_repair::Verifier& verifier,
+                   peer::Caller& peers)
     : env_(env),
       self_(std::move(node_id)),
       metastore_(metastore),
       service_(service),
+      verifier_(verifier),
       peers_(peers) {}
 
 void Replicas::add_route(peer::Server& server) {
@@ -81,6 +84,10 @@ Task<std::string> Replicas::waiting_at(std::string owner, TopicPartition id) {
                                              kReplicaSurveyDeadline);
   if (!response || response.value().status != 200) co_return std::string();
   co_return shortened(response.value().body, kWaitingBytesMax, "...");
+}
+
+Task<Result<wire::ReplicaComparison>> Replicas::compare(TopicPartition id, std::string page_token) {
+  return verifier_.compare(std::move(id), std::move(page_token));
 }
 
 Task<Result<>> Replicas::promote(metastore::PromoteReplica entry) {

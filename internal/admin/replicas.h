@@ -1,7 +1,7 @@
 #pragma once
 // Replicas implements api::Replicas. It asks the replicas of a partition what they hold, asks the
-// owner why commits wait, and proposes an operator's promotion. Owned by a node with peers; runs on
-// its event loop.
+// owner why commits wait, has the replicas compared, and proposes an operator's promotion. Owned by
+// a node with peers; runs on its event loop.
 #include <string>
 
 #include "internal/api/cluster/replicas.h"
@@ -16,18 +16,23 @@ namespace narad::replication {
 class Service;
 }
 
+namespace narad::replica_repair {
+class Verifier;
+}
+
 namespace narad::admin {
 
 class Replicas final : public api::Replicas {
  public:
   // The references outlive this.
   Replicas(Env& env, std::string node_id, metastore::Proposer& metastore,
-           replication::Service& service, peer::Caller& peers);
+           replication::Service& service, replica_repair::Verifier& verifier, peer::Caller& peers);
 
   // REQUIRES: `server` is not listening yet.
   void add_route(peer::Server& server);
 
   Task<api::ReplicaSurvey> survey(TopicPartition id, Assignment row) override;
+  Task<Result<wire::ReplicaComparison>> compare(TopicPartition id, std::string page_token) override;
   Task<Result<>> promote(metastore::PromoteReplica entry) override;
 
  private:
@@ -39,6 +44,7 @@ class Replicas final : public api::Replicas {
   const std::string self_;
   metastore::Proposer& metastore_;
   replication::Service& service_;
+  replica_repair::Verifier& verifier_;
   peer::Caller& peers_;
 };
 

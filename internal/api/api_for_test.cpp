@@ -65,6 +65,8 @@ Task<Result<Topic>> FakeBroker::alter_topic(std::string name, metastore::TopicPa
   c.incarnation = incarnation_of(name);
   c.retention_ms = patch.retention_ms;
   if (view_->feature_level >= kReplicationFeatureLevel) c.min_in_sync = patch.min_in_sync;
+  if (view_->feature_level >= kReplicaMovesFeatureLevel)
+    c.replication_factor = patch.replication_factor;
   c.visibility_timeout_ms = patch.visibility_timeout_ms;
   c.max_in_flight_per_partition = patch.max_in_flight_per_partition;
   c.max_acked_ahead_per_partition = patch.max_acked_ahead_per_partition;

@@ -260,6 +260,11 @@ Result<PromoteReplicaQuery> parse_promote_replica_query(http::Query query) {
   return out;
 }
 
+Result<std::string> parse_verify_replicas_query(http::Query query) {
+  NARAD_TRY(const auto token, strict_param(query, "page_token"));
+  return token.value_or("");
+}
+
 Result<std::uint64_t> parse_hold_query(http::Query query) {
   NARAD_TRY(const auto text, strict_param(query, "hold_ms"));
   const auto ms = text ? parse_index(*text) : std::nullopt;

@@ -80,6 +80,8 @@ struct PromoteReplicaQuery {
   std::optional<RaftIndex> version;  // of the assignment, from an earlier dry run
 };
 Result<PromoteReplicaQuery> parse_promote_replica_query(http::Query query);
+// Parses `page_token` for a comparison of replicas. Returns "" for the first page.
+Result<std::string> parse_verify_replicas_query(http::Query query);
 
 // Parses `detail`: whether to query the members for their disk usage.
 Result<bool> parse_members_query(http::Query query);

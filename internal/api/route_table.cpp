@@ -125,6 +125,8 @@ std::vector<RouteSpec> route_table(const Options& options) {
        "cluster.partition.reset", kRecoveryFeatureLevel},
       {"POST /v1/cluster/partitions/{topic}/{partition}/promote", promote_replica, json,
        Right::admin, "cluster.partition.promote", kReplicationFeatureLevel},
+      {"POST /v1/cluster/partitions/{topic}/{partition}/verify", verify_replicas, json,
+       Right::admin, "cluster.partition.verify", kReplicaMovesFeatureLevel},
       {"POST /v1/cluster/members/{id}/reset-partitions", reset_member_partitions, json,
        Right::admin, "cluster.member.reset_partitions", kRecoveryFeatureLevel},
       {"GET /v1/cluster/features", get_features, json, Right::any_user},

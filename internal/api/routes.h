@@ -162,6 +162,8 @@ Task<http::Response> rebalance(Context& context, http::Request request);
 Task<http::Response> explain(Context& context, http::Request request);
 // promote_replica.cpp
 Task<http::Response> promote_replica(Context& context, http::Request request);
+// verify_replicas.cpp
+Task<http::Response> verify_replicas(Context& context, http::Request request);
 // reset.cpp
 Task<http::Response> reset_partition(Context& context, http::Request request);
 Task<http::Response> reset_member_partitions(Context& context, http::Request request);

@@ -46,7 +46,7 @@ bool view_differs(const Result<T>& result) {
 // Whether the owner did not answer, and another replica will probably take its place.
 template <class T>
 bool awaits_failover(const metastore::TopicRow& row, const Result<T>& result) {
-  return !result && result.error().code() == Errc::unreachable && row.topic.replication_factor > 1;
+  return !result && result.error().code() == Errc::unreachable && row.topic.replicated();
 }
 
 std::uint32_t owned_by(const metastore::TopicRow& row, const std::string& node) {

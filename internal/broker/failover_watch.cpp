@@ -7,13 +7,13 @@ namespace narad::broker {
 bool FailoverWatch::is_replicated(const std::string& topic) const {
   const metastore::ViewPtr view = metastore_.view();
   const metastore::TopicRow* row = view->topics.find(topic);
-  return row != nullptr && row->topic.replication_factor > 1;
+  return row != nullptr && row->topic.replicated();
 }
 
 // The new owner may learn of the change last, so each node also wakes the polls on other nodes.
 Task<void> FailoverWatch::wake_long_polls() {
   const auto wake = [this](const metastore::TopicRow* before, const metastore::TopicRow* now) {
-    if (before == nullptr || now == nullptr || now->topic.replication_factor == 1) return;
+    if (before == nullptr || now == nullptr || !now->topic.replicated()) return;
     if (!std::ranges::equal(before->assignments, now->assignments, {}, &Assignment::owner_node,
                             &Assignment::owner_node)) {
       partitions_.wake_topic(now->topic.name);

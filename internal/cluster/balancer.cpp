@@ -6,6 +6,7 @@
 #include "internal/cluster/replicas.h"
 #include "internal/metastore/rules/move_blocks.h"
 #include "internal/metastore/rules/plan_rules.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -88,6 +89,8 @@ Task<void> Balancer::wait_for_work(std::uint64_t term) {
     const bool changed =
         view->versions.members != seen_members_ || view->versions.plans != seen_plans_;
     if (more_at_once_ || changed || any_move_ended()) co_return;
+    // A plan that has changed a replication factor is about to name the replicas.
+    if (replicated_topic_changed()) co_return co_await sleep_for(env_, 3 * options_.pause);
     (void)co_await consensus_.changed().wait_for(std::min(next.left(env_), options_.retry));
   }
 }
@@ -95,11 +98,23 @@ Task<void> Balancer::wait_for_work(std::uint64_t term) {
 bool Balancer::any_move_ended() const {
   const metastore::ViewPtr view = consensus_.view();
   if (view->versions.assignments == seen_assignments_) return false;
-  if (healing_) return true;
+  if (replicas_wait_) return true;
   return std::any_of(watched_.begin(), watched_.end(), [&](const MoveInFlight& m) {
     const Assignment* a = view->assignment(m.partition.topic, m.partition.partition);
     return a == nullptr || a->move_id != m.move_id;
   });
+}
+
+bool Balancer::replicated_topic_changed() const {
+  bool changed = false;
+  seen_topics_.diff(consensus_.view()->topics, [&](const auto* before, const auto* now) {
+    const Topic* was = before != nullptr ? &before->topic : nullptr;
+    if (now == nullptr || !now->topic.replicated()) return;
+    changed = changed || was == nullptr ||
+              was->replication_factor != now->topic.replication_factor ||
+              was->partitions != now->topic.partitions;
+  });
+  return changed;
 }
 
 struct Balancer::RequestedPass {
@@ -144,7 +159,8 @@ Task<Result<RebalanceOutcome>> Balancer::pass() {
   seen_assignments_ = consensus_.view()->versions.assignments;
   seen_plans_ = consensus_.view()->versions.plans;
   RebalanceOutcome out;
-  co_await heal_replicas();
+  seen_topics_ = consensus_.view()->topics;
+  co_await move_replicas(out);
   co_await clear_targets(out);
   co_await set_targets(out);
   co_await advance_plans();
@@ -153,12 +169,20 @@ Task<Result<RebalanceOutcome>> Balancer::pass() {
   co_return out;
 }
 
-Task<void> Balancer::clear_targets(RebalanceOutcome& out) {
-  const HeartbeatAge heartbeat_age = [this](const std::string& node) {
+HeartbeatAge Balancer::heartbeat_age() const {
+  return [this](const std::string& node) {
     return leadership_.liveness.heartbeat_age(node, env_.clock.mono());
   };
-  std::vector<metastore::ClearTarget> clears = targets_to_clear(
-      *consensus_.view(), consensus_.raft().configuration, heartbeat_age, options_.targets);
+}
+
+Task<void> Balancer::clear_targets(RebalanceOutcome& out) {
+  return abort_moves(targets_to_clear(*consensus_.view(), consensus_.raft().configuration,
+                                      heartbeat_age(), options_.targets),
+                     out);
+}
+
+Task<void> Balancer::abort_moves(std::vector<metastore::ClearTarget> clears,
+                                 RebalanceOutcome& out) {
   if (clears.empty()) co_return;
   for (metastore::ClearTarget& c : clears) c.now = env_.clock.wall_millis();
   std::vector<metastore::Command> entries(clears.begin(), clears.end());
@@ -184,30 +208,36 @@ Task<void> Balancer::set_targets(RebalanceOutcome& out) {
       with_orders(options_.planner, *view, env_.clock.wall_millis(), options_.hold_aborted);
   MovePlan plan = co_await plan_with_capacities(view, std::move(limits), leadership_.capacities,
                                                 ask_size_, &survey_);
-  for (metastore::SetTarget& m : plan.moves) m.now = env_.clock.wall_millis();
-  out.wanted = plan.wanted;
+  out.wanted += plan.wanted;
   watched_ = moves_under_way(*view);
-  std::vector<metastore::Command> entries(plan.moves.begin(), plan.moves.end());
+  const std::size_t given = co_await start_moves(std::move(plan.moves), out);
+  more_at_once_ = given > 0 && plan.given >= options_.planner.unused_max;
+}
+
+Task<std::size_t> Balancer::start_moves(std::vector<metastore::SetTarget> moves,
+                                        RebalanceOutcome& out) {
+  for (metastore::SetTarget& m : moves) m.now = env_.clock.wall_millis();
+  std::vector<metastore::Command> entries(moves.begin(), moves.end());
   const Results results = co_await propose_all(std::move(entries));
   std::size_t given = 0;
-  for (std::size_t i = 0; i < plan.moves.size(); ++i) {
-    const metastore::SetTarget& move = plan.moves[i];
+  for (std::size_t i = 0; i < moves.size(); ++i) {
+    const metastore::SetTarget& move = moves[i];
     if (!results[i] || !results[i]->done()) continue;
     const TopicPartition tp{move.name, move.partition};
     const Assignment& row = std::get<metastore::AssignmentRow>(results[i]->row).assignment;
     const bool at_once = row.move_id.value() == 0;
     given += at_once ? 1 : 0;
-    out.moves.push_back(
-        {tp, move.owner_node, move.target_node, move.target_disk, move.reason, at_once});
+    const std::string from = row.goal.empty() ? move.owner_node : ends_of(row).from.node;
+    out.moves.push_back({tp, from, move.target_node, move.target_disk, move.reason, at_once});
     if (at_once) continue;
     watched_.push_back({tp, row.move_id, move.owner_node, move.target_node, {}});
-    NARAD_LOG_INFO(env_.log, "partition move planned", {"partition", to_string(tp)},
-                   {"from", move.owner_node}, {"to", move.target_node}, {"reason", move.reason});
+    NARAD_LOG_INFO(env_.log, "partition move planned", {"partition", to_string(tp)}, {"from", from},
+                   {"to", move.target_node}, {"reason", move.reason});
   }
   if (given > 0) {
     NARAD_LOG_INFO(env_.log, "unused partitions reassigned", {"partitions", given});
   }
-  more_at_once_ = given > 0 && plan.given >= options_.planner.unused_max;
+  co_return given;
 }
 
 // Gives the move slots that the planner has left to the queued entries of operators' plans.
@@ -225,14 +255,15 @@ Task<void> Balancer::advance_plans() {
     const auto* row = std::get_if<metastore::AssignmentRow>(&result->row);
     if (row == nullptr) continue;
     const Assignment& a = row->assignment;
-    if (a.target_node.empty()) {
+    if (!a.moving()) {
       more_at_once_ = true;
       continue;
     }
     const TopicPartition& tp = row->partition;
-    watched_.push_back({tp, a.move_id, a.owner_node, a.target_node, {}});
+    const MoveEnds ends = ends_of(a);
+    watched_.push_back({tp, a.move_id, ends.from.node, ends.to.node, {}});
     NARAD_LOG_INFO(env_.log, "partition move planned", {"partition", to_string(tp)},
-                   {"from", a.owner_node}, {"to", a.target_node}, {"reason", metastore::kByPlan});
+                   {"from", ends.from.node}, {"to", ends.to.node}, {"reason", metastore::kByPlan});
   }
 }
 

@@ -1,15 +1,15 @@
 #pragma once
 // The leader's rebalance and decommission loop. It cancels moves whose destination cannot finish
 // them, sets move targets that even out the cluster and empty draining members and disks, starts
-// the queued entries of operators' plans, replaces lost and departing replicas, and marks a drained
+// the queued entries of operators' plans, moves replicas, and marks a drained
 // member as leaving. It never copies data: the destination copies the partition and proposes the
 // flip. Every node has a Balancer on its loop; it is idle unless the node is the leader.
 //
-// The decisions are made in planner.h, targets.h, healing_rules.h and decommission.h, and apply()
+// The decisions are made in planner.h, targets.h, replica_planner.h and decommission.h, and apply()
 // checks each entry again. A pass runs every ten seconds, on gaining leadership, when membership, a
-// plan or a pin changes, and when a move ends. Passes run one at a time, each after a read barrier.
-// The lock that serialises them is also held from the final decommission check until its entry is
-// written, so that no pass gives the member a partition in between.
+// plan, a pin or a replicated topic changes, and when a move ends. Passes run one at a time, each
+// after a read barrier. The lock that serialises them is also held from the final decommission
+// check until its entry is written, so that no pass gives the member a partition in between.
 #include <memory>
 #include <set>
 #include <string>
@@ -18,8 +18,8 @@
 #include "internal/cluster/capacity.h"
 #include "internal/cluster/consensus.h"
 #include "internal/cluster/decommission.h"
-#include "internal/cluster/healing_rules.h"
 #include "internal/cluster/leadership.h"
+#include "internal/cluster/replica_planner.h"
 #include "internal/cluster/targets.h"
 #include "internal/model/operations.h"
 #include "pkg/async/task_group.h"
@@ -59,6 +59,11 @@ class Balancer {
   // Sets the function that fetches partition sizes. Until then, plans are made without sizes.
   void ask_sizes(AskSize ask) { ask_size_ = std::move(ask); }
   SizeSurvey& survey() { return survey_; }
+  // These two change nothing, and work on any node.
+  Absences absences(const metastore::State& state, const HeartbeatAge& heartbeat_age) const;
+  Task<ReplicaPlan> plan_replica_moves(metastore::ViewPtr view, Absences absent,
+                                       Capacities capacities);
+
   // Checks the draining members and takes the next step for one that may leave. The leader's
   // controller calls this every second.
   Task<void> retire();
@@ -76,8 +81,11 @@ class Balancer {
   Task<void> clear_targets(RebalanceOutcome& out);
   Task<void> set_targets(RebalanceOutcome& out);
   Task<void> advance_plans();
-  Task<void> heal_replicas();
-  Task<HealingPlan> plan_healing_with_sizes(metastore::ViewPtr view);
+  Task<void> move_replicas(RebalanceOutcome& out);
+  Task<void> abort_moves(std::vector<metastore::ClearTarget> clears, RebalanceOutcome& out);
+  // Returns the number of partitions that were reassigned without a copy.
+  Task<std::size_t> start_moves(std::vector<metastore::SetTarget> moves, RebalanceOutcome& out);
+  HeartbeatAge heartbeat_age() const;
   // One result per entry, in order; nullopt if the entry was not applied or its outcome is unknown.
   using Results = std::vector<std::optional<metastore::CommandResult>>;
   Task<Results> propose_all(std::vector<metastore::Command> entries);
@@ -86,6 +94,7 @@ class Balancer {
   Task<void> wait_for_work(std::uint64_t term);
   bool leads(std::uint64_t term) const;
   bool any_move_ended() const;
+  bool replicated_topic_changed() const;
   void report_blocked_moves();
   void log_drain_reasons(const DrainVerdict& verdict);
   DrainInputs inputs(const std::string& node) const;
@@ -105,7 +114,8 @@ class Balancer {
   RaftIndex seen_members_{0};          // versions at the start of the last pass
   RaftIndex seen_assignments_{0};
   RaftIndex seen_plans_{0};
-  bool healing_ = false;  // HealingPlan::unfinished of the last pass
+  metastore::RowMap<metastore::TopicRow> seen_topics_;
+  bool replicas_wait_ = false;  // the last pass has left replicas to move
   bool removing_member_ = false;
   std::shared_ptr<RequestedPass> waiting_;  // a requested pass that has not started
   bool more_at_once_ = false;  // the last pass may have left unused partitions to reassign

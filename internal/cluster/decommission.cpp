@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/cluster/targets.h"
+#include "internal/model/feature_level.h"
 #include "internal/model/holders.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
@@ -121,7 +122,7 @@ class DrainCheck {
         cat(id(), " holds ", counted(replicas_, "replica"), " (", first_replica_,
             replicas_ > 1 ? " and more" : "",
             "). Each is removed once its partition has all its copies in sync on other nodes",
-            state_.moves_paused || member_.moves_paused ? pause_or_abort_hint() : ""));
+            pause_or_abort_hint()));
   }
 
   void check_partitions() {
@@ -187,7 +188,7 @@ class DrainCheck {
     }
     for (const TopicPartition& held : held_partitions(state_, member_.last_seen, kHoldAborted)) {
       const Assignment* a = state_.assignment(held.topic, held.partition);
-      if (a == nullptr || a->owner_node != id() || !a->target_node.empty()) continue;
+      if (a == nullptr || a->disk_on(id()) == nullptr || a->moving()) continue;
       return cat("; a move of ", to_string(held),
                  " was aborted, so the planner skips that partition for five minutes: to move it "
                  "now, use narad cluster moves start");
@@ -226,10 +227,21 @@ class DrainCheck {
             "permanently lost"));
   }
 
+  // Whether other nodes have every message that the dead member can have accepted. A topic's
+  // min_in_sync must have been above 1 by the member's last heartbeat.
+  bool all_messages_are_mirrored() const {
+    bool mirrored = state_.topics.size() > 0 && state_.feature_level >= kReplicaMovesFeatureLevel;
+    state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
+      mirrored =
+          mirrored && row->topic.min_in_sync > 1 && row->topic.mirrored_since < member_.stamp;
+    });
+    return mirrored;
+  }
+
   // Checks for messages that the member accepted but has not dispatched to their partitions.
   void check_messages() {
     if (dead()) {
-      if (wal_lost_ || member_.wal_lost) return;
+      if (wal_lost_ || member_.wal_lost || all_messages_are_mirrored()) return;
       add_reason(
           DrainRule::unreachable,
           cat(id(),

@@ -11,9 +11,12 @@
 #include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/plan_rules.h"
 #include "internal/metastore/rules/replica_rules.h"
+#include "internal/model/feature_level.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::cluster {
 namespace {
@@ -58,6 +61,20 @@ std::string cause_of(const State& state, const MovePlan& plan, const Explained& 
   return cat(a.owner_node, " has ", owner.owned, " partitions and its share is ", owner.share);
 }
 
+std::string replicated_text(const State& state, const Assignment& a) {
+  if (a.moving()) {
+    return cat("the replicas are moving to ", joined(nodes_in(a.goal)), " (move ", a.move_id,
+               state.paused(a) ? "); the move is paused" : ")");
+  }
+  if (state.feature_level < kReplicaMovesFeatureLevel)
+    return std::string(metastore::kReplicasNeedUpgrade);
+  if (a.pinned)
+    return "the partition is pinned: a replica moves only if it is lost, or its node or disk is "
+           "drained";
+  return "the leader moves a replica that is lost or drained, and evens out replicas and owners: "
+         "narad cluster rebalance --dry-run shows its next moves";
+}
+
 std::string decision_text(const State& state, const MovePlan& plan, const Explained& e,
                           const Assignment& a) {
   const std::string why = cause_of(state, plan, e, a);
@@ -96,7 +113,7 @@ std::string decision_text(const State& state, const MovePlan& plan, const Explai
                  ", but no eligible member has enough free space for the partition. Free some disk "
                  "space, or add a node");
     case Verdict::replicated:
-      return std::string(metastore::kReplicasCannotMove);
+      return replicated_text(state, a);
     case Verdict::unassigned:
       return "the partition has no owner yet: it is assigned as soon as a live member can take it";
   }
@@ -150,6 +167,7 @@ void add_queued_entry(const State& state, const Assignment& a, const Explained& 
   const auto at = entries.find(e.partition);
   if (at == entries.end()) return;
   const metastore::QueuedEntry& entry = at->second;
+  if (!a.goal.empty() && a.goal.front().node == entry.to) return;
   if (a.target_node == entry.to && (entry.to_disk.empty() || a.target_disk == entry.to_disk))
     return;
   out.queued_plan = entry.plan;
@@ -171,7 +189,8 @@ Explanation explain_partition(const State& state, const MovePlan& plan,
   const Explained& e = decision_for(plan, partition);
   Explanation out;
   out.partition = partition;
-  out.place = {a.owner_node, a.owner_disk, a.target_node, a.target_disk, a.move_id};
+  const PartitionReplica target = ends_of(a).to;
+  out.place = {a.owner_node, a.owner_disk, target.node, target.disk, a.move_id};
   out.used = a.used;
   out.verdict = to_string(e.verdict);
   out.text = decision_text(state, plan, e, a);

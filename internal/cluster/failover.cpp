@@ -44,7 +44,7 @@ bool Failover::any_topic_is_replicated() {
   const metastore::ViewPtr view = consensus_.view();
   if (std::exchange(counted_version_, view->versions.topics) != view->versions.topics) {
     const auto count = [](const metastore::TopicRow* row) -> std::size_t {
-      return row != nullptr && row->topic.replication_factor > 1 ? 1 : 0;
+      return row != nullptr && row->topic.replicated() ? 1 : 0;
     };
     counted_topics_.diff(view->topics, [&](const auto* before, const auto* now) {
       replicated_topics_ = replicated_topics_ + count(now) - count(before);

@@ -37,16 +37,19 @@ bool Heartbeater::hold_changed() const {
   return now.hold_id != reported_.hold_id;
 }
 
-// Sends immediately when the leader changes, because a new leader has no heartbeats yet.
+// Sends immediately when the leader changes, because a new leader has no heartbeats yet. So it does
+// when the feature level rises, because the leader can then store more about this member.
 Task<void> Heartbeater::run() {
   for (;;) {
     const std::string leader = consensus_.leader_node();
+    const std::uint64_t level = consensus_.view()->feature_level;
     due_ = false;
     const bool answered = co_await beat(leader);
     const bool awaited = reported_.hold_id.value() != 0 && !reported_.nothing_left();
     const Nanos pause = answered && !awaited ? options_.every : options_.retry;
     const Deadline next = Deadline::after(env_, pause);
-    while (!next.passed(env_) && consensus_.leader_node() == leader && !hold_changed() && !due_) {
+    while (!next.passed(env_) && consensus_.leader_node() == leader && !hold_changed() && !due_ &&
+           consensus_.view()->feature_level == level) {
       (void)co_await consensus_.changed().wait_for(next.left(env_));
     }
   }

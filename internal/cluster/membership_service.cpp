@@ -41,6 +41,8 @@ bool needs_update(const metastore::State& state, const metastore::Member& m,
   stored.disks = info.disks;
   metastore::set_disk_faults(stored, state, info.disk_faults);
   if (m.disk_paths != stored.disk_paths || m.disk_faults != stored.disk_faults) return true;
+  metastore::set_zone(stored, state, info.zone);
+  if (m.zone != stored.zone) return true;
   if (m.version != stored.version || m.feature_level != stored.feature_level) return true;
   return m.status == metastore::MemberStatus::dead || m.http_addr != info.http_addr ||
          m.cluster_addr != info.cluster_addr || m.boot_id != info.boot_id || m.disks != info.disks;
@@ -136,6 +138,7 @@ Task<Result<metastore::Member>> MembershipService::registered(const wire::Member
   metastore::set_release(entry, *consensus_.view(), info.release);
   metastore::set_disk_paths(entry, *consensus_.view(), info.disk_paths);
   metastore::set_disk_faults(entry, *consensus_.view(), info.disk_faults);
+  metastore::set_zone(entry, *consensus_.view(), info.zone);
   metastore::Command command = std::move(entry);
   NARAD_CO_TRY(auto result,
                metastore::require_done(co_await consensus_.propose(std::move(command))));

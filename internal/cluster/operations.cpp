@@ -7,6 +7,7 @@
 #include "internal/cluster/replicas.h"
 #include "internal/cluster/safe_stop.h"
 #include "internal/metastore/rules/apply.h"
+#include "internal/model/replica_moves.h"
 #include "internal/peer/server.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -281,11 +282,11 @@ Task<void> Operations::clear_moves_of(std::string node, RaftIndex drain_id) {
   view->topics.for_each([&](const metastore::TopicRowPtr& row) {
     for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
       const Assignment& a = row->assignments[p];
-      if (a.owner_node != node || a.target_node.empty() || a.move_id < drain_id) continue;
+      if (!a.moving() || a.move_id < drain_id || ends_of(a).from.node != node) continue;
       const auto* m = view->moves.find(metastore::move_key(a.move_id));
       if (m == nullptr || m->reason != kDraining) continue;  // not started by the drain
-      clears.push_back({row->topic.name, a.incarnation, PartitionId(p), a.target_node, a.move_id,
-                        "drain cancelled", env_.clock.wall_millis()});
+      clears.push_back({row->topic.name, a.incarnation, PartitionId(p), ends_of(a).to.node,
+                        a.move_id, "drain cancelled", env_.clock.wall_millis()});
     }
   });
   for (metastore::ClearTarget& clear : clears) {
@@ -408,8 +409,11 @@ Task<Result<RebalanceOutcome>> Operations::preview_pass() {
   };
   RebalanceOutcome out;
   State after = *view;  // the state once those targets are cleared
-  const auto clears =
+  const ReplicaPlan replicas = co_await balancer_.plan_replica_moves(
+      view, balancer_.absences(*view, heartbeat_age), capacities_of(known));
+  auto clears =
       targets_to_clear(after, consensus_.raft().configuration, heartbeat_age, options_.targets);
+  clears.insert(clears.begin(), replicas.aborts.begin(), replicas.aborts.end());
   for (const metastore::ClearTarget& c : clears) {
     (void)metastore::apply(after, after.applied.next(), c);
     out.cleared.push_back({{c.name, c.partition}, c.target_node, c.reason});
@@ -419,8 +423,19 @@ Task<Result<RebalanceOutcome>> Operations::preview_pass() {
   const MovePlan plan =
       co_await plan_with_capacities(std::make_shared<const State>(after), std::move(limits),
                                     capacities_of(known), ask_size_, &balancer_.survey());
-  out.wanted = plan.wanted;
-  if (plan.wanted == 0) out.obstacle = why_unplanned(plan);
+  out.wanted = plan.wanted + replicas.wanted;
+  if (out.wanted == 0) out.obstacle = why_unplanned(plan);
+  if (out.wanted == 0 && out.obstacle.empty()) out.obstacle = why_unplaced(replicas);
+  for (const metastore::SetTarget& m : replicas.moves) {
+    (void)metastore::apply(after, after.applied.next(), m);
+    const Assignment& a = *after.assignment(m.name, m.partition);
+    out.moves.push_back({{m.name, m.partition},
+                         a.moving() ? ends_of(a).from.node : m.owner_node,
+                         m.target_node,
+                         m.target_disk,
+                         m.reason,
+                         !a.used});
+  }
   for (const metastore::SetTarget& m : plan.moves) {
     const Assignment* a = after.assignment(m.name, m.partition);
     out.moves.push_back({{m.name, m.partition},
@@ -465,7 +480,10 @@ Task<DrainOutlook> Operations::outlook(Drained drained) {
     std::uint64_t& capacity = limits.capacity.try_emplace(disk, free_bytes).first->second;
     capacity = std::min(capacity, free_bytes);
   }
-  co_return outlook_of(after, limits, plan_moves(after, limits), drained);
+  DrainOutlook out = outlook_of(after, limits, plan_moves(after, limits), drained);
+  if (out.obstacle.empty())
+    out.obstacle = why_unplaced(plan_replicas(after, limits, {.replaces_lost = false}));
+  co_return out;
 }
 
 }  // namespace narad::cluster

@@ -92,4 +92,11 @@ std::string why_unplanned(const MovePlan& plan) {
   return hindrances_text(stuck);
 }
 
+std::string why_unplaced(const ReplicaPlan& plan) {
+  if (plan.unplaced == 0) return {};
+  return cat(Tally{plan.unplaced, 0, plan.first_unplaced}.text(),
+             " cannot get a new replica: no node without one has room below "
+             "moves.max_disk_percent; free some space, or add a node");
+}
+
 }  // namespace narad::cluster

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "internal/cluster/planner.h"
+#include "internal/cluster/replica_planner.h"
 #include "internal/model/operations.h"
 
 namespace narad::cluster {
@@ -18,5 +19,8 @@ DrainOutlook outlook_of(const metastore::State& state, const PlannerLimits& limi
 
 // Returns why partitions that should move are not part of the plan, or "" if there are none.
 std::string why_unplanned(const MovePlan& plan);
+
+// Returns which partitions need a replica that no node can take, or an empty string.
+std::string why_unplaced(const ReplicaPlan& plan);
 
 }  // namespace narad::cluster

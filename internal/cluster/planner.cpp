@@ -122,7 +122,8 @@ class Planner {
       if (a.owner_node.empty()) {
         verdict = Verdict::unassigned;
       } else if (a.replicated()) {
-        verdict = Verdict::replicated;
+        const bool held = !limits_.held.empty() && limits_.held.contains(item.partition);
+        verdict = held ? Verdict::held : Verdict::replicated;
       } else if (!a.target_node.empty()) {
         verdict = Verdict::in_flight;
         if (occupies_move_slot(state_, a)) ++in_flight_;

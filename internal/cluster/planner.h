@@ -9,7 +9,7 @@
 // alone. A partition whose owner is dead is not counted, unless the owner is draining and the
 // partition was never used, so that there is nothing to copy. No partition is sent to a disk that
 // lacks the free space for it: the planner picks another partition or another destination.
-// Replicated partitions are neither moved nor counted, so a failover causes no move.
+// Replicated partitions are neither moved nor counted here (replica_planner.h).
 //
 // Among the plans with the fewest moves, it prefers one that keeps related partitions (replicas.h)
 // on different nodes, then one that spreads each topic evenly, and then one that evens out the
@@ -85,7 +85,7 @@ enum class Verdict : std::uint8_t {
   no_receiver,   // no member can receive partitions
   no_room,       // no eligible receiver has enough free space
   unassigned,    // has no owner, so it needs placement (placement.h), not a move
-  replicated,    // has several replicas, which cannot be moved
+  replicated,    // has a list of replicas, so replica_planner.h decides
 };
 std::string_view to_string(Verdict verdict);
 

@@ -4,6 +4,7 @@
 
 #include "internal/metastore/rules/move_rules.h"
 #include "internal/metastore/rules/plan_rules.h"
+#include "internal/model/replica_moves.h"
 
 namespace narad::cluster {
 namespace {
@@ -17,7 +18,7 @@ void for_each_move(const State& state, F visit) {
   state.topics.for_each([&](const metastore::TopicRowPtr& row) {
     for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
       const Assignment& a = row->assignments[p];
-      if (!a.target_node.empty()) visit(TopicPartition{row->topic.name, PartitionId(p)}, a);
+      if (a.moving()) visit(TopicPartition{row->topic.name, PartitionId(p)}, a);
     }
   });
 }
@@ -28,14 +29,10 @@ bool ended_within(const metastore::MoveRecord& move, UnixMillis now, Nanos hold)
   return age < hold_ms && age > -hold_ms;
 }
 
-// Visits the moves that were cleared less than `hold` ago with a reason that starts with `why`.
-template <class F>
-void for_each_cleared(const State& state, std::string_view why, UnixMillis now, Nanos hold,
-                      F visit) {
-  state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
-    const bool so = m->outcome == metastore::MoveOutcome::cleared && m->why.starts_with(why);
-    if (so && ended_within(*m, now, hold)) visit(*m);
-  });
+// Whether the move was cleared less than `hold` ago, with a reason that starts with `why`.
+bool was_cleared(const metastore::MoveRecord& m, std::string_view why, UnixMillis now, Nanos hold) {
+  return m.outcome == metastore::MoveOutcome::cleared && m.why.starts_with(why) &&
+         ended_within(m, now, hold);
 }
 
 bool lost(const State& state, const std::string& node) {
@@ -94,7 +91,8 @@ std::set<std::pair<std::string, std::string>> settling_disks(const State& state,
                                                              Nanos hold) {
   std::set<std::pair<std::string, std::string>> disks;
   for_each_move(state, [&](const TopicPartition&, const Assignment& a) {
-    disks.insert({a.owner_node, a.owner_disk});
+    const PartitionReplica from = ends_of(a).from;
+    disks.insert({from.node, from.disk});
   });
   state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
     if (m->outcome == metastore::MoveOutcome::moved && ended_within(*m, now, hold)) {
@@ -121,6 +119,7 @@ std::vector<metastore::ClearTarget> targets_to_clear(const State& state,
                                                      const TargetRules& rules) {
   std::vector<metastore::ClearTarget> clears;
   for_each_move(state, [&](const TopicPartition& tp, const Assignment& a) {
+    if (a.replicated()) return;  // see replica_planner.h
     const std::string_view why = why_clear(state, configuration, heartbeat_age, rules, a);
     if (why.empty()) return;
     clears.push_back(
@@ -131,16 +130,23 @@ std::vector<metastore::ClearTarget> targets_to_clear(const State& state,
 
 std::set<TopicPartition> held_partitions(const State& state, UnixMillis now, Nanos hold) {
   std::set<TopicPartition> held;
-  for_each_cleared(state, metastore::kAbortedBy, now, hold,
-                   [&](const metastore::MoveRecord& m) { held.insert({m.topic, m.partition}); });
+  // The records are in the order in which their moves began, so a later move ends the hold.
+  state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
+    if (was_cleared(*m, metastore::kAbortedBy, now, hold)) {
+      held.insert({m->topic, m->partition});
+    } else if (!held.empty()) {
+      held.erase({m->topic, m->partition});
+    }
+  });
   return held;
 }
 
 std::set<std::pair<std::string, std::string>> full_disks(const State& state, UnixMillis now,
                                                          Nanos hold) {
   std::set<std::pair<std::string, std::string>> full;
-  for_each_cleared(state, metastore::kTargetFull, now, hold,
-                   [&](const metastore::MoveRecord& m) { full.insert({m.to_node, m.to_disk}); });
+  state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
+    if (was_cleared(*m, metastore::kTargetFull, now, hold)) full.insert({m->to_node, m->to_disk});
+  });
   return full;
 }
 
@@ -168,7 +174,7 @@ PlannerLimits with_orders(PlannerLimits limits, const State& state, UnixMillis n
 }
 
 bool occupies_move_slot(const State& state, const Assignment& move) {
-  return !lost(state, move.owner_node);
+  return !lost(state, move.owner_node) && (!move.replicated() || copies_a_replica(move));
 }
 
 std::size_t free_move_slots(const State& state, std::size_t in_flight_max) {
@@ -182,7 +188,8 @@ std::size_t free_move_slots(const State& state, std::size_t in_flight_max) {
 std::vector<MoveInFlight> moves_under_way(const State& state) {
   std::vector<MoveInFlight> moves;
   for_each_move(state, [&](const TopicPartition& tp, const Assignment& a) {
-    moves.push_back({tp, a.move_id, a.owner_node, a.target_node, metastore::blocks_of(state, a)});
+    const MoveEnds ends = ends_of(a);
+    moves.push_back({tp, a.move_id, ends.from.node, ends.to.node, metastore::blocks_of(state, a)});
   });
   return moves;
 }

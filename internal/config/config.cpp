@@ -91,6 +91,7 @@ class Schema {
     text("cluster.addr", "NARAD_CLUSTER_ADDR", c.cluster.addr);
     text("cluster.advertise_addr", "NARAD_CLUSTER_ADVERTISE_ADDR", c.cluster.advertise_addr);
     text("cluster.node_id", "NARAD_NODE_ID", c.cluster.node_id);
+    text("cluster.zone", "NARAD_CLUSTER_ZONE", c.cluster.zone);
     peers("cluster.peers", "NARAD_CLUSTER_PEERS", c.cluster.peers);
     list("cluster.initial_members", "NARAD_CLUSTER_INITIAL_MEMBERS", c.cluster.initial_members);
     text("cluster.secret_file", "NARAD_CLUSTER_SECRET_FILE", c.cluster.secret_file);

@@ -56,6 +56,7 @@ struct Config {
     std::string addr = ":7943";
     std::string advertise_addr;  // what other nodes dial; empty: this node's entry in `peers`
     std::string node_id;         // empty: node.json, or the host name
+    std::string zone;            // the rack or zone; empty: one of its own
     std::uint64_t raft_snapshot_threshold = 8192;
     Nanos raft_snapshot_interval = std::chrono::seconds(120);
     std::uint64_t raft_trailing_logs = 10'240;

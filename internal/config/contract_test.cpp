@@ -82,6 +82,7 @@ constexpr Row kRows[] = {
     {"http.max_produce_in_flight_per_identity", "NARAD_HTTP_MAX_PRODUCE_IN_FLIGHT_PER_IDENTITY",
      "0"},
     {"cluster.advertise_addr", "NARAD_CLUSTER_ADVERTISE_ADDR", ""},
+    {"cluster.zone", "NARAD_CLUSTER_ZONE", ""},
     {"cluster.raft_snapshot_threshold", "NARAD_CLUSTER_RAFT_SNAPSHOT_THRESHOLD", "8192"},
     {"cluster.raft_snapshot_interval", "NARAD_CLUSTER_RAFT_SNAPSHOT_INTERVAL", "2m0s"},
     {"cluster.raft_trailing_logs", "NARAD_CLUSTER_RAFT_TRAILING_LOGS", "10240"},

@@ -61,6 +61,9 @@ constexpr Meaning kMeanings[] = {
     {"cluster.node_id",
      "This node's id. Required with cluster.peers. Otherwise it defaults to the id in the data "
      "directory, or to the host name at the first start."},
+    {"cluster.zone",
+     "The rack or zone of this node: up to 64 letters, digits, '.', '_' or '-'. Replicas and WAL "
+     "mirrors are spread over zones first. A node without one shares a zone with no other."},
     {"cluster.peers",
      "The nodes to form or join a cluster with, including this one: at least three, or none for a "
      "single node. In the file, a list of objects with id and addr; in the variable, id@host:port "

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "internal/config/names.h"
+#include "internal/model/feature_level.h"
 #include "internal/model/topic.h"
 #include "pkg/base/words.h"
 
@@ -185,6 +186,9 @@ std::vector<std::string> validate(Config& c) {
   require(c.http.tls_cert_file.empty() == c.http.tls_key_file.empty(),
           "http.tls_cert_file and http.tls_key_file: give both or none");
   require(!blank(c.cluster.addr), "cluster.addr: must not be blank");
+  const std::string& zone = c.cluster.zone;
+  require(zone.size() <= kZoneBytesMax && (zone.empty() || validate_topic_name(zone).has_value()),
+          "cluster.zone: must be up to 64 letters, digits, '.', '_' or '-', such as eu-west-1a");
   validate_peers(c, problems);
   validate_addresses(c, problems);
   validate_contract(c, problems);

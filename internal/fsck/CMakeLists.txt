@@ -1,4 +1,4 @@
 narad_directory(DEPS pkg/base pkg/env pkg/json pkg/raft pkg/seglog pkg/sqlite internal/model internal/wire
     internal/delivery internal/ingress internal/datadir internal/raftnode internal/metastore
-    internal/transfer internal/fanout/cursors internal/salvage
+    internal/transfer internal/fanout/cursors internal/salvage internal/replication/mirror
   TEST_DEPS pkg/sim)

@@ -47,6 +47,8 @@ void check_log_start(Unit& unit, UnixMillis now) {
 
 bool holds_data(const Unit& unit) {
   const Counters& counters = unit.report.counters;
+  // A mirror directory is empty whenever all of its records have been dispatched.
+  if (unit.type == Unit::Type::mirror && (unit.named || counters.mirror_files > 0)) return true;
   return unit.type == Unit::Type::metastore || counters.segments + counters.wal_segments > 0 ||
          unit.copy.kind != CopyKind::partition || unit.report.result() != kClean;
 }

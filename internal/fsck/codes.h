@@ -28,6 +28,8 @@ namespace narad::fsck {
   /* The ingress WAL. */                                                                           \
   X(wal_missing) X(wal_checkpoint_missing) X(wal_checkpoint_damaged) X(wal_header_damaged)         \
   X(wal_corrupt) X(wal_refused) X(wal_remark)                                                      \
+  /* Mirror files. */                                                                              \
+  X(mirror_header_damaged) X(mirror_corrupt)                                                       \
   /* The metastore's files. */                                                                     \
   X(metastore_empty) X(metastore_foreign) X(current_missing) X(current_damaged)                    \
   X(raft_log_damaged) X(state_damaged) X(snapshot_damaged)                                         \

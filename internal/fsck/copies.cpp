@@ -257,7 +257,8 @@ class CopyJudge {
 void judge_copies(Survey& survey) {
   for (Unit& unit : survey.units) {
     const CopyKind kind = unit.copy.kind;
-    if (kind == CopyKind::partition || kind == CopyKind::installed) continue;
+    if (kind == CopyKind::partition || kind == CopyKind::installed || kind == CopyKind::incoming)
+      continue;
     CopyJudge(unit, find_owner(survey, unit.copy)).run();
   }
 }

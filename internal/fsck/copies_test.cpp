@@ -491,6 +491,30 @@ TEST(Disks, FurtherDisk_IsFoundGivenInAnyOrderOrUnchecked) {
   EXPECT_EQ(Job(targets, kFull).disks(), 2u);
 }
 
+TEST(Disks, ReplicaMovingToAnotherDiskOfItsNode_IsACopyInProgress) {
+  auto fs = store_with_disk("/data2");
+  copy_files(*fs, "/data2/topics/orders/p00000", *fs, kPartition);
+  put(*fs, "/data/topics/orders/topic.incarnation", "0000000000000abc\n");
+  const auto check_with_goal = [&](const std::string& disk) {
+    const History history = testing::sound_history();
+    metastore::State state = testing::state_after(history, history.size());
+    auto topic = std::make_shared<metastore::TopicRow>(*state.topics.find("orders"));
+    Assignment row = topic->assignments[0];
+    row.replicas = row.in_sync = {{"n1", kDisk1}};
+    row.goal = {{"n1", disk}};
+    row.move_id = row.owner_epoch = state.applied;
+    topic->assignments = {row};
+    state.topics.put(topic);
+    testing::write_metastore(*fs, "n1", history, state, history.size());
+    return check_copies({{fs.get(), "/data"}, {fs.get(), "/data2"}});
+  };
+  const Report moving = check_with_goal(kDisk2);
+  EXPECT_EQ(moving.result(), kClean) << moving.text();
+  EXPECT_THAT(codes(moving, Kind::note), ElementsAre("move_staged"));
+  EXPECT_THAT(moving.json(), HasSubstr(R"("kind":"incoming")"));
+  EXPECT_THAT(codes(check_with_goal(""), Kind::note), ElementsAre("stale_copy"));
+}
+
 // ---- stopping and resuming ------------------------------------------------------------------
 
 // Runs a job that stops as early as it can, and passes its state through the encoding.

@@ -22,10 +22,11 @@ struct Span {
 };
 
 enum class CopyKind : std::uint8_t {
-  partition,              // an ordinary partition directory
-  stale,                  // at a partition's path, on a disk that does not own the partition
-  installed,              // at a partition's path, where a move put it; the flip is not applied
-  staging,                // the staging directory of a move
+  partition,  // an ordinary partition directory
+  stale,      // at a partition's path, on a disk that does not own the partition
+  installed,  // at a partition's path, where a move put it; the flip is not applied
+  incoming,   // at a partition's path, on the disk of its node that a replica is moving to
+  staging,    // the staging directory of a move
   quarantined_partition,  // a partition directory
   quarantined_staging,    // a staging directory
   quarantined_topic,      // one partition of a quarantined topic directory

@@ -26,6 +26,8 @@ void check_unit(Unit& unit, const CheckOptions& options, Worker& worker) {
   const std::string& path = unit.copy.path;
   if (unit.type == Unit::Type::wal) {
     check_wal_files(in, path);
+  } else if (unit.type == Unit::Type::mirror) {
+    check_mirror_files(in, path);
   } else if (unit.type == Unit::Type::metastore) {
     MetastoreView view = check_metastore_files(in, path);
     if (unit.node != nullptr) unit.node->view = std::move(view);

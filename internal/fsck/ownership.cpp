@@ -9,6 +9,7 @@
 #include "internal/fsck/survey.h"
 #include "internal/ingress/ingress.h"
 #include "internal/metastore/state.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
@@ -37,13 +38,25 @@ bool is_on(const Unit& unit, const std::string& node, const std::string& disk) {
   return unit.disk.empty() || unit.disk == (disk.empty() ? unit.node->disks.front().id : disk);
 }
 
+// After a reset, a directory with another log holds records that were given up.
+bool has_current_log(const Assignment& row, const Unit& unit) {
+  return row.log == LogId(0) || unit.copy.log.value_or(row.log) == row.log;
+}
+
 // Whether the unit is the copy of the partition's owner or of a follower.
 bool is_assigned(const State& state, const Unit& unit) {
   const Assignment* row = assignment_of(state, unit);
   const std::string* disk = row != nullptr ? row->disk_on(unit.node->id()) : nullptr;
   if (disk == nullptr || !is_on(unit, unit.node->id(), *disk)) return false;
-  // After a reset, a directory with another log holds records that were given up.
-  return row->log == LogId(0) || unit.copy.log.value_or(row->log) == row->log;
+  return has_current_log(*row, unit);
+}
+
+// Whether the unit is on the disk to which its node is moving a replica.
+bool is_incoming(const State& state, const Unit& unit) {
+  const Assignment* row = assignment_of(state, unit);
+  const PartitionReplica* goal = row != nullptr ? entry_on(row->goal, unit.node->id()) : nullptr;
+  return goal != nullptr && !goal->disk.empty() && goal->disk == unit.disk &&
+         has_current_log(*row, unit);
 }
 
 bool is_owner(const State& state, const Unit& unit) {
@@ -179,6 +192,15 @@ class Cluster {
     }
     Copy& copy = unit.copy;
     const std::string name = to_string(partition_of(unit));
+    if (!always([&](const State& state) { return !is_incoming(state, unit); })) {
+      copy.kind = CopyKind::incoming;
+      unit.report
+          .note(Code::move_staged, copy.path,
+                cat("is a copy in progress: this node's replica of ", name,
+                    " is moving to this disk"))
+          .remedy = "none needed: the node continues the move";
+      return;
+    }
     if (copy.marker && copy.marker->move_id > row->owned_by_move) {
       copy.kind = CopyKind::installed;
       unit.report
@@ -245,7 +267,8 @@ class Cluster {
           "the other away so that its node rejoins";
     } else {
       unit.report.note(Code::two_owners, unit.copy.path, what + "; this node's metastore is behind")
-          .remedy = "none needed: the node catches up before it commits a record";
+          .remedy =
+          "none needed: the node catches up before it commits a record, unless it was removed";
     }
   }
 

@@ -65,6 +65,7 @@ void report_hidden_error(Context& in, const std::string& where);
 // kind and whatever the location shows. Returns false if the directory holds no log.
 bool check_copy_files(Context& in, Copy& copy);
 void check_wal_files(Context& in, const std::string& directory);
+void check_mirror_files(Context& in, const std::string& directory);
 
 // What a node's metastore says. The node may have acted on any entry of its log, and the entries
 // above `committed` may or may not be committed.

@@ -5,6 +5,7 @@
 #include "internal/datadir/quarantine_note.h"
 #include "internal/fsck/survey.h"
 #include "internal/salvage/copy.h"
+#include "internal/salvage/mirror_reader.h"
 #include "internal/salvage/wal_reader.h"
 #include "internal/transfer/staging_rules.h"
 #include "pkg/base/text.h"
@@ -58,6 +59,7 @@ Content recognise(std::string_view name, const std::vector<std::string>& entries
   if (has(datadir::kLockName) && !any(in_use)) return Content::data_dir;
   if (salvage::is_wal(entries)) return Content::wal;
   if (salvage::is_copy(entries)) return Content::copy;
+  if (salvage::is_mirror(name, entries)) return Content::mirror;
   if (has(datadir::kIncarnationName) ||
       any([](const std::string& entry) { return partition_in_name(entry).has_value(); })) {
     return Content::topic;

@@ -83,8 +83,10 @@ void suggest_repairs(Survey& survey) {
   for (Unit& unit : survey.units) {
     if (unit.node != nullptr) suggest(unit.report, operands_of(*unit.node));
     if (!unit.data_dir.empty()) suggest(unit.report, shell_path(unit.data_dir));
-    if (unit.copy.replicated && unit.copy.kind == CopyKind::partition)
+    const CopyKind kind = unit.copy.kind;
+    if ((unit.copy.replicated && kind == CopyKind::partition) || kind == CopyKind::incoming) {
       refer_to_replicas(unit.report);
+    }
   }
 }
 

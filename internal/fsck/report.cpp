@@ -48,7 +48,9 @@ constexpr std::pair<std::string_view, std::uint64_t Counters::*> kCounters[] = {
     {"segments_resumed", &Counters::segments_resumed},
     {"wal_segments", &Counters::wal_segments},
     {"wal_records", &Counters::wal_records},
-    {"wal_records_pending", &Counters::wal_records_pending}};
+    {"wal_records_pending", &Counters::wal_records_pending},
+    {"mirror_files", &Counters::mirror_files},
+    {"mirror_records", &Counters::mirror_records}};
 
 }  // namespace
 
@@ -139,6 +141,10 @@ std::string Report::text() const {
   if (counters.wal_segments > 0) {
     checked += cat(" with ", counted_with_commas(counters.wal_records, "intact record"), ", ",
                    counters.wal_records_pending, " of them not yet dispatched");
+  }
+  if (counters.mirror_files > 0) {
+    checked += cat(", ", counted_with_commas(counters.mirror_files, "mirror file"), " with ",
+                   counted_with_commas(counters.mirror_records, "intact record"));
   }
   return cat(out, "checked: ", checked, "; ", counted_with_commas(counters.files, "file"), ", ",
              format_bytes(counters.bytes_read), " read\n", verdict(), "\n");

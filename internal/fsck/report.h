@@ -57,6 +57,8 @@ struct Counters {
   std::uint64_t wal_segments = 0;
   std::uint64_t wal_records = 0;          // intact
   std::uint64_t wal_records_pending = 0;  // intact and not yet dispatched
+  std::uint64_t mirror_files = 0;
+  std::uint64_t mirror_records = 0;  // intact; one that is stored twice counts twice
 };
 
 class Report {

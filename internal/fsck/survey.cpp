@@ -259,7 +259,7 @@ class Surveyor {
     survey_.report
         .unchecked(Code::unrecognised, target.path,
                    "is not a data directory of Narad (no node.json, no topics), nor a topic, a "
-                   "partition, a copy of one, a metastore or an ingress WAL")
+                   "partition, a copy of one, a mirror, a metastore or an ingress WAL")
         .remedy = example.empty() ? "check the path, and that its volume is mounted"
                                   : cat("give a directory inside it, such as ", example);
   }
@@ -288,6 +288,9 @@ class Surveyor {
     walk.like().disk = id;
     walk.disk(target.path, target.names);
     if (has_name(target.names, datadir::kIngressName)) walk.store(Unit::Type::wal, wal);
+    if (has_name(target.names, datadir::kMirrorName)) {
+      walk.store(Unit::Type::mirror, join_path(target.path, datadir::kMirrorName));
+    }
     if (node->has_metastore) walk.store(Unit::Type::metastore, metastore);
     report_hidden_error(in, target.path);
     survey_.nodes.push_back(std::move(node));
@@ -381,6 +384,7 @@ class Surveyor {
     // A node does not write to the records of a quarantined copy, so it may go on running.
     if (disk.empty() || quarantined || lock_for_check(walk.in(), survey_, fs, disk)) {
       if (target.content == Content::wal) walk.store(Unit::Type::wal, target.path);
+      if (target.content == Content::mirror) walk.store(Unit::Type::mirror, target.path);
       if (target.content == Content::metastore) walk.store(Unit::Type::metastore, target.path);
       if (target.content == Content::topic) walk.topic(target.path, target.names, quarantined);
       if (target.content == Content::copy) walk.copy(target.path, kind);

@@ -31,7 +31,7 @@ struct NodeData {
 
 // A directory whose contents must be read.
 struct Unit {
-  enum class Type : std::uint8_t { copy, wal, metastore };
+  enum class Type : std::uint8_t { copy, wal, mirror, metastore };
   Type type = Type::copy;
   FileSystem* fs = nullptr;
   Copy copy;  // `path` is set for every type
@@ -73,7 +73,7 @@ Survey survey_targets(const std::vector<Target>& targets, const CheckOptions& op
 
 // ---- recognise.cpp
 
-enum class Content : std::uint8_t { unknown, data_dir, disk, wal, metastore, copy, topic };
+enum class Content : std::uint8_t { unknown, data_dir, disk, wal, mirror, metastore, copy, topic };
 // Decides what a directory is from its entries. Its own name counts only if they say nothing.
 Content recognise(std::string_view name, const std::vector<std::string>& entries);
 // Returns the kind of a directory that is Content::copy, wherever it lies.
@@ -108,7 +108,7 @@ std::optional<Incarnation> check_incarnation(Context& in, const std::string& top
 // ---- the last step, after all units have been checked
 
 // Compares each node's files with each other, and the metastores with the directories. Sets
-// Unit::owned, and the kinds of stale and installed copies (ownership.cpp).
+// Unit::owned, and the kinds of stale, installed and incoming copies (ownership.cpp).
 void check_ownership(Survey& survey, const CheckOptions& options);
 // Adds a finding to `unit` if its committed frames differ from those of `other`. Both are in-sync
 // replicas of one partition. It is only a note after an operator's promotion (replicas.cpp).

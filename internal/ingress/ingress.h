@@ -103,9 +103,8 @@ class Ingress {
   // Makes the message durable, here and on its mirrors, and returns its sequence. Once the record
   // is staged, cancelling the caller does not end the wait for the local sync. Errors:
   //   unavailable                  certainly not accepted
-  //   unknown_outcome              a failed write could not be rolled back, or a mirror may have
-  //   the
-  //                                record, or too few mirrors have it; may still be delivered
+  //   unknown_outcome              a failed write could not be rolled back, or too few mirrors
+  //                                have confirmed the record; it may still be delivered
   //   too_large, invalid_argument  the message can never be accepted
   Task<Result<Sequence>> accept(MessagePtr message);
   // Accepts all of the messages or none, with one sync. Returns the first one's sequence; the

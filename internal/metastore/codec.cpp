@@ -67,6 +67,9 @@ void describe(C& row, F& f) {
   f.later_hex("dead_letter_incarnation", t.dead_letter_incarnation);
   f.later("replication_factor", t.replication_factor, 1);
   f.later("min_in_sync", t.min_in_sync, 1);
+  f.later("pending_min_in_sync", t.pending_min_in_sync);
+  f.later("mirrored_since", t.mirrored_since);
+  f.later("was_replicated", t.was_replicated);
   f("changed_at", row.changed_at);
 }
 
@@ -93,6 +96,8 @@ void describe(C& a, F& f) {
   f.later_objects("in_sync", a.in_sync);
   f.later("owner_epoch", a.owner_epoch);
   f.later("promoted_epoch", a.promoted_epoch);
+  f.later_objects("goal", a.goal);
+  f.later("adding", a.adding);
   f("changed_at", a.changed_at);
 }
 
@@ -128,6 +133,7 @@ void describe(C& m, F& f) {
   f.later("draining_disks", m.draining_disks);
   f.later("disk_paths", m.disk_paths);
   f.later("disk_faults", m.disk_faults);
+  f.later("zone", m.zone);
   f("changed_at", m.changed_at);
 }
 
@@ -154,6 +160,8 @@ void describe(C& m, F& f) {
   f("started_ms", m.started);
   f("ended_ms", m.ended);
   f("receipt", m.receipt);
+  f.later("from_replicas", m.from_replicas);
+  f.later("to_replicas", m.to_replicas);
 }
 
 template <Described<Tombstone> C, class F>

@@ -141,6 +141,7 @@ void describe(C& c, F& f) {
   f("reason", c.reason);
   f.later("now_ms", c.now);
   f.later("max_bytes_per_second", c.max_bytes_per_second);
+  f.later_objects("replicas", c.replicas);
 }
 
 template <Described<ArmFreeze> C, class F>
@@ -204,6 +205,7 @@ void describe(C& c, F& f) {
 template <Described<ChangeReplicas> C, class F>
 void describe(C& c, F& f) {
   f.objects("changes", c.changes);
+  f.later("now_ms", c.now);
 }
 
 template <Described<PromoteReplica> C, class F>
@@ -320,6 +322,7 @@ void describe(C& c, F& f) {
   f("partitions", c.partitions);
   describe(c.retries, f);
   f("min_in_sync", c.min_in_sync);
+  f("replication_factor", c.replication_factor);
 }
 
 template <Described<DeleteTopic> C, class F>
@@ -369,6 +372,7 @@ void describe(C& c, F& f) {
   f.later("feature_level", c.feature_level);
   f.later("disk_paths", c.disk_paths);
   f.later("disk_faults", c.disk_faults);
+  f.later("zone", c.zone);
 }
 
 template <Described<SetDiskDraining> C, class F>

@@ -71,6 +71,9 @@ struct UpdateTopic {
   // 0 sets the default. It can rise only while every partition has that many replicas in sync.
   // Needs feature level 7.
   std::optional<std::uint32_t> min_in_sync = {};
+  // The leader then moves the replicas. A higher min_in_sync waits for them, as
+  // Topic::pending_min_in_sync. If the topic had one copy, its moves end. Needs feature level 8.
+  std::optional<std::uint32_t> replication_factor = {};
 };
 
 struct DeleteTopic {
@@ -174,6 +177,7 @@ struct RegisterMember {
   std::vector<std::string> disk_paths = {};
   // The fault of each disk, or none. Needs feature level 6; see set_disk_faults() in features.h.
   std::vector<std::string> disk_faults = {};
+  std::string zone = {};  // needs feature level 8; see set_zone() in features.h
 };
 
 // Records a heartbeat for each live member in `ids`. Dead and unknown members are ignored.
@@ -255,8 +259,10 @@ struct DeleteUser {
 // Starts a move to another (node, disk). The index of this entry is the move's id. The owner and
 // the current move (0: none) must be as given, and the target must be able to receive partitions
 // (Member::receives()). A running move is replaced, and its freeze ends. A partition that was never
-// used is given to the target immediately, because there is nothing to copy. Refused for a
-// replicated partition.
+// used is given to the target immediately, because there is nothing to copy.
+//
+// A replicated partition moves to `replicas` instead (replica_move_rules.h), and the target is
+// ignored. That needs feature level 8.
 struct SetTarget {
   std::string name;
   Incarnation incarnation{0};
@@ -269,6 +275,8 @@ struct SetTarget {
   UnixMillis now{0};   // by the proposer's clock, for the history
   // This move's own rate limit: at least kMoveRateMin, or 0 for none.
   std::uint64_t max_bytes_per_second = 0;
+  // In order of preference. A replica without a disk stays on its present one.
+  std::vector<PartitionReplica> replicas = {};
 };
 
 // Increments the freeze epoch and marks it armed. The source proposes this before it freezes the
@@ -319,7 +327,8 @@ struct ForcePromote {
 };
 
 // Ends a move without a flip, for example because an operator aborted it or its target is gone. The
-// target and move must be as given. The owner does not change, so no data is put at risk.
+// target and move must be as given. The owner does not change, so no data is put at risk. A move
+// of replicas is named by its id alone, and loses the replicas that it has added.
 struct ClearTarget {
   std::string name;
   Incarnation incarnation{0};

@@ -330,6 +330,7 @@ void Metastore::Impl::in_contact(std::uint64_t epoch, Nanos asked_at) {
 
 bool Metastore::Impl::caught_up() const {
   if (contact_epoch != leader_epoch || leader_node.empty()) return false;
+  if (raft->leader_node() != leader_node) return false;  // status_changed() is yet to run
   if (raft->alone()) return true;
   return env.clock.mono() - contact_at < options.raft.tick * kLapseTicks;
 }

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "internal/model/replica_moves.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::metastore {
 namespace {
@@ -32,9 +34,9 @@ StartAnswer answer_from(StartVerdict verdict) {
 
 StartAnswer begun(const Assignment& before, const Assignment& now) {
   StartAnswer answer;
-  const bool moves = !now.target_node.empty();
+  const bool moves = now.moving();
   answer.outcome = moves || before.used ? StartOutcome::started : StartOutcome::given;
-  answer.move_id = moves ? now.move_id : now.owned_by_move;
+  answer.move_id = moves ? now.move_id : now.replicated() ? now.changed_at : now.owned_by_move;
   answer.before = before;
   answer.now = now;
   return answer;
@@ -48,14 +50,16 @@ StartAnswer overtaken(const State& state, const MoveRequest& request, const Assi
   const bool again = verdict.decision == StartDecision::start;
   StartAnswer answer = answer_from(std::move(verdict));
   if (!again) return answer;
-  const std::string target = answer.now.target_node.empty()
+  const std::string target = !answer.now.moving()
                                  ? std::string("and is not moving")
-                                 : cat("and is moving to ", answer.now.target_node);
+                                 : cat("and is moving to ", ends_of(answer.now).to.node);
   answer.refusal = {
       Errc::conflict, other_owner ? "owner_changed" : "move_changed",
       cat(to_string(request.partition), " changed while the request was in progress: it is on ",
           answer.now.owner_node, ' ', target, ". Repeat the request if it should still move to ",
-          request.to.empty() ? cat("disk ", request.disk) : request.to)};
+          !request.replicas.empty() ? joined(request.replicas)
+          : request.to.empty()      ? cat("disk ", request.disk)
+                                    : request.to)};
   return answer;
 }
 
@@ -102,7 +106,7 @@ std::optional<Result<AbortAnswer>> read_back(const State& state, const TopicPart
     }
     case AbortStatus::moved:
       return not_aborted("already_moved",
-                         cat("the move of ", name, " to ", read.target_node,
+                         cat("the move of ", name, " to ", ends_of(read).to.node,
                              " was not aborted: the ownership has changed, and the owner is ",
                              now.owner_node, " since move ", now.owned_by_move),
                          read, now);
@@ -110,7 +114,7 @@ std::optional<Result<AbortAnswer>> read_back(const State& state, const TopicPart
       return not_aborted(
           "set_again",
           cat("move ", read.move_id, " of ", name, " has ended, and a new move ", now.move_id,
-              " is taking the partition to ", now.target_node, " again"),
+              " is taking the partition to ", ends_of(now).to.node, " again"),
           read, now);
     case AbortStatus::gone:
       return Result<AbortAnswer>(Error(
@@ -239,7 +243,7 @@ PauseAnswer pause_answer_from(const State& state, const PauseRequest& request,
   answer.refusal = {
       Errc::conflict, "move_changed",
       cat("another move of ", to_string(*request.partition), " began in the meantime: move ",
-          verdict.row.move_id, " to ", verdict.row.target_node)};
+          verdict.row.move_id, " to ", ends_of(verdict.row).to.node)};
   return answer;
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "internal/model/names.h"
+#include "internal/model/topic.h"
 #include "pkg/base/ids.h"
 
 namespace narad::metastore {
@@ -22,6 +23,10 @@ struct PlanEntry {
   std::string from_node{};
   std::string from_disk{};
   bool was_pinned = false;
+  // The further replicas of a replicated partition, in order of preference: where the plan puts
+  // them, and where they were. They need feature level 8.
+  std::vector<PartitionReplica> to_followers{};
+  std::vector<PartitionReplica> from_followers{};
   friend bool operator==(const PlanEntry&, const PlanEntry&) = default;
 };
 
@@ -64,6 +69,7 @@ struct StartPlanEntry {
   RaftIndex move_id{0};
   std::string target_disk;
   UnixMillis now{0};
+  std::vector<PartitionReplica> replicas{};  // the entry's, with a disk for each new one
 };
 
 // Ends those of the entries that are still open, and stops the plan's moves of them.

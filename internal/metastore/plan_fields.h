@@ -18,6 +18,8 @@ void describe(C& e, F& f) {
   f.later("from", e.from_node);
   f.later("from_disk", e.from_disk);
   f.later("was_pinned", e.was_pinned);
+  f.later_objects("to_followers", e.to_followers);
+  f.later_objects("from_followers", e.from_followers);
 }
 
 template <Described<PlanHeader> C, class F>
@@ -55,6 +57,7 @@ void describe(C& c, F& f) {
   f("move_id", c.move_id);
   f("target_disk", c.target_disk);
   f("now_ms", c.now);
+  f.later_objects("replicas", c.replicas);
 }
 
 template <Described<EndPlanEntries> C, class F>

@@ -88,8 +88,26 @@ const PlanRow* plan_to_queue(const State& state) {
   return nullptr;
 }
 
-bool is_destination(const PlanEntry& entry, std::string_view node, std::string_view disk) {
-  return node == entry.to_node && (entry.to_disk.empty() || disk == entry.to_disk);
+ReplicaList destinations_of(const PlanEntry& entry) {
+  ReplicaList places = entry.to_followers;
+  places.insert(places.begin(), {entry.to_node, entry.to_disk});
+  return places;
+}
+
+ReplicaList origins_of(const PlanEntry& entry) {
+  ReplicaList places = entry.from_followers;
+  places.insert(places.begin(), {entry.from_node, entry.from_disk});
+  return places;
+}
+
+bool is_in_place(const PlanEntry& entry, const Assignment& a) {
+  if (a.replicated()) return satisfies(original_replicas(a), destinations_of(entry));
+  return entry.to_followers.empty() && a.owner_node == entry.to_node &&
+         (entry.to_disk.empty() || a.owner_disk == entry.to_disk);
+}
+
+bool is_heading_there(const PlanEntry& entry, const Assignment& a) {
+  return a.moving() && satisfies(planned_replicas(a), destinations_of(entry));
 }
 
 const Assignment* AssignmentFinder::find(std::string_view topic, PartitionId partition) {
@@ -111,7 +129,7 @@ void check_plans(const State& state) {
   state.topics.for_each([&](const TopicRowPtr& row) {
     for (const Assignment& a : row->assignments) {
       if (a.plan != RaftIndex(0)) ++open[a.plan];
-      if (a.pin_on_arrival) NARAD_ASSERT(!a.target_node.empty(), row->topic.name);
+      if (a.pin_on_arrival) NARAD_ASSERT(a.moving(), row->topic.name);
     }
   });
   std::size_t parts = 0;

@@ -17,6 +17,7 @@
 
 #include "internal/metastore/plan_commands.h"
 #include "internal/metastore/state.h"
+#include "internal/model/replica_moves.h"
 
 namespace narad::metastore {
 
@@ -111,8 +112,13 @@ std::vector<const PlanRow*> running_plans(const State& state);
 // Returns the running plan whose part must be queued next, or null if all parts are queued.
 const PlanRow* plan_to_queue(const State& state);
 
-// Whether the node and disk satisfy the entry.
-bool is_destination(const PlanEntry& entry, std::string_view node, std::string_view disk);
+// Return where the entry puts the partition's copies, and where they were.
+ReplicaList destinations_of(const PlanEntry& entry);
+ReplicaList origins_of(const PlanEntry& entry);
+
+// Whether the partition's copies are where the entry puts them, and whether its move leads there.
+bool is_in_place(const PlanEntry& entry, const Assignment& assignment);
+bool is_heading_there(const PlanEntry& entry, const Assignment& assignment);
 
 // Looks up assignments, and is fast for consecutive partitions of one topic.
 class AssignmentFinder {

@@ -15,10 +15,11 @@ namespace narad::metastore {
 //   `replicas`;
 // - a new owner and each new replica are on a disk that their member has;
 // - the in-sync set gains members only within an epoch. A partition that was never used has no
-//   records, so it may gain them, and change its owner, in any way.
+//   records, so it may gain them, and change its owner, in any way. The owner may also take its
+//   place in the set with it to the disk that Assignment::goal names.
 // A change of the owner or of `replicas` begins a new epoch, and so does `new_epoch`. A change of
 // the owner also sets Assignment::owned_by_move. A change that alters nothing still raises the
-// version, which makes earlier proposals fail.
+// version, which makes earlier proposals fail. A change that reaches the goal of a move ends it.
 struct ReplicaChange {
   std::string name;
   Incarnation incarnation{0};
@@ -40,6 +41,7 @@ inline ReplicaChange unchanged_replicas(const TopicPartition& id, const Assignme
 // applied, and otherwise the first refusal. The result of a single change carries its assignment.
 struct ChangeReplicas {
   std::vector<ReplicaChange> changes;
+  UnixMillis now{0};  // for the history of the moves that end; needs feature level 8
 };
 
 // An operator's promotion, which may lose records. The replica on `node` takes the owner's place in

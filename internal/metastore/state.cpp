@@ -7,6 +7,7 @@
 #include "internal/metastore/rules/fanout_rules.h"
 #include "internal/metastore/rules/replica_rules.h"
 #include "internal/metastore/rules/retry_rules.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -60,10 +61,17 @@ std::optional<std::pair<std::string, Incarnation>> parse_deleted_id(std::string_
   return std::pair(std::string(id.substr(0, at)), Incarnation(*bits));
 }
 
+bool State::restores_a_copy(const Assignment& move) const {
+  return !move.goal.empty() && std::ranges::any_of(move.replicas, [&](const PartitionReplica& r) {
+    return entry_on(move.goal, r.node) == nullptr && !can_hold(r) && !is_adding(move, r.node);
+  });
+}
+
 bool State::paused(const Assignment& move) const {
-  if (move.target_node.empty()) return false;
-  if (move.paused || moves_paused) return true;
-  for (const std::string* node : {&move.owner_node, &move.target_node}) {
+  if (!move.moving() || move.paused || restores_a_copy(move)) return move.paused;
+  if (moves_paused) return true;
+  const MoveEnds ends = ends_of(move);
+  for (const std::string* node : {&ends.from.node, &ends.to.node}) {
     const Member* member = members.find(*node);
     if (member != nullptr && member->moves_paused) return true;
   }
@@ -195,11 +203,11 @@ void check_topic(const State& state, const TopicRow& row) {
     NARAD_ASSERT(a.changed_at <= row.changed_at, t.name);
     NARAD_ASSERT(a.owner_node.empty() == a.owner_disk.empty(), t.name);
     if (a.owner_node.empty()) NARAD_ASSERT(!a.used, t.name);
-    // A target and its move id are set and cleared together.
-    NARAD_ASSERT(a.target_node.empty() == (a.move_id.value() == 0), t.name);
-    if (a.freeze_armed || a.paused || a.move_rate != 0)
-      NARAD_ASSERT(!a.target_node.empty(), t.name);
-    if (!a.target_node.empty()) {
+    // A destination and its move id are set and cleared together.
+    NARAD_ASSERT(a.moving() == (!a.target_node.empty() || !a.goal.empty()), t.name);
+    if (a.paused || a.move_rate != 0) NARAD_ASSERT(a.moving(), t.name);
+    if (a.freeze_armed) NARAD_ASSERT(!a.target_node.empty(), t.name);
+    if (a.moving()) {
       NARAD_ASSERT(a.used, t.name);  // an unused partition is reassigned without a move
       NARAD_ASSERT(a.target_node != a.owner_node || a.target_disk != a.owner_disk, t.name);
     }

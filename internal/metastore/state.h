@@ -76,6 +76,9 @@ struct Member {
   // The fault of each of `disks` (model/disk_fault.h), in the same order, or empty if none has one.
   // Stored from feature level 6 on.
   std::vector<std::string> disk_faults = {};
+  // Its rack or zone; stored from feature level 8 on. A member without one shares a zone with no
+  // other.
+  std::string zone = {};
 
   std::string_view key() const { return id; }
   bool held() const { return hold_id.value() != 0; }
@@ -157,6 +160,9 @@ struct MoveRecord {
   UnixMillis started{0};  // by the proposer's clock; 0: an older release
   UnixMillis ended{0};
   std::string receipt;  // JSON, as the destination gave it
+  // The nodes of all replicas before and after; empty for a partition with one copy.
+  std::vector<std::string> from_replicas = {};
+  std::vector<std::string> to_replicas = {};
   std::string_view key() const { return id; }
   friend bool operator==(const MoveRecord&, const MoveRecord&) = default;
 };
@@ -231,6 +237,9 @@ struct State {
   bool has_disk(const PartitionReplica& replica) const;
   // Whether, in addition, the member is alive and no fault keeps the disk from holding a replica.
   bool can_hold(const PartitionReplica& replica) const;
+  // Whether the move in progress replaces a replica that cannot work. Such a move restores a copy,
+  // so only its own pause applies to it.
+  bool restores_a_copy(const Assignment& move) const;
   // Whether this incarnation of the topic is known to have been deleted, which is permanent.
   bool was_deleted(std::string_view topic, Incarnation incarnation) const;
 };

@@ -63,8 +63,11 @@ Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch
   c.max_acked_ahead_per_partition = patch.max_acked_ahead_per_partition;
   c.partitions = patch.partitions;
   c.retries = std::move(patch.retries);
-  if (row->topic.replication_factor > 1 || patch.min_in_sync > 1u)
+  // A topic that keeps one copy needs no feature level.
+  if (row->topic.replicated() || patch.min_in_sync > 1u || patch.replication_factor > 1u) {
     c.min_in_sync = patch.min_in_sync;
+    c.replication_factor = patch.replication_factor;
+  }
   Command command = std::move(c);
   co_return co_await topic_after(proposer, std::move(command));
 }

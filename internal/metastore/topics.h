@@ -34,6 +34,7 @@ struct TopicPatch {
   std::optional<std::uint32_t> partitions;  // must exceed the current count
   RetryPatch retries = {};
   std::optional<std::uint32_t> min_in_sync = {};  // see UpdateTopic
+  std::optional<std::uint32_t> replication_factor = {};
 };
 
 // Returns the command that creates the topic, with a random incarnation and the current time.

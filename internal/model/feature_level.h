@@ -10,6 +10,7 @@
 //   5  retries and dead letters, strict schemas, and keys that are not UTF-8
 //   6  the faults of each member's disks, and the record of where retention has cut a log
 //   7  replicated partitions and mirrored ingress WALs
+//   8  moves of replicas, changes of the replication factor, and zones
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -24,8 +25,10 @@ inline constexpr std::uint64_t kClientsFeatureLevel = 5;
 inline constexpr std::uint64_t kDiskFaultsFeatureLevel = 6;
 inline constexpr std::uint64_t kLogStartFeatureLevel = 6;
 inline constexpr std::uint64_t kReplicationFeatureLevel = 7;
-inline constexpr std::uint64_t kSupportedFeatureLevel = 7;  // by this binary
+inline constexpr std::uint64_t kReplicaMovesFeatureLevel = 8;
+inline constexpr std::uint64_t kSupportedFeatureLevel = 8;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
+inline constexpr std::size_t kZoneBytesMax = 64;
 
 // The software that a node runs. The default describes a node that reports nothing.
 struct NodeRelease {

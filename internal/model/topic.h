@@ -61,6 +61,19 @@ struct Topic {
   std::uint32_t replication_factor = 1;
   std::uint32_t min_in_sync = 1;
 
+  // The value that `min_in_sync` gets once every partition has that many replicas in sync, or 0.
+  std::uint32_t pending_min_in_sync = 0;
+
+  // The entry that last raised `min_in_sync` from 1, or 0. Earlier messages have no mirror.
+  RaftIndex mirrored_since{0};
+
+  // Whether the factor was lowered to 1. The logs have epoch markers, so the rules for replicas
+  // still apply to them.
+  bool was_replicated = false;
+
+  // Whether the partitions have a list of replicas.
+  bool replicated() const { return replication_factor > 1 || was_replicated; }
+
   bool dead_letter_topic_deleted() const {
     return !dead_letter_topic.empty() && dead_letter_incarnation == Incarnation(0);
   }
@@ -109,8 +122,8 @@ struct Assignment {
   std::string target_disk;
 
   // Identifies the move in progress: the Raft index of the entry that set the target, so it is
-  // never reused. It is 0 exactly when there is no target. Commands name it so that a late one
-  // cannot affect a later move.
+  // never reused. It is 0 exactly when there is neither a target nor a `goal`. Commands name it so
+  // that a late one cannot affect a later move.
   RaftIndex move_id{0};
 
   // The fencing token for freezes. It never decreases, and it increases when a freeze is armed,
@@ -132,11 +145,11 @@ struct Assignment {
   RaftIndex changed_at{0};
 
   // Whether this particular move is paused. State::paused() also covers pauses of a node or of the
-  // cluster. Implies that there is a target; reset when the move ends or is replaced.
+  // cluster. Implies moving(); reset when the move ends or is replaced.
   bool paused = false;
 
   // This move's own rate limit in bytes per second, in addition to the cluster's throttle; 0 for
-  // none. It is 0 when there is no target, and is not passed on to a later move.
+  // none. It is 0 unless moving(), and is not passed on to a later move.
   std::uint64_t move_rate = 0;
 
   // The partition's latest reset (ResetPartition): the index of its entry, and the id of the log
@@ -148,7 +161,7 @@ struct Assignment {
   // Whether an operator has pinned the partition, so that the balancer does not move it.
   bool pinned = false;
 
-  // The value that `pinned` gets when the move in progress flips. False if there is no target.
+  // The value that `pinned` gets when the move in progress ends. False unless moving().
   bool pin_on_arrival = false;
 
   // The plan that has yet to place the partition, or 0. It means nothing once that plan has ended.
@@ -169,8 +182,15 @@ struct Assignment {
   // The epoch that an operator's latest promotion began, or 0. The operator has accepted the loss
   // of whatever the promoted replica lacked.
   RaftIndex promoted_epoch{0};
+  // The replicas that the move in progress leads to, in order of preference; empty without a move.
+  // Each of these nodes is in `replicas`. A disk is named only while the node's replica has yet to
+  // move to it. A replicated partition never has a target.
+  std::vector<PartitionReplica> goal = {};
+  // The nodes in `replicas` that moves have added since the partition last had no move.
+  std::vector<std::string> adding = {};
 
   bool replicated() const { return !replicas.empty(); }
+  bool moving() const { return move_id != RaftIndex(0); }
   PartitionReplica owner() const { return {owner_node, owner_disk}; }
   // Returns the node's entry in `replicas`, or null.
   const PartitionReplica* replica_on(std::string_view node) const;

@@ -32,7 +32,7 @@ void publish_replicas(metrics::Registry& registry, const metastore::State& state
   const auto has_disk = [&](const PartitionReplica& replica) { return state.has_disk(replica); };
   state.topics.for_each([&](const metastore::TopicRowPtr& row) {
     const Topic& topic = row->topic;
-    for (std::uint32_t p = 0; topic.replication_factor > 1 && p < row->assignments.size(); ++p) {
+    for (std::uint32_t p = 0; topic.replicated() && p < row->assignments.size(); ++p) {
       const Assignment& a = row->assignments[p];
       if (a.is_follower(self)) ++followed;
       if (!has_disk(a.owner()) ||

@@ -212,6 +212,7 @@ wire::MemberInfo ClusterPlane::member_info() const {
   info.replica = metastore_->replica();
   info.boot_id = boot_id_;
   info.release = release_;
+  info.zone = config_.cluster.zone;
   info.http_addr = cluster::advertised(config_.http.addr, own, self);
   info.cluster_addr = config_.cluster.advertise_addr.empty()
                           ? cluster::advertised(config_.cluster.addr, own, self)

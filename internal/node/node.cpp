@@ -31,6 +31,7 @@
 #include "internal/quarantine/service.h"
 #include "internal/replication/mirror/service.h"
 #include "internal/replication/repair/scrub.h"
+#include "internal/replication/repair/verifier.h"
 #include "internal/replication/service.h"
 #include "internal/restore/missing_wal.h"
 #include "internal/restore/restore_watch.h"
@@ -89,6 +90,7 @@ struct Node::Impl {
   wire::MoveReports move_reports() const {
     wire::MoveReports r{moves->reports(), monitor->disk_use(), options.release,
                         storage->missing().size()};
+    if (replicas) std::ranges::move(replicas->move_reports(), std::back_inserter(r.moves));
     if (const auto s = drain ? drain->status() : wire::DrainStatus{}; s.wal_open) {
       r.ingress = wire::IngressStatus{s.drain_id != RaftIndex(0), s.unanswered, s.wal_records};
     }
@@ -132,6 +134,7 @@ struct Node::Impl {
   std::unique_ptr<replication::Service> replicas;      // null on a node without peers
   std::unique_ptr<replica_repair::Repairer> repairer;  // likewise
   std::unique_ptr<replica_repair::Scrub> scrub;        // likewise
+  std::unique_ptr<replica_repair::Verifier> verifier;  // likewise
   std::unique_ptr<storage::StorageWatch> storage;
   std::unique_ptr<monitor::Monitor> monitor;
   std::unique_ptr<admin::Disks> disks;
@@ -515,8 +518,11 @@ void Node::Impl::open_replication() {
   repairer->add_route(plane->server());
   scrub = std::make_unique<replica_repair::Scrub>(env, config.replication.scrub_bytes_per_second,
                                                   *metastore, *partitions, *repairer);
-  replica_admin =
-      std::make_unique<admin::Replicas>(env, node_id(), *metastore, *replicas, plane->caller());
+  verifier = std::make_unique<replica_repair::Verifier>(env, *metastore, node_id(), plane->caller(),
+                                                        *repairer);
+  verifier->add_route(plane->server());
+  replica_admin = std::make_unique<admin::Replicas>(env, node_id(), *metastore, *replicas,
+                                                    *verifier, plane->caller());
   replica_admin->add_route(plane->server());
 }
 
@@ -875,6 +881,7 @@ Task<void> Node::Impl::close_parts() {
   if (notifier) co_await notifier->stop();
   if (drain) co_await drain->stop();
   if (scrub) co_await scrub->stop();
+  if (verifier) co_await verifier->stop();
   if (replicas) co_await replicas->stop();
   if (plane) co_await plane->stop(kPeerGrace);
   if (disks) co_await disks->stop();
@@ -914,6 +921,7 @@ Task<void> Node::Impl::close_parts() {
   storage.reset();
   partitions.reset();
   scrub.reset();
+  verifier.reset();
   repairer.reset();
   replicas.reset();
   moves.reset();

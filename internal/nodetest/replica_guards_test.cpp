@@ -58,16 +58,14 @@ TEST_F(GuardedReplicas, Follower_IsNeitherSweptNorListedAsAnUnservedCopy) {
   EXPECT_TRUE(copies.value().copies.empty());
 }
 
-TEST_F(GuardedReplicas, MovesAndPlans_AreRefused) {
-  const metastore::ViewPtr view = broker(1).view();
+TEST_F(GuardedReplicas, BelowTheirFeatureLevel_MovesAndPlansAreRefused) {
+  metastore::State state = *broker(1).view();
+  state.feature_level = kReplicationFeatureLevel;
   const std::string to = cat("n", follower);
-  metastore::MoveRequest move;
-  move.partition = id;
-  move.to = to;
-  EXPECT_EQ(metastore::decide_start(*view, move).refusal.rule, "replicated");
-  const plans::CheckedPlan plan = plans::check_plan(*view, {{{id, to}}});
+  EXPECT_EQ(metastore::decide_start(state, {id, to, ""}).refusal.rule, "upgrade_needed");
+  const plans::CheckedPlan plan = plans::check_plan(state, {{{id, to}}});
   ASSERT_EQ(plan.check.problems.size(), 1u);
-  EXPECT_EQ(plan.check.problems[0].rule, "replicated");
+  EXPECT_EQ(plan.check.problems[0].rule, "upgrade_needed");
 }
 
 TEST_F(GuardedReplicas, FollowersFilesVanish_ItGetsThemAgain) {

@@ -11,8 +11,10 @@
 #include "internal/metastore/rules/move_rules.h"
 #include "internal/metastore/rules/plan_rules.h"
 #include "internal/metastore/rules/replica_rules.h"
+#include "internal/model/feature_level.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::plans {
 namespace {
@@ -38,6 +40,7 @@ class Checker {
       return std::move(out_);
     }
     for (const ReplicaChange& change : request.replica_changes) check_change(change);
+    for (const FactorChange& change : request.factor_changes) check_factor(change);
     out_.entries.reserve(request.entries.size());
     for (std::size_t i = 0; i < request.entries.size(); ++i) check_entry(i, request.entries[i]);
     if (auto full = metastore::no_room_for_plan(state_, request.entries.size()); !full.empty()) {
@@ -52,6 +55,7 @@ class Checker {
     const TopicRow* row = nullptr;  // null if the plan creates it
     // By partition: the index of its entry, plus one. 0 while it has none.
     std::vector<std::size_t> entry_of;
+    std::uint64_t new_factor = 0;  // 0 if the plan does not set it
   };
 
   void note(Problem problem) {
@@ -89,6 +93,28 @@ class Checker {
     }
   }
 
+  void check_factor(const FactorChange& change) {
+    const auto refuse = [&](std::string rule, std::string_view why) {
+      note({{}, std::move(rule), cat("replication factor of ", change.topic, ": ", why)});
+    };
+    Named* named = find_topic(change.topic);
+    if (named == nullptr || named->row == nullptr)
+      return refuse("no_such_topic", "there is no such topic");
+    if (std::exchange(named->new_factor, change.replication_factor) != 0)
+      return refuse("duplicate", "the plan changes it twice");
+    Topic topic = named->row->topic;
+    if (change.replication_factor == topic.replication_factor) return;
+    if (state_.feature_level < kReplicaMovesFeatureLevel)
+      return refuse("upgrade_needed", metastore::kReplicasNeedUpgrade);
+    metastore::UpdateTopic update;
+    update.replication_factor =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(change.replication_factor, UINT32_MAX));
+    if (const auto set = set_replication(state_, *named->row, update, topic); !set) {
+      return refuse("cannot_change_factor", set.error().text());
+    }
+    out_.to_set.push_back(change);
+  }
+
   Result<void> can_create(const TopicRow& parent, const std::string& child) {
     NARAD_TRY(validate_topic_name(child));
     NARAD_TRY(metastore::check_link(state_, parent, nullptr, 0));
@@ -116,7 +142,6 @@ class Checker {
     };
     Named* topic = find_topic(placement.partition.topic);
     const std::uint32_t p = placement.partition.partition.value();
-    const metastore::Member* target = state_.members.find(placement.to);
     if (topic == nullptr) {
       refuse("no_such_topic", "there is no such topic");
     } else if (p >= topic->entry_of.size()) {
@@ -124,15 +149,12 @@ class Checker {
              cat("the topic has ", topic->entry_of.size(), " partitions, numbered from 0"));
     } else if (std::exchange(topic->entry_of[p], index + 1) != 0) {
       refuse("duplicate", "an earlier entry names the same partition");
-    } else if (topic->row != nullptr && topic->row->assignments[p].replicated()) {
-      refuse("replicated", metastore::kReplicasCannotMove);
-    } else if (target == nullptr) {
-      refuse("no_such_member",
-             cat("no member is called ", placement.to, "; narad cluster members lists them"));
     } else {
       const Assignment* a = topic->row == nullptr ? nullptr : &topic->row->assignments[p];
-      PlanEntry entry = entry_of(state_, placement, a);
-      if (auto why = count(entry, a == nullptr ? Assignment{} : *a, *target)) {
+      PlanEntry entry = entry_of(state_, placement, a, topic->new_factor);
+      std::optional<metastore::MoveRefusal> why = check_copies(entry, *topic);
+      if (!why) why = count(entry, a == nullptr ? Assignment{} : *a);
+      if (why) {
         refuse(std::move(why->rule), why->detail);
       } else {
         out_.entries.push_back(std::move(entry));
@@ -140,20 +162,51 @@ class Checker {
     }
   }
 
-  // Counts the entry, or returns why its destination cannot take the partition.
-  std::optional<metastore::MoveRefusal> count(const PlanEntry& entry, const Assignment& a,
-                                              const metastore::Member& target) {
-    const bool moves = !a.target_node.empty();
-    const bool there = is_destination(entry, a.owner_node, a.owner_disk);
-    const bool arrives = moves ? is_destination(entry, a.target_node, a.target_disk) : there;
-    if (!arrives) {
-      if (auto why = metastore::check_receiver(target, entry.to_disk)) return why;
+  std::optional<metastore::MoveRefusal> check_copies(const PlanEntry& entry,
+                                                     const Named& topic) const {
+    const bool replicated = topic.row != nullptr && topic.row->topic.replicated();
+    if (!replicated && topic.new_factor <= 1 && entry.to_followers.empty()) return std::nullopt;
+    const std::uint64_t factor = topic.new_factor != 0 ? topic.new_factor
+                                 : replicated          ? topic.row->topic.replication_factor
+                                                       : 1;
+    const ReplicaList wanted = destinations_of(entry);
+    if (state_.feature_level < kReplicaMovesFeatureLevel) {
+      return {{Errc::conflict, "upgrade_needed", std::string(metastore::kReplicasNeedUpgrade)}};
+    }
+    if (std::string why = metastore::replica_list_problem(wanted); !why.empty())
+      return {{Errc::conflict, "invalid_replicas", std::move(why)}};
+    if (wanted.size() == factor) return std::nullopt;
+    return {{Errc::conflict, "copies_differ",
+             cat("it names ", counted(wanted.size(), "node"),
+                 ", but the topic's replication factor is ", factor)}};
+  }
+
+  // Counts the entry, or returns why a destination cannot take its copy.
+  std::optional<metastore::MoveRefusal> count(const PlanEntry& entry, const Assignment& a) {
+    const bool there = is_in_place(entry, a);
+    const bool arrives = a.moving() ? is_heading_there(entry, a) : there;
+    const bool lists_replicas = a.replicated() || !entry.to_followers.empty();
+    bool copies = false;
+    for (const PartitionReplica& place : destinations_of(entry)) {
+      const metastore::Member* target = state_.members.find(place.node);
+      if (target == nullptr) {
+        return {{Errc::not_found, "no_such_member",
+                 cat("no member is called ", place.node, "; narad cluster members lists them")}};
+      }
+      const std::string* disk = a.disk_on(place.node);
+      const bool stays = disk != nullptr && (place.disk.empty() || place.disk == *disk);
+      copies = copies || !stays || is_adding(a, place.node);
+      // A replica may stay on a node that is down.
+      if (arrives ||
+          (lists_replicas && stays && !target->draining && !target->is_draining(place.disk)))
+        continue;
+      if (auto why = metastore::check_receiver(*target, place.disk)) return why;
     }
     const bool planned = metastore::in_running_plan(state_, a);
     if (there) ++out_.check.in_place;
-    if (!there) ++(a.used ? out_.check.moves : out_.check.unused);
-    if (planned || (moves && !arrives)) ++out_.check.retargets;
-    if (!there || moves || planned || a.pinned != entry.pin) out_.settled = false;
+    if (!there) ++(a.used && copies ? out_.check.moves : out_.check.unused);
+    if (planned || (a.moving() && !arrives)) ++out_.check.retargets;
+    if (!there || a.moving() || planned || a.pinned != entry.pin) out_.settled = false;
     return std::nullopt;
   }
 
@@ -177,27 +230,41 @@ std::uint64_t fingerprint_of(const std::vector<Placement>& entries) {
     for (const std::string* text : {&e.partition.topic, &e.to, &e.disk}) {
       hash = xxh3(as_bytes(*text), hash);
     }
+    for (const PartitionReplica& r : e.followers)
+      hash = xxh3(as_bytes(r.disk), xxh3(as_bytes(r.node), hash));
     sum += hash;
   }
   return sum;
 }
 
-PlanEntry entry_of(const State& state, const Placement& placement, const Assignment* assignment) {
+PlanEntry entry_of(const State& state, const Placement& placement, const Assignment* assignment,
+                   std::uint64_t factor) {
+  const auto with_id = [&](PartitionReplica place) {
+    const metastore::Member* member = place.disk.empty() ? nullptr : state.members.find(place.node);
+    if (member == nullptr) return place;
+    if (auto id = metastore::find_disk(*member, place.disk)) place.disk = id.value();
+    return place;
+  };
+  const PartitionReplica first = with_id({placement.to, placement.disk});
   PlanEntry entry{placement.partition.topic,
                   Incarnation(0),
                   placement.partition.partition,
-                  placement.to,
-                  placement.disk,
+                  first.node,
+                  first.disk,
                   placement.pin};
-  const metastore::Member* target =
-      placement.disk.empty() ? nullptr : state.members.find(placement.to);
-  if (target != nullptr) {
-    if (auto id = metastore::find_disk(*target, placement.disk)) entry.to_disk = id.value();
-  }
+  for (const PartitionReplica& place : placement.followers)
+    entry.to_followers.push_back(with_id(place));
   if (assignment == nullptr) return entry;
+  if (assignment->replicated() && placement.followers.empty() &&
+      (factor != 0 ? factor : state.topics.find(entry.topic)->topic.replication_factor) > 1) {
+    entry.to_followers = replicas_led_by(*assignment, first);
+    entry.to_followers.erase(entry.to_followers.begin());
+  }
+  const ReplicaList origins = original_replicas(*assignment);
   entry.incarnation = assignment->incarnation;
-  entry.from_node = assignment->owner_node;
-  entry.from_disk = assignment->owner_disk;
+  entry.from_node = origins.front().node;
+  entry.from_disk = origins.front().disk;
+  entry.from_followers.assign(origins.begin() + 1, origins.end());
   entry.was_pinned = assignment->pinned;
   return entry;
 }
@@ -216,8 +283,7 @@ const metastore::PlanRow* repeated_plan(const State& state, std::uint64_t reques
   const bool holds = std::ranges::all_of(checked.entries, [&](const PlanEntry& entry) {
     const Assignment* a = finder.find(entry);
     if (a == nullptr || a->plan == (*at)->id) return true;
-    return a->target_node.empty() && !metastore::in_running_plan(state, *a) &&
-           is_destination(entry, a->owner_node, a->owner_disk);
+    return !a->moving() && !metastore::in_running_plan(state, *a) && is_in_place(entry, *a);
   });
   return holds || (*at)->parts_queued < (*at)->parts() ? *at : nullptr;
 }

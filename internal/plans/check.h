@@ -19,6 +19,7 @@ struct CheckedPlan {
   // The replica changes that are not in effect yet.
   std::vector<ReplicaChange> to_create;
   std::vector<ReplicaChange> to_detach;
+  std::vector<FactorChange> to_set;
   // Complete only if there is no problem and nothing to create.
   std::vector<metastore::PlanEntry> entries;
   // Every partition is in place, has the requested pin, and is in no running plan.
@@ -31,9 +32,10 @@ CheckedPlan check_plan(const metastore::State& state, const PlanRequest& request
 std::uint64_t fingerprint_of(const std::vector<Placement>& entries);
 
 // Returns the entry as the metastore stores it, with the disk's id in place of its path.
-// `assignment` is the partition's, or null if it does not exist.
+// `assignment` is the partition's, or null if it does not exist. `factor` is the one that its topic
+// is about to get, or 0.
 metastore::PlanEntry entry_of(const metastore::State& state, const Placement& placement,
-                              const Assignment* assignment);
+                              const Assignment* assignment, std::uint64_t factor = 0);
 
 // Returns the plan that a request repeats, or null. That is the plan with its request id, or else a
 // running plan with the same entries, none of which has been dropped or replaced.

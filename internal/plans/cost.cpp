@@ -43,7 +43,7 @@ double run_passes(MoveCost& move) {
     pass *= growth;
     if (last) break;
   }
-  move.freeze_ms = rounded_up(kShortestFreezeMs + 1000 * pass / kAssumed);
+  if (!move.is_replica) move.freeze_ms = rounded_up(kShortestFreezeMs + 1000 * pass / kAssumed);
   return copied;
 }
 
@@ -60,6 +60,7 @@ class Estimator {
     estimate_time();
     warn_of_moves();
     warn_of_shared_nodes();
+    warn_of_shared_zones();
     warn_of_space();
     warn_of_rebalancing();
     return std::move(cost_);
@@ -74,10 +75,12 @@ class Estimator {
 
   void count_present(const LayoutTopic& topic) {
     for (const LayoutPartition& partition : topic.partitions) {
-      NodeCost* owner = node(partition.owner);
-      if (owner == nullptr) continue;
-      owner->partitions_after = ++owner->partitions_before;
-      owner->bytes_after = owner->bytes_before += partition.bytes.value_or(0);
+      for (const PartitionReplica& copy : original_replicas(as_assignment(partition))) {
+        NodeCost* holder = node(copy.node);
+        if (holder == nullptr) continue;
+        holder->partitions_after = ++holder->partitions_before;
+        holder->bytes_after = holder->bytes_before += partition.bytes.value_or(0);
+      }
     }
   }
 
@@ -98,6 +101,8 @@ class Estimator {
     NodeCost* to = node(entry.to);
     if (now == nullptr || to == nullptr) return;
     if (!is_new) planned_[now] = entry.to;
+    if (!is_new && (!now->replicas.empty() || !entry.followers.empty()))
+      return add_replicas(entry, *now);
     if (!is_new && now->owner == entry.to && (entry.disk.empty() || entry.disk == now->disk))
       return;
     MoveCost& move = cost_.moves.emplace_back();
@@ -105,18 +110,73 @@ class Estimator {
     move.kind = is_new ? MoveKind::new_replica : now->used ? MoveKind::copy : MoveKind::reassign;
     move.bytes = now->used ? now->bytes : 0;
     move.write_bytes_per_second = now->write_bytes_per_second;
+    if (!is_new)
+      std::tie(move.from, move.from_disk, move.sender) =
+          std::tie(now->owner, now->disk, now->owner);
+    count(move);
+  }
+
+  void count(const MoveCost& move) {
     const std::uint64_t bytes = move.bytes.value_or(0);
-    ++to->partitions_after;
-    to->bytes_after += bytes;
-    to->bytes_in += bytes;
-    if (is_new) return;
-    move.from = now->owner;
-    cost_.bytes += bytes;
-    if (NodeCost* from = node(now->owner)) {
+    if (NodeCost* to = node(move.placement.to)) {
+      ++to->partitions_after;
+      to->bytes_after += bytes;
+      to->bytes_in += bytes;
+    }
+    if (NodeCost* from = node(move.from)) {
       --from->partitions_after;
       from->bytes_after -= std::min(bytes, from->bytes_after);
-      from->bytes_out += bytes;
     }
+    if (move.kind != MoveKind::copy) return;
+    cost_.bytes += bytes;
+    if (NodeCost* sender = node(move.sender)) sender->bytes_out += bytes;
+  }
+
+  void add_replicas(const Placement& entry, const LayoutPartition& now) {
+    const ReplicaList before = original_replicas(as_assignment(now));
+    const ReplicaList after = replicas_after(entry, now);
+    const auto add = [&](MoveKind kind, const PartitionReplica& from, const PartitionReplica& to) {
+      const std::optional<std::uint64_t> bytes =
+          now.used && kind != MoveKind::hand_over ? now.bytes : 0;
+      cost_.moves.push_back({.placement = {entry.partition, to.node, to.disk},
+                             .kind = kind,
+                             .from = from.node,
+                             .bytes = bytes,
+                             .write_bytes_per_second = now.write_bytes_per_second,
+                             .from_disk = from.disk,
+                             .sender = from.node == to.node ? to.node : now.owner,
+                             .is_replica = true});
+      if (kind != MoveKind::hand_over) count(cost_.moves.back());
+    };
+    if (could_use_more_zones(after)) in_one_zone_.push_back(to_string(entry.partition));
+    const std::size_t earlier = cost_.moves.size();
+    const MoveKind copy = now.used ? MoveKind::copy : MoveKind::reassign;
+    ReplicaList leaving = before;
+    std::erase_if(leaving,
+                  [&](const PartitionReplica& r) { return entry_on(after, r.node) != nullptr; });
+    auto next = leaving.begin();
+    for (const PartitionReplica& place : after) {
+      const PartitionReplica* present = entry_on(before, place.node);
+      if (present == nullptr)
+        add(copy, next == leaving.end() ? PartitionReplica{} : *next++, place);
+      if (present != nullptr && !satisfies({*present}, {place})) add(copy, *present, place);
+    }
+    for (; next != leaving.end(); ++next) add(MoveKind::removal, *next, {});
+    if (cost_.moves.size() == earlier && !satisfies(before, after))
+      add(MoveKind::hand_over, before.front(), after.front());
+  }
+
+  ReplicaList replicas_after(const Placement& entry, const LayoutPartition& now) const {
+    const std::string& topic = entry.partition.topic;
+    const auto change = std::ranges::find(request_.factor_changes, topic, &FactorChange::topic);
+    const std::uint64_t factor = change != request_.factor_changes.end()
+                                     ? change->replication_factor
+                                     : find_topic(layout_, topic)->replication_factor;
+    if (entry.followers.empty() && factor > 1)
+      return replicas_led_by(as_assignment(now), {entry.to, entry.disk});
+    ReplicaList replicas = entry.followers;
+    replicas.insert(replicas.begin(), {entry.to, entry.disk});
+    return replicas;
   }
 
   // The moves in flight share the plan's limit. Those into or out of one node share the throttle.
@@ -130,7 +190,7 @@ class Estimator {
     for (const MoveCost& move : cost_.moves) {
       if (move.kind != MoveKind::copy) continue;
       ++copies;
-      ++sends[move.from].moves;
+      ++sends[move.sender].moves;
       ++receives[move.placement.to].moves;
     }
     const std::uint64_t in_flight =
@@ -139,7 +199,7 @@ class Estimator {
     double total = 0, busiest = 0;
     for (MoveCost& move : cost_.moves) {
       if (move.kind != MoveKind::copy) continue;
-      Direction& out = sends[move.from];
+      Direction& out = sends[move.sender];
       Direction& in = receives[move.placement.to];
       const std::uint64_t rivals = std::min(in_flight, std::max(out.moves, in.moves));
       const std::uint64_t share =
@@ -160,9 +220,11 @@ class Estimator {
 
   void warn_of_moves() {
     std::vector<std::string> slow, unknown;
+    bool any_replica = false;
     for (const MoveCost& move : cost_.moves) {
       if (!move.bytes) unknown.push_back(to_string(move.placement.partition));
       if (move.converges) continue;
+      any_replica = any_replica || move.is_replica;
       slow.push_back(cat(to_string(move.placement.partition), " (written at ",
                          format_bytes(move.write_bytes_per_second), "/s, copied at ",
                          format_bytes(move.bytes_per_second), "/s)"));
@@ -170,8 +232,9 @@ class Estimator {
     if (!slow.empty()) {
       cost_.warnings.push_back(
           cat(counted(slow.size(), "move"), " will not converge: ", some_of(slow),
-              ". What remains is copied while the partition is frozen. Raise --max-rate or the "
-              "cluster throttle, or move fewer partitions at once"));
+              any_replica ? ". A new replica never catches up"
+                          : ". What remains is copied while the partition is frozen",
+              ". Raise --max-rate or the cluster throttle, or move fewer partitions at once"));
     }
     if (!unknown.empty()) {
       cost_.warnings.push_back(cat("the estimate leaves out ", some_of(unknown),
@@ -198,6 +261,26 @@ class Estimator {
     });
   }
 
+  // A node without a zone shares one with no other.
+  bool could_use_more_zones(const ReplicaList& replicas) const {
+    std::set<std::string_view> used;
+    bool shared = false;
+    for (const PartitionReplica& replica : replicas) {
+      const LayoutMember* member = find_member(layout_, replica.node);
+      if (member != nullptr && !member->zone.empty() && !used.insert(member->zone).second)
+        shared = true;
+    }
+    return shared && std::ranges::any_of(layout_.members, [&](const LayoutMember& m) {
+             return m.receives() && !used.contains(m.zone) && entry_on(replicas, m.id) == nullptr;
+           });
+  }
+
+  void warn_of_shared_zones() {
+    if (in_one_zone_.empty()) return;
+    cost_.warnings.push_back(cat("two replicas of ", some_of(in_one_zone_),
+                                 " will be in the same zone, although another zone has none"));
+  }
+
   void warn_of_shared_nodes() {
     std::vector<std::string> shared;
     for (const LayoutTopic& topic : layout_.topics) {
@@ -215,8 +298,7 @@ class Estimator {
   std::map<std::string_view, std::vector<std::uint64_t>> room_on_disks() const {
     std::map<std::pair<std::string_view, std::string_view>, std::uint64_t> freed;
     for (const MoveCost& move : cost_.moves) {
-      const LayoutPartition* now = find_partition(layout_, move.placement.partition);
-      if (now != nullptr) freed[{now->owner, now->disk}] += move.bytes.value_or(0);
+      freed[{move.from, move.from_disk}] += move.bytes.value_or(0);
     }
     const std::uint64_t kept_percent = 100 - std::min<std::uint64_t>(layout_.max_disk_percent, 100);
     std::map<std::string_view, std::vector<std::uint64_t>> room;
@@ -298,6 +380,7 @@ class Estimator {
   std::map<std::string, std::string> parent_of_new_;
   std::set<std::string> detached_;
   std::unordered_map<const LayoutPartition*, std::string_view> planned_;  // the destination
+  std::vector<std::string> in_one_zone_;
   Cost cost_;
 };
 
@@ -311,6 +394,10 @@ std::string_view to_string(MoveKind kind) {
       return "reassign";
     case MoveKind::new_replica:
       return "new_replica";
+    case MoveKind::hand_over:
+      return "hand_over";
+    case MoveKind::removal:
+      return "removal";
   }
   return "?";
 }

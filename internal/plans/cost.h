@@ -17,9 +17,12 @@ enum class MoveKind : std::uint8_t {
   copy,
   reassign,     // the partition was never used, so nothing is copied
   new_replica,  // the plan creates the partition, and fan-out fills it
+  hand_over,    // only the order of the replicas changes
+  removal,      // a replica goes, and none replaces it
 };
 std::string_view to_string(MoveKind kind);
 
+// The move of one copy. An entry for a replicated partition has one for each replica that changes.
 struct MoveCost {
   Placement placement;
   MoveKind kind = MoveKind::copy;
@@ -30,6 +33,9 @@ struct MoveCost {
   std::uint64_t bytes_per_second = 0;
   bool converges = true;  // false: the partition is written at least as fast as that share
   std::uint64_t freeze_ms = 0;
+  std::string from_disk{};
+  std::string sender{};     // the owner, which is not `from` if a follower moves
+  bool is_replica = false;  // it is copied without a freeze
 };
 
 struct NodeCost {

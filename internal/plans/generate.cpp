@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "internal/plans/generate_replicas.h"
 #include "internal/plans/resolve.h"
 #include "internal/spread/spread.h"
 #include "pkg/base/text.h"
@@ -44,9 +45,7 @@ enum Rank : std::uint8_t {
   kRanks,
 };
 
-struct Node {
-  bool receives = false;
-  bool must_empty = false;
+struct Node : NodeRole {
   std::uint64_t load = 0;        // the sum of its items' weights
   std::uint64_t partitions = 0;  // of all topics
   std::array<std::vector<std::size_t>, kRanks> movable;
@@ -73,8 +72,10 @@ class Generator {
     place_leaving();
     int rounds = 0;
     while (rounds++ < kRoundsMax && even_out()) continue;
-    if (options_.by == Balance::count) spread_topics();
+    if (options_.by == Balance::count && std::ranges::count(selected, true) > 0) spread_topics();
     Generated out = result();
+    const std::vector<NodeRole> roles(nodes_.begin(), nodes_.end());
+    NARAD_TRY(generate_replicas(layout_, options_, roles, replicated_, out));
     if (spreads_ && std::ranges::any_of(nodes_, &Node::must_empty)) list_staying(selected, out);
     return out;
   }
@@ -121,19 +122,15 @@ class Generator {
         return Error(Errc::not_found,
                      cat("there is no topic ", quoted_name(name), "; see narad topic ls"));
       }
-      if (layout_.topics[topic].replication_factor > 1) {
-        return Error(Errc::conflict, cat("topic ", quoted_name(name),
-                                         " is replicated, and this release cannot move replicas"));
-      }
       selected[topic] = true;
       for (const std::string& child : layout_.topics[topic].replicas) {
         if (const std::size_t at = topic_index(child); at != kNowhere) selected[at] = true;
       }
     }
     for (std::size_t t = 0; t < selected.size(); ++t) {
-      if (!selected[t] || layout_.topics[t].replication_factor <= 1) continue;
+      if (!selected[t] || layout_.topics[t].replication_factor == 0) continue;
       selected[t] = false;
-      replicated_.push_back(layout_.topics[t].name);
+      replicated_.push_back(&layout_.topics[t]);
     }
     return selected;
   }
@@ -381,7 +378,6 @@ class Generator {
       if (!names.empty()) out.notices.push_back(cat(what, some_of(names)));
     };
     note(stuck_, "partitions whose owner is dead cannot be copied, and are left out: ");
-    note(replicated_, "replicated topics cannot be moved, and are left out: ");
     note(pinned_, "pinned partitions stay where they are, unless you add --move-pinned: ");
     note(moved_pins, "the plan moves pinned partitions: ");
     return out;
@@ -411,8 +407,9 @@ class Generator {
   std::vector<std::size_t> first_item_;            // by topic
   std::vector<std::vector<std::size_t>> related_;  // by topic: a parent and its replica children
   std::vector<std::size_t> leaving_;
-  std::vector<std::string> stuck_, pinned_, replicated_;
-  std::uint64_t tolerance_ = 0;  // a difference in load that is not worth a move
+  std::vector<std::string> stuck_, pinned_;
+  std::vector<const LayoutTopic*> replicated_;  // those of the selected topics
+  std::uint64_t tolerance_ = 0;                 // a difference in load that is not worth a move
 };
 
 }  // namespace

@@ -5,6 +5,8 @@
 // spreads each topic evenly, and then the bytes (internal/spread). By bytes, it moves partitions
 // until the nodes are within 5 % of the mean of each other, or no single move helps. A partition is
 // not put beside one of its own copies while another node can take it.
+//
+// Replicated topics are spread separately: over zones, then their replicas, then their owners.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -26,6 +28,7 @@ struct GenerateOptions {
   std::vector<std::string> drain{};
   Balance by = Balance::count;
   bool move_pinned = false;  // otherwise a pinned partition moves only if it must leave its node
+  bool ignore_zones = false;
 };
 
 struct Generated {

@@ -179,6 +179,18 @@ void describe(C& p, F& f) {
   f("partition", p.partition);
 }
 
+template <Is<PartitionReplica> C, class F>
+void describe(C& r, F& f) {
+  f("node", r.node);
+  f.unless("disk", r.disk);
+}
+
+template <Is<FactorChange> C, class F>
+void describe(C& c, F& f) {
+  f("topic", c.topic);
+  f("replication_factor", c.replication_factor);
+}
+
 template <Is<LayoutDisk> C, class F>
 void describe(C& d, F& f) {
   f("id", d.id);
@@ -192,6 +204,7 @@ template <Is<LayoutMember> C, class F>
 void describe(C& m, F& f) {
   f("id", m.id);
   f("status", m.status);
+  f.unless("zone", m.zone);
   f("disks", m.disks);
 }
 
@@ -205,6 +218,10 @@ void describe(C& p, F& f) {
   f.unless("used", p.used);
   f.unless("bytes", p.bytes);
   f.unless("write_bytes_per_second", p.write_bytes_per_second);
+  f.unless("replicas", p.replicas);
+  f.unless("in_sync", p.in_sync);
+  f.unless("goal", p.goal);
+  f.unless("adding", p.adding);
 }
 
 template <Is<LayoutTopic> C, class F>
@@ -234,6 +251,7 @@ void describe(C& p, F& f) {
   f("to", p.to);
   f.unless("disk", p.disk);
   f.unless("pin", p.pin, true);
+  f.unless("followers", p.followers);
 }
 
 template <Is<ReplicaChange> C, class F>
@@ -247,6 +265,7 @@ template <Is<PlanRequest> C, class F>
 void describe(C& r, F& f) {
   f("entries", r.entries);
   f.unless("replica_changes", r.replica_changes);
+  f.unless("factor_changes", r.factor_changes);
   f.unless("max_bytes_per_second", r.max_bytes_per_second);
   f.hex("digest", r.digest);
   f.hex("request_id", r.request_id);
@@ -309,6 +328,10 @@ void describe(C& s, F& f) {
   f("owner_disk", s.owner_disk);
   f.unless("move_id", s.move_id);
   f.unless("why", s.why);
+  f.unless("replica_nodes", s.replica_nodes);
+  f.unless("in_sync_nodes", s.in_sync_nodes);
+  f.unless("adding_nodes", s.adding_nodes);
+  f.unless("removing_nodes", s.removing_nodes);
 }
 
 template <Is<Verification> C, class F>

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "internal/model/names.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/base/result.h"
 
 namespace narad::plans {
@@ -34,6 +35,7 @@ struct LayoutMember {
   std::string id;
   std::string status;  // alive, dead, draining, leaving or held
   std::vector<LayoutDisk> disks;
+  std::string zone{};
   bool receives() const { return status == "alive"; }
   friend bool operator==(const LayoutMember&, const LayoutMember&) = default;
 };
@@ -46,6 +48,12 @@ struct LayoutPartition {
   // Set only with ?sizes=true, and only if the owner reported it. An unused partition has 0 bytes.
   std::optional<std::uint64_t> bytes;
   std::uint64_t write_bytes_per_second = 0;
+  // These are empty for a partition with one copy. A replicated partition has no target: while it
+  // moves, `goal` has its future replicas, and `replicas` includes those on the `adding` nodes.
+  ReplicaList replicas{};
+  std::vector<std::string> in_sync{};
+  ReplicaList goal{};
+  std::vector<std::string> adding{};
   friend bool operator==(const LayoutPartition&, const LayoutPartition&) = default;
 };
 
@@ -55,7 +63,7 @@ struct LayoutTopic {
   bool replica = false;               // a replica child of `parent`
   std::vector<std::string> replicas;  // its replica children, in attach order
   std::vector<LayoutPartition> partitions;
-  std::uint64_t replication_factor = 0;  // 0 if each partition has one copy
+  std::uint64_t replication_factor = 0;  // 0 unless its partitions list replicas
   friend bool operator==(const LayoutTopic&, const LayoutTopic&) = default;
 };
 
@@ -78,6 +86,9 @@ struct Placement {
   std::string to;      // node id
   std::string disk{};  // disk id; empty: any disk of that node
   bool pin = true;     // whether the partition is pinned once it is there
+  // The other replicas of a replicated partition, whose preferred owner is `to`. Without them, `to`
+  // takes the place of the owner's replica, unless it has one already.
+  ReplicaList followers{};
   friend bool operator==(const Placement&, const Placement&) = default;
 };
 
@@ -87,6 +98,13 @@ struct ReplicaChange {
   std::string child;
   bool detach = false;  // false: create it, starting at the parent's earliest record
   friend bool operator==(const ReplicaChange&, const ReplicaChange&) = default;
+};
+
+// Sets a topic's replication factor before the plan starts.
+struct FactorChange {
+  std::string topic;
+  std::uint64_t replication_factor = 1;
+  friend bool operator==(const FactorChange&, const FactorChange&) = default;
 };
 
 struct PlanRequest {
@@ -100,6 +118,7 @@ struct PlanRequest {
   // Chosen at random by the client. A request that repeats the id of a recorded plan returns that
   // plan, even if it has ended. 0: none.
   std::uint64_t request_id = 0;
+  std::vector<FactorChange> factor_changes{};
   friend bool operator==(const PlanRequest&, const PlanRequest&) = default;
 };
 
@@ -115,7 +134,7 @@ inline constexpr std::size_t kProblemsListed = 100;
 // What executing a request would do. Each valid entry is counted in one of the first three fields.
 struct PlanCheck {
   std::uint64_t in_place = 0;
-  std::uint64_t unused = 0;     // reassigned without a copy
+  std::uint64_t unused = 0;     // reassigned or handed over without a copy
   std::uint64_t moves = 0;      // must be copied
   std::uint64_t retargets = 0;  // entries that redirect a move, or replace an entry of another plan
   std::uint64_t problem_count = 0;
@@ -168,6 +187,8 @@ struct EntryStatus {
   std::string owner, owner_disk;  // now; empty if the partition does not exist
   std::uint64_t move_id = 0;      // of the partition's move, if it is moving
   std::string why;                // may be empty while it moves, and usually is once it is done
+  // Now; empty for a partition with one copy.
+  std::vector<std::string> replica_nodes{}, in_sync_nodes{}, adding_nodes{}, removing_nodes{};
   friend bool operator==(const EntryStatus&, const EntryStatus&) = default;
 };
 

@@ -165,32 +165,39 @@ class Reader {
     return std::string(means_any_disk(value->as_string()) ? "" : value->as_string());
   }
 
-  Result<FilePlace> place(Value object, std::string_view node_field, std::string_view disk_field) {
+  // Reads one node, or a list of nodes.
+  Result<std::vector<FilePlace>> places(Value object, std::string_view node_field,
+                                        std::string_view disk_field) const {
     NARAD_TRY(const Value value, required(object, node_field));
+    const std::optional<Value> disks = present(object, disk_field);
+    if (value.is(Kind::array)) return replicas(value, disks, node_field, disk_field);
     FilePlace out;
     NARAD_TRY(out.node, node(value, node_field));
-    NARAD_TRY(out.disk, disk(present(object, disk_field), disk_field));
-    return out;
+    NARAD_TRY(out.disk, disk(disks, disk_field));
+    return std::vector{std::move(out)};
   }
 
-  Result<std::vector<FilePlace>> replicas(Value list, std::optional<Value> disks) const {
-    if (!list.is(Kind::array)) return wrong(list, "replicas", "an array, such as [1, 2]");
+  Result<std::vector<FilePlace>> replicas(Value list, std::optional<Value> disks,
+                                          std::string_view node_field,
+                                          std::string_view disk_field) const {
+    if (!list.is(Kind::array)) return wrong(list, node_field, "an array, such as [1, 2]");
     if (list.size() == 0 || list.size() > kReplicasMax) {
-      return fail(list, cat(R"("replicas" must name 1 to )", kReplicasMax, " nodes"));
+      return fail(list, cat('"', node_field, "\" must name 1 to ", kReplicasMax, " nodes"));
     }
-    if (disks && !disks->is(Kind::array)) return wrong(*disks, "log_dirs", "an array");
+    if (disks && !disks->is(Kind::array)) return wrong(*disks, disk_field, "an array");
     if (disks && disks->size() != list.size()) {
-      return fail(*disks, cat(R"("log_dirs" must have one item for each of the )", list.size(),
-                              " replicas, but it has ", disks->size()));
+      return fail(*disks, cat('"', disk_field, "\" must have one item for each of the ",
+                              list.size(), " replicas, but it has ", disks->size()));
     }
     std::vector<FilePlace> out;
     out.reserve(list.size());
     for (std::size_t i = 0; i < list.size(); ++i) {
       FilePlace one;
-      NARAD_TRY(one.node, node(list.element(i), "replicas"));
-      NARAD_TRY(one.disk, disk(disks ? std::optional(disks->element(i)) : disks, "log_dirs"));
+      NARAD_TRY(one.node, node(list.element(i), node_field));
+      NARAD_TRY(one.disk, disk(disks ? std::optional(disks->element(i)) : disks, disk_field));
       if (std::ranges::find(out, one.node, &FilePlace::node) != out.end()) {
-        return fail(list.element(i), cat(R"("replicas" names )", quoted_name(one.node), " twice"));
+        return fail(list.element(i),
+                    cat('"', node_field, "\" names ", quoted_name(one.node), " twice"));
       }
       out.push_back(std::move(one));
     }
@@ -208,16 +215,16 @@ class Reader {
     if (const auto list = present(object, "replicas")) {
       if (present(object, "to")) return fail(object, R"(give "to" or "replicas", not both)");
       NARAD_TRY(check_fields(object, {"topic", "partition", "replicas", "log_dirs"}));
-      NARAD_TRY(out.to, replicas(*list, present(object, "log_dirs")));
+      NARAD_TRY(out.to, replicas(*list, present(object, "log_dirs"), "replicas", "log_dirs"));
       out.lists_replicas = true;
       return ok();
     }
     if (!present(object, "to")) return fail(object, R"("to" or "replicas" is missing)");
     NARAD_TRY(check_fields(
         object, {"topic", "partition", "from", "from_disk", "to", "disk", "pin", "was_pinned"}));
-    NARAD_TRY(out.to.emplace_back(), place(object, "to", "disk"));
+    NARAD_TRY(out.to, places(object, "to", "disk"));
     if (present(object, "from")) {
-      NARAD_TRY(out.from.emplace_back(), place(object, "from", "from_disk"));
+      NARAD_TRY(out.from, places(object, "from", "from_disk"));
     }
     NARAD_TRY(read_flag(object, "was_pinned", out.was_pinned));
     return read_flag(object, "pin", out.pin);
@@ -301,13 +308,17 @@ std::string written_entry(const FileEntry& entry) {
     add("log_dirs", written_list(entry.to, true));
     return out + '}';
   }
-  if (!entry.from.empty()) {
-    add("from", json::quote(entry.from.front().node));
-    if (!entry.from.front().disk.empty()) add("from_disk", json::quote(entry.from.front().disk));
+  const auto written = [](const std::vector<FilePlace>& places, bool disks) {
+    if (places.size() > 1) return written_list(places, disks);
+    const FilePlace& only = places.front();
+    return json::quote(!disks ? only.node : only.disk.empty() ? kAnyDisk : only.disk);
+  };
+  if (!entry.from.empty()) add("from", written(entry.from, false));
+  if (std::ranges::any_of(entry.from, [](const FilePlace& place) { return !place.disk.empty(); })) {
+    add("from_disk", written(entry.from, true));
   }
-  const FilePlace& to = entry.to.front();
-  add("to", json::quote(to.node));
-  add("disk", json::quote(to.disk.empty() ? kAnyDisk : to.disk));
+  add("to", written(entry.to, false));
+  add("disk", written(entry.to, true));
   if (!entry.pin) add("pin", "false");
   if (entry.was_pinned) add("was_pinned", "true");
   return out + '}';

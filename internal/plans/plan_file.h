@@ -21,8 +21,8 @@ struct FilePlace {
 
 struct FileEntry {
   TopicPartition partition;
-  // The first place is the owner's. Only Kafka's `replicas` has further ones, which are for the
-  // topic's replica children. Never empty.
+  // The first place is the owner's. Further ones are for the other replicas of a replicated topic,
+  // or else for the topic's replica children. Never empty.
   std::vector<FilePlace> to;
   // Where the partition was when the file was made, in the same order; empty if it does not say.
   std::vector<FilePlace> from;

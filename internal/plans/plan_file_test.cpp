@@ -438,15 +438,6 @@ TEST(GeneratePlan, SomeNodesAreLeftOut_ThePartitionsInPlaceAreListedToo) {
   EXPECT_THAT(estimate_cost({plan.placements}, layout).warnings, IsEmpty());
 }
 
-TEST(GeneratePlan, ReplicatedTopic_IsLeftOutOrRefused) {
-  Layout layout = layout_of({"n0", "n1"});
-  add_topic(layout, "a", {"n0", "n0"}).replication_factor = 2;
-  const Generated plan = generate(layout, {.all = true, .drain = {"n0"}}).value();
-  EXPECT_THAT(plan.placements, IsEmpty());
-  EXPECT_THAT(plan.notices, ElementsAre(HasSubstr("are left out: a")));
-  EXPECT_THAT(error_of(generate(layout, {.topics = {"a"}})), HasSubstr("is replicated"));
-}
-
 TEST(ResolvePlan, ReplicatedTopic_GetsNoChildTopics) {
   Layout layout = layout_of({"n0", "n1", "n2", "n4"});
   add_topic(layout, "orders", Names(8, "n0")).replication_factor = 3;

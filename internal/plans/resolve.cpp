@@ -70,6 +70,7 @@ class Resolver {
     std::size_t fewest = SIZE_MAX, most = 0;  // nodes that an entry names
     std::size_t entry_with_fewest = 0, entry_with_most = 0;
     std::vector<std::string> children;  // the replica children once the plan has started
+    bool are_replicas = false;          // the lists are sets of replicas, and name no child topics
   };
 
   void problem(std::size_t entry, std::string rule, std::string detail) {
@@ -77,13 +78,15 @@ class Resolver {
     out_.problems.push_back({entry, std::move(rule), std::move(detail)});
   }
 
+  static bool is_list(const FileEntry& entry) {
+    return entry.lists_replicas || entry.to.size() > 1;
+  }
+
   void count_copies() {
     for (std::size_t i = 0; i < file_.entries.size(); ++i) {
       const FileEntry& entry = file_.entries[i];
       const LayoutTopic* topic = find_topic(layout_, entry.partition.topic);
-      if (!entry.lists_replicas || topic == nullptr) continue;
-      // Its list is a set of replicas, and names no child topics. The server refuses the entry.
-      if (topic->replication_factor > 1) continue;
+      if (!is_list(entry) || topic == nullptr) continue;
       Copies& copies = topics_[topic->name];
       copies.topic = topic;
       const std::size_t count = entry.to.size();
@@ -95,6 +98,8 @@ class Resolver {
 
   void settle_copies(Copies& copies) {
     const LayoutTopic& topic = *copies.topic;
+    copies.are_replicas = topic.replication_factor != 0 || (options_.replicate && copies.most > 1);
+    if (copies.are_replicas) return settle_factor(copies);
     copies.children = topic.replicas;
     const std::size_t now = 1 + topic.replicas.size();
     if (!options_.change_replicas) {
@@ -102,10 +107,7 @@ class Resolver {
       if (copies.most > now) surplus_.push_back(label);
       if (copies.fewest < now) short_.push_back(label);
     } else if (copies.fewest != copies.most) {
-      problem(copies.entry_with_fewest, "copies_differ",
-              cat("it names ", counted(copies.fewest, "node"), ", but entry ",
-                  copies.entry_with_most + 1, " names ", copies.most,
-                  "; --change-replicas needs the same number in every entry of ", topic.name));
+      note_differing_lengths(copies);
     } else if (copies.most > now && !topic.parent.empty()) {
       problem(copies.entry_with_most, "child_topic",
               cat(topic.name, " is a child of ", topic.parent,
@@ -113,6 +115,35 @@ class Resolver {
     } else if (copies.most != now) {
       change_copies(topic, copies.most, copies.children);
     }
+  }
+
+  void note_differing_lengths(const Copies& copies) {
+    problem(
+        copies.entry_with_fewest, "copies_differ",
+        cat("it names ", counted(copies.fewest, "node"), ", but entry ", copies.entry_with_most + 1,
+            " names ", copies.most, "; --change-replicas needs the same number in every entry of ",
+            copies.topic->name));
+  }
+
+  void settle_factor(const Copies& copies) {
+    const LayoutTopic& topic = *copies.topic;
+    const std::size_t now = std::max<std::size_t>(topic.replication_factor, 1);
+    if (copies.fewest == now && copies.most == now) return;
+    if (!options_.change_replicas && !options_.replicate) {
+      const bool fewer = copies.fewest < now;
+      return problem(fewer ? copies.entry_with_fewest : copies.entry_with_most, "copies_differ",
+                     cat("it names ", counted(fewer ? copies.fewest : copies.most, "node"),
+                         ", but the replication factor of ", topic.name, " is ", now,
+                         "; --replicate or --change-replicas changes the factor"));
+    }
+    if (copies.fewest != copies.most) return note_differing_lengths(copies);
+    out_.request.factor_changes.push_back({topic.name, copies.most});
+    if (++changed_topics_ > kChangesShown) return;
+    out_.notices.push_back(
+        cat("the plan changes the replication factor of ", topic.name, " from ", now, " to ",
+            copies.most,
+            ", also for its partitions that the file does not list. Estimates leave those "
+            "out, and a cancel or revert does not undo the change"));
   }
 
   // The replicas that were attached last are detached first, because they may lag the most.
@@ -164,6 +195,8 @@ class Resolver {
     const FileEntry& entry = file_.entries[index];
     // A partition that does not exist gets one entry, so that the server reports it once.
     const auto copies = topics_.find(entry.partition.topic);
+    if (copies != topics_.end() && copies->second.are_replicas)
+      return place_replicas(index, copies->second);
     const bool exists = copies != topics_.end() &&
                         entry.partition.partition.value() < copies->second.topic->partitions.size();
     const std::size_t count =
@@ -179,6 +212,27 @@ class Resolver {
     }
   }
 
+  void place_replicas(std::size_t index, const Copies& copies) {
+    const FileEntry& entry = file_.entries[index];
+    const bool changes_factor =
+        copies.fewest == copies.most && (options_.change_replicas || options_.replicate);
+    // settle_factor() has reported a list of another length.
+    if (is_list(entry) && !changes_factor && entry.to.size() != copies.topic->replication_factor)
+      return;
+    ReplicaList places;
+    for (const FilePlace& place : entry.to) {
+      const Result<FilePlace>& ids = ids_of(place);
+      if (!ids) return problem(index, "no_such_place", ids.error().text());
+      places.push_back({ids.value().node, ids.value().disk});
+    }
+    out_.request.entries.push_back({entry.partition,
+                                    places.front().node,
+                                    places.front().disk,
+                                    entry.pin,
+                                    {places.begin() + 1, places.end()}});
+    out_.file_entry.push_back(index);
+  }
+
   // A partition that is already at its destination is not worth a notice: that is the plan's work.
   void note_moved_since() {
     std::vector<std::string> moved;
@@ -186,9 +240,11 @@ class Resolver {
       if (entry.lists_replicas || entry.from.empty()) continue;
       const LayoutPartition* now = find_partition(layout_, entry.partition);
       const Result<FilePlace>& from = ids_of(entry.from.front());
-      if (now == nullptr || !from || from.value().node == now->owner) continue;
+      if (now == nullptr || !from) continue;
+      const std::string& first = now->replicas.empty() ? now->owner : now->replicas.front().node;
+      if (from.value().node == first) continue;
       const Result<FilePlace>& to = ids_of(entry.to.front());
-      if (to && to.value().node != now->owner) moved.push_back(to_string(entry.partition));
+      if (to && to.value().node != first) moved.push_back(to_string(entry.partition));
     }
     if (moved.empty()) return;
     out_.notices.push_back(
@@ -212,12 +268,16 @@ class Resolver {
                             some_of(short_),
                             ". The other copies stay; --change-replicas detaches them"));
     }
-    if (!notices.empty() ||
-        std::ranges::any_of(topics_, [](const auto& topic) { return topic.second.most > 1; })) {
+    const auto has_children = [&](const auto& item) {
+      const Copies& copies = item.second;
+      return !copies.are_replicas && (copies.most > 1 || !copies.topic->replicas.empty());
+    };
+    if (std::ranges::any_of(topics_, has_children)) {
       notices.emplace_back(
-          "copies in Narad are asynchronous: a replica is a child topic that can lag behind, and "
-          "it "
-          "does not take over by itself when the owner fails");
+          "the further copies of a topic without replication are asynchronous: each is a child "
+          "topic "
+          "that can lag behind, and does not take over when the owner fails; --replicate makes "
+          "real replicas");
     }
     note_moved_since();
     const std::string& origin = file_.computed_from.cluster_id;
@@ -261,7 +321,7 @@ std::vector<FilePlace> places_of_copies(const Layout& layout, const TopicPartiti
   std::vector<FilePlace> places;
   for (const std::string& topic : topics) {
     const LayoutTopic* known = find_topic(layout, topic);
-    if (known != nullptr && known->replication_factor > 1) return {};
+    if (known != nullptr && known->replication_factor != 0) return {};
     const TopicPartition copy{topic, partition.partition};
     FilePlace place;
     if (const auto planned = moved.find(copy); planned != moved.end()) {
@@ -292,6 +352,17 @@ const LayoutPartition* find_partition(const Layout& layout, const TopicPartition
 const LayoutMember* find_member(const Layout& layout, std::string_view id) {
   const auto at = std::ranges::lower_bound(layout.members, id, std::less<>(), &LayoutMember::id);
   return at != layout.members.end() && at->id == id ? &*at : nullptr;
+}
+
+Assignment as_assignment(const LayoutPartition& partition) {
+  Assignment a;
+  a.owner_node = partition.owner;
+  a.owner_disk = partition.disk;
+  a.replicas = partition.replicas;
+  a.goal = partition.goal;
+  a.adding = partition.adding;
+  a.move_id = RaftIndex(partition.goal.empty() ? 0 : 1);
+  return a;
 }
 
 Result<BrokerMap> parse_broker_map(const std::vector<std::string>& items) {
@@ -361,8 +432,14 @@ PlanFile to_file(const std::vector<Placement>& placements, const Layout& layout)
     if (now == nullptr) continue;
     FileEntry& entry = file.entries.emplace_back();
     entry.partition = placement.partition;
-    entry.to = {{placement.to, disk_name(layout, placement.to, placement.disk)}};
-    if (!now->owner.empty()) entry.from = {{now->owner, disk_name(layout, now->owner, now->disk)}};
+    const auto named = [&](const PartitionReplica& r) {
+      return FilePlace{r.node, disk_name(layout, r.node, r.disk)};
+    };
+    entry.to = {named({placement.to, placement.disk})};
+    std::ranges::transform(placement.followers, std::back_inserter(entry.to), named);
+    if (!now->owner.empty())
+      std::ranges::transform(original_replicas(as_assignment(*now)), std::back_inserter(entry.from),
+                             named);
     entry.pin = placement.pin;
     entry.was_pinned = now->pinned;
   }
@@ -371,8 +448,14 @@ PlanFile to_file(const std::vector<Placement>& placements, const Layout& layout)
 
 PlanFile to_kafka_form(const PlanFile& file, const Layout& layout, const BrokerMap& map) {
   std::map<TopicPartition, FilePlace> moved;
-  for (const FileEntry& entry : file.entries) moved.emplace(entry.partition, entry.to.front());
   std::map<TopicPartition, std::vector<FilePlace>> entries;
+  for (const FileEntry& entry : file.entries) {
+    if (entry.to.size() > 1) {
+      entries[entry.partition] = entry.to;
+    } else {
+      moved.emplace(entry.partition, entry.to.front());
+    }
+  }
   for (const auto& [partition, place] : moved) {
     const LayoutTopic* topic = find_topic(layout, partition.topic);
     const LayoutTopic* root = topic && topic->replica ? find_topic(layout, topic->parent) : topic;

@@ -1,7 +1,7 @@
 #pragma once
 // Translates between plan files and a cluster: broker ids become member ids, paths become disk ids,
-// and the further items of Kafka's `replicas` become entries for replica children. The server
-// checks the rest (PlanCheck). Pure.
+// and the further items of Kafka's `replicas` become followers, or entries for replica children.
+// The server checks the rest (PlanCheck). Pure.
 #include <cstdint>
 #include <map>
 #include <string>
@@ -18,6 +18,9 @@ const LayoutTopic* find_topic(const Layout& layout, std::string_view name);
 const LayoutPartition* find_partition(const Layout& layout, const TopicPartition& partition);
 const LayoutMember* find_member(const Layout& layout, std::string_view id);
 
+// Returns the part of an assignment that the functions of model/replica_moves.h read.
+Assignment as_assignment(const LayoutPartition& partition);
+
 // Member ids by broker id, from --map.
 using BrokerMap = std::map<std::string, std::string, std::less<>>;
 // Parses items such as "4=n4". Returns invalid_argument if one is malformed or contradicts another.
@@ -31,6 +34,7 @@ Result<std::string> member_named(const Layout& layout, const BrokerMap& map, std
 struct ResolveOptions {
   BrokerMap map{};
   bool change_replicas = false;
+  bool replicate = false;  // as `change_replicas`, and a topic with one copy gets real replicas
 };
 
 struct Resolved {

@@ -68,8 +68,7 @@ Result<std::vector<metastore::SetPins>> pin_commands(const State& state, const P
       if (request.partition && request.partition->value() != p) continue;
       ++out.partitions;
       const Assignment& a = row->assignments[p];
-      const bool holds =
-          a.pinned == pinned && (a.target_node.empty() || a.pin_on_arrival == pinned);
+      const bool holds = a.pinned == pinned && (!a.moving() || a.pin_on_arrival == pinned);
       if (!holds) command.partitions.push_back(p);
     }
     out.changed += command.partitions.size();
@@ -207,6 +206,22 @@ Task<Result<void>> Service::create_replicas(std::shared_ptr<Prepared> prepared) 
   co_return ok();
 }
 
+Task<Result<void>> Service::set_factors(std::shared_ptr<Prepared> prepared) {
+  for (const FactorChange& change : prepared->checked.to_set) {
+    metastore::UpdateTopic update;
+    update.name = change.topic;
+    update.incarnation = prepared->view->topics.find(change.topic)->topic.incarnation;
+    update.replication_factor = static_cast<std::uint32_t>(change.replication_factor);
+    Command command = std::move(update);
+    if (const Result<void> set = co_await propose(std::move(command)); !set) {
+      co_return set.error().with_context(cat(
+          "the plan was not started, and may be executed again: setting the replication factor of ",
+          change.topic));
+    }
+  }
+  co_return ok();
+}
+
 Task<Result<RaftIndex>> Service::record(metastore::PlanHeader header,
                                         std::shared_ptr<Prepared> prepared) {
   const std::uint32_t parts = (header.entries + kPlanPartEntries - 1) / kPlanPartEntries;
@@ -292,6 +307,7 @@ Task<Result<Executed>> Service::execute(RequestPtr request, std::string user) {
                       "meanwhile and the plan was not started: execute it again");
     }
   }
+  NARAD_CO_TRY(co_await set_factors(prepared));
   RaftIndex plan(0);
   if (prepared->repeats != nullptr) {
     out.outcome = "repeated";

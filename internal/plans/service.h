@@ -43,8 +43,9 @@ class Service {
   Task<Result<RequestPtr>> parse(std::string body);
 
   // Checks the whole request, and changes nothing if it has a problem. Otherwise creates its
-  // replica children, records and queues the plan, and then detaches replica children. Errors:
-  // conflict (the request id belongs to other entries, or the cluster changed meanwhile).
+  // replica children, sets replication factors, records and queues the plan, and then detaches
+  // replica children. Errors: conflict (the request id belongs to other entries, or the cluster
+  // changed meanwhile).
   Task<Result<Executed>> execute(RequestPtr request, std::string user);
 
   // Cancels a plan. It is not an error if the plan has ended. Errors: not_found.
@@ -61,6 +62,7 @@ class Service {
   Task<Result<void>> propose(metastore::Command command);
   Task<Result<std::shared_ptr<Prepared>>> prepare(RequestPtr request);
   Task<Result<void>> create_replicas(std::shared_ptr<Prepared> prepared);
+  Task<Result<void>> set_factors(std::shared_ptr<Prepared> prepared);
   Task<Result<RaftIndex>> record(metastore::PlanHeader header, std::shared_ptr<Prepared> prepared);
   Task<Result<void>> finish_execute(RequestPtr request, std::shared_ptr<Prepared> prepared,
                                     RaftIndex plan, Executed* out);

@@ -8,6 +8,7 @@
 #include "internal/metastore/rules/fanout_rules.h"
 #include "internal/metastore/rules/move_rules.h"
 #include "internal/metastore/rules/plan_rules.h"
+#include "internal/metastore/rules/replica_move_rules.h"
 #include "internal/plans/check.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -44,7 +45,7 @@ EntryIndex index_of(const State& state, const PlanRow& plan) {
 }
 
 bool same_destination(const PlanEntry& a, const PlanEntry& b) {
-  return a.to_node == b.to_node && a.to_disk == b.to_disk;
+  return destinations_of(a) == destinations_of(b);
 }
 
 // Returns the plans that have started, newest first.
@@ -74,14 +75,27 @@ std::string status_of(const metastore::Member& member) {
   return member.held() ? "held" : "alive";
 }
 
+// A member of the in-sync set whose disk is lost holds nothing.
+std::vector<std::string> in_sync_nodes(const State& state, const Assignment& a) {
+  ReplicaList members = a.replicas;
+  std::erase_if(members,
+                [&](const PartitionReplica& r) { return !a.is_in_sync(r) || !state.has_disk(r); });
+  return nodes_in(members);
+}
+
 LayoutTopic topic_layout(const State& state, const metastore::TopicRow& row, bool with_sizes) {
   LayoutTopic topic{row.topic.name, row.topic.parent, row.topic.replica, {}, {}};
-  if (row.topic.replication_factor > 1) topic.replication_factor = row.topic.replication_factor;
+  if (row.topic.replicated()) topic.replication_factor = row.topic.replication_factor;
   for (const auto* replica : replicas_of(state, row)) topic.replicas.push_back(replica->topic.name);
   for (const Assignment& a : row.assignments) {
     topic.partitions.push_back(
         {a.owner_node, a.owner_disk, a.target_node, a.target_disk, a.pinned, a.used, std::nullopt});
-    if (with_sizes && !a.used) topic.partitions.back().bytes = 0;
+    LayoutPartition& added = topic.partitions.back();
+    if (with_sizes && !a.used) added.bytes = 0;
+    added.replicas = a.replicas;
+    added.in_sync = in_sync_nodes(state, a);
+    if (!a.goal.empty()) added.goal = planned_replicas(a);
+    added.adding = a.adding;
   }
   return topic;
 }
@@ -117,7 +131,7 @@ void add_waits(const State& state, const PlanRow& plan, PlanSummary& out) {
     const metastore::EntryVerdict verdict = decide_entry(state, e, a);
     if (verdict.step == EntryStep::moving) ++out.moving;
     if (verdict.step == EntryStep::start) ++(a.used ? ready : unused);
-    if (verdict.obstacle != Obstacle::none) ++obstacles[explain(verdict.obstacle, e, a)];
+    if (verdict.obstacle != Obstacle::none) ++obstacles[explain(verdict, a)];
   });
   const auto entries = [](std::uint64_t n) { return counted(n, "entry", "entries"); };
   for (const auto& [why, count] : obstacles) {
@@ -159,32 +173,41 @@ class Verifier {
               existed ? "its topic was deleted" : "there is no such partition"};
     }
     auto [state, why] = classify(entry, *a);
-    return {std::move(placement), state,         a->owner_node, a->owner_disk,
-            a->move_id.value(),   std::move(why)};
+    return {std::move(placement),  state,
+            a->owner_node,         a->owner_disk,
+            a->move_id.value(),    std::move(why),
+            nodes_in(a->replicas), in_sync_nodes(state_, *a),
+            adding_nodes(*a),      removing_nodes(*a)};
   }
 
  private:
   std::pair<EntryState, std::string> classify(const PlanEntry& entry, const Assignment& a) const {
-    const bool moves = !a.target_node.empty();
+    const bool moves = a.moving();
     const PlanEntry* open = find_in(open_, entry);
-    if (open != nullptr && !is_destination(entry, open->to_node, open->to_disk)) {
-      return {EntryState::elsewhere, cat("plan ", a.plan, " sends it to ", open->to_node,
-                                         open->to_disk.empty() ? "" : ", disk ", open->to_disk)};
+    if (open != nullptr && !satisfies(destinations_of(*open), destinations_of(entry))) {
+      return {EntryState::elsewhere,
+              cat("plan ", a.plan, " sends it to ", joined(nodes_in(destinations_of(*open))),
+                  open->to_disk.empty() ? "" : ", disk ", open->to_disk)};
     }
-    if (!moves && is_destination(entry, a.owner_node, a.owner_disk)) return arrived(a);
+    if (!moves && is_in_place(entry, a)) return arrived(a);
     const metastore::EntryVerdict verdict = decide_entry(state_, entry, a);
-    std::string obstacle = explain(verdict.obstacle, entry, a);
+    std::string obstacle = explain(verdict, a);
+    if (obstacle.empty() && verdict.step == EntryStep::moving && a.replicated()) {
+      obstacle = why_move_continues(state_, a, state_.topics.find(entry.topic)->topic.min_in_sync);
+    }
     if (verdict.step == EntryStep::moving) return {EntryState::moving, std::move(obstacle)};
     if (open != nullptr) {
       return {EntryState::not_started,
               cat(kQueuedIn, a.plan, obstacle.empty() ? "" : ": ", obstacle)};
     }
     if (moves) {
-      return {EntryState::elsewhere, cat("move ", a.move_id, " takes it to ", a.target_node)};
+      return {EntryState::elsewhere,
+              cat("move ", a.move_id, " takes it to ", joined(nodes_in(planned_replicas(a))))};
     }
     const PlanEntry* recorded = find_in(recorded_, entry);
-    if (recorded != nullptr &&
-        (recorded->from_node != a.owner_node || recorded->from_disk != a.owner_disk)) {
+    if (recorded != nullptr && origins_of(*recorded) != original_replicas(a)) {
+      if (a.replicated())
+        return {EntryState::elsewhere, cat("its replicas are on ", joined(nodes_in(a.replicas)))};
       return {EntryState::elsewhere,
               cat("it was moved to ", a.owner_node, ", disk ", a.owner_disk)};
     }
@@ -195,6 +218,12 @@ class Verifier {
   std::pair<EntryState, std::string> arrived(const Assignment& a) const {
     const metastore::Member* owner = state_.members.find(a.owner_node);
     if (owner == nullptr || !a.used) return {EntryState::done, {}};
+    if (a.replicated()) {
+      const std::size_t in_sync = in_sync_nodes(state_, a).size();
+      return {EntryState::done, in_sync < a.replicas.size()
+                                    ? cat("only ", in_sync, " of its replicas are in sync")
+                                    : ""};
+    }
     if (!has_disk(*owner, a.owner_disk)) {
       return {EntryState::elsewhere,
               cat("it is on disk ", a.owner_disk, ", which ", a.owner_node, " no longer has")};
@@ -230,7 +259,7 @@ Layout current_layout(const State& state, const UsageByNode* usage) {
     layout.topics.push_back(topic_layout(state, *row, usage != nullptr));
   });
   state.members.for_each([&](const auto& m) {
-    LayoutMember member{m->id, status_of(*m), {}};
+    LayoutMember member{m->id, status_of(*m), {}, m->zone};
     for (const std::string& id : m->disks) {
       member.disks.push_back({id, std::string(disk_path(*m, id)), 0, 0, m->is_draining(id)});
     }
@@ -306,8 +335,8 @@ Result<Verification> verify_plan(const State& state, RaftIndex id) {
   metastore::AssignmentFinder finder(state);
   Verification out;
   for_each_entry(state, *plan, [&](std::uint32_t, const PlanEntry& e) {
-    out.entries.push_back(
-        verifier.status({{e.topic, e.partition}, e.to_node, e.to_disk, e.pin}, e, finder.find(e)));
+    out.entries.push_back(verifier.status(
+        {{e.topic, e.partition}, e.to_node, e.to_disk, e.pin, e.to_followers}, e, finder.find(e)));
   });
   return out;
 }
@@ -326,19 +355,23 @@ Result<PlanRequest> revert_of(const State& state, RaftIndex id) {
     const PlanEntry* origin = &entry;
     for (const EntryIndex& run : earlier_runs) {
       const PlanEntry* before = find_in(run, entry);
-      if (!is_destination(entry, origin->from_node, origin->from_disk) || before == nullptr ||
+      if (!satisfies(origins_of(*origin), destinations_of(entry)) || before == nullptr ||
           before->incarnation != entry.incarnation) {
         break;
       }
       origin = before;
     }
     if (finder.find(entry) == nullptr || origin->from_node.empty()) return;
-    const metastore::Member* member = state.members.find(origin->from_node);
-    const bool disk_usable = member != nullptr && member->receives_on(origin->from_disk);
+    ReplicaList places = origins_of(*origin);
+    for (PartitionReplica& place : places) {
+      const metastore::Member* member = state.members.find(place.node);
+      if (member == nullptr || !member->receives_on(place.disk)) place.disk.clear();
+    }
     back.entries.push_back({{entry.topic, entry.partition},
-                            origin->from_node,
-                            disk_usable ? origin->from_disk : "",
-                            origin->was_pinned});
+                            places.front().node,
+                            places.front().disk,
+                            origin->was_pinned,
+                            {places.begin() + 1, places.end()}});
   });
   return back;
 }

@@ -105,7 +105,7 @@ std::vector<metastore::Command> cancel_moves(const State& state, QuorumPlan& pla
 // than any that those members can have begun.
 void forget_in_sync_sets(State& state, QuorumPlan& plan) {
   for (const metastore::TopicRowPtr& old : state.topics.after("", state.topics.size())) {
-    if (old->topic.replication_factor == 1) continue;
+    if (!old->topic.replicated()) continue;
     auto row = std::make_shared<metastore::TopicRow>(*old);
     for (Assignment& a : row->assignments) {
       a.owner_epoch = a.changed_at = state.applied;

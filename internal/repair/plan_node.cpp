@@ -8,6 +8,7 @@
 #include "internal/datadir/names.h"
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/rules/disk_owner.h"
+#include "internal/model/replica_moves.h"
 #include "internal/repair/plan_parts.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -189,7 +190,11 @@ std::set<std::string> disks_of(const State& state, const std::string& node,
   if (a == nullptr || a->disk_on(node) == nullptr) return {};
   std::set<std::string> disks{*a->disk_on(node)};
   if (a->target_node == node) disks.insert(a->target_disk);
-  if (a->owned_by_move == RaftIndex(0)) return disks;
+  if (const PartitionReplica* goal = entry_on(a->goal, node);
+      goal != nullptr && !goal->disk.empty()) {
+    disks.insert(goal->disk);
+  }
+  if (a->owned_by_move == RaftIndex(0) && !a->replicated()) return disks;
   state.moves.for_each([&](const auto& move) {
     if (move->incarnation == a->incarnation && move->partition == partition.partition &&
         move->from_node == node && move->to_node == node) {

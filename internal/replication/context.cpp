@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/model/feature_level.h"
 #include "internal/replication/hand_over_rules.h"
 #include "internal/wire/broker_messages.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -13,6 +14,7 @@ namespace {
 
 constexpr Nanos kFirstBarrierDeadline = std::chrono::seconds(5);
 constexpr Nanos kFirstBarrierRetry = std::chrono::milliseconds(100);
+constexpr std::uint64_t kGentleRate = 10'000'000;  // bytes per second, under the gentle throttle
 constexpr Nanos kFailureMemory = std::chrono::seconds(10);
 
 }  // namespace
@@ -44,7 +46,7 @@ Row Context::row(const TopicPartition& id, Incarnation incarnation) const {
 
 void Context::for_each_owned(const metastore::State& state, const VisitOwned& visit) const {
   state.topics.for_each([&](const metastore::TopicRowPtr& topic) {
-    if (topic->topic.replication_factor == 1) return;
+    if (!topic->topic.replicated()) return;
     for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
       const Assignment& assignment = topic->assignments[p];
       if (assignment.owner_node == node_id) visit(topic->topic.name, PartitionId(p), assignment);
@@ -96,7 +98,9 @@ void Context::prune() {
 }
 
 void Context::update_rate() {
-  const std::uint64_t rate = metastore.view()->move_rate.value_or(options.bytes_per_second);
+  const metastore::ViewPtr view = metastore.view();
+  const std::uint64_t rate =
+      view->moves_gentle ? kGentleRate : view->move_rate.value_or(options.bytes_per_second);
   if (rate == sending.rate()) return;
   sending.set_rate(rate);
   receiving.set_rate(rate);
@@ -135,7 +139,13 @@ Task<std::vector<MemberAnswer>> Context::ask_in_sync(TopicPartition id, Row row)
 }
 
 Task<Result<void>> Context::propose(metastore::ReplicaChange change) {
-  metastore::Command entry = metastore::ChangeReplicas{{std::move(change)}};
+  return propose_all({{std::move(change)}});
+}
+
+Task<Result<void>> Context::propose_all(metastore::ChangeReplicas changes) {
+  if (metastore.view()->feature_level >= kReplicaMovesFeatureLevel)
+    changes.now = env.clock.wall_millis();
+  metastore::Command entry = std::move(changes);
   NARAD_CO_TRY(metastore::require_done(co_await metastore.propose(std::move(entry))));
   co_return ok();
 }

@@ -98,6 +98,7 @@ class Context {
   // Asks the other members of the in-sync set for their states, in the row's epoch.
   Task<std::vector<MemberAnswer>> ask_in_sync(TopicPartition id, Row row);
   Task<Result<void>> propose(metastore::ReplicaChange change);
+  Task<Result<void>> propose_all(metastore::ChangeReplicas changes);
   // Makes `successor` the owner. If `leave` is set, this node leaves the in-sync set where
   // min_in_sync allows it.
   Task<Result<void>> hand_over(TopicPartition id, Row row, PartitionReplica successor, bool leave,

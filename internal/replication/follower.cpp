@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/replication/consumer_copy.h"
+#include "internal/replication/replica_files.h"
 #include "internal/wire/data_missing.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -16,22 +17,6 @@ constexpr Nanos kConsumerStoreDelay = std::chrono::seconds(1);
 // Returns null once the partition is closing.
 FollowerRole* role_of(const storage::Pin& followed) {
   return dynamic_cast<FollowerRole*>(followed->role.get());
-}
-
-// Clears the partition's path for a new log. Blocking.
-Result<void> set_aside(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
-                       const TopicPartition& id, bool disposable) {
-  NARAD_TRY(const auto names, fs.list(datadir::partition_path(disk, id)));
-  if (names.empty()) return ok();
-  // Proof: the log holds no record, or only records that the owner's retention has removed.
-  if (disposable || seglog::is_unfinished_replica(names))
-    return datadir::delete_partition_data(fs, log, disk, id);
-  NARAD_TRY(const std::string path,
-            datadir::quarantine_partition(
-                fs, disk, id, "this replica's log could not be continued from the owner's"));
-  NARAD_LOG_WARN(log, "quarantined a replica's log that cannot be continued; copying it again",
-                 {"partition", to_string(id)}, {"path", path});
-  return ok();
 }
 
 }  // namespace
@@ -110,15 +95,6 @@ Result<Row> Followers::check(const std::string& caller, const ReplicaRef& ref) c
   return row;
 }
 
-Result<datadir::Disk> Followers::usable_disk(const ReplicaRef& ref) const {
-  const datadir::Disk* disk = context_.partitions.data().disk(ref.disk);
-  if (disk == nullptr)
-    return Error(Errc::unavailable, cat("this node does not have disk ", ref.disk));
-  const std::string why = context_.partitions.why_unusable(*disk);
-  if (!why.empty()) return Error(Errc::unavailable, why);
-  return *disk;
-}
-
 Task<Result<std::optional<storage::Pin>>> Followers::open(const ReplicaRef& ref) {
   const Row row = context_.row(ref.id, ref.incarnation);
   const bool owned = row && row->owner_node == context_.node_id && ref.epoch == RaftIndex(0);
@@ -127,7 +103,7 @@ Task<Result<std::optional<storage::Pin>>> Followers::open(const ReplicaRef& ref)
   if (pin) co_return std::optional(std::move(pin).value());
   const bool unused = owned && !row->used;
   if (!unused && !wire::is_data_missing(pin.error())) co_return pin.error();
-  NARAD_CO_TRY(usable_disk(ref));
+  NARAD_CO_TRY(usable_disk(context_, ref.disk));
   co_return std::optional<storage::Pin>();
 }
 
@@ -210,15 +186,14 @@ Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& ca
 
 Task<Result<void>> Followers::cut(const std::string& caller, const ReplicaRef& ref,
                                   seglog::Position at) {
-  NARAD_CO_TRY(const datadir::Disk disk, usable_disk(ref));
+  NARAD_CO_TRY(const datadir::Disk disk, usable_disk(context_, ref.disk));
   auto may = [this, caller, ref]() -> Result<void> {
     NARAD_TRY(check(caller, ref));
     return ok();
   };
   auto work = [directory = datadir::partition_path(disk, ref.id), incarnation = ref.incarnation,
                at](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(forget_consumers_from(fs, directory, incarnation, at.offset));
-    NARAD_TRY(seglog::cut_log(fs, directory, at));
+    NARAD_TRY(cut_replica(fs, directory, incarnation, at));
     return std::string();
   };
   NARAD_CO_TRY(co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(work)));
@@ -231,27 +206,15 @@ Task<Result<void>> Followers::cut(const std::string& caller, const ReplicaRef& r
 Task<Result<void>> Followers::replace(const std::string& caller, const AppendCall& call,
                                       bool disposable) {
   const ReplicaRef& ref = call.to;
-  NARAD_CO_TRY(const datadir::Disk disk, usable_disk(ref));
+  NARAD_CO_TRY(const datadir::Disk disk, usable_disk(context_, ref.disk));
   NARAD_CO_TRY(context_.partitions.health().check_mounted_for_replica(disk));
   NARAD_CO_TRY(const Row row, check(caller, ref));
   auto may = [this, caller, ref]() -> Result<void> {
     NARAD_TRY(check(caller, ref));
     return ok();
   };
-  Assignment unused = *row;
-  unused.used = false;
-  auto work =
-      [&log = context_.env.log, disk, id = ref.id, unused, view = row.view, self = context_.node_id,
-       caught_up = context_.metastore.caught_up(), disposable, log_id = call.log,
-       first = call.chunk.value_or(seglog::Chunk{})](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(storage::check_topic_mounted(fs, disk, id.topic, self, *view));
-    NARAD_TRY(storage::prepare_directory(fs, log, disk, id, unused, *view, caught_up));
-    NARAD_TRY(set_aside(fs, log, disk, id, disposable));
-    const std::string directory = datadir::partition_path(disk, id);
-    NARAD_TRY(make_directories(fs, directory));
-    NARAD_TRY(seglog::create_replica(fs, directory, log_id, first));
-    return std::string();
-  };
+  auto work = beginning_of(
+      context_, row, {ref.id, disk, call.log, call.chunk.value_or(seglog::Chunk{}), disposable});
   const auto replaced =
       co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(work));
   if (!replaced) {

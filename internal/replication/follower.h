@@ -57,7 +57,6 @@ class Followers {
   Result<Row> check(const std::string& caller, const ReplicaRef& ref) const;
   // Returns nullopt if the disk works and has no usable log.
   Task<Result<std::optional<storage::Pin>>> open(const ReplicaRef& ref);
-  Result<datadir::Disk> usable_disk(const ReplicaRef& ref) const;
   ReplicaState state_now(const storage::OpenPartition& replica) const;
 
   // Makes the log a prefix of the caller's. Returns nullopt if that needs a new log, and the call

@@ -1,4 +1,6 @@
 #include "internal/replication/hand_over_rules.h"
+#include "internal/metastore/rules/replica_move_rules.h"
+#include "internal/model/holders.h"
 
 namespace narad::replication {
 namespace {
@@ -24,7 +26,8 @@ std::vector<PartitionReplica> successors_of(const metastore::State& state, const
 
 std::optional<WantedOwner> wanted_owner(const metastore::State& state, const Assignment& row) {
   const metastore::Member* owner = state.members.find(row.owner_node);
-  if (owner == nullptr || owner->moves_paused || state.moves_paused) return std::nullopt;
+  if (row.moving() || owner == nullptr || owner->moves_paused || state.moves_paused)
+    return std::nullopt;
   if (!owner->draining && row.replicas.front().node == row.owner_node) return std::nullopt;
   for (const PartitionReplica& successor : successors_of(state, row)) {
     if (!welcomes_ownership(state, successor) || state.members.find(successor.node)->moves_paused)
@@ -41,6 +44,43 @@ metastore::ReplicaChange handed_over(const TopicPartition& id, const Assignment&
   metastore::ReplicaChange change = metastore::unchanged_replicas(id, row);
   if (leave && change.in_sync.size() > min_in_sync) std::erase(change.in_sync, change.owner);
   change.owner = successor;
+  return change;
+}
+
+MoveStep next_move_step(const metastore::State& state, const Assignment& row,
+                        std::uint32_t min_in_sync) {
+  using enum MoveStep::Kind;
+  if (row.goal.empty() || awaits_promotion(row) || state.paused(row)) return {};
+  const PartitionReplica* own = entry_on(row.goal, row.owner_node);
+  if (own != nullptr && !own->disk.empty()) return {copy, *own};
+  for (const PartitionReplica& wanted : row.goal) {
+    const PartitionReplica& replica = *row.replica_on(wanted.node);
+    if (!wanted.disk.empty() && metastore::is_sound(state, row, replica))
+      return {hand_over, replica};
+  }
+  if (!metastore::why_move_continues(state, row, min_in_sync).empty()) return {};
+  return {finish, metastore::final_owner(state, row)};
+}
+
+metastore::ReplicaChange moved_to_disk(const TopicPartition& id, const Assignment& row,
+                                       const std::string& disk) {
+  metastore::ReplicaChange change = metastore::unchanged_replicas(id, row);
+  change.owner.disk = disk;
+  std::ranges::replace(change.replicas, row.owner(), change.owner);
+  std::ranges::replace(change.in_sync, row.owner(), change.owner);
+  return change;
+}
+
+metastore::ReplicaChange planned_hand_over(const metastore::State& state, const TopicPartition& id,
+                                           const PartitionReplica& successor, bool leave) {
+  const Assignment& row = *state.assignment(id.topic, id.partition);
+  const std::uint32_t min_in_sync = state.topics.find(id.topic)->topic.min_in_sync;
+  metastore::ReplicaChange change = handed_over(id, row, min_in_sync, successor, leave);
+  const MoveStep step = next_move_step(state, row, min_in_sync);
+  if (leave || step.kind != MoveStep::Kind::finish || step.replica != successor) return change;
+  change.replicas = planned_replicas(row);
+  std::erase_if(change.in_sync,
+                [&](const PartitionReplica& r) { return !lists(change.replicas, r); });
   return change;
 }
 

@@ -11,6 +11,7 @@ namespace narad::replication {
 namespace {
 
 constexpr Nanos kHandOverLook = std::chrono::milliseconds(500);
+constexpr Nanos kMoveLook = std::chrono::milliseconds(100);
 constexpr Nanos kUrgentDelay = std::chrono::seconds(1);
 // Limits the partitions that pause at one time, unless the node stops.
 constexpr std::size_t kOpenHandOversMax = 32;
@@ -25,11 +26,39 @@ Task<void> HandOvers::run() {
   while (!stopping_) {
     const metastore::Versions versions = context_.metastore.view()->versions;
     co_await carry_out(take_due(), "another replica is preferred");
-    while (waiting_.empty() && context_.metastore.view()->versions == versions &&
+    co_await advance_moves();
+    while (waiting_.empty() && !any_move_ && context_.metastore.view()->versions == versions &&
            !context_.metastore.view()->moves_paused) {
       co_await context_.changed.wait();
     }
-    co_await sleep_for(context_.env, kHandOverLook);
+    co_await sleep_for(context_.env, any_move_ ? kMoveLook : kHandOverLook);
+  }
+}
+
+// An open partition fills its new replicas and its new disk by itself. The Service opens one whose
+// followers are out of sync.
+Task<void> HandOvers::advance_moves() {
+  const metastore::ViewPtr view = context_.metastore.view();
+  std::vector<Order> orders, to_open;
+  std::size_t open = 0;
+  any_move_ = false;
+  context_.for_each_owned(*view, [&](const std::string& topic, PartitionId p,
+                                     const Assignment& row) {
+    if (!row.moving()) return;
+    any_move_ = true;
+    const MoveStep step = next_move_step(*view, row, view->topics.find(topic)->topic.min_in_sync);
+    if (step.kind == MoveStep::Kind::wait) return;
+    const Order order{{topic, p}, row.incarnation, {step.replica}};
+    if (step.kind == MoveStep::Kind::copy) {
+      to_open.push_back(order);
+    } else if (!context_.partitions.find_open(order.id) || ++open <= kOpenHandOversMax) {
+      orders.push_back(order);
+    }
+  });
+  if (!stopping_) co_await carry_out(std::move(orders), "their replicas move");
+  for (const Order& order : to_open) {
+    // After a failure, the next look tries again.
+    (void)co_await context_.partitions.open(order.id, order.incarnation, storage::OpenFor::read);
   }
 }
 
@@ -79,12 +108,14 @@ Task<void> HandOvers::give_all_away() {
   }
 }
 
-// A closed partition has no lease and no write in progress, so it needs only the entry.
+// A closed partition has no lease and no write in progress, so it needs only the entry. So does one
+// that keeps its owner.
 Task<void> HandOvers::carry_out(std::vector<Order> orders, std::string_view why) {
   std::vector<std::shared_ptr<Owner>> owners;
   std::vector<metastore::ChangeReplicas> entries;
   for (const Order& order : orders) {
-    if (const auto open = context_.partitions.find_open(order.id)) {
+    const auto open = context_.partitions.find_open(order.id);
+    if (open && order.successors.front().node != context_.node_id) {
       const auto owner = std::dynamic_pointer_cast<Owner>(open->role);
       if (!owner) continue;
       owner->begin_hand_over(order.successors, stopping_);
@@ -93,13 +124,12 @@ Task<void> HandOvers::carry_out(std::vector<Order> orders, std::string_view why)
     }
     if (entries.empty() || entries.back().changes.size() == kChangesPerEntry)
       entries.emplace_back();
-    const Row row = context_.row(order.id, order.incarnation);
-    entries.back().changes.push_back(
-        handed_over(order.id, *row, row.min_in_sync, order.successors.front(), stopping_));
+    entries.back().changes.push_back(planned_hand_over(*context_.metastore.view(), order.id,
+                                                       order.successors.front(), stopping_));
   }
   for (metastore::ChangeReplicas& entry : entries) {
-    metastore::Command command = std::move(entry);
-    (void)co_await context_.metastore.propose(std::move(command));
+    (void)co_await context_.propose_all(
+        std::move(entry));  // the next look repeats what was refused
   }
   for (const std::shared_ptr<Owner>& owner : owners) co_await owner->hand_over_ended();
 

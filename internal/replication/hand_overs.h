@@ -1,7 +1,7 @@
 #pragma once
 // HandOvers gives away partitions that this node owns and could go on serving: to their preferred
-// replicas, and to any follower when the node is decommissioned or stops. hand_over_rules.h chooses
-// the successors. The Service owns it. Runs on the node's loop.
+// replicas, at the end of a move, and to any follower when the node is decommissioned or stops.
+// hand_over_rules.h chooses the successors. The Service owns it. Runs on the node's loop.
 #include <map>
 #include <string_view>
 #include <vector>
@@ -33,11 +33,13 @@ class HandOvers {
   };
 
   std::vector<Order> take_due();
+  Task<void> advance_moves();
   Task<void> give_all_away();
   Task<void> carry_out(std::vector<Order> orders, std::string_view why);
 
   Context& context_;
   std::map<TopicPartition, Waiting> waiting_;
+  bool any_move_ = false;  // among the partitions that this node owns
   bool stopping_ = false;
 };
 

@@ -42,6 +42,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
   tasks_.spawn("replica owner", run());
   tasks_.spawn("replica owner: watch", watch());
   tasks_.spawn("replica owner: consumer state", capture_consumers());
+  follow_move();
 }
 
 Task<void> Owner::stop() {
@@ -54,7 +55,7 @@ Task<void> Owner::stop() {
   log_->observe_writes(nullptr);
   // The next opening would not know of an admission that may yet apply.
   if (const Row row = current(); row && epoch_ && row->owner_epoch == epoch_->number && !failure_ &&
-                                 !log_->writing_since() &&
+                                 !log_->writing_since() && !epoch_->fenced &&
                                  !epoch_->in_sync.admission_pending(*row)) {
     context_.pause_writing(id_, own_state());
   }
@@ -68,7 +69,7 @@ Row Owner::current() const {
 }
 
 bool Owner::busy() const {
-  if (handing_ != Handing::no) return true;
+  if (handing_ != Handing::no || changing_disks_) return true;
   if (!epoch_ || !refusal_.empty()) return false;
   const seglog::Position end = log_->view()->end();
   for (std::size_t i = 0; i < epoch_->links.size(); ++i) {
@@ -90,6 +91,7 @@ void Owner::view_changed() {
   const Row row = current();
   if (row && row->changed_at == seen_version_ && refusal_.empty()) return;
   if (row) seen_version_ = row->changed_at;
+  follow_move();
   decide_.notify_all();
   update();
 }
@@ -204,6 +206,7 @@ Task<void> Owner::lead() {
   std::vector<PartitionReplica> seen;
   for (Row row = current(); row && row->owner_epoch == epoch_->number && !failure_;
        row = current()) {
+    if (epoch_->fenced && handing_ == Handing::no) break;
     // The leader drops a follower that is gone, which an idle owner has not noticed. Such a
     // follower must answer another call before it is admitted again.
     for (std::size_t i = 0; i < epoch_->links.size(); ++i) {
@@ -315,7 +318,7 @@ void Owner::update() {
   if (const auto blockers = in_sync.blockers(*row, log_->hwm()); !blockers.empty()) {
     refuse(cat("min_in_sync is ", row.min_in_sync, ", and the replica on ", nodes_of(blockers),
                " is not available"));
-  } else if (handing_ == Handing::flushing) {
+  } else if (handing_ == Handing::flushing || epoch_->fenced) {
     progress_.notify_all();
   } else if (committed == end && !log_->accepts_commits()) {
     if (!std::exchange(refusal_, {}).empty()) {

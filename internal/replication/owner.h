@@ -4,8 +4,8 @@
 // changes of the in-sync set. The decisions are made in divergence.h and in_sync.h. It stores
 // nothing but the markers. Runs on the node's loop. See docs/internals/replication.md.
 //
-// owner.cpp has the epochs and the proposals, owner_sending.cpp the calls to the followers, and
-// owner_hand_over.cpp the planned change of owner.
+// owner.cpp has the epochs and the proposals, owner_sending.cpp the calls to the followers,
+// owner_hand_over.cpp the planned change of owner, and owner_move.cpp its part in a move.
 #include <deque>
 #include <memory>
 #include <optional>
@@ -13,7 +13,10 @@
 
 #include "internal/replication/consumer_copy.h"
 #include "internal/replication/context.h"
+#include "internal/replication/disk_copy.h"
 #include "internal/replication/in_sync.h"
+#include "internal/replication/move_progress.h"
+#include "internal/wire/move_messages.h"
 #include "pkg/async/task_group.h"
 
 namespace narad::replication {
@@ -40,7 +43,13 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   // Returns once no hand-over is running.
   Task<void> hand_over_ended();
 
+  // Fills in how far the partition's move has got with its copies.
+  void report_move(wire::MoveReport& report) const;
+
  private:
+  // The end of a write that adds no record notifies nobody, so a hand-over looks this often.
+  static constexpr Nanos kLevelPoll = std::chrono::milliseconds(10);
+
   enum class Handing : std::uint8_t {
     no,
     settling,  // no new lease is granted
@@ -61,6 +70,9 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
     const RaftIndex number;
     InSync in_sync;
     std::vector<Link> links;  // in the order of InSync::followers()
+    // A change of the owner's disk was proposed. It may apply until the version changes, so nothing
+    // more is committed in this epoch.
+    bool fenced = false;
     TaskGroup senders;
   };
 
@@ -90,10 +102,25 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   Task<void> resign_while_hung();
 
   Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
+  // Lets consumers settle their leases, and then holds commits, until resume_serving().
+  Task<void> pause_serving();
+  void resume_serving();
+  // Whether no write is running in the row's epoch, and the last acks have been captured.
+  bool is_quiet(const Assignment& row) const;
   // Returns an index into the epoch's followers.
   std::optional<std::size_t> first_responsive(
       const std::vector<PartitionReplica>& successors) const;
   bool has_everything(const Assignment& row, std::size_t follower) const;
+
+  void follow_move();
+  // Returns the disk to which the move takes this replica, or an empty string.
+  std::string wanted_disk() const;
+  Task<void> change_disks();
+  Task<Result<void>> change_disk(std::string disk);
+  Task<Result<void>> copy_log(DiskCopy& copy, bool throttled);
+  Task<Result<void>> switch_to(DiskCopy& copy);
+  // Waits while the move that adds this follower is paused, or ahead of its own rate limit.
+  Task<void> pace_move(std::size_t follower);
 
   Task<void> send_to(std::size_t follower);
   Task<void> wait_for_news(const Link& link);
@@ -120,6 +147,8 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   std::optional<Nanos> silent_since_;   // since when a comparison has found silent members
   Handing handing_ = Handing::no;
   bool resigning_ = false;
+  bool changing_disks_ = false;
+  std::unique_ptr<MoveProgress> move_;  // null until the partition first moves
   bool stopped_ = false;
   std::deque<seglog::Chunk> recent_;  // the writes that are not committed yet
 

@@ -12,8 +12,6 @@ namespace {
 
 // How long consumers get to settle the leases that they hold.
 constexpr Nanos kLeaseSettling = std::chrono::milliseconds(500);
-// The end of a write that adds no record notifies nobody.
-constexpr Nanos kLevelPoll = std::chrono::milliseconds(10);
 
 }  // namespace
 
@@ -29,30 +27,43 @@ Task<void> Owner::hand_over_ended() {
   while (!stopped_ && handing_ != Handing::no) co_await progress_.wait();
 }
 
-Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave) {
-  Env& env = context_.env;
-  (void)co_await delivery_->wait_for_leases(Deadline::after(env, kLeaseSettling));
+Task<void> Owner::pause_serving() {
+  (void)co_await delivery_->wait_for_leases(Deadline::after(context_.env, kLeaseSettling));
   handing_ = Handing::flushing;
   if (refusal_.empty()) log_->hold_commits();
   news_.notify_all();
   capture_due_.notify_all();
+}
 
+void Owner::resume_serving() {
+  handing_ = Handing::no;
+  update();
+  decide_.notify_all();
+  progress_.notify_all();
+  if (current()) context_.partitions.wake_topic(id_.topic);
+}
+
+bool Owner::is_quiet(const Assignment& row) const {
+  return epoch_ && row.owner_epoch == epoch_->number && !log_->writing_since() &&
+         capture_.is_current();
+}
+
+Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave) {
+  Env& env = context_.env;
+  co_await pause_serving();
   const Deadline deadline = Deadline::after(env, context_.options.silence);
   while (refusal_.empty() && !deadline.passed(env)) {
     const std::optional<std::size_t> successor = first_responsive(successors);
     if (epoch_ && !successor) break;
     if (const Row row = current(); row && successor && has_everything(*row, *successor)) {
       const PartitionReplica& replica = epoch_->in_sync.followers()[*successor].replica;
-      auto proposal = context_.propose(handed_over(id_, *row, row.min_in_sync, replica, leave));
+      auto proposal = context_.propose(planned_hand_over(*row.view, id_, replica, leave));
       (void)co_await with_timeout(env, context_.options.silence, std::move(proposal));
       break;
     }
     (void)co_await progress_.wait_for(kLevelPoll);
   }
-  handing_ = Handing::no;
-  update();
-  progress_.notify_all();
-  if (current()) context_.partitions.wake_topic(id_.topic);
+  resume_serving();
 }
 
 std::optional<std::size_t> Owner::first_responsive(
@@ -71,8 +82,7 @@ std::optional<std::size_t> Owner::first_responsive(
 bool Owner::has_everything(const Assignment& row, std::size_t follower) const {
   const Link& link = epoch_->links[follower];
   const seglog::Position end = log_->view()->end();
-  return row.owner_epoch == epoch_->number && !log_->writing_since() && link.end == end &&
-         link.committed == end.offset && capture_.is_current() &&
+  return is_quiet(row) && link.end == end && link.committed == end.offset &&
          link.consumers == consumers_version_;
 }
 

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/model/replica_moves.h"
 #include "internal/replication/owner.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
+#include "pkg/seglog/read.h"
 
 namespace narad::replication {
 namespace {
@@ -26,10 +28,12 @@ Task<void> Owner::send_to(std::size_t follower) {
   FollowerProgress& progress = epoch_->in_sync.followers()[follower];
   for (Nanos retry = kSendRetryMin;;) {
     co_await wait_for_news(link);
+    co_await pace_move(follower);
     link.call_due = false;
     const Result<void> sent = co_await send_once(follower);
     link.called_at.reset();
     if (sent) {
+      if (move_ && retry != kSendRetryMin) move_->last_error.clear();
       if (!progress.failing) retry = kSendRetryMin;
       update();
       continue;
@@ -39,6 +43,7 @@ Task<void> Owner::send_to(std::size_t follower) {
                       {"partition", to_string(id_)}, {"node", progress.replica.node},
                       {"error", sent.error()});
     }
+    if (move_) move_->last_error = cat(progress.replica.node, ": ", sent.error().text());
     link = {};
     progress.failing = true;
     progress.joining = false;
@@ -85,12 +90,15 @@ Task<Result<void>> Owner::send_once(std::size_t follower) {
   if (has_bytes) {
     const seglog::Position from = from_start ? view->start() : *link.end;
     if (!call.throttled) call.chunk = recent_from(from);
+    const bool moves = call.throttled && move_ && is_adding(*row, progress.replica.node);
     if (!call.chunk) {
+      const std::uint64_t bytes_max = moves ? move_->throttle.at_once(kChunkBytes) : kChunkBytes;
       NARAD_CO_TRY(call.chunk,
                    co_await read_older(
-                       from, call.throttled ? context_.sending.at_once(kChunkBytes) : kChunkBytes));
+                       from, call.throttled ? context_.sending.at_once(bytes_max) : bytes_max));
     }
     if (call.throttled) co_await context_.sending.take(call.chunk->bytes.size());
+    if (moves) move_->copied(call.chunk->bytes.size());
     context_.stats.bytes_sent += call.chunk->bytes.size();
     if (call.throttled) context_.stats.catch_up_bytes_sent += call.chunk->bytes.size();
   }
@@ -177,7 +185,12 @@ Task<Result<seglog::Chunk>> Owner::read_older(seglog::Position from, std::uint64
     if (!repaired && chunk.from.segment != from.segment) {
       NARAD_CO_TRY(repaired, co_await log_->repair_segment(chunk.from.segment));
     }
-    if (repaired) continue;
+    // The sender for another follower may have repaired it since this read.
+    const auto has_changed = [&, now = log_->view()](Offset segment) {
+      return segment < now->oldest() || seglog::segment_of(*now, segment).generation !=
+                                            seglog::segment_of(*view, segment).generation;
+    };
+    if (repaired || has_changed(from.segment) || has_changed(chunk.from.segment)) continue;
     // Records that are not committed can be sent again, so they must not be committed as damage.
     if (chunk.end <= log_->hwm()) co_return chunk;
     if (bytes_max > 1) {

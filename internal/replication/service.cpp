@@ -121,6 +121,25 @@ std::string Service::why_waiting(const TopicPartition& id) const {
   return owner != nullptr ? owner->why_waiting() : std::string();
 }
 
+std::vector<wire::MoveReport> Service::move_reports() const {
+  std::vector<wire::MoveReport> reports;
+  const metastore::ViewPtr view = context_.metastore.view();
+  context_.for_each_owned(
+      *view, [&](const std::string& topic, PartitionId p, const Assignment& row) {
+        if (!row.moving()) return;
+        wire::MoveReport& report = reports.emplace_back();
+        report.move = {{topic, p}, row.incarnation, row.move_id};
+        report.source = context_.node_id;
+        const bool copies = std::ranges::any_of(row.goal, [&](const PartitionReplica& wanted) {
+          return !wanted.disk.empty() || !row.is_in_sync(*row.replica_on(wanted.node));
+        });
+        report.phase = view->paused(row) ? "paused" : copies ? "copying" : "caught_up";
+        if (const Owner* owner = owner_of(context_.partitions.find_open({topic, p})))
+          owner->report_move(report);
+      });
+  return reports;
+}
+
 std::shared_ptr<storage::ReplicaRole> Service::start_role(
     const std::shared_ptr<storage::OpenPartition>& opened) {
   if (opened->follower()) return std::make_shared<FollowerRole>(context_.env, *opened);

@@ -11,6 +11,7 @@
 #include "internal/replication/context.h"
 #include "internal/replication/follower.h"
 #include "internal/replication/hand_overs.h"
+#include "internal/wire/move_messages.h"
 #include "pkg/async/task_group.h"
 
 namespace narad::replication {
@@ -33,6 +34,8 @@ class Service final : private storage::ReplicaHost {
                                        Incarnation incarnation);
   // Returns why a partition that is open here as its owner takes no commits, or an empty string.
   std::string why_waiting(const TopicPartition& id) const;
+  // Returns the progress of the moves of the partitions that this node owns.
+  std::vector<wire::MoveReport> move_reports() const;
   const Stats& stats() const { return context_.stats; }
 
  private:

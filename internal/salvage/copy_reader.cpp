@@ -4,6 +4,8 @@
 
 #include "internal/salvage/tolerant_source.h"
 #include "pkg/base/text.h"
+#include "pkg/seglog/control.h"
+#include "pkg/seglog/names.h"
 
 namespace narad::salvage {
 namespace {
@@ -107,8 +109,21 @@ class CopyReader final : public Reader {
     return true;
   }
 
+  LogId current_log() const { return part_ == 0 ? copy_.log : copy_.detached[part_ - 1].log; }
+
+  // A marker's control frame lists the marker itself, whereas the first frame of a segment lists
+  // only markers of earlier segments. In a `.cut` file, either kind can be at any position.
+  void report_marker(std::string_view path, const VerifiedFrame& found) const {
+    seglog::Markers markers;
+    if (!seglog::decode_control_payload(found.stored, current_log(), &markers)) return;
+    if (markers.empty()) return;
+    const std::string stem = seglog::log_file_name(markers.back().at.segment, "");
+    if (path.substr(path.rfind('/') + 1).starts_with(stem)) options_.on_marker(markers.back());
+  }
+
   void open_frame(const std::string& path, const VerifiedFrame& found, Offset end) {
     const FrameHeader& header = found.header;
+    if (options_.on_marker && header.is_control()) report_marker(path, found);
     if (options_.on_frame) options_.on_frame(path, found.at, header);
     if (header.is_control()) return;
     const auto raw = seglog::raw_payload(header, found.stored, scratch_);
@@ -136,7 +151,7 @@ class CopyReader final : public Reader {
     record.key = view.value()->key;
     record.payload = view.value()->payload;
     record.detached = part_ != 0;
-    record.log = part_ == 0 ? copy_.log : copy_.detached[part_ - 1].log;
+    record.log = current_log();
     if (frame.numbers.count() == 0) frame_.reset();
     return record;
   }

@@ -22,6 +22,8 @@ struct CopyReadOptions {
   // records are returned. `at` is the frame's byte position in the file `path`.
   std::function<void(const std::string& path, std::uint64_t at, const seglog::FrameHeader&)>
       on_frame{};
+  // If set, it is called before `on_frame` for a frame that is an epoch marker.
+  std::function<void(const seglog::Marker&)> on_marker{};
 };
 
 // Returns a reader of the log's records in offset order, followed by the detached records in file

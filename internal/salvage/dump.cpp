@@ -1,5 +1,7 @@
 #include "internal/salvage/dump.h"
 
+#include <utility>
+
 #include "internal/datadir/quarantine_note.h"
 #include "internal/delivery/consumer_state.h"
 #include "internal/fanout/cursors/cursor_file.h"
@@ -167,7 +169,16 @@ class Dumper {
              .number("next_offset", found->next.value()));
   }
 
+  void mirror_markers(const Wal& mirror) {
+    emit(line("mirror").text("path", mirror.directory));
+    for (const WalSegment& file : mirror.segments) {
+      emit(
+          line("mirror_file").text("file", file_name(file.path)).id("origin", file.origin.value()));
+    }
+  }
+
   void wal_markers(const Wal& wal) {
+    if (wal.mirror) return mirror_markers(wal);
     emit(line("wal").text("path", wal.directory));
     if (wal.checkpoint) {
       emit(line("checkpoint")
@@ -184,6 +195,7 @@ class Dumper {
   }
 
   void frame(const std::string& path, std::uint64_t at, const seglog::FrameHeader& header) {
+    const std::optional<RaftIndex> epoch = std::exchange(marker_epoch_, std::nullopt);
     if (!options_.frames || !wanted({header.base.value(), header.end().value()})) return;
     DumpLine out = line("frame");
     out.text("file", file_name(path)).number("at", at).number("bytes", header.frame_bytes());
@@ -194,13 +206,15 @@ class Dumper {
       out.id("origin", header.origin.value()).number("last_sequence", header.last_sequence.value());
     }
     out.flag("control", header.is_control()).flag("sync_head", header.is_sync_head());
-    out.flag("epoch_marker", header.is_control() && at > 0);
+    out.flag("epoch_marker", epoch.has_value());
+    if (epoch) out.number("owner_epoch", epoch->value());
     emit(out.flag("rerouted", header.is_rerouted()));
   }
 
   void items(const Copy& copy) {
     CopyReadOptions read;
     read.on_frame = [this](const auto& path, auto at, const auto& h) { frame(path, at, h); };
+    read.on_marker = [this](const seglog::Marker& marker) { marker_epoch_ = marker.epoch; };
     read.from = {0, options_.numbers.from};
     read.detached = false;
     items(*read_copy(fs_, copy, read), true);
@@ -210,7 +224,7 @@ class Dumper {
   }
 
   void items(const Wal& wal) {
-    items(*read_wal(fs_, wal, {.from = {0, options_.numbers.from}}), true);
+    items(*read_wal(fs_, wal, {.from = {0, options_.numbers.from}}), !wal.mirror);
   }
 
   // If the reader's numbers ascend, it is not read beyond the wanted range.
@@ -228,7 +242,9 @@ class Dumper {
   void record(const Record& found) {
     if (!options_.records || !wanted({found.number, found.number + 1})) return;
     DumpLine out = line("record");
-    out.number(unit_, found.number).time("time", found.time).flag("detached", found.detached);
+    out.number(unit_, found.number);
+    if (found.origin != OriginId(0)) out.id("origin", found.origin.value());
+    out.time("time", found.time).flag("detached", found.detached);
     if (!found.topic.empty()) {
       out.text("topic", found.topic).number("partition", found.partition.value());
       out.id("incarnation", found.incarnation.value()).flag("dispatched", found.dispatched);
@@ -253,7 +269,8 @@ class Dumper {
   const DumpOptions& options_;
   std::string_view unit_;
   DumpOutcome outcome_;
-  bool open_ = true;  // the caller wants more lines
+  std::optional<RaftIndex> marker_epoch_;  // set if the next frame is an epoch marker
+  bool open_ = true;                       // the caller wants more lines
 };
 
 }  // namespace

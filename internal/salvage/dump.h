@@ -1,5 +1,5 @@
 #pragma once
-// The contents of a partition copy, an ingress WAL or a metastore directory as lines, for
+// The contents of a partition copy, an ingress WAL, a mirror or a metastore directory as lines, for
 // `narad fsck dump`. Blocking and read-only.
 #include <cstdint>
 #include <functional>
@@ -25,7 +25,7 @@ struct DumpOutcome {
   bool unreadable = false;
 };
 
-// Fails, before any line is emitted, if `directory` is none of the three or cannot be listed.
+// Fails, before any line is emitted, if `directory` is none of these or cannot be listed.
 Result<DumpOutcome> dump(FileSystem& fs, const std::string& directory, const DumpOptions& options);
 
 // The part of dump() for a metastore directory. Password hashes are redacted.

@@ -1,4 +1,5 @@
-// Arbitrary bytes as a progress value, and as a script that damages a partition copy and a WAL.
+// Arbitrary bytes as a progress value, and as a script that damages a partition copy, a WAL and a
+// mirror.
 #include <cstddef>
 #include <cstdint>
 
@@ -14,7 +15,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   static const auto store = salvage::testing::make_store();
   const auto fs = store->clone();
-  salvage::testing::damage(*fs, input.substr(0, 200));
+  using salvage::testing::kCopy, salvage::testing::kMirror, salvage::testing::kWal;
+  salvage::testing::damage(*fs, input.substr(0, 200), {kMirror});
+  salvage::testing::damage(*fs, input.substr(0, 200), {kCopy, kWal});
   salvage::testing::check_readers(*fs);
   return 0;
 }

@@ -5,6 +5,7 @@
 #include "internal/salvage/store_for_test.h"
 #include "internal/transfer/staging_rules.h"
 #include "pkg/base/checksum.h"
+#include "pkg/seglog/replica.h"
 
 namespace narad::salvage::testing {
 namespace {
@@ -157,6 +158,42 @@ TEST_F(CopyReader, CutAndStrayFiles_YieldDetachedRecordsAfterTheLog) {
   }
 }
 
+TEST_F(CopyReader, TailsThatFailoversCut_AreSalvagedAndDumpedWithTheirEpochMarkers) {
+  // Begins an epoch at the end of the log, and then appends records.
+  const auto write_epoch = [&](std::uint64_t epoch, std::uint64_t end) {
+    const auto log = open_copy(fs, {.replicated = true});
+    must(log->append_marker(RaftIndex(epoch)));
+    append_until(*log, end);
+    must(log->close());
+  };
+  write_epoch(1, 10);
+  write_epoch(2, 30);
+  write_epoch(3, 50);
+  must(seglog::cut_log(fs, kCopy, copy().markers.at(1).at));
+  write_epoch(4, 30);
+  must(seglog::cut_log(fs, kCopy, copy().markers.at(1).at));
+  ASSERT_GE(copy().detached.size(), 3u);
+
+  std::map<std::uint64_t, int> times;
+  Selection selection(fs, must(describe_source(fs, kCopy)),
+                      {.on_gap = [](const Gap& gap) { ADD_FAILURE() << describe(gap, "offset"); }});
+  while (const auto record = selection.next()) {
+    EXPECT_EQ(record->payload, payload_of(record->number));
+    EXPECT_EQ(record->detached, record->number >= 10);
+    ++times[record->number];
+  }
+  for (std::uint64_t n = 0; n < 50; ++n) EXPECT_EQ(times[n], n >= 10 && n < 30 ? 2 : 1) << n;
+
+  const std::string text = dump_text(fs, kCopy, {.markers = false});
+  const std::string_view flag = "epoch_marker=true owner_epoch=";
+  std::string epochs;
+  for (auto at = text.find(flag); at != text.npos; at = text.find(flag, at + 1)) {
+    epochs += text[at + flag.size()];
+  }
+  EXPECT_EQ(epochs, "1243") << text;
+  EXPECT_NE(text.find("record offset=49 "), text.npos);
+}
+
 TEST_F(CopyReader, UnfinishedCopyOfAMove_EndsWithUncopiedGaps) {
   fill_copy(fs);
   transfer::StagingRecord staging{
@@ -243,7 +280,8 @@ TEST(Readers, RandomDamage_NeverYieldsAFalseRecordOrSkipsAnOffset) {
     std::string script(5 * (1 + draw() % 6), '\0');
     for (char& c : script) c = static_cast<char>(draw());
     const auto fs = store->clone();
-    damage(*fs, script);
+    damage(*fs, script, {kMirror});
+    damage(*fs, script, {kCopy, kWal});
     check_readers(*fs);
   }
 }

@@ -1,6 +1,6 @@
 #pragma once
 // The items that the readers of this directory return: records, and gaps where records could not be
-// read. The same types describe a partition copy and an ingress WAL. Pure: does no I/O.
+// read. The same types describe a partition copy, an ingress WAL and a mirror. Pure: does no I/O.
 #include <compare>
 #include <cstdint>
 #include <optional>
@@ -23,7 +23,8 @@ struct Range {
 // The place of a record in a reader's output. Positions ascend, and they stay the same as long as
 // the directory does not change, so a caller can store one and continue from it later.
 struct Position {
-  // 0 for the log or WAL itself; n for the nth entry of Copy::detached, counting from 1.
+  // 0 for the log or WAL itself; n for the nth entry of Copy::detached, counting from 1. In a
+  // mirror, n for the nth file.
   std::uint64_t part = 0;
   // In part 0, the offset or sequence. In another part, the number of earlier records in that part.
   std::uint64_t index = 0;
@@ -48,6 +49,7 @@ struct Record {
   Incarnation incarnation{0};  // of the topic
   PartitionId partition{0};
   bool dispatched = false;  // the checkpoint shows that it has reached a partition
+  OriginId origin{0};       // mirror only: the WAL that the sequence belongs to
 };
 
 // Bytes or records that a reader could not return.

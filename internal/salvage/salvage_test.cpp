@@ -261,20 +261,10 @@ TEST(Outbox, BodyTooLarge_HalvesTheBatchDownToOneRecord) {
   EXPECT_EQ(outbox->rejected(too_large), Reaction::refused);
 }
 
-std::string dumped(FileSystem& fs, const std::string& directory, DumpOptions options) {
-  std::string out;
-  options.emit = [&](const std::string& lines) {
-    out += lines;
-    return true;
-  };
-  must(dump(fs, directory, options));
-  return out;
-}
-
 TEST(Dump, OffsetRange_PrintsItsFrameAndRecordsOnly) {
   sim::SimFs fs;
   fill_copy(fs);
-  EXPECT_EQ(dumped(fs, kCopy, {.markers = false, .numbers = {26, 27}}),
+  EXPECT_EQ(dump_text(fs, kCopy, {.markers = false, .numbers = {26, 27}}),
             "frame file=00000000000000000020.log at=340 bytes=264 offset=25 records=5 codec=none "
             "time=2023-11-14T22:13:20.000Z sync_head=true\n"
             "record offset=26 time=2023-11-14T22:13:20.000Z key=key bytes=33 "
@@ -286,12 +276,12 @@ TEST(Dump, Markers_AreEscapedInTextAndValidInJson) {
   fill_copy(fs);
   store_acks(fs, {Offset(10), {{Offset(12), Offset(14)}}});
   put(fs, kCopy + "/quarantined", "because \x1b[2J\n");
-  const std::string text = dumped(fs, kCopy, {});
+  const std::string text = dump_text(fs, kCopy, {});
   EXPECT_NE(text.find("frontier=10 acked_ahead=[[12,14]]\n"), text.npos) << text;
   EXPECT_NE(text.find("hwm hwm=60 log=5ea1a11c0ffee123 clean=true\n"), text.npos);
   EXPECT_NE(text.find("why=\"because "), text.npos);
   EXPECT_EQ(text.find('\x1b'), text.npos);
-  const std::string lines = dumped(fs, kCopy, {.json = true});
+  const std::string lines = dump_text(fs, kCopy, {.json = true});
   for (std::size_t at = 0; at < lines.size(); at = lines.find('\n', at) + 1) {
     EXPECT_TRUE(json::is_payload(lines.substr(at, lines.find('\n', at) - at)));
   }
@@ -314,7 +304,7 @@ TEST(Dump, RaftEntries_HaveNoPasswordHashAndChangeNoFile) {
     must(log->write({&ready}));
   }
   const std::uint64_t before = fs.digest();
-  const std::string text = dumped(fs, "/meta", {});
+  const std::string text = dump_text(fs, "/meta", {});
   EXPECT_NE(text.find(R"(command={"op":"create_user","password_hash":"[redacted]"})"), text.npos);
   EXPECT_NE(text.find("index=2 term=1 kind=command undecodable_bytes=17"), text.npos) << text;
   EXPECT_EQ(text.find("secret"), text.npos);

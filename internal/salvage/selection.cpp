@@ -4,6 +4,7 @@
 
 #include "internal/datadir/names.h"
 #include "internal/salvage/copy_reader.h"
+#include "internal/salvage/mirror_reader.h"
 #include "pkg/base/text.h"
 
 namespace narad::salvage {
@@ -13,13 +14,14 @@ Error not_a_source(const std::string& directory, const std::vector<std::string>&
   const auto has = [&](std::string_view name) {
     return std::ranges::find(names, name) != names.end();
   };
-  std::string text = cat(directory, " is neither a copy of a partition nor an ingress WAL");
+  std::string text =
+      cat(directory, " is neither a copy of a partition nor an ingress WAL or a mirror");
   if (has(datadir::kIncarnationName)) {
     text = cat(directory, " is the directory of a topic; name one of the partitions in it");
   } else if (has(datadir::kTopicsName) || has(datadir::kIdentityName)) {
     text = cat(directory,
-               " is a data directory; name a directory in it, such as topics/TOPIC/p00000 or "
-               "ingress (narad fsck lists its quarantined copies)");
+               " is a data directory; name a directory in it, such as topics/TOPIC/p00000, "
+               "ingress or mirror (narad fsck lists its quarantined copies)");
   }
   return Error(Errc::invalid_argument, std::move(text));
 }
@@ -38,6 +40,8 @@ Result<Source> describe_source(FileSystem& fs, const std::string& directory, Log
     NARAD_TRY(source.copy, describe_copy(fs, directory, log_hint));
   } else if (is_wal(names)) {
     NARAD_TRY(source.wal, describe_wal(fs, directory));
+  } else if (is_mirror(directory, names)) {
+    source.wal = describe_mirror(directory, names);
   } else {
     return not_a_source(directory, names);
   }
@@ -48,7 +52,8 @@ Result<Copy> describe_partition(FileSystem& fs, const std::string& directory, Lo
   NARAD_TRY(Source source, describe_source(fs, directory, log_hint));
   if (source.copy) return std::move(*source.copy);
   return Error(Errc::invalid_argument,
-               cat(directory, " is an ingress WAL; only copies of a partition can be compared"));
+               cat(directory, source.wal->mirror ? " is a mirror" : " is an ingress WAL",
+                   "; only copies of a partition can be compared"));
 }
 
 Selection::Selection(FileSystem& fs, Source source, SelectionOptions options)

@@ -1,6 +1,6 @@
 #pragma once
-// Chooses the records that `narad fsck salvage` returns from a partition copy or a WAL. Blocking
-// and read-only.
+// Chooses the records that `narad fsck salvage` returns from a partition copy, a WAL or a mirror.
+// Blocking and read-only.
 #include <functional>
 #include <map>
 #include <memory>
@@ -15,7 +15,7 @@ namespace narad::salvage {
 // A directory that holds records. Exactly one of the two members is set.
 struct Source {
   std::optional<Copy> copy;
-  std::optional<Wal> wal;
+  std::optional<Wal> wal;  // or a mirror
 
   const std::string& directory() const { return copy ? copy->directory : wal->directory; }
   const std::vector<std::string>& remarks() const { return copy ? copy->remarks : wal->remarks; }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "internal/ingress/wal.h"
+#include "internal/replication/mirror/format.h"
 #include "internal/salvage/copy_reader.h"
 #include "internal/salvage/dump.h"
 #include "internal/salvage/selection.h"
@@ -19,6 +20,7 @@ namespace narad::salvage::testing {
 
 inline const std::string kCopy = "/data/topics/orders/p00003.quarantine";
 inline const std::string kWal = "/data/ingress";
+inline const std::string kMirror = "/data/mirror";
 inline constexpr LogId kLog{0x5ea1a11c0ffee123};
 inline constexpr Incarnation kIncarnation{0xabc};
 inline constexpr OriginId kOrigin{77};
@@ -52,8 +54,9 @@ struct Fill {
   LogId log = kLog;
   bool clean = true;  // false: `hwm` stays at the base of the last segment or below
   seglog::Codec codec = seglog::Codec::none;
+  bool replicated = false;
 };
-inline void fill_copy(FileSystem& fs, const Fill& how = {}) {
+inline std::unique_ptr<seglog::SegmentedLog> open_copy(FileSystem& fs, const Fill& how) {
   must(make_directories(fs, how.directory));
   seglog::SegmentedLog::OpenOptions options;
   options.directory = how.directory;
@@ -61,18 +64,24 @@ inline void fill_copy(FileSystem& fs, const Fill& how = {}) {
   options.knobs.compression.codec = how.codec;
   options.create_if_missing = true;
   options.fresh_id = how.log;
-  const auto log = must(seglog::SegmentedLog::open(fs, options));
-  for (std::uint64_t at = log->hwm().value(); at < how.end; at += 5) {
+  options.replicated = how.replicated;
+  return must(seglog::SegmentedLog::open(fs, options));
+}
+inline void append_until(seglog::SegmentedLog& log, std::uint64_t end, char fill = 'x') {
+  for (std::uint64_t at = log.hwm().value(); at < end; at += 5) {
     std::vector<std::string> payloads;
     payloads.reserve(5);
     seglog::AppendBatch batch;
     for (std::uint64_t n = at; n < at + 5; ++n) {
-      batch.records.push_back(
-          {Sequence(0), {"key", payloads.emplace_back(payload_of(n, how.fill))}});
+      batch.records.push_back({Sequence(0), {"key", payloads.emplace_back(payload_of(n, fill))}});
     }
-    must(log->stage({batch}, UnixMillis(1'700'000'000'000)));
-    log->publish();
+    must(log.stage({batch}, UnixMillis(1'700'000'000'000)));
+    log.publish();
   }
+}
+inline void fill_copy(FileSystem& fs, const Fill& how = {}) {
+  const auto log = open_copy(fs, how);
+  append_until(*log, how.end, how.fill);
   if (how.clean) must(log->close());
 }
 
@@ -98,6 +107,39 @@ inline void fill_wal(FileSystem& fs) {
   must(ingress::CheckpointFile(fs, kWal, 0).store({Sequence(5)}));
 }
 
+inline std::string mirror_file(OriginId origin, const std::vector<std::uint64_t>& sequences) {
+  std::string write;
+  for (const std::uint64_t n : sequences) {
+    mirror::add_to_write(write, origin, Sequence(n),
+                         {kIncarnation, n % 2 == 1 ? "orders" : "events", PartitionId(2), "key",
+                          UnixMillis(5), payload_of(n)});
+  }
+  return to_text(mirror::encode_file_header(origin, "n2")) + write.substr(1);
+}
+
+// Writes three files of two origins. Some records are out of order, and some are stored twice.
+inline void fill_mirror(FileSystem& fs) {
+  must(make_directories(fs, kMirror));
+  std::uint64_t number = 0;
+  const auto add = [&](OriginId origin, const std::vector<std::uint64_t>& sequences) {
+    put(fs, join_path(kMirror, mirror::file_name({origin, ++number})),
+        mirror_file(origin, sequences) + std::string(100, '\0'));
+  };
+  add(kOrigin, {2, 1, 3, 2});
+  add(OriginId(5), {2, 3});
+  add(kOrigin, {3, 4});
+}
+
+inline std::string dump_text(FileSystem& fs, const std::string& directory, DumpOptions options) {
+  std::string out;
+  options.emit = [&](const std::string& lines) {
+    out += lines;
+    return true;
+  };
+  must(dump(fs, directory, options));
+  return out;
+}
+
 // Everything that a reader returns.
 struct Read {
   std::vector<Record> records;
@@ -113,21 +155,23 @@ struct Read {
   }
 };
 
-// Returns a disk with a copy that has a `.cut` file, and a WAL.
+// Returns a disk with a copy that has a `.cut` file, a WAL and a mirror.
 inline std::unique_ptr<sim::SimFs> make_store() {
   auto fs = std::make_unique<sim::SimFs>(1);
   fill_copy(*fs);
   put(*fs, join_path(kCopy, seglog::log_file_name(Offset(40), seglog::kCutSuffix)),
       get(*fs, segment(40)).substr(kControlBytes + 100));
   fill_wal(*fs);
+  fill_mirror(*fs);
   return fs;
 }
 
-// Damages the files of make_store(). Each step of `script` has five bytes: the operation, the file,
-// a position of two bytes and a value.
-inline void damage(sim::SimFs& fs, std::string_view script) {
+// Damages the files in `directories`. Each step of `script` has five bytes: the operation, the
+// file, a position of two bytes and a value.
+inline void damage(sim::SimFs& fs, std::string_view script,
+                   const std::vector<std::string>& directories) {
   std::vector<std::string> paths;
-  for (const std::string& directory : {kCopy, kWal}) {
+  for (const std::string& directory : directories) {
     for (const auto& name : must(fs.list(directory))) paths.push_back(join_path(directory, name));
   }
   struct Failure {
@@ -159,7 +203,7 @@ inline void damage(sim::SimFs& fs, std::string_view script) {
 // Asserts that the readers return only genuine records, in order, and that the copy's reader
 // accounts for every offset of its log.
 inline void check_readers(FileSystem& fs) {
-  for (const std::string& directory : {kCopy, kWal}) {
+  for (const std::string& directory : {kCopy, kWal, kMirror}) {
     const auto source = describe_source(fs, directory);
     if (!source) continue;
     const std::optional<Copy>& copy = source.value().copy;

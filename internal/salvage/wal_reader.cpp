@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/ingress/wal.h"
+#include "internal/salvage/mirror_reader.h"
 #include "internal/salvage/tolerant_source.h"
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
@@ -184,16 +185,9 @@ class WalReader final : public Reader {
     const ingress::Frame& frame = found->frame;
     at_ += frame.bytes;
     expected_ = frame.sequence.next();
-    Record record;
-    record.number = frame.sequence.value();
+    Record record = record_of(frame);
     record.position = {0, record.number};
-    record.time = frame.message.accepted_at;
-    record.key = frame.message.key;
-    record.payload = frame.message.payload;
     record.detached = torn_;
-    record.topic = frame.message.topic;
-    record.incarnation = frame.message.incarnation;
-    record.partition = frame.message.partition;
     record.dispatched = frame.sequence < lowest_;
     return record;
   }
@@ -288,7 +282,20 @@ Result<Wal> describe_wal(FileSystem& fs, const std::string& directory) {
 }
 
 std::unique_ptr<Reader> read_wal(FileSystem& fs, Wal wal, WalReadOptions options) {
+  if (wal.mirror) return read_mirror(fs, std::move(wal), options.from);
   return std::make_unique<WalReader>(fs, std::move(wal), options);
+}
+
+Record record_of(const ingress::Frame& frame) {
+  Record record;
+  record.number = frame.sequence.value();
+  record.time = frame.message.accepted_at;
+  record.key = frame.message.key;
+  record.payload = frame.message.payload;
+  record.topic = frame.message.topic;
+  record.incarnation = frame.message.incarnation;
+  record.partition = frame.message.partition;
+  return record;
 }
 
 std::optional<FoundFrame> find_wal_frame(ByteView segment, std::uint64_t from,

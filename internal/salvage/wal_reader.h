@@ -14,12 +14,14 @@ namespace narad::salvage {
 
 struct WalSegment {
   std::string path;
-  Sequence first{0};
+  Sequence first{0};   // 0 in a mirror
   OriginId origin{0};  // 0 if the header does not verify
 };
 
 struct Wal {
   std::string directory;
+  bool mirror =
+      false;  // a node's `mirror` directory, whose files are the segments (mirror_reader.h)
   // Ascending. Segments that a compacted one replaces are left out.
   std::vector<WalSegment> segments;
   // Nothing if it is missing or damaged. Every record then counts as not dispatched.
@@ -44,8 +46,11 @@ struct WalReadOptions {
 };
 
 // Returns a reader of the records of all topics, in sequence order. Intact records after a torn
-// write are returned as detached. `fs` must outlive the reader.
+// write are returned as detached. For a mirror, see read_mirror(). `fs` must outlive the reader.
 std::unique_ptr<Reader> read_wal(FileSystem& fs, Wal wal, WalReadOptions options = {});
+
+// Returns the record in a frame, without its position.
+Record record_of(const ingress::Frame& frame);
 
 struct FoundFrame {
   std::uint64_t at = 0;

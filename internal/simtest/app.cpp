@@ -116,6 +116,8 @@ Task<void> App::main() {
     if (index_ == 0) clients_.spawn("make topics", make_retry_topics());
   } else if (world_.replicas_) {
     if (index_ == 0) clients_.spawn("replication operator", replication_operator());
+    if (index_ < 2 && world_.plan_.option("replica_moves", 0) != 0)
+      clients_.spawn("replica mover", replica_mover());
   } else if (index_ < 2) {
     clients_.spawn("administrator", administrator());
   }
@@ -183,6 +185,8 @@ Task<void> App::producer(std::uint32_t index) {
       messages.push_back(make_message(random, topic, id));
       ids.push_back(id);
     }
+    // A message can be committed, and begin to age, seconds before its mirrors confirm it.
+    const Nanos sent_at = world_.sim_.now();
     Result<void> result = ok();
     if (batch) {
       result = co_await broker.produce_batch(std::move(messages));
@@ -192,7 +196,7 @@ Task<void> App::producer(std::uint32_t index) {
     }
     for (std::uint64_t id : ids) {
       if (result) {
-        world_.oracle_.accepted(id, world_.sim_.now());
+        world_.oracle_.accepted(id, world_.replicas_ ? sent_at : world_.sim_.now());
       } else if (result.error().code() != Errc::unknown_outcome) {
         world_.oracle_.refused(id);
         world_.reach_.hit("produce refused");

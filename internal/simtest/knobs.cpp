@@ -207,6 +207,7 @@ Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan) {
   Knobs k = draw_knobs(sim, true, false, true, static_cast<int>(plan.option("nodes", 3)));
   k.replication_factor = static_cast<std::uint32_t>(plan.option("factor", 3));
   k.min_in_sync = static_cast<std::uint32_t>(plan.option("min_in_sync", 2));
+  k.volume = plan.option("volume", 0) != 0;
   k.log.segment_bytes = r.below(2) == 0 ? 4096 : 8192;
   k.log.frame_raw_bytes = 2048;
   k.message_bytes_max = r.below(2) == 0 ? 100 : 600;
@@ -221,6 +222,8 @@ Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan) {
   timing.hwm_sync = r.below(2) == 0 ? Nanos(300ms) : Nanos(5s);
   timing.dead_after = plan.option("dead_marks", 0) != 0 ? Nanos(2s) : Nanos(60s);
   timing.heartbeat = 500ms;
+  // A partition that still has one copy must not lose records to a force-promote.
+  k.config.moves.force_promote_after = 1h;
   k.config.replication.return_after = r.below(2) == 0 ? Nanos(0) : Nanos(1s);
   k.config.replication.replace_after = r.below(3) == 0 ? Nanos(0) : Nanos(2s);
   k.text = cat("replication; segment ", k.log.segment_bytes, ", producers ", k.producers,

@@ -206,6 +206,9 @@ class World {
   // ---- replicated topics (replication.cpp)
   void watch_replicas();
   bool await_replicas();
+  // ---- moves of replicas (replica_moves.cpp)
+  // Lifts the pauses that the operator has left.
+  bool release_replica_moves();
 
   // ---- faults of replicated topics (replica_faults.cpp)
   // Returns false if the fault is of another kind.
@@ -519,6 +522,10 @@ class App {
   Task<void> create_or_attach(Rng& random, std::string name);
   Task<void> change_fanout_topic(Rng& random, Topic topic);
   Task<void> replication_operator();
+  Task<void> replica_mover();
+  Task<void> move_replicas(Rng& random, TopicPartition id);
+  Task<void> change_factor(Rng& random, std::string topic);
+  Task<void> toggle_disk_drain(Rng& random);
   std::unique_ptr<metastore::Proposer> as_replicas_see(metastore::Proposer& inner);
   Task<void> pause_workload();
   Task<void> pause_or_throttle(Rng& random);

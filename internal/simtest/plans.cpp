@@ -159,10 +159,27 @@ std::vector<std::string> replication_marks() {
                                  "fault: pause",
                                  "log: cut a replica's log where it differs from the owner's",
                                  "log: handing a partition over to another replica"};
-  for (const char* mark : {"new epoch", "new owner", "dropped", "admitted", "lost disk replaced",
-                           "reply lost", "disk emptied", "undispatched records lost", "log removed",
-                           "frame rotted", "disk rolled back", "all but the Raft log rolled back",
-                           "lost after healing", "two disks lost at once"}) {
+  for (const char* mark : {"new epoch",
+                           "new owner",
+                           "dropped",
+                           "admitted",
+                           "lost disk replaced",
+                           "reply lost",
+                           "disk emptied",
+                           "undispatched records lost",
+                           "log removed",
+                           "frame rotted",
+                           "disk rolled back",
+                           "all but the Raft log rolled back",
+                           "lost after healing",
+                           "two disks lost at once",
+                           "move started",
+                           "move retargeted",
+                           "move aborted",
+                           "factor changed",
+                           "disk drain changed",
+                           "one copy became a replica",
+                           "other disk of the owner"}) {
     marks.push_back(cat("replicas: ", mark));
   }
   return marks;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "internal/cluster/planner.h"
 #include "internal/plans/service.h"
 #include "internal/simtest/parts.h"
 
@@ -27,9 +28,18 @@ PlanRequest draw_request(const State& state, Rng& random, std::uint64_t percent)
   state.topics.for_each([&](const metastore::TopicRowPtr& row) {
     for (std::uint32_t p = 0; p < row->assignments.size() && !members.empty(); ++p) {
       if (random.below(100) >= percent) continue;
-      const metastore::Member& to = *members[random.below(members.size())];
-      const std::string disk = random.below(3) == 0 ? to.disks[random.below(to.disks.size())] : "";
-      request.entries.push_back({{row->topic.name, PartitionId(p)}, to.id, disk});
+      if (members.size() < row->topic.replication_factor) continue;
+      ReplicaList places;
+      while (places.size() < row->topic.replication_factor) {
+        const metastore::Member& to = *members[random.below(members.size())];
+        std::string disk = random.below(3) == 0 ? to.disks[random.below(to.disks.size())] : "";
+        if (entry_on(places, to.id) == nullptr) places.push_back({to.id, std::move(disk)});
+      }
+      request.entries.push_back({{row->topic.name, PartitionId(p)},
+                                 places.front().node,
+                                 places.front().disk,
+                                 true,
+                                 {places.begin() + 1, places.end()}});
     }
   });
   constexpr std::uint64_t kRates[] = {0, 200'000, 2'000'000};
@@ -55,10 +65,13 @@ Task<Result<plans::Executed>> execute(App& app, PlanRequest request) {
 }  // namespace
 
 sim::Plan plans_plan_of(std::uint64_t seed) {
-  // A quarter of the runs also have a join and a decommission.
-  sim::Plan plan = seed % 4 == 0 ? members_plan_of(seed) : cluster_plan_of(seed);
+  // A quarter of the runs also have a join and a decommission, and an eighth have replicated
+  // topics.
+  sim::Plan plan = seed % 4 == 0   ? members_plan_of(seed)
+                   : seed % 8 == 7 ? replica_moves_plan_of(seed)
+                                   : cluster_plan_of(seed);
   plan.options["plan_slots"] = static_cast<std::int64_t>(1 + sim::derive(seed, "slots") % 3);
-  plan.options["mover"] = sim::derive(seed, "mover") % 3 == 0 ? 1 : 0;
+  plan.options["mover"] = seed % 8 != 7 && sim::derive(seed, "mover") % 3 == 0 ? 1 : 0;
   plan.options["last_stop"] = 0;
   return plan;
 }
@@ -144,7 +157,11 @@ void World::check_plan_and_revert() {
     const plans::Verification verified = plans::verify_entries(state, request.entries);
     for (const plans::EntryStatus& entry : verified.entries) {
       const TopicPartition& partition = entry.placement.partition;
-      const bool pinned = state.assignment(partition.topic, partition.partition)->pinned;
+      const Assignment& row = *state.assignment(partition.topic, partition.partition);
+      const bool pinned = row.pinned;
+      // A drain also moves pinned replicas.
+      const metastore::MoveRecord* move = state.moves.find(metastore::move_key(row.move_id));
+      if (row.replicated() && move != nullptr && move->reason == cluster::kDiskDraining) continue;
       // The balancer may already have taken a partition that the plan left unpinned.
       if (pinned == entry.placement.pin && (!pinned || entry.state == plans::EntryState::done))
         continue;
@@ -164,7 +181,8 @@ bool World::end_plans() {
     for (const metastore::PlanRow* plan : running_plans(*state)) {
       const plans::PlanSummary summary = plans::summary_of(*state, *plan);
       if (wiped_.empty() || (summary.moving == 0 && summary.waiting_for.empty())) {
-        oracle_.violation(cat("a plan does not end by itself: ", plans::encode(summary)));
+        oracle_.violation(cat("a plan does not end by itself: ", plans::encode(summary),
+                              plans::encode(plans::verify_plan(*state, plan->id).value())));
       }
       (void)call<plans::Cancelled>(
           [&](App& app) { return app.node().plans().cancel(plan->id, "sim"); });

@@ -254,7 +254,10 @@ void World::remove_log(int node, std::uint64_t number) {
 }
 
 void World::rot_replica(int node, std::uint64_t number) {
-  const std::vector<ReplicaWatch::Range> frames = replicas_->committed_on(node);
+  std::vector<ReplicaWatch::Range> frames = replicas_->committed_on(node);
+  // After a crash, damage above the stored high watermark passes for a torn write: a rollback.
+  if (plan_.option("dead_marks", 0) != 0)
+    std::erase_if(frames, [](const ReplicaWatch::Range& r) { return !r.below_stored_hwm; });
   if (frames.empty()) return;
   const ReplicaWatch::Range& frame = frames[number % frames.size()];
   const std::uint64_t at = frame.at + number / 8 % frame.bytes;

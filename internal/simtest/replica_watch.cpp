@@ -3,8 +3,11 @@
 #include <algorithm>
 
 #include "internal/datadir/data_dir.h"
+#include "internal/model/holders.h"
 #include "internal/simtest/disks.h"
 #include "internal/storage/partitions.h"
+#include "pkg/seglog/frame.h"
+#include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/scan.h"
 #include "pkg/sim/machine.h"
@@ -12,33 +15,45 @@
 namespace narad::simtest {
 namespace {
 
-// Each node of the scenario has one disk.
-std::string replica_directory(const LogName& log) {
-  return datadir::partition_path({"", "/data", ""}, log.partition);
+// A node of the scenario has one disk or both.
+constexpr const char* kRoots[] = {"/data", "/volume"};
+
+bool is_disk(const sim::SimFs& disk, const char* root, const std::string& id) {
+  const auto stored = disk.seen_bytes(join_path(root, "disk.id"));
+  return stored && as_chars(*stored).starts_with(id);
 }
 
-std::string replica_segment(const LogName& log, Offset base) {
-  return join_path(replica_directory(log), seglog::segment_name(base));
+// Returns the first disk for one that is lost.
+const char* root_of(const sim::SimFs& disk, const std::string& id) {
+  return kRoots[is_disk(disk, kRoots[1], id) ? 1 : 0];
 }
+
+std::string replica_directory(const char* root, const LogName& log) {
+  return datadir::partition_path({"", root, ""}, log.partition);
+}
+
+std::string replica_segment(const char* root, const LogName& log, Offset base) {
+  return join_path(replica_directory(root, log), seglog::segment_name(base));
+}
+
+// Returns the part of a path that is the same on all disks.
+std::string within_disk(const std::string& path) { return path.substr(path.find("/topics/")); }
 
 bool holds_frame(ByteView file, std::uint64_t at, ByteView frame) {
   return at + frame.size() <= file.size() &&
          as_chars(file.subspan(at, frame.size())) == as_chars(frame);
 }
 
-bool has_disk_of(const sim::SimFs& disk, const PartitionReplica& replica) {
-  const auto id = disk.seen_bytes("/data/disk.id");
-  return id && as_chars(*id).starts_with(replica.disk);
-}
-
-// Returns the path and size of the replica's last segment.
-std::pair<std::string, std::uint64_t> end_of_replica(const sim::SimFs& disk, const LogName& log) {
-  const std::string directory = replica_directory(log);
+// Returns the name and size of the replica's last segment.
+std::pair<std::string, std::uint64_t> end_of_replica(const sim::SimFs& disk, const char* root,
+                                                     const LogName& log) {
+  const std::string directory = replica_directory(root, log);
   std::string last;
   for (const std::string& path : disk.all_paths()) {
     if (path.ends_with(seglog::kSegmentSuffix) && parent_path(path) == directory) last = path;
   }
-  return {last, last.empty() ? 0 : disk.seen_size(last)};
+  if (last.empty()) return {};
+  return {within_disk(last), disk.seen_size(last)};
 }
 
 }  // namespace
@@ -69,13 +84,18 @@ void ReplicaWatch::shown(const metastore::ViewPtr& state) {
     if (row.owner_epoch != was->owner_epoch) {
       reach_.hit(row.owner_node == was->owner_node ? "replicas: new epoch" : "replicas: new owner");
     }
-    if (row.replicas.size() != was->replicas.size()) {
+    if (row.replicated() && !was->replicated()) {
+      reach_.hit("replicas: one copy became a replica");
+    } else if (row.owner_node == was->owner_node && row.owner_disk != was->owner_disk) {
+      reach_.hit("replicas: other disk of the owner");
+    } else if (row.replicas.size() != was->replicas.size()) {
       reach_.hit(row.replicas.size() > was->replicas.size() ? "replicas: replacement added"
                                                             : "replicas: surplus removed");
     } else if (row.replicas != was->replicas) {
       reach_.hit("replicas: lost disk replaced");
     }
-    if (row.replicas.size() < was->replicas.size()) note_removal(log);
+    if (!std::ranges::all_of(was->replicas, [&](const auto& r) { return lists(row.replicas, r); }))
+      note_removal(log);
     if (row.in_sync == was->in_sync) return;
     const bool grew = !std::ranges::all_of(
         row.in_sync, [&](const PartitionReplica& member) { return was->is_in_sync(member); });
@@ -87,9 +107,13 @@ void ReplicaWatch::shown(const metastore::ViewPtr& state) {
   });
 }
 
+void ReplicaWatch::rotted(const std::string& path, std::uint64_t at) {
+  rotted_.emplace(within_disk(path), at);
+}
+
 void ReplicaWatch::note_removal(const LogName& log) {
   for (const auto& [segment, at] : logs_[log].without_records) {
-    const std::pair frame(replica_segment(log, segment), at);
+    const std::pair frame(within_disk(replica_segment(kRoots[0], log, segment)), at);
     if (rotted_.contains(frame)) lasting_rot_.insert(frame);
   }
 }
@@ -133,7 +157,9 @@ std::optional<Offset> ReplicaWatch::take_frames(sim::Machine& machine,
   std::optional<Offset> first_new;
   const auto take = [&](const seglog::SegmentInfo& segment) {
     if (segment.end < from || segment.base >= hwm) return;
-    Bytes file = machine.disk().seen_bytes(replica_segment(log, segment.base)).value_or(Bytes{});
+    Bytes file = machine.disk()
+                     .seen_bytes(join_path(open.directory, seglog::segment_name(segment.base)))
+                     .value_or(Bytes{});
     file.resize(std::min<std::size_t>(file.size(), segment.bytes));
     seglog::MemorySource source(file);
     seglog::ScanOptions options;
@@ -176,16 +202,18 @@ std::string ReplicaWatch::why_lacking(const LogName& log, const PartitionReplica
   bool may_have_expired = expires;
   const auto& segments = committed->second.segments;
   for (auto it = segments.lower_bound(from_segment); it != segments.end(); ++it) {
-    const std::string path = replica_segment(log, it->first);
-    if (may_have_expired && disk.seen_size(path) == 0 && end_of_replica(disk, log).first > path) {
+    const char* root = root_of(disk, replica.disk);
+    const std::string path = replica_segment(root, log, it->first), name = within_disk(path);
+    if (may_have_expired && disk.seen_size(path) == 0 &&
+        end_of_replica(disk, root, log).first > name) {
       continue;
     }
     may_have_expired = false;
     const Bytes file = disk.durable_bytes(path).value_or(Bytes{});
     for (const auto& [at, frame] : it->second) {
       if (holds_frame(file, at, frame)) continue;
-      if (at + frame.size() <= file.size() && lasting_rot_.contains({path, at})) continue;
-      if (rot_may_remain && at + frame.size() <= file.size() && rotted_.contains({path, at}) &&
+      if (at + frame.size() <= file.size() && lasting_rot_.contains({name, at})) continue;
+      if (rot_may_remain && at + frame.size() <= file.size() && rotted_.contains({name, at}) &&
           (expires || committed->second.without_records.contains({it->first, at}))) {
         continue;
       }
@@ -213,14 +241,24 @@ void ReplicaWatch::check_all() {
 }
 
 std::vector<ReplicaWatch::Range> ReplicaWatch::committed_on(int node) const {
-  const sim::SimFs& disk = machines_[static_cast<std::size_t>(node)]->disk();
+  sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
+  const sim::SimFs& disk = machine.disk();
   std::vector<Range> ranges;
   for (const auto& [log, committed] : logs_) {
+    const Assignment* row = row_of(log);
+    const PartitionReplica* replica = row != nullptr ? row->replica_on(machine.host()) : nullptr;
+    if (replica == nullptr) continue;
     for (const auto& [base, frames] : committed.segments) {
-      const std::string path = replica_segment(log, base);
+      const std::string path = replica_segment(root_of(disk, replica->disk), log, base);
       const Bytes file = disk.durable_bytes(path).value_or(Bytes{});
+      const Bytes hwm_file =
+          disk.durable_bytes(join_path(parent_path(path), seglog::kHwmName)).value_or(Bytes{});
+      const seglog::HwmValue stored =
+          seglog::decode_hwm_file(hwm_file).value.value_or(seglog::HwmValue{});
       for (const auto& [at, frame] : frames) {
-        if (holds_frame(file, at, frame)) ranges.push_back({path, at, frame.size()});
+        if (!holds_frame(file, at, frame)) continue;
+        const Offset first = seglog::decode_header(frame, stored.log).header.base;
+        ranges.push_back({path, at, frame.size(), first < stored.hwm});
       }
     }
   }
@@ -247,8 +285,11 @@ std::string ReplicaWatch::why_uncommitted() const {
 bool ReplicaWatch::ends_like_owner(const LogName& log, const Assignment& row,
                                    const PartitionReplica& replica) const {
   const sim::Machine& owner = machine_of(row.owner());
-  const auto own_end = end_of_replica(machine_of(replica).disk(), log);
-  const auto owner_end = end_of_replica(machine_of(row.owner()).disk(), log);
+  const auto end_of = [&](const PartitionReplica& r) {
+    const sim::SimFs& disk = machine_of(r).disk();
+    return end_of_replica(disk, root_of(disk, r.disk), log);
+  };
+  const auto own_end = end_of(replica), owner_end = end_of(row.owner());
   if (own_end >= owner_end) return own_end == owner_end;
   const auto opening = openings_.find({owner.id(), log});
   return opening != openings_.end() && opening->second.partition.expired();
@@ -257,6 +298,11 @@ bool ReplicaWatch::ends_like_owner(const LogName& log, const Assignment& row,
 std::string ReplicaWatch::why_out_of_sync() const {
   std::string why;
   each_log(newest_.get(), [&](const LogName& log, const Topic& topic, const Assignment& row) {
+    if (why.empty() && row.moving())
+      why = cat("move ", row.move_id, " of ", to_string(log.partition), " does not end");
+    if (why.empty() && topic.pending_min_in_sync != 0)
+      why = cat("min_in_sync of ", topic.name, " does not rise");
+    if (!row.replicated()) return;
     if (why.empty() && row.replicas.size() != topic.replication_factor) {
       why = cat(to_string(log.partition), " has ", row.replicas.size(), " replicas");
     }
@@ -265,8 +311,10 @@ std::string ReplicaWatch::why_out_of_sync() const {
       if (!why.empty()) return;
       const sim::SimFs& disk = machine_of(replica).disk();
       const std::string who = cat("the replica of ", to_string(log.partition), " on ");
-      if (!row.is_in_sync(replica) || !has_disk_of(disk, replica)) {
+      if (!row.is_in_sync(replica) || !is_disk(disk, root_of(disk, replica.disk), replica.disk)) {
         why = cat(who, replica.node, " is not in sync");
+      } else if (newest_->members.find(replica.node)->is_draining(replica.disk)) {
+        why = cat(who, replica.node, " stays on a draining disk");
       } else if (const std::string lack = why_lacking(log, replica, Offset(0)); !lack.empty()) {
         why = who + lack;
       } else if (!ends_like_owner(log, row, replica)) {
@@ -284,9 +332,14 @@ std::string ReplicaWatch::why_not_swept() const {
   std::string why;
   each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
     for (sim::Machine* machine : machines_) {
-      if (!row.used || row.disk_on(machine->host()) != nullptr) continue;
-      if (end_of_replica(machine->disk(), log).first.empty()) continue;
-      why = cat(machine->host(), " keeps its former replica of ", to_string(log.partition));
+      if (!row.used || !newest_->members.contains(machine->host())) continue;
+      const std::string* used = row.disk_on(machine->host());
+      const auto is_left = [&](const char* root) {
+        return (used == nullptr || !is_disk(machine->disk(), root, *used)) &&
+               !end_of_replica(machine->disk(), root, log).first.empty();
+      };
+      if (std::ranges::any_of(kRoots, is_left))
+        why = cat(machine->host(), " keeps its former replica of ", to_string(log.partition));
     }
   });
   return why;
@@ -295,7 +348,7 @@ std::string ReplicaWatch::why_not_swept() const {
 std::string ReplicaWatch::why_not_returned() const {
   std::string why;
   each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
-    if (row.used && row.owner() != row.replicas.front())
+    if (row.used && row.replicated() && row.owner() != row.replicas.front())
       why = cat(to_string(log.partition), " does not return to its preferred replica");
   });
   return why;

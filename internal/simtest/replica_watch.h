@@ -46,7 +46,7 @@ class ReplicaWatch {
   void excuse(int node) { excused_.insert(node); }
   // The frame has rotted on one node. If it holds no record, or its records can expire, the other
   // replicas may have nothing to restore it from in time. A follower then copies it as it is.
-  void rotted(const std::string& path, std::uint64_t at) { rotted_.emplace(path, at); }
+  void rotted(const std::string& path, std::uint64_t at);
   // The segments in which a rotted frame without records may stay: a replica that could have
   // restored it was replaced first.
   const std::set<std::pair<std::string, std::uint64_t>>& lasting_rot() const {
@@ -62,13 +62,15 @@ class ReplicaWatch {
     std::string path;
     std::uint64_t at = 0;
     std::uint64_t bytes = 0;
+    bool below_stored_hwm = false;  // so that its node notices the loss of the frame
   };
   std::vector<Range> committed_on(int node) const;
 
   // ---- progress. Each returns a description of the first exception, or an empty string.
   // Every accepted message of an existing topic is committed.
   std::string why_uncommitted() const;
-  // Every replica is in sync, holds every committed frame, and ends where the others do.
+  // Nothing moves, and every replica is in sync, holds every committed frame, and ends where the
+  // others do.
   std::string why_out_of_sync() const;
   // No node keeps the directory of a replica that was removed.
   std::string why_not_swept() const;

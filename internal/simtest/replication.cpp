@@ -14,7 +14,8 @@ namespace {
 
 constexpr Nanos kHealingMax = 120s;  // after all faults
 
-std::vector<sim::FaultKind> replication_faults(bool loses_disks, bool rolls_back) {
+// A node that is being decommissioned keeps its Raft log and its ingress WAL.
+std::vector<sim::FaultKind> replication_faults(bool loses_disks, bool rolls_back, bool shrinks) {
   std::vector<sim::FaultKind> kinds = {
       {"power_cut", 1, 0},       {"outage", 3, 5'000},        {"owner_outage", 3, 3'000},
       {"owner_power_cut", 2, 0}, {"follower_outage", 1, 900}, {"ingress_outage", 1, 5'000},
@@ -25,34 +26,33 @@ std::vector<sim::FaultKind> replication_faults(bool loses_disks, bool rolls_back
       {"one_way", 2, 4'000},     {"owner_one_way", 2, 4'000}, {"owner_deaf", 1, 4'000},
       {"resets", 2, 3},          {"slow_link", 1, 4'000},     {"owner_pause", 2, 4'000},
       {"pause", 1, 4'000},       {"suspend", 1, 4'000},       {"lose_replies", 3, 3'000}};
-  if (loses_disks) {
-    kinds.insert(kinds.end(), {{"ingress_empty_disk", 4, 0},
-                               {"owner_empty_disk", 2, 0},
-                               {"remove_log", 2, 999},
-                               {"rot_replica", 4, 999'999}});
-  }
+  if (loses_disks && !shrinks)
+    kinds.insert(kinds.end(), {{"ingress_empty_disk", 4, 0}, {"owner_empty_disk", 2, 0}});
+  if (loses_disks) kinds.insert(kinds.end(), {{"remove_log", 2, 999}, {"rot_replica", 4, 999'999}});
+  if (shrinks) kinds.insert(kinds.end(), {{"decommission", 20, 0}, {"cancel_decommission", 3, 0}});
   if (rolls_back) kinds.push_back({"roll_back", 10, 3'000});
   return kinds;
 }
 
-}  // namespace
-
-sim::Plan replication_plan_of(std::uint64_t seed) {
+sim::Plan draw_replication_plan(std::uint64_t seed, bool moves) {
   constexpr std::int64_t kSeconds = 12;
   Rng random(sim::derive(seed, "replication"));
   const std::uint64_t nodes = random.below(2) == 0 ? 3 : random.range(4, 5);
   const std::uint64_t factor =
       random.below(2) == 0 ? 3 : random.range(2, std::min<std::uint64_t>(nodes, 4));
-  const std::uint64_t min_in_sync = random.below(2) == 0 ? 2 : random.range(1, factor);
+  std::uint64_t min_in_sync = random.below(2) == 0 ? 2 : random.range(1, factor);
+  Rng changes(sim::derive(seed, "replica moves"));
+  if (moves && changes.below(3) == 0) min_in_sync = 1;  // so that the factor can fall to 1
+  const bool shrinks = moves && nodes > std::max<std::uint64_t>(factor, 3) && changes.below(2) == 0;
   // An owner passes over members that are marked dead, so it may not notice that it was rolled
   // back. A run therefore has either rollbacks or dead marks.
-  const bool rolls_back = min_in_sync > 1 && random.below(2) == 0;
+  const bool rolls_back = min_in_sync > 1 && random.below(2) == 0 && !shrinks;
   sim::PlanShape shape;
   shape.scenario = kReplicationScenario;
   for (std::uint64_t i = 0; i < nodes; ++i) shape.nodes.push_back(static_cast<int>(i));
   shape.duration_ms = (kSeconds - 1) * 1000;
   shape.faults_max = 10;
-  shape.kinds = replication_faults(min_in_sync > 1, rolls_back);
+  shape.kinds = replication_faults(min_in_sync > 1, rolls_back, shrinks);
   sim::Plan plan = sim::draw_plan(shape, seed);
   plan.options["nodes"] = static_cast<std::int64_t>(nodes);
   plan.options["factor"] = static_cast<std::int64_t>(factor);
@@ -62,8 +62,25 @@ sim::Plan replication_plan_of(std::uint64_t seed) {
   plan.options["founded"] = 1;
   if (random.below(4) == 0) plan.options["snapshot_entries"] = 20;
   if (random.below(4) != 0) plan.options["last_stop"] = 0;
+  if (!moves) return plan;
+  plan.options["replica_moves"] = 1;
+  plan.options["factor_max"] =
+      static_cast<std::int64_t>(std::min<std::uint64_t>(nodes - (shrinks ? 1 : 0), 4));
+  if (changes.below(2) == 0)
+    plan.options["plan_slots"] = static_cast<std::int64_t>(changes.range(1, 3));
+  if (changes.below(2) == 0) plan.options["volume"] = 1;
+  if (changes.below(3) == 0) plan.options["zones"] = static_cast<std::int64_t>(changes.range(2, 3));
+  if (min_in_sync == 1 && changes.below(2) == 0) plan.options["one_copy_first"] = 1;
   return plan;
 }
+
+}  // namespace
+
+sim::Plan replication_plan_of(std::uint64_t seed) {
+  return draw_replication_plan(seed, sim::derive(seed, "with moves") % 2 == 0);
+}
+
+sim::Plan replica_moves_plan_of(std::uint64_t seed) { return draw_replication_plan(seed, true); }
 
 // ---- the operator ------------------------------------------------------------------------------
 
@@ -84,7 +101,8 @@ Task<void> App::replication_operator() {
       spec.visibility_timeout_ms = 1'500;
       spec.max_in_flight_per_partition = 200;
       spec.max_acked_ahead_per_partition = 200;
-      spec.replication_factor = world_.knobs_.replication_factor;
+      spec.replication_factor =
+          world_.plan_.option("one_copy_first", 0) != 0 ? 1 : world_.knobs_.replication_factor;
       spec.min_in_sync = world_.knobs_.min_in_sync;
       if (name != "feed") {
         (void)co_await broker.create_topic(std::move(spec));
@@ -133,6 +151,7 @@ void World::watch_replicas() {
 bool World::await_replicas() {
   if (replicas_ == nullptr) return true;
   if (!settle("start", [&] { return each_node([](App&) { return true; }); })) return false;
+  if (!end_plans()) return false;
   std::string why;
   const auto healed = [&] {
     look();
@@ -144,7 +163,8 @@ bool World::await_replicas() {
       why = replicas_->why_not_returned();
     return why.empty();
   };
-  if (sim_.run_until(every(250ms, healed), kHealingMax)) {
+  // After an operator's abort, the leader leaves a partition alone for a while.
+  if (sim_.run_until(every(250ms, healed), kHealingMax + 10 * knobs_.config.timing.dead_after)) {
     replicas_->healed();
     if (!fsck_) return true;
     fsck_->recovered();

@@ -215,6 +215,12 @@ void World::salvage_copy(int node, const QuarantinedCopy& copy) {
           report ? "salvage: damaged copy removed" : "salvage: copy of a deleted topic removed";
     }
   }
+  // A power cut can tear a staged copy. The frames after the tear are returned without a
+  // comparison.
+  for (const salvage::Record& record : records_below(*image_of(machine.disk()), copy.path)) {
+    if (record.detached && !oracle_.is_copy(copy.topic, record.payload))
+      oracle_.may_repeat(record.payload);
+  }
   request.action = wire::CopyAction::remove;
   const auto removal = work_on_copy(node, request, true);
   if (!removal) return failed("remove", removal.error().text());

@@ -107,6 +107,8 @@ Config World::config_of(int node) const {
   // The bootstrap members do not know about the node that joins later.
   if (knobs_.joiner && node + 1 < knobs_.nodes) config.cluster.peers.pop_back();
   config.storage.data_dirs = volumes_of(node);
+  if (const std::int64_t zones = plan_.option("zones", 0); zones != 0)
+    config.cluster.zone = cat("z", node % zones);
   if (const std::int64_t slots = plan_.option("plan_slots", 0); slots != 0) {
     config.moves.max_in_flight = static_cast<std::uint32_t>(slots);
   }
@@ -352,7 +354,8 @@ RunResult World::run() {
     }
   }
   // Lost data comes first: a decommission waits for such partitions, and for messages to them.
-  if (give_up_lost_data() && end_decommission() && await_replicas() && deliver_everything()) {
+  if (give_up_lost_data() && (!replicas_ || release_replica_moves()) && end_decommission() &&
+      await_replicas() && deliver_everything()) {
     for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }

@@ -62,8 +62,11 @@ sim::Plan plans_plan_of(std::uint64_t seed);
 
 // Three to five nodes with replicated topics. Disks are emptied, rolled back and damaged, but never
 // more of them than min_in_sync allows, so no message may be lost and no operator may be needed.
+// With the option "replica_moves", an operator also moves replicas, changes replication factors,
+// and drains disks and nodes.
 inline constexpr const char* kReplicationScenario = "replication";
 sim::Plan replication_plan_of(std::uint64_t seed);
+sim::Plan replica_moves_plan_of(std::uint64_t seed);  // always has that option
 
 // One move of the partition of "moves", with a fault at one chosen step. A step is a disk change on
 // the source, the destination or the leader, or a message between nodes. The plan names the step

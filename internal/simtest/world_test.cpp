@@ -129,6 +129,7 @@ TEST(ReplicationWorld, WithoutFaults_EverythingIsStoredOnceAndNoReplicaChanges) 
   sim::Plan plan = replication_plan_of(1);
   plan.faults.clear();
   plan.options["min_in_sync"] = 2;
+  plan.options["replica_moves"] = 0;
   const RunResult r = run(plan);
   EXPECT_EQ(r.outcome.violation, "") << r.options;
   EXPECT_GT(r.counts.accepted, 100u);

@@ -44,6 +44,12 @@ interface Sources {
 /** What every section is drawn from. `now` is the node's clock, in Unix milliseconds. */
 interface Page { poller: import('./static/poller.js').Poller; sources: Sources; user: WhoAmI; now: number }
 
+/** One node's copy of a partition. `change` is what a move does to it. */
+interface Copy {
+  node: string; follows: boolean; inSync: boolean;
+  change?: 'moving out' | 'moving in' | 'being removed' | 'being added' | 'changing disks';
+}
+
 // ---- the fields of the API that the page reads; internal/api/openapi.json describes them
 
 interface WhoAmI { security: boolean; username?: string; admin: boolean; contract: number; time_ms: number }
@@ -55,6 +61,7 @@ interface Member {
   id: string; addr: string; status: 'alive' | 'dead'; role: string; version?: string;
   draining: boolean; drain?: { leaving: boolean; reasons: Reason[] }; held_until?: number; last_seen_ms: number;
   owned_partitions: number; outbound_moves: number; partitions_data_missing?: number; fault?: string;
+  zone?: string; followed_partitions?: number; out_of_sync_partitions?: number;
 }
 interface Disk {
   node: string; id: string; path: string; state: string; problem?: string; fault?: string;
@@ -62,21 +69,30 @@ interface Disk {
   staged_copies?: number; stale_copies?: number; quarantined_copies?: number;
 }
 
-interface Layout { members: { id: string }[]; topics: { name: string; partitions: Place[] }[] }
-interface Place { owner?: string; target?: string; pinned?: boolean; used?: boolean }
+interface Layout { members: { id: string; zone?: string }[]; topics: { name: string; partitions: Place[] }[] }
+interface Place {
+  owner?: string; target?: string; pinned?: boolean; used?: boolean;
+  replicas?: ReplicaPlace[]; in_sync?: string[]; goal?: ReplicaPlace[]; adding?: string[];
+}
+interface ReplicaPlace { node: string; disk?: string }
 
 interface Moves { moves: Move[]; paused?: boolean; max_bytes_per_second?: number; gentle?: boolean }
 interface MoveBase {
   id: number; topic: string; partition: number; reason?: string; from: string; to: string;
-  from_disk: string; to_disk: string; from_disk_path?: string; to_disk_path?: string;
+  from_disk: string; to_disk: string; from_disk_path?: string; to_disk_path?: string; to_replicas?: string[];
 }
-interface Move extends MoveBase { blocked_details?: Reason[]; paused_by?: string[]; report?: MoveReport; report_error?: string }
+interface Move extends MoveBase {
+  blocked_details?: Reason[]; paused_by?: string[]; report?: MoveReport; report_error?: string;
+  owner?: string; replica_nodes?: string[]; in_sync_nodes?: string[]; adding_nodes?: string[]; removing_nodes?: string[];
+}
 interface MoveReport {
   phase: string; bytes_done: number; bytes_total: number; frozen_ms: number;
   bytes_per_second: number; write_bytes_per_second: number; budget_bytes_per_second?: number;
   seconds_left?: number; stalled_seconds?: number; slowed_by?: string; last_error?: string;
 }
-interface EndedMove extends MoveBase { outcome: string; why?: string; ended_at?: number; took_ms?: number; receipt?: Receipt }
+interface EndedMove extends MoveBase {
+  outcome: string; why?: string; ended_at?: number; took_ms?: number; receipt?: Receipt; from_replicas?: string[];
+}
 interface Receipt {
   records: number; first: number; end: number; bytes: number; digest: string;
   passes: number; retries: number; damaged_blocks: number;

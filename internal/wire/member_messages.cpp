@@ -42,6 +42,7 @@ void write_member(json::Writer& w, const MemberInfo& m) {
     for (const std::string& fault : m.disk_faults) w.value(fault);
     w.end_array();
   }
+  if (!m.zone.empty()) w.member("zone", m.zone);
   write_release(w, m.release);
   w.end_object();
 }
@@ -90,6 +91,7 @@ void read_member(Fields& outer, MemberInfo& m) {
     });
     if (m.disk_faults.size() != m.disks.size()) f.fail("disk_faults", "needs one for each disk");
   }
+  if (f.has("zone")) f.field("zone", m.zone, kZoneBytesMax);
   read_release(f, m.release);
   if (f.ok() && m.id.empty()) f.fail("id", "is empty");
   if (f.ok() && m.replica.value() == 0) f.fail("replica", "is 0");

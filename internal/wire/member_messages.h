@@ -53,6 +53,7 @@ struct MemberInfo {
   std::vector<std::string> disk_paths = {};
   // The fault of each of `disks` (model/disk_fault.h), or empty if none has one.
   std::vector<std::string> disk_faults = {};
+  std::string zone = {};  // cluster.zone
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
 };
 

@@ -271,7 +271,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Partitions of {{ $labels.instance }} have replicas that are not in sync."
+          summary: "Partitions of {{ $labels.instance }} have fewer replicas in sync than their replication factor."
+          description: "Run `narad cluster members` to find the replicas that are out of sync. A partition whose topic's replication factor was just raised counts as under-replicated until its move ends; `narad cluster moves` shows the progress."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradpartitionsunderreplicated
       - alert: NaradCommitsWait
         expr: narad_partitions_waiting_for_replicas > 0

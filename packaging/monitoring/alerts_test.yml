@@ -315,6 +315,14 @@ tests:
         eval_time: 16m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradPartitionsUnderReplicated",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradPartitionsUnderReplicated, which stays silent if the copies are made in time
+    interval: 1m
+    input_series:
+      - {series: 'narad_partitions_under_replicated{job="narad",instance="n1"}', values: 1x14 0x2}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[17m])
+        eval_time: 17m
+        exp_samples: []
   - name: NaradCommitsWait
     interval: 1m
     input_series:

@@ -70,6 +70,8 @@ Result<PartitionStats> read_stats(json::Value value) {
   r.field("commits_wait", s.commits_wait);
   read_names(r, "replica_nodes", s.replica_nodes);
   read_names(r, "in_sync_nodes", s.in_sync_nodes);
+  read_names(r, "adding_nodes", s.adding_nodes);
+  read_names(r, "removing_nodes", s.removing_nodes);
   NARAD_TRY(s.copies, read_list(r, "copies", read_copy));
   return s;
 }
@@ -92,6 +94,7 @@ Result<TopicInfo> read_topic(json::Value value) {
   r.field("max_deliveries", t.max_deliveries).field("dead_letter_topic", t.dead_letter_topic);
   r.field("dead_letter_topic_deleted", t.dead_letter_topic_deleted);
   r.field("replication_factor", t.replication_factor).field("min_in_sync", t.min_in_sync);
+  r.field("pending_min_in_sync", t.pending_min_in_sync);
   read_names(r, "children", t.children);
   NARAD_TRY(t.stats, read_list(r, "partition_stats", read_stats));
   return t;
@@ -261,6 +264,7 @@ std::string encode_topic_change(const TopicChange& change) {
   if (change.max_deliveries) w.member("max_deliveries", *change.max_deliveries);
   if (change.dead_letter_topic) w.member("dead_letter_topic", *change.dead_letter_topic);
   if (change.min_in_sync != 0) w.member("min_in_sync", change.min_in_sync);
+  if (change.replication_factor != 0) w.member("replication_factor", change.replication_factor);
   w.end_object();
   return w.take();
 }
@@ -365,7 +369,7 @@ Result<std::vector<MemberInfo>> decode_members(std::string text) {
     item.field("draining", m.draining).field("owned_partitions", m.owned_partitions);
     item.field("outbound_moves", m.outbound_moves);
     item.field("followed_partitions", m.followed_partitions);
-    item.field("out_of_sync_partitions", m.out_of_sync_partitions);
+    item.field("out_of_sync_partitions", m.out_of_sync_partitions).field("zone", m.zone);
     NARAD_TRY(item.finish());
     members.push_back(std::move(m));
   }

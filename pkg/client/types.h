@@ -42,6 +42,9 @@ struct PartitionStats {
   std::uint64_t owner_epoch = 0;
   std::string
       commits_wait{};  // why the owner of a replicated partition refuses commits, if it does
+  // While its replicas move: the nodes that gain one, and those that lose theirs.
+  std::vector<std::string> adding_nodes{};
+  std::vector<std::string> removing_nodes{};
 
   bool available() const { return owner_liveness.empty(); }
 };
@@ -71,6 +74,7 @@ struct TopicInfo {
   bool dead_letter_topic_deleted = false;
   std::uint32_t replication_factor = 1;
   std::uint32_t min_in_sync = 1;
+  std::uint32_t pending_min_in_sync = 0;  // a higher value that waits for replicas, or 0
 };
 
 struct SchemaVersion {
@@ -132,6 +136,7 @@ struct TopicChange {
   std::optional<std::uint32_t> max_deliveries{};
   std::optional<std::string> dead_letter_topic{};
   std::uint32_t min_in_sync = 0;
+  std::uint32_t replication_factor = 0;
 };
 
 struct Received {
@@ -184,6 +189,7 @@ struct MemberInfo {
   std::int64_t outbound_moves = 0;
   std::int64_t followed_partitions = 0;     // replicas of partitions that other members own
   std::int64_t out_of_sync_partitions = 0;  // those of them that are not in sync
+  std::string zone{};
 };
 
 // ---- bodies (pure; used by Client and by tests) -----------------------------------------------

@@ -195,6 +195,15 @@ class SegmentedLog::Opener {
   Result<void> keep_missing_start() {
     const SegmentInfo first = segments_.front();
     if (first.base <= start_) return ok();
+    if (start_ == Offset(0)) {
+      // A log that had one copy until now may be from before retention recorded its start.
+      NARAD_TRY(const ControlCheck last, read_control(fs_, path_of(segments_.back().base)));
+      if (last.status == HeaderStatus::good && !last.replicated) {
+        NARAD_TRY(fs_.open(join_path(options_.directory, log_file_name(first.base, kStartSuffix)),
+                           OpenMode::create));
+        return fs_.sync_dir(options_.directory);
+      }
+    }
     NARAD_TRY(fs_.open(path_of(start_), OpenMode::create));
     NARAD_TRY(fs_.set_mtime(path_of(start_), first.mtime));
     segments_.insert(segments_.begin(), {start_, first.base, 0, first.mtime});

@@ -134,6 +134,8 @@ Result<void> keep_cut(FileSystem& fs, const std::string& directory, Offset segme
 
 Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at) {
   NARAD_ASSERT(at.byte > 0);
+  // Retention may have removed the segment since the caller chose the position.
+  NARAD_TRY(fs.stat(file_of(directory, at.segment, kSegmentSuffix)));
   const std::string hwm_path = join_path(directory, kHwmName);
   NARAD_TRY(const Bytes stored, read_file(fs, hwm_path, 1u << 20));
   const HwmState state = decode_hwm_file(stored);

@@ -123,6 +123,16 @@ TEST_F(ReplicatedLog, Opening_CommitsNothing) {
   EXPECT_EQ(owner.log->hwm(), Offset(records.size() + 6));
 }
 
+TEST_F(ReplicatedLog, Cut_InASegmentThatIsGone_ChangesNothing) {
+  const Position first = owner.log->view()->markers->front().at;
+  ASSERT_TRUE(owner.log->close());
+  ASSERT_TRUE(owner.fs->remove(join_path(testing::kDir, segment_name(first.segment))));
+  const auto before = owner.files();
+  ASSERT_FALSE(before.empty());
+  EXPECT_FALSE(cut_log(*owner.fs, testing::kDir, first));
+  EXPECT_TRUE(owner.files() == before);
+}
+
 TEST_F(ReplicatedLog, Cut_RollsBackOriginsAndMarkersAndKeepsTheBytes) {
   store_committed(owner.log->hwm());
   const Position first = owner.log->view()->markers->front().at;

@@ -233,6 +233,7 @@ Result<std::vector<MemberView>> read_members(std::string body) {
     m.version = f.text("version");
     m.data_missing = f.count("partitions_data_missing");
     m.fault = f.text("fault");
+    m.zone = f.text("zone");
     m.owned_replicated = std::min(m.owned, f.count("owned_replicated_partitions"));
     m.followed = f.count("followed_partitions");
     m.out_of_sync = f.count("out_of_sync_partitions");
@@ -245,6 +246,8 @@ Result<std::vector<MemberView>> read_members(std::string body) {
 std::string members_table(const std::vector<MemberView>& members) {
   std::vector<Column> columns{{"NODE"},     {"ADDRESS"},          {"STATUS"},         {"ROLE"},
                               {"DRAINING"}, {"PARTITIONS", true}, {"MOVES OUT", true}};
+  const bool zones = std::ranges::any_of(members, [](const auto& m) { return !m.zone.empty(); });
+  if (zones) columns.push_back({"ZONE"});
   const bool replicas = std::ranges::any_of(members, [](const auto& m) { return m.followed > 0; });
   if (replicas) columns.insert(columns.end(), {{"FOLLOWS", true}, {"OUT OF SYNC", true}});
   const bool detail = std::ranges::any_of(members, [](const auto& m) { return m.disk_total > 0; });
@@ -257,6 +260,7 @@ std::string members_table(const std::vector<MemberView>& members) {
   for (const MemberView& m : members) {
     rows.push_back({m.id, or_dash(m.addr), or_dash(m.status), or_dash(m.role),
                     m.draining ? "yes" : "no", cat(m.owned), cat(m.outbound)});
+    if (zones) rows.back().push_back(or_dash(m.zone));
     if (replicas) rows.back().insert(rows.back().end(), {cat(m.followed), cat(m.out_of_sync)});
     const bool reported = m.disk_total > 0;
     const std::string free = cat(short_bytes(m.disk_available), " of ", short_bytes(m.disk_total));
@@ -618,8 +622,11 @@ std::string explanation_page(const ExplanationView& e) {
   out += cat(e.verdict, ": ", e.text, "\n");
   if (!e.copies.empty()) out += cat("copies: ", copies_text(e.copies, e.partition), "\n");
   if (!e.colocated.empty()) out += cat("colocated: ", e.colocated, "\n");
-  if (e.budget > 0) out += cat(slower_than_writes(name, e.budget, e.written), "\n");
-  out += e.replication + "\n";
+  if (e.budget > 0)
+    out += cat(slower_than_writes(name, e.budget, e.written, !e.replication.empty()), "\n");
+  // The shares count only partitions with one copy.
+  if (!e.replication.empty()) return out + e.replication;
+  out += "\n";
   std::vector<Row> rows;
   for (const ShareView& m : e.members) {
     rows.push_back({m.node, cat(m.owned), cat(m.share),

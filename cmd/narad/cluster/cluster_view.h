@@ -40,6 +40,7 @@ struct MemberView {
   std::uint64_t data_missing = 0;  // partitions whose files it cannot find
   std::string fault = {};          // why none of its disks receives partitions
   std::uint64_t owned_replicated = 0, followed = 0, out_of_sync = 0;
+  std::string zone = {};
 };
 Result<std::vector<MemberView>> read_members(std::string body);
 // Returns one line per member, followed by notes on members that are draining, held, missing data,

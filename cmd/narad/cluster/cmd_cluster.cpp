@@ -73,6 +73,7 @@ CommandSpec cluster_group() {
       quarantine_command(),
       reset_partition_command(),
       promote_replica_command(),
+      verify_replicas_command(),
       {.name = "explain",
        .operands = "TOPIC PARTITION",
        .operands_min = 2,

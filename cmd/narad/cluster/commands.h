@@ -12,6 +12,7 @@ CommandSpec disks_command();
 CommandSpec features_group();
 CommandSpec quarantine_command();
 CommandSpec promote_replica_command();
+CommandSpec verify_replicas_command();
 CommandSpec reset_partition_command();
 
 }  // namespace narad::cli

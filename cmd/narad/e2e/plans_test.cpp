@@ -2,10 +2,12 @@
 // commands of docs/operate/plans.md.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <random>
 
 #include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/manual_page_for_test.h"
 #include "cmd/narad/e2e/moves_for_test.h"
+#include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -93,6 +95,73 @@ TEST(Plans, KafkasFileOnFiveNodesUnderLoad_RunsToAVerifyThatPassesAndLeavesNoThr
   for (const char* topic : {"orders", "orders-replica-2"}) {
     EXPECT_EQ(consume_all(cluster, topic, load.accepted_payloads(), 60s).size(), 0U) << topic;
   }
+}
+
+TEST(Plans, KafkasFileOnAReplicatedTopicUnderLoad_MovesTheReplicasAndCanBeReverted) {
+  Cluster cluster(5);
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  ASSERT_TRUE(create_with_copies(cluster, "orders", 3, R"("partitions":8)"));
+  Producers load(cluster, "orders");
+  load.hold_to(300);
+  ASSERT_TRUE(accepted_more(load, 300));
+  Operator narad(cluster);
+  narad.save("kafka.json", kKafkaFile);
+  narad.save("before.json", R"({"partitions": [
+      {"topic": "orders", "partition": 3, "to": ["n0", "n1", "n2"]},
+      {"topic": "orders", "partition": 7, "to": ["n0", "n2", "n4"]}]})");
+  narad.exits(0, {"plan", "execute", "before.json", "--wait"});
+  const auto is_only_on = [&](const std::set<std::string>& nodes) {
+    return soon([&] { return holders(cluster, {"n0", "n1", "n2", "n3", "n4"})[3] == nodes; }, 90s,
+                50ms);
+  };
+  ASSERT_TRUE(is_only_on({"n0", "n1", "n2"}));
+  EXPECT_THAT(narad.exits(0, {"plan", "show", "kafka.json", "-o", "text"}).out,
+              HasSubstr("hand-over; no copy"));
+
+  // These bytes take minutes at this limit, so the move stays in its second state.
+  std::mt19937 random(1);
+  for (int i = 0; i < 8; ++i) {
+    std::string payload(60'000, '\0');
+    std::ranges::generate(payload, [&] { return static_cast<char>('a' + random() % 26); });
+    ASSERT_EQ(
+        cluster.node(0).client().post("/v1/topics/orders/produce?partition=3", payload)->status,
+        202);
+    ASSERT_TRUE(accepted_more(load, 5));
+  }
+  narad.exits(0, {"plan", "execute", "kafka.json", "--max-rate", "1KiB/s"});
+  const auto shows_copying = [&] {
+    return narad.exits(0, {"moves", "--detail", "-o", "text"})
+               .out.find("n0,n1,n2,n4; in sync n0,n1,n2; owner n0; adding n4; removing n0") !=
+           std::string::npos;
+  };
+  ASSERT_TRUE(soon(shows_copying, 30s, 100ms)) << describe(cluster, 0);
+  EXPECT_THAT(cluster.node(0).client().get("/v1/topics/orders")->body,
+              HasSubstr(R"("adding_nodes":["n4"],"removing_nodes":["n0"])"));
+  EXPECT_THAT(narad.exits(1, {"plan", "verify", "kafka.json", "-o", "text"}).out,
+              HasSubstr("copying to n4"));
+  ASSERT_TRUE(accepted_more(load, 100));
+
+  narad.exits(0, {"plan", "execute", "kafka.json", "--max-rate", "50MB/s", "--wait"});
+  narad.exits(0, {"plan", "verify", "kafka.json"});
+  EXPECT_TRUE(soon([&] { return owners(cluster, 0)[3] == "n1" && owners(cluster, 0)[7] == "n2"; }));
+  EXPECT_TRUE(is_only_on({"n1", "n2", "n4"}));
+
+  narad.save("back.json", narad.exits(0, {"plan", "revert", "kafka.json"}).out);
+  narad.exits(0, {"plan", "execute", "back.json", "--wait"});
+  narad.exits(0, {"plan", "verify", "before.json"});
+
+  narad.save("two.json",
+             R"({"partitions": [{"topic": "orders", "partition": 3, "replicas": [3, 0]}]})");
+  narad.exits(1, {"plan", "execute", "two.json"});
+  narad.exits(0, {"plan", "execute", "two.json", "--change-replicas", "--wait"});
+  EXPECT_TRUE(soon([&] { return has_in_sync(cluster.node(0), "orders", 2); }, 60s, 50ms));
+  EXPECT_TRUE(is_only_on({"n0", "n3"}));
+
+  load.stop();
+  EXPECT_EQ(load.refused(), 0) << load.first_refusal();
+  EXPECT_EQ(consume_all(cluster, "orders", load.accepted_payloads(), 60s).size(), 0U);
+  for (std::size_t i = 0; i < cluster.size(); ++i)
+    EXPECT_THAT(left_behind(cluster, Cluster::id(i)), ::testing::IsEmpty());
 }
 
 TEST(Plans, AWrongEntry_ChangesNothingAndACancelKeepsTheOwner) {

@@ -180,6 +180,23 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
     EXPECT_EQ(delivered, unacked);
   }
 
+  // The topic was converted from one copy, and its new replica is partly filled.
+  void finish_replica_move() {
+    const json::value* move = expected_.as_object().if_contains("replica_move");
+    if (move == nullptr) return;
+    const auto stats = [&] { return get("/v1/topics/audit").at("partition_stats").at(0); };
+    EXPECT_EQ(stats().at("adding_nodes"), move->at("adding_nodes"));
+    const json::value& to = move->at("to_replicas");
+    const std::string unlimited =
+        cat(R"({"entries":[{"topic":"audit","partition":0,"to":")", text_of(to.at(0)),
+            R"(","followers":[{"node":")", text_of(to.at(1)), R"("}]}],"max_bytes_per_second":0})");
+    EXPECT_THAT(admin("POST", "/v1/cluster/plans", unlimited).body,
+                ::testing::HasSubstr(R"("outcome":"repeated")"));
+    ASSERT_EQ(admin("POST", "/v1/cluster/moves/audit/0/resume").status / 100, 2);
+    EXPECT_TRUE(
+        soon([&] { return stats().at("replica_nodes") == move->at("to_replicas"); }, 120s, 100ms));
+  }
+
   void finish_paused_move() {
     const json::value& move = expected_.at("paused_move");
     const std::string topic = text_of(move.at("topic"));
@@ -205,6 +222,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   expect_history();
   expect_plan_and_pins();
   expect_replicated();
+  ASSERT_NO_FATAL_FAILURE(finish_replica_move());
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 
   // Also after the feature level has risen, and through the files that this release has written.
@@ -226,7 +244,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
 
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
                          ::testing::Values("bccbb52", "level2", "level3", "level4", "level5",
-                                           "level6", "level7"),
+                                           "level6", "level7", "level8"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace

@@ -1,5 +1,5 @@
-// Rolling upgrades from the binary that NARAD_OLD_BINARY names. `./dev long upgrade` builds release
-// 0.1.0 and runs these.
+// Rolling upgrades from the binary that NARAD_OLD_BINARY names. `./dev long upgrade` builds each
+// release and runs these.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -8,6 +8,8 @@
 
 #include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/moves_for_test.h"
+#include "cmd/narad/e2e/replicas.h"
+#include "internal/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -35,6 +37,8 @@ class Upgrade : public ::testing::Test {
     ASSERT_NE(old_binary(), "") << "NARAD_OLD_BINARY is not set: run ./dev long upgrade";
     ASSERT_TRUE(cluster.start()) << cluster.why();
     ASSERT_NO_FATAL_FAILURE(cluster.create_topic("orders", 6));
+    ASSERT_TRUE(soon([&] { return has_newest_level_or_none(); }, 60s, 100ms));
+    old_level = std::max<std::int64_t>(level(), 1);
   }
   void restart(std::size_t i, const std::string& binary) {
     Broker& node = cluster.node(i);
@@ -48,6 +52,13 @@ class Upgrade : public ::testing::Test {
     if (!answer || answer->status != 200) return 0;
     return json::parse(answer->body).at("feature_level").as_int64();
   }
+  bool has_newest_level_or_none() {
+    const auto answer = cluster.node(0).client().get("/v1/cluster/features");
+    if (!answer || answer->status != 200) return answer && answer->status == 404;
+    const json::value features = json::parse(answer->body);
+    return features.at("feature_level") == features.at("supported_feature_level");
+  }
+  bool is_upgraded() { return std::cmp_equal(level(), kSupportedFeatureLevel); }
   // Moves a partition from one node to another, and waits until the old copy is deleted.
   void move(std::size_t from, std::size_t to) {
     SCOPED_TRACE(cat("from n", from, " to n", to));
@@ -75,14 +86,16 @@ class Upgrade : public ::testing::Test {
     ASSERT_TRUE(node.terminate(30s));
     node.set_binary(old_binary());
     ASSERT_FALSE(node.start());
-    EXPECT_THAT(node.why(), HasSubstr("Start the release that wrote it"));
+    EXPECT_THAT(node.why(), ::testing::AnyOf(HasSubstr("Start the release that wrote it"),
+                                             HasSubstr("upgrade this node")));
     ASSERT_NO_FATAL_FAILURE(restart(i, narad_binary()));
   }
 
   Cluster cluster{options()};
+  std::int64_t old_level = 0;
 };
 
-TEST_F(Upgrade, NodeByNodeUnderLoadWithMovesBetweenTheReleases_LosesNothing) {
+TEST_F(Upgrade, NodeByNodeUnderLoadWithMovesAndThenThreeCopies_LosesNothing) {
   Producers load(cluster, "orders");
   load.hold_to(600);
   Consumers consumers(cluster, "orders");
@@ -91,23 +104,31 @@ TEST_F(Upgrade, NodeByNodeUnderLoadWithMovesBetweenTheReleases_LosesNothing) {
     ASSERT_NO_FATAL_FAILURE(restart(i, narad_binary()));
     ASSERT_NO_FATAL_FAILURE(move(2, i));
     ASSERT_NO_FATAL_FAILURE(move(i, 2));
-    EXPECT_EQ(level(), 1);
+    EXPECT_EQ(level(), old_level);
   }
   const auto refused = cluster.node(0).client().post("/v1/cluster/features/raise");
   EXPECT_EQ(refused->status, 409);
-  EXPECT_THAT(refused->body, HasSubstr("n2 (version 0.1.0)"));
+  EXPECT_THAT(refused->body, HasSubstr("n2 (version 0."));
   // Until the level rises, a node can go back to the old release.
   ASSERT_NO_FATAL_FAILURE(restart(1, old_binary()));
   ASSERT_TRUE(accepted_more(load, 1000));
   ASSERT_NO_FATAL_FAILURE(restart(1, narad_binary()));
 
   ASSERT_NO_FATAL_FAILURE(restart(2, narad_binary()));
-  ASSERT_TRUE(soon([&] { return level() == 6; }, 60s, 100ms));
+  ASSERT_TRUE(soon([&] { return is_upgraded(); }, 60s, 100ms));
   ASSERT_NO_FATAL_FAILURE(move(0, 2));
   ASSERT_NO_FATAL_FAILURE(expect_old_binary_to_refuse(2));
   ASSERT_TRUE(accepted_more(load, 1000));
+
+  const auto edited =
+      cluster.node(0).client().request("PATCH", "/v1/topics/orders", R"({"replication_factor":3})");
+  ASSERT_EQ(edited->status, 200) << edited->body;
+  ASSERT_TRUE(soon([&] { return can_lose_a_node(cluster, "orders"); }, 120s, 100ms))
+      << describe(cluster, 0);
+  ASSERT_TRUE(accepted_more(load, 1000));
   load.stop();
   consumers.stop();
+  cluster.node(1).kill9();
 
   std::set<std::string> waiting = load.accepted_payloads();
   for (const auto& node : consumers.by_node()) {
@@ -138,7 +159,7 @@ TEST_F(Upgrade, LevelIsRaisedPastADeadMember_ItsOldBinaryIsRefusedUntilItIsUpgra
 
 TEST_F(Upgrade, OldBinaryJoinsAfterTheRaise_IsRefused) {
   for (std::size_t i = 0; i < 3; ++i) ASSERT_NO_FATAL_FAILURE(restart(i, narad_binary()));
-  ASSERT_TRUE(soon([&] { return level() == 6; }, 60s, 100ms));
+  ASSERT_TRUE(soon([&] { return is_upgraded(); }, 60s, 100ms));
   EXPECT_FALSE(cluster.add());
   EXPECT_THAT(cluster.node(3).log(), HasSubstr("too old"));
   EXPECT_FALSE(owned_by(cluster, 0).contains(Cluster::id(3)));

@@ -165,17 +165,27 @@ Task<Result<void>> check_unlimited(Session& s, std::string response) {
 }
 
 Task<Result<int>> start(Session& s) {
-  if (refuses_empty(s, {"to", "disk", "max-rate"})) co_return kUsage;
+  if (refuses_empty(s, {"to", "disk", "replicas", "max-rate"})) co_return kUsage;
   const auto partition = partition_operand(s);
   if (!partition) co_return kUsage;
   const std::string to = s.args.text("to"), disk = s.args.text("disk");
-  if (to.empty() && disk.empty()) {
-    co_return usage(s, "--to NODE is required, or --disk DISK for another disk of the same node");
+  const std::string replicas = s.args.text("replicas");
+  if (!replicas.empty() && !(to.empty() && disk.empty()))
+    co_return usage(s, "--replicas cannot be combined with --to or --disk");
+  if (to.empty() && disk.empty() && replicas.empty()) {
+    co_return usage(s,
+                    "--to NODE is required, or --disk DISK for another disk of the same node, or "
+                    "--replicas for a replicated partition");
   }
   json::Writer w;
   w.begin_object().member("topic", s.args.operand(0)).member("partition", *partition);
   if (!to.empty()) w.member("to", to);
   if (!disk.empty()) w.member("disk", disk);
+  if (!replicas.empty()) {
+    w.key("replicas").begin_array();
+    for (const std::string& node : items_in(replicas)) w.value(node);
+    w.end_array();
+  }
   if (const std::string text = s.args.text("max-rate"); !text.empty()) {
     const auto rate = parse_rate(text);
     if (!rate) co_return usage(s, rate.error().text());
@@ -384,12 +394,19 @@ CommandSpec moves_start_command() {
               "new move replaces that one.\n\n"
               "Exits 0 also if the partition is already on that node or moving to it. The rate "
               "limit of a running move cannot be changed, so another --max-rate exits 1.\n\n"
+              "For a replicated partition, --to names the new owner. If that node is a follower, "
+              "nothing is copied. "
+              "Otherwise it gets a replica in place of the owner's. --replicas names all replicas "
+              "instead, the preferred owner first.\n\n"
               "  narad cluster moves start orders 3 --to n4\n"
+              "  narad cluster moves start orders 3 --replicas n2,n3,n4\n"
               "  narad cluster moves start orders 3 --disk /mnt/b",
           .flags = {{"to", 0, text, "", "NODE",
                      "destination node (default with --disk: the current owner)"},
                     {"disk", 0, text, "", "DISK",
                      "destination disk, by path or id (default: the node's emptiest disk)"},
+                    {"replicas", 0, text, "", "NODE,...",
+                     "the nodes of all replicas of a replicated partition"},
                     {"max-rate", 0, text, "", "RATE",
                      "rate limit for this move, such as 5MB/s; the cluster throttle also applies"},
                     kOutput},
@@ -406,7 +423,8 @@ CommandSpec moves_abort_command() {
       .operands_max = 2,
       .summary = "Abort one or more moves",
       .details =
-          "The partition stays on its current owner.\n\n"
+          "The partition stays on its current owner. A move of replicas loses those that it has "
+          "added.\n\n"
           "Do not abort a move whose source is dead or has lost its disk, because the destination "
           "may hold the only copy. Any other move is safe to abort at any stage.\n\n"
           "With --all or --node, the command lists the moves in progress, asks for "

@@ -84,6 +84,12 @@ MoveView read_running(const Fields& f) {
   m.started_at = f.time("started_at");
   if (const auto report = f.object("report")) m.report = read_report(*report);
   m.report_error = f.text("report_error");
+  m.owner = f.text("owner");
+  m.replicas = f.texts("replica_nodes");
+  m.in_sync = f.texts("in_sync_nodes");
+  m.adding = f.texts("adding_nodes");
+  m.removing = f.texts("removing_nodes");
+  m.to_replicas = f.texts("to_replicas");
   return m;
 }
 
@@ -121,6 +127,8 @@ EndedMoveView read_ended(const Fields& f) {
   m.started_at = f.time("started_at");
   m.ended_at = f.time("ended_at");
   m.took_ms = f.maybe("took_ms");
+  m.from_replicas = f.texts("from_replicas");
+  m.to_replicas = f.texts("to_replicas");
   if (const auto receipt = f.object("receipt")) m.receipt = read_receipt(*receipt);
   return m;
 }
@@ -166,14 +174,39 @@ template <class Move>
 std::string end_of(const Move& m, const std::string& disk, const std::string& node) {
   return m.from == m.to && m.from_disk != m.to_disk ? cat(node, ':', disk) : node;
 }
+std::string node_list(const std::vector<std::string>& nodes) { return joined(nodes, ","); }
+
+// A move of replicas shows all their nodes, unless it is between two disks.
+template <class Move>
+bool shows_lists(const Move& m) {
+  return !m.to_replicas.empty() && (m.from != m.to || m.from_disk == m.to_disk);
+}
+
 std::string source_of(const MoveView& m) {
-  return end_of(m, m.from_disk_path.empty() ? m.from_disk : m.from_disk_path, m.from);
+  if (!shows_lists(m))
+    return end_of(m, m.from_disk_path.empty() ? m.from_disk : m.from_disk_path, m.from);
+  std::vector<std::string> before = m.replicas;
+  std::erase_if(before,
+                [&](const std::string& node) { return std::ranges::count(m.adding, node) > 0; });
+  return node_list(before);
 }
 std::string destination_of(const MoveView& m) {
-  return end_of(m, m.to_disk_path.empty() ? m.to_disk : m.to_disk_path, m.to);
+  return shows_lists(m) ? node_list(m.to_replicas)
+                        : end_of(m, m.to_disk_path.empty() ? m.to_disk : m.to_disk_path, m.to);
 }
-std::string source_of(const EndedMoveView& m) { return end_of(m, m.from_disk, m.from); }
-std::string destination_of(const EndedMoveView& m) { return end_of(m, m.to_disk, m.to); }
+std::string source_of(const EndedMoveView& m) {
+  return shows_lists(m) ? node_list(m.from_replicas) : end_of(m, m.from_disk, m.from);
+}
+std::string destination_of(const EndedMoveView& m) {
+  return shows_lists(m) ? node_list(m.to_replicas) : end_of(m, m.to_disk, m.to);
+}
+
+std::string replicas_text(const MoveView& m) {
+  if (m.replicas.empty()) return {};
+  return cat(node_list(m.replicas), "; in sync ", node_list(m.in_sync), "; owner ", m.owner,
+             m.adding.empty() ? "" : "; adding ", node_list(m.adding),
+             m.removing.empty() ? "" : "; removing ", node_list(m.removing));
+}
 
 std::string pause_label(const std::string& by, const std::string& from, const std::string& to) {
   if (by == "source") return cat("pause of ", from);
@@ -208,13 +241,16 @@ std::string too_slow(const MoveView& m) {
   const MoveReportView& r = *m.report;
   if (r.phase == "waiting_for_source" || r.phase == "blocked") return {};  // the rate is old
   if (r.write_bytes_per_second < r.budget_bytes_per_second) return {};
-  return slower_than_writes(name_of(m), r.budget_bytes_per_second, r.write_bytes_per_second);
+  return slower_than_writes(name_of(m), r.budget_bytes_per_second, r.write_bytes_per_second,
+                            !m.replicas.empty());
 }
 
 // Estimates how long the freeze would last if it started now, or returns "". The throttle does not
 // apply while a partition is frozen.
-std::string freeze_now(const MoveReportView& r) {
-  if (r.phase != "copying" || r.bytes_per_second == 0 || r.bytes_done >= r.bytes_total) return {};
+std::string freeze_now(const MoveView& m, const MoveReportView& r) {
+  if (!m.replicas.empty() || r.phase != "copying" || r.bytes_per_second == 0 ||
+      r.bytes_done >= r.bytes_total)
+    return {};
   const std::uint64_t whole = (r.bytes_total - r.bytes_done - 1) / r.bytes_per_second + 1;
   return cat("about ", seconds_text(whole), " if it started now",
              r.budget_bytes_per_second != 0
@@ -229,8 +265,8 @@ const std::vector<Column> kMoveColumns{
     {"%", true},   {"RATE", true}, {"LEFT", true}, {"FROZEN", true}, {"HELD UP BY"}};
 
 Row move_row(const MoveView& m) {
-  Row row{name_of(m), side(source_of(m), m.from_status), side(destination_of(m), m.to_status),
-          phase_of(m)};
+  Row row{name_of(m), side(source_of(m), shows_lists(m) ? "" : m.from_status),
+          side(destination_of(m), shows_lists(m) ? "" : m.to_status), phase_of(m)};
   if (!m.report || m.report->bytes_total == 0) {
     row.insert(row.end(), {"-", "-", "-", "-"});
   } else {
@@ -251,15 +287,17 @@ std::vector<std::string> detail_lines(const MoveView& m) {
   if (m.rate != 0) first += cat(", at most ", rate_of(m.rate));
   first += cat("; ", m.from, " is ", m.from_status, ", ", m.to, " is ", m.to_status);
   lines.push_back(std::move(first));
+  if (!m.replicas.empty()) lines.push_back(cat("    replicas ", replicas_text(m)));
   if (!m.report) {
     if (!m.report_error.empty()) lines.push_back(cat("    no report: ", m.report_error));
     return lines;
   }
   const MoveReportView& r = *m.report;
-  lines.push_back(cat("    pass ", r.passes, ", attempt ", r.attempts, "; producers write ",
-                      rate_of(r.write_bytes_per_second)));
+  lines.push_back(
+      cat("    ", m.replicas.empty() ? cat("pass ", r.passes, ", attempt ", r.attempts, "; ") : "",
+          "producers write ", rate_of(r.write_bytes_per_second)));
   if (const std::string slow = too_slow(m); !slow.empty()) lines.push_back(cat("    ", slow));
-  if (const std::string freeze = freeze_now(r); !freeze.empty()) {
+  if (const std::string freeze = freeze_now(m, r); !freeze.empty()) {
     lines.push_back(cat("    freeze: ", freeze));
   }
   if (!r.last_error.empty()) lines.push_back(cat("    last error: ", r.last_error));
@@ -288,6 +326,9 @@ void add_field(std::string& page, std::string_view name, std::string_view value)
 }
 template <class Move>
 std::string heading(const Move& m) {
+  if (shows_lists(m))
+    return cat("Move ", m.id, ": ", name_of(m), " from ", source_of(m), " to ", destination_of(m),
+               "\n");
   const auto place = [](const std::string& node, const std::string& disk) {
     return disk.empty() ? node : cat(node, " (disk ", disk, ")");
   };
@@ -331,7 +372,7 @@ bool stalled(const MoveView& m) { return m.report && m.report->stalled_seconds; 
 bool changed(const MoveView& a, const MoveView& b) {
   return a.report.has_value() != b.report.has_value() || a.report_error != b.report_error ||
          phase_of(a) != phase_of(b) || tenth(a) != tenth(b) || a.blocked != b.blocked ||
-         a.paused_by != b.paused_by || a.from_status != b.from_status ||
+         a.paused_by != b.paused_by || a.in_sync != b.in_sync || a.from_status != b.from_status ||
          a.to_status != b.to_status || stalled(a) != stalled(b) ||
          too_slow(a).empty() != too_slow(b).empty() || error_of(a) != error_of(b);
 }
@@ -388,7 +429,8 @@ std::string abort_line(const AbortedMove& m) {
       cat(m.move.topic, '/', m.move.partition, ": move ", m.move.id, " to ", m.move.to);
   switch (m.end) {
     case AbortEnd::aborted:
-      return cat(name, " was aborted; the partition stays on ", m.move.from);
+      return cat(name, " was aborted; the partition stays on ",
+                 m.move.replicas.empty() ? m.move.from : source_of(m.move));
     case AbortEnd::refused:
       return cat(name, " was not aborted: ", m.why);
     case AbortEnd::unknown:
@@ -404,9 +446,11 @@ std::string abort_line(const AbortedMove& m) {
 // The text gives no freeze duration: data copied during a freeze is not rate limited, so the
 // duration cannot be derived from `budget`.
 std::string slower_than_writes(const std::string& partition, std::uint64_t budget,
-                               std::uint64_t written) {
+                               std::uint64_t written, bool replicated) {
   return cat("will not converge at ", rate_of(budget), ": ", partition, " is written at ",
-             rate_of(written), "; the rest would be copied while it is frozen");
+             rate_of(written),
+             replicated ? "; the new replica would never catch up"
+                        : "; the rest would be copied while it is frozen");
 }
 
 Result<MovesView> read_moves(std::string body) {
@@ -456,6 +500,8 @@ Result<StartedMove> read_started(std::string body) {
   m.to_disk = f.text("to_disk");
   m.to_disk_path = f.text("to_disk_path");
   m.outcome = f.text("outcome");
+  m.from_replicas = f.texts("from_replicas");
+  m.replicas = f.texts(m.from_replicas.empty() ? "replica_nodes" : "to_replicas");
   if (const auto slow = f.object("will_not_converge")) {
     m.written = slow->count("write_bytes_per_second");
     m.budget = slow->count("budget_bytes_per_second");
@@ -466,20 +512,25 @@ Result<StartedMove> read_started(std::string body) {
 std::string started_text(const StartedMove& m) {
   const std::string name = cat(m.topic, '/', m.partition);
   const std::string& disk = m.to_disk_path.empty() ? m.to_disk : m.to_disk_path;
-  if (m.outcome == "there") return cat(name, " is already on ", m.to, "\n");
-  if (m.outcome == "given") {
-    return cat(name, " is on ", m.to, " now (disk ", disk, "): it was never used (move ", m.id,
-               ")\n");
-  }
-  return cat(name, m.outcome == "started" ? " is moving from " : " is already moving from ", m.from,
-             " to ", m.to, " (disk ", disk, "): move ", m.id, "\n",
-             m.budget == 0 ? std::string() : slower_than_writes(name, m.budget, m.written) + "\n",
-             "see narad cluster moves --watch --topic ", m.topic, "\n");
+  const bool lists = !m.replicas.empty() &&
+                     (m.from != m.to || m.from_replicas != m.replicas || m.outcome == "there");
+  const std::string to = lists ? node_list(m.replicas) : m.to,
+                    on_disk = lists ? "" : cat(" (disk ", disk, ")");
+  if (m.outcome == "there") return cat(name, " is already on ", to, "\n");
+  if (m.outcome == "given")
+    return cat(name, " is on ", to, " now", on_disk, ": it was never used (move ", m.id, ")\n");
+  return cat(
+      name, m.outcome == "started" ? " is moving from " : " is already moving from ",
+      lists ? node_list(m.from_replicas) : m.from, " to ", to, on_disk, ": move ", m.id, "\n",
+      m.budget == 0 ? std::string()
+                    : slower_than_writes(name, m.budget, m.written, !m.replicas.empty()) + "\n",
+      "see narad cluster moves --watch --topic ", m.topic, "\n");
 }
 
 std::string aborted_text(const StartedMove& m) {
   return cat("move ", m.id, " of ", m.topic, '/', m.partition, " to ", m.to,
-             " was aborted; the partition stays on ", m.from, "\n");
+             " was aborted; the partition stays on ",
+             m.replicas.empty() ? m.from : node_list(m.replicas), "\n");
 }
 
 Result<PauseView> read_pause(std::string body) {
@@ -646,6 +697,7 @@ std::string move_page(const MoveView& m) {
   add_field(page, "started", time_text(m.started_at));
   add_field(page, "from", side(m.from, m.from_status.empty() ? "-" : m.from_status));
   add_field(page, "to", side(m.to, m.to_status.empty() ? "-" : m.to_status));
+  add_field(page, "replicas", replicas_text(m));
   if (m.rate != 0) add_field(page, "at most", rate_of(m.rate));
   if (!m.blocked.empty() || !m.paused_by.empty()) add_field(page, "held up by", blockers(m));
   for (const std::string& detail : m.blocked_details) add_field(page, "", detail);
@@ -661,8 +713,9 @@ std::string move_page(const MoveView& m) {
     if (!r.slowed_by.empty()) add_field(page, "slowed by", cat("commit latency on ", r.slowed_by));
     add_field(page, "left", left_of(r));
     add_field(page, "warning", too_slow(m));
-    add_field(page, "freeze", freeze_now(r));
-    add_field(page, "work", cat("pass ", r.passes, ", attempt ", r.attempts));
+    add_field(page, "freeze", freeze_now(m, r));
+    if (m.replicas.empty())
+      add_field(page, "work", cat("pass ", r.passes, ", attempt ", r.attempts));
     if (r.frozen_ms > 0) add_field(page, "frozen", span_text(r.frozen_ms));
     add_field(page, "last error", r.last_error);
   }
@@ -760,6 +813,16 @@ std::string end_line(const EndedMoveView& m) {
     line += cat(", ", short_bytes(m.receipt->bytes), ", frozen ", span_text(m.receipt->frozen_ms));
   }
   return line;
+}
+
+std::vector<std::string> items_in(const std::string& list) {
+  std::vector<std::string> items;
+  for (std::size_t at = 0; (at = list.find_first_not_of(", ", at)) != std::string::npos;) {
+    const std::size_t end = list.find_first_of(", ", at);
+    items.push_back(list.substr(at, end - at));
+    at = end;
+  }
+  return items;
 }
 
 }  // namespace narad::cli

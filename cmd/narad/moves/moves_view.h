@@ -42,6 +42,9 @@ struct MoveView {
   std::uint64_t rate = 0;                    // this move's own rate limit; 0 if it has none
   std::optional<MoveReportView> report;
   std::string report_error;
+  // These are empty for a partition with one copy.
+  std::string owner;
+  std::vector<std::string> replicas, in_sync, adding, removing, to_replicas;
 };
 
 // The statistics of a completed move. Fields that were not reported are 0.
@@ -60,6 +63,7 @@ struct EndedMoveView {
   std::int64_t started_at = 0, ended_at = 0;
   std::optional<std::uint64_t> took_ms;
   std::optional<ReceiptView> receipt;
+  std::vector<std::string> from_replicas, to_replicas;  // empty for a partition with one copy
 };
 
 struct MovesView {
@@ -80,7 +84,7 @@ Result<OneMove> read_move(std::string body);
 // Returns the warning for a move whose rate limit (`budget`) does not exceed the partition's write
 // rate (`written`). Both are in bytes per second.
 std::string slower_than_writes(const std::string& partition, std::uint64_t budget,
-                               std::uint64_t written);
+                               std::uint64_t written, bool replicated);
 
 // The response to a request to start or abort a move.
 struct StartedMove {
@@ -91,6 +95,8 @@ struct StartedMove {
   std::string to_disk_path;  // empty if not reported
   // In bytes per second. Set only if the move will not converge.
   std::uint64_t written = 0, budget = 0;
+  // Of a replicated partition: before and after a start, or after an abort.
+  std::vector<std::string> from_replicas, replicas;
 };
 Result<StartedMove> read_started(std::string body);
 // Return the result of a start request, with the command to run next, and of an abort request.
@@ -171,5 +177,8 @@ std::vector<std::string> changes(const std::vector<MoveView>& before,
 std::vector<MoveView> gone(const std::vector<MoveView>& before, const std::vector<MoveView>& now);
 // Returns the --watch line that reports how a move ended.
 std::string end_line(const EndedMoveView& move);
+
+// Returns the items of a list that commas or spaces separate.
+std::vector<std::string> items_in(const std::string& list);
 
 }  // namespace narad::cli

@@ -237,8 +237,8 @@ int fsck_wal(const Arguments& args, Terminal& terminal) {
 
 constexpr std::string_view kFsckDetails =
     "Each PATH is recognised by its content: a data directory, a further disk of a node, a topic "
-    "directory, a partition, a staging directory, a quarantined copy, a metastore or an ingress "
-    "WAL. "
+    "directory, a partition, a staging directory, a quarantined copy, a metastore, an ingress "
+    "WAL or a mirror directory. "
     "The data directories of several nodes are also compared with each other. To see which records "
     "of a copy are stranded, give the owner's copy or data directory as another PATH.\n\n"
     "Without --repair or --undo, the check only reads. With them, the PATHs are the data directory "

@@ -161,7 +161,8 @@ class Salvage {
   void say(std::string_view text) { complain(terminal_, printable(text, false)); }
 
   Result<void> check_copies(const salvage::Copy& copy, const salvage::SelectionOptions& options) {
-    if (args_.given("from-topic")) return misuse("--from-topic applies only to an ingress WAL");
+    if (args_.given("from-topic"))
+      return misuse("--from-topic applies only to an ingress WAL or a mirror");
     if (args_.given("topic") && !args_.flag("produce")) return misuse("--topic needs --produce");
     if (options.unacked && !copy.acks) {
       say(cat(copy.directory, " has no consumer position, so every record counts as not acked"));
@@ -187,6 +188,11 @@ class Salvage {
   // A batch has no field for the topic, so only one topic of a WAL can be salvaged at a time.
   Result<void> choose_topic(const salvage::Source& source, salvage::SelectionOptions& options) {
     if (options.against) return misuse("--against applies only to a copy of a partition");
+    if (options.unacked && source.wal->mirror) {
+      say(cat(source.directory(),
+              " is a mirror, which does not store what was dispatched, so --unacked leaves out "
+              "nothing"));
+    }
     const auto counts = salvage::count_topics(fs_, source, options);
     options.topic = args_.text(args_.given("from-topic") ? "from-topic" : "topic");
     const bool chosen = options.topic.empty() ? counts.size() == 1 : counts.contains(options.topic);
@@ -292,9 +298,8 @@ CommandSpec fsck_salvage_command() {
       .operands_max = 1,
       .summary = "Write the records of a partition copy or WAL to a file, or send them to a broker",
       .details =
-          "DIR is any copy of a partition or an ingress WAL; it is never changed. The command "
-          "reads "
-          "around damage and reports what it could not read.\n\n"
+          "DIR is any copy of a partition, an ingress WAL or a mirror directory; it is never "
+          "changed. The command reads around damage and reports what it could not read.\n\n"
           "With --to, it writes NDJSON that produce:batch accepts. With --produce, it sends the "
           "records in order and stores its progress after each batch of at most 1,000. If it is "
           "stopped, run the same command again: no record is lost, and at most one batch is "

@@ -67,11 +67,7 @@ Task<Result<std::optional<PlanSummary>>> recorded_plan(Session& s, std::uint64_t
 std::vector<std::string> items_of(const Session& s, std::string_view flag) {
   std::vector<std::string> items;
   for (const std::string& list : s.args.list(flag)) {
-    for (std::size_t at = 0; (at = list.find_first_not_of(", ", at)) != std::string::npos;) {
-      const std::size_t end = list.find_first_of(", ", at);
-      items.push_back(list.substr(at, end - at));
-      at = end;
-    }
+    std::ranges::move(items_in(list), std::back_inserter(items));
   }
   return items;
 }
@@ -97,7 +93,8 @@ std::optional<Options> read_options(const Session& s) {
                 "--max-rate must be at least 1KiB/s; a number without a unit is bytes per second");
     return std::nullopt;
   }
-  return Options{{map.value(), s.args.given("change-replicas") && s.args.flag("change-replicas")},
+  return Options{{map.value(), s.args.given("change-replicas") && s.args.flag("change-replicas"),
+                  s.args.given("replicate") && s.args.flag("replicate")},
                  s.args.given("max-rate") ? std::optional(rate.value()) : std::nullopt,
                  s.args.given("all") && s.args.flag("all") ? SIZE_MAX : kPlanRowsShown};
 }
@@ -266,7 +263,8 @@ Result<int> print_generated(Session& s, const Layout& layout, const plans::Broke
       .topics = items_of(s, "topics"),
       .all = s.args.flag("all"),
       .by = s.args.text("by") == "bytes" ? plans::Balance::bytes : plans::Balance::count,
-      .move_pinned = s.args.flag("move-pinned")};
+      .move_pinned = s.args.flag("move-pinned"),
+      .ignore_zones = s.args.flag("ignore-zones")};
   if (s.args.given("topics-file")) {
     NARAD_TRY(const auto file, read_input(s, s.args.text("topics-file"), plans::read_topics_file));
     say(s, "notice", file.notices);
@@ -422,7 +420,9 @@ Task<Result<int>> verify_file(Session& s, const Options& options, std::uint64_t&
       NARAD_CO_TRY(co_await wait_for_end(s, watched));
     }
   }
-  const bool copies_differ = !std::exchange(request.replica_changes, {}).empty();
+  const bool copies_differ = std::exchange(request.replica_changes, {}).size() +
+                                 std::exchange(request.factor_changes, {}).size() >
+                             0;
   plans::Verification verification;
   if (!request.entries.empty()) {
     NARAD_CO_TRY(verification, co_await settled_states(s, cat(kPlans, "/verify"), encode(request)));

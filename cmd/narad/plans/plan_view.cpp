@@ -46,6 +46,8 @@ std::string place_text(const plans::Layout& layout, const plans::Placement& plac
 std::string_view remark_on(const MoveCost& move) {
   if (move.kind == MoveKind::reassign) return "never used; no copy";
   if (move.kind == MoveKind::new_replica) return "new replica";
+  if (move.kind == MoveKind::hand_over) return "hand-over; no copy";
+  if (move.kind == MoveKind::removal) return "replica removed";
   return move.converges ? "" : "will not converge";
 }
 
@@ -61,12 +63,11 @@ std::string moves_section(const PlanPreview& p, std::size_t rows_max) {
   }
   std::vector<Row> rows;
   for (const MoveCost* move : order) {
-    rows.push_back({to_string(move->placement.partition), move->from.empty() ? "-" : move->from,
-                    place_text(p.layout, move->placement),
-                    move->bytes ? short_bytes(*move->bytes) : "?",
-                    rate_of(move->write_bytes_per_second),
-                    move->kind == MoveKind::copy ? freeze_text(move->freeze_ms) : "-",
-                    std::string(remark_on(*move))});
+    rows.push_back(
+        {to_string(move->placement.partition), move->from.empty() ? "-" : move->from,
+         move->placement.to.empty() ? "-" : place_text(p.layout, move->placement),
+         move->bytes ? short_bytes(*move->bytes) : "?", rate_of(move->write_bytes_per_second),
+         move->freeze_ms != 0 ? freeze_text(move->freeze_ms) : "-", std::string(remark_on(*move))});
   }
   return table({{"PARTITION"},
                 {"FROM"},
@@ -109,8 +110,8 @@ std::string time_line(const PlanPreview& p) {
   }
   const std::uint64_t freeze_ms =
       std::ranges::max(p.cost.moves, {}, &MoveCost::freeze_ms).freeze_ms;
-  return cat("time: about ", estimate_text(p.cost.seconds), ' ', basis, "\nlongest freeze: about ",
-             freeze_text(freeze_ms), '\n');
+  return cat("time: about ", estimate_text(p.cost.seconds), ' ', basis, '\n',
+             freeze_ms == 0 ? "" : cat("longest freeze: about ", freeze_text(freeze_ms), '\n'));
 }
 
 void write_texts(json::Writer& w, std::string_view name, const std::vector<std::string>& texts) {
@@ -133,6 +134,23 @@ std::string_view state_text(EntryState state) {
   return state == EntryState::not_started ? "not started" : to_string(state);
 }
 
+Row verification_row(const plans::EntryStatus& entry) {
+  const plans::Placement& place = entry.placement;
+  const auto text = [](const PartitionReplica& r) {
+    return r.disk.empty() ? r.node : cat(r.node, ':', r.disk);
+  };
+  std::string planned = text({place.to, place.disk}), on = joined(entry.replica_nodes, ",");
+  for (const PartitionReplica& follower : place.followers) planned += cat(',', text(follower));
+
+  if (on.empty()) on = entry.owner.empty() ? "-" : entry.owner;
+  std::string why = entry.why;
+  if (entry.state == EntryState::moving && !entry.replica_nodes.empty()) {
+    why += cat(why.empty() ? "" : "; ", "owner ", entry.owner, "; in sync ",
+               joined(entry.in_sync_nodes));
+  }
+  return {to_string(place.partition), std::string(state_text(entry.state)), on, planned, why};
+}
+
 template <class Visit>
 void for_each_pin(const plans::Layout& layout, Visit visit) {
   for (const plans::LayoutTopic& topic : layout.topics) {
@@ -145,8 +163,14 @@ void for_each_pin(const plans::Layout& layout, Visit visit) {
 }  // namespace
 
 std::string moves_line(const plans::Cost& cost) {
-  const auto moves = static_cast<std::uint64_t>(std::ranges::count_if(
-      cost.moves, [](const MoveCost& m) { return m.kind != MoveKind::new_replica; }));
+  std::uint64_t moves = 0;
+  const TopicPartition* last = nullptr;  // the moves of one partition's replicas are adjacent
+  for (const MoveCost& move : cost.moves) {
+    if (move.kind != MoveKind::new_replica &&
+        (last == nullptr || *last != move.placement.partition))
+      ++moves;
+    last = &move.placement.partition;
+  }
   if (moves == 0) return "the plan moves no partition";
   return cat("the plan moves ", counted(moves, "partition"), " and copies ",
              short_bytes(cost.bytes));
@@ -181,6 +205,13 @@ std::string preview_json(const PlanPreview& p) {
   for (const plans::ReplicaChange& change : p.resolved.request.replica_changes) {
     w.begin_object().member("parent", change.parent).member("child", change.child);
     w.member("detach", change.detach).end_object();
+  }
+  w.end_array().key("factor_changes").begin_array();
+  for (const plans::FactorChange& change : p.resolved.request.factor_changes) {
+    w.begin_object()
+        .member("topic", change.topic)
+        .member("replication_factor", change.replication_factor)
+        .end_object();
   }
   w.end_array().member("in_place", p.check.in_place).member("retargets", p.check.retargets);
   w.member("bytes", p.cost.bytes).member("replica_bytes", p.cost.replica_bytes);
@@ -310,10 +341,7 @@ std::string verification_page(const plans::Verification& verification, std::size
       if (entry.state != state) continue;
       ++count;
       if (rows.size() == rows_max) continue;
-      const plans::Placement& place = entry.placement;
-      rows.push_back({to_string(place.partition), std::string(state_text(state)),
-                      entry.owner.empty() ? "-" : entry.owner,
-                      place.disk.empty() ? place.to : cat(place.to, ':', place.disk), entry.why});
+      rows.push_back(verification_row(entry));
     }
     totals = cat(count, ' ', state_text(state), totals.empty() ? "" : ", ", totals);
   }

@@ -21,6 +21,13 @@ constexpr FlagSpec kMaxRate = {
 constexpr FlagSpec kChangeReplicas = {
     "change-replicas", 0,  FlagKind::boolean,
     "false",           "", "give each topic as many copies as its entries name nodes"};
+constexpr FlagSpec kReplicate = {
+    "replicate",
+    0,
+    FlagKind::boolean,
+    "false",
+    "",
+    "like --change-replicas, but a topic with one copy gets real replicas instead of child topics"};
 constexpr FlagSpec kAllRows = {"all",   0,  FlagKind::boolean,
                                "false", "", "list every partition, not only the first 20"};
 constexpr FlagSpec kWait = {"wait",  0,  FlagKind::boolean,
@@ -37,6 +44,8 @@ CommandSpec plan_generate_command() {
           "as possible, and among such plans it spreads each topic most evenly, and then the "
           "bytes. It does not put two copies of a partition on one node while another "
           "node can take one.\n\n"
+          "The replicas of a replicated topic are spread over zones first, then evened out, and "
+          "then their owners.\n\n"
           "With only --drain, the plan moves the partitions of those nodes and no others.\n\n"
           "A pinned partition stays, unless it is on a node that --to or --drain excludes, or "
           "you give --move-pinned. Nodes can be named by their Kafka broker ids.\n\n"
@@ -50,6 +59,7 @@ CommandSpec plan_generate_command() {
                 {"drain", 0, list, "", "NODE,...", "nodes that the partitions must leave"},
                 {"by", 0, choice, "count", "count|bytes", "what to even out"},
                 {"move-pinned", 0, boolean, "false", "", "also move pinned partitions"},
+                {"ignore-zones", 0, boolean, "false", "", "do not spread replicas over zones"},
                 {"format", 0, choice, "narad", "narad|kafka", "form of the plan file"},
                 kMap},
       .run = cluster_plan_generate};
@@ -64,7 +74,7 @@ CommandSpec plan_show_command() {
               "freezes, and the moves that will not converge. It changes nothing. Give the flags "
               "that you will give to execute.\n\n"
               "Exits 1 if execute would refuse the plan.",
-          .flags = {kMaxRate, kMap, kChangeReplicas, kAllRows, kOutput},
+          .flags = {kMaxRate, kMap, kChangeReplicas, kReplicate, kAllRows, kOutput},
           .run = cluster_plan_show};
 }
 
@@ -82,7 +92,7 @@ CommandSpec plan_execute_command() {
               "With --wait, the command exits 0 only if every partition has arrived. Interrupting "
               "it exits 130 and does not affect the plan.\n\n"
               "  narad cluster plan execute plan.json --max-rate 50MB/s --wait",
-          .flags = {kMaxRate, kWait, kMap, kChangeReplicas, kOutput},
+          .flags = {kMaxRate, kWait, kMap, kChangeReplicas, kReplicate, kOutput},
           .run = cluster_plan_execute};
 }
 
@@ -149,7 +159,7 @@ CommandSpec plan_group() {
       .name = "plan",
       .summary = "Move many partitions according to a plan file",
       .details =
-          "A plan names a node for each of its partitions. FILE is a plan from generate, a "
+          "A plan names a node for each copy of its partitions. FILE is a plan from generate, a "
           "reassignment file for kafka-reassign-partitions.sh, or the pasted output of that "
           "tool's --generate. A FILE of - is standard input. ID is a number from narad cluster "
           "plan list; write ./12 for a file whose name is a number.\n\n"

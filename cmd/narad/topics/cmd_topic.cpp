@@ -252,6 +252,8 @@ std::string edit_body(const Arguments& args, std::string_view schema, DefaultRet
     w.member("visibility_timeout_ms", millis(args.duration("visibility")));
   }
   write_partition_limits(w, args);
+  if (args.given("replication-factor"))
+    w.member("replication_factor", args.integer("replication-factor"));
   if (args.given("min-in-sync")) w.member("min_in_sync", args.integer("min-in-sync"));
   write_schema_and_retries(w, args, schema);
   if (args.given("schema-base-version")) {
@@ -415,8 +417,7 @@ CommandSpec topic_add_command() {
       .details =
           "Prints the new topic as JSON. Settings that you omit take the server's defaults.\n\n"
           "  narad topic add orders --partitions 6 --retention 7d\n\n"
-          "In a cluster, give --replication-factor 3 so that the topic survives a lost disk. The "
-          "factor cannot be changed later.\n\n"
+          "In a cluster, give --replication-factor 3 so that the topic survives a lost disk.\n\n"
           "With --parent, the topic is a fan-out child: it gets a copy of every message that the "
           "parent commits from now on. It has the parent's partition count unless you give "
           "another, "
@@ -462,7 +463,11 @@ CommandSpec topic_edit_command() {
       .summary = "Change the settings of a topic",
       .details =
           "Changes only the settings that you give, and prints the topic as JSON. Give at "
-          "least one.",
+          "least one.\n\n"
+          "After --replication-factor, the cluster adds or removes replicas in the background; "
+          "narad cluster moves shows them. "
+          "A topic that had one copy gets a min_in_sync of 2 once every partition has two replicas "
+          "in sync.",
       .flags =
           {kRetention,
            kVisibility,
@@ -479,6 +484,8 @@ CommandSpec topic_edit_command() {
            kMaxDeliveries,
            kDeadLetterTopic,
            kRedeliveryBackoff,
+           {"replication-factor", 0, integer, "0", "N", "new number of copies of each partition", 1,
+            kReplicationFactorMax},
            kMinInSync},
       .connects = true,
       .run = topic_edit};

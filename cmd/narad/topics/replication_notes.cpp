@@ -18,8 +18,10 @@ Task<std::string> one_copy_note(Client& client, std::string topic_json) {
   if (!members || members.value().size() < 2) co_return "";
   co_return cat(
       "note: the topic has one copy, so a lost disk loses its messages. To keep more "
-      "copies, create it with --replication-factor ",
-      std::min<std::size_t>(members.value().size(), 3), "\n");
+      "copies, run ",
+      shell_command("narad topic edit", {topic.value().name},
+                    cat("--replication-factor ", std::min<std::size_t>(members.value().size(), 3))),
+      "\n");
 }
 
 std::string out_of_sync_note(const client::TopicInfo& topic) {
@@ -28,7 +30,8 @@ std::string out_of_sync_note(const client::TopicInfo& topic) {
   for (const client::PartitionStats& p : topic.stats) {
     if (!p.commits_wait.empty()) ++waiting[p.commits_wait];
     for (const std::string& node : p.replica_nodes) {
-      if (std::ranges::count(p.in_sync_nodes, node) == 0) behind[node].push_back(p.index);
+      if (std::ranges::count(p.in_sync_nodes, node) + std::ranges::count(p.adding_nodes, node) == 0)
+        behind[node].push_back(p.index);
     }
   }
   std::string note;

@@ -9,6 +9,7 @@
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
 #include "internal/metastore/rules/fault_rules.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/json/writer.h"
 
@@ -109,10 +110,16 @@ std::map<std::string_view, MemberLoad> member_loads(const metastore::State& stat
         ++(replica.node == a.owner_node ? holder.owned_replicated : holder.followed);
         if (!shown_in_sync(state, a, replica)) ++holder.out_of_sync;
       }
-      MemberLoad& load = loads[a.owner_node];
-      ++load.owned;
+      ++loads[a.owner_node].owned;
+      for (const PartitionReplica& replica : a.goal.empty() ? a.goal : a.replicas) {
+        if (entry_on(a.goal, replica.node) == nullptr) {
+          ++loads[replica.node].outbound;
+        } else if (is_adding(a, replica.node)) {
+          ++loads[replica.node].inbound;
+        }
+      }
       if (a.target_node.empty()) continue;
-      ++load.outbound;
+      ++loads[a.owner_node].outbound;
       ++loads[a.target_node].inbound;
     }
   });
@@ -158,6 +165,7 @@ Task<http::Response> list_members(Context& context, http::Request request) {
       w.member("followed_partitions", load.followed)
           .member("out_of_sync_partitions", load.out_of_sync);
     }
+    if (!m->zone.empty()) w.member("zone", m->zone);
     if (m->held()) w.member("held_until", m->held_until().value() / 1000);
     if (m->faulty()) w.member("fault", metastore::why_faulty(*m, ""));
     if (detail.value()) w.member("inbound_moves", load.inbound);

@@ -4,11 +4,14 @@
 #include <vector>
 
 #include "internal/api/cluster/node_status.h"
+#include "internal/api/cluster/replica_json.h"
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/metastore/rules/move_blocks.h"
 #include "internal/metastore/rules/move_budget.h"
 #include "internal/metastore/rules/move_rules.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
@@ -38,8 +41,11 @@ void for_each_running(const State& state, const MovesShown& shown, const F& visi
   state.topics.for_each([&](const metastore::TopicRowPtr& topic) {
     for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
       const Assignment& a = topic->assignments[p];
-      if (a.target_node.empty()) continue;
-      if (!fits(shown, topic->topic.name, a.owner_node, a.target_node)) continue;
+      if (!a.moving()) continue;
+      const MoveEnds ends = ends_of(a);
+      const bool adds_there =
+          is_adding(a, shown.node) && fits(shown, topic->topic.name, shown.node, {});
+      if (!adds_there && !fits(shown, topic->topic.name, ends.from.node, ends.to.node)) continue;
       visit(Running{{topic->topic.name, PartitionId(p)},
                     &a,
                     state.moves.find(metastore::move_key(a.move_id))});
@@ -53,6 +59,11 @@ std::optional<Running> running_with(const State& state, RaftIndex move_id) {
     if (running.row->move_id == move_id) found = running;
   });
   return found;
+}
+
+// Returns the node that makes the move's copies, and reports on them.
+const std::string& reporter_of(const Assignment& move) {
+  return move.replicated() ? move.owner_node : move.target_node;
 }
 
 std::int64_t seconds_of(UnixMillis time) { return time.value() / 1000; }
@@ -77,7 +88,7 @@ struct Progress {
   std::string error;
 };
 Progress progress_of(const Running& running, const ReportsByNode& reports) {
-  const std::string& node = running.row->target_node;
+  const std::string& node = reporter_of(*running.row);
   const auto at = reports.find(node);
   if (at == reports.end()) return {nullptr, cat("node ", node, " was not queried")};
   if (!at->second) return {nullptr, at->second.error().text()};
@@ -122,16 +133,22 @@ void write_running(json::Writer& w, const State& state, const metastore::Receive
                    const Running& running, const ReportsByNode* reports, bool contract_3) {
   const Assignment& a = *running.row;
   w.member("topic", running.partition.topic).member("partition", running.partition.partition);
-  w.member("from", a.owner_node).member("to", a.target_node).member("id", a.move_id);
-  w.member("from_disk", a.owner_disk).member("to_disk", a.target_disk);
-  if (const metastore::Member* node = state.members.find(a.owner_node);
-      node != nullptr && a.target_node == a.owner_node) {
-    w.member("from_disk_path", metastore::disk_path(*node, a.owner_disk));
-    w.member("to_disk_path", metastore::disk_path(*node, a.target_disk));
+  const auto [from, to] = ends_of(a);
+  w.member("from", from.node).member("to", to.node).member("id", a.move_id);
+  w.member("from_disk", from.disk).member("to_disk", to.disk);
+  if (const metastore::Member* node = state.members.find(from.node);
+      node != nullptr && to.node == from.node) {
+    w.member("from_disk_path", metastore::disk_path(*node, from.disk));
+    w.member("to_disk_path", metastore::disk_path(*node, to.disk));
   }
   if (running.record != nullptr) w.member("reason", running.record->reason);
-  w.member("from_status", metastore::standing_of(state, a.owner_node));
-  w.member("to_status", metastore::standing_of(state, a.target_node));
+  w.member("from_status", metastore::standing_of(state, from.node));
+  w.member("to_status", metastore::standing_of(state, to.node));
+  if (a.replicated()) {
+    w.member("owner", a.owner_node);
+    write_replica_fields(w, state, a);
+    write_nodes(w, "to_replicas", nodes_in(a.goal));
+  }
   Progress progress;
   if (reports != nullptr) progress = progress_of(running, *reports);
   write_blocks(w, state, a, progress.report, contract_3);
@@ -144,7 +161,7 @@ void write_running(json::Writer& w, const State& state, const metastore::Receive
     w.key("report");
     write_report(w, *progress.report, metastore::budget_of(state, receivers, a));
     w.key("worker");
-    write_worker(w, state, a.target_node, *progress.report);
+    write_worker(w, state, to.node, *progress.report);
   } else if (reports != nullptr) {
     w.member("report_error", progress.error).member("worker_error", progress.error);
   }
@@ -156,6 +173,10 @@ void write_ended(json::Writer& w, const MoveRecord& m) {
   w.member("from", m.from_node).member("to", m.to_node).member("id", m.move_id);
   w.member("from_disk", m.from_disk).member("to_disk", m.to_disk).member("reason", m.reason);
   w.member("outcome", metastore::to_string(m.outcome));
+  if (!m.to_replicas.empty()) {
+    write_nodes(w, "from_replicas", m.from_replicas);
+    write_nodes(w, "to_replicas", m.to_replicas);
+  }
   if (!m.why.empty()) w.member("why", m.why);
   if (m.started.value() > 0) w.member("started_at", seconds_of(m.started));
   if (m.ended.value() > 0) w.member("ended_at", seconds_of(m.ended));
@@ -249,7 +270,7 @@ std::string moves_body(const State& state, const MovesShown& shown) {
 std::set<std::string> destinations(const State& state, const MovesShown& shown) {
   std::set<std::string> nodes;
   for_each_running(state, shown,
-                   [&](const Running& running) { nodes.insert(running.row->target_node); });
+                   [&](const Running& running) { nodes.insert(reporter_of(*running.row)); });
   return nodes;
 }
 
@@ -271,7 +292,7 @@ std::optional<std::string> move_body(const State& state, RaftIndex move_id,
 
 std::string destination_of(const State& state, RaftIndex move_id) {
   const auto running = running_with(state, move_id);
-  return running ? running->row->target_node : std::string();
+  return running ? reporter_of(*running->row) : std::string();
 }
 
 void write_too_slow(json::Writer& w, const std::optional<TooSlow>& slow) {
@@ -284,12 +305,16 @@ void write_too_slow(json::Writer& w, const std::optional<TooSlow>& slow) {
 std::string start_body(const TopicPartition& partition, const metastore::StartAnswer& answer,
                        const std::optional<TooSlow>& slow) {
   const bool there = answer.outcome == metastore::StartOutcome::there;
-  const bool moves = !answer.now.target_node.empty();
+  const Assignment& now = answer.now;
+  const MoveEnds ends = now.moving() ? ends_of(now) : MoveEnds{answer.before.owner(), now.owner()};
   json::Writer w;
   w.begin_object().member("topic", partition.topic).member("partition", partition.partition);
-  w.member("from", answer.before.owner_node);
-  w.member("to", moves ? answer.now.target_node : answer.now.owner_node);
-  w.member("to_disk", moves ? answer.now.target_disk : answer.now.owner_disk);
+  w.member("from", now.replicated() ? ends.from.node : answer.before.owner_node);
+  w.member("to", ends.to.node).member("to_disk", ends.to.disk);
+  if (now.replicated()) {
+    write_nodes(w, "from_replicas", nodes_in(original_replicas(answer.before)));
+    write_nodes(w, "to_replicas", nodes_in(planned_replicas(now)));
+  }
   if (!there) w.member("id", answer.move_id);
   w.member("outcome", to_string(answer.outcome));
   write_too_slow(w, slow);
@@ -301,16 +326,20 @@ std::string abort_body(const State& state, const TopicPartition& partition,
                        const metastore::AbortAnswer& answer) {
   json::Writer w;
   w.begin_object().member("topic", partition.topic).member("partition", partition.partition);
-  w.member("id", answer.read.move_id).member("from", answer.read.owner_node);
-  w.member("to", answer.read.target_node).member("outcome", "aborted");
-  w.member("owner", answer.now.owner_node).member("target", answer.now.target_node);
-  const std::string &from = answer.read.owner_node, &to = answer.read.target_node;
+  const MoveEnds ends = ends_of(answer.read);
+  const std::string &from = ends.from.node, &to = ends.to.node;
+  w.member("id", answer.read.move_id)
+      .member("from", from)
+      .member("to", to)
+      .member("outcome", "aborted");
+  w.member("owner", answer.now.owner_node).member("target", ends_of(answer.now).to.node);
+  if (answer.now.replicated()) write_nodes(w, "replica_nodes", nodes_in(answer.now.replicas));
   w.key("move").begin_object().member("topic", partition.topic);
   w.member("partition", partition.partition).member("from", from).member("to", to);
   w.member("from_status", metastore::standing_of(state, from));
   w.member("to_status", metastore::standing_of(state, to)).end_object();
   w.member("note", cat("The move was aborted, and ", narad::to_string(partition), " stays on ",
-                       answer.now.owner_node, "."));
+                       joined(nodes_in(original_replicas(answer.now))), "."));
   w.end_object();
   return w.take() + "\n";
 }
@@ -367,11 +396,15 @@ Result<metastore::MoveRequest> parse_move_request(std::string body) {
       .field("partition", partition)
       .field("to", request.to)
       .field("disk", request.disk)
+      .field("replicas", request.replicas)
       .field("max_bytes_per_second", request.max_bytes_per_second);
   NARAD_TRY(d.finish());
   if (request.partition.topic.empty()) return bad_input("topic is required");
   if (!partition) return bad_input("partition is required");
-  if (request.to.empty() && request.disk.empty()) {
+  if (!request.replicas.empty() && !(request.to.empty() && request.disk.empty())) {
+    return bad_input("replicas cannot be combined with to or disk");
+  }
+  if (request.to.empty() && request.disk.empty() && request.replicas.empty()) {
     return bad_input("to is required: the id of the destination node");
   }
   request.partition.partition = PartitionId(*partition);

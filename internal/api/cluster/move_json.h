@@ -36,14 +36,15 @@ struct MovesShown {
 // Returns `{"moves":[…]}`, plus the cluster-wide pause and throttle if set, and "history" if
 // requested.
 std::string moves_body(const metastore::State& state, const MovesShown& shown);
-// Returns the destinations of the running moves that `shown` selects.
+// Returns the nodes that report on the running moves that `shown` selects: the destination, or the
+// owner of a replicated partition.
 std::set<std::string> destinations(const metastore::State& state, const MovesShown& shown);
 
 // Returns the body for one running or ended move, or nullopt if the id is unknown or has been
 // dropped from the history.
 std::optional<std::string> move_body(const metastore::State& state, RaftIndex move_id,
                                      const ReportsByNode& reports, bool contract_3);
-// Returns the destination of a running move, or "" if the move is not running.
+// Returns the node that reports on a running move, or "" if the move is not running.
 std::string destination_of(const metastore::State& state, RaftIndex move_id);
 
 // The write rate and the rate limit, both in bytes per second, of a move that will not converge

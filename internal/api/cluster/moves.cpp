@@ -5,7 +5,9 @@
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::api {
 namespace {
@@ -19,7 +21,7 @@ http::Response refuse_move_request(const metastore::MoveRefusal& why, const Assi
   refusal.text = why.detail;
   refusal.code = why.rule;
   refusal.reasons.push_back({why.rule, why.detail});
-  refusal.more = {{"owner", now.owner_node}, {"target", now.target_node}};
+  refusal.more = {{"owner", now.owner_node}, {"target", ends_of(now).to.node}};
   return refuse(refusal);
 }
 
@@ -105,7 +107,10 @@ Task<http::Response> start_move(Context& context, http::Request request) {
   if (!params) co_return fail(context.env.log, "start move", params.error());
   const TopicPartition partition = params.value().partition;
   const metastore::MoveRequest& asked = params.value();
-  call.target = cat(to_string(partition), " to ", asked.to.empty() ? "its node" : asked.to,
+  call.target = cat(to_string(partition), " to ",
+                    !asked.replicas.empty() ? joined(asked.replicas)
+                    : asked.to.empty()      ? "its node"
+                                            : asked.to,
                     asked.disk.empty() ? "" : ", disk ", asked.disk);
   const std::uint64_t rate = asked.max_bytes_per_second;
   auto answer = co_await context.admin.start_move(std::move(params.value()));
@@ -123,7 +128,8 @@ Task<http::Response> start_move(Context& context, http::Request request) {
   }
   const bool changed = a.outcome == StartOutcome::started || a.outcome == StartOutcome::given;
   std::optional<TooSlow> slow;
-  if (a.outcome == StartOutcome::started) slow = co_await too_slow(context, partition, a.now);
+  if (a.outcome == StartOutcome::started && (!a.now.replicated() || copies_a_replica(a.now)))
+    slow = co_await too_slow(context, partition, a.now);
   co_return http::json_response(changed ? 202 : 200, start_body(partition, a, slow));
 }
 
@@ -142,8 +148,8 @@ Task<http::Response> abort_move(Context& context, http::Request request) {
   auto answer = co_await context.admin.abort_move(std::move(params), aborted_by(call.caller));
   if (!answer) co_return fail_operation(context, call, "abort move", answer.error());
   const metastore::AbortAnswer& a = answer.value();
-  if (!a.read.target_node.empty()) {
-    call.target = cat(to_string(partition), " to ", a.read.target_node);
+  if (a.read.moving()) {
+    call.target = cat(to_string(partition), " to ", ends_of(a.read).to.node);
   }
   if (!a.aborted) co_return refuse_move_request(a.refusal, a.now);
   co_return http::json_response(202, abort_body(*context.broker.view(), partition, a));

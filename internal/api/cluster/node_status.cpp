@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/model/replica_moves.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
@@ -68,7 +69,12 @@ Result<void> write_status(json::Writer& w, const metastore::State& state,
   w.member("dispatch_backlog", report->ingress->dispatch_backlog);
   write_quarantine(w, *kept);
   w.key("moves").begin_array();
-  for (const wire::MoveReport& move : report->moves) write_worker(w, state, member.id, move);
+  for (const wire::MoveReport& move : report->moves) {
+    const Assignment* row =
+        state.assignment(move.move.partition.topic, move.move.partition.partition);
+    write_worker(w, state, row != nullptr && !row->goal.empty() ? ends_of(*row).to.node : member.id,
+                 move);
+  }
   w.end_array().end_object();
   return ok();
 }

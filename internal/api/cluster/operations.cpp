@@ -7,6 +7,7 @@
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
@@ -133,7 +134,7 @@ Task<http::Response> explain(Context& context, http::Request request) {
   }
   if (move.target_node.empty()) move.target_node = e.would_go_to;
   std::optional<TooSlow> slow;
-  if (!move.owner_node.empty() && !move.target_node.empty()) {
+  if (!move.owner_node.empty() && (!move.target_node.empty() || copies_a_replica(move))) {
     slow = co_await too_slow(context, partition, std::move(move));
   }
   json::Writer w;

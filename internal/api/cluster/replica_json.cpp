@@ -1,6 +1,7 @@
 #include "internal/api/cluster/replica_json.h"
 
 #include "internal/api/cluster/replica_verdicts.h"
+#include "internal/model/replica_moves.h"
 
 namespace narad::api {
 
@@ -9,15 +10,23 @@ bool shown_in_sync(const metastore::State& state, const Assignment& row,
   return row.is_in_sync(replica) && state.has_disk(replica);
 }
 
+void write_nodes(json::Writer& w, std::string_view name, const std::vector<std::string>& nodes) {
+  w.key(name).begin_array();
+  for (const std::string& node : nodes) w.value(node);
+  w.end_array();
+}
+
 void write_replica_fields(json::Writer& w, const metastore::State& state, const Assignment& row) {
   if (!row.replicated()) return;
-  w.key("replica_nodes").begin_array();
-  for (const PartitionReplica& replica : row.replicas) w.value(replica.node);
-  w.end_array().key("in_sync_nodes").begin_array();
+  write_nodes(w, "replica_nodes", nodes_in(row.replicas));
+  w.key("in_sync_nodes").begin_array();
   for (const PartitionReplica& replica : row.replicas) {
     if (shown_in_sync(state, row, replica)) w.value(replica.node);
   }
   w.end_array().member("owner_epoch", row.owner_epoch);
+  if (!row.moving()) return;
+  write_nodes(w, "adding_nodes", adding_nodes(row));
+  write_nodes(w, "removing_nodes", removing_nodes(row));
 }
 
 void write_replica_logs(json::Writer& w, const metastore::State& state, const Assignment& row,

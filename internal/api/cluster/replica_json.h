@@ -12,8 +12,11 @@ struct ReplicaSurvey;
 bool shown_in_sync(const metastore::State& state, const Assignment& row,
                    const PartitionReplica& replica);
 
+// Adds a list of node ids to an open object.
+void write_nodes(json::Writer& w, std::string_view name, const std::vector<std::string>& nodes);
+
 // Adds replica_nodes, in_sync_nodes and owner_epoch to an open object, if the partition is
-// replicated.
+// replicated. During a move, it also adds adding_nodes and removing_nodes.
 void write_replica_fields(json::Writer& w, const metastore::State& state, const Assignment& row);
 
 // Adds `replicas`, which lists what each replica holds, to an open object.

@@ -4,6 +4,7 @@
 // node.
 #include "internal/api/cluster/replica_verdicts.h"
 #include "internal/metastore/replica_commands.h"
+#include "internal/wire/replica_comparison.h"
 #include "pkg/async/task.h"
 
 namespace narad::api {
@@ -14,6 +15,11 @@ class Replicas {
 
   // Queries all replicas of `row` in parallel, and returns within 2 s. They open their logs.
   virtual Task<ReplicaSurvey> survey(TopicPartition id, Assignment row) = 0;
+
+  // Compares the committed bytes of the replicas for a few seconds, from the start if `page_token`
+  // is empty. Errors: not_found, invalid_argument (the token), unavailable.
+  virtual Task<Result<wire::ReplicaComparison>> compare(TopicPartition id,
+                                                        std::string page_token) = 0;
 
   // Commits the entry to the metastore. Errors: not_found, conflict (the assignment has changed),
   // unavailable, unknown_outcome.

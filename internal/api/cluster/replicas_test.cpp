@@ -25,6 +25,10 @@ struct CannedReplicas : Replicas {
     promoted.push_back(entry.node);
     co_return outcome;
   }
+  Task<Result<wire::ReplicaComparison>> compare(TopicPartition, std::string page_token) override {
+    compared.next_page_token = page_token + "+";
+    co_return compared;
+  }
   Options as_options(std::uint32_t default_factor) {
     Options options;
     options.replicas = this;
@@ -32,6 +36,7 @@ struct CannedReplicas : Replicas {
     return options;
   }
   ReplicaSurvey found;
+  wire::ReplicaComparison compared;
   Result<> outcome = ok();
   std::vector<std::string> promoted;
 };
@@ -98,7 +103,15 @@ TEST(ReplicatedTopic, BadNumbers_AreRefusedWithTheirLimits) {
   EXPECT_THAT(f.create("orders", R"(,"replication_factor":4)"), responds(400, "cluster has 3"));
   ASSERT_THAT(f.create("orders", R"(,"replication_factor":2)"), responds(201, ""));
   EXPECT_THAT(f.change(R"({"min_in_sync":3})"), responds(400, "which is 2"));
-  EXPECT_THAT(f.change(R"({"replication_factor":3})"), responds(400, "cannot be changed"));
+  EXPECT_THAT(f.change(R"({"replication_factor":3})"), responds(409, "feature level 8"));
+}
+
+TEST(ReplicatedTopic, Factor_IsChangedWithinItsLimits) {
+  ThreeMembers f(1, 8);
+  ASSERT_THAT(f.create("orders", R"(,"replication_factor":2)"), responds(201, ""));
+  EXPECT_THAT(f.change(R"({"replication_factor":8})"), responds(400, "between 1 and 7"));
+  EXPECT_THAT(f.change(R"({"replication_factor":4})"), responds(400, "cluster has 3"));
+  EXPECT_THAT(f.change(R"({"replication_factor":3})"), responds(200, R"("replication_factor":3)"));
 }
 
 TEST(ReplicatedTopic, BelowFeatureLevel7_OnlyOneCopyIsAccepted) {
@@ -154,6 +167,22 @@ Assignment row_with_c_behind() {
   row.replicas = {{"a", ""}, {"b", ""}, {"c", ""}};
   row.in_sync = {{"a", ""}, {"b", ""}};
   return row;
+}
+
+TEST(VerifyReplicas, Page_HasTheWorstResultAndFitsItsSchema) {
+  ThreeMembers f(3, kReplicaMovesFeatureLevel);
+  const auto page = [&] {
+    const std::string body = f.post("/v1/cluster/partitions/t/0/verify?page_token=a", "").body;
+    expect_fits("ReplicaComparison", body);
+    return body;
+  };
+  f.compared.skipped["n1"] = "why";
+  EXPECT_THAT(page(), HasSubstr(R"("result":"equal")"));
+  f.compared.unchecked["n2"] = "why";
+  EXPECT_THAT(page(), HasSubstr(R"("result":"incomplete")"));
+  f.compared.differences.push_back({.nodes = {"n3"}});
+  EXPECT_THAT(page(), HasSubstr(R"("result":"different")"));
+  EXPECT_THAT(page(), HasSubstr(R"("next_page_token":"a+")"));
 }
 
 TEST(PromotionVerdict, EachSituation_NamesTheReplicaOrTheRule) {

@@ -34,8 +34,9 @@ void write_fields(json::Writer& w, const Topic& t) {
       .member("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition)
       .member("created_at", t.created_at_s);
   write_retry_fields(w, t);
-  if (t.replication_factor > 1) {
+  if (t.replicated()) {
     w.member("replication_factor", t.replication_factor).member("min_in_sync", t.min_in_sync);
+    if (t.pending_min_in_sync != 0) w.member("pending_min_in_sync", t.pending_min_in_sync);
   }
   if (!t.owner.empty()) w.member("owner", t.owner);
   w.member("role", to_string(t.role));
@@ -326,7 +327,7 @@ Result<Attachment> parse_attach(std::string parent, std::string body) {
 bool TopicChange::has_settings() const {
   return settings.retention_ms || settings.visibility_timeout_ms ||
          settings.max_in_flight_per_partition || settings.max_acked_ahead_per_partition ||
-         !settings.retries.empty() || settings.min_in_sync;
+         !settings.retries.empty() || settings.min_in_sync || settings.replication_factor;
 }
 
 Result<TopicChange> parse_change(std::string body, const Options& options, bool contract_3) {
@@ -350,7 +351,8 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
   read_retry_fields(d, retries);
   NARAD_TRY(d.finish());
   if (factor) {
-    return bad_input("replication_factor cannot be changed: create a new topic with that factor");
+    NARAD_TRY(const std::uint32_t copies, resolve_copies("replication_factor", *factor));
+    change.settings.replication_factor = copies != 0 ? copies : options.default_replication_factor;
   }
   if (change.schema_base_version && !change.schema)
     return bad_input("schema_base_version needs schema");
@@ -382,7 +384,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
     return bad_input(
         "nothing to change: give partitions, retention_ms, visibility_timeout_ms, "
         "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
-        "max_deliveries, dead_letter_topic, min_in_sync or schema");
+        "max_deliveries, dead_letter_topic, replication_factor, min_in_sync or schema");
   }
   return change;
 }

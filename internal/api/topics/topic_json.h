@@ -62,7 +62,7 @@ Result<Attachment> parse_attach(std::string parent, std::string body);
 // A topic change, split into the three steps in which it is applied. A step that was not requested
 // is empty.
 struct TopicChange {
-  metastore::TopicPatch settings;  // retention, visibility, caps, retries, min_in_sync
+  metastore::TopicPatch settings;  // retention, visibility, caps, retries, replication
   metastore::TopicPatch growth;    // partitions
   std::optional<std::string> schema;
   std::optional<std::int64_t> schema_base_version;

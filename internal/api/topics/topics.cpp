@@ -189,10 +189,15 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
   const metastore::TopicRow* old = before->topics.find(name);
   if (old == nullptr) co_return topic_not_found_response();
-  if (change.settings.min_in_sync > old->topic.replication_factor) {
-    co_return http::error_response(400,
-                                   cat("min_in_sync must not exceed replication_factor, which is ",
-                                       old->topic.replication_factor));
+  const std::uint32_t factor =
+      change.settings.replication_factor.value_or(old->topic.replication_factor);
+  if (change.settings.min_in_sync > factor) {
+    co_return http::error_response(
+        400, cat("min_in_sync must not exceed replication_factor, which is ", factor));
+  }
+  if (change.settings.replication_factor && (factor > 1 || old->topic.replicated())) {
+    auto refusal = co_await refuse_below_level(context, kReplicaMovesFeatureLevel);
+    if (refusal) co_return std::move(*refusal);
   }
   if (change.growth.partitions > old->topic.partitions) {
     const Result<void> allowed = metastore::check_a_member_stays(*before);

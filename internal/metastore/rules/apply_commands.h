@@ -52,6 +52,10 @@ CommandResult run(State& state, RaftIndex index, const PauseMoves& c);
 // apply_replicas.cpp
 CommandResult run(State& state, RaftIndex index, const ChangeReplicas& c);
 CommandResult run(State& state, RaftIndex index, const PromoteReplica& c);
+// SetTarget for a replicated partition.
+CommandResult move_replicas(State& state, RaftIndex index, const SetTarget& c);
+// Adapts the assignments of a topic whose replication factor has just changed.
+void follow_factor(State& state, RaftIndex index, const std::string& topic);
 
 // apply_members.cpp
 CommandResult run(State& state, RaftIndex index, const HoldMember& c);

@@ -35,6 +35,7 @@ std::string member_problem(const RegisterMember& c) {
   for (const std::string& fault : c.disk_faults) {
     if (fault.size() > disk_fault::kCodeBytesMax) return "the fault of a disk is too long";
   }
+  if (c.zone.size() > kZoneBytesMax) return "the zone of the member is too long";
   if (c.version.size() > kVersionBytesMax) return "the version of the member is too long";
   for (const std::string* text : {&c.http_addr, &c.cluster_addr, &c.boot_id}) {
     if (text->size() > kMemberAddressBytesMax) return "an address of the member is too long";
@@ -139,6 +140,7 @@ CommandResult run(State& state, RaftIndex index, const RegisterMember& c) {
   member.disks = c.disks;
   member.disk_paths = c.disk_paths;
   member.disk_faults = c.disk_faults;
+  member.zone = c.zone;
   forget_removed_disks(state, member);
   member.version = c.version;
   member.feature_level = c.feature_level;

@@ -8,14 +8,15 @@
 #include "internal/metastore/rules/move_rules.h"
 #include "internal/metastore/rules/plan_tracking.h"
 #include "internal/metastore/rules/replica_rules.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore::commands {
 namespace {
 
 std::string describe_move(const Assignment& a) {
-  if (a.target_node.empty()) return "no move is in progress";
-  return cat("move ", a.move_id, " to ", a.target_node, " is in progress");
+  if (!a.moving()) return "no move is in progress";
+  return cat("move ", a.move_id, " to ", ends_of(a).to.node, " is in progress");
 }
 
 using commands::put;
@@ -75,7 +76,8 @@ CommandResult run(State& state, RaftIndex index, const SetTarget& c) {
     return invalid(problem);
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
-  if (p.now->replicated()) return conflict_with(p, std::string(kReplicasCannotMove));
+  if (p.now->replicated()) return move_replicas(state, index, c);
+  if (!c.replicas.empty()) return conflict_with(p, "it has only one copy");
   if (c.target_node.empty() || c.target_disk.empty())
     return invalid("a move target needs a node and a disk");
   if (p.now->owner_node.empty() || p.now->owner_node != c.owner_node) {
@@ -109,7 +111,7 @@ CommandResult run(State& state, RaftIndex index, const ArmFreeze& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
   if (p.now->owner_node != c.owner_node) return conflict_with(p, describe(p.tp, *p.now));
-  if (c.move_id.value() == 0 || p.now->move_id != c.move_id) {
+  if (p.now->target_node.empty() || p.now->move_id != c.move_id) {
     return conflict_with(p, describe_move(*p.now));
   }
   Assignment a = *p.now;
@@ -180,13 +182,13 @@ CommandResult run(State& state, RaftIndex index, const ForcePromote& c) {
 CommandResult run(State& state, RaftIndex index, const ClearTarget& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
-  if (p.now->target_node.empty()) return conflict_with(p, describe_move(*p.now));
-  if (p.now->target_node != c.target_node || p.now->move_id != c.move_id) {
+  const bool other_target = !p.now->replicated() && p.now->target_node != c.target_node;
+  if (!p.now->moving() || p.now->move_id != c.move_id || other_target) {
     return conflict_with(p, describe_move(*p.now));
   }
   Assignment a = *p.now;
   end_move_record(state, a.move_id, {index, MoveOutcome::cleared, c.now, c.reason, {}});
-  clear_move(a);
+  abandon_move(state, index, p.row->topic, a);
   return put(state, p, index, std::move(a), MoveEvent::cleared, c.reason, c.now);
 }
 

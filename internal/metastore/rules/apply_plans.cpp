@@ -54,11 +54,11 @@ void queue_entry(PlanEdit& edit, PlanRow& plan, const PlanEntry& entry) {
   }
   edit.end_entry(partition, EntryEnd::replaced);
   a->plan = plan.id;
-  if (!a->target_node.empty()) {
-    const bool arrives = is_destination(entry, a->target_node, a->target_disk);
+  if (a->moving()) {
+    const bool arrives = is_heading_there(entry, *a);
     if (arrives) a->pin_on_arrival = entry.pin;
     plan.moves.push_back({partition, a->move_id, arrives});
-  } else if (is_destination(entry, a->owner_node, a->owner_disk)) {
+  } else if (is_in_place(entry, *a)) {
     a->pinned = entry.pin;
     edit.end_entry(partition, EntryEnd::done);
   }
@@ -66,10 +66,10 @@ void queue_entry(PlanEdit& edit, PlanRow& plan, const PlanEntry& entry) {
 
 // Ends an open entry as done, if its partition is in place and can stay there.
 void finish_entry(PlanEdit& edit, RaftIndex plan, const PlanEntry& entry, Assignment& a) {
-  if (!is_destination(entry, a.owner_node, a.owner_disk)) return;
+  if (!is_in_place(entry, a)) return;
   const TopicPartition partition = partition_of(entry);
   edit.stop_move(partition, cat("plan ", plan, " keeps the partition on ", a.owner_node));
-  if (!a.target_node.empty()) return;
+  if (a.moving()) return;
   a.pinned = entry.pin;
   edit.end_entry(partition, EntryEnd::done);
 }
@@ -138,7 +138,9 @@ CommandResult run(State& state, RaftIndex index, const StartPlanEntry& c) {
   if (before == nullptr || before->plan != c.plan) {
     return plan_conflict(cat(to_string(partition), " is no longer queued in plan ", c.plan));
   }
-  if (!is_destination(entry, entry.to_node, c.target_disk)) {
+  const ReplicaList chosen =
+      c.replicas.empty() ? ReplicaList{{entry.to_node, c.target_disk}} : c.replicas;
+  if (!satisfies(chosen, destinations_of(entry))) {
     return invalid(cat("plan ", c.plan, " names another disk for ", to_string(partition)));
   }
   if (!before->target_node.empty() && source_is_lost(state, *before)) {
@@ -147,11 +149,11 @@ CommandResult run(State& state, RaftIndex index, const StartPlanEntry& c) {
   CommandResult result =
       run(state, index,
           SetTarget{entry.topic, entry.incarnation, entry.partition, c.owner_node, c.move_id,
-                    entry.to_node, c.target_disk, std::string(kByPlan), c.now});
+                    entry.to_node, c.target_disk, std::string(kByPlan), c.now, 0, c.replicas});
   if (!result.done()) return result;
   PlanEdit edit(state, index, c.now);
   Assignment& a = *edit.assignment(partition);
-  if (a.target_node.empty()) {  // it was never used, and has changed owner already
+  if (!a.moving()) {  // there was nothing to copy
     a.pinned = entry.pin;
     edit.end_entry(partition, EntryEnd::done);
   } else {
@@ -235,7 +237,7 @@ CommandResult run(State& state, RaftIndex index, const SetPins& c) {
       return refuse(ResultCode::not_found, cat("no such partition: ", to_string(partition)));
     }
     a->pinned = c.pinned;
-    a->pin_on_arrival = c.pinned && !a->target_node.empty();
+    a->pin_on_arrival = c.pinned && a->moving();
   }
   edit.commit();
   state.versions.plans = index;

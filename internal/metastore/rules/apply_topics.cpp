@@ -72,7 +72,7 @@ void place(State& state, TopicRow& row, RaftIndex index, const std::vector<std::
     Assignment& a = row.assignments.emplace_back();
     a.incarnation = row.topic.incarnation;
     a.changed_at = index;
-    const bool replicated = row.topic.replication_factor > 1;
+    const bool replicated = row.topic.replicated();
     if (receivers.empty() && !replicated) continue;
     const auto cost = [&](const NewHome& r) -> std::size_t {
       const bool named = p.value() < nodes.size() && nodes[p.value()] == r.member->id;
@@ -215,6 +215,8 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
     row.topic.max_acked_ahead_per_partition = *c.max_acked_ahead_per_partition;
   }
   if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());
+  if (auto set = set_replication(state, *old, c, row.topic); !set) return refuse(set.error());
+  const bool other_factor = row.topic.replication_factor != old->topic.replication_factor;
   const std::uint32_t before = row.topic.partitions;
   if (c.partitions) {
     if (row.topic.replica) {
@@ -228,12 +230,8 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
     if (auto room = check_room_to_grow(state, row); !room) return refuse(room.error());
     row.topic.partitions = *c.partitions;
   }
-  if (c.min_in_sync) row.topic.min_in_sync = resolve_min_in_sync(*c.min_in_sync, row.topic);
+
   if (auto problem = settings_problem(row.topic); !problem.empty()) return invalid(problem);
-  if (row.topic.min_in_sync > old->topic.min_in_sync) {
-    const auto raised = check_min_in_sync_raise(state, row, row.topic.min_in_sync);
-    if (!raised) return refuse(raised.error());
-  }
   if (row.topic == old->topic) return done(row.topic);
   for (const TopicRow* child : children_of(state, row)) {
     const auto covered = check_retention_covers(row.topic, child->topic.fanout_delay_ms);
@@ -244,10 +242,11 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
     state.versions.assignments = index;
   }
   state.versions.topics = index;
-  Topic topic = row.topic;
+  if (!other_factor) raise_pending_min_in_sync(state, index, row);
   store(state, std::move(row), index);
+  if (other_factor) follow_factor(state, index, c.name);
   if (c.partitions) grow_replicas(state, index, c.name);
-  return done(std::move(topic));
+  return done(state.topics.find(c.name)->topic);
 }
 
 CommandResult run(State& state, RaftIndex index, const DeleteTopic& c) {

@@ -3,7 +3,10 @@
 #include <algorithm>
 
 #include "internal/metastore/command.h"
+#include "internal/metastore/rules/replica_rules.h"
+#include "internal/model/feature_level.h"
 #include "internal/model/holders.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
@@ -68,6 +71,12 @@ DiskLoads disk_loads(const State& state) {
       for_each_holder(a, [&](const std::string& node, const std::string& disk) {
         ++loads[node][disk].partitions;
       });
+      for (const PartitionReplica& replica : a.goal.empty() ? a.goal : a.replicas) {
+        const PartitionReplica* wanted = entry_on(a.goal, replica.node);
+        if (wanted == nullptr || !wanted->disk.empty())
+          ++loads[replica.node][replica.disk].outbound;
+        if (wanted != nullptr && !wanted->disk.empty()) ++loads[wanted->node][wanted->disk].inbound;
+      }
       if (a.target_node.empty()) continue;
       ++loads[a.owner_node][a.owner_disk].outbound;
       ++loads[a.target_node][a.target_disk].inbound;
@@ -85,11 +94,9 @@ std::optional<std::string> why_not_drainable(const State& state, const Member& m
       replicated = row->topic.name;
     }
   });
-  if (!replicated.empty()) {
+  if (!replicated.empty() && state.feature_level < kReplicaMovesFeatureLevel) {
     return cat("disk ", describe_disk(member, id), " of node ", member.id,
-               " holds replicas of topic ", replicated,
-               ", and this release cannot move replicas. To replace the disk, declare it lost once "
-               "the other replicas are in sync");
+               " holds replicas of topic ", replicated, ", and ", kReplicasNeedUpgrade);
   }
   const auto remains = [&](const std::string& disk) {
     return disk != id && !member.is_draining(disk);

@@ -45,7 +45,7 @@ using DiskLoads = std::map<std::string, std::map<std::string, DiskLoad>>;  // by
 DiskLoads disk_loads(const State& state);
 
 // Returns why the disk cannot be drained, or nothing if it can. A member keeps at least one disk
-// that is not draining, and replicas cannot be moved.
+// that is not draining.
 std::optional<std::string> why_not_drainable(const State& state, const Member& member,
                                              std::string_view id);
 

@@ -33,6 +33,18 @@ bool sets_retries(const Command& command) {
   return update != nullptr && !update->retries.empty();
 }
 
+bool moves_replicas(const Command& command) {
+  if (const auto* c = std::get_if<UpdateTopic>(&command)) return c->replication_factor.has_value();
+  if (const auto* c = std::get_if<RegisterMember>(&command)) return !c->zone.empty();
+  if (const auto* c = std::get_if<SetTarget>(&command)) return !c->replicas.empty();
+  if (const auto* c = std::get_if<StartPlanEntry>(&command)) return !c->replicas.empty();
+  if (const auto* c = std::get_if<ChangeReplicas>(&command)) return c->now != UnixMillis(0);
+  const auto* part = std::get_if<RecordPlanPart>(&command);
+  return part != nullptr && std::ranges::any_of(part->entries, [](const PlanEntry& entry) {
+           return !entry.to_followers.empty() || !entry.from_followers.empty();
+         });
+}
+
 bool uses_replication(const Command& command) {
   if (const CreateTopic* create = created_topic(command)) {
     return create->replication_factor != 0 || create->min_in_sync != 0;
@@ -45,6 +57,7 @@ bool uses_replication(const Command& command) {
 }  // namespace
 
 std::uint64_t level_needed(const Command& command) {
+  if (moves_replicas(command)) return kReplicaMovesFeatureLevel;
   if (uses_replication(command)) return kReplicationFeatureLevel;
   const auto* member = std::get_if<RegisterMember>(&command);
   if (member != nullptr && !member->disk_faults.empty()) return kDiskFaultsFeatureLevel;
@@ -81,6 +94,10 @@ void set_release(RegisterMember& command, const State& state, const NodeRelease&
 
 void set_disk_paths(RegisterMember& command, const State& state, std::vector<std::string> paths) {
   if (state.feature_level >= kDisksFeatureLevel) command.disk_paths = std::move(paths);
+}
+
+void set_zone(RegisterMember& command, const State& state, std::string zone) {
+  if (state.feature_level >= kReplicaMovesFeatureLevel) command.zone = std::move(zone);
 }
 
 void set_disk_faults(RegisterMember& command, const State& state, std::vector<std::string> faults) {

@@ -20,6 +20,9 @@ void set_release(RegisterMember& command, const State& state, const NodeRelease&
 // Puts the paths of the member's disks into the command if the cluster's level allows it.
 void set_disk_paths(RegisterMember& command, const State& state, std::vector<std::string> paths);
 
+// Puts the member's zone into the command if the cluster's level allows it.
+void set_zone(RegisterMember& command, const State& state, std::string zone);
+
 // Puts the faults of the member's disks into the command if the cluster's level allows it. A member
 // that has come back with another first disk gets `data_dir_replaced`, whatever it reports, for as
 // long as it owns records on a disk that it lacks. It cannot know that before it has the metadata.

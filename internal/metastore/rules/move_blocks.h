@@ -13,7 +13,7 @@ struct BlockText {
   std::string_view text;  // FROM and TO are replaced by the source and destination node ids
 };
 
-// The first three codes come from blocks_of() (move_rules.h); the destination reports the others
+// The first five codes come from blocks_of() (move_rules.h); the destination reports the others
 // (wire::MoveReport::blocked). No text may advise aborting a move while its source is dead, because
 // an abort quarantines what may be the only copy.
 inline constexpr std::array kBlockTexts{
@@ -30,6 +30,16 @@ inline constexpr std::array kBlockTexts{
     BlockText{"target_not_member",
               "the destination TO is no longer a cluster member. The move will be aborted "
               "automatically and the partition stays on FROM"},
+    BlockText{
+        "owner_dead",
+        "the owner of the replicated partition is dead, and no in-sync replica has taken over. "
+        "Restart it or another in-sync node, and the move continues. If those are lost for "
+        "good, see narad cluster promote-replica"},
+    BlockText{
+        "replica_dead",
+        "a node that is to hold a replica is dead: restart it. If the move adds that replica, it "
+        "is aborted after 2 minutes (moves.dead_target_after). Otherwise the replica is replaced "
+        "after replication.replace_after"},
     BlockText{"copy_unverifiable",
               "the copy on TO does not match the files that FROM listed, and copying again did not "
               "fix it or was not possible. Check TO's disk and restart TO, which then tries once "

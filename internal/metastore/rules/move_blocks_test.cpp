@@ -7,6 +7,8 @@ namespace {
 
 TEST(MoveBlocks, OBS_2_EveryWord_HasItsMeaningWithTheNodes) {
   for (const BlockText& block : kBlockTexts) {
+    // A move of replicas has no single source and destination.
+    if (block.word == "owner_dead" || block.word == "replica_dead") continue;
     const std::string text = explain_block(block.word, "node-1", "node-2");
     EXPECT_NE(text.find("node-1"), std::string::npos) << text;
     EXPECT_NE(text.find("node-2"), std::string::npos) << text;

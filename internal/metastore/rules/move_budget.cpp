@@ -30,7 +30,8 @@ std::uint64_t sending_share(std::uint64_t budget, std::size_t receivers) {
 
 std::uint64_t budget_of(const State& state, const Receivers& receivers, const Assignment& move) {
   std::uint64_t all = state.move_rate.value_or(0);
-  if (move.owner_node != move.target_node) all = sending_share(all, receivers.of(move.owner_node));
+  if (!move.replicated() && move.owner_node != move.target_node)
+    all = sending_share(all, receivers.of(move.owner_node));
   if (all == 0 || move.move_rate == 0) return std::max(all, move.move_rate);
   return std::min(all, move.move_rate);
 }

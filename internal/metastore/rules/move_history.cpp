@@ -1,4 +1,5 @@
 #include "internal/metastore/rules/move_history.h"
+#include "internal/model/replica_moves.h"
 
 #include <utility>
 
@@ -40,6 +41,12 @@ void begin_move_record(State& state, const Assignment& before, MoveStart start) 
   record.partition = start.partition;
   record.from_node = before.owner_node;
   record.from_disk = before.owner_disk;
+  if (!start.to_replicas.empty()) {
+    record.from_node = std::move(start.from.node);
+    record.from_disk = std::move(start.from.disk);
+    record.from_replicas = nodes_in(original_replicas(before));
+    record.to_replicas = std::move(start.to_replicas);
+  }
   record.to_node = std::move(start.to_node);
   record.to_disk = std::move(start.to_disk);
   record.reason = std::move(start.reason);

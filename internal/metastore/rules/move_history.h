@@ -15,6 +15,9 @@ struct MoveStart {
   std::string to_node, to_disk;
   std::string reason;
   UnixMillis now{0};
+  // Only for a move of replicas: the replica that stands for its source, and the nodes of its goal.
+  PartitionReplica from = {};
+  std::vector<std::string> to_replicas = {};
 };
 // Adds a running record, and marks the partition's previous move as replaced. `before` is the
 // assignment before the entry was applied.

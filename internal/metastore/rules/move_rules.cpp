@@ -7,6 +7,8 @@
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/replica_rules.h"
+#include "internal/model/holders.h"
+#include "internal/model/replica_moves.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -76,6 +78,69 @@ StartVerdict decided(const Assignment& row, StartDecision decision) {
   return verdict;
 }
 
+MoveRefusal no_such_member(const std::string& name) {
+  return not_found("no_such_member",
+                   cat("no member is called ", name, "; narad cluster members lists them"));
+}
+
+StartVerdict ordered(const Found& found, const MoveRequest& request,
+                     const PartitionReplica& target) {
+  StartVerdict verdict = decided(*found.row, StartDecision::start);
+  verdict.order.name = request.partition.topic;
+  verdict.order.incarnation = found.topic->topic.incarnation;
+  verdict.order.partition = request.partition.partition;
+  verdict.order.owner_node = found.row->owner_node;
+  verdict.order.move_id = found.row->move_id;
+  verdict.order.target_node = target.node;
+  verdict.order.target_disk = target.disk;
+  verdict.order.reason = kByOperator;
+  verdict.order.max_bytes_per_second = request.max_bytes_per_second;
+  return verdict;
+}
+
+// `request` names a disk by its id.
+StartVerdict decide_replica_start(const State& state, const Found& found,
+                                  const MoveRequest& request) {
+  const Assignment& row = *found.row;
+  const std::uint32_t factor = found.topic->topic.replication_factor;
+  ReplicaList wanted;
+  for (const std::string& node : request.replicas) wanted.push_back({node, {}});
+  if (wanted.empty()) {
+    wanted = replicas_led_by(row, {request.to, request.disk});
+  } else if (const std::string why = replica_list_problem(wanted);
+             !why.empty() || wanted.size() != factor) {
+    return refused(
+        row,
+        conflict(
+            "copies_differ",
+            why.empty()
+                ? cat("the topic's replication factor is ", factor,
+                      ", so name that many nodes; narad topic edit --replication-factor changes it")
+                : why));
+  }
+  if (row.moving() && satisfies(planned_replicas(row), wanted))
+    return decided(row, StartDecision::on_its_way);
+  if (!row.moving() && satisfies(row.replicas, wanted) && row.owner_node == wanted.front().node) {
+    return decided(row, StartDecision::there);
+  }
+  if (state.feature_level < kReplicaMovesFeatureLevel) {
+    return refused(row, conflict("upgrade_needed", std::string(kReplicasNeedUpgrade)));
+  }
+  if (awaits_promotion(row))
+    return refused(row, conflict("no_owner", std::string(kAwaitsPromotion)));
+  for (PartitionReplica& place : wanted) {
+    const bool is_new = row.replica_on(place.node) == nullptr;
+    if (!is_new && &place != &wanted.front()) continue;
+    const Member* member = state.members.find(place.node);
+    if (member == nullptr) return refused(row, no_such_member(place.node));
+    if (auto why = check_receiver(*member, place.disk)) return refused(row, *why);
+    if (is_new && place.disk.empty()) place.disk = emptiest_disk(state, *member);
+  }
+  StartVerdict verdict = ordered(found, request, wanted.front());
+  verdict.order.replicas = std::move(wanted);
+  return verdict;
+}
+
 bool same_ownership(const Assignment& a, const Assignment& b) {
   // A flip between two disks of one node leaves the node's name as it was.
   return a.incarnation == b.incarnation && a.owner_node == b.owner_node &&
@@ -107,8 +172,16 @@ std::string move_rate_problem(std::uint64_t bytes_per_second) {
 }
 
 std::vector<std::string_view> blocks_of(const State& state, const Assignment& move) {
-  NARAD_ASSERT(!move.target_node.empty());
+  NARAD_ASSERT(move.moving());
   std::vector<std::string_view> blocks;
+  if (move.replicated()) {
+    const auto is_dead = [&](const auto& wanted) {
+      return standing_of(state, wanted.node) == "dead";
+    };
+    if (source_is_lost(state, move)) return {"owner_dead"};
+    if (std::ranges::any_of(move.goal, is_dead)) return {"replica_dead"};
+    return {};
+  }
   if (source_is_lost(state, move)) blocks.emplace_back("source_dead");
   const std::string_view target = standing_of(state, move.target_node);
   if (target == "dead") blocks.emplace_back("target_dead");
@@ -117,15 +190,17 @@ std::vector<std::string_view> blocks_of(const State& state, const Assignment& mo
 }
 
 std::vector<std::string_view> pauses_of(const State& state, const Assignment& move) {
-  NARAD_ASSERT(!move.target_node.empty());
+  NARAD_ASSERT(move.moving());
   const auto paused = [&](const std::string& node) {
     const Member* member = state.members.find(node);
     return member != nullptr && member->moves_paused;
   };
   std::vector<std::string_view> by;
   if (move.paused) by.emplace_back("move");
-  if (paused(move.owner_node)) by.emplace_back("source");
-  if (paused(move.target_node)) by.emplace_back("target");
+  if (state.restores_a_copy(move)) return by;
+  const MoveEnds ends = ends_of(move);
+  if (paused(ends.from.node)) by.emplace_back("source");
+  if (paused(ends.to.node)) by.emplace_back("target");
   if (state.moves_paused) by.emplace_back("cluster");
   return by;
 }
@@ -174,11 +249,15 @@ StartVerdict decide_start(const State& state, const MoveRequest& asked) {
   const Found found = find(state, request.partition);
   if (found.refusal) return refused({}, *found.refusal);
   const Assignment& row = *found.row;
+  if (!request.replicas.empty() && !row.replicated()) {
+    return refused(row, conflict("not_replicated",
+                                 "the partition has one copy, so name one destination; narad topic "
+                                 "edit --replication-factor adds copies"));
+  }
   if (request.to.empty()) request.to = row.owner_node;
   const Member* target = state.members.find(request.to);
   if (target == nullptr && !request.to.empty()) {
-    return refused(row, not_found("no_such_member", cat("no member is called ", request.to,
-                                                        "; narad cluster members lists them")));
+    return refused(row, no_such_member(request.to));
   }
   if (row.owner_node.empty() || target == nullptr) {
     return refused(row, conflict("no_owner",
@@ -188,6 +267,7 @@ StartVerdict decide_start(const State& state, const MoveRequest& asked) {
   const Result<std::string> disk =
       request.disk.empty() ? Result<std::string>(std::string()) : find_disk(*target, request.disk);
   if (disk) request.disk = disk.value();  // an unknown disk is refused by check_receiver()
+  if (row.replicated()) return decide_replica_start(state, found, request);
   const bool moves = !row.target_node.empty();
   if (moves && is_at(request, row.target_node, row.target_disk)) {
     return decided(row, StartDecision::on_its_way);
@@ -199,8 +279,7 @@ StartVerdict decide_start(const State& state, const MoveRequest& asked) {
                                         " is taking it to ", row.target_node,
                                         ": abort that move to keep it there")));
   }
-  if (row.replicated())
-    return refused(row, conflict("replicated", std::string(kReplicasCannotMove)));
+
   if (auto why = check_receiver(*target, request.disk)) return refused(row, *why);
   if (request.to == row.owner_node && state.feature_level < kDisksFeatureLevel) {
     return refused(
@@ -218,17 +297,8 @@ StartVerdict decide_start(const State& state, const MoveRequest& asked) {
                                 " may be the last copy: wait until that node has taken over or the "
                                 "owner is back, then move the partition")));
   }
-  StartVerdict verdict = decided(row, StartDecision::start);
-  verdict.order.name = request.partition.topic;
-  verdict.order.incarnation = found.topic->topic.incarnation;
-  verdict.order.partition = request.partition.partition;
-  verdict.order.owner_node = row.owner_node;
-  verdict.order.move_id = row.move_id;
-  verdict.order.target_node = request.to;
-  verdict.order.target_disk = request.disk.empty() ? emptiest_disk(state, *target) : request.disk;
-  verdict.order.reason = kByOperator;
-  verdict.order.max_bytes_per_second = request.max_bytes_per_second;
-  return verdict;
+  return ordered(found, request,
+                 {request.to, request.disk.empty() ? emptiest_disk(state, *target) : request.disk});
 }
 
 AbortVerdict decide_abort(const State& state, const AbortRequest& request) {
@@ -238,30 +308,36 @@ AbortVerdict decide_abort(const State& state, const AbortRequest& request) {
   if (verdict.refusal) return verdict;
   verdict.row = *found.row;
   const Assignment& row = verdict.row;
-  if (row.target_node.empty()) {
+  if (!row.moving()) {
     verdict.refusal = no_move(request.partition, row);
     return verdict;
   }
-  if (request.target && *request.target != row.target_node) {
-    verdict.refusal =
-        conflict("other_target",
-                 cat(to_string(request.partition), " is moving from ", row.owner_node, " to ",
-                     row.target_node, " (move ", row.move_id, "), not to ", *request.target));
+  const MoveEnds ends = ends_of(row);
+  if (request.target && *request.target != ends.to.node && !is_adding(row, *request.target)) {
+    verdict.refusal = conflict("other_target", cat(to_string(request.partition), " is moving from ",
+                                                   ends.from.node, " to ", ends.to.node, " (move ",
+                                                   row.move_id, "), not to ", *request.target));
     return verdict;
   }
   verdict.order.name = request.partition.topic;
   verdict.order.incarnation = found.topic->topic.incarnation;
   verdict.order.partition = request.partition.partition;
-  verdict.order.target_node = row.target_node;
+  verdict.order.target_node = ends.to.node;
   verdict.order.move_id = row.move_id;
   return verdict;
 }
 
 AbortStatus classify_aborted(const State& now, const TopicPartition& partition,
                              const Assignment& read) {
-  NARAD_ASSERT(!read.target_node.empty());
+  NARAD_ASSERT(read.moving());
   const Assignment* row = now.assignment(partition.topic, partition.partition);
   if (row == nullptr || row->incarnation != read.incarnation) return AbortStatus::gone;
+  if (read.replicated()) {
+    if (row->move_id == read.move_id) return AbortStatus::under_way;
+    const MoveRecord* record = now.moves.find(move_key(read.move_id));
+    if (record != nullptr && record->outcome == MoveOutcome::moved) return AbortStatus::moved;
+    return row->goal == read.goal ? AbortStatus::set_again : AbortStatus::aborted;
+  }
   if (!same_ownership(*row, read)) return AbortStatus::moved;
   if (row->target_node != read.target_node) return AbortStatus::aborted;
   return row->move_id == read.move_id ? AbortStatus::under_way : AbortStatus::set_again;
@@ -275,7 +351,7 @@ PauseVerdict decide_pause_of_one(const State& state, const TopicPartition& parti
   verdict.refusal = found.refusal;
   if (verdict.refusal) return verdict;
   verdict.row = *found.row;
-  if (verdict.row.target_node.empty()) {
+  if (!verdict.row.moving()) {
     verdict.refusal = no_move(partition, verdict.row);
     return verdict;
   }
@@ -302,8 +378,7 @@ PauseVerdict decide_pause(const State& state, const PauseRequest& request) {
   }
   const Member* member = state.members.find(request.node);
   if (member == nullptr) {
-    verdict.refusal = not_found("no_such_member", cat("no member is called ", request.node,
-                                                      "; narad cluster members lists them"));
+    verdict.refusal = no_such_member(request.node);
     return verdict;
   }
   verdict.holds = member->moves_paused == request.pause;

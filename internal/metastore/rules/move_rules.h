@@ -22,7 +22,8 @@ bool source_is_lost(const State& state, const Assignment& assignment);
 std::string move_rate_problem(std::uint64_t bytes_per_second);
 
 // Returns the reasons that the metadata shows for a move being blocked: "source_dead" (dead, or no
-// longer a member), "target_dead", "target_not_member". REQUIRES: a move is in progress.
+// longer a member), "target_dead", "target_not_member", and for replicas "owner_dead" and
+// "replica_dead". REQUIRES: a move is in progress.
 std::vector<std::string_view> blocks_of(const State& state, const Assignment& move);
 
 // Returns the pauses that apply to a move: "move" (this move alone), "source" or "target" (all
@@ -55,6 +56,8 @@ struct MoveRequest {
   std::string to;    // node; empty: the partition's owner, for a move to another of its disks
   std::string disk;  // id or path; empty: the node's disk with the fewest partitions
   std::uint64_t max_bytes_per_second = 0;  // this move's limit, on top of the throttle; 0: none
+  // Instead of `to` and `disk`, for a replicated partition: the nodes of all its replicas.
+  std::vector<std::string> replicas = {};
 };
 
 enum class StartDecision : std::uint8_t { start, there, on_its_way, refused };

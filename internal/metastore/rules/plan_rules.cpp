@@ -8,7 +8,7 @@
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/move_rules.h"
-#include "internal/metastore/rules/replica_rules.h"
+#include "internal/model/holders.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -21,14 +21,19 @@ constexpr std::uint32_t kBatchesMax = 8;
 constexpr std::int64_t kRecordingAbandonedMs = 3'600'000;
 
 // Returns why the entry's destination will not take the partition, even if the plan waits.
-Obstacle lasting_obstacle(const Member* target, const PlanEntry& entry) {
+Obstacle lasting_obstacle(const Member* target, const std::string& disk) {
   if (target == nullptr) return Obstacle::no_such_member;
   if (target->draining || target->leaving) return Obstacle::target_draining;
-  if (entry.to_disk.empty()) {
-    return target->all_disks_drain() ? Obstacle::disk_draining : Obstacle::none;
-  }
-  if (!has_disk(*target, entry.to_disk)) return Obstacle::no_such_disk;
-  return target->is_draining(entry.to_disk) ? Obstacle::disk_draining : Obstacle::none;
+  if (disk.empty()) return target->all_disks_drain() ? Obstacle::disk_draining : Obstacle::none;
+  if (!has_disk(*target, disk)) return Obstacle::no_such_disk;
+  return target->is_draining(disk) ? Obstacle::disk_draining : Obstacle::none;
+}
+
+// Returns why the member takes no copy on that disk at the moment.
+Obstacle passing_obstacle(const Member& target, const std::string& disk) {
+  if (target.held()) return Obstacle::target_held;
+  if (target.status == MemberStatus::dead) return Obstacle::target_dead;
+  return why_faulty(target, disk).empty() ? Obstacle::none : Obstacle::target_faulty;
 }
 
 // Returns why the partition cannot leave its owner now.
@@ -38,6 +43,34 @@ Obstacle source_obstacle(const State& state, const Assignment& a) {
   if (source_is_lost(state, a)) return Obstacle::source_dead;
   const bool readable = state.members.find(a.owner_node)->can_read(a.owner_disk);
   return readable ? Obstacle::none : Obstacle::source_disk_missing;
+}
+
+// REQUIRES: the partition is on its way to the entry's destination. The leader clears the move if a
+// destination fails, and the entry is then decided again.
+EntryVerdict moving_verdict(const State& state, const Assignment& a) {
+  if (source_is_lost(state, a)) return {EntryStep::moving, Obstacle::source_dead};
+  for (PartitionReplica& place : planned_replicas(a)) {
+    if (standing_of(state, place.node) == "dead")
+      return {EntryStep::moving, Obstacle::target_dead, std::move(place)};
+  }
+  return {EntryStep::moving, state.paused(a) ? Obstacle::paused : Obstacle::none};
+}
+
+// REQUIRES: no destination has a lasting obstacle.
+EntryVerdict decide_replicas(const State& state, const ReplicaList& wanted, const Assignment& a) {
+  for (const PartitionReplica& place : wanted) {
+    const PartitionReplica* present = a.replica_on(place.node);
+    // A replica that stays may be down, unless the running move may be replacing it.
+    if (present != nullptr && satisfies({*present}, {place}) &&
+        (!a.moving() || state.can_hold(*present)))
+      continue;
+    const Obstacle passing = passing_obstacle(*state.members.find(place.node), place.disk);
+    if (passing != Obstacle::none) return {EntryStep::wait, passing, place};
+  }
+  const Obstacle source = awaits_promotion(a) ? Obstacle::no_owner : source_obstacle(state, a);
+  if (source == Obstacle::none && state.restores_a_copy(a))
+    return {EntryStep::wait, Obstacle::restoring};
+  return {source == Obstacle::none ? EntryStep::start : EntryStep::wait, source};
 }
 
 // Chooses the disk for entries that name none: of the disks with at least half as much free space
@@ -90,14 +123,12 @@ class Steps {
         state_, plan, [&](std::uint32_t i, const PlanEntry& e, const Assignment& a) {
           const EntryVerdict verdict = decide_entry(state_, e, a);
           if (verdict.step == EntryStep::start && take_slot(a)) {
-            std::string disk = e.to_disk.empty() ? disks_.choose(e.to_node) : e.to_disk;
-            out.emplace_back(
-                StartPlanEntry{plan.id, i, a.owner_node, a.move_id, std::move(disk), now_});
+            out.emplace_back(start(plan.id, i, e, a));
           }
           const bool ends = verdict.step == EntryStep::finish || verdict.step == EntryStep::drop;
           if (!ends || ending == std::size_t{kBatchesMax} * kPlanPartEntries) return;
           ++ending;
-          const std::string why = explain(verdict.obstacle, e, a);
+          const std::string why = explain(verdict, a);
           std::vector<std::uint32_t>& batch = ended[why];
           batch.push_back(i);
           if (batch.size() < kPlanPartEntries) return;
@@ -109,8 +140,19 @@ class Steps {
   }
 
  private:
+  StartPlanEntry start(RaftIndex plan, std::uint32_t index, const PlanEntry& entry,
+                       const Assignment& a) {
+    ReplicaList places = destinations_of(entry);
+    for (PartitionReplica& place : places) {
+      if (place.disk.empty() && a.replica_on(place.node) == nullptr)
+        place.disk = disks_.choose(place.node);
+    }
+    if (!a.replicated()) return {plan, index, a.owner_node, a.move_id, places.front().disk, now_};
+    return {plan, index, a.owner_node, a.move_id, {}, now_, std::move(places)};
+  }
+
   bool take_slot(const Assignment& a) {
-    if (!a.target_node.empty()) return true;  // the move that it redirects has a slot
+    if (a.moving()) return true;  // the move that it redirects has a slot
     std::size_t& slots = a.used ? moves_ : unused_;
     if (slots == 0) return false;
     --slots;
@@ -198,42 +240,40 @@ std::string_view to_string(Obstacle obstacle) {
       return "no_such_disk";
     case Obstacle::disk_draining:
       return "disk_draining";
-    case Obstacle::replicated:
-      return "replicated";
+    case Obstacle::copies_differ:
+      return "copies_differ";
+    case Obstacle::restoring:
+      return "restoring";
   }
   return "?";
 }
 
 EntryVerdict decide_entry(const State& state, const PlanEntry& entry, const Assignment& a) {
-  const Member* target = state.members.find(entry.to_node);
-  const bool target_dead = target != nullptr && target->status == MemberStatus::dead;
-  const bool moves = !a.target_node.empty();
-  const bool there = is_destination(entry, a.owner_node, a.owner_disk);
-  if (there && !moves) return {EntryStep::finish};
-  if (a.replicated()) return {EntryStep::drop, Obstacle::replicated};
-  if (moves && is_destination(entry, a.target_node, a.target_disk)) {
-    // The leader clears the move if its destination fails, and the entry is then decided again.
-    if (source_is_lost(state, a)) return {EntryStep::moving, Obstacle::source_dead};
-    if (target_dead) return {EntryStep::moving, Obstacle::target_dead};
-    return {EntryStep::moving, state.paused(a) ? Obstacle::paused : Obstacle::none};
+  const bool there = is_in_place(entry, a);
+  if (there && !a.moving()) return {EntryStep::finish};
+  if (is_heading_there(entry, a)) return moving_verdict(state, a);
+  const ReplicaList wanted = destinations_of(entry);
+  if (wanted.size() !=
+      (a.replicated() ? state.topics.find(entry.topic)->topic.replication_factor : 1)) {
+    return {EntryStep::drop, Obstacle::copies_differ};
   }
-  if (const Obstacle lasting = lasting_obstacle(target, entry); lasting != Obstacle::none) {
-    return {EntryStep::drop, lasting};
+  for (const PartitionReplica& place : wanted) {
+    const Obstacle lasting = lasting_obstacle(state.members.find(place.node), place.disk);
+    if (lasting != Obstacle::none) return {EntryStep::drop, lasting, place};
   }
+  if (a.replicated()) return decide_replicas(state, wanted, a);
   // While its source is dead, a move must not be stopped or redirected: it may have the last copy.
-  if (moves && source_is_lost(state, a)) return {EntryStep::wait, Obstacle::source_dead};
-  if (target->held()) return {EntryStep::wait, Obstacle::target_held};
-  if (there) return {EntryStep::finish};
-  if (target_dead) return {EntryStep::wait, Obstacle::target_dead};
-  if (!why_faulty(*target, entry.to_disk).empty())
-    return {EntryStep::wait, Obstacle::target_faulty};
+  if (a.moving() && source_is_lost(state, a)) return {EntryStep::wait, Obstacle::source_dead};
+  const Obstacle passing = passing_obstacle(*state.members.find(entry.to_node), entry.to_disk);
+  if (there && passing != Obstacle::target_held) return {EntryStep::finish};
+  if (passing != Obstacle::none) return {EntryStep::wait, passing, wanted.front()};
   const Obstacle source = source_obstacle(state, a);
   return {source == Obstacle::none ? EntryStep::start : EntryStep::wait, source};
 }
 
-std::string explain(Obstacle obstacle, const PlanEntry& entry, const Assignment& a) {
-  const std::string& to = entry.to_node;
-  switch (obstacle) {
+std::string explain(const EntryVerdict& verdict, const Assignment& a) {
+  const auto& [to, to_disk] = verdict.place;
+  switch (verdict.obstacle) {
     case Obstacle::none:
       return {};
     case Obstacle::no_owner:
@@ -255,12 +295,14 @@ std::string explain(Obstacle obstacle, const PlanEntry& entry, const Assignment&
     case Obstacle::no_such_member:
       return cat("the destination ", to, " is not a member");
     case Obstacle::no_such_disk:
-      return cat("the destination ", to, " has no disk ", entry.to_disk);
+      return cat("the destination ", to, " has no disk ", to_disk);
     case Obstacle::disk_draining:
-      return entry.to_disk.empty() ? cat("every disk of the destination ", to, " is draining")
-                                   : cat("disk ", entry.to_disk, " of ", to, " is draining");
-    case Obstacle::replicated:
-      return std::string(kReplicasCannotMove);
+      return to_disk.empty() ? cat("every disk of the destination ", to, " is draining")
+                             : cat("disk ", to_disk, " of ", to, " is draining");
+    case Obstacle::copies_differ:
+      return "the topic's replication factor has changed";
+    case Obstacle::restoring:
+      return "a lost replica of the partition is being replaced";
   }
   return {};
 }

@@ -65,17 +65,19 @@ enum class Obstacle : std::uint8_t {
   no_such_member,
   no_such_disk,
   disk_draining,
-  replicated,
+  copies_differ,
+  restoring,
 };
 std::string_view to_string(Obstacle obstacle);
 
 struct EntryVerdict {
   EntryStep step = EntryStep::start;
   Obstacle obstacle = Obstacle::none;
+  PartitionReplica place = {};  // the destination that the obstacle is about
 };
 EntryVerdict decide_entry(const State& state, const PlanEntry& entry, const Assignment& assignment);
 
 // Returns the obstacle as a sentence for operators, which does not name the partition.
-std::string explain(Obstacle obstacle, const PlanEntry& entry, const Assignment& assignment);
+std::string explain(const EntryVerdict& verdict, const Assignment& assignment);
 
 }  // namespace narad::metastore

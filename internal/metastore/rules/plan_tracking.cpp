@@ -7,6 +7,7 @@
 #include "internal/metastore/rules/apply_commands.h"
 #include "internal/metastore/rules/move_history.h"
 #include "internal/metastore/rules/move_rules.h"
+#include "internal/metastore/rules/replica_move_rules.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 
@@ -61,6 +62,14 @@ void clear_move(Assignment& a) {
   a.paused = false;
   a.move_rate = 0;
   a.pin_on_arrival = false;
+  a.goal.clear();
+  a.adding.clear();
+}
+
+void abandon_move(const State& state, RaftIndex index, const Topic& topic, Assignment& a) {
+  a.goal.clear();
+  remove_added_replicas(state, index, topic, a);
+  clear_move(a);
 }
 
 Assignment* PlanEdit::assignment(const TopicPartition& partition) {
@@ -102,12 +111,12 @@ void PlanEdit::end_entry(const TopicPartition& partition, EntryEnd end, std::str
 
 void PlanEdit::stop_move(const TopicPartition& partition, std::string_view why) {
   Assignment* a = assignment(partition);
-  if (a == nullptr || a->target_node.empty()) return;
+  if (a == nullptr || !a->moving()) return;
   // The destination may hold the only copy that is left.
-  if (source_is_lost(state_, *a)) return;
+  if (!a->replicated() && source_is_lost(state_, *a)) return;
   end_move_record(state_, a->move_id,
                   {index_, MoveOutcome::cleared, now_, shortened(why, kPlanWhyBytesMax), {}});
-  clear_move(*a);
+  abandon_move(state_, index_, topics_.at(partition.topic).topic, *a);
 }
 
 void PlanEdit::settle(PlanRow& plan) {

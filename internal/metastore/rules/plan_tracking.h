@@ -27,7 +27,7 @@ class PlanEdit {
   void end_entry(const TopicPartition& partition, EntryEnd end, std::string_view why = {});
   // Counts an entry as dropped that is not open, because its partition no longer exists.
   static void count_dropped(PlanRow& plan, const TopicPartition& partition, std::string_view why);
-  // Ends the partition's move without a flip, unless its source is dead.
+  // Ends the partition's move without a flip, unless it may have the last copy.
   void stop_move(const TopicPartition& partition, std::string_view why);
 
   // Divides each changed plan's throttle among its moves, ends the plans that have no entry left,
@@ -68,5 +68,7 @@ void store_pins_from_history(State& state, RaftIndex index);
 // Ends the assignment's move without a flip. A source that is still frozen sees a higher freeze
 // epoch and unfreezes.
 void clear_move(Assignment& assignment);
+// The same for a move that has not arrived. It also removes the replicas that the move has added.
+void abandon_move(const State& state, RaftIndex index, const Topic& topic, Assignment& assignment);
 
 }  // namespace narad::metastore

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "internal/metastore/rules/fault_rules.h"
+#include "internal/metastore/rules/move_rules.h"
+#include "internal/model/feature_level.h"
 #include "internal/model/holders.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -13,9 +15,6 @@ namespace narad::metastore {
 namespace {
 
 using Replicas = std::vector<PartitionReplica>;
-
-// A list may hold a replacement beside each replica.
-constexpr std::size_t kListedReplicasMax = std::size_t{2} * kReplicationFactorMax;
 
 bool repeats_a_node(const Replicas& replicas) {
   return std::ranges::any_of(replicas, [&](const PartitionReplica& r) {
@@ -78,13 +77,68 @@ std::string_view change_problem(const ReplicaChange& c) {
   return {};
 }
 
+// Returns the place in [from, to) whose turn it is among the receivers in the zone of `place`.
+// Otherwise the first node of a zone would get most of the zone's followers.
+Replicas::iterator next_in_zone(const State& state, Replicas::iterator from,
+                                Replicas::iterator place, Replicas::iterator to) {
+  const Member& found = *state.members.find(place->node);
+  if (found.zone.empty() || !found.receives()) return place;
+  std::vector<Replicas::iterator> equals;
+  for (; from != to; ++from) {
+    const Member& member = *state.members.find(from->node);
+    if (member.zone == found.zone && member.receives()) equals.push_back(from);
+  }
+  std::ranges::sort(equals, {},
+                    [](Replicas::iterator at) -> const std::string& { return at->node; });
+  const std::uint64_t turn =
+      state.placed % state.members.size() + state.placed / state.members.size();
+  return equals[turn % equals.size()];
+}
+
+// Keeps the first `count` places that are as far apart as their zones allow. A place on a member
+// that cannot receive partitions is never preferred to one that can.
+void choose_across_zones(const State& state, Replicas& places, std::size_t count) {
+  for (auto next = places.begin() + 1; next < places.begin() + static_cast<std::ptrdiff_t>(count);
+       ++next) {
+    const auto rank = [&](const PartitionReplica& place) {
+      const Member& member = *state.members.find(place.node);
+      const auto shares_zone = [&](const PartitionReplica& chosen) {
+        const Member* other = state.members.find(chosen.node);
+        return other != nullptr && other->zone == member.zone;
+      };
+      return std::pair(!member.receives(),
+                       member.zone.empty() ? 0 : std::count_if(places.begin(), next, shares_zone));
+    };
+    auto best = next;
+    for (auto at = next + 1; at != places.end() && rank(*best).second > 0; ++at) {
+      if (rank(*at) < rank(*best)) best = at;
+    }
+    best = next_in_zone(state, next, best, places.end());
+    std::rotate(next, best, best + 1);
+  }
+  places.resize(count);
+}
+
+// Whether the owner takes its place in the in-sync set to the disk that its move names. It proposes
+// that only with a complete copy there, and commits nothing more at this version.
+bool changes_owner_disk(const Assignment& old, const ReplicaChange& change) {
+  return change.owner.node == old.owner_node && lists(old.goal, change.owner);
+}
+
+}  // namespace
+
 void make_owner(Assignment& a, const PartitionReplica& owner, RaftIndex index) {
   a.owner_node = owner.node;
   a.owner_disk = owner.disk;
   a.owned_by_move = index;
 }
 
-}  // namespace
+std::string replica_list_problem(const Replicas& replicas) {
+  if (replicas.empty() || replicas.size() > kReplicationFactorMax) {
+    return cat("a partition has 1 to ", kReplicationFactorMax, " replicas");
+  }
+  return repeats_a_node(replicas) ? "each replica needs a node of its own" : "";
+}
 
 std::string replication_problem(const Topic& topic) {
   if (topic.replication_factor < 1 || topic.replication_factor > kReplicationFactorMax) {
@@ -98,7 +152,7 @@ std::string replication_problem(const Topic& topic) {
 }
 
 Result<void> check_room_for_replicas(const State& state, const Topic& topic) {
-  if (topic.replication_factor == 1) return ok();
+  if (!topic.replicated()) return ok();
   std::size_t staying = 0;
   state.members.for_each([&](const auto& m) { staying += stays(*m) ? 1 : 0; });
   if (staying >= topic.replication_factor) return ok();
@@ -122,6 +176,45 @@ Result<void> check_min_in_sync_raise(const State& state, const TopicRow& row,
   return ok();
 }
 
+Result<void> set_replication(const State& state, const TopicRow& old, const UpdateTopic& update,
+                             Topic& topic) {
+  if (!update.replication_factor && !update.min_in_sync) return ok();
+  const Topic& was = old.topic;
+  topic.replication_factor = update.replication_factor.value_or(was.replication_factor);
+  topic.was_replicated = was.replicated() && topic.replication_factor == 1;
+  const bool widens = topic.replication_factor > was.replication_factor;
+  const std::uint32_t kept =
+      std::min(std::max(was.min_in_sync, was.pending_min_in_sync), topic.replication_factor);
+  topic.min_in_sync = resolve_min_in_sync(
+      update.min_in_sync.value_or(was.replication_factor == 1 ? 0 : kept), topic);
+  if (const std::string why = replication_problem(topic); !why.empty())
+    return Error(Errc::invalid_argument, why);
+  if (topic.replication_factor != was.replication_factor) {
+    NARAD_TRY(check_room_for_replicas(state, topic));
+  }
+  for (std::size_t p = 0; widens && p < old.assignments.size(); ++p) {
+    const Assignment& a = old.assignments[p];
+    if (a.target_node.empty() || !source_is_lost(state, a)) continue;
+    return replica_conflict(cat(topic.name, "/", p, " is moving away from ", a.owner_node,
+                                ", which is dead: start that node or let the move finish first"));
+  }
+  topic.pending_min_in_sync = 0;
+  if (topic.min_in_sync <= was.min_in_sync) return ok();
+  topic.pending_min_in_sync = std::exchange(topic.min_in_sync, was.min_in_sync);
+  if (widens || was.pending_min_in_sync != 0) return ok();
+  return check_min_in_sync_raise(state, old, topic.pending_min_in_sync);
+}
+
+void raise_pending_min_in_sync(State& state, RaftIndex index, TopicRow& row) {
+  Topic& topic = row.topic;
+  if (topic.pending_min_in_sync == 0) return;
+  if (!check_min_in_sync_raise(state, row, topic.pending_min_in_sync)) return;
+  if (topic.min_in_sync == 1 && state.feature_level >= kReplicaMovesFeatureLevel)
+    topic.mirrored_since = index;
+  topic.min_in_sync = std::exchange(topic.pending_min_in_sync, 0);
+  state.versions.topics = index;
+}
+
 void place_replicas(const State& state, RaftIndex index, const Topic& topic, Assignment& a) {
   const std::vector<NewHome> homes = new_homes(state);
   Replicas places;
@@ -143,7 +236,7 @@ void place_replicas(const State& state, RaftIndex index, const Topic& topic, Ass
   }
   if (!a.owner_node.empty()) places.insert(places.begin(), a.owner());
   NARAD_ASSERT(places.size() >= topic.replication_factor, topic.name);
-  places.resize(topic.replication_factor);
+  choose_across_zones(state, places, topic.replication_factor);
   a.owner_node = places.front().node;
   a.owner_disk = places.front().disk;
   a.in_sync = places;
@@ -164,7 +257,8 @@ Result<Assignment> changed_replicas(const State& state, RaftIndex index, const T
   }
   const bool new_owner = change.owner != old.owner();
   const bool new_epoch = change.new_epoch || new_owner || change.replicas != old.replicas;
-  if (old.used && !old.is_in_sync(change.owner)) {
+  const bool other_disk = changes_owner_disk(old, change);
+  if (old.used && !old.is_in_sync(change.owner) && !other_disk) {
     return replica_conflict(cat(change.owner.node, " is not in sync, so it cannot be the owner"));
   }
   if (new_owner && !state.has_disk(change.owner)) return lacks_disk(change.owner);
@@ -176,7 +270,7 @@ Result<Assignment> changed_replicas(const State& state, RaftIndex index, const T
     }
   }
   for (const PartitionReplica& replica : change.in_sync) {
-    if (old.is_in_sync(replica)) continue;
+    if (old.is_in_sync(replica) || (other_disk && replica == change.owner)) continue;
     if (!lists(change.replicas, replica)) {
       return replica_conflict(cat(replica.node, " cannot be in sync without being a replica"));
     }
@@ -187,6 +281,12 @@ Result<Assignment> changed_replicas(const State& state, RaftIndex index, const T
   }
   Assignment a = old;
   a.replicas = change.replicas;
+  for (PartitionReplica& wanted : a.goal) {
+    if (a.replica_on(wanted.node) == nullptr)
+      return replica_conflict(cat("its move needs the replica on ", wanted.node));
+    if (lists(a.replicas, wanted)) wanted.disk.clear();
+  }
+  std::erase_if(a.adding, [&](const std::string& node) { return a.replica_on(node) == nullptr; });
   a.in_sync = change.in_sync;
   if (new_owner) make_owner(a, change.owner, index);
   if (new_epoch) a.owner_epoch = index;
@@ -245,7 +345,10 @@ void check_replica_invariants(const TopicRow& row) {
   const Topic& t = row.topic;
   NARAD_ASSERT(replication_problem(t).empty(), t.name);
   for (const Assignment& a : row.assignments) {
-    NARAD_ASSERT(a.replicated() == (t.replication_factor > 1), t.name);
+    NARAD_ASSERT(a.replicated() == t.replicated(), t.name);
+    NARAD_ASSERT(a.moving() || a.adding.empty(), t.name);
+    for (const PartitionReplica& wanted : a.goal)
+      NARAD_ASSERT(a.replica_on(wanted.node) != nullptr, t.name);
     NARAD_ASSERT(a.replicated() == (a.owner_epoch != RaftIndex(0)), t.name);
     NARAD_ASSERT(a.promoted_epoch <= a.owner_epoch && a.owner_epoch <= a.changed_at, t.name);
     if (!a.replicated()) {

@@ -6,16 +6,23 @@
 #include <string>
 #include <string_view>
 
+#include "internal/metastore/command.h"
 #include "internal/metastore/replica_commands.h"
 #include "internal/metastore/state.h"
 #include "pkg/base/result.h"
 
 namespace narad::metastore {
 
-// Why the commands that move a partition refuse a replicated one.
-inline constexpr std::string_view kReplicasCannotMove =
-    "the partition is replicated, and its replicas move only when one is lost or its node is "
-    "decommissioned";
+// Why a replicated partition cannot move below kReplicaMovesFeatureLevel.
+inline constexpr std::string_view kReplicasNeedUpgrade =
+    "moving replicas needs cluster feature level 8: narad cluster features shows the nodes to "
+    "upgrade";
+
+// A move may list a replacement beside each replica, and keep some from the move that it replaced.
+inline constexpr std::size_t kListedReplicasMax = std::size_t{3} * kReplicationFactorMax;
+
+// Returns why no partition can have these replicas, or an empty string.
+std::string replica_list_problem(const std::vector<PartitionReplica>& replicas);
 
 // Returns Topic::min_in_sync for a requested value, of which 0 means the default.
 constexpr std::uint32_t resolve_min_in_sync(std::uint32_t requested, const Topic& topic) {
@@ -35,9 +42,20 @@ Result<void> check_room_for_replicas(const State& state, const Topic& topic);
 Result<void> check_min_in_sync_raise(const State& state, const TopicRow& row,
                                      std::uint32_t min_in_sync);
 
+// Applies the command's replication factor and min_in_sync to `topic`, a copy of `old.topic`. A
+// higher min_in_sync is left pending. Errors: conflict, invalid_argument.
+Result<void> set_replication(const State& state, const TopicRow& old, const UpdateTopic& update,
+                             Topic& topic);
+
+// Raises min_in_sync to its pending value if check_min_in_sync_raise() allows it.
+void raise_pending_min_in_sync(State& state, RaftIndex index, TopicRow& row);
+
+// Begins a period of ownership.
+void make_owner(Assignment& a, const PartitionReplica& owner, RaftIndex index);
+
 // Gives a partition without records its replicas, all in sync, in the epoch `index`. Its owner is
-// kept, or chosen if it has none. Members that can receive partitions come first, and
-// State::placed rotates the choice among them.
+// kept, or chosen if it has none. Members that can receive partitions come first, and among
+// them those in other zones. State::placed rotates the choice among equals.
 // REQUIRES: check_room_for_replicas() passes.
 void place_replicas(const State& state, RaftIndex index, const Topic& topic, Assignment& a);
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "internal/model/holders.h"
+#include "internal/model/replica_moves.h"
 #include "internal/moves/sweep/local_copy.h"
 #include "internal/storage/old_logs.h"
 #include "pkg/base/text.h"
@@ -15,7 +16,7 @@ namespace {
 // copy.
 bool elsewhere(const Assignment& a, const std::string& self, const std::string& disk,
                const std::set<RaftIndex>& allowed) {
-  if (has_replica_on(a, self, disk)) return false;
+  if (uses_disk(a, {self, disk})) return false;
   const bool here = a.owner_node == self && (a.owner_disk.empty() || a.owner_disk == disk);
   const bool coming = a.target_node == self && a.target_disk == disk;
   const bool may_be_installed = a.freeze_armed || !allowed.contains(a.move_id);

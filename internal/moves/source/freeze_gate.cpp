@@ -55,7 +55,7 @@ void FreezeGate::see(const Assignment* row, bool known) {
     leave();
     return;
   }
-  row_move_ = row->move_id;
+  row_move_ = row->replicated() ? RaftIndex(0) : row->move_id;  // replicas move without a freeze
   row_stays_on_node_ = row->target_node == row->owner_node;
   row_epoch_ = row->freeze_epoch;
   row_armed_ = row->freeze_armed;

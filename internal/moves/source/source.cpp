@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "internal/model/holders.h"
+#include "internal/model/replica_moves.h"
 #include "internal/moves/source/freeze_gate.h"
 #include "pkg/async/shield.h"
 #include "pkg/async/timeout.h"
@@ -275,10 +275,10 @@ void Source::Impl::on_assignment_change(const TopicPartition& id, const Assignme
     (void)entry_of(id, now->incarnation);
   }
   if (before == nullptr || now == nullptr) return;
-  const bool removed = has_replica_on(*before, node_id) && !has_replica_on(*now, node_id);
+  const bool removed = loses_a_copy(*before, *now, node_id);
   if (!removed && ownership_of(*before) == ownership_of(*now)) return;
   partitions->wake(id);
-  if (removed || (before->owner_node == node_id && !now->replicated())) left_a_copy = true;
+  if (removed || (before->owner_node == node_id && !before->replicated())) left_a_copy = true;
   moved = true;
   moved_away.notify_all();
 }

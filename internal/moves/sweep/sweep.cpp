@@ -99,7 +99,9 @@ SweepTerms Sweep::terms(const StaleCopy& copy) const {
   const auto view = metastore_.view();
   if (const auto* row = view->topics.find(copy.partition.topic)) {
     terms.retention_ms = row->topic.retention_ms;
-    terms.replicated = row->topic.replication_factor > 1;
+    terms.replicated = row->topic.replicated();
+    const Assignment* now = view->assignment(copy.partition.topic, copy.partition.partition);
+    terms.cuts_matter = now == nullptr || now->promoted_epoch != RaftIndex(0);
   }
   return terms;
 }

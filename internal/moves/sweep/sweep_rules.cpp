@@ -50,7 +50,8 @@ std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
                           const SweepTerms& terms) {
   if (!owner_has_records(owner)) return "the owner holds no records";
   if (terms.replicated) {
-    if (copy.has_cut_files) return "its .cut files hold records that the owner's log lacks";
+    if (terms.cuts_matter && copy.has_cut_files)
+      return "its .cut files hold records that the owner's log lacks";
   } else if (!owner.marker) {
     return "the owner's records did not come from a move";
   } else if (owner.marker->incarnation != owner.incarnation) {
@@ -106,7 +107,7 @@ Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& o
     if (copy.empty_directory) return {SweepVerdict::reclaim, "it holds no file"};
     return quarantine_because("it holds files, but no segment");
   }
-  if (!holds_wanted_records(copy, terms) && !(terms.replicated && copy.has_cut_files)) {
+  if (!holds_wanted_records(copy, terms) && !(terms.cuts_matter && copy.has_cut_files)) {
     return {SweepVerdict::reclaim, "it holds no record that retention keeps"};
   }
   if (owner.marker && !owner.marker->durable_at &&

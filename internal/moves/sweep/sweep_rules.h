@@ -39,6 +39,9 @@ struct SweepTerms {
   UnixMillis now{0};
   std::int64_t retention_ms = 0;  // of the topic; 0: for ever
   bool replicated = false;
+  // An operator has promoted a replica, so .cut files may hold committed records. After a failover,
+  // they hold only records that were sent again.
+  bool cuts_matter = false;
   bool clock_trusted = false;  // if not, nothing counts as expired
 };
 

@@ -222,7 +222,7 @@ TEST(SweepRules, NeverUsedPartition_GoesUnlessARecordIsFound) {
   EXPECT_EQ(classify_unused_copy(copy).verdict, SweepVerdict::quarantine) << "a sealed segment";
 }
 
-TEST(SweepRules, FormerReplica_NeedsNoMoveButTheSameLogAndNoCutFile) {
+TEST(SweepRules, FormerReplica_NeedsTheSameLogAndAfterAPromotionNoCutFile) {
   SweepTerms replicated = terms();
   replicated.replicated = true;
   wire::Listing listing = owner();
@@ -235,7 +235,10 @@ TEST(SweepRules, FormerReplica_NeedsNoMoveButTheSameLogAndNoCutFile) {
   EXPECT_EQ(verdict_after([](LocalCopy&) {}), SweepVerdict::reclaim);
   EXPECT_EQ(verdict_after([](LocalCopy& c) { c.end = Offset(51); }), SweepVerdict::quarantine);
   EXPECT_EQ(verdict_after([](LocalCopy& c) { c.log = LogId(8); }), SweepVerdict::quarantine);
-  EXPECT_EQ(verdict_after([](LocalCopy& c) { c.has_cut_files = true; }), SweepVerdict::quarantine);
+  const auto with_cut_files = [](LocalCopy& c) { c.has_cut_files = true; };
+  EXPECT_EQ(verdict_after(with_cut_files), SweepVerdict::reclaim);
+  replicated.cuts_matter = true;
+  EXPECT_EQ(verdict_after(with_cut_files), SweepVerdict::quarantine);
 }
 
 }  // namespace

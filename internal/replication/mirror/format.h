@@ -26,6 +26,11 @@
 
 namespace narad::mirror {
 
+// When a write of at most kZeroedWriteMax bytes extends a file, zeros follow it up to a multiple of
+// kZeroStep. The syncs of the next writes then need not wait for the file system's journal.
+inline constexpr std::uint64_t kZeroStep = 256u << 10;
+inline constexpr std::uint64_t kZeroedWriteMax = 64u << 10;
+
 inline constexpr std::string_view kWritePath = "/peer/v1/mirror/write";
 inline constexpr std::string_view kClaimPath = "/peer/v1/mirror/claim";
 

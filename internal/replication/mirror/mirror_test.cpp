@@ -100,6 +100,16 @@ TEST(MirrorRules, Order_BeginsAfterTheSourceAndEndsWithTrouble) {
       (std::vector<std::string>{"f", "a", "e", "d", "c"}));
 }
 
+TEST(MirrorRules, Order_PrefersZonesWithoutACopyButNotTrouble) {
+  const auto in = [](const char* node, const char* zone, bool unfit = false) {
+    return Candidate{node, unfit, {}, zone};
+  };
+  EXPECT_EQ(order_mirrors({in("a", "1"), in("b", "1"), in("c", "2"), in("d", "2"), in("e", "3"),
+                           in("f", "4", true)},
+                          "a"),
+            (std::vector<std::string>{"c", "e", "b", "d", "f"}));
+}
+
 class MirrorStore : public ::testing::Test {
  protected:
   void open(std::uint64_t bytes_max = 1u << 20) {

@@ -1,4 +1,5 @@
 #include "internal/replication/mirror/rules.h"
+#include "internal/model/topic.h"
 
 #include <algorithm>
 #include <tuple>
@@ -69,9 +70,25 @@ std::vector<std::string> order_mirrors(std::vector<Candidate> members, const std
     return std::tuple(c.unfit, c.failed_at, c.node < self, std::string_view(c.node));
   };
   std::ranges::sort(members, [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  std::map<std::string_view, int> copies;  // by zone
+  const auto own = std::ranges::find(members, self, &Candidate::node);
+  if (own != members.end()) ++copies[own->zone];
+  std::vector<const Candidate*> left;
+  for (const Candidate& member : members) {
+    if (member.node != self) left.push_back(&member);
+  }
   std::vector<std::string> order;
-  for (Candidate& member : members) {
-    if (member.node != self) order.push_back(std::move(member.node));
+  while (!left.empty()) {
+    // No topic needs more mirrors, so the rest stay in their order.
+    const auto next =
+        order.size() >= kReplicationFactorMax
+            ? left.begin()
+            : std::ranges::min_element(left, {}, [&](const Candidate* c) {
+                return std::tuple(c->unfit, c->failed_at, c->zone.empty() ? 0 : copies[c->zone]);
+              });
+    ++copies[(*next)->zone];
+    order.push_back((*next)->node);
+    left.erase(next);
   }
   return order;
 }

@@ -61,9 +61,11 @@ struct Candidate {
   std::string node;
   bool unfit = false;                                   // marked dead, draining, or about to stop
   std::optional<std::chrono::nanoseconds> failed_at{};  // it was slow or failed recently
+  std::string zone{};
 };
 // Returns the nodes in the order in which to try them, each once and without `self`. Those without
-// trouble come first, beginning after `self`, so that each node of a cluster mirrors another.
+// trouble come first. Among them, each is from the zone that has had the fewest copies so far, and
+// they begin after `self`, so that each node of a cluster mirrors another.
 std::vector<std::string> order_mirrors(std::vector<Candidate> members, const std::string& self);
 
 }  // namespace narad::mirror

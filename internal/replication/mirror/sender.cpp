@@ -129,6 +129,7 @@ std::vector<std::string> Sender::candidates() {
   view->members.for_each([&](const auto& m) {
     Candidate member{m->id, m->status == metastore::MemberStatus::dead || m->draining || m->held()};
     if (const auto f = failed_at_.find(m->id); f != failed_at_.end()) member.failed_at = f->second;
+    member.zone = m->zone;
     members.push_back(std::move(member));
   });
   return order_mirrors(std::move(members), node_id_);

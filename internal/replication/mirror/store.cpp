@@ -9,10 +9,6 @@
 namespace narad::mirror {
 namespace {
 
-// Small writes are followed by zeros up to a multiple of this size. The syncs of the next writes
-// then need not wait for the file system's journal.
-constexpr std::uint64_t kZeroStep = 256u << 10;
-constexpr std::uint64_t kZeroedWriteMax = 64u << 10;
 constexpr std::uint64_t kWaitingBytesMax = 128u << 20;
 constexpr std::uint64_t kStoredBytesMax = 1u << 30;  // a larger file is not ours
 constexpr std::uint64_t kKeptFreePercent = 5;

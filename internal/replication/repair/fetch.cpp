@@ -23,6 +23,8 @@ seglog::Position equal_until(const seglog::LogView& own, const seglog::Markers& 
   return {};
 }
 
+}  // namespace
+
 void write_position(ByteWriter& out, const seglog::Position& at) {
   for (const std::uint64_t value : {at.segment.value(), at.byte, at.offset.value()}) out.u64(value);
 }
@@ -34,9 +36,9 @@ seglog::Position read_position(ByteReader& in) {
   return at;
 }
 
-Error malformed() { return {Errc::invalid_argument, "a message between replicas is malformed"}; }
-
-}  // namespace
+Error malformed_message() {
+  return {Errc::invalid_argument, "a message between replicas is malformed"};
+}
 
 bool LogRange::contains(const LogRange& other) const {
   return from <= other.from && other.to <= to && from.offset <= other.from.offset &&
@@ -83,7 +85,7 @@ Result<FetchCall> decode_fetch_call(std::string_view body) {
                  LogId(in.u64()),
                  seglog::read_markers(in),
                  in.u8() != 0};
-  if (!in.ok()) return malformed();
+  if (!in.ok()) return malformed_message();
   return call;
 }
 
@@ -111,7 +113,7 @@ Result<Fetched> decode_fetched(std::string_view body) {
     const ByteView bytes = in.bytes(size);
     chunk.bytes.assign(bytes.begin(), bytes.end());
   }
-  if (!in.ok()) return malformed();
+  if (!in.ok()) return malformed_message();
   return frames;
 }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "internal/model/names.h"
+#include "pkg/base/bytes.h"
 #include "pkg/base/result.h"
 #include "pkg/seglog/chunk.h"
 #include "pkg/seglog/view.h"
@@ -54,5 +55,10 @@ std::string encode(const FetchCall& call);
 std::string encode(const Fetched& frames);
 Result<FetchCall> decode_fetch_call(std::string_view body);
 Result<Fetched> decode_fetched(std::string_view body);
+
+// Parts of the encoding that digests.h shares.
+void write_position(ByteWriter& out, const seglog::Position& at);
+seglog::Position read_position(ByteReader& in);
+Error malformed_message();
 
 }  // namespace narad::replica_repair

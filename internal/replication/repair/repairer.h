@@ -27,6 +27,8 @@ class Repairer {
 
   void add_route(peer::Server& server);
 
+  // Opens this node's replica, as the owner or as a follower.
+  Task<Result<storage::Pin>> open(TopicPartition id, Incarnation incarnation);
   // Implements SegmentRepair (internal/partition/partition.h) for an open replica.
   Task<Result<bool>> repair(TopicPartition id, Offset segment);
   // Opens the replica if necessary, and repairs the segments that hold these offsets. If the log
@@ -52,7 +54,6 @@ class Repairer {
   using Failures = std::map<std::string, Error>;
 
   const std::string& node_id() const { return partitions_.data().identity().node_id; }
-  Task<Result<storage::Pin>> open(TopicPartition id, Incarnation incarnation);
   Task<Result<bool>> repair_in_turn(std::shared_ptr<Partition> log, Offset segment);
   // Restores some frames of the range. Returns false if no replica that answers has any.
   Task<Result<bool>> restore_some(std::shared_ptr<Partition> log, LogRange damage,

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"
@@ -87,6 +88,44 @@ Result<Fetched> read_intact_in(File& file, LogId log, const SegmentInfo& segment
   return Fetched(std::move(chunk));
 }
 
+void note_damage(StepDigest& step, seglog::LostRange offsets) {
+  if (!std::exchange(step.damaged, true)) step.damage_from = offsets.from;
+  step.damage_to = offsets.to;
+}
+
+// Ends the step with the segment, whose intact frames end at the offset `reached`.
+void end_segment(StepDigest& step, Offset reached, Offset until) {
+  if (const Offset end = std::min(step.segment_end, until); reached < end)
+    note_damage(step, {reached, end});
+  step.next = start_of(step.segment_end);
+}
+
+// A marker at the offset `until` may be uncommitted, so the scan stops before it.
+Result<void> digest_file(File& file, LogId log, const SegmentInfo& segment, const Remaining& frames,
+                         std::uint64_t bytes_max, StepDigest& step) {
+  seglog::FileSource source(file, seglog::kScanWindow, segment.bytes);
+  seglog::SegmentScanner scanner(source, scan_from(frames.from, log, segment));
+  while (step.bytes < bytes_max && scanner.expected() < frames.until) {
+    NARAD_TRY(const bool more, scanner.next());
+    const ScanItem& item = scanner.item();
+    if (!more || item.open_ended) {
+      if (more) note_damage(step, {item.from, item.from});
+      end_segment(step, more ? item.from : scanner.expected(), frames.until);
+      break;
+    }
+    if (item.kind == ScanItem::Kind::damage) {
+      note_damage(step, {item.from, item.to});
+    } else {
+      const auto size = static_cast<std::size_t>(item.bytes);
+      NARAD_TRY(const ByteView frame, source.at(item.at, size, true));
+      step.digest = xxh3(frame.first(std::min(size, frame.size())), step.digest);
+    }
+    step.bytes += item.bytes;
+    step.next = {segment.base, scanner.position(), scanner.expected()};
+  }
+  return ok();
+}
+
 }  // namespace
 
 Result<Checked> check_segment(FileSystem& fs, const std::string& directory,
@@ -131,6 +170,25 @@ Result<Fetched> read_intact(FileSystem& fs, const std::string& directory,
     from = start_of(segment.end);
   }
   return Fetched();
+}
+
+Result<StepDigest> digest_frames(FileSystem& fs, const std::string& directory,
+                                 const seglog::LogView& view, const Remaining& frames,
+                                 std::uint64_t bytes_max) {
+  const SegmentInfo& segment = seglog::segment_of(view, frames.from.segment);
+  const bool active = segment.base == view.active.base;
+  StepDigest step{.oldest = view.oldest(), .segment_end = active ? frames.until : segment.end};
+  const auto file = fs.open(path_of(directory, segment), OpenMode::read);
+  if (!file && (active || file.error().code() != Errc::not_found)) return file.error();
+  if (!file || segment.base != frames.from.segment) {
+    note_damage(step, {frames.from.offset, frames.from.offset});
+    end_segment(step, frames.from.offset, frames.until);
+    return step;
+  }
+  // Consumers and followers need the cached end of the log.
+  if (!active && frames.from.byte == 0) file.value()->drop_cache();
+  NARAD_TRY(digest_file(*file.value(), view.log, segment, frames, bytes_max, step));
+  return step;
 }
 
 Result<seglog::LogView> view_of_files(FileSystem& fs, const std::string& directory) {

@@ -1,10 +1,11 @@
 #pragma once
-// Reads the segment files of a replica: to find damage in them, and to find the intact frames that
-// another replica asks for. These functions block, and change nothing.
+// Reads the segment files of a replica: to find damage in them, to find the intact frames that
+// another replica asks for, and to compute digests. These functions block, and change nothing.
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "internal/replication/repair/digests.h"
 #include "internal/replication/repair/fetch.h"
 #include "pkg/env/fs.h"
 
@@ -26,6 +27,13 @@ Result<Checked> check_segment(FileSystem& fs, const std::string& directory,
 Result<Fetched> read_intact(FileSystem& fs, const std::string& directory,
                             const seglog::LogView& view, const Offer& offered,
                             std::uint64_t bytes_max);
+
+// Verifies and hashes about `bytes_max` bytes of `frames`, within one segment. Frames that the log
+// lacks count as damage. A sealed segment is read from the device, not from the page cache.
+// REQUIRES: view.start() <= frames.from, and `frames` is not empty.
+Result<StepDigest> digest_frames(FileSystem& fs, const std::string& directory,
+                                 const seglog::LogView& view, const Remaining& frames,
+                                 std::uint64_t bytes_max);
 
 // Describes a log by its files, without opening it. The view ends at the stored high watermark, and
 // has no markers. Fails with not_found or data_loss if the files do not describe a log.

@@ -4,6 +4,7 @@ import {request} from './api.js';
 import {confirm} from './dialog.js';
 import {h, redraw} from './dom.js';
 import {count, partitionName, rate} from './format.js';
+import {replicasBefore} from './replicas.js';
 import {note} from './widgets.js';
 
 const RESULT_SHOWN_MS = 8000;
@@ -76,8 +77,9 @@ export function pauseMove(page, move, pause) {
   const verb = pause ? 'Pause' : 'Resume';
   const wider = () => widerPauses(latest(page, move) || move);
   const effect = () => {
-    if (pause) return `The move keeps what it has copied, and ${move.from} goes on serving the partition.`;
-    return wider() ? `This ends only the move's own pause. It stays paused with ${wider()}.` : `The copy to ${move.to} continues.`;
+    if (pause) return `The move keeps what it has copied, and ${move.owner || move.from} goes on serving the partition.`;
+    if (wider()) return `This ends only the move's own pause. It stays paused with ${wider()}.`;
+    return move.to_replicas ? 'The move continues.' : `The copy to ${move.to} continues.`;
   };
   const done = () => (!pause && wider() ? `The move of ${name} stays paused with ${wider()}.` : `${verb}d the move of ${name}.`);
   const risk = (/** @type {Move} */ m) => pause && sourceIsLost(m) &&
@@ -89,8 +91,12 @@ export function pauseMove(page, move, pause) {
 /** @param {Page} page @param {Move} move */
 export function abortMove(page, move) {
   const name = partitionName(move);
-  const effect = `The partition stays on ${move.from}, and the copy to ${move.to} is given up. ` +
-    'The planner then leaves the partition alone for five minutes.';
+  const added = move.adding_nodes || [];
+  const givenUp = added.length > 0 ? ` What was copied to ${added.join(', ')} is given up, unless the partition depends on it.` : '';
+  const outcome = move.to_replicas
+    ? `The replicas stay on ${replicasBefore(move).join(', ')}.${givenUp}`
+    : `The partition stays on ${move.from}, and the copy to ${move.to} is given up.`;
+  const effect = `${outcome} The planner then leaves the partition alone for five minutes.`;
   const risk = (/** @type {Move} */ m) => sourceIsLost(m) &&
     `${m.from} is dead or has lost the partition's files, so ${m.to} may hold the only copy of its messages. ` +
     'An abort quarantines that copy. Consider "narad cluster moves promote" instead.';
@@ -110,7 +116,9 @@ export function pauseAllMoves(page, pause) {
     const still = pause ? 0 : moves.filter(m => (m.paused_by || []).some(scope => scope !== 'cluster')).length;
     return still ? `Resumed all moves but ${count(still)}, which another pause holds.` : `${verb}d all moves.`;
   };
-  confirm({title: `${verb} all moves?`, verb: `${verb} all`, body: () => h('p', null, effect)},
+  const {data} = page.sources.members;
+  const exception = pause && data && data.members.some(m => m.followed_partitions) && ' Moves that replace a lost replica continue.';
+  confirm({title: `${verb} all moves?`, verb: `${verb} all`, body: () => h('p', null, effect, exception)},
     () => send(page, done(), 'POST', `moves/${verb.toLowerCase()}`));
 }
 

@@ -6,13 +6,13 @@ import {badge, bar, empty, muted, note, readFailure, ruleNote, section, table} f
 /** @typedef {{name: string, state: View, progress: Content, remarks: Content}} Operation */
 
 /** @param {Member} member @param {boolean} hasLeader @returns {Operation} */
-function memberDrain({id, drain, owned_partitions: left}, hasLeader) {
+function memberDrain({id, drain, owned_partitions: owned, followed_partitions: followed = 0}, hasLeader) {
   const reasons = drain ? drain.reasons : [];
   const stuck = reasons.some(reason => reason.hopeless);
   return {
     name: `Decommission of ${id}`,
     state: stuck ? badge('bad', 'blocked') : badge('active', drain && drain.leaving ? 'leaving' : 'draining'),
-    progress: `${counted(left, 'partition')} left`,
+    progress: `${counted(owned + followed, 'partition')} left`,
     remarks: [
       reasons.map(r => ruleNote(r.hopeless ? 'bad' : 'plain', r)),
       !hasLeader && note('warn', 'The drain waits for a leader, and may have other obstacles that only a leader knows.'),

@@ -42,7 +42,8 @@ function details(move) {
     damaged > 0 && note('bad', `Blocks that were already damaged on the source: ${count(damaged)}.`),
     opened.has(move.id) && h('div', {class: 'details'},
       facts([['Move', move.id], ...(move.receipt ? receiptFacts(move.receipt) : [])]),
-      !move.receipt && note('plain', 'There is no receipt, because no copy was completed.')),
+      !move.receipt && note('plain',
+        move.to_replicas ? 'A move of replicas has no receipt.' : 'There is no receipt, because no copy was completed.')),
   ];
 }
 

@@ -1,8 +1,10 @@
-// The map of partitions by node. Each partition is a square. All squares of one colour in a node
-// are a single SVG path, so 10,000 partitions need only a few dozen elements.
+// The map of partitions by node. Each copy of a partition is a square. A node has one block of squares
+// for the partitions that it owns, and one for those that it follows. All squares of one colour in a
+// block are a single SVG path, so 10,000 partitions need only a few dozen elements.
 import {h, memoized, redraw} from './dom.js';
 import {count, counted, partitionName} from './format.js';
-import {livenessOf, memberStatus} from './members.js';
+import {canCatchUp, livenessOf, memberStatus} from './members.js';
+import {copiesOf, describeCopies} from './replicas.js';
 import {badge, empty, muted, searchBox, section} from './widgets.js';
 
 // style.css defines .c0 to .c5. With more topics, neighbours alternate between two shades instead.
@@ -16,9 +18,11 @@ const PITCHES = [26, 18, 12, 8, 6, 4];
 const HEIGHT_WANTED = 220;
 
 /**
- * @typedef {{topic: string, partition: number, colour: string, place: Place, incoming: boolean}} Cell
- * @typedef {{id: string, cells: Cell[], owned: number, moving: number[]}} MapNode
- *     `moving` has the indexes of the cells that are part of a move.
+ * @typedef {{topic: string, partition: number, colour: string, place: Place, copy: Copy}} Cell
+ * @typedef {{node: string, cells: Cell[], count: number, moving: number[]}} Block
+ *     `count` leaves out the destinations of partitions with one copy. `moving` has the indexes of
+ *     the cells that a move changes.
+ * @typedef {{id: string, owned: Block, followed: Block}} MapNode
  * @typedef {{pitch: number, size: number, columns: number}} Grid
  */
 
@@ -26,25 +30,25 @@ let filter = '';
 /** @type {{node: string, topic: string, partition: number} | null} */
 let selected = null;
 
-/** Groups the partitions by node. A moving one also gets a cell on its destination. */
+/** Groups the copies of the partitions by node. */
 const nodesOf = memoized((/** @type {Layout} */ layout) => {
   /** @type {Map<string, MapNode>} */
   const nodes = new Map();
   const nodeOf = (/** @type {string} */ id) => {
-    const node = nodes.get(id) || {id, cells: [], owned: 0, moving: []};
+    const block = () => ({node: id, cells: [], count: 0, moving: []});
+    const node = nodes.get(id) || {id, owned: block(), followed: block()};
     nodes.set(id, node);
     return node;
   };
   layout.members.forEach(member => nodeOf(member.id));
   layout.topics.forEach((topic, t) => topic.partitions.forEach((place, partition) => {
     const colour = layout.topics.length <= COLOURS ? `c${t}` : ['c0', 'shade'][t % 2];
-    const add = (/** @type {MapNode} */ node, /** @type {boolean} */ incoming) => {
-      if (place.target) node.moving.push(node.cells.length);
-      if (!incoming) node.owned++;
-      node.cells.push({topic: topic.name, partition, colour, place, incoming});
-    };
-    add(nodeOf(place.owner || ''), false);
-    if (place.target) add(nodeOf(place.target), true);
+    for (const copy of copiesOf(place)) {
+      const block = nodeOf(copy.node)[copy.follows ? 'followed' : 'owned'];
+      if (copy.change) block.moving.push(block.cells.length);
+      if (copy.change !== 'moving in') block.count++;
+      block.cells.push({topic: topic.name, partition, colour, place, copy});
+    }
   }));
   return [...nodes.values()];
 });
@@ -53,7 +57,7 @@ const nodesOf = memoized((/** @type {Layout} */ layout) => {
 const gridOf = memoized((/** @type {MapNode[]} */ nodes, /** @type {number} */ width) => {
   const perRow = Math.max(1, Math.min(nodes.length, Math.floor((width + NODE_GAP) / (NODE_WIDTH_MIN + NODE_GAP))));
   const inner = (width + NODE_GAP) / perRow - NODE_GAP - NODE_INSET;
-  const most = Math.max(...nodes.map(node => node.cells.length));
+  const most = Math.max(...nodes.map(node => node.owned.cells.length + node.followed.cells.length));
   const columnsAt = (/** @type {number} */ pitch) => Math.max(1, Math.floor(inner / pitch));
   const pitch = PITCHES.find(p => Math.ceil(most / columnsAt(p)) * p <= HEIGHT_WANTED) || Math.min(...PITCHES);
   return {pitch, size: pitch - Math.ceil(pitch / 9), columns: columnsAt(pitch)};
@@ -69,61 +73,79 @@ function classOf(cell, text) {
   return cell.topic.toLowerCase().includes(text) ? cell.colour : 'dimmed';
 }
 
-/** Draws what changes only with the layout, for each node. */
-const squaresOf = memoized((/** @type {MapNode[]} */ nodes, /** @type {Grid} */ grid, /** @type {string} */ text) =>
-  nodes.map(node => {
-    /** @type {Map<string, string>} */
-    const paths = new Map();
-    /** @type {View[]} */
-    const numbers = [];
-    const {size} = grid;
-    node.cells.forEach((cell, i) => {
-      const {x, y} = corner(grid, i);
-      if (grid.pitch === PITCHES[0]) numbers.push(h('text', {x: x + size / 2, y: y + size / 2}, cell.partition));
-      if (cell.incoming) return;
-      const name = classOf(cell, text);
-      paths.set(name, `${paths.get(name) || ''}M${x} ${y}h${size}v${size}h-${size}z`);
-    });
-    return {
-      squares: h('g', {key: 'squares'}, [...paths].map(([name, d]) => h('path', {key: name, class: name, d}))),
-      numbers: h('g', {key: 'numbers'}, numbers),
-    };
-  }));
+/** @param {Copy} copy */
+function isArriving({change}) {
+  return change === 'moving in' || change === 'being added';
+}
 
 /**
- * Outlines the moving partitions. The square on the destination fills as the copy proceeds.
- * @param {MapNode} node
+ * Draws the squares of a block, except the arriving ones. A replica that is out of sync is half a
+ * square, inside a frame.
+ * @param {Block} block @param {Grid} grid @param {string} text
+ */
+function drawSquares(block, grid, text) {
+  /** @type {Map<string, string>} */
+  const paths = new Map();
+  /** @type {View[]} */
+  const numbers = [];
+  let frames = '';
+  const {size} = grid;
+  block.cells.forEach((cell, i) => {
+    const {x, y} = corner(grid, i);
+    if (grid.pitch === PITCHES[0]) numbers.push(h('text', {x: x + size / 2, y: y + size / 2}, cell.partition));
+    if (isArriving(cell.copy)) return;
+    const name = classOf(cell, text);
+    const shape = cell.copy.inSync ? `M${x} ${y}h${size}v${size}h-${size}z` : `M${x + size} ${y}v${size}h-${size}z`;
+    paths.set(name, `${paths.get(name) || ''}${shape}`);
+    if (!cell.copy.inSync) frames += `M${x + 0.5} ${y + 0.5}h${size - 1}v${size - 1}h-${size - 1}z`;
+  });
+  if (frames) paths.set('behind', frames);
+  return {
+    squares: h('g', {key: 'squares'}, [...paths].map(([name, d]) => h('path', {key: name, class: name, d}))),
+    numbers: h('g', {key: 'numbers'}, numbers),
+  };
+}
+
+/** Draws what changes only with the layout, for each node. */
+const squaresOf = memoized((/** @type {MapNode[]} */ nodes, /** @type {Grid} */ grid, /** @type {string} */ text) =>
+  nodes.map(node => ({owned: drawSquares(node.owned, grid, text), followed: drawSquares(node.followed, grid, text)})));
+
+/**
+ * Outlines the copies that a move changes. An arriving square fills as the copy proceeds.
+ * @param {Block} block
  * @param {Grid} grid
  * @param {Map<string, number>} copied fractions, by partition
  */
-function moveMarks(node, grid, copied) {
+function moveMarks(block, grid, copied) {
   const {size} = grid;
-  return h('g', {key: 'moves'}, node.moving.map(i => {
-    const cell = node.cells[i];
+  return h('g', {key: 'moves'}, block.moving.map(i => {
+    const cell = block.cells[i];
     const {x, y} = corner(grid, i);
-    const height = Math.round(size * (copied.get(partitionName(cell)) || 0));
+    const arriving = isArriving(cell.copy);
+    const complete = cell.copy.change === 'being added' && cell.copy.inSync;
+    const height = complete ? size : Math.round(size * (copied.get(partitionName(cell)) || 0));
     return [
-      cell.incoming && h('rect', {class: classOf(cell, filter), x, y: y + size - height, width: size, height}),
-      h('rect', {class: cell.incoming ? 'arriving' : 'leaving', x: x + 0.5, y: y + 0.5, width: size - 1, height: size - 1}),
+      arriving && h('rect', {class: classOf(cell, filter), x, y: y + size - height, width: size, height}),
+      h('rect', {class: arriving ? 'arriving' : 'leaving', x: x + 0.5, y: y + 0.5, width: size - 1, height: size - 1}),
     ];
   }));
 }
 
-/** @param {MapNode} node @returns {number} the index of the selected cell, or -1 */
-function selectedIn(node) {
+/** @param {Block} block @returns {number} the index of the selected cell, or -1 */
+function selectedIn(block) {
   const at = selected;
-  return at && at.node === node.id ? node.cells.findIndex(c => c.partition === at.partition && c.topic === at.topic) : -1;
+  return at && at.node === block.node ? block.cells.findIndex(c => c.partition === at.partition && c.topic === at.topic) : -1;
 }
 
 /**
  * Returns the handlers that select a cell with the pointer or the keyboard.
- * @param {MapNode} node
+ * @param {Block} block
  * @param {Grid} grid
  */
-function selectionHandlers(node, grid) {
+function selectionHandlers(block, grid) {
   const select = (/** @type {number} */ index) => {
-    const cell = node.cells[index];
-    if (cell) selected = {node: node.id, topic: cell.topic, partition: cell.partition};
+    const cell = block.cells[index];
+    if (cell) selected = {node: block.node, topic: cell.topic, partition: cell.partition};
     redraw();
   };
   const point = (/** @type {PointerEvent} */ event) => {
@@ -132,21 +154,21 @@ function selectionHandlers(node, grid) {
     select(Math.floor((event.clientY - box.top) / grid.pitch) * grid.columns + column);
   };
   const deselect = () => {
-    if (selected && selected.node === node.id) selected = null;
+    if (selected && selected.node === block.node) selected = null;
     redraw();
   };
   return {
     onpointermove: point,
     onpointerdown: point,
     onpointerleave: (/** @type {PointerEvent} */ event) => event.currentTarget !== document.activeElement && deselect(),
-    onfocus: () => select(Math.max(0, selectedIn(node))),
+    onfocus: () => select(Math.max(0, selectedIn(block))),
     onblur: deselect,
     onkeydown: (/** @type {KeyboardEvent} */ event) => {
-      const at = Math.max(0, selectedIn(node));
+      const at = Math.max(0, selectedIn(block));
       /** @type {Record<string, number>} */
       const targets = {
         ArrowLeft: at - 1, ArrowRight: at + 1, ArrowUp: at - grid.columns, ArrowDown: at + grid.columns,
-        Home: 0, End: node.cells.length - 1,
+        Home: 0, End: block.cells.length - 1,
       };
       if (!(event.key in targets) || event.altKey || event.metaKey) return;
       event.preventDefault();
@@ -155,25 +177,46 @@ function selectionHandlers(node, grid) {
   };
 }
 
-/** @param {MapNode[]} nodes */
-function describeSelection(nodes) {
-  const cell = nodes.map(node => node.cells[selectedIn(node)]).find(Boolean);
+/** @param {Sources} sources @param {MapNode[]} nodes */
+function describeSelection(sources, nodes) {
+  const cell = nodes.flatMap(node => [node.owned, node.followed]).map(block => block.cells[selectedIn(block)]).find(Boolean);
   if (!cell) return muted('Point at a partition, or use Tab and the arrow keys.');
-  const {owner, target, pinned, used} = cell.place;
-  const facts = [owner ? `on ${owner}` : 'not assigned', target && `moving to ${target}`, pinned && 'pinned', !used && 'never used'];
+  const {owner, target, replicas, goal, pinned, used} = cell.place;
+  const where = replicas ? describeCopies(copiesOf(cell.place), id => canCatchUp(sources, id)) : owner;
+  const facts = [
+    where ? `on ${where}` : 'not assigned', target && `moving to ${target}`,
+    goal && goal[0].node !== owner && `to be owned by ${goal[0].node}`, pinned && 'pinned', !used && 'never used',
+  ];
   return [h('strong', null, partitionName(cell)), ` ${facts.filter(Boolean).join(', ')}`];
 }
 
 /**
  * Names the topics only while each has a colour of its own.
  * @param {Layout} layout
+ * @param {boolean} hasFollowers
  */
-function legend({topics}) {
+function legend({topics}, hasFollowers) {
   /** @type {(name: string, text: string) => View} */
   const entry = (name, text) => h('li', null, h('span', {class: `swatch ${name}`}), text);
   return h('ul', {class: 'legend'},
     topics.length <= COLOURS ? topics.map((t, i) => entry(`c${i}`, t.name)) : h('li', null, counted(topics.length, 'topic')),
-    entry('leaving', 'moving out'), entry('arriving', 'moving in'));
+    hasFollowers && entry('behind', 'catching up or down'), entry('leaving', 'moving out'), entry('arriving', 'moving in'));
+}
+
+/**
+ * @param {Block} block
+ * @param {{key: string, label: string, grid: Grid, drawn: {squares: View, numbers: View}, copied: Map<string, number>}} about
+ */
+function drawBlock(block, {key, label, grid, drawn, copied}) {
+  if (block.cells.length === 0) return null;
+  const at = selectedIn(block);
+  const rows = Math.ceil(block.cells.length / grid.columns);
+  return h('div', {
+    key, class: key, tabindex: 0, role: 'application', 'aria-roledescription': 'partition map', 'aria-label': label,
+    ...selectionHandlers(block, grid),
+  }, h('svg', {'aria-hidden': 'true', width: grid.columns * grid.pitch, height: rows * grid.pitch},
+    drawn.squares, moveMarks(block, grid, copied), drawn.numbers,
+    at >= 0 && h('rect', {class: 'selected', ...corner(grid, at), width: grid.size, height: grid.size})));
 }
 
 /** @param {Page} page @param {Layout} layout */
@@ -192,26 +235,26 @@ function drawMap({sources}, layout) {
   const members = sources.members.data ? sources.members.data.members : [];
   const cards = nodes.map((node, i) => {
     const member = members.find(m => m.id === node.id);
+    const {owned, followed} = node;
     const name = node.id || 'Not assigned';
-    const at = selectedIn(node);
-    const rows = Math.ceil(node.cells.length / grid.columns);
-    const isMember = layout.members.some(m => m.id === node.id);
+    const listed = layout.members.find(m => m.id === node.id);
     const dead = member && livenessOf(sources, member) === 'dead';
     return h('div', {key: node.id, 'data-node': node.id, class: dead ? 'node dead' : 'node'},
       h('div', {class: 'name'}, h('strong', null, name),
-        member ? memberStatus(sources, member) : node.id !== '' && !isMember && badge('bad', 'not a member'),
-        h('span', {class: 'owned'}, count(node.owned))),
-      node.cells.length > 0 && h('div', {
-        key: 'cells', class: 'cells', tabindex: 0, role: 'application', 'aria-roledescription': 'partition map',
-        'aria-label': `${name}: ${counted(node.owned, 'partition')}`, ...selectionHandlers(node, grid),
-      }, h('svg', {'aria-hidden': 'true', width: grid.columns * grid.pitch, height: rows * grid.pitch},
-        drawn[i].squares, moveMarks(node, grid, copied), drawn[i].numbers,
-        at >= 0 && h('rect', {class: 'selected', ...corner(grid, at), width: grid.size, height: grid.size}))));
+        member ? memberStatus(sources, member) : node.id !== '' && !listed && badge('bad', 'not a member'),
+        h('span', {class: 'owned'}, count(owned.count))),
+      listed && listed.zone && h('p', {key: 'zone', class: 'zone'}, `Zone ${listed.zone}`),
+      drawBlock(owned, {key: 'cells', label: `${name}: ${counted(owned.count, 'partition')}`, grid, drawn: drawn[i].owned, copied}),
+      followed.count > 0 && h('p', {key: 'follows', class: 'follows'}, 'Follows', h('span', null, count(followed.count))),
+      drawBlock(followed, {
+        key: 'cells followers', label: `${name} follows ${counted(followed.count, 'partition')}`, grid, drawn: drawn[i].followed, copied,
+      }));
   });
   return [
     h('div', {key: 'nodes', class: 'nodes'}, cards),
     h('div', {key: 'footer', class: 'map-footer'},
-      h('p', {id: 'selected-partition', 'aria-live': 'polite'}, describeSelection(nodes)), legend(layout)),
+      h('p', {id: 'selected-partition', 'aria-live': 'polite'}, describeSelection(sources, nodes)),
+      legend(layout, nodes.some(node => node.followed.count > 0))),
   ];
 }
 

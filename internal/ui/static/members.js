@@ -35,6 +35,16 @@ export function isDown(sources, member) {
   return ['dead', 'not responding'].includes(livenessOf(sources, member));
 }
 
+/**
+ * Whether the node can receive what its replicas lack: it is a member that is up and has a working disk.
+ * @param {Sources} sources
+ * @param {string} id
+ */
+export function canCatchUp(sources, id) {
+  const member = sources.members.data && sources.members.data.members.find(m => m.id === id);
+  return member !== undefined && !member.fault && !isDown(sources, member);
+}
+
 /** @param {Sources} sources @param {Member} member */
 export function memberStatus(sources, member) {
   const liveness = livenessOf(sources, member);
@@ -80,12 +90,21 @@ function problems({sources, now}, member, disks) {
   ];
 }
 
+/** @type {Column<Member>} */
+const ZONE_COLUMN = {title: 'Zone', cell: m => m.zone || muted('–')};
+
+/** @type {Column<Member>[]} The API leaves both counts out for a member that has no replica. */
+const REPLICA_COLUMNS = [
+  {title: 'Follows', class: 'number', cell: m => count(m.followed_partitions || 0)},
+  {title: 'Out of sync', class: 'number', cell: ({out_of_sync_partitions: n}) => (n ? h('strong', {class: 'warn'}, count(n)) : 0)},
+];
+
 /** @param {Page} page */
 export function membersSection(page) {
   const {members, disks, moves} = page.sources;
   const disksOf = (/** @type {Member} */ m) => (disks.data ? disks.data.disks.filter(d => d.node === m.id) : []);
   const traffic = (/** @type {Member} */ m) => {
-    const inbound = moves.data ? moves.data.moves.filter(move => move.to === m.id).length : 0;
+    const inbound = moves.data ? moves.data.moves.filter(move => (move.adding_nodes || [move.to]).includes(m.id)).length : 0;
     const parts = [inbound > 0 && `${count(inbound)} in`, m.outbound_moves > 0 && `${count(m.outbound_moves)} out`];
     return parts.filter(Boolean).join(', ') || muted('–');
   };
@@ -99,10 +118,12 @@ export function membersSection(page) {
       columns: [
         {title: 'Member', cell: m => m.id},
         {title: 'Status', cell: m => memberStatus(page.sources, m)},
+        ...(data.members.some(m => m.zone) ? [ZONE_COLUMN] : []),
         {title: 'Role', cell: m => m.role},
         {title: 'Version', cell: m => m.version || unknown()},
         {title: 'Address', class: 'address', cell: m => h('code', null, m.addr)},
         {title: 'Partitions', class: 'number', cell: m => count(m.owned_partitions)},
+        ...(data.members.some(m => m.followed_partitions !== undefined) ? REPLICA_COLUMNS : []),
         {title: 'Moves', cell: traffic},
         {title: 'Disks', class: 'wide', cell: m => (disksOf(m).length > 0 ? disksOf(m).map(diskLine) : unknown())},
       ],

@@ -2,6 +2,8 @@
 import {abortMove, changeThrottle, lastResult, pauseAllMoves, pauseMove, widerPauses} from './actions.js';
 import {h} from './dom.js';
 import {bytes, millis, partitionName, rate, seconds} from './format.js';
+import {canCatchUp} from './members.js';
+import {copiesInMove, describeCopies, replicasBefore} from './replicas.js';
 import {badge, bar, button, empty, muted, note, ruleNote, section, table, unknown} from './widgets.js';
 
 // In these phases the partition neither commits nor delivers messages.
@@ -23,6 +25,7 @@ function phaseOf(move) {
 
 /** @param {Move} move */
 function progress(move) {
+  if (move.report && move.report.phase === 'caught_up' && move.report.bytes_total === 0) return muted('nothing to copy');
   if (!move.report || move.report.bytes_total === 0) return unknown();
   const {bytes_done: done, bytes_total: total} = move.report;
   return h('div', {class: 'progress'},
@@ -33,6 +36,7 @@ function progress(move) {
 
 /** @param {Move} move */
 function freeze(move) {
+  if (move.to_replicas) return muted('–');
   if (!move.report) return unknown();
   const duration = millis(move.report.frozen_ms);
   if (isFrozen(move)) return h('strong', {class: 'warn'}, `frozen ${duration}`);
@@ -68,20 +72,28 @@ function remarks(move, settings) {
     report.stalled_seconds !== undefined && note('warn', `No data has arrived for ${seconds(report.stalled_seconds)}.`),
     limitNote(move, settings),
     report.slowed_by && note('plain', `Slowed down to protect the commit latency on ${report.slowed_by}.`),
-    budget !== undefined && report.write_bytes_per_second >= budget && note('warn',
+    budget !== undefined && report.phase !== 'caught_up' && report.write_bytes_per_second >= budget && note('warn',
       `Will not converge: the partition is written at ${rate(report.write_bytes_per_second)}, and the move may ` +
-      `copy ${rate(budget)}. Raise the limit to avoid a long freeze.`),
+      `copy ${rate(budget)}. Raise the limit ${move.to_replicas ? 'so that the copy can catch up' : 'to avoid a long freeze'}.`),
     report.last_error && note('warn', `Last error: ${report.last_error}`),
   ];
 }
 
 /**
- * Names the nodes of a move, or its disks if it stays on one node.
+ * Names the nodes of a move, or its disks if it stays on one node. A move of replicas has the nodes of
+ * all replicas, before and after.
  * @param {Move | EndedMove} move
  */
 export function route(move) {
+  const changesDisks = move.from === move.to && move.from_disk !== move.to_disk;
+  if (move.to_replicas && !changesDisks) return `${replicasBefore(move).join(', ')} → ${move.to_replicas.join(', ')}`;
   if (move.from !== move.to) return `${move.from} → ${move.to}`;
   return `${move.from}: ${move.from_disk_path || move.from_disk} → ${move.to_disk_path || move.to_disk}`;
+}
+
+/** @param {Page} page @param {Move} move */
+function replicasNote({sources}, move) {
+  return move.replica_nodes && note('plain', `Replicas: ${describeCopies(copiesInMove(move), id => canCatchUp(sources, id))}.`);
 }
 
 /** @param {Moves} moves */
@@ -135,6 +147,7 @@ export function movesSection(page) {
     if (moves.length === 0) return empty('No partition is moving.');
     // Blocked moves come first, so that they are on the first page. New moves go to the end.
     const rows = [...moves].sort((a, b) => Number(!a.blocked_details) - Number(!b.blocked_details) || a.id - b.id);
-    return table({name: 'moves', pageSize: 16, key: move => move.id, below: move => remarks(move, settings), columns}, rows);
+    const below = (/** @type {Move} */ move) => [replicasNote(page, move), remarks(move, settings)];
+    return table({name: 'moves', pageSize: 16, key: move => move.id, below, columns}, rows);
   });
 }

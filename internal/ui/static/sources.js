@@ -55,6 +55,7 @@ export function addSources(poller, user) {
   // A member that stops responding is marked dead only later, and without a leader not at all.
   const liveness = () => [statuses(), disks.data ? disks.data.unanswered.map(m => m.node) : []].join();
   const placement = () => [memberList().map(m => `${m.id} ${m.owned_partitions}`), running()].join();
+  const replicas = () => memberList().map(m => `${m.zone} ${m.followed_partitions} ${m.out_of_sync_partitions}`).join();
   const partitionCount = () => String(memberList().reduce((n, m) => n + m.owned_partitions, 0));
 
   return {
@@ -63,7 +64,7 @@ export function addSources(poller, user) {
     moves,
     memberDetails: cluster('members?detail=1', 30000, liveness),
     disks,
-    layout: cluster('layout?stale=1', 30000, () => `${placement()} ${liveness()}`),
+    layout: cluster('layout?stale=1', 30000, () => `${placement()} ${replicas()} ${liveness()}`),
     plans: cluster('plans', 5000),
     history: cluster(`moves?history=1&limit=${HISTORY_LIMIT}`, 30000, placement),
     quarantine: cluster('quarantine', 30000, liveness),

@@ -42,9 +42,9 @@ async function call(node, method, target, body, type = 'application/json') {
 }
 
 class Cluster {
-  /** `dirOf` returns the name of a node's data directory. */
-  constructor(binary, env, dirOf = id => id) {
-    Object.assign(this, {binary, env, dirOf, peers: new Map(), nodes: new Map()});
+  /** `dirOf` returns the name of a node's data directory, and `envOf` the settings that only it has. */
+  constructor(binary, env, dirOf = id => id, envOf = () => ({})) {
+    Object.assign(this, {binary, env, dirOf, envOf, peers: new Map(), nodes: new Map()});
   }
 
   /** Starts nodes that form the cluster or, in a later call, join it. */
@@ -58,6 +58,7 @@ class Cluster {
         NARAD_CLUSTER_PEERS: peers,
         NARAD_CLUSTER_SECRET: 'the secret of the test cluster, long enough',
         ...this.env,
+        ...this.envOf(id),
       }));
     }
     for (const id of ids) await ready(this.nodes.get(id));

@@ -11,8 +11,11 @@ const MOVES = 256;
 
 const range = (length, item) => Array.from({length}, (_, i) => item(i));
 
-/** Returns the responses by path. Every name and message ends with `suffix`. */
-function responses(suffix, round) {
+/**
+ * Returns the responses by path. Every name and message ends with `suffix`. If `replicated`, the members
+ * have zones, and each partition has three replicas, of which one is out of sync.
+ */
+function responses({suffix, replicated}, round) {
   const node = i => `n${i % NODES}${suffix}`;
   const topic = t => `topic-${String(t).padStart(4, '0')}${suffix}`;
   const text = words => words + suffix;
@@ -30,8 +33,15 @@ function responses(suffix, round) {
     id: node(i), addr: text('host:1'), status: 'alive', role: text('voter'), version: text('1.0'), last_seen_ms: 1,
     // The changing count makes the page read the layout as often as it ever does.
     owned_partitions: TOPICS * PARTITIONS_EACH / NODES + (i % 2 ? round : -round), outbound_moves: 0,
+    ...(replicated && {zone: text('east'), followed_partitions: 2000, out_of_sync_partitions: 1000}),
     draining: i === 1, drain: {reasons: [{rule: text('owns_partitions'), detail: text('it owns partitions')}]},
   }));
+  const place = (i, moving) => {
+    const own = {owner: node(i), disk: '0123456789abcdef', used: true};
+    if (!replicated) return {...own, target: moving ? node(i + 1) : ''};
+    const replicas = range(3, r => ({node: node(i + r)}));
+    return {...own, replicas, in_sync: [node(i), node(i + 1)], ...(moving && {goal: replicas.slice(1), adding: [node(i + 2)]})};
+  };
   const silent = [{node: node(2), error: text('timeout')}];
   return {
     '/v1/whoami': () => ({security: false, admin: true, contract: 2, time_ms: Date.now()}),
@@ -44,9 +54,7 @@ function responses(suffix, round) {
       members,
       topics: range(TOPICS, t => ({
         name: topic(t),
-        partitions: range(PARTITIONS_EACH, p => ({
-          owner: node(t + p), disk: '0123456789abcdef', target: t < MOVES && p === 0 ? node(t + 1) : '', used: true,
-        })),
+        partitions: range(PARTITIONS_EACH, p => place(t + p, t < MOVES && p === 0)),
       })),
     }),
     '/v1/cluster/disks': () => ({
@@ -86,10 +94,11 @@ function pageOf(body, query) {
 
 /**
  * Starts the mock. While its `failWith` is an HTTP status, every call of the API gets that. Its
- * `bodies` replace the responses of some paths. A body with an `error` is sent with a 503.
+ * `bodies` replace the responses of some paths. A body with an `error` is sent with a 503. Its
+ * `replicated` gives the partitions replicas.
  */
 async function startMock(realNode, suffix) {
-  const mock = {failWith: 0, bodies: {}, requests: new Map()};
+  const mock = {suffix, replicated: false, failWith: 0, bodies: {}, requests: new Map()};
   let round = 0;
   const server = http.createServer((request, response) => {
     const url = new URL(request.url, realNode.origin);
@@ -105,7 +114,7 @@ async function startMock(realNode, suffix) {
       response.writeHead(body.error ? 503 : 200).end(JSON.stringify(body));
     } else {
       if (url.pathname === '/v1/cluster/members') round++;
-      response.end(JSON.stringify(pageOf(responses(suffix, round)[url.pathname](), url.searchParams)));
+      response.end(JSON.stringify(pageOf(responses(mock, round)[url.pathname](), url.searchParams)));
     }
   });
   await new Promise(resolve => server.listen(0, '127.0.0.1', resolve));
@@ -157,4 +166,46 @@ function smallCluster() {
   };
 }
 
-module.exports = {smallCluster, startMock};
+/**
+ * Returns `bodies` for the same cluster with zones and replicas. orders/0 moves a replica from n1 to n3, orders/1 only
+ * changes its owner, orders/2 has a follower that is behind and one that is dead, and orders/3 moves between two disks.
+ */
+function replicatedCluster() {
+  const bodies = smallCluster();
+  const {members} = bodies['/v1/cluster/members'];
+  const report = {...bodies['/v1/cluster/moves'].moves[1].report, phase: 'copying'};
+  [[1, 0], [2, 0], [3, 2], [1, 1]].forEach(([followed, behind], i) => Object.assign(members[i], {
+    zone: ['east', 'west', 'north'][i], followed_partitions: followed, out_of_sync_partitions: behind,
+  }));
+  const on = (...nodes) => nodes.map(node => ({node, disk: 'd'}));
+  const place = (nodes, more) => ({owner: nodes[0], used: true, replicas: on(...nodes), in_sync: nodes, ...more});
+  bodies['/v1/cluster/layout'].topics = [{name: 'orders', partitions: [
+    place(['n2', 'n1', 'n3'], {in_sync: ['n2', 'n1'], goal: on('n2', 'n3'), adding: ['n3']}),
+    place(['n1', 'n2'], {goal: on('n2', 'n1')}),
+    place(['n1', 'n3', 'n4'], {in_sync: ['n1']}),
+    place(['n3', 'n2'], {goal: [...on('n3'), {node: 'n2', disk: 'e'}]}),
+  ]}];
+  const move = (partition, from, to, nodes, more) => ({
+    id: partition, topic: 'orders', partition, from, to, from_disk: 'd', to_disk: 'd', reason: 'operator', owner: nodes[0],
+    replica_nodes: nodes, in_sync_nodes: nodes, adding_nodes: [], removing_nodes: [], to_replicas: nodes, ...more,
+  });
+  bodies['/v1/cluster/moves'] = {
+    moves: [
+      move(0, 'n1', 'n3', ['n2', 'n1', 'n3'], {
+        in_sync_nodes: ['n2', 'n1'], adding_nodes: ['n3'], removing_nodes: ['n1'], to_replicas: ['n2', 'n3'],
+        report: {...report, write_bytes_per_second: 2048, budget_bytes_per_second: 1024},
+      }),
+      move(1, 'n1', 'n2', ['n1', 'n2'], {
+        to_replicas: ['n2', 'n1'], report: {...report, phase: 'caught_up', bytes_done: 0, bytes_total: 0},
+      }),
+      move(3, 'n2', 'n2', ['n3', 'n2'], {to_disk: 'e', paused_by: ['move'], report: {...report, phase: 'paused'}}),
+    ],
+    history: [{
+      id: 9, topic: 'orders', partition: 2, from: 'n1', to: 'n4', reason: 'replication_factor', outcome: 'moved',
+      from_replicas: ['n1'], to_replicas: ['n1', 'n3', 'n4'],
+    }],
+  };
+  return bodies;
+}
+
+module.exports = {replicatedCluster, smallCluster, startMock};

@@ -7,7 +7,7 @@ const fs = require('fs');
 const path = require('path');
 const {Browser, Key} = require('./browser.js');
 const {Cluster, PASSWORD, call, ready, startNode} = require('./cluster.js');
-const {smallCluster, startMock} = require('./mock.js');
+const {replicatedCluster, smallCluster, startMock} = require('./mock.js');
 const {kill, scratch, until} = require('./processes.js');
 
 const [binary, screenshots] = process.argv.slice(2);
@@ -80,6 +80,8 @@ step('it shows the members, and stores no password', async () => {
   await browser.signIn('admin', PASSWORD);
   await browser.shows('#summary', '3 of 3 alive');
   await browser.shows(row('members', 'n1'), /n1 alive (leader|voter) \d+\.\d+\.\d+.* 127\.0\.0\.1:\d+ \d+ .* free/);
+  await browser.shows('#partitions', 'moving out');
+  assert.doesNotMatch(await browser.text('#members thead, #partitions'), /Zone|Follows|sync|catching up/);
   assert.deepEqual(await browser.run(() => [document.cookie, window.localStorage.length, window.sessionStorage.length]), ['', 0, 0]);
 });
 
@@ -271,6 +273,33 @@ step('when its own node dies, the page keeps the old data and says so', async ()
   await browser.open('about:blank');
 }, /net::ERR_/);
 
+step('the page follows a move of replicas between zones, from its start to its end', async () => {
+  const zoned = new Cluster(binary, {}, id => `zoned-${id}`, id => ({NARAD_CLUSTER_ZONE: `zone-${id}`}));
+  await zoned.start('n1', 'n2', 'n3', 'n4');
+  await until('the feature level of replicas', () => zoned.call('POST', '/v1/topics', {name: 't', partitions: 3, replication_factor: 3}));
+  await zoned.fill('t', 2400, 8000);  // far more than the first chunk, which the throttle lets through
+  await zoned.call('PUT', '/v1/cluster/throttle', {max_bytes_per_second: 2048});
+  const [{partitions: [{replicas}]}] = (await zoned.call('GET', '/v1/cluster/layout')).topics;
+  const [owner, kept, removed] = replicas.map(replica => replica.node);
+  const added = [...zoned.nodes.keys()].find(id => ![owner, kept, removed].includes(id));
+  const {id} = await until('the move to start', () =>
+    zoned.call('POST', '/v1/cluster/moves', {topic: 't', partition: 0, replicas: [owner, kept, added]}));
+  await browser.open(zoned.first.page);
+  await browser.signIn('admin', PASSWORD);
+  await browser.shows(row('members', added), new RegExp(`alive zone-${added} .* \\d \\d 1 1 in`));
+  const route = `${owner}, ${kept}, ${removed} → ${owner}, ${kept}, ${added}`;
+  await browser.shows(row('moves', id), new RegExp(`${route} operator copying \\d+% .* ${added} \\(catching up, being added\\)`));
+  await until('the move on the map', () => browser.count(`[data-node=${removed}] .followers .leaving`));
+  assert.equal(await browser.count(`[data-node=${added}] .followers .arriving`), 1);
+  await browser.shows(`[data-node=${added}]`, `Zone zone-${added}`);
+  await save('replica-move');
+  await zoned.call('DELETE', '/v1/cluster/throttle');
+  await browser.shows(row('history', id), `${route} moved`);
+  await until('the marks to go', async () => await browser.count('.node .arriving, .node .leaving') === 0);
+  await browser.open('about:blank');
+  for (const node of zoned.nodes.keys()) zoned.kill(node);
+});
+
 // ---- single nodes with other settings
 
 step('over TLS and with security off, it needs no login and can act', async () => {
@@ -317,7 +346,9 @@ step('a user who is deleted returns to the login form', async () => {
 
 step('markup and control characters in every name and message are shown as text', async () => {
   const mock = await startMock(alone, `${MARKUP}\u202e\u001b`);
+  mock.replicated = true;
   await browser.open(mock.page);
+  await browser.shows('#partitions', `Zone east${MARKUP}`);
   for (const section of ['members', 'partitions', 'moves', 'drains', 'topics', 'history', 'quarantine']) {
     await browser.shows(`#${section}`, `${MARKUP}\\u202e\\u001b`);
   }
@@ -399,14 +430,67 @@ step('a member that stops responding counts as down in the tiles, the quarantine
   await browser.open('about:blank');
 }, / 502 /);
 
+let replicated;
+
+step('members show their zone, and how many replicas they follow and lack', async () => {
+  replicated = await startMock(alone, '');
+  replicated.bodies = replicatedCluster();
+  await browser.open(replicated.page);
+  await browser.shows(row('members', 'n3'), /alive north .* 1 3 2 1 in/);
+  await browser.shows(row('members', 'n4'), /dead – .* 2 1 1 –/);
+  replicated.bodies['/v1/cluster/members'].members[1].draining = true;
+  await browser.shows('#drains', 'Decommission of n2 draining 3 partitions left');
+  await browser.shows(row('members', 'n2'), /draining west .* 1 2 0 –/);  // a hand-over brings no replica
+});
+
+step('the map tells followers apart that are behind, added, removed or changing disks', async () => {
+  await browser.shows('[data-node=n3]', /Zone north .*Follows 2/);
+  const marks = () => browser.run(() => Array.from(document.querySelectorAll('.followers'), block =>
+    Array.from(block.querySelectorAll('.behind, .leaving, .arriving'), mark => mark.getAttribute('class')).join()));
+  assert.deepEqual(await marks(), ['leaving', 'leaving', 'behind,arriving', 'behind']);
+  await browser.tabTo('[data-node=n2] .followers');
+  await browser.shows('#selected-partition', 'orders/1 on n1 (owner), n2 (in sync), to be owned by n2');
+  await browser.press(Key.right);
+  await browser.shows('#selected-partition', 'orders/3 on n3 (owner), n2 (in sync, changing disks)');
+  await browser.tabTo('[data-node=n3] .followers');
+  await browser.shows('#selected-partition', 'orders/0 on n2 (owner), n1 (in sync, being removed), n3 (catching up, being added)');
+  await browser.press(Key.right);
+  await browser.shows('#selected-partition', 'orders/2 on n1 (owner), n3 (catching up), n4 (out of sync)');
+  await save('replicas');
+  for (const width of [360, 900]) {
+    await browser.emulate({width, height: 740});
+    await assertNoSidewaysScrolling();
+  }
+  await browser.emulate(WIDE);
+});
+
+step('moves of replicas show all replicas, in the list, the dialogs and the history', async () => {
+  await browser.shows(row('moves', 0), /n2, n1 → n2, n3 operator copying 11% .* Replicas: n2 \(owner\), n1 \(in sync, being removed\)/);
+  await browser.shows(row('moves', 0), 'Raise the limit so that the copy can catch up.');
+  await browser.shows(row('moves', 1), 'n1, n2 → n2, n1 operator caught up nothing to copy');
+  await browser.shows(row('moves', 3), 'n2: d → e operator paused');
+  await browser.shows(row('history', 9), 'n1 → n1, n3, n4 moved');
+  for (const [button, text] of [
+    ['[aria-label="Pause orders/0"]', 'n2 goes on serving'],
+    ['[aria-label="Abort orders/0"]', 'The replicas stay on n2, n1. What was copied to n3 is given up, unless'],
+    ['#moves .tools button:last-child', 'Moves that replace a lost replica continue.'],
+  ]) {
+    await browser.click(button);
+    await browser.shows('dialog[open]', text);
+    await confirm('Cancel');
+  }
+});
+
 let large;
 
-step('10,000 partitions need few elements, and can be searched', async () => {
+step('10,000 partitions with three replicas need few elements, and can be searched', async () => {
   large = await startMock(alone, '');
+  large.replicated = true;
   await browser.open(large.page);
   await browser.shows('#summary', /10,000 .* not counted/);
   await browser.shows('#moves', /target_dead .* frozen 1\.5 s.* No data has arrived for 45 s.* Will not converge/);
   await browser.shows('[data-node=n9] .owned', '1,000');
+  await browser.shows('[data-node=n9] .follows', '2,000');
   await browser.shows('#topics', '1–15 of 2,000');
   await save('large');
   assert.ok(await browser.count('*') < 4000, 'the number of elements must not grow with the partitions');
