@@ -89,7 +89,8 @@ Task<void> Balancer::wait_for_work(std::uint64_t term) {
     const bool changed =
         view->versions.members != seen_members_ || view->versions.plans != seen_plans_;
     if (more_at_once_ || changed || any_move_ended()) co_return;
-    // A plan that has changed a replication factor is about to name the replicas.
+    // A plan that has changed a replication factor is about to name the replicas. The delay only
+    // saves work: if a pass comes first, the plan redirects its moves.
     if (replicated_topic_changed()) co_return co_await sleep_for(env_, 3 * options_.pause);
     (void)co_await consensus_.changed().wait_for(std::min(next.left(env_), options_.retry));
   }

@@ -163,7 +163,7 @@ TEST_F(ReplicaMoves, Factor_RisesFromOneAndFallsBackToOne) {
   expect_settled();
 }
 
-TEST_F(ReplicaMoves, TwoCopiesMeetTheSameDamage_BothGetTheRepairedFrame) {
+TEST_F(ReplicaMoves, FactorRisesWhileTheOwnerIsDamaged_EveryCopyIsIntact) {
   create({"n2", "n3"});
   const std::string first = segments_in(machine(2), "/topics/t/").front();
   const Bytes intact = machine(2).disk().seen_bytes(first).value();

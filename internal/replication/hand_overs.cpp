@@ -27,7 +27,7 @@ Task<void> HandOvers::run() {
     const metastore::Versions versions = context_.metastore.view()->versions;
     co_await carry_out(take_due(), "another replica is preferred");
     co_await advance_moves();
-    while (waiting_.empty() && !any_move_ && context_.metastore.view()->versions == versions &&
+    while (waiting_.empty() && !step_due_ && context_.metastore.view()->versions == versions &&
            !context_.metastore.view()->moves_paused) {
       co_await context_.changed.wait();
     }
@@ -55,6 +55,8 @@ Task<void> HandOvers::advance_moves() {
       orders.push_back(order);
     }
   });
+  // Whether a move has a step to take depends only on the metadata. A step may fail, though.
+  step_due_ = !orders.empty() || !to_open.empty();
   if (!stopping_) co_await carry_out(std::move(orders), "their replicas move");
   for (const Order& order : to_open) {
     // After a failure, the next look tries again.

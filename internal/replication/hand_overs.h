@@ -40,6 +40,7 @@ class HandOvers {
   Context& context_;
   std::map<TopicPartition, Waiting> waiting_;
   bool any_move_ = false;  // among the partitions that this node owns
+  bool step_due_ = false;  // of such a move, at the last look
   bool stopping_ = false;
 };
 

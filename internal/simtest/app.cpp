@@ -117,15 +117,15 @@ Task<void> App::main() {
   } else if (world_.replicas_) {
     if (index_ == 0) clients_.spawn("replication operator", replication_operator());
     if (index_ < 2 && world_.plan_.option("replica_moves", 0) != 0)
-      clients_.spawn("replica mover", replica_mover());
+      clients_.spawn("replica mover", operate(replica_mover()));
   } else if (index_ < 2) {
-    clients_.spawn("administrator", administrator());
+    clients_.spawn("administrator", operate(administrator()));
   }
-  if (world_.plan_.scenario == kDisksScenario) clients_.spawn("disk operator", disk_operator());
+  if (world_.plan_.scenario == kDisksScenario) clients_.spawn("disk operator", operate(disk_operator()));
   if (index_ < 3 && world_.plan_.option("plan_slots", 0) != 0)
-    clients_.spawn("plans", plan_operator());
+    clients_.spawn("plans", operate(plan_operator()));
   const bool moves = world_.knobs_.moves && world_.plan_.option("mover", 1) != 0;
-  if (index_ < 2 && moves) clients_.spawn("mover", mover());
+  if (index_ < 2 && moves) clients_.spawn("mover", operate(mover()));
 }
 
 // A node that calls itself caught up has applied all that anybody had when it started, and when it
@@ -439,6 +439,12 @@ Task<void> App::make_topic(const char* name, std::uint32_t partitions,
     (void)co_await broker.create_topic(std::move(spec));
     co_await sleep_for(env_, 100ms);
   }
+}
+
+Task<void> App::operate(Task<void> work) {
+  ++operators_;
+  co_await std::move(work);
+  --operators_;
 }
 
 Task<void> App::administrator() {

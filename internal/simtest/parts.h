@@ -474,6 +474,7 @@ class App {
   bool ready() { return ready_ && !stopping_ && node_.broker().readiness().ready; }
   bool stopping() const { return stopping_; }
   bool produces() const { return producers_ > 0; }
+  bool operates() const { return operators_ > 0; }
   bool stopped() const { return stopped_; }
   void stop_cleanly();
   std::string describe();
@@ -512,6 +513,7 @@ class App {
   Task<void> watch_catching_up(RaftIndex owed);
   Task<void> producer(std::uint32_t index);
   Task<void> consumer(std::uint32_t index);
+  Task<void> operate(Task<void> work);
   Task<void> administrator();
   Task<void> mover();
   Task<void> plan_operator();
@@ -578,6 +580,7 @@ class App {
   bool stopping_ = false;
   bool stopped_ = false;
   int producers_ = 0;  // still running
+  int operators_ = 0;  // likewise
   TaskGroup clients_;  // they use the broker, which a clean stop destroys
   TaskGroup tasks_;
 };

@@ -129,11 +129,12 @@ Task<void> App::cancel_plan(RaftIndex plan) {
 
 // ---- the end
 
-// Returns false if a plan is still running after kPlansMax.
+// Returns false if a plan is still running after kPlansMax. An operator's last request can take
+// effect seconds after the faults have ended, so this waits for the operators too.
 bool World::await_plans() {
   const auto over = [&] {
     look();
-    return each_node([](App&) { return true; }) && running_plans(*ownership_.newest()).empty();
+    return each_node([](App& app) { return !app.operates(); }) && running_plans(*ownership_.newest()).empty();
   };
   return sim_.run_until(every(1s, over), kPlansMax);
 }
