@@ -3,6 +3,7 @@
 // Create one for each kind of traffic, and use it on a single loop.
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "pkg/async/timeout.h"
@@ -27,6 +28,13 @@ struct ClientRequest {
   // Whether the request is safe to send twice. If so, and a pooled connection fails before the
   // first byte of the response, the request is retried once on a new connection.
   bool repeatable = false;
+  // The value of the Host header, for a caller that signs it. If empty, it is "host:port".
+  std::string host;
+  // If set, this is sent in place of `body`, so that a large body is not copied for each attempt.
+  std::shared_ptr<const std::string> shared_body;
+  // If set, this replaces ClientOptions::body_bytes_max. The caller expects a body of about this
+  // size, so its memory is reserved at once and the body is not moved while it arrives.
+  std::optional<std::uint64_t> response_bytes_max;
 };
 
 struct ClientResponse {

@@ -103,6 +103,36 @@ TEST_F(ClientTest, PostWithoutBody_SaysLengthZero) {
   EXPECT_EQ(heads[0], "POST /x HTTP/1.1\r\nHost: node:80\r\nContent-Length: 0\r\n\r\n");
 }
 
+TEST_F(ClientTest, HostOfTheRequest_IsSentUnchanged) {
+  serve({{{kOk}, false}});
+  ClientRequest request;
+  request.host = "node";
+  ASSERT_TRUE(get(std::move(request)));
+  EXPECT_EQ(heads[0], "GET / HTTP/1.1\r\nHost: node\r\n\r\n");
+}
+
+TEST_F(ClientTest, SharedBody_IsSentInPlaceOfTheBody) {
+  // The scripted server reads the body as a second head.
+  serve({{{"", kOk}, false}});
+  ClientRequest request(Method::put, "/x");
+  request.shared_body = std::make_shared<const std::string>("abc\r\n\r\n");
+  ASSERT_TRUE(get(std::move(request)));
+  EXPECT_EQ(heads,
+            (std::vector<std::string>{
+                "PUT /x HTTP/1.1\r\nHost: node:80\r\nContent-Length: 7\r\n\r\n", "abc\r\n\r\n"}));
+}
+
+TEST_F(ClientTest, ResponseLimitOfTheRequest_ReplacesThatOfTheClient) {
+  serve({{{kOk, kOk}, false}});
+  ClientRequest request;
+  request.response_bytes_max = 2;
+  ASSERT_TRUE(get(request));
+  request.response_bytes_max = 1;
+  const auto refused = get(request);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code(), Errc::too_large);
+}
+
 TEST_F(ClientTest, AnswersOfEveryKind_AreRead) {
   const std::pair<const char*, const char*> cases[] = {
       {"HTTP/1.1 204 No Content\r\n\r\n", ""},

@@ -12,17 +12,23 @@ namespace {
 
 constexpr std::size_t kResponseChunkBufferMax = 64 * 1024;
 constexpr std::size_t kBodyStep = 64 * 1024;
+constexpr std::size_t kBodyStepMax = 1u << 20;  // bounds the time that one resize takes
 constexpr std::size_t kReservedMax = 8u << 20;
 
 bool sends_length(Method method) {
   return method == Method::post || method == Method::put || method == Method::patch;
 }
 
+std::string_view body_of(const ClientRequest& request) {
+  return request.shared_body ? *request.shared_body : request.body;
+}
+
 std::string head_of(const Endpoint& to, const ClientRequest& request) {
-  std::string head = cat(to_string(request.method), ' ', request.target,
-                         " HTTP/1.1\r\nHost: ", to_string(to), "\r\n");
-  if (!request.body.empty() || sends_length(request.method))
-    head += cat("Content-Length: ", request.body.size(), "\r\n");
+  std::string head =
+      cat(to_string(request.method), ' ', request.target,
+          " HTTP/1.1\r\nHost: ", request.host.empty() ? to_string(to) : request.host, "\r\n");
+  if (!body_of(request).empty() || sends_length(request.method))
+    head += cat("Content-Length: ", body_of(request).size(), "\r\n");
   for (std::size_t i = 0; i < request.headers.size(); ++i) {
     const auto [name, value] = request.headers.at(i);
     head += cat(name, ": ", value, "\r\n");
@@ -42,14 +48,16 @@ Error response_too_large(const Endpoint& to, std::uint64_t limit) {
                cat("the response from ", to_string(to), " is larger than ", limit, " bytes"));
 }
 
-Task<bool> read_sized_body(BufferedStream& wire, std::string& body, std::size_t bytes) {
+Task<bool> read_sized_body(BufferedStream& wire, std::string& body, std::size_t bytes,
+                           std::size_t reserved_max) {
   std::size_t filled = std::min(bytes, wire.buffer().data().size());
   body.assign(wire.buffer().data().substr(0, filled));
   wire.buffer().consume(filled);
   // Reserved memory costs nothing until it is written, and saves moving a large body as it grows.
-  body.reserve(std::min(bytes, kReservedMax));
+  body.reserve(std::min(bytes, reserved_max));
   while (filled < bytes) {
-    if (filled == body.size()) body.resize(std::min(bytes, std::max(kBodyStep, filled * 2)));
+    if (filled == body.size())
+      body.resize(std::min(bytes, std::max(kBodyStep, filled + std::min(filled, kBodyStepMax))));
     auto [ec, n] =
         co_await read_some(wire.stream(), asio::buffer(body.data() + filled, body.size() - filled));
     if (ec) co_return false;
@@ -93,9 +101,9 @@ Task<Reading> read_body_to_end(BufferedStream& wire, std::string& body, const En
 
 // Reads the final response into progress.response, skipping informational (1xx) responses.
 Task<Reading> read_response(BufferedStream& wire, const ClientOptions& options, const Endpoint& to,
-                            Method method, Exchange& progress) {
+                            const ClientRequest& request, Exchange& progress) {
   for (;;) {
-    ResponseParser parser(options.header_bytes_max, method == Method::head);
+    ResponseParser parser(options.header_bytes_max, request.method == Method::head);
     for (;;) {
       std::size_t used = 0;
       const auto step = parser.feed_head(wire.buffer().data(), used);
@@ -115,7 +123,7 @@ Task<Reading> read_response(BufferedStream& wire, const ClientOptions& options, 
     if (response.status / 100 == 1) continue;
     Reading reading = Reading::done;
     if (!parser.is_done()) {
-      const std::uint64_t limit = options.body_bytes_max;
+      const std::uint64_t limit = request.response_bytes_max.value_or(options.body_bytes_max);
       if (parser.chunked()) {
         reading = co_await read_chunked_body(wire, parser, to, limit, progress);
       } else if (parser.content_length()) {
@@ -125,7 +133,8 @@ Task<Reading> read_response(BufferedStream& wire, const ClientOptions& options, 
           co_return Reading::failed;
         }
         const bool whole =
-            co_await read_sized_body(wire, response.body, static_cast<std::size_t>(bytes));
+            co_await read_sized_body(wire, response.body, static_cast<std::size_t>(bytes),
+                                     request.response_bytes_max.value_or(kReservedMax));
         if (!whole) reading = Reading::lost;
       } else {
         reading = co_await read_body_to_end(wire, response.body, to, limit, progress);
@@ -151,7 +160,7 @@ Task<void> exchange_on(std::shared_ptr<BufferedStream> wire, ClientOptions optio
                        std::shared_ptr<Exchange> exchange) {
   Exchange& progress = *exchange;
   const std::string head = head_of(to, *request);
-  const ConstBuffers all = buffers_of(head, request->body);
+  const ConstBuffers all = buffers_of(head, body_of(*request));
   auto [write_error, written] = co_await write_some(wire->stream(), all);
   // A write that failed immediately sent nothing, but a cancelled write may have sent some bytes.
   progress.sent = progress.sent || !write_error || write_error == asio::error::operation_aborted;
@@ -159,15 +168,14 @@ Task<void> exchange_on(std::shared_ptr<BufferedStream> wire, ClientOptions optio
   if (!write_error && written < all.bytes()) {
     const std::size_t of_head = std::min(written, head.size());
     const std::string_view head_rest = std::string_view(head).substr(of_head);
-    const std::string_view body_rest = std::string_view(request->body).substr(written - of_head);
+    const std::string_view body_rest = body_of(*request).substr(written - of_head);
     write_error = co_await write_all(wire->stream(), buffers_of(head_rest, body_rest));
   }
   // A server that rejects a large body responds before it has read all of it, so read a response
   // even if the request was only partly written.
   progress.answered = false;
   Reading reading = Reading::lost;
-  if (progress.sent)
-    reading = co_await read_response(*wire, options, to, request->method, progress);
+  if (progress.sent) reading = co_await read_response(*wire, options, to, *request, progress);
   progress.reusable = reading == Reading::done_and_reusable && !write_error;
   if (reading != Reading::lost) co_return;
   const auto state = co_await asio::this_coro::cancellation_state;
