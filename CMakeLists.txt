@@ -80,7 +80,7 @@ endif()
 find_package(OpenSSL REQUIRED)
 # Always link RE2 statically. The shared library does not export the hooks that detect expensive matches.
 find_library(LIB_re2 libre2.a REQUIRED)
-foreach(lib sqlite3 z zstd xxhash re2 cares crypt)
+foreach(lib sqlite3 z zstd xxhash re2 cares crypt expat)
   find_library(LIB_${lib} ${lib} REQUIRED)
   add_library(ext_${lib} INTERFACE)
   target_link_libraries(ext_${lib} INTERFACE ${LIB_${lib}})
@@ -127,7 +127,7 @@ set(NARAD_CONTROL_PLANE
 # A directory comes after its dependencies.
 foreach(dir
     pkg/base pkg/json pkg/env pkg/async pkg/env/real pkg/sim pkg/sqlite pkg/seglog pkg/http pkg/jsonschema
-    pkg/raft pkg/raft/sim_test pkg/metrics pkg/client
+    pkg/raft pkg/raft/sim_test pkg/metrics pkg/client pkg/objstore pkg/objstore/sim
     internal/config internal/metrics internal/loadgen internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
     internal/wire internal/metastore/sim_test internal/peer internal/spread internal/plans internal/cluster internal/datadir
     internal/fanout/cursors internal/transfer internal/moves

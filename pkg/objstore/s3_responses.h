@@ -1,0 +1,62 @@
+#pragma once
+// Reads the responses of S3: listings, content ranges and errors. Pure.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pkg/objstore/credentials.h"
+#include "pkg/objstore/keys.h"
+
+namespace narad::objstore {
+
+// One response to ListObjectsV2.
+struct Listing {
+  std::vector<Object> objects;  // with whole, decoded keys
+  std::string next_token;       // empty if the listing is complete
+};
+
+// Returns invalid_argument unless the body is a whole listing whose keys begin with `prefix`, are
+// greater than `after`, and ascend.
+Result<Listing> parse_listing(std::string_view body, std::string_view prefix,
+                              std::string_view after);
+
+struct ContentRange {
+  std::uint64_t first;
+  std::uint64_t last;
+  std::uint64_t total;
+};
+
+// Parses "bytes 0-9/443". Returns nullopt unless first <= last < total.
+std::optional<ContentRange> parse_content_range(std::string_view value);
+
+// An error document. Its fields are empty if the body is something else.
+struct S3Error {
+  int status = 0;
+  std::string code;
+  std::string message;
+  std::string region;  // the bucket's, if the store names it
+};
+
+S3Error parse_s3_error(int status, std::string_view body);
+
+// Why a request has failed.
+struct Failure {
+  enum class Kind : std::uint8_t {
+    missing_object,
+    past_the_end,     // the range begins after the object's last byte
+    credentials,      // other credentials may succeed
+    transient,        // another attempt may succeed
+    lost_connection,  // likewise; the request was at least partly sent
+    permanent,
+  };
+  Kind kind;
+  std::string text;  // the cause, and what to do
+};
+
+// Explains an error. The text is printable, and has none of the `used` credentials even if the
+// store has repeated them.
+Failure explain(const S3Error& error, const Credentials& used);
+
+}  // namespace narad::objstore

@@ -1,0 +1,298 @@
+#include "pkg/objstore/s3_store.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "pkg/base/text.h"
+#include "pkg/objstore/credentials_source.h"
+#include "pkg/objstore/s3_request.h"
+#include "pkg/objstore/s3_responses.h"
+#include "pkg/objstore/xml.h"
+
+namespace narad::objstore {
+namespace {
+
+constexpr int kAttemptsMax = 4;
+constexpr Nanos kFirstBackoff = std::chrono::milliseconds(100);
+constexpr int kEmptyPagesMax = 1000;
+constexpr std::size_t kIdleConnectionsMax = 32;
+
+// What a successful call has returned.
+struct Answer {
+  std::string bytes = {};          // of a ranged GET, which ends early if the object does
+  std::uint64_t object_bytes = 0;  // of a ranged GET or a HEAD
+  Listing listing = {};
+};
+using Outcome = std::variant<Answer, Failure>;
+
+Failure invalid_response(std::string_view why) {
+  return {Failure::Kind::transient,
+          cat("the store sent an invalid response (", why,
+              "); if this persists, check the endpoint and any proxy before it")};
+}
+
+std::string_view query_value(const S3Call& call, std::string_view name) {
+  for (const auto& pair : call.query) {
+    if (pair.first == name) return pair.second;
+  }
+  return {};
+}
+
+Outcome read_range_response(ByteRange wanted, http::ClientResponse& response) {
+  if (response.status != 206) return invalid_response("it ignores the range");
+  const auto range = parse_content_range(response.headers.get("Content-Range").value_or(""));
+  if (!range || range->first != wanted.at ||
+      range->last != std::min(wanted.at + wanted.bytes, range->total) - 1) {
+    return invalid_response("it has another range than was requested");
+  }
+  if (response.body.size() != range->last - range->first + 1)
+    return invalid_response("its length differs from its range");
+  return Answer{std::move(response.body), range->total};
+}
+
+// Reads a response whose status is 2xx.
+Outcome read_success(const S3Call& call, http::ClientResponse& response) {
+  if (call.range) return read_range_response(*call.range, response);
+  if (call.method == http::Method::head) {
+    const auto bytes =
+        parse_number<std::uint64_t>(response.headers.get("Content-Length").value_or(""));
+    if (!bytes) return invalid_response("it has no Content-Length");
+    return Answer{{}, *bytes};
+  }
+  if (call.method == http::Method::get) {
+    auto listing =
+        parse_listing(response.body, query_value(call, "prefix"), query_value(call, "start-after"));
+    if (!listing) return invalid_response(listing.error().text());
+    return Answer{{}, 0, std::move(listing.value())};
+  }
+  if (!response.body.empty()) return invalid_response("it has an unexpected body");
+  return Answer{};
+}
+
+Outcome read_outcome(const S3Call& call, http::ClientResponse& response, const Credentials& used) {
+  std::optional<Outcome> invalid;
+  if (response.status / 100 == 2) {
+    Outcome outcome = read_success(call, response);
+    // The body of a 206 is content, even if it looks like an error. A 200 may carry a real one.
+    if (std::holds_alternative<Answer>(outcome) || response.status == 206) return outcome;
+    invalid = std::move(outcome);
+  }
+  S3Error error = parse_s3_error(response.status, response.body);
+  if (invalid && error.code.empty()) return std::move(*invalid);
+  if (error.region.empty()) error.region = response.headers.get("x-amz-bucket-region").value_or("");
+  return explain(error, used);
+}
+
+// Explains an error of http::Client that came before the deadline.
+Failure explain_transport(const Error& error, bool tls) {
+  if (error.code() == Errc::too_large || error.code() == Errc::data_loss)
+    return invalid_response(error.text());
+  if (error.text().starts_with("cannot connect")) {
+    return {Failure::Kind::transient, cat("the store is unreachable (", error.text(),
+                                          "); check the endpoint and the network")};
+  }
+  // The handshake is part of the first write, so its failure means that nothing was sent.
+  if (tls && error.code() == Errc::unavailable) {
+    return {Failure::Kind::transient,
+            cat("the TLS handshake failed (", error.text(),
+                "); check the CA, the endpoint's host name, and that its port uses TLS")};
+  }
+  return {Failure::Kind::lost_connection,
+          cat("the connection was lost (", error.text(),
+              "); check the store's health, the network and the endpoint's scheme")};
+}
+
+bool is_worth_retrying(const Failure& failure) {
+  return failure.kind == Failure::Kind::transient || failure.kind == Failure::Kind::lost_connection;
+}
+
+Nanos attempt_limit(const S3Call& call) {
+  if (call.content) return time_allowed(call.content->bytes->size());
+  return time_allowed(call.range ? call.range->bytes : 0);
+}
+
+S3Call first_byte_of(std::string key) { return {.key = std::move(key), .range = ByteRange{0, 1}}; }
+
+http::ClientOptions pool_options() {
+  http::ClientOptions options;
+  options.idle_max = kIdleConnectionsMax;
+  options.idle_timeout = std::chrono::seconds(15);
+  options.body_bytes_max = kXmlBytesMax;
+  return options;
+}
+
+class S3Store final : public Store {
+ public:
+  S3Store(Env& env, S3Target target, const Settings& settings)
+      : env_(env),
+        target_(std::move(target)),
+        credentials_(env, settings),
+        client_(env, pool_options()) {}
+
+  Task<Result<void>> put(std::string key, Content content) override;
+  Task<Result<std::string>> get(std::string key, ByteRange range) override;
+  Task<Result<std::uint64_t>> size_of(std::string key) override;
+  Task<Result<void>> remove(std::string key) override;
+  Task<Result<Page>> list(std::string prefix, std::string after) override;
+  std::string name() const override { return url_of(""); }
+
+ private:
+  Task<Outcome> attempt(const S3Call& call, const Credentials& credentials);
+  Task<Outcome> perform(const S3Call& call);
+
+  std::string url_of(std::string_view key) const {
+    return cat("s3://", target_.bucket, '/', target_.prefix, key);
+  }
+  Error failed(std::string_view verb, std::string_view key, std::string_view why,
+               Errc code = Errc::unavailable) const {
+    return {code, cat("cannot ", verb, ' ', url_of(key), " at ", target_.authority, ": ", why)};
+  }
+  Error read_failed(std::string_view key, const Failure& failure) const {
+    const bool missing = failure.kind == Failure::Kind::missing_object;
+    return failed("read", key, failure.text, missing ? Errc::not_found : Errc::unavailable);
+  }
+
+  Env& env_;
+  const S3Target target_;
+  CredentialsSource credentials_;
+  http::Client client_;
+};
+
+Task<Outcome> S3Store::attempt(const S3Call& call, const Credentials& credentials) {
+  http::ClientRequest request =
+      signed_request(call, target_, credentials, env_.clock.wall_millis());
+  if (call.range)
+    request.response_bytes_max = std::max<std::uint64_t>(call.range->bytes, kXmlBytesMax);
+  const Nanos limit = attempt_limit(call);
+  const Deadline deadline = Deadline::after(env_, limit);
+  Endpoint to{target_.host, target_.port};
+  auto response = co_await client_.request(std::move(to), std::move(request), deadline);
+  if (response) co_return read_outcome(call, response.value(), credentials);
+  if (!deadline.passed(env_)) co_return explain_transport(response.error(), target_.tls);
+  co_return Failure{Failure::Kind::transient,
+                    cat("timeout: the store did not respond within ", format_duration(limit),
+                        "; check its health, the endpoint and the network")};
+}
+
+Task<Outcome> S3Store::perform(const S3Call& call) {
+  // No attempt starts after this, so a store that never responds gets two attempts.
+  const Deadline last_start = Deadline::after(env_, attempt_limit(call) * 3 / 2);
+  for (int attempts = 1;; ++attempts) {
+    const auto credentials = co_await credentials_.current();
+    if (!credentials) co_return Failure{Failure::Kind::permanent, credentials.error().text()};
+    Outcome outcome = co_await attempt(call, credentials.value());
+    auto* failure = std::get_if<Failure>(&outcome);
+    if (failure == nullptr) co_return outcome;
+    bool again = is_worth_retrying(*failure);
+    if (failure->kind == Failure::Kind::credentials) {
+      credentials_.invalidate();
+      const auto renewed = co_await credentials_.current();
+      again = renewed && renewed.value() != credentials.value();
+      if (credentials_.problem()) failure->text += cat("; ", credentials_.problem()->text());
+    }
+    if (!again || attempts == kAttemptsMax || last_start.passed(env_)) co_return outcome;
+    const Nanos backoff = kFirstBackoff * (1 << (attempts - 1));
+    const std::uint64_t jitter = env_.random.next() % static_cast<std::uint64_t>(backoff.count());
+    co_await sleep_for(env_, backoff / 2 + Nanos(jitter));
+  }
+}
+
+Task<Result<void>> S3Store::put(std::string key, Content content) {
+  NARAD_CO_TRY(check_key(key));
+  const S3Call call{.method = http::Method::put, .key = key, .content = std::move(content)};
+  const Outcome outcome = co_await perform(call);
+  const auto* failure = std::get_if<Failure>(&outcome);
+  if (failure == nullptr) co_return ok();
+  std::string why = failure->text;
+  if (failure->kind == Failure::Kind::lost_connection) {
+    // A store that refuses a large body may reset the connection, which destroys its response. A
+    // small request can reveal the reason.
+    const S3Call read = first_byte_of(key);
+    const Outcome other = co_await perform(read);
+    const auto* refusal = std::get_if<Failure>(&other);
+    if (refusal != nullptr && (refusal->kind == Failure::Kind::credentials ||
+                               refusal->kind == Failure::Kind::permanent)) {
+      why = cat("the connection was lost, and a read fails because ", refusal->text);
+    }
+  }
+  co_return failed("write", key, why);
+}
+
+Task<Result<std::string>> S3Store::get(std::string key, ByteRange range) {
+  NARAD_CO_TRY(check_key(key));
+  NARAD_CO_TRY(check_range(range));
+  const S3Call call{.key = key, .range = range};
+  Outcome outcome = co_await perform(call);
+  if (const auto* failure = std::get_if<Failure>(&outcome)) co_return read_failed(key, *failure);
+  Answer& answer = std::get<Answer>(outcome);
+  if (answer.bytes.size() != range.bytes) {
+    co_return failed("read", key,
+                     cat("the object ends before the requested range does, after ",
+                         answer.object_bytes, " bytes"));
+  }
+  co_return std::move(answer.bytes);
+}
+
+Task<Result<std::uint64_t>> S3Store::size_of(std::string key) {
+  NARAD_CO_TRY(check_key(key));
+  S3Call call{.method = http::Method::head, .key = key};
+  Outcome outcome = co_await perform(call);
+  if (const auto* refusal = std::get_if<Failure>(&outcome);
+      refusal && !is_worth_retrying(*refusal)) {
+    // The response to a HEAD has no body, so a missing bucket looks like a missing object.
+    call = first_byte_of(key);
+    outcome = co_await perform(call);
+  }
+  const auto* failure = std::get_if<Failure>(&outcome);
+  if (failure == nullptr) co_return std::get<Answer>(outcome).object_bytes;
+  if (failure->kind == Failure::Kind::past_the_end) co_return std::uint64_t{0};
+  co_return read_failed(key, *failure);
+}
+
+Task<Result<void>> S3Store::remove(std::string key) {
+  NARAD_CO_TRY(check_key(key));
+  // Proof: the caller of remove() has it.
+  const S3Call call{.method = http::Method::delete_, .key = key};
+  const Outcome outcome = co_await perform(call);
+  const auto* failure = std::get_if<Failure>(&outcome);
+  if (failure == nullptr || failure->kind == Failure::Kind::missing_object) co_return ok();
+  co_return failed("remove", key, failure->text);
+}
+
+Task<Result<Page>> S3Store::list(std::string prefix, std::string after) {
+  NARAD_CO_TRY(check_prefix(prefix));
+  // Some stores refuse a start outside the prefix.
+  if (after > prefix && !after.starts_with(prefix)) co_return Page{{}, false};
+  sigv4::Pairs query = {{"list-type", "2"},
+                        {"encoding-type", "url"},
+                        {"max-keys", cat(kPageObjectsMax)},
+                        {"prefix", target_.prefix + prefix}};
+  if (after > prefix) query.emplace_back("start-after", target_.prefix + after);
+  S3Call call{.query = query};
+  for (int pages = 0; pages < kEmptyPagesMax; ++pages) {
+    const Outcome outcome = co_await perform(call);
+    if (const auto* failure = std::get_if<Failure>(&outcome))
+      co_return failed("list", prefix, failure->text);
+    const Listing& listing = std::get<Answer>(outcome).listing;
+    Page page{{}, !listing.next_token.empty()};
+    for (const Object& object : listing.objects) {
+      std::string key = object.key.substr(target_.prefix.size());
+      if (is_key(key)) page.objects.push_back({std::move(key), object.bytes});
+    }
+    if (!page.more || !page.objects.empty()) co_return page;
+    call.query = query;
+    call.query.emplace_back("continuation-token", listing.next_token);
+  }
+  co_return failed(
+      "list", prefix,
+      cat("the store sent ", kEmptyPagesMax,
+          " empty pages in a row; if the bucket has versioning, remove its delete markers"));
+}
+
+}  // namespace
+
+std::unique_ptr<Store> make_s3_store(Env& env, S3Target target, const Settings& settings) {
+  return std::make_unique<S3Store>(env, std::move(target), settings);
+}
+
+}  // namespace narad::objstore

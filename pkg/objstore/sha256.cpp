@@ -1,0 +1,57 @@
+#include "pkg/objstore/sha256.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+
+#include "pkg/base/assert.h"
+#include "pkg/base/text.h"
+#include "pkg/http/ascii.h"
+
+namespace narad::objstore {
+namespace {
+
+const EVP_MD* sha256_algorithm() {
+  static const EVP_MD* const kAlgorithm = [] {
+    // The host's OpenSSL configuration may name modules that a static binary cannot load.
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
+    return EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  }();
+  return kAlgorithm;
+}
+
+}  // namespace
+
+Sha256 sha256(ByteView bytes) {
+  Sha256 digest;
+  const int done =
+      EVP_Digest(bytes.data(), bytes.size(), digest.data(), nullptr, sha256_algorithm(), nullptr);
+  NARAD_ASSERT(done == 1, "out of memory for SHA-256");
+  return digest;
+}
+
+Sha256 hmac_sha256(ByteView key, std::string_view message) {
+  Sha256 digest;
+  const unsigned char* done = HMAC(sha256_algorithm(), key.data(), static_cast<int>(key.size()),
+                                   reinterpret_cast<const unsigned char*>(message.data()),
+                                   message.size(), digest.data(), nullptr);
+  NARAD_ASSERT(done != nullptr, "out of memory for an HMAC");
+  return digest;
+}
+
+std::string to_hex(const Sha256& digest) { return narad::to_hex(std::as_bytes(std::span(digest))); }
+
+std::optional<Sha256> parse_sha256(std::string_view hex) {
+  Sha256 digest;
+  if (hex.size() != 2 * digest.size() ||
+      hex.find_first_not_of("0123456789abcdef") != std::string_view::npos) {
+    return std::nullopt;
+  }
+  for (std::size_t i = 0; i < digest.size(); ++i) {
+    digest[i] = static_cast<std::uint8_t>(http::hex_digit(hex[2 * i]) * 16 +
+                                          http::hex_digit(hex[2 * i + 1]));
+  }
+  return digest;
+}
+
+}  // namespace narad::objstore

@@ -1,0 +1,24 @@
+#pragma once
+// SHA-256 digests and their HMAC, computed by OpenSSL. Pure and thread-safe.
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "pkg/base/bytes.h"
+
+namespace narad::objstore {
+
+using Sha256 = std::array<std::uint8_t, 32>;
+
+// Hash large inputs in a blocking job.
+Sha256 sha256(ByteView bytes);
+Sha256 hmac_sha256(ByteView key, std::string_view message);
+
+// Returns 64 lower-case hex digits.
+std::string to_hex(const Sha256& digest);
+// Parses exactly 64 lower-case hex digits, so that a digest has only one spelling.
+std::optional<Sha256> parse_sha256(std::string_view hex);
+
+}  // namespace narad::objstore

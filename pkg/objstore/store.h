@@ -1,0 +1,51 @@
+#pragma once
+// Store is the interface of an object store. Keys (keys.h) are relative to the configured prefix or
+// directory. A store is used on a single loop, and must outlive its calls. Any number of calls may
+// run at once, and each may be cancelled.
+//
+// Every call has a deadline that grows with its size, and returns one of two errors:
+//   not_found    the store works, and does not have the object
+//   unavailable  anything else, including a missing bucket or root; the text names the cause
+//
+// A put or a remove that fails or is cancelled may still take effect, even later.
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "pkg/async/task.h"
+#include "pkg/objstore/keys.h"
+#include "pkg/objstore/sha256.h"
+
+namespace narad::objstore {
+
+struct Content {
+  std::shared_ptr<const std::string> bytes;  // not null
+  Sha256 sha256;                             // of `bytes`; the caller computes it off the loop
+};
+
+class Store {
+ public:
+  virtual ~Store() = default;
+
+  // Creates or replaces an object atomically. It is durable on success. REQUIRES: no object's key
+  // is a directory of another object's key.
+  virtual Task<Result<void>> put(std::string key, Content content) = 0;
+  // Returns exactly the bytes of `range`, or an error. It does not detect damaged content.
+  virtual Task<Result<std::string>> get(std::string key, ByteRange range) = 0;
+  virtual Task<Result<std::uint64_t>> size_of(std::string key) = 0;
+  // Succeeds also if the object is missing.
+  virtual Task<Result<void>> remove(std::string key) = 0;
+  // Returns the first objects, at any depth, whose keys begin with `prefix` and are greater than
+  // `after`. `prefix` is empty or ends with '/'. Names that are not valid keys are left out.
+  virtual Task<Result<Page>> list(std::string prefix, std::string after) = 0;
+  // Describes the store for messages. It contains no secret.
+  virtual std::string name() const = 0;
+};
+
+// Returns the time that a transfer may take: ten seconds, and two more for each MiB.
+inline Nanos time_allowed(std::uint64_t bytes) {
+  return std::chrono::seconds(10 + std::min<std::uint64_t>(bytes >> 19, 86'400));
+}
+
+}  // namespace narad::objstore
