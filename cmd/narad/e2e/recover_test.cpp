@@ -43,7 +43,13 @@ for n in 2 3; do kill -9 ${pid[n]}; wait ${pid[n]} || true; rm -r /tmp/narad-tou
 report() {
   set +e
   cat /tmp/narad-tour/n1/audit/offline.log
-  for p in 0 3; do curl -s "$NARAD_ADDR/v1/topics/orders/consume?partition=$p"; done
+  # The balancer may be moving a partition, which then delivers nothing for a moment.
+  for p in 0 3; do
+    for _ in {1..50}; do
+      curl -s "$NARAD_ADDR/v1/topics/orders/consume?partition=$p&wait=1s" | grep "kept on" && break
+      sleep 0.1
+    done
+  done
   kill -9 $(jobs -p) 2>/dev/null || true
 }
 trap report EXIT
