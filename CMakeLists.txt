@@ -133,7 +133,7 @@ foreach(dir
     internal/fanout/cursors internal/transfer internal/moves
     internal/dispatch internal/security internal/ui internal/broker/interface internal/api
     internal/storage internal/replication internal/replication/repair internal/replication/mirror
-    internal/broker internal/moves/host
+    internal/tiering/format internal/tiering internal/broker internal/moves/host
     internal/fanout internal/deadletter internal/salvage internal/quarantine
     internal/backlog internal/restore internal/admin internal/monitor internal/node internal/nodetest
     internal/fsck internal/repair internal/recovery

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "internal/model/feature_level.h"
+#include "internal/wire/store_errors.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -25,6 +26,9 @@ constexpr Nanos kProbeInterval = 250ms;
 // How long a request is retried while a partition changes its owner.
 constexpr Nanos kOwnerRetryTimeout = 2s;
 constexpr Nanos kOwnerRetryInterval = 50ms;
+// The first and the longest pause between polls for records that come from the object store.
+constexpr Nanos kFetchPollMin = 1ms;
+constexpr Nanos kFetchPollMax = 50ms;
 
 // Builds the call to another owner, without the fields that the feature level does not allow.
 wire::ConsumeCall consume_call(const ConsumeRequest& request, std::uint64_t feature_level) {
@@ -49,6 +53,13 @@ bool awaits_failover(const metastore::TopicRow& row, const Result<T>& result) {
   return !result && result.error().code() == Errc::unreachable && row.topic.replicated();
 }
 
+// Whether a poll found nothing, but some records are on their way from the object store.
+bool is_fetching(const Result<std::vector<LeasedMessage>>& found,
+                 const std::optional<Error>& store) {
+  if (!found) return wire::is_store_fetching(found.error());
+  return found.value().empty() && store && wire::is_store_fetching(*store);
+}
+
 std::uint32_t owned_by(const metastore::TopicRow& row, const std::string& node) {
   return static_cast<std::uint32_t>(
       std::ranges::count(row.assignments, node, &Assignment::owner_node));
@@ -70,6 +81,7 @@ Broker::Broker(Env& env, std::string node_id, Parts parts, std::function<Readine
       readiness_(std::move(readiness)),
       unfit_(std::move(parts.unfit)),
       read_ranges_(std::move(parts.read_ranges)),
+      prepare_tiering_(std::move(parts.prepare_tiering)),
       barriers_(
           env, [this](Nanos deadline) { return metastore_.barrier(deadline); }, kCatchUpRound),
       failovers_(metastore_, partitions_),
@@ -146,11 +158,18 @@ Task<bool> Broker::wait_to_retry(Deadline retry_deadline) {
 
 // ---- topics ----------------------------------------------------------------------------------
 
+Task<Result<void>> Broker::prepare_for(std::int64_t local_retention_ms) {
+  if (local_retention_ms <= 0 || !prepare_tiering_) co_return ok();
+  co_return co_await prepare_tiering_();
+}
+
 Task<Result<Topic>> Broker::create_topic(metastore::TopicSpec spec) {
-  return metastore::create_topic(env_, metastore_, std::move(spec));
+  NARAD_CO_TRY(co_await prepare_for(spec.local_retention_ms));
+  co_return co_await metastore::create_topic(env_, metastore_, std::move(spec));
 }
 
 Task<Result<Topic>> Broker::alter_topic(std::string name, metastore::TopicPatch patch) {
+  NARAD_CO_TRY(co_await prepare_for(patch.local_retention_ms.value_or(0)));
   auto result = co_await metastore::alter_topic(metastore_, name, std::move(patch));
   if (result) {
     // Limits may have grown or partitions been added: let waiting consumers poll again.
@@ -174,7 +193,8 @@ Task<Result<void>> Broker::put_schema(metastore::PutSchema version) {
 }
 
 Task<Result<Topic>> Broker::create_child(metastore::ChildSpec spec) {
-  return metastore::create_child(env_, metastore_, read_ranges_, std::move(spec));
+  NARAD_CO_TRY(co_await prepare_for(spec.topic.local_retention_ms));
+  co_return co_await metastore::create_child(env_, metastore_, read_ranges_, std::move(spec));
 }
 
 Task<Result<Topic>> Broker::attach_child(std::string child, Incarnation incarnation,
@@ -220,10 +240,13 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
     if (on_consume_end_) on_consume_end_(request.topic, end, env_.clock.mono() - began);
   };
   std::optional<Deadline> failover_due;  // set while no partition is available
+  std::optional<Error> store;            // why the last poll could not read from the object store
   try {
     for (;;) {
       Unavailable unavailable;
       auto found = co_await poll(request, ticket, unavailable);
+      if (is_fetching(found, unavailable.store))
+        found = co_await poll_until_fetched(request, ticket, unavailable);
       if (!found) co_return found;
       if (!found.value().empty()) {
         count(ConsumeEnd::hit);
@@ -237,6 +260,7 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
         continue;
       }
       failover_due.reset();
+      store = unavailable.store;
       if (request.unavailable != nullptr) *request.unavailable = unavailable.partitions;
       if (request.local_only || waits_ended_ || deadline.passed(env_)) break;
       const Next next = co_await prepare_to_wait(request);
@@ -255,6 +279,8 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
     count(ConsumeEnd::cancelled);
     throw;
   }
+  // An empty response would say that the topic has no message to deliver.
+  if (store) co_return Error(Errc::unavailable, store->text());
   if (request.wait == Nanos(0)) {
     count(ConsumeEnd::no_wait);
   } else {
@@ -263,10 +289,26 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
   co_return Messages();
 }
 
+Task<Result<Broker::Messages>> Broker::poll_until_fetched(const ConsumeRequest& request,
+                                                          delivery::Waiters::Ticket& ticket,
+                                                          Unavailable& unavailable) {
+  const Deadline until = Deadline::after(env_, kStoreWaitMax);
+  for (Nanos pause = kFetchPollMin;; pause = std::min(pause * 3 / 2, kFetchPollMax)) {
+    (void)co_await ticket.wait(Deadline::after(env_, pause));
+    unavailable = {};
+    auto found = co_await poll(request, ticket, unavailable);
+    if (!is_fetching(found, unavailable.store)) co_return found;
+    if (!until.passed(env_) && !waits_ended_) continue;
+    if (!found) co_return Error(Errc::unavailable, found.error().text());
+    co_return found;
+  }
+}
+
 void Broker::Unavailable::add(std::uint32_t count, const Error& error) {
   if (error.code() == Errc::not_owner || error.code() == Errc::not_found) return;
   partitions += count;
   if (why.empty()) why = error.text();
+  if (wire::is_store_error(error) && !(store && wire::is_store_fetching(*store))) store = error;
 }
 
 // Also counts the partitions of dead owners, which were not polled.

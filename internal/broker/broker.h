@@ -47,6 +47,8 @@ class Broker final : public Interface, public dispatch::CommitTarget {
     std::function<std::string()> unfit = {};
     // Asks the owners of a parent where a new child begins.
     metastore::RangeReader read_ranges = {};
+    // Makes the cluster ready for a tiered topic, or says why it cannot have one. May be empty.
+    std::function<Task<Result<void>>()> prepare_tiering = {};
   };
   Broker(Env& env, std::string node_id, Parts parts, std::function<Readiness()> readiness);
 
@@ -116,11 +118,18 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   struct Unavailable {
     std::uint32_t partitions = 0;
     std::string why;
+    std::optional<Error> store;  // set if the object store is a cause
     // Counts an owner's error, unless it only means that partitions have changed their owner.
     void add(std::uint32_t count, const Error& error);
   };
   Task<Result<Messages>> poll(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
                               Unavailable& unavailable);
+  // Like poll(), but polls again while records are on their way from the object store. Messages
+  // that need no store are returned as soon as a poll finds them.
+  Task<Result<Messages>> poll_until_fetched(const ConsumeRequest& request,
+                                            delivery::Waiters::Ticket& ticket,
+                                            Unavailable& unavailable);
+  Task<Result<void>> prepare_for(std::int64_t local_retention_ms);
   // Fails with unavailable if every partition that the request may read is unavailable.
   Result<void> check_available(const ConsumeRequest& request, Unavailable& unavailable) const;
   Task<Result<Messages>> poll_pinned(const ConsumeRequest& request);
@@ -158,6 +167,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   std::function<Readiness()> readiness_;
   const std::function<std::string()> unfit_;
   const metastore::RangeReader read_ranges_;
+  const std::function<Task<Result<void>>()> prepare_tiering_;
   cluster::ReadIndexBatcher barriers_;  // of catch_up()
   FailoverWatch failovers_;
   bool waits_ended_ = false;

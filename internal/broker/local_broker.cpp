@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "internal/wire/store_errors.h"
 #include "pkg/base/text.h"
 
 namespace narad::broker {
@@ -113,7 +114,8 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     if (!part) {
       // A failing partition does not block the others. One that has just moved is not a failure.
       if (!pinned && part.error().code() == Errc::not_owner) continue;
-      trouble = part.error();
+      // A caller polls again for records that are on their way.
+      if (!trouble || !wire::is_store_fetching(*trouble)) trouble = part.error();
       ++failed;
       continue;
     }

@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base pkg/json internal/model)
+narad_directory(DEPS pkg/base pkg/json pkg/objstore internal/model)

@@ -99,6 +99,24 @@ struct Config {
     std::uint64_t scrub_bytes_per_second = 4u << 20;         // 0: no scrub
     std::uint64_t mirror_max_bytes = 10ull << 30;            // of other nodes' WAL records
   } replication;
+  struct Tiering {
+    std::string store;  // s3://bucket/prefix or a directory; empty: no topic can be tiered
+    std::string endpoint;
+    std::string region;
+    std::string addressing = "auto";  // auto, path, virtual
+    std::string ca_file;
+    std::string credentials_file;
+    // These four come only from the AWS_* variables.
+    std::string profile;
+    std::string access_key_id;
+    std::string secret_access_key;
+    std::string session_token;
+    std::uint64_t cache_bytes = 256u << 20;  // of fetched records
+    std::uint32_t max_uploads = 2;
+    std::uint64_t upload_bytes_per_second = 0;  // 0: no limit
+    Nanos roll_after = std::chrono::hours(1);
+  } tiering;
+
   struct Fanout {
     std::uint32_t max_batch_records = 4096;
     std::uint64_t max_batch_bytes = 4u << 20;
@@ -152,6 +170,8 @@ struct Config {
     Nanos join_retry = std::chrono::seconds(2);       // asking peers, while not a member
     Nanos move_tick = std::chrono::seconds(1);        // polling for moves to this node
     Nanos freeze_ttl = std::chrono::seconds(30);      // of a partition whose tail is copied
+    Nanos tiering_check = std::chrono::seconds(1);
+    Nanos tiering_recheck = std::chrono::hours(1);  // between listings that look for orphans
     Nanos move_hold{0};           // a move to this node stays that long in that phase; 0: off
     std::string move_hold_phase;  // one of kMovePhases, or empty
   } timing;

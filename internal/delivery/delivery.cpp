@@ -305,6 +305,13 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
     const LogBounds bounds = me.source->bounds();
     taken.leases.clear();
     taken.next = 0;
+    // No lease runs, and no read lock is held, while records come from the object store.
+    if (me.table.frontier() < bounds.local && !options.exhausted) {
+      const std::optional<Offset> next = me.table.next_to_lease(me.now(), bounds, options.caps);
+      if (auto fetched = next ? me.source->prefetch(*next) : ok(); !fetched) {
+        co_return fetched.error().with_context(cat("reading ", to_string(me.config.partition)));
+      }
+    }
     me.offer();  // count new records first, because reserve() would hide them
     out.outcome = options.exhausted
                       ? me.table.reserve_exhausted(me.now(), bounds, options.visibility,
@@ -363,6 +370,9 @@ Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions optio
     if (taken.done() || (!out.records.empty() && taken.bytes >= options.bytes_max)) break;
 
     const Offset from = taken.leases[taken.next].offset;
+    if (!options.exhausted) {
+      NARAD_CO_TRY(source->prefetch(from));
+    }
     std::uint32_t run = 1;
     while (taken.next + run < taken.leases.size() &&
            taken.leases[taken.next + run].offset == from.plus(run)) {

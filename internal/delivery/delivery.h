@@ -123,8 +123,9 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Leases and reads up to `records_max` records, lowest offset first, without waiting for new
   // messages. Unreadable records are skipped and counted. If the source fails, the unread records'
   // leases are released, and the call returns the records already read or, if there are none, the
-  // error. Fails with unavailable when closing. Cancellation releases all leases that the call
-  // took. The caller must hold a reference until it returns.
+  // error. Fails with unavailable when closing, and with busy while the next record is being
+  // fetched from the object store. Cancellation releases all leases that the call took. The caller
+  // must hold a reference until it returns.
   Task<Result<ConsumeResult>> consume(ConsumeOptions options);
   // Returns true as soon as consume() would find a record, or false if the deadline passes or the
   // delivery closes first.

@@ -152,6 +152,10 @@ std::uint64_t LeaseTable::ready(Nanos now, LogBounds bounds, LeaseCaps caps) {
   return std::min(limit, returned_.size() + fresh);
 }
 
+std::optional<Offset> LeaseTable::next_to_lease(Nanos now, LogBounds bounds, LeaseCaps caps) {
+  return ready(now, bounds, caps) > 0 ? lowest_free(bounds.hwm) : std::nullopt;
+}
+
 void LeaseTable::follow(Nanos now, LogBounds bounds) {
   expire(now);
   advance_to(std::min(bounds.oldest, bounds.hwm));

@@ -73,6 +73,7 @@ enum class LiveLeases : std::uint8_t { not_counted, counted };
 struct LogBounds {
   Offset oldest{0};
   Offset hwm{0};
+  Offset local{0};  // the records below it are only in the object store
 };
 
 struct Lease {
@@ -121,6 +122,9 @@ class LeaseTable {
   // Returns an upper bound on the records that reserve() could lease at this time (the count may
   // include settled ones), or 0 if there are none.
   std::uint64_t ready(Nanos now, LogBounds bounds, LeaseCaps caps);
+
+  // Returns the first record that reserve() would lease at this time, if any.
+  std::optional<Offset> next_to_lease(Nanos now, LogBounds bounds, LeaseCaps caps);
 
   // Like reserve(), but leases exhausted records so that they can be dead-lettered. Such a lease is
   // not a delivery and counts against no cap. Its record stays exhausted until it is acked.

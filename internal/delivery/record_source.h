@@ -34,6 +34,10 @@ class RecordSource {
   // may succeed later, except for `gone`: `from` is below the oldest record.
   virtual Task<Result<ReadBatch>> read(Offset from, std::uint32_t records_max,
                                        std::uint64_t bytes_max) = 0;
+  // Succeeds if read() from this offset would not wait for the object store. Otherwise it begins to
+  // fetch the record, and fails with busy, or with unavailable if the store has failed.
+  virtual Result<void> prefetch(Offset offset) { return ok(); }
+
   // Notified whenever the HWM rises. Lives as long as the source.
   virtual Event& committed() = 0;
 };

@@ -5,6 +5,7 @@
 
 #include "internal/fanout/cursors/link_files.h"
 #include "internal/fanout/files.h"
+#include "internal/wire/store_errors.h"
 #include "pkg/base/text.h"
 
 namespace narad::fanout {
@@ -16,6 +17,7 @@ constexpr Nanos kBarrierDeadline = 5s;
 constexpr Nanos kBackoffMin = 50ms;
 constexpr Nanos kBackoffMax = 1s;
 constexpr Nanos kWarnAfter = 10s;
+constexpr Nanos kFetchPoll = 10ms;
 // A delay cursor sleeps this long past a due time, so that it copies many records with one sync.
 constexpr std::chrono::milliseconds kDueLinger = 100ms;
 // A delay cursor reads the wall clock at least this often, because the clock may step.
@@ -182,6 +184,12 @@ Task<Result<void>> Cursor::read_batch() {
   NARAD_CO_TRY(const storage::Pin pin,
                co_await shared_.partitions.open(spec_.parent.id, spec_.parent.ownership.incarnation,
                                                 storage::OpenFor::read));
+  // Other cursors need the memory, so none is held while the object store is slow.
+  if (const auto fetched = pin->log->prefetch(progress_->next()); !fetched) {
+    if (!wire::is_store_fetching(fetched.error())) co_return fetched;
+    co_await sleep_for(env_, kFetchPoll);
+    co_return ok();
+  }
   const BatchLimits& limits = shared_.options.batch;
   Budget::Share memory =
       co_await shared_.sending.take(limits.bytes + limits.records * kRecordOverheadBytes);
@@ -210,6 +218,7 @@ Task<Result<void>> Cursor::fill(std::shared_ptr<Partition> log, Batch& batch) {
   const Offset hwm = log->hwm();
   std::size_t wanted = spec_.delay_ms > 0 ? kFirstDelayedRead : limits.records;
   while (batch.end() < hwm && batch.records() < limits.records && batch.bytes() < limits.bytes) {
+    if (!batch.empty() && !log->prefetch(batch.end())) break;
     const std::size_t records = std::min(wanted, limits.records - batch.records());
     NARAD_CO_TRY(ReadBatch read,
                  co_await log->read(batch.end(), records, limits.bytes - batch.bytes()));

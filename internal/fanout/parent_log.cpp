@@ -10,6 +10,16 @@ namespace {
 
 constexpr Nanos kClosingPoll = std::chrono::milliseconds(100);
 
+// A tiered partition begins in the object store, not at its oldest file.
+metastore::OffsetRange with_remote_records(const storage::Partitions& partitions,
+                                           const TopicPartition& id, metastore::OffsetRange local) {
+  const auto records = partitions.remote_records(id);
+  if (const auto remote = records ? records->range() : std::nullopt) {
+    local.oldest = std::min(remote->start, local.watermark);
+  }
+  return local;
+}
+
 }  // namespace
 
 Result<std::string> directory_of(const storage::Partitions& partitions,
@@ -33,7 +43,7 @@ Task<Result<metastore::OffsetRange>> read_range(Env& env, storage::Partitions& p
       return read_closed_range(fs, directory, log);
     };
     const auto closed = co_await blocking(env, "fan-out: closed log", std::move(job));
-    if (closed) co_return *closed;
+    if (closed) co_return with_remote_records(partitions, partition.id, *closed);
   }
   NARAD_CO_TRY(const storage::Pin pin,
                co_await partitions.open(partition.id, partition.ownership.incarnation,

@@ -23,6 +23,7 @@ struct Summary {
   bool moves_gentle = false;
   bool moves_paused = false;
   std::uint64_t feature_level = 0;  // 0: the base level, which is not written
+  std::uint64_t store_id = 0;
 };
 
 template <Described<Summary> C, class F>
@@ -40,6 +41,7 @@ void describe(C& s, F& f) {
   f.later("moves_gentle", s.moves_gentle);
   f.later("moves_paused", s.moves_paused);
   f.later("feature_level", s.feature_level);
+  f.later_hex("store_id", s.store_id);
 }
 
 template <Described<DecodedTopic> C, class F>
@@ -70,6 +72,7 @@ void describe(C& row, F& f) {
   f.later("pending_min_in_sync", t.pending_min_in_sync);
   f.later("mirrored_since", t.mirrored_since);
   f.later("was_replicated", t.was_replicated);
+  f.later("local_retention_ms", t.local_retention_ms);
   f("changed_at", row.changed_at);
 }
 
@@ -98,6 +101,7 @@ void describe(C& a, F& f) {
   f.later("promoted_epoch", a.promoted_epoch);
   f.later_objects("goal", a.goal);
   f.later("adding", a.adding);
+  metastore::describe(a.remote, f);
   f("changed_at", a.changed_at);
 }
 
@@ -141,6 +145,7 @@ template <Described<DeletedTopic> C, class F>
 void describe(C& d, F& f) {
   f("id", d.id);
   f("deleted_at", d.deleted_at);
+  f.later("has_objects", d.has_objects);
 }
 
 template <Described<MoveRecord> C, class F>
@@ -210,8 +215,8 @@ Result<T> decode(std::string_view what, std::string_view text) {
 
 std::string encode_summary(const State& s) {
   return encode(Summary{s.cluster_id, s.applied, s.versions, s.placed, s.move_rate, s.moves_gentle,
-                        s.moves_paused,
-                        s.feature_level == kBaseFeatureLevel ? 0 : s.feature_level});
+                        s.moves_paused, s.feature_level == kBaseFeatureLevel ? 0 : s.feature_level,
+                        s.store_id});
 }
 std::string encode_topic(const Topic& topic, RaftIndex changed_at) {
   return encode(DecodedTopic{topic, changed_at});
@@ -235,6 +240,7 @@ Result<void> decode_summary(std::string_view text, State& out) {
   out.move_rate = s.move_rate;
   out.moves_gentle = s.moves_gentle;
   out.moves_paused = s.moves_paused;
+  out.store_id = s.store_id;
   out.feature_level = s.feature_level == 0 ? kBaseFeatureLevel : s.feature_level;
   return check_supported(out.feature_level);
 }

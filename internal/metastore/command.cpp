@@ -122,6 +122,12 @@ template <>
 constexpr std::string_view kOp<ChangeReplicas> = "change_replicas";
 template <>
 constexpr std::string_view kOp<PromoteReplica> = "promote_replica";
+template <>
+constexpr std::string_view kOp<SetStoreId> = "set_store_id";
+template <>
+constexpr std::string_view kOp<SetRemoteLog> = "set_remote_log";
+template <>
+constexpr std::string_view kOp<ForgetObjects> = "forget_objects";
 
 // The partition that a command about a move is about.
 template <class C, class F>
@@ -200,6 +206,7 @@ void describe(C& c, F& f) {
   f("reason", c.reason);
   f("why", c.why);
   f("now_ms", c.now);
+  f.later("from_store", c.from_store);
 }
 
 template <Described<ChangeReplicas> C, class F>
@@ -215,6 +222,21 @@ void describe(C& c, F& f) {
   f("node", c.node);
 }
 
+template <Described<SetStoreId> C, class F>
+void describe(C& c, F& f) {
+  f.hex("id", c.id);
+}
+template <Described<SetRemoteLog> C, class F>
+void describe(C& c, F& f) {
+  describe_place(c, f);
+  f("ownership", c.ownership);
+  f("retention_ms", c.retention_ms);
+  metastore::describe(c.remote, f);
+}
+template <Described<ForgetObjects> C, class F>
+void describe(C& c, F& f) {
+  f("deleted_id", c.deleted_id);
+}
 template <Described<SetMoveRate> C, class F>
 void describe(C& c, F& f) {
   f("bytes_per_second", c.bytes_per_second);
@@ -277,6 +299,7 @@ void describe(C& c, F& f) {
   f.later("check_letter_case", c.check_letter_case);
   f.later("replication_factor", c.replication_factor);
   f.later("min_in_sync", c.min_in_sync);
+  f.later("local_retention_ms", c.local_retention_ms);
 }
 
 template <Described<NewLink> C, class F>
@@ -323,6 +346,7 @@ void describe(C& c, F& f) {
   describe(c.retries, f);
   f("min_in_sync", c.min_in_sync);
   f("replication_factor", c.replication_factor);
+  f("local_retention_ms", c.local_retention_ms);
 }
 
 template <Described<DeleteTopic> C, class F>

@@ -13,6 +13,7 @@
 #include "internal/metastore/plan_commands.h"
 #include "internal/metastore/replica_commands.h"
 #include "internal/metastore/state.h"
+#include "internal/metastore/tiering_commands.h"
 #include "pkg/base/result.h"
 
 namespace narad::metastore {
@@ -55,6 +56,7 @@ struct CreateTopic {
   // Any other values than 0 need feature level 7.
   std::uint32_t replication_factor = 0;  // 0: one copy
   std::uint32_t min_in_sync = 0;         // 0: 2, or 1 with one copy
+  std::int64_t local_retention_ms = 0;   // any other value needs feature level 9 and a store id
 };
 
 // Changes the settings that are present. The partition count may only grow; new partitions are
@@ -74,6 +76,7 @@ struct UpdateTopic {
   // The leader then moves the replicas. A higher min_in_sync waits for them, as
   // Topic::pending_min_in_sync. If the topic had one copy, its moves end. Needs feature level 8.
   std::optional<std::uint32_t> replication_factor = {};
+  std::optional<std::int64_t> local_retention_ms = {};  // needs feature level 9
 };
 
 struct DeleteTopic {
@@ -359,6 +362,8 @@ struct ResetPartition {
   std::string reason;  // for the history: operator if the target was named, and otherwise reset
   std::string why;     // for the history
   UnixMillis now{0};
+  // Keeps Assignment::remote, so that the new log continues after it. Needs feature level 9.
+  bool from_store = false;
 };
 
 // Sets State::move_rate unconditionally: the bytes per second that each node may receive by moves,
@@ -427,17 +432,16 @@ struct Unsupported {
   std::int64_t version = 0;
 };
 
-using Command =
-    std::variant<BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema,
-                 AssignPartition, MarkUsed, RegisterMember, Heartbeats, MarkDead, SetDraining,
-                 Leaving, RemoveMember, CreateUser, SetUserGrants, SetUserPassword, DeleteUser,
-                 SetTarget, ArmFreeze, VoidFreeze, CompleteMove, ForcePromote, ClearTarget,
-                 SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel,
-                 ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
-                 RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan,
-                 SetPlanRate, SetPins, ChangeReplicas, PromoteReplica,
-                 // Unsupported stays last.
-                 Unsupported>;
+using Command = std::variant<
+    BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema, AssignPartition, MarkUsed,
+    RegisterMember, Heartbeats, MarkDead, SetDraining, Leaving, RemoveMember, CreateUser,
+    SetUserGrants, SetUserPassword, DeleteUser, SetTarget, ArmFreeze, VoidFreeze, CompleteMove,
+    ForcePromote, ClearTarget, SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember,
+    RaiseFeatureLevel, ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
+    RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan, SetPlanRate, SetPins,
+    ChangeReplicas, PromoteReplica, SetStoreId, SetRemoteLog, ForgetObjects,
+    // Unsupported stays last.
+    Unsupported>;
 
 // Limits on the fields of RegisterMember.
 inline constexpr std::size_t kMemberIdBytesMax = 255;

@@ -81,6 +81,9 @@ class FieldWriter {
   FieldWriter& later_hex(std::string_view name, StrongNumber<Tag> value) {
     return value.value() == 0 ? *this : hex(name, value);
   }
+  FieldWriter& later_hex(std::string_view name, std::uint64_t value) {
+    return value == 0 ? *this : hex(name, value);
+  }
   // One of `all`, by the name that to_string() gives it.
   template <class E, std::size_t N>
   FieldWriter& choice(std::string_view name, E value, const std::array<E, N>&) {
@@ -188,6 +191,10 @@ class FieldReader {
     value = StrongNumber<Tag>(0);
     return decoder_.has(name) ? hex(name, value) : *this;
   }
+  FieldReader& later_hex(std::string_view name, std::uint64_t& value) {
+    value = 0;
+    return decoder_.has(name) ? hex(name, value) : *this;
+  }
   template <class E, std::size_t N>
   FieldReader& choice(std::string_view name, E& value, const std::array<E, N>& all) {
     std::string text;
@@ -233,6 +240,17 @@ template <Described<PartitionReplica> C, class F>
 void describe(C& r, F& f) {
   f("node", r.node);
   f("disk", r.disk);
+}
+
+template <Described<RemoteLog> C, class F>
+void describe(C& r, F& f) {
+  f.later("remote_version", r.version);
+  f.later("remote_series", r.series);
+  f.later("start_offset", r.start);
+  f.later("remote_end", r.end);
+  f.later_hex("remote_last", r.last);
+  f.later("remote_segments", r.segments);
+  f.later("remote_bytes", r.bytes);
 }
 
 }  // namespace narad::metastore

@@ -214,6 +214,9 @@ void check_topic(const State& state, const TopicRow& row) {
     if (a.move_id.value() > 0) NARAD_ASSERT(a.move_id != a.owned_by_move, t.name);
     NARAD_ASSERT((a.reset_id == RaftIndex(0)) == (a.log == LogId(0)), t.name);
     NARAD_ASSERT(a.reset_id <= a.owned_by_move, t.name);
+    NARAD_ASSERT(a.remote.start <= a.remote.end && a.remote.empty() == (a.remote.last == 0),
+                 t.name);
+    if (t.tiered() || a.remote.active()) NARAD_ASSERT(state.store_id != 0, t.name);
     check_partition_names(state, t.name, a);
   }
   check_link_invariants(state, row);
@@ -268,7 +271,7 @@ void check_invariants(const State& state) {
   state.members.check_invariants();
   state.tombstones.check_invariants();
   state.deleted.check_invariants();
-  NARAD_ASSERT(state.deleted.size() <= kDeletedTopicsKept);
+  if (state.store_id == 0) NARAD_ASSERT(state.deleted.size() <= kDeletedTopicsKept);
   state.users.check_invariants();
   state.moves.check_invariants();
   check_plans(state);

@@ -35,6 +35,9 @@ struct TopicRow {
   RaftIndex changed_at{0};  // entry that last changed the topic, an assignment or a schema
 
   std::string_view key() const { return topic.name; }
+  bool has_remote_records() const {
+    return std::ranges::any_of(assignments, [](const Assignment& a) { return !a.remote.empty(); });
+  }
   // Returns the newest schema, or null if the topic accepts any payload.
   const SchemaVersion* schema() const { return schemas.empty() ? nullptr : schemas.back().get(); }
   friend bool operator==(const TopicRow& a, const TopicRow& b);
@@ -122,6 +125,7 @@ struct Tombstone {
 struct DeletedTopic {
   std::string id;  // name and incarnation, by deleted_id()
   RaftIndex deleted_at{0};
+  bool has_objects = false;  // the object store may still have some; the row is kept until then
   std::string_view key() const { return id; }
   friend bool operator==(const DeletedTopic&, const DeletedTopic&) = default;
 };
@@ -213,6 +217,9 @@ struct State {
   bool moves_gentle = false;
   bool moves_paused = false;  // all moves in the cluster are paused
   std::uint64_t feature_level = kBaseFeatureLevel;
+  // Identifies the cluster's part of the object store; 0 until a topic is tiered. Unlike the
+  // cluster id, it survives a quorum recovery.
+  std::uint64_t store_id = 0;
   RowMap<TopicRow> topics;
   RowMap<Member> members;
   RowMap<Tombstone> tombstones;

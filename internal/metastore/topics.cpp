@@ -37,6 +37,7 @@ CreateTopic create_command(Env& env, TopicSpec spec) {
   c.schema = std::move(spec.schema);
   c.strict_schema = spec.strict_schema;
   c.retries = std::move(spec.retries);
+  c.local_retention_ms = spec.local_retention_ms;
   // A topic with one copy needs no feature level, however it was asked for.
   if (spec.replication_factor > 1 || spec.min_in_sync > 1) {
     c.replication_factor = spec.replication_factor;
@@ -68,6 +69,9 @@ Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch
     c.min_in_sync = patch.min_in_sync;
     c.replication_factor = patch.replication_factor;
   }
+  // Nor does one that stays untiered.
+  if (row->topic.tiered() || patch.local_retention_ms > 0)
+    c.local_retention_ms = patch.local_retention_ms;
   Command command = std::move(c);
   co_return co_await topic_after(proposer, std::move(command));
 }

@@ -303,6 +303,21 @@ std::vector<Family> narad_families() {
   add("narad_reaper_restarts", gauge,
       "Times since the node started that retention failed on an open partition. The next pass "
       "tries again.");
+  add("narad_tiering_remote_bytes", gauge, "Bytes of the partition in the object store.", tp);
+  add("narad_tiering_upload_lag_bytes", gauge,
+      "Bytes of sealed segments that are not uploaded yet.", tp);
+  add("narad_tiering_upload_lag_seconds", gauge,
+      "Time since the oldest sealed segment that is not uploaded yet was last written.", tp);
+  families.back().merge = Family::Merge::max;
+  add("narad_tiering_uploaded_bytes_total", counter,
+      "Bytes of objects that were uploaded and read back.");
+  add("narad_tiering_fetched_bytes_total", counter,
+      "Bytes of segments that were fetched from the object store.");
+  add("narad_tiering_cache_bytes", gauge, "Memory that holds or is reserved for fetched records.");
+  add("narad_tiering_requests_total", counter, "Requests to the object store. Retries count once.",
+      {"request"});
+  add("narad_tiering_request_errors_total", counter,
+      "Requests to the object store that failed after their retries.", {"request"});
   add("narad_dead_letter_messages_total", counter,
       "Messages of the topic that were committed to its dead-letter topic.", {"topic"});
   add("narad_dead_letter_failures_total", counter,

@@ -11,6 +11,7 @@
 //   6  the faults of each member's disks, and the record of where retention has cut a log
 //   7  replicated partitions and mirrored ingress WALs
 //   8  moves of replicas, changes of the replication factor, and zones
+//   9  tiered storage
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -26,7 +27,8 @@ inline constexpr std::uint64_t kDiskFaultsFeatureLevel = 6;
 inline constexpr std::uint64_t kLogStartFeatureLevel = 6;
 inline constexpr std::uint64_t kReplicationFeatureLevel = 7;
 inline constexpr std::uint64_t kReplicaMovesFeatureLevel = 8;
-inline constexpr std::uint64_t kSupportedFeatureLevel = 8;  // by this binary
+inline constexpr std::uint64_t kTieringFeatureLevel = 9;
+inline constexpr std::uint64_t kSupportedFeatureLevel = 9;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "internal/model/operations.h"
+#include "internal/model/remote_log.h"
 
 namespace narad {
 
@@ -17,7 +18,8 @@ struct ResetRequest {
   std::string owner = {};
   std::string to = {};  // the new owner; empty: the member with the fewest partitions
   bool dry_run = false;
-  std::string user = {};  // who asked, for the move history; may be empty
+  std::string user = {};    // who asked, for the move history; may be empty
+  bool from_store = false;  // keep the records that are in the object store
 };
 
 // A copy of a partition that its node does not serve.
@@ -40,8 +42,10 @@ struct PartitionReset {
   std::string refusal, refusal_text;
   std::vector<UnservedCopy> copies;     // on the live nodes
   std::vector<std::string> unanswered;  // the live nodes that did not list all their copies
-  RaftIndex id{0};  // of the reset in the move history; 0 if the partition was not reset
-  LogId log{0};     // the new log's id; 0 if the partition was not reset
+  RaftIndex id{0};          // of the reset in the move history; 0 if the partition was not reset
+  LogId log{0};             // the new log's id; 0 if the partition was not reset
+  RemoteLog remote = {};    // before the reset
+  bool from_store = false;  // whether those records are kept
 
   bool allowed() const { return refusal.empty(); }
   bool done() const { return id != RaftIndex(0); }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "internal/model/names.h"
+#include "internal/model/remote_log.h"
 
 namespace narad {
 
@@ -70,7 +71,11 @@ struct Topic {
   // Whether the factor was lowered to 1. The logs have epoch markers, so the rules for replicas
   // still apply to them.
   bool was_replicated = false;
+  // If not 0, the topic is tiered: sealed segments are uploaded to the object store, and removed
+  // from the nodes once they are this old.
+  std::int64_t local_retention_ms = 0;
 
+  bool tiered() const { return local_retention_ms != 0; }
   // Whether the partitions have a list of replicas.
   bool replicated() const { return replication_factor > 1 || was_replicated; }
 
@@ -167,7 +172,7 @@ struct Assignment {
   // The plan that has yet to place the partition, or 0. It means nothing once that plan has ended.
   RaftIndex plan{0};
 
-  // The remaining fields are empty or 0 for a partition with one copy.
+  // The fields up to `adding` are empty or 0 for a partition with one copy.
   //
   // The copies in order of preference, each on a node of its own. The owner is one of them, and the
   // others are its followers.
@@ -188,6 +193,9 @@ struct Assignment {
   std::vector<PartitionReplica> goal = {};
   // The nodes in `replicas` that moves have added since the partition last had no move.
   std::vector<std::string> adding = {};
+
+  // A change of this field alone leaves `changed_at` as it is, because it affects no other command.
+  RemoteLog remote = {};
 
   bool replicated() const { return !replicas.empty(); }
   bool moving() const { return move_id != RaftIndex(0); }

@@ -79,7 +79,8 @@ std::shared_ptr<CommitGate> MoveParts::gate(const TopicPartition& id, const Assi
 }
 
 void MoveParts::attach(storage::Partitions& partitions, std::function<bool()> clock_trusted,
-                       std::function<storage::TrustedClock::Misdated()> misdated) {
+                       std::function<storage::TrustedClock::Misdated()> misdated,
+                       moves::StoreCheck in_store) {
   parts_->source_partitions = std::make_unique<moves::host::SourcePartitions>(
       env_, partitions, source_metastore_ ? *source_metastore_ : metastore_);
   parts_->source_partitions->set_misdated_source(std::move(misdated));
@@ -88,10 +89,12 @@ void MoveParts::attach(storage::Partitions& partitions, std::function<bool()> cl
   source_->start();
   // A disk that has been removed counts too: a move from it may have left a staged copy.
   const bool several_disks = data_.identity().disk_ids.size() > 1;
-  if (plane_ != nullptr || several_disks) open_runner(partitions, std::move(clock_trusted));
+  if (plane_ != nullptr || several_disks)
+    open_runner(partitions, std::move(clock_trusted), std::move(in_store));
 }
 
-void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool()> clock_trusted) {
+void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool()> clock_trusted,
+                            moves::StoreCheck in_store) {
   Parts& p = *parts_;
   moves::SourceCalls* owners = p.own.get();
   if (plane_ != nullptr) {
@@ -113,7 +116,8 @@ void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool(
   p.runner = std::make_unique<moves::Runner>(env_, node_id_,
                                              runner_metastore_ ? *runner_metastore_ : metastore_,
                                              *owners, *p.leader, *p.place, timing);
-  p.sweep = std::make_unique<moves::Sweep>(env_, node_id_, metastore_, *owners, *p.stale_copies);
+  p.sweep = std::make_unique<moves::Sweep>(env_, node_id_, metastore_, *owners, *p.stale_copies,
+                                           std::move(in_store));
   p.runner->on_tick([this] { sweep_loop_.tick(*parts_->sweep); });
   source_->on_stale_copy([this] { parts_->sweep->request(); });
   p.own_status = std::make_unique<moves::host::OwnStatus>(*source_, *p.sweep);

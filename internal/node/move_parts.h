@@ -5,7 +5,7 @@
 //
 //   MoveParts moves(env, config, data, metastore, plane, hooks);
 //   partition_options.gate = ... moves.gate(...)
-//   moves.attach(partitions, trusted, misdated);  // freezes take effect from here on
+//   moves.attach(partitions, trusted, misdated, in_store);  // freezes take effect from here on
 //   plane->listen(local, notifier, moves.handlers());
 //   moves.start(accepted);  // once the node is ready; copying starts
 //   ...
@@ -41,7 +41,8 @@ class MoveParts {
 
   // `misdated` returns the bound on the error in this node's file times.
   void attach(storage::Partitions& partitions, std::function<bool()> clock_trusted,
-              std::function<storage::TrustedClock::Misdated()> misdated);
+              std::function<storage::TrustedClock::Misdated()> misdated,
+              moves::StoreCheck in_store);
   // Returns the handlers for ClusterPlane::listen(). REQUIRES: attach() was called; a plane exists.
   moves::host::MoveHandlers handlers();  // without `reports`, which covers the whole node
   // Starts the moves to this node and the sweep; does nothing on a node with neither peers nor a
@@ -69,7 +70,8 @@ class MoveParts {
 
  private:
   std::optional<moves::LeaseProof> lease_proof() const;
-  void open_runner(storage::Partitions& partitions, std::function<bool()> clock_trusted);
+  void open_runner(storage::Partitions& partitions, std::function<bool()> clock_trusted,
+                   moves::StoreCheck in_store);
 
   Env& env_;
   const Config& config_;

@@ -27,6 +27,7 @@
 #include "internal/node/http_options.h"
 #include "internal/node/metrics_listener.h"
 #include "internal/node/move_parts.h"
+#include "internal/node/tiering_parts.h"
 #include "internal/plans/service.h"
 #include "internal/quarantine/service.h"
 #include "internal/replication/mirror/service.h"
@@ -68,6 +69,7 @@ struct Node::Impl {
   Task<Result<void>> bootstrap_alone();
   Task<void> start_clock();
   Task<Result<void>> open_parts();
+  storage::PartitionsOptions partitions_options();
   Task<Result<void>> start_http(Endpoint at);
   void open_replication();
   Task<Result<void>> open_ingress();
@@ -102,6 +104,7 @@ struct Node::Impl {
   peer::Caller* peers() const { return plane ? &plane->caller() : nullptr; }
 
   api::Readiness readiness() const;
+  bool metadata_is_stale() const { return plane && !metastore->caught_up(); }
   bool replaced() const { return broker && plane && plane->membership().heartbeats().replaced(); }
 
   Env& env;
@@ -130,6 +133,7 @@ struct Node::Impl {
   std::unique_ptr<cluster::SingleNode> alone;  // null on a node with peers
   std::unique_ptr<MoveParts> moves;            // outlives the partitions, which use its gates
   std::unique_ptr<storage::Partitions> partitions;
+  std::unique_ptr<tiering::Service> tiering;
   std::unique_ptr<metastore::Proposer> wrapped_metastore;
   std::unique_ptr<replication::Service> replicas;      // null on a node without peers
   std::unique_ptr<replica_repair::Repairer> repairer;  // likewise
@@ -398,14 +402,9 @@ Task<void> Node::Impl::start_clock() {
   }
 }
 
-// Opens every part between the metastore and HTTP.
-Task<Result<void>> Node::Impl::open_parts() {
-  const std::string node_id = data->identity().node_id;
-  cleanup = std::make_unique<storage::TopicCleanup>(env, *data, *metastore);
-  NARAD_CO_TRY(co_await cleanup->find_directories());
-  co_await start_clock();
+storage::PartitionsOptions Node::Impl::partitions_options() {
   storage::PartitionsOptions partition_options;
-  partition_options.node_id = node_id;
+  partition_options.node_id = node_id();
   partition_options.log = options.log;
   if (config.storage.codec == "zstd") {
     partition_options.log.compression = {seglog::Codec::zstd, compression_level_of(config.storage)};
@@ -427,15 +426,18 @@ Task<Result<void>> Node::Impl::open_parts() {
     if (restore) restore->on_opened(partition);
     if (fanout) fanout->opened(partition);
     monitor->opened(partition);
+    tiering->files_changed(partition.id);
   };
-  partition_options.closed = [this](const auto& partition) { publisher.closed(partition); };
+  partition_options.closed = [this](const auto& partition) {
+    publisher.closed(partition);
+    tiering->files_changed(partition.id);
+  };
   partition_options.timed = [this](const TopicPartition& id, DiskWork work, Nanos took) {
     publisher.timed(id, work, took);
     if (work == DiskWork::sync) moves->on_commit(took);
   };
   partition_options.retained = [this](const auto&... what) { monitor->retained(what...); };
   partition_options.retention_failed = [this](const auto& id) { monitor->retention_failed(id); };
-  moves = std::make_unique<MoveParts>(env, config, *data, *metastore, plane.get(), options.moves);
   partition_options.gate = [this](const TopicPartition& id, const Assignment& row) {
     return moves->gate(id, row);
   };
@@ -444,8 +446,21 @@ Task<Result<void>> Node::Impl::open_parts() {
       return repairer->repair(id, segment);
     };
   }
-  partitions =
-      std::make_unique<storage::Partitions>(env, std::move(partition_options), *data, *metastore);
+  partition_options.remote = [this](const TopicPartition& id) { return tiering->records_of(id); };
+  return partition_options;
+}
+
+// Opens every part between the metastore and HTTP.
+Task<Result<void>> Node::Impl::open_parts() {
+  const std::string node_id = data->identity().node_id;
+  cleanup = std::make_unique<storage::TopicCleanup>(env, *data, *metastore);
+  NARAD_CO_TRY(co_await cleanup->find_directories());
+  co_await start_clock();
+  moves = std::make_unique<MoveParts>(env, config, *data, *metastore, plane.get(), options.moves);
+  partitions = std::make_unique<storage::Partitions>(env, partitions_options(), *data, *metastore);
+  NARAD_CO_TRY(tiering, open_tiering(env, config, options,
+                                     {*metastore, *partitions, *clock, registry,
+                                      [this] { return metadata_is_stale(); }}));
   if (plane) open_replication();
   storage = std::make_unique<storage::StorageWatch>(env, *data, *partitions, *metastore);
   open_monitor();
@@ -454,7 +469,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   // A stale copy that was written while the clock was behind may not be as old as it looks.
   moves->attach(
       *partitions, [this] { return clock->trusted() && clock->misdated().by == Nanos(0); },
-      [this] { return clock->misdated(); });
+      [this] { return clock->misdated(); }, store_check(*tiering));
   // A single node is its own quorum and sweeps at once. Other nodes sweep in the background.
   if (plane || !co_await cleanup->sweep(*partitions)) {
     tasks.spawn("directory sweep", cleanup->sweep_until_done(*partitions));
@@ -489,6 +504,7 @@ Task<Result<void>> Node::Impl::open_parts() {
                               nullptr,    notifier.get(), drain.get()};
   if (plane) parts.remote = &plane->owners();
   parts.read_ranges = fanout->range_reader();
+  parts.prepare_tiering = [this] { return tiering->prepare(); };
   parts.unfit = [this] { return why_unfit(); };
   parts.on_consume_end = std::bind_front(&monitor::NodeMetrics::consumed, &publisher);
   broker = std::make_unique<broker::Broker>(env, node_id, std::move(parts),
@@ -714,10 +730,11 @@ void Node::Impl::start_loops() {
   tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
   tasks.spawn("storage watch", upkeep->run());
   tasks.spawn("disk drains", disks->run());
+  tiering->start();
   if (restore) tasks.spawn("restore watch", restore->run());
   storage::RetentionOptions retention;
   retention.interval = config.timing.retention_check;
-  retention.metadata_is_stale = [this] { return plane && !metastore->caught_up(); };
+  retention.metadata_is_stale = [this] { return metadata_is_stale(); };
   retention.closed_interval = std::chrono::milliseconds(config.storage.cold_retention_walk_ms);
   tasks.spawn("retention", storage::retention_loop(env, *data, *partitions, *metastore, *clock,
                                                    std::move(retention)));
@@ -880,6 +897,7 @@ Task<void> Node::Impl::close_parts() {
   if (restore) co_await restore->stop();
   if (notifier) co_await notifier->stop();
   if (drain) co_await drain->stop();
+  if (tiering) co_await tiering->stop();
   if (scrub) co_await scrub->stop();
   if (verifier) co_await verifier->stop();
   if (replicas) co_await replicas->stop();
@@ -920,6 +938,7 @@ Task<void> Node::Impl::close_parts() {
   monitor.reset();
   storage.reset();
   partitions.reset();
+  tiering.reset();
   scrub.reset();
   verifier.reset();
   repairer.reset();

@@ -64,6 +64,7 @@ struct NodeOptions {
   std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)> wrap_target;
   moves::host::MoveHooks moves;
   fanout::Hooks fanout;
+  std::size_t store_chunk_bytes = 1u << 20;  // in which objects are fetched
   // For simulation: like wrap_target, for the commits to dead-letter topics.
   std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)>
       wrap_dead_letter_target;
@@ -72,6 +73,7 @@ struct NodeOptions {
   // Like the node's Env, but with a TLS network. They must outlive the node. Null: the node's Env.
   Env* http_env = nullptr;
   Env* cluster_env = nullptr;
+  Env* store_env = nullptr;  // for an object store with an https endpoint
   // The loops for client connections. They must outlive the node. Null: the node's own loop.
   IoLoops* io_loops = nullptr;
   monitor::CertificateSource certificates;

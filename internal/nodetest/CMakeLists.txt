@@ -1,1 +1,1 @@
-narad_directory(DEPS internal/node pkg/sim)
+narad_directory(DEPS internal/node pkg/sim TEST_DEPS pkg/objstore/sim)

@@ -4,24 +4,14 @@
 #include <cerrno>
 #include <utility>
 
+#include "internal/partition/errors.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad {
 namespace {
 
-constexpr std::size_t kReadAheadRecords = 1024;
-constexpr std::size_t kReadAheadBytes = 256u << 10;
 constexpr std::size_t kRecordOverhead = 64;  // counted per queued record
-
-Error closed_error() { return Error(Errc::unavailable, "the partition is closed on this node"); }
-
-// Maps a disk error to unavailable (503). It is never the caller's fault, nor proof that the data
-// is gone.
-Error as_unavailable(const Error& e) {
-  if (e.code() == Errc::invalid_argument || e.code() == Errc::too_large) return e;
-  return Error(Errc::unavailable, e.text(), e.os_errno());
-}
 
 seglog::AppendBatch to_append_batch(const CommitBatch& batch) {
   seglog::AppendBatch out;
@@ -287,6 +277,11 @@ std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
     Result<void> may = ok();
     if (options_.gate) may = options_.gate->before_append(*request->batch);
     if (may && latched()) may = Error(Errc::unavailable, latched_text_);
+    if (may && view_->hwm < remote_end()) {
+      may = Error(Errc::unavailable,
+                  cat("partition ", to_string(name()), " is about to continue its log at offset ",
+                      remote_end(), ", after its records in the object store"));
+    }
     if (!may) {
       finish(*request, may.error());
       continue;
@@ -510,8 +505,11 @@ Task<void> Partition::run_command() {
   } else {
     const Offset before = hwm();
     auto job = [log = log_, job = std::move(command->job)] { return job(*log); };
+    const Offset end_before = view_->hwm;
     command->result.emplace(co_await blocking(env_, command->name, std::move(job)));
     take_log_state();
+    // The cache's recent records must be consecutive, and the job may have skipped offsets.
+    if (view_->hwm != end_before) cache_.clear();
     if (hwm() > before) committed_.notify_all();
   }
   command->done.notify_all();
@@ -554,6 +552,7 @@ Task<Result<void>> Partition::adopt_digests(Offset base, seglog::BlockDigester d
 }
 
 Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(seglog::RetentionRule rule) {
+  if (const auto remote = remote_range()) rule.keep_cuts_from = remote->start;
   const auto removed = std::make_shared<seglog::RetentionOutcome>();
   LogJob retain = [rule, removed](seglog::SegmentedLog& log) -> Result<void> {
     NARAD_TRY(*removed, log.retain(rule));
@@ -562,7 +561,7 @@ Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(seglog::Retent
   const auto retained = co_await with_log("partition.retention", std::move(retain));
   if (!retained) co_return as_unavailable(retained.error());
   const seglog::RetentionOutcome outcome = *removed;
-  if (outcome.segments > 0) {
+  if (outcome.segments > 0 && outcome.oldest <= oldest()) {
     NARAD_LOG_INFO(env_.log, "expired segments removed", {"partition", to_string(name())},
                    {"segments", outcome.segments}, {"bytes", outcome.bytes},
                    {"oldest", outcome.oldest});
@@ -570,159 +569,25 @@ Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(seglog::Retent
   co_return outcome;
 }
 
-// ---- reads -------------------------------------------------------------------------------------
-
-std::optional<ReadBatch> Partition::find(Offset from, ReadLimits limits) {
-  if (from >= hwm()) {
-    ReadBatch nothing;
-    nothing.next = from;
-    return nothing;
-  }
-  if (from < oldest()) return std::nullopt;
-  return cache_.find(from, limits);
+Task<Result<void>> Partition::seal() {
+  return with_log("partition.seal", [](seglog::SegmentedLog& log) { return log.seal(); });
 }
 
-std::optional<ReadBatch> Partition::read_cached(Offset from, std::size_t max_records,
-                                                std::size_t max_bytes) {
-  if (closing_) return std::nullopt;
-  last_used_ = env_.clock.mono();
-  auto found = find(from, ReadLimits{max_records, max_bytes});
-  if (found) ++stats_.reads_cached;
-  return found;
+Task<Result<void>> Partition::skip_remote_records() {
+  const RemoteRange remote = remote_range().value_or(RemoteRange{});
+  if (replicated()) commit_up_to(remote.end);
+  return with_log("partition.skip", [remote](seglog::SegmentedLog& log) {
+    return log.skip_to(remote.end, remote.start);
+  });
 }
 
-Task<Result<ReadBatch>> Partition::read(Offset from, std::size_t max_records,
-                                        std::size_t max_bytes) {
-  if (closing_) co_return closed_error();
-  if (auto found = read_cached(from, max_records, max_bytes)) co_return std::move(*found);
-  if (from < oldest()) {
-    co_return Error(Errc::gone, cat("offset ", from, " of partition ", to_string(name()),
-                                    " has expired; the oldest is ", oldest()));
-  }
-  co_return co_await read_disk(from, ReadLimits{max_records, max_bytes});
-}
-
-namespace {
-
-struct DiskRead {
-  std::shared_ptr<ReadRun> run = std::make_shared<ReadRun>();
-  std::optional<seglog::ReadPosition> position;
-  seglog::SegmentIndexPtr index;
-};
-
-// Runs in a blocking job, and uses only data that the job owns.
-Result<DiskRead> read_run(FileSystem& fs, const std::string& directory, const seglog::LogView& view,
-                          const seglog::ReadRequest& request, Offset hwm) {
-  DiskRead out;
-  ReadRun& run = *out.run;
-  auto sink = [&run, hwm](Offset offset, UnixMillis time, const seglog::RecordView& record) {
-    if (offset >= hwm) return;
-    run.records.push_back({offset, time, std::string(record.key), std::string(record.payload)});
-    run.bytes += sizeof(StoredRecord) + record.key.size() + record.payload.size();
-  };
-  NARAD_TRY(seglog::ReadOutcome outcome, read_records(fs, directory, view, request, sink));
-  run.from = request.from;
-  run.next = std::min(outcome.next, hwm);
-  for (const seglog::LostRange& lost : outcome.lost) {
-    if (lost.from < hwm) run.lost.push_back({lost.from, std::min(lost.to, hwm)});
-  }
-  out.position = outcome.position;
-  out.index = std::move(outcome.index);
-  return out;
-}
-
-// Returns the offsets that a read found damaged, or among which it met a missing or unreadable
-// file.
-std::vector<LostRecords> unread_offsets(const Result<DiskRead>& read, const seglog::LogView& view,
-                                        const seglog::ReadRequest& request) {
-  if (read) return read.value().run->lost;
-  if (read.error().code() != Errc::not_found && read.error().os_errno() != EIO) return {};
-  Offset end = segment_of(view, request.from).end;
-  for (std::uint64_t bytes = 0; end < view.hwm && bytes < request.bytes_soft_max;) {
-    const seglog::SegmentInfo& next = segment_of(view, end);
-    bytes += next.bytes;
-    end = next.end;
-  }
-  return {{request.from, end}};
-}
-
-// Repairs the segments of these offsets until one of them differs from `view`. Returns whether one
-// does, so that reading again may find more. Another reader may have repaired it already.
-Task<Result<bool>> repair_offsets(Partition& log, seglog::LogViewPtr view,
-                                  std::vector<LostRecords> ranges) {
-  Offset next{0};
-  for (const LostRecords& range : ranges) {
-    for (next = std::max(next, range.from); next < range.to;) {
-      const seglog::SegmentInfo& segment = segment_of(*view, next);
-      NARAD_CO_TRY(const bool repaired, co_await log.repair_segment(segment.base));
-      if (repaired || segment.base < log.oldest() ||
-          segment_of(*log.view(), segment.base).generation != segment.generation)
-        co_return true;
-      next = segment.end;
-    }
-  }
-  co_return false;
-}
-
-struct Counted {
-  explicit Counted(std::size_t& n) : n(n) { ++n; }
-  Counted(const Counted&) = delete;
-  ~Counted() { --n; }
-  std::size_t& n;
-};
-
-}  // namespace
-
-Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
-  const Counted counted(readers_);
-  ++stats_.reads_disk;
-  while (true) {
-    const seglog::LogViewPtr view = view_;
-    seglog::ReadRequest request;
-    request.from = from;
-    request.records_soft_max = std::max(limits.records_max, kReadAheadRecords);
-    request.bytes_soft_max = std::max(limits.bytes_max, kReadAheadBytes);
-    request.position = cache_.position_for(from);
-    request.index = cache_.index_for(segment_of(*view, from).base);
-    auto job = [fs = &env_.fs, directory = options_.directory, view, request, hwm = hwm()] {
-      return read_run(*fs, directory, *view, request, hwm);
-    };
-    auto read = co_await blocking(env_, "partition.read", std::move(job));
-    if (options_.repair) {
-      std::vector<LostRecords> unread = unread_offsets(read, *view, request);
-      const auto repaired = co_await repair_offsets(*this, view, std::move(unread));
-      if (!repaired) co_return as_unavailable(repaired.error());
-      if (repaired.value() && from >= oldest()) continue;
-      if (repaired.value()) read = Error(Errc::gone, "retention has removed the offset");
-    }
-    if (read) {
-      const DiskRead& disk = read.value();
-      if (disk.index) cache_.keep_index(disk.index);
-      if (disk.position) cache_.remember(*disk.position);
-      for (const LostRecords& lost : disk.run->lost) {
-        stats_.lost_records_read += lost.to.minus(lost.from);
-      }
-      if (!closing_) cache_.add_run(disk.run);
-      co_return take_from(*disk.run, from, limits);
-    }
-    if (closing_) co_return closed_error();
-    if (from < oldest()) {  // retention removed it during the read
-      co_return Error(Errc::gone, cat("offset ", from, " of partition ", to_string(name()),
-                                      " has expired; the oldest is ", oldest()));
-    }
-    // Retention removed a file during the read. Retry with the newer view, which does not list it.
-    if (read.error().code() == Errc::not_found && view->oldest() != oldest()) continue;
-    ++stats_.read_errors;
-    NARAD_LOG_WARN(env_.log, "read failed", {"partition", to_string(name())}, {"from", from},
-                   {"error", read.error()});
-    co_return as_unavailable(read.error());
-  }
-}
+// ---- statistics --------------------------------------------------------------------------------
 
 PartitionStats Partition::stats() const {
   PartitionStats s = stats_;
   s.log = log_stats_;
   s.log.hwm = hwm();
+  s.log.oldest = oldest();
   s.open = log_->open_report();
   s.queued_bytes = queued_bytes_;
   s.cache_bytes = cache_.bytes();

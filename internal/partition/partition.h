@@ -25,6 +25,7 @@
 #include "internal/model/names.h"
 #include "internal/partition/cache_budget.h"
 #include "internal/partition/record_cache.h"
+#include "internal/partition/remote_records.h"
 #include "internal/partition/write_rate.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task.h"
@@ -89,7 +90,8 @@ struct PartitionOptions {
   Nanos repair_interval = std::chrono::seconds(10);
   DiskTimer timed;  // may be empty
   bool replicated = false;
-  SegmentRepair repair;  // may be empty
+  SegmentRepair repair;                   // may be empty
+  std::shared_ptr<RemoteRecords> remote;  // null: the log is never tiered
 };
 
 struct PartitionStats {
@@ -127,14 +129,19 @@ class Partition {
   // Returns records from `from` up to the high watermark: at most max_records and about max_bytes
   // of keys and payloads, but at least one record or lost range if any exists. An empty result with
   // next == from means that `from` is at or above the high watermark. Errors: gone (`from` is below
-  // oldest()), unavailable (disk failing, or closed).
+  // oldest()), unavailable (disk or object store failing, or closed).
   Task<Result<ReadBatch>> read(Offset from, std::size_t max_records, std::size_t max_bytes);
   // Like read(), but from memory and without suspending. Returns nullopt if the disk is needed or
   // the partition is closing.
   std::optional<ReadBatch> read_cached(Offset from, std::size_t max_records, std::size_t max_bytes);
 
   Offset hwm() const { return std::min(view_->hwm, committed_below_); }
-  Offset oldest() const { return view_->oldest(); }
+  // Return the first offset that has not expired, and the first that this node has.
+  Offset oldest() const;
+  Offset local_oldest() const { return view_->oldest(); }
+  // Succeeds if a read from this offset would not wait for the object store. Errors: those of
+  // RemoteRecords::prefetch().
+  Result<void> prefetch(Offset offset);
   // Returns hwm() plus the number of records being committed, which are not visible yet.
   Offset log_end() const { return view_->hwm.plus(in_flight_records_); }
   // Returns the snapshot for segment reads and listings: whole frames below the high watermark. In
@@ -161,6 +168,13 @@ class Partition {
 
   // Removes expired segments (see pkg/seglog/retention.h). Waits for a running commit.
   Task<Result<seglog::RetentionOutcome>> apply_retention(seglog::RetentionRule rule);
+  // Seals the active segment, so that it can be uploaded. Only for an owner that accepts commits.
+  Task<Result<void>> seal();
+  // A log that has lost its end, or was created by a reset, may end before its records in the
+  // object store do. It then refuses commits until this has made it continue after them, and has
+  // removed its segments. Only for an owner that accepts commits. REQUIRES (proof): the store has
+  // their records.
+  Task<Result<void>> skip_remote_records();
   // Runs a blocking job on the log while no other job does. Jobs run in the order of the calls,
   // also if the caller is cancelled. Errors: the job's, and unavailable (closed).
   using LogJob = std::function<Result<void>(seglog::SegmentedLog&)>;
@@ -238,6 +252,13 @@ class Partition {
   Task<void> maintain();
   void take_log_state();
   Task<Result<ReadBatch>> read_disk(Offset from, ReadLimits limits);
+  Task<Result<ReadBatch>> read_remote(Offset from, ReadLimits limits);
+  ReadBatch keep_and_take(const std::shared_ptr<const ReadRun>& run, ReadLimits limits);
+  std::optional<RemoteRange> remote_range() const {
+    return options_.remote ? options_.remote->range() : std::nullopt;
+  }
+  Offset remote_end() const { return remote_range().value_or(RemoteRange{}).end; }
+  Error expired(Offset offset) const;
   std::optional<ReadBatch> find(Offset from, ReadLimits limits);
 
   Env& env_;

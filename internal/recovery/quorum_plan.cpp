@@ -19,6 +19,12 @@ std::string destructive_change(const State& state, const metastore::Command& com
   if (const auto* deletion = std::get_if<metastore::DeleteTopic>(&command)) {
     return cat("the deletion of topic ", deletion->name);
   }
+  if (const auto* set = std::get_if<metastore::SetRemoteLog>(&command)) {
+    const Assignment* now = state.assignment(set->name, set->partition);
+    if (now == nullptr || !now->remote.active() || set->remote.start <= now->remote.start)
+      return {};
+    return cat("the expiry of records of ", to_string(TopicPartition{set->name, set->partition}));
+  }
   const auto* update = std::get_if<metastore::UpdateTopic>(&command);
   const metastore::TopicRow* row = update != nullptr ? state.topics.find(update->name) : nullptr;
   if (row == nullptr || update->retention_ms.value_or(0) == 0) return {};

@@ -53,6 +53,7 @@ App::App(Env& env, World& world, int index)
               node::NodeOptions options;
               options.serve_http = false;
               options.log = world.knobs_.log;
+              options.store_chunk_bytes = 1000;
               options.ingress = world.knobs_.ingress;
               options.dispatch = world.knobs_.dispatch;
               options.moves = move_hooks(world.defect_);
@@ -98,8 +99,10 @@ Task<void> App::main() {
   }
   for (std::uint32_t i = 0; i < world_.knobs_.producers; ++i)
     clients_.spawn("producer", producer(i));
-  for (std::uint32_t i = 0; i < world_.knobs_.consumers; ++i)
+  for (std::uint32_t i = 0;
+       i < world_.knobs_.consumers && world_.plan_.option("late_consumers", 0) == 0; ++i)
     clients_.spawn("consumer", consumer(i));
+  if (index_ < 2 && world_.store_) clients_.spawn("tiering operator", operate(tiering_operator()));
   if (index_ < 2 && world_.knobs_.pauses_moves) clients_.spawn("pause workload", pause_workload());
   if (world_.knobs_.under_load) {
     if (index_ == 0) clients_.spawn("make topic", make_topic(kTopics[0], 1));
@@ -121,7 +124,8 @@ Task<void> App::main() {
   } else if (index_ < 2) {
     clients_.spawn("administrator", operate(administrator()));
   }
-  if (world_.plan_.scenario == kDisksScenario) clients_.spawn("disk operator", operate(disk_operator()));
+  if (world_.plan_.scenario == kDisksScenario)
+    clients_.spawn("disk operator", operate(disk_operator()));
   if (index_ < 3 && world_.plan_.option("plan_slots", 0) != 0)
     clients_.spawn("plans", operate(plan_operator()));
   const bool moves = world_.knobs_.moves && world_.plan_.option("mover", 1) != 0;
@@ -604,6 +608,7 @@ Task<void> App::read_log(LogName name, Partition& log) {
   Oracle& oracle = world_.oracle_;
   Offset oldest = log.oldest();
   const Offset hwm = log.hwm();
+  if (oldest < log.local_oldest()) world_.reach_.hit("tiering: read back from the store");
   std::vector<StoredRecord> records;
   for (Offset at = oldest; at < hwm;) {
     auto part = co_await log.read(at, 100, 1 << 20);

@@ -8,6 +8,7 @@
 #include "internal/moves/destination/staging_directories.h"
 #include "internal/moves/sweep/local_copy.h"
 #include "internal/simtest/parts.h"
+#include "internal/simtest/store_watch.h"
 #include "pkg/base/assert.h"
 #include "pkg/seglog/frame.h"
 #include "pkg/seglog/names.h"
@@ -236,6 +237,7 @@ void World::check_surviving_disks() {
                }
              });
   }
+  if (store_) store_->read_records(found);
   for (const Incarnation incarnation : incarnations) oracle_.found_on_disks(incarnation, ids);
 }
 

@@ -96,7 +96,8 @@ void FanoutWatch::report(sim::Machine& machine, Followed& followed, bool fresh) 
   std::ranges::for_each(*view->sealed, read);
   read(view->active);
   followed.reported = view->hwm;
-  if (std::exchange(followed.oldest, view->oldest()) != view->oldest() && commit.by_owner) {
+  if (std::exchange(followed.oldest, open->log->oldest()) != open->log->oldest() &&
+      commit.by_owner) {
     oracle_.expired(followed.log, followed.oldest);
   }
 }

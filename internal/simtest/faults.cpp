@@ -5,6 +5,7 @@
 #include "internal/simtest/parts.h"
 #include "internal/simtest/replica_watch.h"
 #include "internal/simtest/retry_oracle.h"
+#include "internal/simtest/store_watch.h"
 #include "pkg/base/assert.h"
 
 namespace narad::simtest {
@@ -45,6 +46,7 @@ void World::apply(const sim::Fault& fault) {
   sim::Machine& machine = *machines_[node];
   auto& faults = machine.disk().faults;
   reach_.hit("fault: " + fault.kind);
+  if (store_ && store_->apply(fault)) return;
   const bool fails_calls = fault.kind.starts_with("eio_") || fault.kind == "disk_full" ||
                            fault.kind == "partition_refuses";
   if (fails_calls && retries_) retries_->disks_fail();
@@ -290,6 +292,7 @@ void World::heal() {
   cut_off_.clear();
   net_.heal();
   net_.clear_links();
+  if (store_) store_->heal();
   for (const auto& machine : machines_) {
     auto& disk = machine->disk();
     disk.cancel_cut();

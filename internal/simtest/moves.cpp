@@ -142,6 +142,7 @@ void World::look() {
     if (newer) note_deaths(*view);
     if (newer && fanout_) fanout_->shown(view);
     if (newer && replicas_) replicas_->shown(view);
+    if (newer && store_) show_to_store(view);
   }
   ownership_.asked_all(sim_.now());
   if (any) check_former_owners();

@@ -70,6 +70,7 @@ class App;
 class FanoutWatch;
 class ReplicaWatch;
 class RetryOracle;
+class StoreWatch;
 
 // Owns the machines, the network and the oracle. Survives every crash.
 class World {
@@ -225,6 +226,11 @@ class World {
   void reset_metastore_if_stopped(int node);
   void roll_back_all(const sim::SimFs& earlier);
 
+  // ---- tiered topics (tiering.cpp)
+  void start_store();
+  void show_to_store(const metastore::ViewPtr& state);
+  bool await_store();
+
   // ---- retention and clocks (expiry.cpp)
   // From now on, records of this incarnation may be removed once they are `after` old.
   void expires(const std::string& topic, Incarnation incarnation, Nanos after);
@@ -340,6 +346,7 @@ class World {
   std::shared_ptr<FanoutWatch> fanout_;     // null outside the scenario "fanout"
   std::shared_ptr<RetryOracle> retries_;    // null outside the scenario "retries"
   std::shared_ptr<ReplicaWatch> replicas_;  // null outside the scenario "replication"
+  std::shared_ptr<StoreWatch> store_;       // null outside the scenario "tiering"
   std::set<int> stopped_cleanly_;           // nodes whose process is idle after a clean stop
   bool check_crashes_ = true;               // fsck checks each node that goes down
   Rng operator_random_;
@@ -524,6 +531,7 @@ class App {
   Task<void> create_or_attach(Rng& random, std::string name);
   Task<void> change_fanout_topic(Rng& random, Topic topic);
   Task<void> replication_operator();
+  Task<void> tiering_operator();
   Task<void> replica_mover();
   Task<void> move_replicas(Rng& random, TopicPartition id);
   Task<void> change_factor(Rng& random, std::string topic);

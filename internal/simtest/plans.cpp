@@ -151,6 +151,17 @@ std::vector<std::string> plan_marks() {
           "plans: there and back without faults"};
 }
 
+std::vector<std::string> tiering_marks() {
+  std::vector<std::string> marks{"topic deleted", "fault: store_down", "fault: store_full",
+                                 "fault: store_corrupt_body", "fault: store_late_put"};
+  for (const char* mark :
+       {"turned on", "turned off", "object expired", "new owner of remote records",
+        "reset from the store", "read back from the store"}) {
+    marks.push_back(cat("tiering: ", mark));
+  }
+  return marks;
+}
+
 std::vector<std::string> replication_marks() {
   std::vector<std::string> marks{"torn writes",
                                  "EIO",
@@ -388,6 +399,7 @@ const std::vector<ScenarioInfo>& scenarios() {
       {kRetriesScenario, retries_plan_of},
       {kPlansScenario, plans_plan_of},
       {kReplicationScenario, replication_plan_of},
+      {kTieringScenario, tiering_plan_of},
       {kWalkScenario, [](std::uint64_t seed) { return walk_plan(seed); }},
   };
   return all;
@@ -417,6 +429,7 @@ std::vector<std::string> required_marks(std::string_view scenario) {
   if (scenario == kRetriesScenario) return retry_marks();
   if (scenario == kPlansScenario) return plan_marks();
   if (scenario == kReplicationScenario) return replication_marks();
+  if (scenario == kTieringScenario) return tiering_marks();
   std::vector<std::string> marks{"power cuts",
                                  "torn writes",
                                  "dropped writes",

@@ -198,13 +198,17 @@ std::string ReplicaWatch::why_lacking(const LogName& log, const PartitionReplica
   if (committed == logs_.end()) return {};
   const sim::SimFs& disk = machine_of(replica).disk();
   // Retention removes a prefix of the segments. It never removes the last one.
+  // So does the local retention of a tiered partition, whose objects StoreWatch checks.
+  const RemoteLog& remote =
+      newest_->assignment(log.partition.topic, log.partition.partition)->remote;
   const bool expires = newest_->topics.find(log.partition.topic)->topic.retention_ms > 0;
-  bool may_have_expired = expires;
+  bool may_have_expired = true;
   const auto& segments = committed->second.segments;
   for (auto it = segments.lower_bound(from_segment); it != segments.end(); ++it) {
     const char* root = root_of(disk, replica.disk);
     const std::string path = replica_segment(root, log, it->first), name = within_disk(path);
-    if (may_have_expired && disk.seen_size(path) == 0 &&
+    const bool removable = expires || it->first < remote.end;
+    if (may_have_expired && removable && disk.seen_size(path) == 0 &&
         end_of_replica(disk, root, log).first > name) {
       continue;
     }
@@ -214,7 +218,7 @@ std::string ReplicaWatch::why_lacking(const LogName& log, const PartitionReplica
       if (holds_frame(file, at, frame)) continue;
       if (at + frame.size() <= file.size() && lasting_rot_.contains({name, at})) continue;
       if (rot_may_remain && at + frame.size() <= file.size() && rotted_.contains({name, at}) &&
-          (expires || committed->second.without_records.contains({it->first, at}))) {
+          (removable || committed->second.without_records.contains({it->first, at}))) {
         continue;
       }
       return cat(replica.node, " lacks the committed frame at byte ", at, " of ", path);

@@ -134,6 +134,7 @@ void World::watch_replicas() {
   for (const auto& machine : machines_) all.push_back(machine.get());
   replicas_ = std::make_shared<ReplicaWatch>(oracle_, reach_, std::move(all));
   sim_.set_step_observer([this](sim::NodeId node) {
+    if (node >= knobs_.nodes) return;  // the object store
     sim::Machine& stepped = machine(node);
     if (!stepped.up() || !stepped.component<App>().started()) return;
     node::Node& running = stepped.component<App>().node();

@@ -109,6 +109,8 @@ Task<void> App::give_up(Topic topic) {
 Task<Result<bool>> App::reset(TopicPartition partition) {
   ResetRequest request;
   request.partition = partition;
+  const Assignment* row = node_.broker().view()->assignment(partition.topic, partition.partition);
+  request.from_store = row != nullptr && !row->remote.empty();
   auto resets = co_await node_.admin().reset_partitions(std::move(request));
   if (!resets) co_return resets.error();
   const PartitionReset& outcome = resets.value().at(0);

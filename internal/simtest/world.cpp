@@ -5,6 +5,7 @@
 #include "internal/simtest/parts.h"
 #include "internal/simtest/replica_watch.h"
 #include "internal/simtest/retry_oracle.h"
+#include "internal/simtest/store_watch.h"
 #include "pkg/base/assert.h"
 #include "pkg/sqlite/database.h"
 
@@ -74,6 +75,7 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
   sqlite::reseed_randomness(sqlite_random);
   sim_.set_tracing(request.trace_lines);
   sim_.set_recording(request.record);
+  if (plan.option("tiering", 0) != 0) start_store();
   for (int i = 0; i < knobs_.nodes; ++i) {
     machines_.push_back(
         std::make_unique<sim::Machine>(sim_, net_, static_cast<sim::NodeId>(i), host_of(i)));
@@ -89,8 +91,10 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
       machines_.back()->disk().faults.slow_max = knobs_.slow_disk_max;
     }
     machines_.back()->set_on_down([this, i](sim::Machine::Kill) { went_down(i); });
-    // A follower that catches up writes a segment long after its records were committed.
-    if (!walk_.on && knobs_.replication_factor == 1) watch_expiry(static_cast<std::size_t>(i));
+    // A follower that catches up writes a segment long after its records were committed. A tiered
+    // partition removes segments before they expire.
+    if (!walk_.on && knobs_.replication_factor == 1 && !store_)
+      watch_expiry(static_cast<std::size_t>(i));
   }
   clocks_begin_ = machines_[0]->clock().wall() - sim_.now();
   expires_after_["short"] = short_retention();
@@ -355,7 +359,7 @@ RunResult World::run() {
   }
   // Lost data comes first: a decommission waits for such partitions, and for messages to them.
   if (give_up_lost_data() && (!replicas_ || release_replica_moves()) && end_decommission() &&
-      await_replicas() && deliver_everything()) {
+      await_replicas() && deliver_everything() && await_store()) {
     for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }
@@ -376,6 +380,7 @@ RunResult World::run() {
   for (const auto& machine : machines_) {
     if (machine->up()) machine->kill(sim::Machine::Kill::process_exit);
   }
+  if (store_) store_->machine().kill(sim::Machine::Kill::process_exit);
   sim_.set_step_observer({});
   collect_reach();
   RunResult result;

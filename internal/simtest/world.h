@@ -68,6 +68,11 @@ inline constexpr const char* kReplicationScenario = "replication";
 sim::Plan replication_plan_of(std::uint64_t seed);
 sim::Plan replica_moves_plan_of(std::uint64_t seed);  // always has that option
 
+// A run of "replication", "cluster", "fanout", "recovery" or "retries" in which an operator tiers
+// the topics, and a simulated S3 has faults. The option "tiering" turns that on.
+inline constexpr const char* kTieringScenario = "tiering";
+sim::Plan tiering_plan_of(std::uint64_t seed);
+
 // One move of the partition of "moves", with a fault at one chosen step. A step is a disk change on
 // the source, the destination or the leader, or a message between nodes. The plan names the step
 // and the fault (option "fault"). A plan without a fault only counts the steps.

@@ -426,6 +426,7 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   options.knobs = options_.log;
   options.cache = cache_;
   options.timed = options_.timed;
+  options.remote = remote_records(id);
   auto log = co_await Partition::open(env_, std::move(options));
   if (!log) {
     const Error error = log.error();
@@ -650,71 +651,6 @@ Task<Result<std::string>> Partitions::sweep_directory(const datadir::Disk& disk,
     return clear_incarnation(fs, log, disk, topic, known, *view);
   };
   co_return co_await blocking(env_, "topic directory", std::move(job));
-}
-
-Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
-    UnixMillis now, bool trusted, const TrustedClock::Misdated& misdated, bool closed_too) {
-  const auto since_right = std::chrono::milliseconds(now.value()) - misdated.until;
-  const auto off = std::chrono::duration_cast<std::chrono::milliseconds>(misdated.by);
-  std::vector<Retained> removed;
-  std::optional<Error> trouble;
-  std::vector<metastore::TopicRowPtr> topics;
-  metastore_.view()->topics.for_each([&](const auto& row) {
-    if (row->topic.retention_ms > 0) topics.push_back(row);
-  });
-  for (const auto& row : topics) {
-    for (std::uint32_t p = 0; p < row->assignments.size() && !closing_; ++p) {
-      const Assignment& assignment = row->assignments[p];
-      if (!assignment.used || assignment.disk_on(options_.node_id) == nullptr) continue;
-      const TopicPartition id{row->topic.name, PartitionId(p)};
-      const bool closed = !open_.contains(id);
-      if (closed && !closed_too) continue;
-      const std::int64_t retention_ms = row->topic.retention_ms;
-      // Once a full retention period has passed since the clock was corrected, every misdated file
-      // has expired.
-      const bool outlived = since_right > std::chrono::milliseconds(retention_ms);
-      const UnixMillis effective_now = outlived ? now : UnixMillis(now.value() - off.count());
-      const Nanos began = env_.clock.mono();
-      auto outcome = co_await retain(id, assignment, retention_ms, effective_now, trusted);
-      if (outcome && options_.retained) {
-        options_.retained(id, outcome.value(), env_.clock.mono() - began);
-      }
-      if (!outcome) {
-        if (options_.retention_failed) options_.retention_failed(id);
-        if (!trouble) trouble = outcome.error().with_context(to_string(id));
-      } else if (outcome.value().segments > 0) {
-        removed.push_back({id, outcome.value(), closed});
-      }
-    }
-  }
-  if (trouble) co_return *trouble;
-  co_return removed;
-}
-
-Task<Result<seglog::RetentionOutcome>> Partitions::retain(TopicPartition id, Assignment row,
-                                                          std::int64_t retention_ms, UnixMillis now,
-                                                          bool trusted) {
-  auto slot = topic_slot(id.topic);
-  auto guard = co_await slot->lock.lock();  // neither opened, closed nor removed meanwhile
-  if (!check(id, row.incarnation, row.is_follower(options_.node_id))) {
-    co_return seglog::RetentionOutcome{};
-  }
-  const seglog::RetentionRule rule{now, retention_ms, trusted,
-                                   metastore_.view()->feature_level >= kLogStartFeatureLevel,
-                                   row.replicated()};
-  if (auto it = open_.find(id); it != open_.end()) {
-    auto partition = it->second;  // not pinned: retention does not count as use
-    co_return co_await partition->log->apply_retention(rule);
-  }
-  const datadir::Disk* disk = data_.disk(*row.disk_on(options_.node_id));
-  if (disk == nullptr || !disk->missing.empty()) co_return seglog::RetentionOutcome{};
-  auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, id),
-              rule]() -> Result<seglog::RetentionOutcome> {
-    NARAD_TRY(bool there, exists(fs, directory));
-    if (!there) return seglog::RetentionOutcome{};
-    return seglog::retain_cold(fs, directory, rule);
-  };
-  co_return co_await blocking(env_, "cold retention", std::move(job));
 }
 
 bool Partitions::is_idle(const OpenPartition& partition, Nanos unused_for) const {

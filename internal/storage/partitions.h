@@ -101,6 +101,8 @@ struct PartitionsOptions {
   Nanos ack_sync_interval = delivery::kJournalTick;  // DeliveryConfig::journal_tick
   DiskTimer timed;                                   // PartitionOptions::timed
   SegmentRepair repair;  // PartitionOptions::repair, for replicated partitions
+  // Returns PartitionOptions::remote for the log that the applied state names. May be empty.
+  std::function<std::shared_ptr<RemoteRecords>(const TopicPartition&)> remote;
   // Called when the files of a partition have been opened, before any commit. May be empty.
   std::function<void(const OpenPartition&)> opened;
   // Called once for each call of `opened`, when the partition has been closed. May be empty.
@@ -238,6 +240,19 @@ class Partitions {
                                                       const TrustedClock::Misdated& misdated = {},
                                                       bool closed_too = true);
 
+  // Removes the local segments of a tiered partition that end at or below `end`. `uploaded` says
+  // that their records have not expired. Does nothing unless this node still has the log that `row`
+  // names. REQUIRES (proof): `end` is at most RemoteLog::start, or the object store has those
+  // segments.
+  Task<Result<void>> remove_below(TopicPartition id, Assignment row, Offset end, bool uploaded);
+  // Runs `work` in a blocking job under the topic's lock, so that the partition's directory is not
+  // moved or removed meanwhile. Fails unless this node still has the log that `row` names.
+  Task<Result<std::string>> in_directory(TopicPartition id, Assignment row, Work work);
+  // Returns the partition's records in the object store, also if it is closed. May return null.
+  std::shared_ptr<RemoteRecords> remote_records(const TopicPartition& id) const {
+    return options_.remote ? options_.remote(id) : nullptr;
+  }
+
   // Closes the partitions that have moved according to the applied state, and wakes their waiting
   // consumers so that they poll again. Returns the number closed.
   Task<std::size_t> close_elsewhere();
@@ -298,9 +313,10 @@ class Partitions {
                                                     const datadir::Disk& disk);
   // Whether the follower's log stays open because this node has become the owner.
   bool is_promoted(const OpenPartition& partition) const;
+  // Whether the applied state still shows that log on that disk of this node.
+  bool still_has(const TopicPartition& id, const Assignment& row) const;
   Task<Result<seglog::RetentionOutcome>> retain(TopicPartition id, Assignment row,
-                                                std::int64_t retention_ms, UnixMillis now,
-                                                bool trusted);
+                                                seglog::RetentionRule rule);
   // Closes the topic's open partitions whose incarnation matches `which`. REQUIRES: the topic's
   // lock.
   Task<void> close_incarnations(const std::string& topic,

@@ -10,7 +10,10 @@ namespace narad::storage {
 class PartitionSource final : public delivery::RecordSource {
  public:
   explicit PartitionSource(std::shared_ptr<Partition> log) : log_(std::move(log)) {}
-  delivery::LogBounds bounds() const override { return {log_->oldest(), log_->hwm()}; }
+  delivery::LogBounds bounds() const override {
+    return {log_->oldest(), log_->hwm(), log_->local_oldest()};
+  }
+  Result<void> prefetch(Offset offset) override { return log_->prefetch(offset); }
   Task<Result<delivery::ReadBatch>> read(Offset from, std::uint32_t records_max,
                                          std::uint64_t bytes_max) override;
   Event& committed() override { return log_->committed(); }

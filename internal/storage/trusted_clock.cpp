@@ -110,4 +110,11 @@ TrustedClock::Memory TrustedClock::memory(Reading now) const {
   return {right(now.steady).value_or(Nanos(0)), now.wall, doubted_, misdated_};
 }
 
+UnixMillis TrustedClock::Misdated::age_at(UnixMillis now, std::int64_t retention_ms) const {
+  using std::chrono::milliseconds;
+  const bool outlived = milliseconds(now.value()) - until > milliseconds(retention_ms);
+  return outlived ? now
+                  : UnixMillis(now.value() - std::chrono::duration_cast<milliseconds>(by).count());
+}
+
 }  // namespace narad::storage

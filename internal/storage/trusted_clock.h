@@ -22,6 +22,7 @@
 // anything would fill its disk.
 #include <optional>
 
+#include "pkg/base/ids.h"
 #include "pkg/env/clock.h"
 
 namespace narad::storage {
@@ -44,6 +45,9 @@ class TrustedClock {
   struct Misdated {
     Nanos until{0};
     Nanos by{0};
+    // Returns the time against which to compare file times with a retention period. It is earlier
+    // than `now` until a full period has passed since the clock was corrected.
+    UnixMillis age_at(UnixMillis now, std::int64_t retention_ms) const;
     friend bool operator==(const Misdated&, const Misdated&) = default;
   };
   // The state that is saved across restarts.

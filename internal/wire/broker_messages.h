@@ -87,6 +87,8 @@ struct PartitionStat {
   std::int64_t oldest_segment_at_s = 0;            // Unix seconds; 0: unknown
   std::optional<ConsumerProgress> consumers = {};  // for all partitions of an answer, or for none
   std::string commits_wait = {};                   // sent only together with `consumers`
+  std::uint64_t upload_lag_bytes = 0;              // likewise; level 9
+  std::uint64_t upload_lag_ms = 0;
   friend bool operator==(const PartitionStat&, const PartitionStat&) = default;
 };
 std::string encode(const StatsCall& call);

@@ -294,6 +294,24 @@ Result<void> SegmentedLog::roll(Offset base, ByteView content) {
   return ok();
 }
 
+Result<void> SegmentedLog::roll_now(Offset base) {
+  NARAD_ASSERT(!staged_);
+  if (closed_) return Error(Errc::unavailable, "the log is closed");
+  if (latched_) return *latched_;
+  return roll(base);
+}
+
+Result<void> SegmentedLog::seal() { return hwm_ == active_.base ? ok() : roll_now(hwm_); }
+
+Result<void> SegmentedLog::skip_to(Offset offset, Offset keep_cuts_from) {
+  if (offset <= hwm_) return ok();
+  NARAD_TRY(roll_now(offset));
+  committed_ = std::max(committed_, offset);
+  NARAD_TRY(
+      retain({.records_start = true, .obsolete_below = offset, .keep_cuts_from = keep_cuts_from}));
+  return ok();
+}
+
 Control SegmentedLog::control_at(Offset base) const {
   return {id_, base, last_commit_, true, table_.entries(), *markers_};
 }

@@ -195,6 +195,15 @@ class SegmentedLog {
   // REQUIRES: nothing staged.
   Result<RetentionOutcome> retain(const RetentionRule& rule);
 
+  // Seals the active segment if it has records. In a replicated log, only the owner may call this
+  // or skip_to(), after its epoch's marker. REQUIRES: nothing staged.
+  Result<void> seal();
+  // Continues the log at `offset`, and removes all earlier segments. Does nothing if the log
+  // reaches that far. After a crash, the skipped offsets may instead be lost records of a sealed
+  // segment. REQUIRES: nothing staged; the object store has every record below `offset` that has
+  // not expired.
+  Result<void> skip_to(Offset offset, Offset keep_cuts_from);
+
   // Syncs, and writes the high watermark with the clean mark unless the log is latched. Only the
   // destructor may be called afterwards. On an error the next open recovers as after a crash.
   Result<void> close();
@@ -234,6 +243,7 @@ class SegmentedLog {
   Result<void> write_hwm(bool clean);
   Control control_at(Offset base) const;
   Result<void> roll(Offset base, ByteView content = {});
+  Result<void> roll_now(Offset base);
   Result<void> begin_segment(Offset base, ByteView content = {});
   void add_sealed(const SegmentInfo& segment);
   void write_sum();

@@ -84,9 +84,8 @@ class SegmentedLog::Opener {
       } else if (parse_log_file_name(name, kFreshSuffix) || name == cat(kHwmName, ".tmp")) {
         leftovers_.push_back(name);
       } else if (const auto sum = parse_log_file_name(name, kSumSuffix)) {
-        attached_.push_back({*sum, name});
-      } else if (const auto cut = parse_log_file_name(name, kCutSuffix)) {
-        attached_.push_back({*cut, name});
+        sums_.push_back({*sum, name});
+
       } else if (const auto start = parse_log_file_name(name, kStartSuffix)) {
         start_ = *start;
       }
@@ -244,8 +243,8 @@ class SegmentedLog::Opener {
       // was to replace is still there.
       NARAD_TRY(fs_.remove(join_path(log_->directory_, name)));
     }
-    for (const auto& [base, name] : attached_) {
-      // Proof: retention removes segments oldest first, each before its .sum and .cut. This file
+    for (const auto& [base, name] : sums_) {
+      // Proof: retention removes segments oldest first, each before its .sum. This file
       // precedes the oldest segment, so retention was about to remove it.
       if (segments_.empty() || base >= segments_.front().base) continue;
       NARAD_TRY(fs_.remove(join_path(log_->directory_, name)));
@@ -452,7 +451,7 @@ class SegmentedLog::Opener {
   std::unique_ptr<SegmentedLog> log_;
   std::vector<SegmentInfo> segments_;  // ascending
   std::vector<std::string> leftovers_;
-  std::vector<std::pair<Offset, std::string>> attached_;  // .sum and .cut
+  std::vector<std::pair<Offset, std::string>> sums_;
   std::optional<HwmValue> hwm_;
   bool read_only_ = false;
   bool hwm_file_ = false;

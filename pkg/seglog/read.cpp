@@ -22,27 +22,101 @@ const SegmentIndex::Anchor& anchor_for(const SegmentIndex& index, Offset offset)
   return *std::prev(after);
 }
 
+// Passes the records that a scan finds to the sink, within the limits of the request.
+class Collector {
+ public:
+  Collector(const ReadRequest& request, const RecordSink& sink, ReadOutcome& outcome)
+      : request_(request), sink_(sink), outcome_(outcome) {
+    outcome_.next = request.from;
+  }
+
+  bool full() const {
+    if (outcome_.next == request_.from) return false;
+    return records_ >= request_.records_soft_max || bytes_ >= request_.bytes_soft_max;
+  }
+
+  // `path` is for error messages.
+  Result<void> collect(SegmentScanner& scanner, const std::string& path) {
+    while (!full()) {
+      NARAD_TRY(bool more, scanner.next());
+      if (!more) break;
+      const ScanItem& item = scanner.item();
+      if (item.to <= outcome_.next) continue;
+      if (item.kind == ScanItem::Kind::damage) {
+        lose(std::max(item.from, outcome_.next), item.to);
+      } else {
+        NARAD_TRY(deliver(item, path));
+      }
+      outcome_.next = item.to;
+    }
+    return ok();
+  }
+
+ private:
+  // Passes the records of a verified frame to the sink. If the frame cannot be decoded, it was
+  // written that way: its remaining records are reported as lost and reading continues after it.
+  Result<void> deliver(const ScanItem& item, const std::string& path) {
+    auto decoded = decode(item);
+    if (decoded) return ok();
+    if (decoded.error().code() != Errc::data_loss) {
+      return decoded.error().with_context(cat(path, ", byte ", item.at));
+    }
+    lose(outcome_.next, item.to);
+    return ok();
+  }
+
+  Result<void> decode(const ScanItem& item) {
+    NARAD_TRY(ByteView raw, raw_payload(item.header, item.stored, scratch_));
+    RecordReader reader(raw);
+    for (Offset offset = item.from; offset < item.to; offset = offset.next()) {
+      NARAD_TRY(std::optional<RecordView> record, reader.next());
+      if (!record) {
+        return Error(Errc::data_loss,
+                     "a verified frame holds fewer records than its header states");
+      }
+      if (offset < outcome_.next) continue;
+      sink_(offset, item.header.commit_time, *record);
+      outcome_.next = offset.next();
+      ++records_;
+      bytes_ += record->key.size() + record->payload.size();
+    }
+    return ok();
+  }
+
+  void lose(Offset from, Offset to) {
+    if (!outcome_.lost.empty() && outcome_.lost.back().to == from) {
+      outcome_.lost.back().to = to;
+    } else {
+      outcome_.lost.push_back({from, to});
+    }
+  }
+
+  const ReadRequest& request_;
+  const RecordSink& sink_;
+  ReadOutcome& outcome_;
+  std::size_t records_ = 0;
+  std::size_t bytes_ = 0;
+  Bytes scratch_;
+};
+
 class Reader {
  public:
   Reader(FileSystem& fs, const std::string& directory, const LogView& view,
          const ReadRequest& request, const RecordSink& sink)
-      : fs_(fs), directory_(directory), view_(view), request_(request), sink_(sink) {
-    outcome_.next = request.from;
-  }
+      : fs_(fs),
+        directory_(directory),
+        view_(view),
+        request_(request),
+        collector_(request, sink, outcome_) {}
 
   Result<ReadOutcome> run() {
-    while (outcome_.next < view_.hwm && !full()) {
+    while (outcome_.next < view_.hwm && !collector_.full()) {
       NARAD_TRY(read_segment(segment_of(view_, outcome_.next)));
     }
     return std::move(outcome_);
   }
 
  private:
-  bool full() const {
-    if (outcome_.next == request_.from) return false;
-    return records_ >= request_.records_soft_max || bytes_ >= request_.bytes_soft_max;
-  }
-
   ScanOptions options_for(const SegmentInfo& segment) const {
     ScanOptions options;
     options.log = view_.log;
@@ -114,72 +188,20 @@ class Reader {
     NARAD_TRY(seek(*file, segment, options));
     FileSource source(*file, kReadWindow, segment.bytes);
     SegmentScanner scanner(source, options);
-    while (!full()) {
-      NARAD_TRY(bool more, scanner.next());
-      if (!more) break;
-      const ScanItem& item = scanner.item();
-      if (item.to <= outcome_.next) continue;
-      if (item.kind == ScanItem::Kind::damage) {
-        lose(std::max(item.from, outcome_.next), item.to);
-      } else {
-        NARAD_TRY(deliver(item, path));
-      }
-      outcome_.next = item.to;
-    }
+    NARAD_TRY(collector_.collect(scanner, path));
     // The scan accounts for every offset below the segment's end, one way or another.
-    NARAD_ASSERT(full() || outcome_.next >= segment.end);
+    NARAD_ASSERT(collector_.full() || outcome_.next >= segment.end);
     outcome_.position = ReadPosition{outcome_.next, segment.base, segment.generation,
                                      scanner.position(), scanner.expected()};
     return ok();
-  }
-
-  // Passes the records of a verified frame to the sink. If the frame cannot be decoded, it was
-  // written that way: its remaining records are reported as lost and reading continues after it.
-  Result<void> deliver(const ScanItem& item, const std::string& path) {
-    auto decoded = decode(item);
-    if (decoded) return ok();
-    if (decoded.error().code() != Errc::data_loss) {
-      return decoded.error().with_context(cat(path, ", byte ", item.at));
-    }
-    lose(outcome_.next, item.to);
-    return ok();
-  }
-
-  Result<void> decode(const ScanItem& item) {
-    NARAD_TRY(ByteView raw, raw_payload(item.header, item.stored, scratch_));
-    RecordReader reader(raw);
-    for (Offset offset = item.from; offset < item.to; offset = offset.next()) {
-      NARAD_TRY(std::optional<RecordView> record, reader.next());
-      if (!record) {
-        return Error(Errc::data_loss,
-                     "a verified frame holds fewer records than its header states");
-      }
-      if (offset < outcome_.next) continue;
-      sink_(offset, item.header.commit_time, *record);
-      outcome_.next = offset.next();
-      ++records_;
-      bytes_ += record->key.size() + record->payload.size();
-    }
-    return ok();
-  }
-
-  void lose(Offset from, Offset to) {
-    if (!outcome_.lost.empty() && outcome_.lost.back().to == from) {
-      outcome_.lost.back().to = to;
-    } else {
-      outcome_.lost.push_back({from, to});
-    }
   }
 
   FileSystem& fs_;
   const std::string& directory_;
   const LogView& view_;
   const ReadRequest& request_;
-  const RecordSink& sink_;
   ReadOutcome outcome_;
-  std::size_t records_ = 0;
-  std::size_t bytes_ = 0;
-  Bytes scratch_;
+  Collector collector_;
 };
 
 }  // namespace
@@ -199,6 +221,17 @@ Result<ReadOutcome> read_records(FileSystem& fs, const std::string& directory, c
                  cat("offset ", request.from, " has expired; the oldest is ", view.oldest()));
   }
   return Reader(fs, directory, view, request, sink).run();
+}
+
+Result<ReadOutcome> read_frames(ByteView frames, LogId log, const SegmentInfo& range,
+                                const ReadRequest& request, const RecordSink& sink) {
+  const std::string name = cat("the frames from offset ", range.base);
+  MemorySource source(frames);
+  SegmentScanner scanner(source,
+                         {log, 0, range.base, frames.size(), range.end, request.from, name});
+  ReadOutcome outcome;
+  NARAD_TRY(Collector(request, sink, outcome).collect(scanner, name));
+  return outcome;
 }
 
 }  // namespace narad::seglog

@@ -69,6 +69,11 @@ struct ReadOutcome {
 Result<ReadOutcome> read_records(FileSystem& fs, const std::string& directory, const LogView& view,
                                  const ReadRequest& request, const RecordSink& sink);
 
+// Like read_records(), for consecutive frames in memory that hold the offsets of `range`. Does not
+// block, but takes time. REQUIRES: request.from is in `range`.
+Result<ReadOutcome> read_frames(ByteView frames, LogId log, const SegmentInfo& range,
+                                const ReadRequest& request, const RecordSink& sink);
+
 // Returns the segment that holds `offset`, with its end and size as of the view.
 // REQUIRES: view.oldest() <= offset.
 const SegmentInfo& segment_of(const LogView& view, Offset offset);

@@ -56,11 +56,9 @@ void record_start(FileSystem& fs, const std::string& directory, const SegmentInf
   (void)fs.open(path, OpenMode::create);
 }
 
-}  // namespace
-
-Result<void> remove_expired(FileSystem& fs, const std::string& directory,
-                            const std::vector<SegmentInfo>& sealed, const RetentionRule& rule,
-                            RetentionOutcome& outcome, std::optional<Offset> committed) {
+Result<void> remove_segments(FileSystem& fs, const std::string& directory,
+                             const std::vector<SegmentInfo>& sealed, const RetentionRule& rule,
+                             RetentionOutcome& outcome, std::optional<Offset> committed) {
   for (const SegmentInfo& segment : sealed) {
     if (committed && segment.end > *committed) return ok();
     const bool obsolete = segment.end <= rule.obsolete_below;
@@ -76,19 +74,46 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
     if (rule.replicated) (void)fs.sync_dir(directory);
     // Proof: the segment is sealed and is the oldest remaining one. By a clock that the cluster
     // agrees on, its last write is older than the topic's retention period. Or it is obsolete:
-    // the log's owner has removed it on that proof.
+    // the caller has that proof from elsewhere, or has found its records in the object store.
     NARAD_TRY(remove_if_there(fs, path));
     ++outcome.segments;
     outcome.bytes += stat.size;
     outcome.records += segment.end.minus(segment.base);
     outcome.oldest = segment.end;
-    // Proof: these files belong only to the removed segment.
-    for (const std::string_view suffix : {kSumSuffix, kCutSuffix}) {
-      NARAD_TRY(remove_if_there(fs, join_path(directory, log_file_name(segment.base, suffix))));
-    }
+    // Proof: this file belongs only to the removed segment.
+    NARAD_TRY(remove_if_there(fs, join_path(directory, log_file_name(segment.base, kSumSuffix))));
     NARAD_TRY(fs.sync_dir(directory));
   }
   return ok();
+}
+
+Result<void> remove_cuts_below(FileSystem& fs, const std::string& directory, Offset end) {
+  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
+  for (const std::string& name : names) {
+    const std::optional<Offset> base = parse_log_file_name(name, kCutSuffix);
+    if (!base || *base >= end) continue;
+    // Proof: the records of its segment have expired, and the segment is gone.
+    NARAD_TRY(remove_if_there(fs, join_path(directory, name)));
+  }
+  return ok();
+}
+
+}  // namespace
+
+Result<void> remove_expired(FileSystem& fs, const std::string& directory,
+                            const std::vector<SegmentInfo>& sealed, const RetentionRule& rule,
+                            RetentionOutcome& outcome, std::optional<Offset> committed) {
+  NARAD_TRY(remove_segments(fs, directory, sealed, rule, outcome, committed));
+  if (outcome.segments == 0 && !rule.keep_cuts_from) return ok();
+  return remove_cuts_below(fs, directory,
+                           std::min(outcome.oldest, rule.keep_cuts_from.value_or(outcome.oldest)));
+}
+
+Result<SegmentTimes> times_of(FileSystem& fs, const std::string& directory,
+                              const SegmentInfo& segment) {
+  NARAD_TRY(const FileStat stat, fs.stat(join_path(directory, segment_name(segment.base))));
+  NARAD_TRY(const UnixMillis last_commit, last_commit_of(fs, directory, segment, stat.size));
+  return SegmentTimes{stat.mtime, last_commit};
 }
 
 Result<RetentionOutcome> retain_cold(FileSystem& fs, const std::string& directory,

@@ -8,6 +8,7 @@
 
 #include <optional>
 #include "pkg/env/fs.h"
+#include "pkg/seglog/segment_age.h"
 #include "pkg/seglog/view.h"
 
 namespace narad::seglog {
@@ -19,8 +20,12 @@ struct RetentionRule {
   bool records_start = false;     // whether to keep a file with kStartSuffix (names.h)
   // Whether the log is replicated. Its segments then stay while they hold uncommitted records.
   bool replicated = false;
-  // The oldest offset of the log's owner. A follower removes the segments below it at any age.
+  // The segments below this offset are removed at any age: the log's owner has removed them, or the
+  // caller has other proof that they have expired or are in the object store.
   Offset obsolete_below{0};
+  // The `.cut` files of the segments from this offset on outlive them. A tiered log sets it,
+  // because it removes segments before their records expire.
+  std::optional<Offset> keep_cuts_from = {};
 };
 
 struct RetentionOutcome {
@@ -28,6 +33,7 @@ struct RetentionOutcome {
   std::uint64_t bytes = 0;
   Offset oldest{0};           // the first offset still there (the active base if nothing is sealed)
   std::uint64_t records = 0;  // removed
+  bool uploaded = false;      // the records remain in the object store
 };
 
 // Removes the expired segments among `sealed` (sorted by base offset). Each removal is durable
@@ -42,5 +48,9 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
 // REQUIRES: the log stays closed during the call.
 Result<RetentionOutcome> retain_cold(FileSystem& fs, const std::string& directory,
                                      const RetentionRule& rule);
+
+// Returns the times from which the age of a sealed segment is computed.
+Result<SegmentTimes> times_of(FileSystem& fs, const std::string& directory,
+                              const SegmentInfo& segment);
 
 }  // namespace narad::seglog

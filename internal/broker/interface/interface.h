@@ -65,6 +65,10 @@ struct PartitionStat {
   // "unreachable", "unknown" (the owner is not a member) or "unassigned".
   std::string owner_liveness = {};
   std::string commits_wait = {};  // why a replicated partition takes no commits; empty if it does
+  // Of a tiered partition: the sealed segments that are not uploaded yet, and the age of the
+  // oldest.
+  std::uint64_t upload_lag_bytes = 0;
+  std::uint64_t upload_lag_ms = 0;
 };
 
 struct Readiness {

@@ -77,6 +77,11 @@ CommandResult run(State& state, RaftIndex index, const CancelPlan& c);
 CommandResult run(State& state, RaftIndex index, const SetPlanRate& c);
 CommandResult run(State& state, RaftIndex index, const SetPins& c);
 
+// apply_tiering.cpp
+CommandResult run(State& state, RaftIndex index, const SetStoreId& c);
+CommandResult run(State& state, RaftIndex index, const SetRemoteLog& c);
+CommandResult run(State& state, RaftIndex index, const ForgetObjects& c);
+
 // apply_users.cpp
 CommandResult run(State& state, RaftIndex index, const CreateUser& c);
 CommandResult run(State& state, RaftIndex index, const SetUserGrants& c);

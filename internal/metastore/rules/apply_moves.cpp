@@ -226,6 +226,9 @@ CommandResult run(State& state, RaftIndex index, const ResetPartition& c) {
   zero_attach_offsets(state, index, p.tp);  // the new log begins at offset 0
   a.reset_id = index;
   a.log = c.log;
+  // The offsets begin again, so the objects that are given up must not share a prefix with new
+  // ones.
+  if (!c.from_store && a.remote.may_have_objects()) a.remote = {.series = index};
   if (a.replicated()) {
     place_replicas(state, index, p.row->topic, a);
     ++state.placed;

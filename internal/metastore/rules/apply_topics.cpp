@@ -16,7 +16,7 @@ namespace narad::metastore::commands {
 namespace {
 
 // Returns the first rule that the topic's settings violate, or an empty string.
-std::string settings_problem(const Topic& t) {
+std::string settings_problem(const State& state, const Topic& t) {
   if (t.partitions < 1 || t.partitions > kTopicPartitionsMax) {
     return cat("partitions must be between 1 and ", kTopicPartitionsMax);
   }
@@ -27,6 +27,14 @@ std::string settings_problem(const Topic& t) {
   if (t.max_acked_ahead_per_partition < 1) {
     return "max_acked_ahead_per_partition must be at least 1";
   }
+  if (t.tiered() && t.local_retention_ms < kLocalRetentionMillisMin) {
+    return cat("local_retention_ms must be at least ", kLocalRetentionMillisMin, ", or 0");
+  }
+  if (t.retention_ms != 0 && t.local_retention_ms > t.retention_ms) {
+    return cat("local_retention_ms (", t.local_retention_ms, ") must not exceed retention_ms (",
+               t.retention_ms, "), which is the total");
+  }
+  if (t.tiered() && state.store_id == 0) return "the cluster has no object store yet";
   return replication_problem(t);
 }
 
@@ -128,14 +136,15 @@ void unbind_dead_letter_topic(State& state, RaftIndex index, const Topic& delete
   }
 }
 
-void remember_deleted(State& state, const Topic& topic, RaftIndex index) {
-  state.deleted.put(std::make_shared<const DeletedTopic>(
-      DeletedTopic{deleted_id(topic.name, topic.incarnation), index}));
+void remember_deleted(State& state, DeletedTopic deleted) {
+  state.deleted.put(std::make_shared<const DeletedTopic>(std::move(deleted)));
   if (state.deleted.size() <= kDeletedTopicsKept) return;
   const DeletedTopic* oldest = nullptr;
   state.deleted.for_each([&](const std::shared_ptr<const DeletedTopic>& d) {
-    if (oldest == nullptr || d->deleted_at < oldest->deleted_at) oldest = d.get();
+    if (!d->has_objects && (oldest == nullptr || d->deleted_at < oldest->deleted_at))
+      oldest = d.get();
   });
+  if (oldest == nullptr) return;
   const std::string key = oldest->id;
   state.deleted.erase(key);
 }
@@ -150,6 +159,7 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
   row.topic.incarnation = c.incarnation;
   row.topic.partitions = c.partitions;
   row.topic.retention_ms = c.retention_ms;
+  row.topic.local_retention_ms = c.local_retention_ms;
   row.topic.visibility_timeout_ms = c.visibility_timeout_ms;
   row.topic.max_in_flight_per_partition = c.max_in_flight_per_partition;
   row.topic.max_acked_ahead_per_partition = c.max_acked_ahead_per_partition;
@@ -157,7 +167,7 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
   row.topic.owner = c.owner;
   row.topic.replication_factor = std::max(c.replication_factor, 1u);
   row.topic.min_in_sync = resolve_min_in_sync(c.min_in_sync, row.topic);
-  if (auto problem = settings_problem(row.topic); !problem.empty()) return invalid(problem);
+  if (auto problem = settings_problem(state, row.topic); !problem.empty()) return invalid(problem);
   if (c.schema && (c.schema->empty() || c.schema->size() > kSchemaBytesMax)) {
     return invalid(cat("schema must have 1 to ", kSchemaBytesMax, " bytes"));
   }
@@ -207,6 +217,7 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
   if (old->topic.incarnation != c.incarnation) return other_incarnation(old->topic);
   TopicRow row = *old;
   if (c.retention_ms) row.topic.retention_ms = *c.retention_ms;
+  if (c.local_retention_ms) row.topic.local_retention_ms = *c.local_retention_ms;
   if (c.visibility_timeout_ms) row.topic.visibility_timeout_ms = *c.visibility_timeout_ms;
   if (c.max_in_flight_per_partition) {
     row.topic.max_in_flight_per_partition = *c.max_in_flight_per_partition;
@@ -231,7 +242,7 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
     row.topic.partitions = *c.partitions;
   }
 
-  if (auto problem = settings_problem(row.topic); !problem.empty()) return invalid(problem);
+  if (auto problem = settings_problem(state, row.topic); !problem.empty()) return invalid(problem);
   if (row.topic == old->topic) return done(row.topic);
   for (const TopicRow* child : children_of(state, row)) {
     const auto covered = check_retention_covers(row.topic, child->topic.fanout_delay_ms);
@@ -254,6 +265,8 @@ CommandResult run(State& state, RaftIndex index, const DeleteTopic& c) {
   if (old == nullptr) return topic_not_found();
   if (old->topic.incarnation != c.incarnation) return other_incarnation(old->topic);
   Topic topic = old->topic;
+  const bool has_objects =
+      std::ranges::any_of(old->assignments, &RemoteLog::may_have_objects, &Assignment::remote);
   end_move_records(state, *old, index);
   remove_links(state, index, *old);
   if (!old->schemas.empty()) state.versions.schemas = index;
@@ -262,7 +275,7 @@ CommandResult run(State& state, RaftIndex index, const DeleteTopic& c) {
   drop_plan_entries(state, index, c.name);
   state.topics.erase(c.name);
   unbind_dead_letter_topic(state, index, topic);
-  remember_deleted(state, topic, index);
+  remember_deleted(state, {deleted_id(topic.name, topic.incarnation), index, has_objects});
   return done(std::move(topic));
 }
 

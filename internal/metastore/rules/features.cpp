@@ -45,6 +45,13 @@ bool moves_replicas(const Command& command) {
          });
 }
 
+bool uses_tiering(const Command& command) {
+  if (const CreateTopic* create = created_topic(command)) return create->local_retention_ms != 0;
+  if (const auto* c = std::get_if<UpdateTopic>(&command)) return c->local_retention_ms.has_value();
+  if (const auto* c = std::get_if<ResetPartition>(&command)) return c->from_store;
+  return is_one_of<SetStoreId, SetRemoteLog, ForgetObjects>(command);
+}
+
 bool uses_replication(const Command& command) {
   if (const CreateTopic* create = created_topic(command)) {
     return create->replication_factor != 0 || create->min_in_sync != 0;
@@ -57,6 +64,7 @@ bool uses_replication(const Command& command) {
 }  // namespace
 
 std::uint64_t level_needed(const Command& command) {
+  if (uses_tiering(command)) return kTieringFeatureLevel;
   if (moves_replicas(command)) return kReplicaMovesFeatureLevel;
   if (uses_replication(command)) return kReplicationFeatureLevel;
   const auto* member = std::get_if<RegisterMember>(&command);

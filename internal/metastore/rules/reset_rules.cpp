@@ -30,10 +30,17 @@ class Planner {
     r.partition = partition;
     r.owner = row.owner_node;
     r.owner_disk = row.owner_disk;
+    r.remote = row.remote;
+    r.from_store = request_.from_store && !row.remote.empty();
     const auto [first, last] = facts_.copies.equal_range(partition);
     for (auto it = first; it != last; ++it) r.copies.push_back(it->second);
     r.unanswered = facts_.unanswered;
     find_cause(r, row);
+    // A request for several partitions resets those without objects in the ordinary way.
+    if (r.allowed() && request_.partition && request_.from_store && !r.from_store) {
+      refuse(r, "nothing_in_store",
+             "the object store has none of its records. Leave out --from-store");
+    }
     if (r.allowed()) check_move(r, row);
     if (r.allowed()) choose_owner(r, row);
     if (r.allowed()) out.command = command_for(r, row);
@@ -150,6 +157,7 @@ class Planner {
     }
     c.target_node = r.to;
     c.target_disk = r.to_disk;
+    c.from_store = r.from_store;
     c.reason = request_.to.empty() ? "reset" : kByOperator;
     c.why = cat("reset by ", request_.user.empty() ? "an operator" : request_.user, ": ", r.cause);
     return c;

@@ -22,12 +22,13 @@ Classification unreadable(const Error& why) {
 }  // namespace
 
 Sweep::Sweep(Env& env, std::string node_id, metastore::Proposer& metastore,
-             transfer::ReadCalls& owners, StaleCopyStore& place)
+             transfer::ReadCalls& owners, StaleCopyStore& place, StoreCheck in_store)
     : env_(env),
       node_id_(std::move(node_id)),
       metastore_(metastore),
       owners_(owners),
-      place_(place) {}
+      place_(place),
+      in_store_(std::move(in_store)) {}
 
 void Sweep::request() {
   requested_ = true;
@@ -102,6 +103,7 @@ SweepTerms Sweep::terms(const StaleCopy& copy) const {
     terms.replicated = row->topic.replicated();
     const Assignment* now = view->assignment(copy.partition.topic, copy.partition.partition);
     terms.cuts_matter = now == nullptr || now->promoted_epoch != RaftIndex(0);
+    if (now != nullptr) terms.remote = now->remote;
   }
   return terms;
 }
@@ -124,24 +126,47 @@ Task<Classification> Sweep::classify(StaleCopy copy, LocalCopy& seen) {
   co_return decision;
 }
 
-// The owner is asked before anything is read here.
-Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
+Task<Result<wire::Listing>> Sweep::ask_owner(StaleCopy copy) {
   const wire::MoveRef outside{copy.partition, copy.incarnation, RaftIndex(0)};
   auto owner = co_await owners_.listing(copy.owner, outside);
-  if (!owner) {
-    co_return Classification{SweepVerdict::defer,
-                             cat("cannot query owner ", copy.owner, ": ", owner.error().text())};
-  }
+  if (!owner) co_return owner.error().with_context(cat("cannot query owner ", copy.owner));
   if (owner.value().incarnation != copy.incarnation) {
-    co_return Classification{SweepVerdict::defer,
-                             "the owner has a different incarnation of the topic"};
+    co_return Error(Errc::conflict, "the owner has a different incarnation of the topic");
   }
+  // This node must know of every upload after which the owner has removed a segment.
+  if (metastore_.view()->store_id != 0) {
+    NARAD_CO_TRY(co_await metastore_.barrier(kBarrierDeadline));
+  }
+  co_return owner;
+}
+
+// The owner is asked before anything is read here.
+Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
+  auto owner = co_await ask_owner(copy);
+  if (!owner) co_return Classification{SweepVerdict::defer, owner.error().text()};
   auto local = co_await place_.inspect(copy);
   if (!local) co_return unreadable(local.error());
   seen = std::move(local.value());
   Classification decision = classify_stale_copy(seen, owner.value(), terms(copy));
   if (decision.verdict != SweepVerdict::reclaim || owner.value().opening == 0) co_return decision;
-  co_return co_await confirm_history(std::move(copy), seen, std::move(decision));
+  decision = co_await confirm_history(copy, seen, std::move(decision));
+  if (decision.verdict != SweepVerdict::reclaim || terms(copy).remote.empty()) co_return decision;
+  co_return co_await confirm_uploads(std::move(copy), seen, std::move(decision));
+}
+
+// The owner is asked again, because it may have removed more segments during the comparison.
+Task<Classification> Sweep::confirm_uploads(StaleCopy copy, const LocalCopy& seen,
+                                            Classification decision) {
+  if (!seen.log) co_return decision;
+  const auto owner = co_await ask_owner(copy);
+  if (!owner) co_return Classification{SweepVerdict::defer, owner.error().text()};
+  for (const UploadedSegment segment : only_in_store(seen, owner.value(), terms(copy))) {
+    auto lack = co_await in_store_(copy, *seen.log, segment);
+    if (!lack) co_return Classification{SweepVerdict::defer, lack.error().text()};
+    if (!lack.value().empty())
+      co_return Classification{SweepVerdict::quarantine, std::move(lack).value()};
+  }
+  co_return decision;
 }
 
 // The owner's log may be as long as the copy and still hold different records: this disk was

@@ -7,6 +7,7 @@
 // there is a new stale copy, and soon again if it could not decide, besides on every 30th tick of
 // the Runner. The partition's next move waits for it (Worker::await_sweep).
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -59,6 +60,11 @@ class StaleCopyStore {
   virtual void forbid(RaftIndex move) = 0;
 };
 
+// Compares a segment of a stale copy with the object store. Returns why the store cannot replace
+// it, or an empty string if the store has all its intact records.
+using StoreCheck =
+    std::function<Task<Result<std::string>>(const StaleCopy&, LogId, UploadedSegment)>;
+
 struct SweepStats {
   std::uint64_t sweeps = 0, reclaimed = 0, quarantined = 0, deferred = 0;
 };
@@ -69,7 +75,7 @@ class Sweep {
 
   // References outlive this.
   Sweep(Env& env, std::string node_id, metastore::Proposer& metastore, transfer::ReadCalls& owners,
-        StaleCopyStore& place);
+        StaleCopyStore& place, StoreCheck in_store = {});
 
   // Checks every stale copy once. Returns how many were left in place for now, or an error if the
   // copies could not be listed.
@@ -99,6 +105,9 @@ class Sweep {
   Task<Classification> classify_by_owner(StaleCopy copy, LocalCopy& seen);
   Task<Classification> confirm_history(StaleCopy copy, const LocalCopy& seen,
                                        Classification decision);
+  Task<Result<wire::Listing>> ask_owner(StaleCopy copy);
+  Task<Classification> confirm_uploads(StaleCopy copy, const LocalCopy& seen,
+                                       Classification decision);
   SweepTerms terms(const StaleCopy& copy) const;
 
   Env& env_;
@@ -106,6 +115,7 @@ class Sweep {
   metastore::Proposer& metastore_;
   transfer::ReadCalls& owners_;
   StaleCopyStore& place_;
+  const StoreCheck in_store_;
   std::map<TopicPartition, std::string> logged_;  // the last logged reason for deferring
   SweepStats stats_;
   std::uint64_t ticks_ = 0;

@@ -17,7 +17,14 @@ constexpr std::int64_t kNearExpiryMs = 5 * 60 * 1000;
 // Two headers: the control frame, and a frame behind it.
 constexpr std::uint64_t kBytesBeforeARecord = 2 * seglog::kHeaderBytes;
 
-bool expired(const LocalSegment& s, const SweepTerms& t, std::int64_t ahead_ms) {
+Offset end_of(const LocalCopy& copy, std::size_t i) {
+  return i + 1 < copy.segments.size() ? copy.segments[i + 1].base : copy.end;
+}
+
+bool expired(const LocalCopy& copy, std::size_t i, const SweepTerms& t, std::int64_t ahead_ms) {
+  // Without the log id, the end of the last segment is unknown.
+  if (t.remote.active() && copy.log && end_of(copy, i) <= t.remote.start) return true;
+  const LocalSegment& s = copy.segments[i];
   const UnixMillis written = seglog::written_at({s.mtime, s.last_commit}, t.now);
   if (t.retention_ms <= 0 || !t.clock_trusted || written > t.now) return false;
   return t.now.value() - written.value() > t.retention_ms - ahead_ms;
@@ -48,7 +55,7 @@ Classification quarantine_because(std::string why) {
 // Returns why the owner's log cannot be shown to have come from this copy, or an empty string.
 std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
                           const SweepTerms& terms) {
-  if (!owner_has_records(owner)) return "the owner holds no records";
+  if (!owner_has_records(owner) && terms.remote.empty()) return "the owner holds no records";
   if (terms.replicated) {
     if (terms.cuts_matter && copy.has_cut_files)
       return "its .cut files hold records that the owner's log lacks";
@@ -67,12 +74,19 @@ std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
   return {};
 }
 
+bool is_uploaded(const LocalCopy& copy, std::size_t i, const wire::Listing& owner,
+                 const SweepTerms& terms) {
+  return end_of(copy, i) <= terms.remote.end && listed(owner, copy.segments[i].base) == nullptr;
+}
+
 // Describes a segment below `vouched` that is missing or shorter at the owner, if there is one.
 std::string missing_there(const LocalCopy& copy, const wire::Listing& owner, Offset vouched,
                           const SweepTerms& terms) {
   for (std::size_t i = 0; i < copy.segments.size(); ++i) {
     const LocalSegment& s = copy.segments[i];
-    if (s.base >= vouched || !has_records(copy, i) || expired(s, terms, kNearExpiryMs)) continue;
+    if (s.base >= vouched || !has_records(copy, i) || expired(copy, i, terms, kNearExpiryMs))
+      continue;
+    if (is_uploaded(copy, i, owner, terms)) continue;
     const wire::ListedSegment* there = listed(owner, s.base);
     if (there == nullptr) return cat("the owner lacks the segment at offset ", s.base);
     if ((s.sealed || there->sealed) && there->bytes < s.bytes) {
@@ -87,7 +101,7 @@ std::string missing_there(const LocalCopy& copy, const wire::Listing& owner, Off
 
 bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms) {
   for (std::size_t i = 0; i < copy.segments.size(); ++i) {
-    if (has_records(copy, i) && !expired(copy.segments[i], terms, 0)) return true;
+    if (has_records(copy, i) && !expired(copy, i, terms, 0)) return true;
   }
   return false;
 }
@@ -127,6 +141,17 @@ Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& o
   }
   if (!missing.empty()) return quarantine_because(std::move(missing));
   return {SweepVerdict::reclaim, cat("the owner has all of it, up to offset ", vouched)};
+}
+
+std::vector<UploadedSegment> only_in_store(const LocalCopy& copy, const wire::Listing& owner,
+                                           const SweepTerms& terms) {
+  std::vector<UploadedSegment> found;
+  for (std::size_t i = 0; i < copy.segments.size(); ++i) {
+    if (has_records(copy, i) && !expired(copy, i, terms, 0) && is_uploaded(copy, i, owner, terms)) {
+      found.push_back({copy.segments[i].base, end_of(copy, i)});
+    }
+  }
+  return found;
 }
 
 }  // namespace narad::moves

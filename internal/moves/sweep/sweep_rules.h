@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/model/remote_log.h"
 #include "internal/wire/move_messages.h"
 
 namespace narad::moves {
@@ -34,6 +35,12 @@ struct LocalCopy {
   bool empty_directory = false;  // not a single file in it
 };
 
+struct UploadedSegment {
+  Offset base{0};
+  Offset end{0};
+  friend bool operator==(const UploadedSegment&, const UploadedSegment&) = default;
+};
+
 struct SweepTerms {
   std::string self;
   UnixMillis now{0};
@@ -43,6 +50,7 @@ struct SweepTerms {
   // they hold only records that were sent again.
   bool cuts_matter = false;
   bool clock_trusted = false;  // if not, nothing counts as expired
+  RemoteLog remote = {};       // at least as new as the owner's listing
 };
 
 enum class SweepVerdict : std::uint8_t {
@@ -67,5 +75,10 @@ Classification classify_unused_copy(const LocalCopy& copy);
 
 // Whether it holds a record that retention keeps.
 bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms);
+
+// Returns the segments with unexpired records that the owner has removed after uploading them. The
+// copy may be reclaimed only if the object store has each of them.
+std::vector<UploadedSegment> only_in_store(const LocalCopy& copy, const wire::Listing& owner,
+                                           const SweepTerms& terms);
 
 }  // namespace narad::moves

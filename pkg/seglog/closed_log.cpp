@@ -1,0 +1,35 @@
+#include "pkg/seglog/closed_log.h"
+
+#include <algorithm>
+
+#include "pkg/base/text.h"
+#include "pkg/seglog/hwm.h"
+#include "pkg/seglog/names.h"
+
+namespace narad::seglog {
+
+Result<ClosedLog> view_closed(FileSystem& fs, const std::string& directory) {
+  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
+  std::vector<SegmentInfo> segments;
+  for (const std::string& name : names) {  // sorted, and so are the bases
+    const std::optional<Offset> base = parse_log_file_name(name, kSegmentSuffix);
+    if (!base) continue;
+    NARAD_TRY(const FileStat stat, fs.stat(join_path(directory, name)));
+    if (!segments.empty()) segments.back().end = *base;
+    segments.push_back({*base, *base, stat.size, stat.mtime});
+  }
+  if (segments.empty()) return Error(Errc::not_found, cat(directory, " has no segment"));
+  const auto file = read_file(fs, join_path(directory, kHwmName), two_slot::kFileBytes);
+  const HwmValue stored =
+      file ? decode_hwm_file(file.value()).value.value_or(HwmValue{}) : HwmValue{};
+
+  ClosedLog log{{}, stored.hwm, stored.clean};
+  log.view.log = stored.log;
+  log.view.active = segments.back();
+  log.view.active.end = log.view.hwm = std::max(stored.hwm, segments.back().base);
+  segments.pop_back();
+  log.view.sealed = std::make_shared<const std::vector<SegmentInfo>>(std::move(segments));
+  return log;
+}
+
+}  // namespace narad::seglog
