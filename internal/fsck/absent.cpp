@@ -17,8 +17,10 @@ void check_log_start(Unit& unit, UnixMillis now) {
   ReadOnlyFs fs(*unit.fs, unit.report.counters);
   const auto names = fs.list(copy.path);
   const Offset copied_from(copy.marker ? copy.marker->receipt_offsets.from : 0);
+  const Offset expected_from = std::max(copied_from, unit.stored_end);
   const auto missing =
-      names ? salvage::find_missing_start(fs, copy.path, names.value(), copied_from) : std::nullopt;
+      names ? salvage::find_missing_start(fs, copy.path, names.value(), expected_from)
+            : std::nullopt;
   if (!names || fs.first_error()) {
     unit.report.unchecked(copy.path, names ? *fs.first_error() : names.error());
     return;

@@ -25,6 +25,10 @@ namespace narad::fsck {
   X(consumer_snapshot_damaged) X(consumer_journal_damaged) X(consumer_state_foreign)               \
   X(consumer_ahead_of_log) X(cursor_damaged) X(cursor_ahead_of_log) X(marker_damaged)              \
   X(marker_foreign) X(receipt_mismatch) X(staging_record_damaged) X(delivery_counts_damaged)       \
+  /* Tiered partitions. */                                                                         \
+  X(remote_list_damaged) X(remote_list_differs) X(remote_gap) X(remote_ahead_of_log)               \
+  X(store_unreachable) X(store_marker_missing) X(object_missing) X(object_damaged)                 \
+  X(object_unused) X(offsets_given_up)                                                             \
   /* The ingress WAL. */                                                                           \
   X(wal_missing) X(wal_checkpoint_missing) X(wal_checkpoint_damaged) X(wal_header_damaged)         \
   X(wal_corrupt) X(wal_refused) X(wal_remark)                                                      \

@@ -100,11 +100,30 @@ class CopyJudge {
     }
   }
 
-  // Whether the owner had the record until retention removed it.
-  bool expired_at_owner(const salvage::Record& record) const {
+  // Whether the owner's log has the offset only in the object store, unless it has expired.
+  bool only_in_store(std::uint64_t offset) const {
+    const Copy& owner = owner_->copy;
+    const auto covers = [&](const Span& span) { return span.from <= offset && offset < span.to; };
+    if (offset < owner.first_offset.value()) return owner_->stored_end > Offset(0);
+    return offset < owner_->stored_end.value() &&
+           (offset >= owner.end_offset.value() || std::ranges::any_of(owner_->skipped, covers));
+  }
+
+  // Whether the store may lack a record that it should have, or have another one at its offset.
+  // That is so if the sweep has said so, or if a promotion has let the log use offsets again.
+  bool store_may_lack(std::uint64_t offset) const {
+    const Assignment* row = owner_->row;
+    if (!only_in_store(offset) || (row != nullptr && offset < row->remote.start.value()))
+      return false;
+    return copy_.why.find("object store") != std::string::npos ||
+           (row != nullptr && row->promoted_epoch != RaftIndex(0));
+  }
+
+  // Whether the owner's log had the record until it expired, or has it in the object store.
+  bool left_the_owner(const salvage::Record& record) const {
     const Copy& owner = owner_->copy;
     if (record.detached || owner.log != record.log) return false;
-    if (record.number >= owner.first_offset.value()) return false;
+    if (record.number >= owner.first_offset.value() && !only_in_store(record.number)) return false;
     const auto noted = stranded_in_note(copy_.why);
     if (noted && record.number >= noted->from) return false;
     return !owner.marker || !owner.marker->force_promoted ||
@@ -118,6 +137,7 @@ class CopyJudge {
     ReadOnlyFs owner_fs(owner_ != nullptr ? *owner_->fs : *unit_.fs, counters);
     std::optional<salvage::FingerprintReader> theirs;
     Stranded stranded;
+    bool unproven = false;
     if (owner_ != nullptr) {
       auto described = salvage::describe_copy(owner_fs, owner_->copy.path);
       if (!described) return fail(described.error());
@@ -133,7 +153,11 @@ class CopyJudge {
     while (const auto item = reader->next()) {
       const auto* record = std::get_if<salvage::Record>(&*item);
       if (record == nullptr) continue;  // the check of the copy has reported the gaps
-      if (theirs && (expired_at_owner(*record) || theirs->holds(*record))) continue;
+      if (theirs && left_the_owner(*record)) {
+        unproven = unproven || store_may_lack(record->number);
+        continue;
+      }
+      if (theirs && theirs->holds(*record)) continue;
       ++stranded.records;
       if (!stranded.offsets.empty() && stranded.offsets.back().to == record->number) {
         ++stranded.offsets.back().to;
@@ -144,6 +168,11 @@ class CopyJudge {
     report_.counters.bytes_read += counters.bytes_read;
     for (const ReadOnlyFs* fs : {&own_fs, &owner_fs}) {
       if (fs->first_error()) return fail(*fs->first_error());
+    }
+    // The sweep compares a stale copy with the store before it deletes it.
+    if (unproven && stranded.records == 0 && is_quarantined(copy_.kind)) {
+      needs_store_ = true;
+      return;
     }
     // Without an owner, records that were cut from the log are not known to be stranded.
     if (theirs || stranded.records == 0) copy_.stranded = std::move(stranded);
@@ -229,6 +258,14 @@ class CopyJudge {
       return;
     }
     copy_.next_command = salvage_command();
+    if (needs_store_) {
+      report_
+          .problem(Code::copy_unproven, copy_.path,
+                   "is a quarantined copy with records that the owner keeps only in the object "
+                   "store, which may lack them")
+          .remedy = salvage_remedy();
+      return;
+    }
     const bool unfinished = copy_.unfinished();
     report_
         .problem(unfinished ? Code::copy_unfinished : Code::copy_unproven, copy_.path,
@@ -249,7 +286,8 @@ class CopyJudge {
   Unit& unit_;
   Copy& copy_;
   Report& report_;
-  const Unit* const owner_;  // null if it is not among the targets
+  const Unit* const owner_;   // null if it is not among the targets
+  bool needs_store_ = false;  // only the object store can show whether records are stranded
 };
 
 }  // namespace

@@ -147,6 +147,10 @@ std::string describe(const Copy& copy) {
     line("why:", copy.why.empty() ? "not recorded" : copy.why);
   }
   line("holds:", describe_contents(copy));
+  if (const auto& remote = copy.remote) {
+    line("remote:", cat(counted_with_commas(remote->segments, "segment"), ", ",
+                        describe("offset", remote->offsets), ", ", format_bytes(remote->bytes)));
+  }
   line("consumer:", describe_consumer(copy));
   if (copy.move) line("staged by:", cat("move ", copy.move->id, " from node ", copy.move->source));
   if (const auto& marker = copy.marker) {
@@ -190,6 +194,11 @@ void write_json(json::Writer& out, const Copy& copy) {
   if (copy.consumer_position) {
     out.member("consumer_position", *copy.consumer_position)
         .member("acked_ahead", copy.acked_ahead);
+  }
+  if (const auto& remote = copy.remote) {
+    out.key("remote").begin_object().member("first_offset", remote->offsets.from);
+    out.member("end_offset", remote->offsets.to).member("segments", remote->segments);
+    out.member("bytes", remote->bytes).end_object();
   }
   if (const auto& move = copy.move) {
     out.key("move").begin_object().member("id", move->id).member("source", move->source);

@@ -67,6 +67,13 @@ struct Stranded {
   std::string against;        // the owner's copy; empty: the figures are from the quarantine note
 };
 
+// The segments in the object store, according to the copy's `remote.list`.
+struct CopyRemote {
+  Span offsets;
+  std::uint64_t segments = 0;
+  std::uint64_t bytes = 0;
+};
+
 struct Copy {
   std::string path;
   CopyKind kind = CopyKind::partition;
@@ -90,6 +97,7 @@ struct Copy {
 
   std::optional<Offset> consumer_position;  // every record below it is acked
   std::uint64_t acked_ahead = 0;            // acked records above that position
+  std::optional<CopyRemote> remote;
   std::optional<CopyMove> move;
   std::optional<CopyMarker> marker;
   std::optional<Stranded> stranded;  // empty: not known

@@ -33,6 +33,7 @@ void check_unit(Unit& unit, const CheckOptions& options, Worker& worker) {
     if (unit.node != nullptr) unit.node->view = std::move(view);
   } else {
     unit.has_log = check_copy_files(in, unit.copy);
+    if (unit.has_log) read_remote_list(in, unit);
     if (!unit.quarantined.empty()) read_quarantine_note(in, unit);
   }
   report_hidden_error(in, path);
@@ -107,8 +108,9 @@ Report Job::finish() {
   for (Unit& unit : survey.units) {
     if (unit.node != nullptr) unit.copy.node = unit.node->id();
   }
+  if (!stopped()) check_ownership(survey, impl_->options);
+  check_remote_logs(survey);
   if (!stopped()) {
-    check_ownership(survey, impl_->options);
     report_absent_data(survey, impl_->options);
     judge_copies(survey);
   }
@@ -138,5 +140,7 @@ Report Job::finish() {
   }
   return report;
 }
+
+const RemotePlan& Job::remote_plan() const { return impl_->survey.remote; }
 
 }  // namespace narad::fsck

@@ -14,6 +14,8 @@
 
 namespace narad::fsck {
 
+struct RemotePlan;
+
 // Both functions are optional, and are called on the thread of run().
 struct Monitor {
   // Receives the number of bytes that were dealt with since the last call. The calls add up to
@@ -49,6 +51,8 @@ class Job {
   IntactSegments intact() const;
   // After a stop, the comparisons are left out and the report says what was not checked. Call once.
   Report finish();
+  // What the object store should hold, for check_store(). REQUIRES: finish() has returned.
+  const RemotePlan& remote_plan() const;
 
  private:
   struct Impl;

@@ -156,6 +156,7 @@ class Cluster {
 
   void check() {
     if (states_.empty()) return;
+    for (NodeData* node : nodes_) node->cluster_state = &latest();
     for (const auto& [partition, units] : copies_) {
       for (Unit* unit : units) check_directory(*unit);
       compare_in_sync(units);
@@ -323,7 +324,7 @@ class Cluster {
                        " of ", name, ", but that node ",
                        latest().tombstones.contains(row.*role) ? "was removed" : "is not a member"))
           .remedy =
-          owner ? cat("keep any copy of the partition, and ", reset_advice(partition))
+          owner ? cat("keep any copy of the partition, and ", reset_advice(partition, row))
                 : cat("end the move with ", command_for("narad cluster moves abort", partition));
     }
     for (NodeData* node : nodes_) {
@@ -343,9 +344,10 @@ class Cluster {
   static std::string command_for(std::string_view command, const TopicPartition& partition) {
     return shell_command(command, {partition.topic, cat(partition.partition)});
   }
-  static std::string reset_advice(const TopicPartition& partition) {
+  static std::string reset_advice(const TopicPartition& partition, const Assignment& row) {
     return cat("give the partition up with ",
-               command_for("narad cluster reset-partition", partition));
+               command_for("narad cluster reset-partition", partition),
+               row.remote.empty() ? "" : kFromStoreAdvice);
   }
 
   void report_missing(NodeData& node, const TopicPartition& partition, const Assignment& row) {
@@ -376,7 +378,7 @@ class Cluster {
     }
     node.report.problem(Code::partition_missing, path, what).remedy =
         cat("reattach the disk, or restore the directory from a backup. Otherwise, ",
-            reset_advice(partition));
+            reset_advice(partition, row));
   }
 
   void check_members() {

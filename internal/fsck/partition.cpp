@@ -8,6 +8,7 @@
 #include "internal/fanout/cursors/cursor_file.h"
 #include "internal/fsck/segment_reader.h"
 #include "internal/salvage/log_ends.h"
+#include "internal/tiering/format/list_file.h"
 #include "internal/transfer/staging_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
@@ -36,7 +37,7 @@ bool is_side_file(std::string_view name) {
          name == delivery::kJournalFileName || name == delivery::kHistoryFileName ||
          name == wire::kMoveMarkerFileName || name == transfer::kStagingRecordName ||
          name == datadir::kQuarantineNoteName || name == datadir::kSalvageRecordName ||
-         fanout::is_cursor_file_name(name) ||
+         name == tiering::kListName || fanout::is_cursor_file_name(name) ||
          seglog::parse_log_file_name(name, seglog::kStartSuffix);
 }
 

@@ -46,6 +46,9 @@ constexpr std::pair<std::string_view, std::uint64_t Counters::*> kCounters[] = {
     {"partitions", &Counters::partitions},
     {"segments", &Counters::segments},
     {"segments_resumed", &Counters::segments_resumed},
+    {"remote_segments", &Counters::remote_segments},
+    {"remote_bytes", &Counters::remote_bytes},
+    {"objects", &Counters::objects},
     {"wal_segments", &Counters::wal_segments},
     {"wal_records", &Counters::wal_records},
     {"wal_records_pending", &Counters::wal_records_pending},
@@ -105,6 +108,20 @@ void Report::edit(const std::function<void(Finding&)>& change) {
   for (Finding& finding : findings_) change(finding);
 }
 
+void Report::turn_into_notes(const std::function<bool(Finding&)>& is_harmless) {
+  damaged_ = false;
+  for (Finding& finding : findings_) {
+    if (finding.kind != Kind::problem) continue;
+    if (is_harmless(finding)) {
+      finding.kind = Kind::note;
+      --counts_[static_cast<std::size_t>(Kind::problem)];
+      ++counts_[static_cast<std::size_t>(Kind::note)];
+    } else if (!is_about_copy(finding.code)) {
+      damaged_ = true;
+    }
+  }
+}
+
 int Report::result() const {
   return (count(Kind::problem) > 0 ? kProblems : kClean) |
          (count(Kind::unchecked) > 0 ? kUnchecked : kClean) | (repaired ? kRepaired : kClean) |
@@ -137,6 +154,13 @@ std::string Report::text() const {
   for (const Finding& finding : findings_) out += describe(finding);
   std::string checked = counted_with_commas(counters.partitions, "partition");
   checked += cat(" with ", counted_with_commas(counters.segments, "segment"));
+  if (counters.remote_segments > 0) {
+    checked += cat(" and ", counted_with_commas(counters.remote_segments, "remote segment"), " (",
+                   format_bytes(counters.remote_bytes), ")");
+  }
+  if (counters.objects > 0) {
+    checked += cat(", ", counted_with_commas(counters.objects, "object"), " in the store");
+  }
   checked += cat(", ", counted_with_commas(counters.wal_segments, "WAL segment"));
   if (counters.wal_segments > 0) {
     checked += cat(" with ", counted_with_commas(counters.wal_records, "intact record"), ", ",

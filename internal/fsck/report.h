@@ -54,6 +54,9 @@ struct Counters {
   std::uint64_t partitions = 0;
   std::uint64_t segments = 0;          // of partitions
   std::uint64_t segments_resumed = 0;  // of them, verified by an earlier run and not read again
+  std::uint64_t remote_segments = 0;   // of tiered partitions; each partition counts once
+  std::uint64_t remote_bytes = 0;
+  std::uint64_t objects = 0;  // that were checked in the object store
   std::uint64_t wal_segments = 0;
   std::uint64_t wal_records = 0;          // intact
   std::uint64_t wal_records_pending = 0;  // intact and not yet dispatched
@@ -75,6 +78,8 @@ class Report {
   void merge(Report other);
   // Calls `change` on each finding. REQUIRES: it leaves the kind and the code as they are.
   void edit(const std::function<void(Finding&)>& change);
+  // Calls `is_harmless` on each problem, and makes it a note if that returns true.
+  void turn_into_notes(const std::function<bool(Finding&)>& is_harmless);
 
   Counters counters;
   std::vector<Copy> copies;

@@ -7,7 +7,9 @@
 
 #include "internal/datadir/data_dir.h"
 #include "internal/fsck/parts.h"
+#include "internal/fsck/remote_plan.h"
 #include "internal/model/topic.h"
+#include "internal/tiering/format/list_file.h"
 
 namespace narad::fsck {
 
@@ -19,6 +21,8 @@ struct NodeData {
   std::vector<std::string> absent_disks;  // the ids that are expected, but were not checked
   bool has_metastore = false;             // its directory exists and is not empty
   MetastoreView view;
+  // The newest state among the checked nodes of its cluster; points into a NodeData::view.
+  const metastore::State* cluster_state = nullptr;
   Report report;  // about names and identity
 
   const std::string& root() const { return disks.front().path; }
@@ -49,6 +53,11 @@ struct Unit {
   bool owned = false;  // a metastore says that this is the owner's copy
   // Of the owner's or a follower's copy; points into a NodeData::view.
   const Topic* topic = nullptr;
+  // Of any copy of a partition's present log, if that has a remote log; points there too.
+  const Assignment* row = nullptr;
+  std::vector<tiering::RemoteSegment> listed;  // in `remote.list`
+  Offset stored_end{0};       // the records below it are in the object store, or have expired
+  std::vector<Span> skipped;  // offsets below that end which the segments lack
   Report report;
 };
 
@@ -62,6 +71,7 @@ struct Survey {
   std::vector<std::string> roots;  // the directories that were given or found
   Report report;                   // about targets that belong to none of `nodes`
   std::vector<std::unique_ptr<File>> locks;
+  RemotePlan remote;
 
   std::vector<FileSystem*> file_systems;
   std::map<Place, bool> may_read;        // the disks whose lock was tried
@@ -105,6 +115,14 @@ std::string check_disk_id(Context& in, const std::string& disk, const datadir::I
 std::optional<Incarnation> check_incarnation(Context& in, const std::string& topic_directory,
                                              bool required);
 
+// ---- remote_logs.cpp
+
+// Reads the `remote.list` of a copy, if it has one.
+void read_remote_list(Context& in, Unit& unit);
+// Continues a remedy that ends with a reset-partition command, for a partition that has objects.
+inline constexpr const char* kFromStoreAdvice =
+    " --from-store, which keeps its records in the object store";
+
 // ---- the last step, after all units have been checked
 
 // Compares each node's files with each other, and the metastores with the directories. Sets
@@ -113,6 +131,9 @@ void check_ownership(Survey& survey, const CheckOptions& options);
 // Adds a finding to `unit` if its committed frames differ from those of `other`. Both are in-sync
 // replicas of one partition. It is only a note after an operator's promotion (replicas.cpp).
 void compare_replicas(Unit& unit, const Unit& other, bool after_promotion);
+// Compares the directories of tiered partitions with their remote logs, and turns the findings that
+// those explain into notes. Sets Survey::remote and Unit::stored_end (remote_logs.cpp).
+void check_remote_logs(Survey& survey);
 // Reports logs that lack their oldest segments, and targets that hold nothing (absent.cpp).
 void report_absent_data(Survey& survey, const CheckOptions& options);
 // Says what each staged, stale and quarantined copy means for the operator (copies.cpp).

@@ -56,6 +56,11 @@ class TopicPlanner {
     return disk != nullptr && *disk == node_.disk_ids[disk_] ? a : nullptr;
   }
 
+  RemoteLog remote_of(const PartitionFacts& partition) const {
+    const Assignment* a = owned(partition);
+    return a != nullptr ? a->remote : RemoteLog{};
+  }
+
   // Returns the incarnation that the directory has after the repair. A wrong one could get the
   // directory deleted with an earlier topic of its name, so nothing may contradict it.
   std::optional<Incarnation> plan_incarnation() {
@@ -114,12 +119,14 @@ class TopicPlanner {
   }
 
   bool give_up(const PartitionFacts& partition, std::string_view why) {
+    const char* flags =
+        remote_of(partition).empty() ? "--accept-loss" : "--accept-loss --from-store";
     plan_.obstacles.push_back(
         {cat(directory(partition), " ", why),
          cat("restore the directory from a backup. Otherwise start the node and give up the "
              "partition with `",
              shell_command("narad cluster reset-partition", {topic_.name, cat(partition.id)},
-                           "--accept-loss"),
+                           flags),
              "`")});
     return false;
   }
@@ -250,8 +257,10 @@ class TopicPlanner {
                                       " on are delivered again if their acks were damaged"));
     } else {
       step.action = "set the consumer state aside";
-      step.consequences.push_back(cat("All records from offset ", partition.segments.front().base,
-                                      " on are delivered again"));
+      const RemoteLog remote = remote_of(partition);
+      const Offset oldest = remote.active() ? remote.start : partition.segments.front().base;
+      step.consequences.push_back(
+          cat("All records from offset ", oldest, " on are delivered again"));
     }
     for (const std::string& name : consumer.files) {
       step.changes.push_back(keeps && name == delivery::kSnapshotFileName
