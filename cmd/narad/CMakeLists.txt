@@ -1,5 +1,5 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client
+  DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client pkg/objstore
     internal/config internal/node internal/salvage internal/fsck internal/recovery internal/repair
     internal/datadir internal/security internal/plans internal/metastore internal/loadgen
     internal/monitor

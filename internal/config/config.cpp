@@ -139,6 +139,17 @@ class Schema {
            c.replication.scrub_bytes_per_second);
     number("replication.mirror_max_bytes", "NARAD_REPLICATION_MIRROR_MAX_BYTES",
            c.replication.mirror_max_bytes);
+    text("tiering.store", "NARAD_TIERING_STORE", c.tiering.store);
+    text("tiering.endpoint", "NARAD_TIERING_ENDPOINT", c.tiering.endpoint);
+    text("tiering.region", "NARAD_TIERING_REGION", c.tiering.region);
+    text("tiering.addressing", "NARAD_TIERING_ADDRESSING", c.tiering.addressing);
+    text("tiering.ca_file", "NARAD_TIERING_CA_FILE", c.tiering.ca_file);
+    text("tiering.credentials_file", "NARAD_TIERING_CREDENTIALS_FILE", c.tiering.credentials_file);
+    number("tiering.cache_bytes", "NARAD_TIERING_CACHE_BYTES", c.tiering.cache_bytes);
+    number("tiering.max_uploads", "NARAD_TIERING_MAX_UPLOADS", c.tiering.max_uploads);
+    number("tiering.upload_bytes_per_second", "NARAD_TIERING_UPLOAD_BYTES_PER_SECOND",
+           c.tiering.upload_bytes_per_second);
+    duration("tiering.roll_after", "NARAD_TIERING_ROLL_AFTER", c.tiering.roll_after);
     number("fanout.max_batch_records", "NARAD_FANOUT_MAX_BATCH_RECORDS",
            c.fanout.max_batch_records);
     number("fanout.max_batch_bytes", "NARAD_FANOUT_MAX_BATCH_BYTES", c.fanout.max_batch_bytes);
@@ -187,6 +198,8 @@ class Schema {
     duration("timing.join_retry", "NARAD_TIMING_JOIN_RETRY", c.timing.join_retry);
     duration("timing.move_tick", "NARAD_TIMING_MOVE_TICK", c.timing.move_tick);
     duration("timing.freeze_ttl", "NARAD_TIMING_FREEZE_TTL", c.timing.freeze_ttl);
+    duration("timing.tiering_check", "NARAD_TIMING_TIERING_CHECK", c.timing.tiering_check);
+    duration("timing.tiering_recheck", "NARAD_TIMING_TIERING_RECHECK", c.timing.tiering_recheck);
     duration("timing.move_hold", "NARAD_TIMING_MOVE_HOLD", c.timing.move_hold);
     text("timing.move_hold_phase", "NARAD_TIMING_MOVE_HOLD_PHASE", c.timing.move_hold_phase);
   }
@@ -402,6 +415,7 @@ class Loader {
     config_.http.local_hosts_only = input_.dev;
     config_.cluster.secret = secret(kClusterSecret, config_.cluster.secret_file);
     config_.security.admin_password = secret(kAdminPassword, config_.security.admin_password_file);
+    if (config_.tiering.store.starts_with("s3://")) apply_aws_variables();
     const bool testing = input_.dev || variable("NARAD_TESTING") == "1";
     for (const Setting& setting : schema_.all()) {
       if (!setting.source.empty() && has_no_effect(setting.path, config_)) {
@@ -424,7 +438,7 @@ class Loader {
       const std::string& source = schema_.find(s.path)->source;
       out.push_back({s.path, s.initial_value, source.empty() ? "default" : source});
     }
-    out.insert(out.end(), secrets_.begin(), secrets_.end());
+    out.insert(out.end(), variables_.begin(), variables_.end());
     return out;
   }
 
@@ -490,6 +504,36 @@ class Loader {
     }
   }
 
+  // Fills the settings of an S3 store that are still empty from the variables of AWS's tools.
+  void apply_aws_variables() {
+    Config::Tiering& t = config_.tiering;
+    const auto fill = [&](std::string_view path, std::string& out, std::string_view name) {
+      if (!out.empty()) return;
+      out = variable(name);
+      if (!out.empty()) schema_.find(path)->source = name;
+    };
+    const auto take = [&](std::string_view name, std::string& out, bool hidden) {
+      out = variable(name);
+      if (out.empty()) return;
+      variables_.push_back({std::string(name), hidden ? "(hidden)" : out, std::string(name)});
+    };
+    fill("tiering.region", t.region, "AWS_REGION");
+    fill("tiering.region", t.region, "AWS_DEFAULT_REGION");
+    fill("tiering.endpoint", t.endpoint, "AWS_ENDPOINT_URL_S3");
+    fill("tiering.endpoint", t.endpoint, "AWS_ENDPOINT_URL");
+    if (!t.endpoint.starts_with("http://")) fill("tiering.ca_file", t.ca_file, "AWS_CA_BUNDLE");
+    if (t.credentials_file.empty()) {
+      take("AWS_ACCESS_KEY_ID", t.access_key_id, true);
+      take("AWS_SECRET_ACCESS_KEY", t.secret_access_key, true);
+    }
+    if (!t.access_key_id.empty() || !t.secret_access_key.empty()) {
+      take("AWS_SESSION_TOKEN", t.session_token, true);
+    } else {
+      fill("tiering.credentials_file", t.credentials_file, "AWS_SHARED_CREDENTIALS_FILE");
+      take("AWS_PROFILE", t.profile, false);
+    }
+  }
+
   // Adds the place at which the setting was given to a problem of the form "setting: text".
   std::string located(std::string problem) {
     const Setting* setting = schema_.find(std::string_view(problem).substr(0, problem.find(':')));
@@ -512,7 +556,7 @@ class Loader {
         problems_.push_back(located(cat(which.file_setting, ": ", read.error().text())));
       }
     }
-    secrets_.push_back({std::string(which.variable), value.empty() ? "" : "(hidden)", source});
+    variables_.push_back({std::string(which.variable), value.empty() ? "" : "(hidden)", source});
     return value;
   }
 
@@ -527,7 +571,7 @@ class Loader {
   Config& config_;
   Schema schema_;
   Problems problems_;
-  std::vector<SettingValue> secrets_;
+  std::vector<SettingValue> variables_;  // those that have no key in the file
 };
 
 }  // namespace

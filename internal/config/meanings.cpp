@@ -129,6 +129,35 @@ constexpr Meaning kMeanings[] = {
     {"replication.mirror_max_bytes",
      "Maximum size of the copies that this node keeps of other nodes' ingress WALs. Above it, "
      "those nodes must use another mirror. At least 64 MiB."},
+    {"tiering.store",
+     "The object store for tiered topics: `s3://bucket/prefix`, or the absolute path of a "
+     "directory that all nodes share. The bucket or directory must exist. Give every node the same "
+     "store. If empty, no topic can be tiered."},
+    {"tiering.endpoint",
+     "URL of the S3 service, such as `https://minio.example.com:9000`. If empty, "
+     "AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL applies, or else AWS's endpoint for the region."},
+    {"tiering.region",
+     "Region of the bucket. If empty, AWS_REGION or AWS_DEFAULT_REGION applies, or else "
+     "us-east-1."},
+    {"tiering.addressing",
+     "Where requests name the bucket: `path` in the URL's path, or `virtual` in the host name. "
+     "`auto` chooses `virtual` for AWS's endpoint if the bucket's name allows it, and otherwise "
+     "`path`."},
+    {"tiering.ca_file",
+     "PEM file of the CA certificates that verify an https endpoint. If empty, AWS_CA_BUNDLE "
+     "applies, or else the system's CAs."},
+    {"tiering.credentials_file",
+     "File with the keys for S3, in the format of AWS's credentials file. AWS_PROFILE selects the "
+     "profile. Changes apply without a restart. If empty, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY "
+     "and AWS_SESSION_TOKEN apply, or else the file in AWS_SHARED_CREDENTIALS_FILE."},
+    {"tiering.cache_bytes",
+     "Memory for records that were fetched from the object store. At least 32 MiB."},
+    {"tiering.max_uploads", "How many segments this node uploads at a time. From 1 to 16."},
+    {"tiering.upload_bytes_per_second",
+     "Limit on this node's uploads to the object store. 0 means no limit."},
+    {"tiering.roll_after",
+     "Age at which the active segment of a tiered partition is sealed, so that it can be uploaded "
+     "although it is not full. From 1s to 8760h."},
     {"fanout.max_batch_records",
      "The most records that are copied from a partition to a child topic in one batch. Values "
      "above 65536 count as 65536."},
@@ -204,6 +233,9 @@ constexpr Meaning kMeanings[] = {
     {"timing.join_retry", "Interval between attempts to join the cluster."},
     {"timing.move_tick", "Interval at which the node checks for moves whose destination it is."},
     {"timing.freeze_ttl", "How long a freeze lasts unless the destination renews it."},
+    {"timing.tiering_check", "Interval between checks for segments to upload or remove."},
+    {"timing.tiering_recheck",
+     "Interval between listings of the object store that look for unused objects."},
     {"timing.move_hold",
      "Holds each incoming move for this long in timing.move_hold_phase. 0 disables it."},
     {"timing.move_hold_phase",

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "internal/config/names.h"
+#include "internal/config/store_settings.h"
 #include "internal/model/feature_level.h"
 #include "internal/model/topic.h"
 #include "pkg/base/words.h"
@@ -160,6 +161,83 @@ void validate_replication(const Config& c, Problems& problems) {
   }
 }
 
+// Adds one setting at a time, so that a problem names the setting that causes it.
+void validate_s3_store(const Config& c, Problems& problems) {
+  using objstore::Settings;
+  const Settings all = store_settings(c);
+  Settings some{.store = all.store};
+  for (const auto& [name, field] :
+       {std::pair("region", &Settings::region), std::pair("endpoint", &Settings::endpoint),
+        std::pair("addressing", &Settings::addressing)}) {
+    some.*field = all.*field;
+    if (const auto target = objstore::s3_target(some); !target) {
+      return problems.push_back(cat("tiering.", name, ": ", target.error().text()));
+    }
+  }
+  if (!c.tiering.ca_file.empty() && all.endpoint.starts_with("http://")) {
+    problems.emplace_back(
+        "tiering.ca_file: the endpoint does not use TLS; begin it with https://, or remove this "
+        "setting");
+  }
+  if (all.credentials_file.empty() && all.access_key_id.empty() && all.secret_access_key.empty()) {
+    problems.emplace_back(
+        "tiering.credentials_file: an S3 store needs credentials; name a file in the format of "
+        "AWS's credentials file, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  } else if (const auto valid = objstore::validate(all); !valid) {
+    problems.push_back(
+        cat("AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN: ", valid.error().text()));
+  }
+}
+
+void validate_tiering(const Config& c, Problems& problems) {
+  const Config::Tiering& t = c.tiering;
+  if (t.cache_bytes < 32u << 20) {
+    problems.emplace_back("tiering.cache_bytes: must be at least 33554432 (32 MiB)");
+  }
+  if (t.max_uploads < 1 || t.max_uploads > 16) {
+    problems.emplace_back("tiering.max_uploads: must be from 1 to 16");
+  }
+  if (t.roll_after < std::chrono::seconds(1) || t.roll_after > std::chrono::days(365)) {
+    problems.emplace_back("tiering.roll_after: must be from 1s to 8760h (a year)");
+  }
+  if (!t.store.empty()) {
+    const auto location = objstore::parse_location(t.store);
+    if (!location) return problems.push_back(cat("tiering.store: ", location.error().text()));
+    if (location.value().is_s3()) return validate_s3_store(c, problems);
+  }
+  for (const auto& [name, given] :
+       {std::pair("endpoint", !t.endpoint.empty()), std::pair("region", !t.region.empty()),
+        std::pair("addressing", !one_of(t.addressing, {"", "auto"})),
+        std::pair("ca_file", !t.ca_file.empty()),
+        std::pair("credentials_file", !t.credentials_file.empty())}) {
+    if (!given) continue;
+    problems.push_back(cat("tiering.", name,
+                           ": applies only to an S3 store; set tiering.store to "
+                           "s3://bucket/prefix, or remove this setting"));
+  }
+}
+
+void validate_timing(const Config& c, Problems& problems) {
+  const auto require = [&](bool holds, std::string problem) {
+    if (!holds) problems.push_back(std::move(problem));
+  };
+  const Nanos zero{0};
+  for (Nanos t :
+       {c.timing.retention_check, c.timing.idle_check, c.timing.hwm_sync, c.timing.dispatch_retry,
+        c.timing.dispatch_grace, c.timing.ingress_retry, c.timing.raft_tick, c.timing.heartbeat,
+        c.timing.dead_after, c.timing.join_retry, c.timing.move_tick, c.timing.freeze_ttl,
+        c.timing.tiering_check, c.timing.tiering_recheck}) {
+    require(t > zero, "timing: every duration must be above 0");
+  }
+  require(c.timing.move_hold >= zero, "timing.move_hold: must not be negative");
+  const std::string& phase = c.timing.move_hold_phase;
+  const bool known = std::find(kMovePhases.begin(), kMovePhases.end(), phase) != kMovePhases.end();
+  require(phase.empty() || known, cat("timing.move_hold_phase: \"", phase,
+                                      "\" is not a move phase: use ", joined(kMovePhases)));
+  require(c.timing.move_hold == zero || !phase.empty(),
+          "timing.move_hold: requires timing.move_hold_phase");
+}
+
 }  // namespace
 
 std::vector<std::string> validate(Config& c) {
@@ -228,6 +306,8 @@ std::vector<std::string> validate(Config& c) {
   require(c.fanout.max_batch_bytes > 0, "fanout.max_batch_bytes: must be above 0");
   validate_moves(c, problems);
   validate_replication(c, problems);
+  c.tiering.addressing = lower_case(c.tiering.addressing);
+  validate_tiering(c, problems);
   for (const std::string& origin : c.http.trusted_origins) {
     require(is_origin(origin),
             cat("http.trusted_origins: \"", origin,
@@ -243,19 +323,7 @@ std::vector<std::string> validate(Config& c) {
                   static_cast<int>(!c.security.cluster_tls_ca_file.empty());
   require(tls == 0 || tls == 3,
           "security.cluster_tls_cert_file, _key_file, _ca_file: give all three or none");
-  for (Nanos t :
-       {c.timing.retention_check, c.timing.idle_check, c.timing.hwm_sync, c.timing.dispatch_retry,
-        c.timing.dispatch_grace, c.timing.ingress_retry, c.timing.raft_tick, c.timing.heartbeat,
-        c.timing.dead_after, c.timing.join_retry, c.timing.move_tick, c.timing.freeze_ttl}) {
-    require(t > zero, "timing: every duration must be above 0");
-  }
-  require(c.timing.move_hold >= zero, "timing.move_hold: must not be negative");
-  const std::string& phase = c.timing.move_hold_phase;
-  const bool known = std::find(kMovePhases.begin(), kMovePhases.end(), phase) != kMovePhases.end();
-  require(phase.empty() || known, cat("timing.move_hold_phase: \"", phase,
-                                      "\" is not a move phase: use ", joined(kMovePhases)));
-  require(c.timing.move_hold == zero || !phase.empty(),
-          "timing.move_hold: requires timing.move_hold_phase");
+  validate_timing(c, problems);
   return problems;
 }
 

@@ -4,6 +4,7 @@
 
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/common/store_access.h"
 #include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/serve/certificates.h"
 #include "cmd/narad/serve/commands.h"
@@ -12,8 +13,10 @@
 #include "internal/security/security.h"
 #include "pkg/base/quoting.h"
 #include "pkg/env/real/real_net.h"
+#include "pkg/env/real/runtime.h"
 #include "pkg/env/real/system.h"
 #include "pkg/json/writer.h"
+#include "pkg/objstore/open.h"
 
 namespace narad::cli {
 namespace {
@@ -87,6 +90,27 @@ std::vector<std::string> warnings_of(const Config& config) {
   return warnings;
 }
 
+// Writes, reads and removes a small object. Returns the name of the store.
+Result<std::string> try_store(const Config& config) {
+  RuntimeOptions options;
+  options.log.level = LogLevel::error;
+  options.log.format = LogOptions::Format::text;
+  options.log.fd = 2;
+  Runtime runtime(options);
+  StoreAccess access(runtime.env());
+  NARAD_TRY(access.open(config));
+  const auto tried = runtime.run(objstore::probe(access.store(), runtime.env().random));
+  if (tried) return access.store().name();
+  std::string text = cat("tiering.store: ", tried.error().text());
+  if (text.find(kCertificateRejected) != std::string::npos) {
+    text += config.tiering.ca_file.empty()
+                ? "; the certificate was checked against the system's CAs; name another CA in "
+                  "tiering.ca_file"
+                : cat("; the certificate was checked against ", config.tiering.ca_file);
+  }
+  return Error(tried.error().code(), text);
+}
+
 int config_check(const Arguments& args, Terminal& terminal) {
   const auto config = checked_config(args, terminal, nullptr);
   if (!config) return 1;
@@ -96,8 +120,18 @@ int config_check(const Arguments& args, Terminal& terminal) {
   }
   std::vector<std::string> problems = start_up_problems(*config);
   problems.insert(problems.end(), tls.problems.begin(), tls.problems.end());
+  std::string store;
+  if (!config->tiering.store.empty()) {
+    const auto tried = try_store(*config);
+    if (tried) {
+      store = tried.value();
+    } else {
+      problems.push_back(tried.error().text());
+    }
+  }
   for (const std::string& problem : problems) print_err(terminal, cat("config: ", problem, "\n"));
   if (!problems.empty()) return 1;
+  if (!store.empty()) print_out(terminal, cat("The object store ", store, " works.\n"));
   const std::string file = args.text("config");
   print_out(terminal, file.empty() ? "The defaults and the environment are valid. No file was "
                                      "checked; name one with --config.\n"
@@ -165,10 +199,12 @@ CommandSpec config_group() {
       .exit_style = ExitCodeStyle::operators};
   group.children = {
       {.name = "check",
-       .summary = "Check the settings, and the secrets and TLS files that they name",
+       .summary = "Check the settings, and the secrets, TLS files and object store that they name",
        .details = "Lists the problems, including certificates that peers would reject, and warns "
                   "of certificates that expire within 14 days. It opens no port and does not look "
-                  "into the data directory.",
+                  "into the data directory.\n\n"
+                  "If tiering.store is set, it writes, reads, lists and removes a small object "
+                  "there, and names the cause of a failure.",
        .flags = {file},
        .exit_style = ExitCodeStyle::operators,
        .run = config_check},

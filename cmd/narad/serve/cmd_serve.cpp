@@ -11,6 +11,7 @@
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/common/store_access.h"
 #include "cmd/narad/parsing/go_flags.h"
 #include "cmd/narad/serve/certificates.h"
 #include "cmd/narad/serve/commands.h"
@@ -278,12 +279,16 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   node_options.reserve = &reserve;
   node_options.password_keeper = &password_file;
   Certificates certificates(env);
-  if (const auto opened = certificates.open(config.value()); !opened) {
+  StoreEnv store_env(env);
+  Result<void> opened = certificates.open(config.value());
+  if (opened) opened = store_env.open(config.value());
+  if (!opened) {
     terminal.err(cat("narad: ", opened.error().text(), "\n"));
     return bad_config_status;
   }
   node_options.http_env = certificates.http_env();
   node_options.cluster_env = certificates.cluster_env();
+  node_options.store_env = &store_env.get();
   node_options.certificates = std::bind_front(&Certificates::in_use, &certificates);
   Serving serving(runtime, env, certificates, std::move(sources), std::move(greeting),
                   config.value(), std::move(node_options));

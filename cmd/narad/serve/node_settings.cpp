@@ -10,12 +10,13 @@ namespace {
 
 constexpr std::size_t kConfigBytesMax = 1 << 20;
 
-std::map<std::string, std::string> narad_variables() {
+std::map<std::string, std::string> node_variables() {
   std::map<std::string, std::string> variables;
   for (char** v = environ; v != nullptr && *v != nullptr; ++v) {
     std::string_view text = *v;
     std::size_t equals = text.find('=');
-    if (!text.starts_with("NARAD_") || equals == std::string_view::npos) continue;
+    const bool wanted = text.starts_with("NARAD_") || text.starts_with("AWS_");
+    if (!wanted || equals == std::string_view::npos) continue;
     variables.emplace(text.substr(0, equals), text.substr(equals + 1));
   }
   return variables;
@@ -24,7 +25,7 @@ std::map<std::string, std::string> narad_variables() {
 }  // namespace
 
 SettingSources::SettingSources() {
-  input.env = narad_variables();
+  input.env = node_variables();
   input.read_file = [](const std::string& path) { return read_whole(path, kSecretFileBytesMax); };
 }
 
