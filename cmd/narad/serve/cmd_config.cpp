@@ -90,6 +90,11 @@ std::vector<std::string> warnings_of(const Config& config) {
   return warnings;
 }
 
+Task<int> probe_store(objstore::Store& store, Random& random, Result<void>& outcome) {
+  outcome = co_await objstore::probe(store, random);
+  co_return 0;
+}
+
 // Writes, reads and removes a small object. Returns the name of the store.
 Result<std::string> try_store(const Config& config) {
   RuntimeOptions options;
@@ -99,7 +104,9 @@ Result<std::string> try_store(const Config& config) {
   Runtime runtime(options);
   StoreAccess access(runtime.env());
   NARAD_TRY(access.open(config));
-  const auto tried = runtime.run(objstore::probe(access.store(), runtime.env().random));
+  Result<void> tried = Error(Errc::unavailable, "the test of the store was interrupted");
+  runtime.run(probe_store(access.store(), runtime.env().random, tried));
+  runtime.shutdown();
   if (tried) return access.store().name();
   std::string text = cat("tiering.store: ", tried.error().text());
   if (text.find(kCertificateRejected) != std::string::npos) {
