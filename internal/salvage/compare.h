@@ -53,7 +53,7 @@ bool holds(const Extent& other, const FingerprintPage& page, const Record& recor
 enum class Presence : std::uint8_t {
   record,
   unreadable,  // inside its log, but damaged, not copied or not readable
-  expired,     // below its first offset: retention has removed it
+  expired,     // below its first offset: it has expired, or is only in the object store
   absent,      // at or above its end
 };
 std::string_view to_string(Presence presence);

@@ -357,6 +357,7 @@ bool Acks::contains(Offset offset) const {
 std::uint64_t Copy::bytes() const {
   std::uint64_t sum = 0;
   for (const Segment& segment : segments) sum += segment.bytes;
+  for (const Download& file : downloads) sum += file.bytes;
   return sum;
 }
 

@@ -43,10 +43,20 @@ struct Detached {
   LogId log{0};  // of its own control frame if it has one, else of the copy
 };
 
+// A segment that was downloaded from the object store. It holds the offsets [base, end).
+struct Download {
+  std::string path;
+  LogId log{0};
+  Offset base{0};
+  Offset end{0};
+  std::uint64_t bytes = 0;  // of the segment, without its index
+  bool end_known = true;    // if not, `end` is that of the last intact frame
+};
+
 struct Copy {
-  std::string directory;
-  LogId log{0};     // 0 if no file reveals it; no frame can be verified then
-  Offset first{0};  // the base of the first segment
+  std::string directory;  // or the file, if the copy is a single download
+  LogId log{0};           // 0 if no file reveals it; no frame can be verified then
+  Offset first{0};        // the base of the first segment
   // The high watermark that recovery would arrive at. Damaged offsets below it count.
   Offset end{0};
   // False if the last segment could not be read completely, so that `end` may be too low.
@@ -71,6 +81,8 @@ struct Copy {
 
   std::vector<Segment> segments;   // ascending
   std::vector<Detached> detached;  // the tail first, then by name
+  // Instead of both (downloads.h); ascending by base, and possibly with overlaps and gaps.
+  std::vector<Download> downloads;
   // One sentence, beginning with a path, for each file that could not be used for this description.
   std::vector<std::string> remarks;
 

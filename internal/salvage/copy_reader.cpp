@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/salvage/downloads.h"
 #include "internal/salvage/tolerant_source.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
@@ -305,6 +306,7 @@ class CopyReader final : public Reader {
 }  // namespace
 
 std::unique_ptr<Reader> read_copy(FileSystem& fs, Copy copy, CopyReadOptions options) {
+  if (!copy.downloads.empty()) return read_downloads(fs, std::move(copy), std::move(options));
   return std::make_unique<CopyReader>(fs, std::move(copy), std::move(options));
 }
 

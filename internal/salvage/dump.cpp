@@ -69,6 +69,7 @@ class Dumper {
     summary.flag("replicated", copy.replicated);
     if (copy.acks) summary.number("frontier", copy.acks->frontier.value());
     emit(summary);
+    if (!copy.downloads.empty()) return download_markers(copy);
     for (const seglog::Marker& marker : copy.markers) {
       DumpLine epoch = line("epoch");
       epoch.number("owner_epoch", marker.epoch.value()).number("offset", marker.at.offset.value());
@@ -81,6 +82,15 @@ class Dumper {
     const auto names = fs_.list(copy.directory);
     if (!names) return unreadable(names.error());
     for (const std::string& name : names.value()) small_file(copy, name);
+  }
+
+  void download_markers(const Copy& copy) {
+    for (const Download& file : copy.downloads) {
+      DumpLine out = line("object");
+      out.text("file", file_name(file.path)).id("log", file.log.value());
+      out.number("first_offset", file.base.value()).number("end_offset", file.end.value());
+      emit(out.number("bytes", file.bytes));
+    }
   }
 
   void unreadable(const Error& error) {

@@ -1,6 +1,6 @@
 #pragma once
-// The contents of a partition copy, an ingress WAL, a mirror or a metastore directory as lines, for
-// `narad fsck dump`. Blocking and read-only.
+// The contents of a partition copy, downloaded segments, an ingress WAL, a mirror or a metastore
+// directory as lines, for `narad fsck dump`. Blocking and read-only.
 #include <cstdint>
 #include <functional>
 #include <string>

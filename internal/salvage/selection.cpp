@@ -4,6 +4,7 @@
 
 #include "internal/datadir/names.h"
 #include "internal/salvage/copy_reader.h"
+#include "internal/salvage/downloads.h"
 #include "internal/salvage/mirror_reader.h"
 #include "pkg/base/text.h"
 
@@ -14,8 +15,9 @@ Error not_a_source(const std::string& directory, const std::vector<std::string>&
   const auto has = [&](std::string_view name) {
     return std::ranges::find(names, name) != names.end();
   };
-  std::string text =
-      cat(directory, " is neither a copy of a partition nor an ingress WAL or a mirror");
+  std::string text = cat(directory,
+                         " is neither a copy of a partition nor an ingress WAL or a mirror, and "
+                         "holds no segment from the object store");
   if (has(datadir::kIncarnationName)) {
     text = cat(directory, " is the directory of a topic; name one of the partitions in it");
   } else if (has(datadir::kTopicsName) || has(datadir::kIdentityName)) {
@@ -30,12 +32,20 @@ Error not_a_source(const std::string& directory, const std::vector<std::string>&
 
 Result<Source> describe_source(FileSystem& fs, const std::string& directory, LogId log_hint) {
   NARAD_TRY(const FileStat stat, fs.stat(directory));
+  Source source;
   if (!stat.is_directory) {
+    NARAD_TRY(source.copy, describe_download(fs, directory));
+    if (source.copy) return source;
     return Error(Errc::invalid_argument,
-                 cat(directory, " is a file; name the directory that contains it"));
+                 cat(directory,
+                     " is a file, but not a segment from the object store; name the directory "
+                     "that contains it"));
   }
   NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
-  Source source;
+  if (is_copy(names) || (!is_wal(names) && !is_mirror(directory, names))) {
+    NARAD_TRY(source.copy, describe_downloads(fs, directory, names));
+    if (source.copy) return source;
+  }
   if (is_copy(names)) {
     NARAD_TRY(source.copy, describe_copy(fs, directory, log_hint));
   } else if (is_wal(names)) {

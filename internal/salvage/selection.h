@@ -22,6 +22,7 @@ struct Source {
   std::string_view unit() const { return copy ? "offset" : "sequence"; }
 };
 
+// `directory` may also be a segment that was downloaded from the object store, or hold such files.
 // Fails like describe_copy(). For a data or topic directory, the error says what to name instead.
 Result<Source> describe_source(FileSystem& fs, const std::string& directory,
                                LogId log_hint = LogId(0));
@@ -50,7 +51,8 @@ struct Tally {
   // Selected records that may well have been delivered already.
   std::uint64_t selected_acked = 0;
   std::uint64_t selected_detached = 0;
-  std::uint64_t selected_expired = 0;  // below the first offset of the other copy
+  // Below the first offset of the other copy: expired there, or only in the object store.
+  std::uint64_t selected_expired = 0;
   // For a WAL: whether the selected records belong to several incarnations of their topic.
   bool mixed_incarnations = false;
   // Gaps that may hide records.

@@ -298,8 +298,9 @@ CommandSpec fsck_salvage_command() {
       .operands_max = 1,
       .summary = "Write the records of a partition copy or WAL to a file, or send them to a broker",
       .details =
-          "DIR is any copy of a partition, an ingress WAL or a mirror directory; it is never "
-          "changed. The command reads around damage and reports what it could not read.\n\n"
+          "DIR is any copy of a partition, an ingress WAL or a mirror directory. It may also be a "
+          "segment that was downloaded from the object store, or a directory of such files. It is "
+          "never changed. The command reads around damage and reports what it could not read.\n\n"
           "With --to, it writes NDJSON that produce:batch accepts. With --produce, it sends the "
           "records in order and stores its progress after each batch of at most 1,000. If it is "
           "stopped, run the same command again: no record is lost, and at most one batch is "

@@ -165,7 +165,8 @@ std::string SalvageReport::text() const {
       wal ? " that had been dispatched; --unacked leaves those out"
           : " that consumers had acked; --unacked leaves those out");
   add(tally.selected_expired, "Included ",
-      " that retention has removed from the other copy, where they may have been delivered");
+      " from before the other copy's first segment, which have expired or are in the object "
+      "store, and may have been delivered");
   add(tally.selected_detached, "Included ",
       " from outside the log (see narad fsck dump), which may also have been stored elsewhere");
   if (tally.mixed_incarnations) {
