@@ -12,6 +12,7 @@
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/offline/commands.h"
 #include "cmd/narad/offline/fsck_progress.h"
+#include "cmd/narad/offline/fsck_remote.h"
 #include "cmd/narad/offline/fsck_repair.h"
 #include "cmd/narad/offline/offline.h"
 #include "internal/datadir/names.h"
@@ -175,7 +176,7 @@ fsck::CheckOptions check_options(const Arguments& args) {
   return options;
 }
 
-Result<fsck::Report> check_paths(const Arguments& args, Terminal& terminal) {
+Result<fsck::Report> check_paths(const Arguments& args, Terminal& terminal, RemoteCheck* remote) {
   const Clock::time_point start = Clock::now();
   const Nanos limit = args.duration("max-duration");
   RealFs fs;
@@ -199,6 +200,7 @@ Result<fsck::Report> check_paths(const Arguments& args, Terminal& terminal) {
   }
   has_state_to_save = false;
   fsck::Report report = job.finish();
+  if (remote != nullptr) report.merge(remote->run(job.remote_plan()));
   report.interrupted = interrupted && job.stopped();
   // A run that could read nothing, for example because the node was running, keeps the state.
   if (state && !job.stopped() && job.disks() > 0) {
@@ -214,9 +216,14 @@ int print_report(const fsck::Report& report, const Arguments& args, Terminal& te
 
 int fsck(const Arguments& args, Terminal& terminal) {
   handle_interrupts();
+  const auto remote = RemoteCheck::open(args);
+  if (!remote) {
+    complain(terminal, remote.error().text());
+    return fsck::kUsage;
+  }
   const RepairOutcome repair = repair_or_undo(args, terminal);
   if (repair.exit) return *repair.exit;
-  auto report = check_paths(args, terminal);
+  auto report = check_paths(args, terminal, remote.value().get());
   if (!report) {
     complain(terminal, report.error().text());
     return fsck::kUsage;
@@ -241,6 +248,8 @@ constexpr std::string_view kFsckDetails =
     "WAL or a mirror directory. "
     "The data directories of several nodes are also compared with each other. To see which records "
     "of a copy are stranded, give the owner's copy or data directory as another PATH.\n\n"
+    "With --remote, the objects of the given nodes' tiered partitions are checked too. The store "
+    "is that of the node's settings, which are read from --config and the environment.\n\n"
     "Without --repair or --undo, the check only reads. With them, the PATHs are the data directory "
     "of one stopped node and its further disks. A repair prints its plan, asks for confirmation, "
     "and saves every file that it replaces.\n\n"
@@ -276,6 +285,11 @@ CommandSpec fsck_group() {
       .details = kFsckDetails,
       .flags = {quick,
                 live,
+                {"remote", 0, boolean, "false", "",
+                 "also check the objects in the object store; with --quick, only their sizes and "
+                 "indexes"},
+                {"config", 0, text, "", "FILE",
+                 "with --remote, the node's JSON configuration file"},
                 {"max-duration", 0, duration, "0", "DURATION",
                  "stop after this time, and save the state for --resume (0: no limit)"},
                 {"resume", 0, boolean, "false", "",

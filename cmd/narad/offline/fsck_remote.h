@@ -1,0 +1,30 @@
+#pragma once
+// `narad fsck --remote`: opens the object store of a node's configuration, and checks its objects.
+// All calls block.
+#include <memory>
+
+#include "cmd/narad/common/store_access.h"
+#include "cmd/narad/spec.h"
+#include "internal/fsck/store_check.h"
+#include "pkg/env/real/runtime.h"
+
+namespace narad::cli {
+
+class RemoteCheck {
+ public:
+  // Returns null without --remote. Makes no request. An error is a usage error.
+  static Result<std::unique_ptr<RemoteCheck>> open(const Arguments& args);
+  ~RemoteCheck();
+
+  fsck::Report run(const fsck::RemotePlan& plan);
+
+ private:
+  explicit RemoteCheck(fsck::StoreCheckOptions options);
+  Task<int> check(fsck::RemotePlan plan, fsck::Report& report);
+
+  const fsck::StoreCheckOptions options_;
+  Runtime runtime_;
+  StoreAccess access_;
+};
+
+}  // namespace narad::cli
