@@ -478,7 +478,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   NARAD_CO_TRY(co_await open_ingress());
   co_await start_upkeep();
 
-  copies = std::make_unique<quarantine::Service>(env, *data, *metastore, moves->source(), peers());
+  copies = std::make_unique<quarantine::Service>(
+      env, *data, *metastore, moves->source(), peers(),
+      std::bind_front(&tiering::Service::records_of, tiering.get()));
   fanout = std::make_unique<FanoutParts>(
       env, config, FanoutParts::Uses{*metastore, *partitions, registry, plane.get()},
       options.fanout, options.read_ahead_bytes);

@@ -87,7 +87,11 @@ struct PartScan::Files {
 
 PartScan::PartScan(Env& env, moves::SourceCalls& owners, ScanOrder order,
                    datadir::PartProgress& progress)
-    : env_(env), owners_(owners), order_(std::move(order)), progress_(progress) {}
+    : env_(env),
+      owners_(owners),
+      order_(std::move(order)),
+      progress_(progress),
+      stored_(env, order_.remote) {}
 
 wire::MoveRef PartScan::outside_of_moves() const {
   return {order_.to.partition, order_.to.incarnation, RaftIndex(0)};
@@ -195,19 +199,36 @@ Task<Result<std::string>> PartScan::fetch(const Batch& batch, SegmentExtent ther
   co_return bytes;
 }
 
-std::vector<CommitRecord> PartScan::classify(Batch& batch,
-                                             const std::optional<SegmentExtent>& there,
-                                             std::string_view bytes_there,
-                                             wire::PartReport& report) const {
-  const salvage::Copy& copy = files_->copy;
-  std::vector<seglog::FrameHeader> held;  // in the order of their offsets
+Task<Result<std::vector<seglog::FrameHeader>>> PartScan::held_frames(
+    const Batch& batch, std::optional<SegmentExtent> there) {
+  const LogId log = files_->copy.log;
+  std::string bytes_there;
+  if (there && !batch.frames.empty()) {
+    NARAD_CO_TRY(bytes_there, co_await fetch(batch, *there));
+  }
+  std::vector<seglog::FrameHeader> held;
   for (const Frame& frame : batch.frames) {
     const std::uint64_t skip = frame.at - batch.frames.front().at;
     if (there && skip < bytes_there.size() &&
-        holds_frame(*there, bytes_there.substr(skip), copy.log, frame.header)) {
+        holds_frame(*there, std::string_view(bytes_there).substr(skip), log, frame.header)) {
       held.push_back(frame.header);
+    } else if (progress_.report.unconfirmed.empty()) {
+      const Result<bool> stored = co_await stored_.holds(log, frame.header);
+      if (stored && stored.value()) held.push_back(frame.header);
+      if (stored) continue;
+      NARAD_CO_TRY(do_without_owner(
+          as_unavailable(stored.error())
+              .with_context(cat("cannot compare the copy with the uploaded records of ",
+                                to_string(order_.to.partition)))));
     }
   }
+  co_return held;
+}
+
+std::vector<CommitRecord> PartScan::classify(Batch& batch,
+                                             const std::vector<seglog::FrameHeader>& held,
+                                             wire::PartReport& report) const {
+  const salvage::Copy& copy = files_->copy;
   const auto is_held = [&held](Offset offset) {
     const auto after = std::ranges::upper_bound(held, offset, {}, &seglog::FrameHeader::base);
     return after != held.begin() && offset < std::prev(after)->end();
@@ -280,13 +301,9 @@ Task<Result<std::uint64_t>> PartScan::step() {
     return files->read(fs, from, end);
   };
   Batch batch = co_await blocking(env_, "read a quarantined copy", std::move(read));
-  const std::optional<SegmentExtent> there = at_owner();
-  std::string bytes_there;
-  if (there && !batch.frames.empty()) {
-    NARAD_CO_TRY(bytes_there, co_await fetch(batch, *there));
-  }
+  NARAD_CO_TRY(const auto held, co_await held_frames(batch, at_owner()));
   wire::PartReport report = progress_.report;
-  std::vector<CommitRecord> stranded = classify(batch, there, bytes_there, report);
+  std::vector<CommitRecord> stranded = classify(batch, held, report);
   const std::uint64_t sent = order_.target != nullptr ? stranded.size() : kNoneSent;
   if (sent > 0) {
     NARAD_CO_TRY(co_await commit(std::move(stranded)));

@@ -11,6 +11,7 @@
 #include "internal/dispatch/target.h"
 #include "internal/moves/calls.h"
 #include "internal/quarantine/rules.h"
+#include "internal/quarantine/stored_frames.h"
 #include "pkg/env/env.h"
 
 namespace narad::quarantine {
@@ -31,6 +32,7 @@ struct ScanOrder {
   // If true, an owner that cannot be asked is noted in the report and holds nothing. Otherwise the
   // step fails.
   bool owner_optional = false;
+  std::shared_ptr<RemoteRecords> remote = nullptr;  // the partition's records in the object store
 };
 
 class PartScan {
@@ -57,9 +59,13 @@ class PartScan {
   Task<Result<bool>> owner_holds_all(SegmentExtent here, SegmentExtent there);
   // Returns the owner's bytes at the positions of the batch's frames, as far as it can read them.
   Task<Result<std::string>> fetch(const Batch& batch, SegmentExtent there);
+  // Returns the batch's frames that the owner or the object store has, in the order of their
+  // offsets.
+  Task<Result<std::vector<seglog::FrameHeader>>> held_frames(const Batch& batch,
+                                                             std::optional<SegmentExtent> there);
   // Adds the batch to `report`, and returns its stranded records.
-  std::vector<CommitRecord> classify(Batch& batch, const std::optional<SegmentExtent>& there,
-                                     std::string_view bytes_there, wire::PartReport& report) const;
+  std::vector<CommitRecord> classify(Batch& batch, const std::vector<seglog::FrameHeader>& held,
+                                     wire::PartReport& report) const;
   Task<Result<void>> commit(std::vector<CommitRecord> records);
   wire::MoveRef outside_of_moves() const;
 
@@ -67,6 +73,7 @@ class PartScan {
   moves::SourceCalls& owners_;
   const ScanOrder order_;
   datadir::PartProgress& progress_;
+  StoredFrames stored_;
   wire::Listing listing_;         // empty if the owner could not be asked
   std::shared_ptr<Files> files_;  // shared with the blocking jobs
 };

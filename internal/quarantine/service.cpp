@@ -160,8 +160,16 @@ SalvageRecord without_returned(SalvageRecord record) {
 
 struct Service::Impl {
   Impl(Env& e, const datadir::DataDir& d, metastore::Proposer& m, moves::Source& source,
-       peer::Caller* p)
-      : env(e), data(d), metastore(m), peers(p), own(source), turn(e), stopped(e), shield(e) {
+       peer::Caller* p, RemoteOf r)
+      : env(e),
+        data(d),
+        metastore(m),
+        peers(p),
+        remote_of(std::move(r)),
+        own(source),
+        turn(e),
+        stopped(e),
+        shield(e) {
     if (peers != nullptr) remote.emplace(*peers, node_id(), own);
   }
 
@@ -185,6 +193,7 @@ struct Service::Impl {
   const datadir::DataDir& data;
   metastore::Proposer& metastore;
   peer::Caller* const peers;
+  const RemoteOf remote_of;
   moves::host::OwnSource own;
   std::optional<moves::host::RemoteSource> remote;
   dispatch::CommitTarget* target = nullptr;
@@ -313,6 +322,7 @@ Task<Result<void>> Service::Impl::advance(Job& job, SalvageRecord& progress) {
     if (part.done) continue;
     ScanOrder order{job.copy.path_of(job.copy.parts[i]), job.destination(job.copy.parts[i])};
     order.owner_optional = job.request.action == CopyAction::remove;
+    order.remote = remote_of(order.to.partition);
     if (job.sends()) order.target = target;
     // The origin is durable before a record is committed under it.
     if (job.sends() && part.origin == OriginId(0) && order.to.obstacle.empty()) {
@@ -361,8 +371,8 @@ Task<Result<void>> Service::Impl::remove(const Job& job) {
 }
 
 Service::Service(Env& env, const datadir::DataDir& data, metastore::Proposer& metastore,
-                 moves::Source& source, peer::Caller* peers)
-    : impl_(std::make_unique<Impl>(env, data, metastore, source, peers)) {}
+                 moves::Source& source, peer::Caller* peers, RemoteOf remote_of)
+    : impl_(std::make_unique<Impl>(env, data, metastore, source, peers, std::move(remote_of))) {}
 Service::~Service() = default;
 
 void Service::start(dispatch::CommitTarget& target) { impl_->target = &target; }
