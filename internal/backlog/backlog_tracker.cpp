@@ -44,6 +44,15 @@ Task<std::optional<UnixMillis>> committed_at(std::shared_ptr<Partition> log, Off
   co_return std::nullopt;
 }
 
+// The same for a record that has been uploaded. A read of it could wait for the object store, even
+// if its segment is still local, because a damaged frame is then fetched.
+std::optional<UnixMillis> uploaded_commit_time(Partition& log, RemoteRecords& remote,
+                                               Offset offset) {
+  const auto cached = log.read_cached(offset, 1, 1);
+  if (cached && !cached->records.empty()) return cached->records.front().commit_time;
+  return remote.committed_at(offset);
+}
+
 }  // namespace
 
 // One read of a closed partition's files.
@@ -51,18 +60,19 @@ struct BacklogTracker::Read {
   TopicPartition id;
   Assignment row;
   std::string directory;
-  std::uint64_t changes = 0;  // Entry::changes before the read
-  bool closing = false;       // the partition may still have been writing its final state
+  std::optional<Offset> start;  // Entry::start
+  std::uint64_t changes = 0;    // Entry::changes before the read
+  bool closing = false;         // the partition may still have been writing its final state
 
   std::optional<StoredBacklog> stored = {};  // unset if the read failed
   bool scanned = false;
   std::optional<UnixMillis> committed = {};  // of the first unacked record, if the scan found it
 
   void run(FileSystem& fs, Tail tail) {
-    const auto backlog = read_stored_backlog(fs, directory, row, tail);
+    const auto backlog = read_stored_backlog(fs, directory, row, start, tail);
     if (!backlog) return;
     stored = backlog.value();
-    if (tail == Tail::skip || stored->figures.backlog == 0) return;
+    if (tail == Tail::skip || stored->figures.backlog == 0 || stored->first_is_remote) return;
     const auto time = read_commit_time(fs, directory, stored->figures.first_unacked);
     scanned = time.has_value();
     if (scanned) committed = time.value();
@@ -115,7 +125,9 @@ void BacklogTracker::files_changed(const TopicPartition& id) {
 
 Task<void> BacklogTracker::refresh() {
   follow_assignments();
+  follow_log_starts();
   co_await read_closed();
+  date_remote_records();
   co_await read_open();
   co_await scan_closed();
 }
@@ -145,6 +157,16 @@ void BacklogTracker::follow_assignments() {
   entries_.merge(owned);
 }
 
+// The records of a tiered partition expire without a change to its files.
+void BacklogTracker::follow_log_starts() {
+  for (auto& [id, entry] : entries_) {
+    const auto remote = partitions_.remote_records(id);
+    const std::optional<RemoteRange> range = remote ? remote->range() : std::nullopt;
+    const std::optional<Offset> start = range ? std::optional(range->start) : std::nullopt;
+    if (std::exchange(entry.start, start) != start) files_changed(id);
+  }
+}
+
 // Returns nullopt if the partition's files cannot or must not be read now.
 std::optional<BacklogTracker::Read> BacklogTracker::prepare_read(const TopicPartition& id,
                                                                  Entry& entry) {
@@ -158,7 +180,8 @@ std::optional<BacklogTracker::Read> BacklogTracker::prepare_read(const TopicPart
   }
   // After a failover, the partition may still be open as a follower, with acks yet to be stored.
   const bool closing = !entry.opening.expired() || partitions_.find_replica(id) != nullptr;
-  return Read{id, entry.row, datadir::partition_path(*disk, id), entry.changes, closing};
+  return Read{id,          entry.row,     datadir::partition_path(*disk, id),
+              entry.start, entry.changes, closing};
 }
 
 Task<void> BacklogTracker::read(std::vector<Read> reads, Tail tail) {
@@ -173,7 +196,7 @@ Task<void> BacklogTracker::read(std::vector<Read> reads, Tail tail) {
     store(one);
     // Do not repeat a scan that failed, or whose result was not final, in every refresh.
     Entry& entry = entries_.at(one.id);
-    const bool unfinished = !entry.current || (entry.oldest && !entry.oldest->exact);
+    const bool unfinished = !entry.current || entry.age_needs_scan();
     if (tail == Tail::scan && unfinished) entry.retry_at = env_.clock.mono() + kRetryDelay;
   }
 }
@@ -197,6 +220,7 @@ void BacklogTracker::store(const Read& read) {
     entry.oldest = OldestUnacked{
         figures.first_unacked, read.committed.value_or(read.stored->segment_written), read.scanned};
   }
+  if (entry.oldest) entry.oldest->remote = read.stored->first_is_remote;
 }
 
 // Reads the small files of the closed partitions that have changed.
@@ -228,8 +252,27 @@ Task<void> BacklogTracker::read_open() {
     const Offset first = entry.figures->first_unacked;
     if (entry.oldest && entry.oldest->exact && entry.oldest->offset == first) continue;
     // Keep the last value if the read fails: a bad disk must not clear an alert.
-    const auto committed = co_await committed_at(std::move(log), first);
+    std::optional<UnixMillis> committed;
+    const auto remote = partitions_.remote_records(id);
+    if (remote && first < remote->range().value_or(RemoteRange{}).end) {
+      committed = uploaded_commit_time(*log, *remote, first);
+    } else {
+      committed = co_await committed_at(std::move(log), first);
+    }
     if (committed) entry.oldest = OldestUnacked{first, *committed, true};
+  }
+}
+
+// Replaces the upper bounds for records that are only in the object store, once this node knows
+// their segments.
+void BacklogTracker::date_remote_records() {
+  for (auto& [id, entry] : entries_) {
+    if (!entry.oldest || entry.oldest->exact || !entry.oldest->remote) continue;
+    const auto remote = partitions_.remote_records(id);
+    const auto committed = remote ? remote->committed_at(entry.oldest->offset) : std::nullopt;
+    if (!committed) continue;
+    entry.oldest->committed = *committed;
+    entry.oldest->exact = true;
   }
 }
 
@@ -237,7 +280,7 @@ Task<void> BacklogTracker::read_open() {
 Task<void> BacklogTracker::scan_closed() {
   const Deadline end = Deadline::after(env_, kScanTimeMax);
   for (auto& [id, entry] : entries_) {
-    const bool exact = entry.complete && (!entry.oldest || entry.oldest->exact);
+    const bool exact = entry.complete && !entry.age_needs_scan();
     if (!entry.current || exact) continue;
     std::vector<Read> one;
     if (auto prepared = prepare_read(id, entry)) one.push_back(std::move(*prepared));

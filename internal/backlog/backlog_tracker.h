@@ -1,7 +1,8 @@
 #pragma once
 // BacklogTracker knows the backlog of every partition that this node owns, and never opens one to
 // find out. An open partition reports its own figures. The files of a closed one are read once, and
-// again only after it was open, lost segments to retention or changed its owner. Nothing is stored.
+// again only after it was open, lost records to retention or changed its owner. Nothing is stored,
+// and no request is made to the object store.
 // Owned by Monitor; runs on the node's loop.
 #include <map>
 #include <memory>
@@ -43,30 +44,36 @@ class BacklogTracker {
   struct OldestUnacked {
     Offset offset{0};
     UnixMillis committed{0};
-    bool exact = false;  // false: `committed` is only an upper bound
+    bool exact = false;   // false: `committed` is only an upper bound
+    bool remote = false;  // the record is only in the object store, so no scan can find it
   };
   struct Entry {
     Assignment row;                         // the ownership that the rest describes
     std::optional<BacklogFigures> figures;  // as last seen, open or closed
     std::optional<OldestUnacked> oldest;
-    bool current = false;       // `figures` were read from files that have not changed since
-    bool complete = false;      // StoredBacklog::complete
-    std::uint64_t changes = 0;  // counts the events that outdate a read in progress
-    Nanos retry_at{0};          // after a failed read
+    std::optional<Offset> start;  // RemoteRange::start, if the log does not begin with its files
+    bool current = false;         // `figures` were read from files that have not changed since
+    bool complete = false;        // StoredBacklog::complete
+    std::uint64_t changes = 0;    // counts the events that outdate a read in progress
+    Nanos retry_at{0};            // after a failed read
     // Expires once the last opening of the partition has written its final state.
     std::weak_ptr<delivery::Delivery> opening;
+
+    bool age_needs_scan() const { return oldest && !oldest->exact && !oldest->remote; }
   };
   struct Read;
 
   std::shared_ptr<storage::OpenPartition> find_open(const TopicPartition& id,
                                                     const Assignment& row) const;
   void follow_assignments();
+  void follow_log_starts();
   std::optional<Read> prepare_read(const TopicPartition& id, Entry& entry);
   Task<void> read(std::vector<Read> reads, Tail tail);
   void store(const Read& read);
   Task<void> read_closed();
   Task<void> read_open();
   Task<void> scan_closed();
+  void date_remote_records();
 
   Env& env_;
   const metastore::Proposer& metastore_;

@@ -103,7 +103,8 @@ BacklogFigures count_unacked(const delivery::ConsumerPositions& acks, delivery::
 }  // namespace
 
 Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,
-                                          const Assignment& row, Tail tail) {
+                                          const Assignment& row, std::optional<Offset> start,
+                                          Tail tail) {
   NARAD_TRY(const std::vector<Segment> segments, list_segments(fs, directory));
   NARAD_TRY(const auto hwm, read_hwm(fs, directory));
   if (hwm && row.log != LogId(0) && hwm->log != row.log) {
@@ -119,7 +120,8 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
   delivery::ConsumerStateReport ignored;  // the next opening reports damaged files
   NARAD_TRY(const delivery::ConsumerPositions acks,
             delivery::stored_positions(fs, directory, row.incarnation.value(), ignored));
-  stored.figures = count_unacked(acks, {segments.front().base, end});
+  stored.figures = count_unacked(acks, {std::min(start.value_or(segments.front().base), end), end});
+  stored.first_is_remote = stored.figures.first_unacked < segments.front().base;
   stored.figures.segments = segments.size();
   for (const Segment& segment : segments) stored.figures.size_bytes += segment.stat.size;
   stored.segment_written = segment_of(segments, stored.figures.first_unacked).stat.mtime;

@@ -30,6 +30,7 @@ struct StoredBacklog {
   // When the segment that holds the first unacked record was last written. That record was
   // committed no later.
   UnixMillis segment_written{0};
+  bool first_is_remote = false;  // that record precedes the oldest file
 };
 
 enum class Tail : std::uint8_t {
@@ -37,10 +38,12 @@ enum class Tail : std::uint8_t {
   scan,  // also reads the active segment if the log was not closed cleanly
 };
 
+// `start` is where a tiered log begins. Without it, the log begins with its oldest file.
 // Errors: those of the file system; data_loss if the directory has no log, or another than `row`
 // names.
 Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,
-                                          const Assignment& row, Tail tail);
+                                          const Assignment& row, std::optional<Offset> start,
+                                          Tail tail);
 
 // Returns the commit time of the first readable record at or above `offset` in the segment that
 // holds it, or nullopt if there is none. Reads that segment's frame headers up to the record.
