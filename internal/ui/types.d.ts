@@ -113,11 +113,12 @@ interface QuarantinedCopy {
 interface Topic {
   name: string; owner?: string; partitions: number; retention_ms: number; visibility_timeout_ms: number;
   parent?: string; children?: string[]; replica?: boolean; fanout_delay_ms?: number;
-  max_deliveries?: number; dead_letter_topic?: string;
+  max_deliveries?: number; dead_letter_topic?: string; local_retention_ms?: number;
 }
 interface PartitionStats {
   index: number; owner_node?: string; owner_liveness?: string;
   oldest_offset: number; high_watermark: number; size_bytes: number; backlog?: number; in_flight?: number;
+  remote_bytes?: number; upload_lag_bytes?: number; upload_lag_ms?: number;
 }
 interface Child { name: string; replica?: boolean; delay_ms: number; lag_messages: number; lag_complete: boolean }
 interface TopicDetails { topic: Topic & { partition_stats: PartitionStats[] }; children: Child[] }

@@ -362,3 +362,26 @@ groups:
         annotations:
           summary: "{{ $labels.child }} will never get some records of {{ $labels.parent }}."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradfanoutdroppedrecords
+
+  - name: narad-tiering
+    rules:
+      - alert: NaradUploadsBehind
+        # The lag is an age, so it is high at once when an existing topic becomes tiered. That is no
+        # fault while the waiting bytes fall.
+        expr: |
+          max by (job, topic) (narad_tiering_upload_lag_seconds) > 900
+          unless sum by (job, topic) (delta(narad_tiering_upload_lag_bytes[10m])) < 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The uploads of {{ $labels.topic }} are {{ $value | humanizeDuration }} behind, so its segments stay on the disks."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naraduploadsbehind
+      - alert: NaradStoreRequestsFailing
+        expr: sum by (job, instance) (rate(narad_tiering_request_errors_total[5m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Requests of {{ $labels.instance }} to the object store fail."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradstorerequestsfailing

@@ -557,6 +557,52 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradDiskSlow",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradUploadsBehind
+    interval: 1m
+    input_series:
+      - {series: 'narad_tiering_upload_lag_seconds{job="narad",instance="n1",topic="events",partition="0"}', values: 1000+60x40}
+      - {series: 'narad_tiering_upload_lag_bytes{job="narad",instance="n1",topic="events",partition="0"}', values: 5000x40}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradUploadsBehind",alertstate="firing",severity="warning",job="narad",topic="events"}', value: 1}
+  - name: NaradUploadsBehind, by topic
+    interval: 1m
+    input_series:
+      - {series: 'narad_tiering_upload_lag_seconds{job="narad",instance="n1",topic="events"}', values: 1000+60x40}
+      - {series: 'narad_tiering_upload_lag_bytes{job="narad",instance="n1",topic="events"}', values: 5000+100x40}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradUploadsBehind",alertstate="firing",severity="warning",job="narad",topic="events"}', value: 1}
+  - name: uploads that catch up fire nothing
+    interval: 1m
+    input_series:
+      - {series: 'narad_tiering_upload_lag_seconds{job="narad",instance="n1",topic="events",partition="0"}', values: 1000+60x40}
+      - {series: 'narad_tiering_upload_lag_bytes{job="narad",instance="n1",topic="events",partition="0"}', values: 5000-100x40}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 20m
+        exp_samples: []
+  - name: NaradStoreRequestsFailing
+    interval: 1m
+    input_series:
+      - {series: 'narad_tiering_request_errors_total{job="narad",instance="n1",request="put"}', values: 0+2x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradStoreRequestsFailing",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: one failed request to the store fires nothing
+    interval: 1m
+    input_series:
+      - {series: 'narad_tiering_request_errors_total{job="narad",instance="n1",request="put"}', values: 0x5 1x15}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples: []
   - name: a healthy cluster
     interval: 1m
     input_series:

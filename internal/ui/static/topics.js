@@ -60,6 +60,7 @@ function links(topic) {
     children.length > 0 &&
       `children: ${children.slice(0, CHILDREN_NAMED_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`,
     topic.dead_letter_topic && `dead letters go to ${topic.dead_letter_topic}`,
+    topic.local_retention_ms && 'tiered',
   ];
   return muted(parts.filter(Boolean).join('; ') || '–');
 }
@@ -77,6 +78,11 @@ function neverUsed({layout}, {topic, stats}) {
   return p => p.owner_liveness === 'dead' && stats !== undefined && stats.partitions_unavailable === 0;
 }
 
+/** @param {PartitionStats} p */
+function uploadLag(p) {
+  return p.upload_lag_bytes ? `${bytes(p.upload_lag_bytes)}, ${seconds(Math.floor((p.upload_lag_ms || 0) / 1000))}` : muted('none');
+}
+
 /** @param {TopicDetails} details @param {(p: PartitionStats) => boolean} isUnused */
 function topicDetails({topic, children}, isUnused) {
   const owner = (/** @type {PartitionStats} */ p) => [p.owner_node, p.owner_liveness &&
@@ -90,9 +96,21 @@ function topicDetails({topic, children}, isUnused) {
       return value === undefined ? unknown() : text(value);
     },
   });
+  const localRetention = topic.local_retention_ms;
+  // A topic that no longer uploads may still have messages in the store.
+  const usesStore = topic.partition_stats.some(p => p.remote_bytes !== undefined);
+  /** @type {Column<PartitionStats>[]} */
+  const sizes = !usesStore ? [number('Size', p => p.size_bytes, bytes)] : [
+    number('Local', p => p.size_bytes, bytes),
+    {title: 'Remote', class: 'number', cell: p => bytes(p.remote_bytes || 0)},
+    {title: 'Upload lag', class: 'number', cell: p => (p.owner_liveness && !isUnused(p) ? unknown() : uploadLag(p))},
+  ];
+  /** @type {[string, Content][]} */
+  const tiering = usesStore ? [['Local retention', localRetention ? millis(localRetention) : 'off']] : [];
   return [
     facts([
       ['Retention', topic.retention_ms > 0 ? millis(topic.retention_ms) : 'for ever'],
+      ...tiering,
       ['Visibility timeout', millis(topic.visibility_timeout_ms)],
       ['Delivery limit', topic.max_deliveries || 'none'],
       ['Owner', topic.owner || 'none'],
@@ -117,7 +135,7 @@ function topicDetails({topic, children}, isUnused) {
         number('In flight', p => p.in_flight),
         number('Oldest offset', p => p.oldest_offset),
         number('High watermark', p => p.high_watermark),
-        number('Size', p => p.size_bytes, bytes),
+        ...sizes,
       ],
     }, topic.partition_stats),
   ];

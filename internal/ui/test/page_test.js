@@ -378,6 +378,24 @@ step('a partition that was never used is empty everywhere, even if its owner is 
   await browser.shows('[aria-label="partitions of orders"]', 'n1 not responding unknown unknown');
 });
 
+step('a tiered topic shows its local and remote bytes, and its upload lag', async () => {
+  const untiered = small.bodies['/v1/topics/unused'];
+  const stats = {owner_node: 'n1', backlog: 0, in_flight: 0, oldest_offset: 0, high_watermark: 9, size_bytes: 100};
+  small.bodies['/v1/topics/unused'] = {
+    ...untiered,
+    local_retention_ms: 5000,
+    partition_stats: [
+      {index: 0, ...stats, remote_bytes: 900, upload_lag_bytes: 70, upload_lag_ms: 12500},
+      {index: 1, ...stats, remote_bytes: 0, upload_lag_bytes: 0, upload_lag_ms: 0},
+    ],
+  };
+  await browser.click('#topics button', 'unused');
+  await browser.shows('[aria-label="partitions of unused"]', /Local Remote Upload lag .* 100 B 900 B 70 B, 12 ?s .* 100 B 0 B none/i);
+  await browser.shows('#topics', /Local retention 5 ?s/i);
+  small.bodies['/v1/topics/unused'] = untiered;
+  await browser.click('#topics button', 'orders');
+});
+
 step('a move that receives no data names the throttle, and the dialog shows the exact rate', async () => {
   await browser.shows(row('moves', 0), 'No data has arrived for 32 s. The throttle is 9.8 KiB/s');
   await browser.click('#moves button', 'Set throttle');
