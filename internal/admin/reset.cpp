@@ -209,7 +209,8 @@ Task<Result<void>> Resets::carry_out(metastore::ResetPlan& plan) {
   report.log = plan.command.log;
   NARAD_LOG_WARN(env_.log, "an operator reset a partition and gave up its messages",
                  {"partition", to_string(report.partition)}, {"from", report.owner},
-                 {"to", report.to}, {"why", report.cause_text}, {"reset", report.id});
+                 {"to", report.to}, {"why", report.cause_text}, {"reset", report.id},
+                 {"from_store", report.from_store});
   co_return ok();
 }
 

@@ -41,6 +41,7 @@ Task<Result<Topic>> FakeBroker::create_topic(metastore::TopicSpec spec) {
   c.incarnation = Incarnation(++lives_);
   c.partitions = spec.partitions;
   c.retention_ms = spec.retention_ms;
+  c.local_retention_ms = spec.local_retention_ms;
   c.visibility_timeout_ms = spec.visibility_timeout_ms;
   c.max_in_flight_per_partition = spec.max_in_flight_per_partition;
   c.max_acked_ahead_per_partition = spec.max_acked_ahead_per_partition;
@@ -64,6 +65,7 @@ Task<Result<Topic>> FakeBroker::alter_topic(std::string name, metastore::TopicPa
   c.name = name;
   c.incarnation = incarnation_of(name);
   c.retention_ms = patch.retention_ms;
+  if (view_->feature_level >= kTieringFeatureLevel) c.local_retention_ms = patch.local_retention_ms;
   if (view_->feature_level >= kReplicationFeatureLevel) c.min_in_sync = patch.min_in_sync;
   if (view_->feature_level >= kReplicaMovesFeatureLevel)
     c.replication_factor = patch.replication_factor;
@@ -276,7 +278,8 @@ Task<Result<>> FakeBroker::raise_feature_level(metastore::RaiseFeatureLevel rais
 
 Task<Result<std::vector<PartitionReset>>> FakeBroker::reset_partitions(ResetRequest request) {
   calls.push_back(cat("reset ", request.partition ? to_string(*request.partition) : request.owner,
-                      " to ", request.to, " by ", request.user, request.dry_run ? " dry" : ""));
+                      " to ", request.to, " by ", request.user, request.dry_run ? " dry" : "",
+                      request.from_store ? " from store" : ""));
   co_return resets;
 }
 

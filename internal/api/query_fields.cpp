@@ -241,6 +241,7 @@ Result<ResetQuery> parse_reset_query(http::Query query) {
   ResetQuery out;
   NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
   NARAD_TRY(out.accept_loss, parse_strict_switch(query, "accept_loss"));
+  NARAD_TRY(out.from_store, parse_strict_switch(query, "from_store"));
   NARAD_TRY(const auto to, narrowing_param(query, "to", "allow any member"));
   out.to = to.value_or("");
   return out;

@@ -70,6 +70,7 @@ struct ResetQuery {
   bool dry_run = false;
   bool accept_loss = false;
   std::string to;  // the new owner; empty: any member
+  bool from_store = false;
 };
 Result<ResetQuery> parse_reset_query(http::Query query);
 

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "internal/storage/upload_lag.h"
 #include "internal/wire/store_errors.h"
 #include "pkg/base/text.h"
 
@@ -236,8 +237,17 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   const delivery::DeliveryStats consumers = pin->delivery->stats();
   stat.consumers = ConsumerProgress{consumers.frontier, consumers.backlog(), consumers.in_flight};
   // A lone segment was last modified by the last commit.
-  const UnixMillis oldest = log.segments > 1 ? log.oldest_mtime : log.last_commit;
+  UnixMillis oldest = log.segments > 1 ? log.oldest_mtime : log.last_commit;
+  const seglog::LogViewPtr local = pin->log->view();
+  if (log.oldest < local->oldest()) {
+    const auto remote = partitions_.remote_records(id);
+    oldest = remote ? remote->committed_at(log.oldest).value_or(UnixMillis(0)) : UnixMillis(0);
+  }
   stat.oldest_segment_at_s = oldest.value() / 1000;
+  const storage::UploadLag lag =
+      storage::upload_lag(row->topic, assignment.remote, *local, env_.clock.wall_millis());
+  stat.upload_lag_bytes = lag.bytes;
+  stat.upload_lag_ms = lag.ms;
   co_return stat;
 }
 

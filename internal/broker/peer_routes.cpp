@@ -84,6 +84,8 @@ Task<http::Response> stats(LocalBroker* local, http::Request request) {
                    s.size_bytes, s.oldest_segment_at_s});
     if (c.with_consumers) out.back().consumers = s.consumers;
     out.back().commits_wait = s.commits_wait;
+    out.back().upload_lag_bytes = s.upload_lag_bytes;
+    out.back().upload_lag_ms = s.upload_lag_ms;
   }
   co_return answer(wire::encode(out));
 }

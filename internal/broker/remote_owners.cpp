@@ -104,6 +104,8 @@ Task<Result<std::vector<PartitionStat>>> RemoteOwners::stats(std::string node,
                      s.size_bytes, s.oldest_segment_at_s, owner});
     stats.back().consumers = s.consumers;
     stats.back().commits_wait = s.commits_wait;
+    stats.back().upload_lag_bytes = s.upload_lag_bytes;
+    stats.back().upload_lag_ms = s.upload_lag_ms;
   }
   co_return stats;
 }

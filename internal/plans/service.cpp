@@ -39,6 +39,7 @@ metastore::ChildSpec replica_spec(const Topic& parent, std::string child,
   metastore::ChildSpec spec;
   spec.topic.name = std::move(child);
   spec.topic.retention_ms = parent.retention_ms;
+  spec.topic.local_retention_ms = parent.local_retention_ms;
   spec.topic.visibility_timeout_ms = parent.visibility_timeout_ms;
   spec.topic.max_in_flight_per_partition = parent.max_in_flight_per_partition;
   spec.topic.max_acked_ahead_per_partition = parent.max_acked_ahead_per_partition;

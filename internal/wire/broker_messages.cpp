@@ -428,8 +428,18 @@ std::string encode(const std::vector<PartitionStat>& stats) {
   }
   // Only replicated partitions wait, so every node that is sent this trailer can read it.
   const auto waits = [](const PartitionStat& s) { return s.consumers && !s.commits_wait.empty(); };
-  if (std::ranges::any_of(stats, waits)) {
+  // Likewise, only tiered partitions have an upload lag. Its trailer follows that of the waits.
+  const bool lags = std::ranges::any_of(stats, [](const PartitionStat& s) {
+    return s.consumers && (s.upload_lag_bytes != 0 || s.upload_lag_ms != 0);
+  });
+  if (lags || std::ranges::any_of(stats, waits)) {
     for (const PartitionStat& s : stats) out.string(s.commits_wait);
+  }
+  if (lags) {
+    for (const PartitionStat& s : stats) {
+      out.number(s.upload_lag_bytes);
+      out.number(s.upload_lag_ms);
+    }
   }
   return out.take();
 }
@@ -457,6 +467,12 @@ Result<std::vector<PartitionStat>> decode_stats_answer(std::string_view body) {
   }
   if (in.has_trailer()) {
     for (PartitionStat& s : stats) s.commits_wait = in.string();
+  }
+  if (in.has_trailer()) {
+    for (PartitionStat& s : stats) {
+      s.upload_lag_bytes = in.number();
+      s.upload_lag_ms = in.number();
+    }
   }
   NARAD_TRY(in.finish());
   return stats;

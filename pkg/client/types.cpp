@@ -68,6 +68,8 @@ Result<PartitionStats> read_stats(json::Value value) {
   if (status != "ok" && s.owner_liveness.empty()) s.owner_liveness = "unknown";
   r.field("committed_offset", s.committed_offset).field("owner_epoch", s.owner_epoch);
   r.field("commits_wait", s.commits_wait);
+  r.field("remote_bytes", s.remote_bytes).field("remote_segments", s.remote_segments);
+  r.field("upload_lag_bytes", s.upload_lag_bytes).field("upload_lag_ms", s.upload_lag_ms);
   read_names(r, "replica_nodes", s.replica_nodes);
   read_names(r, "in_sync_nodes", s.in_sync_nodes);
   read_names(r, "adding_nodes", s.adding_nodes);
@@ -80,7 +82,7 @@ Result<TopicInfo> read_topic(json::Value value) {
   TopicInfo t;
   json::Fields r(value, kResponse);
   r.field("name", t.name).field("partitions", t.partitions);
-  r.field("retention_ms", t.retention_ms);
+  r.field("retention_ms", t.retention_ms).field("local_retention_ms", t.local_retention_ms);
   r.field("visibility_timeout_ms", t.visibility_timeout_ms);
   r.field("max_in_flight_per_partition", t.max_in_flight_per_partition);
   r.field("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition);
@@ -230,6 +232,7 @@ std::string encode_new_topic(const NewTopic& topic) {
   if (!topic.dead_letter_topic.empty()) w.member("dead_letter_topic", topic.dead_letter_topic);
   if (topic.replication_factor != 0) w.member("replication_factor", topic.replication_factor);
   if (topic.min_in_sync != 0) w.member("min_in_sync", topic.min_in_sync);
+  if (topic.local_retention_ms) w.member("local_retention_ms", *topic.local_retention_ms);
   w.end_object();
   return w.take();
 }
@@ -265,6 +268,7 @@ std::string encode_topic_change(const TopicChange& change) {
   if (change.dead_letter_topic) w.member("dead_letter_topic", *change.dead_letter_topic);
   if (change.min_in_sync != 0) w.member("min_in_sync", change.min_in_sync);
   if (change.replication_factor != 0) w.member("replication_factor", change.replication_factor);
+  if (change.local_retention_ms) w.member("local_retention_ms", *change.local_retention_ms);
   w.end_object();
   return w.take();
 }

@@ -45,6 +45,11 @@ struct PartitionStats {
   // While its replicas move: the nodes that gain one, and those that lose theirs.
   std::vector<std::string> adding_nodes{};
   std::vector<std::string> removing_nodes{};
+  // These four are 0 unless the topic is or was tiered. `size_bytes` counts only local segments.
+  std::uint64_t remote_bytes = 0;
+  std::uint64_t remote_segments = 0;
+  std::uint64_t upload_lag_bytes = 0;  // of the sealed segments that are not uploaded yet
+  std::uint64_t upload_lag_ms = 0;     // since the oldest of them was last written
 
   bool available() const { return owner_liveness.empty(); }
 };
@@ -75,6 +80,7 @@ struct TopicInfo {
   std::uint32_t replication_factor = 1;
   std::uint32_t min_in_sync = 1;
   std::uint32_t pending_min_in_sync = 0;  // a higher value that waits for replicas, or 0
+  std::int64_t local_retention_ms = 0;    // 0 = not tiered
 };
 
 struct SchemaVersion {
@@ -119,6 +125,8 @@ struct NewTopic {
   std::string dead_letter_topic{};
   std::uint32_t replication_factor = 0;
   std::uint32_t min_in_sync = 0;
+  // If it is not set, only a replica of a tiered topic is tiered. 0 = not tiered.
+  std::optional<std::int64_t> local_retention_ms{};
 };
 
 // 0 and empty mean "unchanged".
@@ -137,6 +145,7 @@ struct TopicChange {
   std::optional<std::string> dead_letter_topic{};
   std::uint32_t min_in_sync = 0;
   std::uint32_t replication_factor = 0;
+  std::optional<std::int64_t> local_retention_ms{};  // unchanged if not set; 0 stops the uploads
 };
 
 struct Received {

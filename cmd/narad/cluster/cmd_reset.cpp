@@ -28,6 +28,16 @@ constexpr std::string_view kConsequences =
     "quarantined\n"
     "with everything that it committed, and can be salvaged.\n";
 
+constexpr std::string_view kStoreConsequences =
+    "\nA partition that is rebuilt from the object store keeps the offsets shown, and new "
+    "messages\n"
+    "follow them. It gives up the messages that were not uploaded, its acks and its fan-out "
+    "cursors,\n"
+    "so consumers and child topics get every kept message again. Earlier receipt handles stop\n"
+    "working. Messages that wait in the ingress WALs of live nodes are kept and delivered. If the "
+    "old\n"
+    "owner or its disk returns, its copy is quarantined and can be salvaged.\n";
+
 constexpr std::string_view kNothingCovered =
     "Nothing to reset: the node has no messages that are known to be lost with it or with a disk.\n"
     "If it is down, wait until it is marked dead. If it reports data_missing for single "
@@ -37,8 +47,10 @@ constexpr std::string_view kNothingCovered =
 // A response of the reset routes, as text.
 struct Resets {
   std::size_t count = 0;
-  std::string plan;     // what each reset gives up
-  std::string done;     // one line for each completed reset
+  std::size_t kept_in_store = 0;      // partitions that are rebuilt from the object store
+  std::size_t given_up_in_store = 0;  // partitions whose messages in the store are given up
+  std::string plan;                   // what each reset gives up
+  std::string done;                   // one line for each completed reset
   std::string refusal;  // why the first refused reset is refused; empty if all are allowed
 };
 
@@ -58,11 +70,28 @@ std::string copy_lines(const Fields& copy) {
   return out;
 }
 
+std::string remote_offsets(const Fields& remote) {
+  return cat("offsets ", remote.count("start_offset"), " to ", remote.count("end_offset") - 1, " (",
+             short_bytes(remote.count("bytes")), ")");
+}
+
+std::string consequences_of(const Resets& resets) {
+  if (resets.kept_in_store == 0) return std::string(kConsequences);
+  if (resets.kept_in_store == resets.count) return std::string(kStoreConsequences);
+  return cat(kStoreConsequences,
+             "\nFor the partitions with nothing in the object store:", kConsequences);
+}
+
 std::string plan_lines(const std::string& name, const Fields& r) {
   std::string out =
       cat(name, "\n  owner:     ", r.text("owner"), ", disk ", r.text("owner_disk"), "\n");
   if (r.text("cause").empty()) return out;
   out += cat("  lost:      ", r.text("cause_detail"), "\n");
+  if (const auto remote = r.object("remote")) {
+    out +=
+        cat("  in store:  ", remote_offsets(*remote),
+            remote->flag("kept") ? " are kept\n" : " are given up; keep them with --from-store\n");
+  }
   const std::vector<Fields> copies = r.objects("copies").value_or(std::vector<Fields>());
   for (const Fields& copy : copies) out += copy_lines(copy);
   const std::vector<std::string> unanswered = r.texts("unanswered");
@@ -91,29 +120,54 @@ Result<Resets> read_resets(std::string body) {
     const std::string name = cat(r.text("topic"), '/', r.count("partition"));
     out.plan += plan_lines(name, r);
     if (!r.flag("allowed") && out.refusal.empty()) out.refusal = r.text("detail");
+    const auto remote = r.object("remote");
+    if (remote) ++(remote->flag("kept") ? out.kept_in_store : out.given_up_in_store);
     if (!r.flag("reset")) continue;
     out.done += cat(name, " was reset: ", r.text("to"), " serves it as log ", r.text("log_id"),
                     " (move ", r.count("id"), ")\n");
+    if (!remote) continue;
+    out.done += cat("  ", remote_offsets(*remote), " in the object store ",
+                    remote->flag("kept")
+                        ? "are kept; later messages, the acks and the fan-out cursors are lost\n"
+                        : "were given up\n");
   }
   return out;
 }
 
+// What happens to the messages that are in the object store.
+enum class InStore : std::uint8_t { as_requested, keep };
+
 // Shows what the resets at `target` would give up, and carries them out if the flags say so.
 // `target` ends in '?' or '&'. `obstacle`, if not empty, refuses them. Returns the exit status.
-Task<Result<int>> preview_and_reset(Session& s, std::string target, bool as_text,
+Task<Result<int>> preview_and_reset(Session& s, std::string target, InStore in_store, bool as_text,
                                     std::string obstacle) {
   NARAD_CO_TRY(auto preview,
                co_await s.client.call(client::kOk, Method::post, target + "dry_run=1"));
-  NARAD_CO_TRY(const Resets planned, read_resets(preview.body));
+  NARAD_CO_TRY(Resets planned, read_resets(preview.body));
+  // A server that is older than tiered storage refuses the parameter, so it is sent only if needed.
+  if (in_store == InStore::keep && planned.given_up_in_store > 0) {
+    target += "from_store=1&";
+    NARAD_CO_TRY(preview, co_await s.client.call(client::kOk, Method::post, target + "dry_run=1"));
+    NARAD_CO_TRY(planned, read_resets(preview.body));
+  }
   if (obstacle.empty()) obstacle = planned.refusal;
   if (planned.count == 0) (as_text ? print_out : print_err)(s.terminal, kNothingCovered);
   if (as_text && planned.count > 0) {
-    print_out(s.terminal, cat(planned.plan, obstacle.empty() ? kConsequences : ""));
+    print_out(s.terminal, cat(planned.plan, obstacle.empty() ? consequences_of(planned) : ""));
+  }
+  if (obstacle.empty() && planned.given_up_in_store > 0) {
+    complain(s.terminal,
+             "warning: without --from-store, a reset also gives up the messages that are in the "
+             "object store");
   }
   const bool only_look = s.args.flag("dry-run") || planned.count == 0;
   if (obstacle.empty() && !only_look && !s.args.flag("accept-loss")) {
     obstacle =
-        "nothing was changed. To give up those messages, repeat the command with --accept-loss";
+        cat("nothing was changed. To give up ",
+            planned.kept_in_store > 0
+                ? "the acks, the fan-out cursors and the messages that are not in the object store"
+                : "those messages",
+            ", repeat the command with --accept-loss");
   }
   if (only_look || !obstacle.empty()) {
     if (!as_text) print_json(s.terminal, preview.body);
@@ -152,7 +206,9 @@ Task<Result<int>> reset_partition(Session& s) {
   if (s.args.given("to")) {
     target += cat("to=", http::encode_component(s.args.text("to")), '&');
   }
-  co_return co_await preview_and_reset(s, std::move(target), wants_text(s), std::string());
+  if (s.args.flag("from-store")) target += "from_store=1&";
+  co_return co_await preview_and_reset(s, std::move(target), InStore::as_requested, wants_text(s),
+                                       std::string());
 }
 
 int cluster_reset_partition(const Arguments& a, Terminal& t) {
@@ -178,8 +234,8 @@ Task<Result<std::optional<int>>> reset_for_decommission(Session& s, std::string 
   }
   std::string target = member_target(s.args.operand(0));
   const bool as_text = s.args.flag("dry-run") ? wants_text(s) : s.args.text("output") != "json";
-  NARAD_CO_TRY(const int status,
-               co_await preview_and_reset(s, std::move(target), as_text, std::move(obstacle)));
+  NARAD_CO_TRY(const int status, co_await preview_and_reset(s, std::move(target), InStore::keep,
+                                                            as_text, std::move(obstacle)));
   co_return status != 0 || s.args.flag("dry-run") ? std::optional(status) : std::nullopt;
 }
 
@@ -198,6 +254,9 @@ CommandSpec reset_partition_command() {
           "A reset is allowed only if the owner is marked dead or reports data_missing, and no "
           "running move has copied any of the partition. The command first prints what would be "
           "lost, and which live nodes hold a copy. Without --accept-loss it stops there.\n\n"
+          "With --from-store, a tiered partition keeps the messages that are in the object store, "
+          "at their offsets. It loses only the messages that were not uploaded, its acks and its "
+          "fan-out cursors. Without the flag, the uploaded messages are given up too.\n\n"
           "With --node instead of a partition, it resets every partition with messages of a dead "
           "node, or those on disks that a live node no longer has. If the check refuses one of "
           "them, none is reset.\n\n"
@@ -208,6 +267,8 @@ CommandSpec reset_partition_command() {
       .flags = {{"to", 0, text, "", "NODE",
                  "the new owner (default: the node with the fewest partitions)"},
                 {"node", 0, text, "", "NODE", "reset all lost partitions of this node"},
+                {"from-store", 0, boolean, "false", "",
+                 "keep the messages that are in the object store"},
                 {"accept-loss", 0, boolean, "false", "", "give up the messages of the partition"},
                 {"dry-run", 0, boolean, "false", "",
                  "check whether the partition can be reset, and change nothing"},

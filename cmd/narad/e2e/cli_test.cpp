@@ -437,8 +437,8 @@ TEST_F(Cli, SubWhileAPartitionIsUnavailable_SaysSo) {
 }
 
 TEST_F(Cli, Features_ShowsTheLevelAndRaisingItAgainSucceeds) {
-  EXPECT_EQ(json::parse(good({"cluster", "features"})).at("feature_level"), 8);
-  EXPECT_EQ(json::parse(good({"cluster", "features", "raise"})).at("feature_level"), 8);
+  EXPECT_EQ(json::parse(good({"cluster", "features"})).at("feature_level"), 9);
+  EXPECT_EQ(json::parse(good({"cluster", "features", "raise"})).at("feature_level"), 9);
   EXPECT_THAT(good({"cluster", "members", "-o", "text"}), HasSubstr("VERSION"));
 }
 

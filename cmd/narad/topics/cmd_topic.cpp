@@ -5,6 +5,7 @@
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
 #include "cmd/narad/topics/replication_notes.h"
+#include "cmd/narad/topics/tiering_notes.h"
 #include "internal/model/topic.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
@@ -35,6 +36,16 @@ std::int64_t delay_millis(const Arguments& args) {
 // sent, because under contract 3 it keeps messages for ever.
 std::int64_t retention_millis(const Arguments& args) {
   return args.text("retention") == "forever" ? kKeepForEver : millis(args.duration("retention"));
+}
+
+// Returns --local-retention, which is 0 if it is off.
+Nanos local_retention_of(const Arguments& args) {
+  return args.text("local-retention") == "off" ? Nanos(0) : args.duration("local-retention");
+}
+
+void write_local_retention(json::Writer& w, const Arguments& args) {
+  if (args.given("local-retention"))
+    w.member("local_retention_ms", millis(local_retention_of(args)));
 }
 
 // Returns the JSON text that --schema gives directly, as @FILE or as "-", or "" without the flag.
@@ -93,6 +104,13 @@ Result<void> check_setting_flags(const Arguments& args) {
   if (const std::int64_t ms = retention_millis(args); ms > 0 && ms < kRetentionMillisMin) {
     return refuse("--retention must be at least 1h, or forever, or 0 for the server's default");
   }
+  const Nanos local = local_retention_of(args);
+  if (local != Nanos(0) && millis(local) < kLocalRetentionMillisMin) {
+    return refuse("--local-retention must be at least 1s, or off");
+  }
+  if (const std::int64_t total = retention_millis(args); total > 0 && millis(local) > total) {
+    return refuse("--local-retention must not exceed --retention, which is the total");
+  }
   if (millis(args.duration("redelivery-backoff")) > kRedeliveryBackoffMillisMax) {
     return refuse("--redelivery-backoff must be at most 12h");
   }
@@ -120,6 +138,7 @@ Task<Result<int>> add_topic(Session& s) {
   w.begin_object().member("name", s.args.operand(0));
   if (s.args.integer("partitions") > 0) w.member("partitions", s.args.integer("partitions"));
   if (const std::int64_t ms = retention_millis(s.args); ms != 0) w.member("retention_ms", ms);
+  write_local_retention(w, s.args);
   if (const std::int64_t ms = millis(s.args.duration("visibility")); ms != 0) {
     w.member("visibility_timeout_ms", ms);
   }
@@ -177,6 +196,7 @@ std::string topics_json(const std::vector<client::TopicInfo>& topics) {
     w.member("retention_ms", t.retention_ms).member("role", t.role).member("parent", t.parent);
     w.member("fanout_delay_ms", t.fanout_delay_ms);
     if (t.replica) w.member("replica", true);
+    if (t.local_retention_ms != 0) w.member("local_retention_ms", t.local_retention_ms);
     w.end_object();
   }
   w.end_array();
@@ -213,6 +233,7 @@ Task<Result<int>> info(Session& s) {
     if (!p.available()) complain(s.terminal, unavailable_text(topic.name, p));
   }
   s.terminal.err(out_of_sync_note(topic));
+  s.terminal.err(tiering_note(topic));
   if (topic.dead_letter_topic_deleted) {
     complain(s.terminal,
              cat("the dead-letter topic ", topic.dead_letter_topic,
@@ -248,6 +269,7 @@ std::string edit_body(const Arguments& args, std::string_view schema, DefaultRet
       w.member("retention_ms", retention_millis(args));
     }
   }
+  write_local_retention(w, args);
   if (args.given("visibility")) {
     w.member("visibility_timeout_ms", millis(args.duration("visibility")));
   }
@@ -340,6 +362,13 @@ constexpr FlagSpec kRetention = {
     "retention",        0,
     FlagKind::duration, "0",
     "DURATION|forever", "how long to keep messages, such as 12h or 7d (0 = the server's default)"};
+constexpr FlagSpec kLocalRetention = {"local-retention",
+                                      0,
+                                      FlagKind::duration,
+                                      "0",
+                                      "DURATION|off",
+                                      "upload messages to the object store, and keep them on the "
+                                      "nodes only this long, such as 1h (0 or off = no uploads)"};
 constexpr FlagSpec kStrictSchema = {"strict-schema",
                                     0,
                                     FlagKind::boolean,
@@ -418,6 +447,9 @@ CommandSpec topic_add_command() {
           "Prints the new topic as JSON. Settings that you omit take the server's defaults.\n\n"
           "  narad topic add orders --partitions 6 --retention 7d\n\n"
           "In a cluster, give --replication-factor 3 so that the topic survives a lost disk.\n\n"
+          "With --local-retention, the topic is tiered: older messages are kept only in the object "
+          "store that the nodes' tiering.store names. --retention stays the total.\n\n"
+          "  narad topic add events --retention 90d --local-retention 1h\n\n"
           "With --parent, the topic is a fan-out child: it gets a copy of every message that the "
           "parent commits from now on. It has the parent's partition count unless you give "
           "another, "
@@ -432,6 +464,7 @@ CommandSpec topic_add_command() {
             0, kReplicationFactorMax},
            kMinInSync,
            kRetention,
+           kLocalRetention,
            kVisibility,
            kSchema,
            kStrictSchema,
@@ -464,12 +497,15 @@ CommandSpec topic_edit_command() {
       .details =
           "Changes only the settings that you give, and prints the topic as JSON. Give at "
           "least one.\n\n"
+          "--local-retention off stops the uploads of a tiered topic. The messages in the object "
+          "store stay readable until they expire.\n\n"
           "After --replication-factor, the cluster adds or removes replicas in the background; "
           "narad cluster moves shows them. "
           "A topic that had one copy gets a min_in_sync of 2 once every partition has two replicas "
           "in sync.",
       .flags =
           {kRetention,
+           kLocalRetention,
            kVisibility,
            {"partitions", 0, integer, "0", "N", "new number of partitions; it can only increase", 1,
             kPartitionMax},
@@ -503,6 +539,9 @@ CommandSpec topic_info_command() {
               "and is also named on standard error.\n\n"
               "In a replicated topic, each partition lists its replica_nodes and "
               "in_sync_nodes. Nodes that are out of sync are named on standard error.\n\n"
+              "In a tiered topic, size_bytes counts the local segments and remote_bytes those in "
+              "the object store. upload_lag_bytes and upload_lag_ms describe the sealed segments "
+              "that are not uploaded yet. The totals go to standard error.\n\n"
               "If the topic has replica children or is one, each partition lists its copies "
               "with their "
               "nodes and lag.",

@@ -30,8 +30,8 @@ TEST(Features, MembersOfTwoReleases_AreListedWithTheirVersions) {
   Mixed f;
   f.runs("n2", {});
   EXPECT_EQ(f.get("/v1/cluster/features").body,
-            R"({"feature_level":1,"supported_feature_level":8,"members":[)"
-            R"({"id":"n1","status":"alive","version":"0.5.0","feature_level":8},)"
+            R"({"feature_level":1,"supported_feature_level":9,"members":[)"
+            R"({"id":"n1","status":"alive","version":"0.5.0","feature_level":9},)"
             R"({"id":"n2","status":"alive","version":"0.1.0","feature_level":1}]})"
             "\n");
   EXPECT_THAT(f.get("/v1/cluster/members?detail=1").body, HasSubstr(R"("version":"0.1.0")"));

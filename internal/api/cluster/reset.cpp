@@ -40,6 +40,12 @@ void write_reset(json::Writer& w, const metastore::State& state, const Partition
     w.member("rule", r.refusal).member("detail", r.refusal_text);
   }
   if (r.done()) w.member("id", r.id).member("log_id", to_hex16(r.log.value()));
+  if (!r.remote.empty()) {
+    w.key("remote").begin_object();
+    w.member("start_offset", r.remote.start).member("end_offset", r.remote.end);
+    w.member("segments", r.remote.segments).member("bytes", r.remote.bytes);
+    w.member("kept", r.from_store).end_object();
+  }
   write_replicas(w, state, r);
   w.key("copies").begin_array();
   for (const UnservedCopy& copy : r.copies) {
@@ -83,7 +89,7 @@ std::string given_up(const std::vector<PartitionReset>& resets) {
   for (const PartitionReset& r : resets) {
     if (!r.done() || ++count > kNamedMax) continue;
     text += cat(count == 1 ? ", giving up the messages of " : ", ", to_string(r.partition), " (",
-                r.owner, " to ", r.to, ")");
+                r.owner, " to ", r.to, r.from_store ? ", except those in the object store)" : ")");
   }
   if (count > kNamedMax) text += cat(" and ", count - kNamedMax, " more");
   return text;
@@ -106,6 +112,7 @@ Task<http::Response> reset(Context& context, const http::Request& request, Reset
   }
   params.dry_run = dry_run;
   params.to = query.value().to;
+  params.from_store = query.value().from_store;
   params.user = security::name_of(call.caller);
   const auto resets = co_await context.admin.reset_partitions(std::move(params));
   if (!resets) co_return fail_operation(context, call, "reset partition", resets.error());

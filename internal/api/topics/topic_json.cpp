@@ -33,6 +33,7 @@ void write_fields(json::Writer& w, const Topic& t) {
       .member("max_in_flight_per_partition", t.max_in_flight_per_partition)
       .member("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition)
       .member("created_at", t.created_at_s);
+  if (t.tiered()) w.member("local_retention_ms", t.local_retention_ms);
   write_retry_fields(w, t);
   if (t.replicated()) {
     w.member("replication_factor", t.replication_factor).member("min_in_sync", t.min_in_sync);
@@ -101,6 +102,14 @@ void write_stat_fields(json::Writer& w, const PartitionStat& s) {
   }
 }
 
+// A partition keeps its objects after its topic has stopped uploading.
+void write_tiering_fields(json::Writer& w, const Topic& topic, const RemoteLog& remote,
+                          const PartitionStat& s) {
+  if (!topic.tiered() && remote.empty()) return;
+  w.member("remote_bytes", remote.bytes).member("remote_segments", remote.segments);
+  w.member("upload_lag_bytes", s.upload_lag_bytes).member("upload_lag_ms", s.upload_lag_ms);
+}
+
 std::string take_line(json::Writer& w) {
   std::string out = w.take();
   out += '\n';
@@ -119,6 +128,13 @@ Result<std::int64_t> resolve_retention(std::optional<std::int64_t> given, const 
                                     : " (0 for the server's default, -1 to keep for ever)"));
   }
   return *given;
+}
+
+// The metastore compares it with retention_ms, which a concurrent request may change.
+Result<std::int64_t> resolve_local_retention(std::int64_t given) {
+  if (given == 0 || given >= kLocalRetentionMillisMin) return given;
+  return bad_input(cat("local_retention_ms must be at least ", kLocalRetentionMillisMin,
+                       " (0 to turn tiered storage off)"));
 }
 
 Result<std::int64_t> resolve(std::string_view field, std::int64_t given, std::int64_t fallback) {
@@ -203,7 +219,9 @@ std::string topic_body(const metastore::State& state, const metastore::TopicRow&
     w.begin_object();
     write_stat_fields(w, s);
     if (s.index.value() < row.assignments.size()) {
-      write_replica_fields(w, state, row.assignments[s.index.value()]);
+      const Assignment& assignment = row.assignments[s.index.value()];
+      write_tiering_fields(w, row.topic, assignment.remote, s);
+      write_replica_fields(w, state, assignment);
     }
     if (!copies.empty()) write_copies(w, copies, s.index, lags);
     w.end_object();
@@ -251,6 +269,7 @@ Result<NewTopic> read_create(std::string body, bool contract_3) {
   d.field("name", out.name)
       .field("partitions", out.partitions)
       .field("retention_ms", out.retention_ms)
+      .field("local_retention_ms", out.local_retention_ms)
       .field("visibility_timeout_ms", out.visibility_timeout_ms)
       .field("max_in_flight_per_partition", out.max_in_flight_per_partition)
       .field("max_acked_ahead_per_partition", out.max_acked_ahead_per_partition)
@@ -286,6 +305,7 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
   // For a child, 0 stands for the parent's count.
   if (spec.partitions == 0 && link.parent.empty()) spec.partitions = options.default_partitions;
   NARAD_TRY(spec.retention_ms, resolve_retention(body.retention_ms, options, contract_3));
+  NARAD_TRY(spec.local_retention_ms, resolve_local_retention(body.local_retention_ms.value_or(0)));
   NARAD_TRY(spec.visibility_timeout_ms, resolve("visibility_timeout_ms", body.visibility_timeout_ms,
                                                 options.default_visibility_timeout_ms));
   NARAD_TRY(spec.max_in_flight_per_partition,
@@ -325,7 +345,7 @@ Result<Attachment> parse_attach(std::string parent, std::string body) {
 }
 
 bool TopicChange::has_settings() const {
-  return settings.retention_ms || settings.visibility_timeout_ms ||
+  return settings.retention_ms || settings.local_retention_ms || settings.visibility_timeout_ms ||
          settings.max_in_flight_per_partition || settings.max_acked_ahead_per_partition ||
          !settings.retries.empty() || settings.min_in_sync || settings.replication_factor;
 }
@@ -340,6 +360,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
   json::Decoder d(document.root());
   d.field("partitions", partitions)
       .field("retention_ms", retention)
+      .field("local_retention_ms", change.settings.local_retention_ms)
       .field("reset_retention", reset_retention)
       .field("visibility_timeout_ms", visibility)
       .field("max_in_flight_per_partition", in_flight)
@@ -363,6 +384,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
   if (retention || reset_retention) {
     NARAD_TRY(change.settings.retention_ms, resolve_retention(retention, options, contract_3));
   }
+  NARAD_TRY(resolve_local_retention(change.settings.local_retention_ms.value_or(0)));
   if (visibility) {
     NARAD_TRY(change.settings.visibility_timeout_ms,
               resolve("visibility_timeout_ms", *visibility, options.default_visibility_timeout_ms));
@@ -382,7 +404,8 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
   }
   if (!change.has_settings() && !change.growth.partitions && !change.schema) {
     return bad_input(
-        "nothing to change: give partitions, retention_ms, visibility_timeout_ms, "
+        "nothing to change: give partitions, retention_ms, local_retention_ms, "
+        "visibility_timeout_ms, "
         "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
         "max_deliveries, dead_letter_topic, replication_factor, min_in_sync or schema");
   }

@@ -43,6 +43,7 @@ struct NewTopic {
   bool replica = false;
   RetryFields retries;
   std::int64_t replication_factor = 0, min_in_sync = 0;
+  std::optional<std::int64_t> local_retention_ms;  // not set: none, or the parent's for a replica
 };
 // A `retention_ms` of 0 selects the default under contract 2, and means for ever under contract 3.
 Result<NewTopic> read_create(std::string body, bool contract_3);

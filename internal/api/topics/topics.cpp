@@ -1,4 +1,6 @@
 // Handlers that create, list, get, change and delete topics.
+#include <algorithm>
+
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
@@ -46,6 +48,28 @@ Task<std::optional<http::Response>> refuse_new_topic(Context& context, const Cal
   co_return std::nullopt;
 }
 
+// The settings that a new replica takes from its parent, because the request has none.
+struct Inherited {
+  bool retention = false;
+  bool local_retention = false;
+
+  void copy(const Topic& parent, metastore::TopicSpec& spec) const {
+    if (retention) spec.retention_ms = parent.retention_ms;
+    if (!local_retention) return;
+    spec.local_retention_ms = spec.retention_ms == 0
+                                  ? parent.local_retention_ms
+                                  : std::min(parent.local_retention_ms, spec.retention_ms);
+  }
+};
+
+// Returns the feature level that the change of the tiering or the replication needs, or 0.
+std::uint64_t level_for_change(const metastore::TopicPatch& patch, const Topic& old) {
+  if (patch.local_retention_ms > 0) return kTieringFeatureLevel;
+  const bool moves_replicas =
+      patch.replication_factor && (*patch.replication_factor > 1 || old.replicated());
+  return moves_replicas ? kReplicaMovesFeatureLevel : 0;
+}
+
 // Returns a JSON body, where fail() would return plain text for an owner that is down.
 http::Response stats_failed(Context& context, const Error& error) {
   if (error.code() != Errc::owner_down) return fail(context.env.log, "get topic", error);
@@ -83,7 +107,8 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
     auto denied = check_manage(call.caller, *context.broker.view(), body.value().parent);
     if (denied) co_return std::move(*denied);
   }
-  const bool inherits_retention = body.value().replica && !body.value().retention_ms;
+  const Inherited inherited{body.value().replica && !body.value().retention_ms,
+                            body.value().replica && !body.value().local_retention_ms};
   auto spec = resolve_create(std::move(body.value()), context.options, contract_3);
   if (!spec) co_return fail(context.env.log, "create topic", spec.error());
   metastore::TopicSpec& settings = spec.value().topic;
@@ -94,19 +119,21 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   if (auto refusal = co_await refuse_retries(context, call, settings.retries)) {
     co_return std::move(*refusal);
   }
-  if (settings.replication_factor > 1) {
-    auto refusal = co_await refuse_below_level(context, kReplicationFeatureLevel);
+  if (const bool tiered = settings.local_retention_ms > 0;
+      tiered || settings.replication_factor > 1) {
+    const std::uint64_t level = tiered ? kTieringFeatureLevel : kReplicationFeatureLevel;
+    auto refusal = co_await refuse_below_level(context, level);
     if (refusal) co_return std::move(*refusal);
   }
   if (auto refusal = co_await refuse_new_topic(context, call, settings, contract_3)) {
     co_return std::move(*refusal);
   }
-  if (inherits_retention) {
+  if (inherited.retention || inherited.local_retention) {
     if (auto current = co_await context.broker.catch_up(); !current) {
       co_return fail_write(context, call, "create topic", current.error());
     }
     const auto parent = context.broker.view()->topics.get(spec.value().link.parent);
-    if (parent != nullptr) settings.retention_ms = parent->topic.retention_ms;
+    if (parent != nullptr) inherited.copy(parent->topic, settings);
   }
   if (!spec.value().link.parent.empty()) {
     co_return co_await create_child(context, call, std::move(spec.value()));
@@ -195,8 +222,8 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
     co_return http::error_response(
         400, cat("min_in_sync must not exceed replication_factor, which is ", factor));
   }
-  if (change.settings.replication_factor && (factor > 1 || old->topic.replicated())) {
-    auto refusal = co_await refuse_below_level(context, kReplicaMovesFeatureLevel);
+  if (const std::uint64_t level = level_for_change(change.settings, old->topic); level != 0) {
+    auto refusal = co_await refuse_below_level(context, level);
     if (refusal) co_return std::move(*refusal);
   }
   if (change.growth.partitions > old->topic.partitions) {
