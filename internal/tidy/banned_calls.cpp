@@ -185,6 +185,15 @@ constexpr Allowed kAllowed[] = {
     {"pkg/http/io_servers.cpp", "co_spawn"},
     // The simulator starts the root task of a node itself.
     {"pkg/sim/", "co_spawn"},
+    // This fixture runs a real server in a child process.
+    {"pkg/objstore/minio_for_test.cpp", "fcntl.h"},
+    {"pkg/objstore/minio_for_test.cpp", "signal.h"},
+    {"pkg/objstore/minio_for_test.cpp", "sys/"},
+    {"pkg/objstore/minio_for_test.cpp", "unistd.h"},
+    {"pkg/objstore/minio_for_test.cpp", "fork"},
+    {"pkg/objstore/minio_for_test.cpp", "open"},
+    {"pkg/objstore/minio_for_test.cpp", "execve"},
+    {"pkg/objstore/minio_for_test.cpp", "_exit"},
     // The rules read the source tree itself.
     {"internal/tidy/tree_test.cpp", "filesystem"},
     {"internal/tidy/tree_test.cpp", "ifstream"},
