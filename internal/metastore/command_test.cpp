@@ -40,6 +40,12 @@ std::vector<Command> one_of_each() {
   replicated.min_in_sync = 2;
   UpdateTopic stricter = update;
   stricter.min_in_sync = 3;
+  CreateTopic tiered = plain;
+  tiered.local_retention_ms = 3'600'000;
+  UpdateTopic untiered = update;
+  untiered.local_retention_ms = 0;
+  const RemoteLog remote{
+      RaftIndex(95), RaftIndex(70), Offset(10), Offset(500), 0xfedcba9876543210u, 2, 4096};
   const PartitionReplica one{"narad-1", "d1"}, two{"narad-2", "d3"};
   return {
       BootstrapCluster{"00000000000000ab"},
@@ -113,7 +119,14 @@ std::vector<Command> one_of_each() {
                        {one, two},
                        {two},
                        true}}},
-      PromoteReplica{"orders", Incarnation(1), PartitionId(2), RaftIndex(90), "narad-2"}};
+      PromoteReplica{"orders", Incarnation(1), PartitionId(2), RaftIndex(90), "narad-2"},
+      SetStoreId{0xab},
+      tiered,
+      untiered,
+      SetRemoteLog{"orders", Incarnation(1), PartitionId(2), RaftIndex(90), 604'800'000, remote},
+      ResetPartition{"orders", Incarnation(1), PartitionId(2), RaftIndex(70), RaftIndex(55), "b0",
+                     "narad-2", "d3", LogId(1), "reset", "lost", UnixMillis(5), true},
+      ForgetObjects{"orders@0000000000000001"}};
 }
 
 TEST(Command, Encoding_RoundTrips) {

@@ -399,6 +399,21 @@ TEST(QuorumPlan, UncommittedEntries_AreAppliedUnlessTheyWouldDeleteMessages) {
   EXPECT_TRUE(state.was_deleted("t", Incarnation(7)));
 }
 
+TEST(QuorumPlan, UncommittedChangesOfARemoteLog_AreAppliedUnlessRecordsExpire) {
+  const PartitionId p(0);
+  const RemoteLog uploaded{.end = Offset(10), .last = 1, .segments = 1, .bytes = 100};
+  const RemoteLog expired{.version = RaftIndex(7), .start = Offset(10), .end = Offset(10)};
+  const raft::StartState log = log_ending_with(
+      {metastore::SetStoreId{5}, metastore::MarkUsed{"t", Incarnation(7), p, "n1", "d"},
+       metastore::SetRemoteLog{"t", Incarnation(7), p, RaftIndex(0), 0, uploaded},
+       metastore::SetRemoteLog{"t", Incarnation(7), p, RaftIndex(0), 0, expired}});
+  metastore::State state;
+  const QuorumPlan plan = plan_quorum_recovery(state, log, "n1", 2, UnixMillis(0)).value();
+  EXPECT_THAT(plan.skipped_changes, ::testing::ElementsAre("the expiry of records of t/0"));
+  EXPECT_EQ(state.assignment("t", p)->remote.start, Offset(0));
+  EXPECT_EQ(state.assignment("t", p)->remote.end, Offset(10));
+}
+
 TEST_F(Quorum, ReplicatedPartition_WaitsForAPromotionAndThenKeepsTheLongestLog) {
   start(3);
   ASSERT_TRUE(until([&] { return c.broker(1).view()->feature_level == kSupportedFeatureLevel; }));

@@ -77,6 +77,17 @@ std::vector<Sample> samples() {
   };
 }
 
+TEST(BrokerMessages, UploadLag_IsATrailerThatOnlyALaggingPartitionAdds) {
+  std::vector<PartitionStat> stats(2);
+  for (PartitionStat& s : stats) s.consumers.emplace();
+  const std::string without = encode(stats);
+  stats[1].upload_lag_bytes = 7;
+  stats[1].upload_lag_ms = 9;
+  // Two empty reasons for a wait, and then the bytes and the age of each partition.
+  EXPECT_EQ(encode(stats), without + std::string("\0\0\0\0\7\11", 6));
+  EXPECT_EQ(decode_stats_answer(encode(stats)).value(), stats);
+}
+
 TEST(BrokerMessages, Commit_ComesBackWhole) {
   const CommitCall call = commit_call();
   auto read = decode_commit(encode(call));

@@ -171,5 +171,19 @@ TEST(Topic, RetrySettingsSchemasAndUnavailablePartitions_AreEncodedAndDecoded) {
   EXPECT_EQ(history.value().at(0).schema, "true");
 }
 
+TEST(Topic, TieredTopic_IsWrittenAndRead) {
+  EXPECT_EQ(encode_new_topic({.name = "a", .local_retention_ms = 1000}),
+            R"({"name":"a","local_retention_ms":1000})");
+  EXPECT_EQ(encode_topic_change({.local_retention_ms = 0}), R"({"local_retention_ms":0})");
+  const TopicInfo topic =
+      decode_topic(R"({"local_retention_ms":1000,"partition_stats":[{"remote_bytes":1,)"
+                   R"("remote_segments":2,"upload_lag_bytes":3,"upload_lag_ms":4}]})")
+          .value();
+  const PartitionStats& p = topic.stats.at(0);
+  EXPECT_EQ(topic.local_retention_ms, 1000);
+  EXPECT_EQ(std::tuple(p.remote_bytes, p.remote_segments, p.upload_lag_bytes, p.upload_lag_ms),
+            std::tuple(1u, 2u, 3u, 4u));
+}
+
 }  // namespace
 }  // namespace narad::client

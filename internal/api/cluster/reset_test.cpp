@@ -70,6 +70,24 @@ TEST(ResetRoute, Refused_Is409ExceptInADryRun) {
   EXPECT_THAT(refused.body, HasSubstr(R"("code":"staged_copy")"));
 }
 
+TEST(ResetRoute, PartitionHasObjects_SaysWhetherTheyAreKept) {
+  Lost f;
+  PartitionReset& r = f.broker.resets[0];
+  r.remote = {.start = Offset(4), .end = Offset(10), .last = 1, .segments = 2, .bytes = 300};
+  EXPECT_THAT(
+      f.post(cat(kReset, "?dry_run=1")).body,
+      HasSubstr(
+          R"("remote":{"start_offset":4,"end_offset":10,"segments":2,"bytes":300,"kept":false})"));
+  r.from_store = true;
+  r.id = RaftIndex(40);
+  const auto response = f.post(cat(kReset, "?accept_loss=1&from_store=1"));
+  expect_fits("Resets", response.body);
+  EXPECT_THAT(response.body, HasSubstr(R"("kept":true)"));
+  EXPECT_EQ(f.broker.calls.back(), "reset orders/3 to  by admin from store");
+  EXPECT_THAT(f.audit_log(), HasSubstr("(n2 to n1, except those in the object store)"));
+  EXPECT_EQ(f.post(cat(kReset, "?accept_loss=1&from_store=yes")).status, 400);
+}
+
 TEST(ResetRoute, BelowFeatureLevelThree_Is409) {
   Fixture f;
   EXPECT_THAT(f.post(cat(kReset, "?accept_loss=1")).body, HasSubstr(R"("code":"upgrade_needed")"));

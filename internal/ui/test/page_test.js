@@ -390,8 +390,8 @@ step('a tiered topic shows its local and remote bytes, and its upload lag', asyn
     ],
   };
   await browser.click('#topics button', 'unused');
-  await browser.shows('[aria-label="partitions of unused"]', /Local Remote Upload lag .* 100 B 900 B 70 B, 12 ?s .* 100 B 0 B none/i);
-  await browser.shows('#topics', /Local retention 5 ?s/i);
+  await browser.shows('[aria-label="partitions of unused"]', /Local Remote Upload lag .* 100 B 900 B 70 B, 12 s .* 100 B 0 B none/i);
+  await browser.shows('#topics', /Local retention 5.0 s/i);
   small.bodies['/v1/topics/unused'] = untiered;
   await browser.click('#topics button', 'orders');
 });

@@ -1,0 +1,121 @@
+// The backlog and the statistics of a partition whose oldest records are only in the object store.
+#include <gmock/gmock.h>
+
+#include "internal/nodetest/four_nodes_for_test.h"
+#include "pkg/objstore/sim/server.h"
+
+namespace narad::node {
+namespace {
+
+// Node 2 owns the partition. It gets 40 messages, and five minutes later 40 more.
+class TieredBacklog : public FourNodes {
+ protected:
+  TieredBacklog() { objstore::sim::serve_on(s3, bucket); }
+  ~TieredBacklog() override { s3.kill(sim::Machine::Kill::process_exit); }
+
+  void configure(int, Config& config) override {
+    const objstore::Settings settings = bucket.settings("s3");
+    config.tiering = {.store = settings.store,
+                      .endpoint = settings.endpoint,
+                      .access_key_id = settings.access_key_id,
+                      .secret_access_key = settings.secret_access_key,
+                      .roll_after = 10s};
+  }
+  void SetUp() override {
+    FourNodes::SetUp();
+    metastore::TopicSpec spec = topic_spec("t", 1);
+    spec.local_retention_ms = 1000;
+    topic = on(1, broker(1).create_topic(spec)).value();
+    ASSERT_TRUE(on(1, running(1).node.metastore().propose(
+                          metastore::SetPins{topic.name, topic.incarnation, {0}, true})));
+    ASSERT_TRUE(move_to(*this, topic, 2));
+    first_commit_s = machine(2).env().clock.wall_millis().value() / 1000;
+    produce();
+    sim.run_for(5min);
+    produce();
+    sim.run_for(20s);
+    ASSERT_EQ(row().remote.end, Offset(80));
+    ASSERT_THAT(segments_in(machine(2), "/topics/t/"), ::testing::SizeIs(1));
+  }
+  void produce() {
+    for (int i = 0; i < 40; ++i)
+      ASSERT_TRUE(
+          on(1, broker(1).produce(message_for(topic, id.partition, std::string(200, 'x')))));
+  }
+  void restart_owner() {
+    kill(2);
+    start(2);
+    ASSERT_TRUE(sim.run_until([&] { return ready(2); }, 1min));
+    sim.run_for(20s);
+  }
+  // Asks a node that is not the owner.
+  PartitionStat stat() { return on(1, broker(1).partition_stats("t", {})).value().at(0); }
+  double gauge(std::string_view name) {
+    return running(2).node.metrics().gauge(name, {"t", "0"}).value();
+  }
+  double age_error_s() {
+    const std::int64_t age_s = machine(2).env().clock.wall_millis().value() / 1000 - first_commit_s;
+    return std::abs(gauge("narad_oldest_unconsumed_message_age_seconds") -
+                    static_cast<double>(age_s));
+  }
+  double fetched_bytes() {
+    return running(2).node.metrics().counter("narad_tiering_fetched_bytes_total").value();
+  }
+  bool is_open() { return running(2).node.partitions().find_open(id) != nullptr; }
+
+  std::int64_t first_commit_s = 0;
+  objstore::sim::Bucket bucket;
+  sim::Machine s3{sim, net, 9, "s3"};
+};
+
+TEST_F(TieredBacklog, ClosedAndThenOpen_CountsAndDatesRemoteRecordsWithoutFetchingThem) {
+  restart_owner();
+  ASSERT_FALSE(is_open());
+  EXPECT_EQ(gauge("narad_consumer_lag_messages"), 80);
+  EXPECT_EQ(gauge("narad_consumer_dropped_messages"), 0);
+  EXPECT_LT(age_error_s(), 10);
+
+  EXPECT_EQ(stat().consumers->backlog, 80u);
+  sim.run_for(20s);
+  ASSERT_TRUE(is_open());
+  EXPECT_LT(age_error_s(), 10);
+  EXPECT_EQ(fetched_bytes(), 0);
+}
+
+TEST_F(TieredBacklog, OpenedRightAfterARestart_DatesRemoteRecordsWithoutFetchingThem) {
+  kill(2);
+  start(2);
+  ASSERT_TRUE(sim.run_until([&] { return ready(2); }, 1min));
+  ASSERT_TRUE(on(2, broker(2).partition_stats("t", {})));
+  sim.run_for(20s);
+  ASSERT_TRUE(is_open());
+  EXPECT_LT(age_error_s(), 10);
+  EXPECT_EQ(fetched_bytes(), 0);
+}
+
+TEST_F(TieredBacklog, RemoteRecordsOfAClosedPartitionExpire_CountAsDropped) {
+  restart_owner();
+  metastore::TopicPatch patch;
+  patch.retention_ms = 240'000;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  ASSERT_TRUE(sim.run_until([&] { return row().remote.start == Offset(40); }, 2min));
+  sim.run_for(10s);
+  ASSERT_FALSE(is_open());
+  EXPECT_EQ(gauge("narad_consumer_dropped_messages"), 40);
+  EXPECT_LT(gauge("narad_oldest_unconsumed_message_age_seconds"), 240);
+}
+
+TEST_F(TieredBacklog, Stats_DescribeTheOldestRemoteSegmentAndTheUploadLag) {
+  EXPECT_EQ(stat().oldest_offset, Offset(0));
+  EXPECT_LE(std::abs(stat().oldest_segment_at_s - first_commit_s), 2);
+  EXPECT_LT(stat().size_bytes, row().remote.bytes);
+  EXPECT_EQ(stat().upload_lag_bytes, 0u);
+  s3.kill(sim::Machine::Kill::process_exit);
+  produce();
+  sim.run_for(30s);
+  EXPECT_GT(stat().upload_lag_bytes, 4096u);
+  EXPECT_GT(stat().upload_lag_ms, 25'000u);
+}
+
+}  // namespace
+}  // namespace narad::node
