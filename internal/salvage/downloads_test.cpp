@@ -4,17 +4,14 @@
 #include <gmock/gmock.h>
 
 #include "internal/salvage/store_for_test.h"
-#include "internal/tiering/format/object_index.h"
+#include "pkg/sim/rng.h"
 
 namespace narad::salvage {
 namespace {
 
 class Downloads : public ::testing::Test {
  protected:
-  struct Object {
-    std::string name;
-    std::string bytes;
-  };
+  using Object = testing::Object;
 
   // The log has the segments 0 to 19, 20 to 39 and 40 to 59.
   Downloads() {
@@ -22,17 +19,8 @@ class Downloads : public ::testing::Test {
     testing::must(make_directories(fs, "/in"));
   }
 
-  // Returns the object of the segment at `base`, as if it had been sealed after `records`.
-  Object object(std::uint64_t base, std::uint64_t records = 20,
-                const std::string& directory = testing::kCopy, LogId log = testing::kLog) {
-    std::string bytes = testing::get(fs, testing::segment(base, directory));
-    bytes.resize(bytes.size() - (20 - records) / 5 * testing::kFrameBytes);
-    tiering::RemoteSegment segment{.base = Offset(base), .end = Offset(base + records), .log = log};
-    segment.segment_bytes = bytes.size();
-    bytes += tiering::encode_index(
-        testing::must(tiering::index_segment(as_bytes(bytes), segment, 500)).index);
-    segment.index_bytes = bytes.size() - segment.segment_bytes;
-    return {tiering::name_of(segment), bytes};
+  Object object(std::uint64_t base, std::uint64_t records = 20) {
+    return testing::object_of(fs, base, records);
   }
   std::string save(const Object& object, const std::string& name = {}) {
     const std::string path = "/in/" + (name.empty() ? object.name : name);
@@ -143,12 +131,27 @@ TEST_F(Downloads, MissingObjectAndForeignFile_AreReported) {
 }
 
 TEST_F(Downloads, SegmentsOfTwoLogs_AreRefusedOnlyIfTheyOverlap) {
-  testing::fill_copy(fs, {.directory = "/other", .log = LogId(7)});
+  const testing::Fill other{.directory = "/other", .log = LogId(7)};
+  testing::fill_copy(fs, other);
   save(object(0));
-  save(object(20, 20, "/other", LogId(7)));
+  save(testing::object_of(fs, 20, 20, other));
   EXPECT_EQ(read("/in"), "0-40");
   save(object(20));
   EXPECT_THAT(describe_source(fs, "/in").error().text(), ::testing::HasSubstr("different logs"));
+}
+
+TEST_F(Downloads, RandomDamage_GivesOnlyGenuineRecordsAndAccountsForEveryOffset) {
+  testing::fill_downloads(fs);
+  testing::must(remove_tree(fs, testing::kCopy));
+  sim::Rng random(1);
+  for (int round = 0; round < 2000; ++round) {
+    std::string script(5 * (1 + random.below(8)), '\0');
+    for (char& byte : script) byte = static_cast<char>(random.below(256));
+    const auto damaged = fs.clone();
+    testing::damage(*damaged, script, {testing::kDownloads});
+    testing::check_readers(*damaged);
+  }
+  EXPECT_EQ(read(testing::kDownloads), "0-60");
 }
 
 TEST_F(Downloads, AsTheOtherCopy_HoldTheirRecords) {

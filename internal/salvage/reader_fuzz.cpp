@@ -1,5 +1,5 @@
-// Arbitrary bytes as a progress value, and as a script that damages a partition copy, a WAL and a
-// mirror.
+// Arbitrary bytes as a progress value, and as a script that damages a partition copy, its objects,
+// a WAL and a mirror.
 #include <cstddef>
 #include <cstdint>
 
@@ -18,6 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using salvage::testing::kCopy, salvage::testing::kMirror, salvage::testing::kWal;
   salvage::testing::damage(*fs, input.substr(0, 200), {kMirror});
   salvage::testing::damage(*fs, input.substr(0, 200), {kCopy, kWal});
+  salvage::testing::damage(*fs, input.substr(0, 200), {salvage::testing::kDownloads});
   salvage::testing::check_readers(*fs);
   return 0;
 }

@@ -10,6 +10,7 @@
 #include "internal/salvage/copy_reader.h"
 #include "internal/salvage/dump.h"
 #include "internal/salvage/selection.h"
+#include "internal/tiering/format/object_index.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/log.h"
@@ -21,6 +22,7 @@ namespace narad::salvage::testing {
 inline const std::string kCopy = "/data/topics/orders/p00003.quarantine";
 inline const std::string kWal = "/data/ingress";
 inline const std::string kMirror = "/data/mirror";
+inline const std::string kDownloads = "/downloads";
 inline constexpr LogId kLog{0x5ea1a11c0ffee123};
 inline constexpr Incarnation kIncarnation{0xabc};
 inline constexpr OriginId kOrigin{77};
@@ -155,12 +157,40 @@ struct Read {
   }
 };
 
-// Returns a disk with a copy that has a `.cut` file, a WAL and a mirror.
+struct Object {
+  std::string name;
+  std::string bytes;
+};
+// Returns the object of a copy's segment at `base`, as if it had been sealed after `records`.
+inline Object object_of(FileSystem& fs, std::uint64_t base, std::uint64_t records = 20,
+                        const Fill& copy = {}) {
+  std::string bytes = get(fs, segment(base, copy.directory));
+  bytes.resize(bytes.size() - (20 - records) / 5 * kFrameBytes);
+  tiering::RemoteSegment remote{
+      .base = Offset(base), .end = Offset(base + records), .log = copy.log};
+  remote.segment_bytes = bytes.size();
+  bytes += tiering::encode_index(must(tiering::index_segment(as_bytes(bytes), remote, 500)).index);
+  remote.index_bytes = bytes.size() - remote.segment_bytes;
+  return {tiering::name_of(remote), bytes};
+}
+
+// Writes the objects of kCopy. Two of them overlap, and two have been renamed.
+inline void fill_downloads(FileSystem& fs) {
+  must(make_directories(fs, kDownloads));
+  for (const Object& object : {object_of(fs, 0), object_of(fs, 20, 10)}) {
+    put(fs, join_path(kDownloads, object.name), object.bytes);
+  }
+  put(fs, kDownloads + "/second", object_of(fs, 20).bytes);
+  put(fs, kDownloads + "/last", object_of(fs, 40).bytes);
+}
+
+// Returns a disk with a copy that has a `.cut` file, its objects, a WAL and a mirror.
 inline std::unique_ptr<sim::SimFs> make_store() {
   auto fs = std::make_unique<sim::SimFs>(1);
   fill_copy(*fs);
   put(*fs, join_path(kCopy, seglog::log_file_name(Offset(40), seglog::kCutSuffix)),
       get(*fs, segment(40)).substr(kControlBytes + 100));
+  fill_downloads(*fs);
   fill_wal(*fs);
   fill_mirror(*fs);
   return fs;
@@ -203,7 +233,7 @@ inline void damage(sim::SimFs& fs, std::string_view script,
 // Asserts that the readers return only genuine records, in order, and that the copy's reader
 // accounts for every offset of its log.
 inline void check_readers(FileSystem& fs) {
-  for (const std::string& directory : {kCopy, kWal, kMirror}) {
+  for (const std::string& directory : {kCopy, kDownloads, kWal, kMirror}) {
     const auto source = describe_source(fs, directory);
     if (!source) continue;
     const std::optional<Copy>& copy = source.value().copy;

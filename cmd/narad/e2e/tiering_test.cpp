@@ -3,6 +3,7 @@
 
 #include <boost/json.hpp>
 #include <filesystem>
+#include <utility>
 
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/consumers_for_test.h"
@@ -91,6 +92,50 @@ TEST_F(TieredNode, DirectoryStore_ServesUploadedMessagesAlsoAfterTieringIsTurned
   EXPECT_THAT(edited.out, Not(HasSubstr("local_retention_ms")));
   EXPECT_THAT(cli({"topic", "info", "events"}).err, HasSubstr("uploads are turned off"));
   EXPECT_THAT(payloads(), ::testing::ElementsAre("old"));
+}
+
+TEST_F(TieredNode, OfflineTools_CheckTheObjectsAndSalvageADownload) {
+  ASSERT_NO_FATAL_FAILURE(upload());
+  ASSERT_TRUE(node.terminate());
+  const std::string data = directory / "data", config = directory / "narad.json";
+  const Ran clean = cli({"fsck", "--remote", data});
+  EXPECT_EQ(clean.exit.code, 0) << clean.out << clean.err;
+  EXPECT_THAT(clean.out,
+              ::testing::ContainsRegex("and 1 remote segment .*, 1 object in the store"));
+
+  std::string object;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory / "store")) {
+    if (entry.path().extension() == ".seg") object = entry.path();
+  }
+  const std::string download = directory / "download";
+  std::filesystem::rename(object, download);
+  const Ran missing = cli({"fsck", "--remote", "-o", "json", data});
+  EXPECT_EQ(missing.exit.code, 4);
+  EXPECT_THAT(missing.out, HasSubstr(R"("code":"object_missing")"));
+  EXPECT_EQ(cli({"fsck", data}).exit.code, 0);
+
+  const auto with_store = std::exchange(settings, {});
+  const Ran unset = cli({"fsck", "--remote", data});
+  EXPECT_EQ(unset.exit.code, 16);
+  EXPECT_THAT(unset.err, HasSubstr("tiering.store is not set"));
+  write_text(config, cat(R"({"tiering":{"store":")", directory / "unmounted", R"("}})"));
+  const Ran unreachable = cli({"fsck", "--remote", "--config", config, data});
+  EXPECT_EQ(unreachable.exit.code, 8) << unreachable.err;
+  EXPECT_THAT(unreachable.out, HasSubstr("the remaining objects were not checked"));
+  EXPECT_THAT(cli({"fsck", "--config", config, data}).err, HasSubstr("--config needs --remote"));
+  EXPECT_THAT(cli({"fsck", "--remote", "--resume", data}).err, HasSubstr("cannot be combined"));
+
+  const Ran dumped = cli({"fsck", "dump", download});
+  EXPECT_EQ(dumped.exit.code, 0) << dumped.out << dumped.err;
+  EXPECT_THAT(dumped.out, HasSubstr("record offset=0"));
+  settings = with_store;
+  ASSERT_NO_FATAL_FAILURE(start());
+  node.create_topic("rescued", 1);
+  const Ran salvaged = cli({"fsck", "salvage", download, "--produce", "--topic", "rescued",
+                            "--progress", directory / "progress"});
+  EXPECT_EQ(salvaged.exit.code, 0) << salvaged.out << salvaged.err;
+  const auto consumed = node.client().get("/v1/topics/rescued/consume?wait=30s");
+  EXPECT_EQ(text_field(consumed.value().body, "payload"), "old") << consumed->body;
 }
 
 TEST_F(TieredNode, LocalRetentionCannotWork_IsRefusedWithTheReason) {
