@@ -10,13 +10,16 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 
 struct StoreSettings : ::testing::Test {
+  StoreSettings() {
+    input.env = {{"NARAD_TIERING_STORE", "s3://bucket/prefix"},
+                 {"AWS_ACCESS_KEY_ID", "hush-id"},
+                 {"AWS_SECRET_ACCESS_KEY", "hush-key"},
+                 {"AWS_SESSION_TOKEN", "hush-token"}};
+  }
   objstore::Settings settings() const { return store_settings(load_config(input).value()); }
   std::string problem() const { return load_config(input).error().text(); }
 
-  ConfigInput input{.env = {{"NARAD_TIERING_STORE", "s3://bucket/prefix"},
-                            {"AWS_ACCESS_KEY_ID", "hush-id"},
-                            {"AWS_SECRET_ACCESS_KEY", "hush-key"},
-                            {"AWS_SESSION_TOKEN", "hush-token"}}};
+  ConfigInput input;
 };
 
 TEST_F(StoreSettings, SeveralSources_NaradsOwnWinAndThenTheSpecificOnes) {

@@ -15,11 +15,11 @@ class TieredBacklog : public FourNodes {
 
   void configure(int, Config& config) override {
     const objstore::Settings settings = bucket.settings("s3");
-    config.tiering = {.store = settings.store,
-                      .endpoint = settings.endpoint,
-                      .access_key_id = settings.access_key_id,
-                      .secret_access_key = settings.secret_access_key,
-                      .roll_after = 10s};
+    config.tiering.store = settings.store;
+    config.tiering.endpoint = settings.endpoint;
+    config.tiering.access_key_id = settings.access_key_id;
+    config.tiering.secret_access_key = settings.secret_access_key;
+    config.tiering.roll_after = 10s;
   }
   void SetUp() override {
     FourNodes::SetUp();

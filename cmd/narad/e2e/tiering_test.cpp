@@ -31,7 +31,8 @@ class TieredNode : public ::testing::Test {
   }
   Ran cli(std::vector<std::string> words) const {
     words.insert(words.begin(), narad_binary());
-    ChildOptions options{settings};
+    ChildOptions options;
+    options.env = settings;
     options.env["NARAD_ADDR"] = cat("http://127.0.0.1:", node.port());
     options.env["NARAD_DATA_DIR"] = directory / "data";
     return run(std::move(words), options);
@@ -121,8 +122,9 @@ TEST_F(TieredNode, DirectoryIsMissingOrInsideTheDataDirectory_ConfigCheckSaysSo)
 TEST_F(TieredNode, HttpsEndpoint_IsVerifiedAndNoOutputHasASecret) {
   narad::testing::CertificateAuthority own("store"), other("foreign");
   const TlsFiles files = own.issue("server", 3600, "IP:127.0.0.1");
-  Broker endpoint(directory / "endpoint", {.env = {{"NARAD_HTTP_TLS_CERT_FILE", files.cert_file},
-                                                   {"NARAD_HTTP_TLS_KEY_FILE", files.key_file}}});
+  Broker endpoint(directory / "endpoint");
+  endpoint.env() = {{"NARAD_HTTP_TLS_CERT_FILE", files.cert_file},
+                    {"NARAD_HTTP_TLS_KEY_FILE", files.key_file}};
   ASSERT_TRUE(endpoint.start()) << endpoint.why();
   settings = {{"NARAD_TIERING_STORE", "s3://bucket/prefix"},
               {"AWS_ENDPOINT_URL", cat("https://127.0.0.1:", endpoint.port())},
@@ -206,7 +208,9 @@ TEST(TieredCluster, DeadOwnerIsDecommissioned_ItsUploadedMessagesAreKept) {
   const Broker& node = cluster.node(0);
   const auto cli = [&](std::vector<std::string> words) {
     words.insert(words.begin(), narad_binary());
-    return run(std::move(words), {{{"NARAD_ADDR", cat("http://127.0.0.1:", node.port())}}});
+    ChildOptions options;
+    options.env["NARAD_ADDR"] = cat("http://127.0.0.1:", node.port());
+    return run(std::move(words), options);
   };
   const auto await = [&](const std::string& target, const std::string& text) {
     const auto shown = [&] {
