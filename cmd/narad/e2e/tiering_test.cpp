@@ -100,7 +100,7 @@ TEST_F(TieredNode, LocalRetentionCannotWork_IsRefusedWithTheReason) {
   const auto refusal = [&](const char* local) {
     return cli({"topic", "add", "events", "--retention", "1h", "--local-retention", local}).err;
   };
-  EXPECT_THAT(refusal("500us"), HasSubstr("must be at least 1s, or off"));
+  EXPECT_THAT(refusal("500ms"), HasSubstr("must be at least 1s, or off"));
   EXPECT_THAT(refusal("2h"), HasSubstr("must not exceed --retention"));
   EXPECT_THAT(refusal("1s"), HasSubstr("Set tiering.store on every node"));
 }
