@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "internal/nodetest/four_nodes_for_test.h"
+#include "internal/tiering/format/chain.h"
 #include "internal/tiering/format/list_file.h"
 #include "pkg/objstore/sim/server.h"
 
@@ -19,12 +20,12 @@ class Tiering : public FourNodes {
 
   void configure(int node, Config& config) override {
     const objstore::Settings settings = bucket.settings("s3");
-    config.tiering = {.store = node == without_store ? "" : settings.store,
-                      .endpoint = settings.endpoint,
-                      .access_key_id = settings.access_key_id,
-                      .secret_access_key = settings.secret_access_key,
-                      .cache_bytes = kCacheBytes,
-                      .roll_after = 10min};
+    if (node != without_store) config.tiering.store = settings.store;
+    config.tiering.endpoint = settings.endpoint;
+    config.tiering.access_key_id = settings.access_key_id;
+    config.tiering.secret_access_key = settings.secret_access_key;
+    config.tiering.cache_bytes = kCacheBytes;
+    config.tiering.roll_after = 10min;
     config.timing.tiering_recheck = 1min;
     config.moves.force_promote_after = 1h;
   }
@@ -249,17 +250,31 @@ TEST_F(Tiering, DamagedObjectIsGivenUp_LosesOnlyTheDamagedFrame) {
   EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(sent.size() - 1));
 }
 
-TEST_F(Tiering, Restart_OpensThePartitionWithoutARequest) {
+TEST_F(Tiering, SixteenThousandSegments_AreListedOnceAndThenOpenWithoutARequest) {
   create_tiered({"n2"});
+  sim.run_for(11min);
+  const std::string prefix = parent_path(objects().back()) + '/';
+  RemoteLog remote = row().remote;
+  for (tiering::RemoteSegment next = segment_of(objects().back()); remote.segments < 16'000;) {
+    next.previous = remote.last;
+    next.base = std::exchange(next.end, next.end.next());
+    bucket.objects[prefix + name_of(next)];
+    remote = with_segment(remote, next);
+  }
+  const metastore::SetRemoteLog record{
+      topic.name, topic.incarnation, id.partition, metastore::ownership_of(row()), 0, remote};
+  ASSERT_TRUE(on(1, running(1).node.metastore().propose(record)).value().done());
+  sim.run_for(1min);
   const std::string list = join_path(parent_path(local(2)[0]), tiering::kListName);
   EXPECT_THAT(tiering::decode_list(as_chars(machine(2).disk().seen_bytes(list).value())).segments,
-              SizeIs(objects().size()));
+              SizeIs(16'000));
+
   const std::uint64_t requests = bucket.requests.total();
   restart(2);
-  EXPECT_TRUE(replay(Offset(sent.size() - 1)).value());
-  sim.run_for(10s);
+  produce(1);
+  EXPECT_TRUE(replay(remote.end).value());
   EXPECT_EQ(bucket.requests.total(), requests);
-  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  EXPECT_THAT(replay(Offset(3)).value()->payload, ::testing::StartsWith("m3x"));
 }
 
 TEST_F(Tiering, Move_CopiesOnlyLocalSegmentsAndQuarantinesNothing) {

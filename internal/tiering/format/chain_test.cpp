@@ -97,6 +97,7 @@ TEST_F(Chains, Names_AreFixedAndHaveOneSpelling) {
       std::string(58, '0') + ".seg";
   EXPECT_EQ(name_of(a), name);
   EXPECT_EQ(parse_name(name), a);
+  EXPECT_EQ(to_hex16(id_of(a)), "71320e326777809c");
   EXPECT_EQ(parse_name(name + ".tmp"), std::nullopt);
   EXPECT_EQ(end_in_name(name + ".tmp"), Offset(10));
   EXPECT_EQ(parse_name(name.substr(1)), std::nullopt);

@@ -101,7 +101,7 @@ TEST(ObjectIndexFormat, Version1_IsFixed) {
             "0500000000000000"
             "01000000"
             "01000000"
-            "CHECKSUM"
+            "6e162924a0fe4c4b"
             "4e41524144494458");
 }
 

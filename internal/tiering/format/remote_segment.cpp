@@ -1,6 +1,7 @@
 #include "internal/tiering/format/remote_segment.h"
 
 #include <algorithm>
+#include <array>
 #include <vector>
 
 #include "pkg/base/checksum.h"
@@ -64,8 +65,17 @@ std::optional<RemoteSegment> parse_name(std::string_view name) {
   return s;
 }
 
-std::uint64_t id_of(const RemoteSegment& segment) {
-  return std::max<std::uint64_t>(xxh3(as_bytes(name_of(segment)), 0), 1);
+std::uint64_t id_of(const RemoteSegment& s) {
+  const std::array<std::uint64_t, 8> numbers = {s.base.value(),
+                                                s.end.value(),
+                                                static_cast<std::uint64_t>(s.first_commit.value()),
+                                                static_cast<std::uint64_t>(s.written.value()),
+                                                s.log.value(),
+                                                s.segment_bytes,
+                                                s.index_bytes,
+                                                s.previous};
+  const std::uint64_t seed = xxh3(std::as_bytes(std::span(s.sha256)), 0);
+  return std::max<std::uint64_t>(xxh3(std::as_bytes(std::span(numbers)), seed), 1);
 }
 
 std::optional<Offset> end_in_name(std::string_view name) {
