@@ -19,14 +19,14 @@ class FourNodes : public ::testing::Test, public Cluster {
   }
 
   virtual void configure(int /*node*/, Config&) {}
+  virtual NodeOptions node_options() { return with_small_segments(); }
   void start(int i) {
     Config config = cluster_config(cat("n", i), 4);
     config.replication.replace_after = 2min;
     config.replication.return_after = 20s;
     config.storage.idle_log_eviction_ms = 60'000;
     configure(i, config);
-    machine(i).boot([config](Env& env) {
-      return std::make_shared<Running>(env, config, with_small_segments());
+    machine(i).boot([config, how = node_options()](Env& env) { return std::make_shared<Running>(env, config, how);
     });
   }
   void SetUp() override {

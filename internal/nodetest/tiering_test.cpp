@@ -30,6 +30,13 @@ class Tiering : public FourNodes {
     config.moves.force_promote_after = 1h;
   }
 
+  NodeOptions node_options() override {
+    NodeOptions options = with_small_segments();
+    options.cache_bytes = 1000;  // so that recent records do not stay in memory
+    options.store_chunk_bytes = 1000;
+    return options;
+  }
+
   void create_on(const std::vector<std::string>& nodes) {
     if (nodes.size() > 1) return create(nodes);
     topic = on(1, broker(1).create_topic(topic_spec("t", 1))).value();
