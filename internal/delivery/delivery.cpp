@@ -293,6 +293,15 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   ConsumeResult out;
   if (me.closing) co_return closing_error(me.config.partition);
   me.caps = options.caps;
+  // No lease runs while records come from the object store, and no waiter is woken for them again.
+  if (const LogBounds bounds = me.source->bounds();
+      me.table.frontier() < bounds.local && !options.exhausted) {
+    const std::optional<Offset> next = me.table.next_to_lease(me.now(), bounds, options.caps);
+    me.log_dropped();
+    if (auto fetched = next ? me.source->prefetch(*next) : ok(); !fetched) {
+      co_return fetched.error().with_context(cat("reading ", to_string(me.config.partition)));
+    }
+  }
   Impl::Taken taken(me);
   taken.exhausted = options.exhausted;
   // Retry if every leased record proved unreadable or its lease expired during the read.
@@ -305,13 +314,6 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
     const LogBounds bounds = me.source->bounds();
     taken.leases.clear();
     taken.next = 0;
-    // No lease runs, and no read lock is held, while records come from the object store.
-    if (me.table.frontier() < bounds.local && !options.exhausted) {
-      const std::optional<Offset> next = me.table.next_to_lease(me.now(), bounds, options.caps);
-      if (auto fetched = next ? me.source->prefetch(*next) : ok(); !fetched) {
-        co_return fetched.error().with_context(cat("reading ", to_string(me.config.partition)));
-      }
-    }
     me.offer();  // count new records first, because reserve() would hide them
     out.outcome = options.exhausted
                       ? me.table.reserve_exhausted(me.now(), bounds, options.visibility,

@@ -185,6 +185,24 @@ TEST_F(Tiering, StoreHangs_OtherPartitionsAreConsumedAtOnce) {
   EXPECT_THAT(consume_once(*this, 1, topic).error().text(), HasSubstr("object store"));
 }
 
+TEST_F(Tiering, LongPollWhileTheStoreIsDown_WaitsForLocalMessagesAndThenFails) {
+  create_tiered({"n2"});
+  metastore::TopicPatch grow;
+  grow.partitions = 2;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", grow)));
+  sim.run_for(5s);
+  bucket.faults.down = true;
+  for (const int node : {1, 2}) {
+    api::ConsumeRequest request;
+    request.topic = topic.name;
+    request.incarnation = topic.incarnation;
+    request.wait = 10s;
+    const Nanos began = sim.now();
+    EXPECT_THAT(on(node, broker(node).consume(request)).error().text(), HasSubstr("object store"));
+    EXPECT_GE(sim.now() - began, 10s);
+  }
+}
+
 TEST_F(Tiering, StoreReturnsOtherBytes_NoUploadIsRecorded) {
   create_on({"n2"});
   ASSERT_TRUE(alter(1000));
@@ -251,9 +269,13 @@ TEST_F(Tiering, MissingObject_BlocksConsumersUntilAnOperatorGivesItUp) {
 TEST_F(Tiering, DamagedObjectIsGivenUp_LosesOnlyTheDamagedFrame) {
   create_tiered({"n2"});
   bucket.objects.at(objects()[0])[2000] ^= 1;
-  const Error error = consume_once(*this, 1, topic).error();
-  EXPECT_THAT(error.text(), HasSubstr("is damaged"));
-  give_up(error);
+  sim.run_for(2min);  // until nothing is cached
+  Result<std::optional<StoredRecord>> read = std::nullopt;
+  for (Offset offset{0}; read && offset < row().remote.end; offset = offset.next())
+    read = replay(offset);
+  ASSERT_FALSE(read);
+  EXPECT_THAT(read.error().text(), HasSubstr("is damaged"));
+  give_up(read.error());
   EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(sent.size() - 1));
 }
 
@@ -357,9 +379,11 @@ TEST_F(Tiering, Child_CopiesRemoteRecordsOfAClosedParent) {
   restart(2);
   metastore::ChildSpec child{topic_spec("child", 1), {"t"}};
   child.link.from = metastore::CopyFrom::earliest;
-  const Topic copy = on(1, broker(1).create_child(child)).value();
+  sim.run_for(5s);
+  const Result<Topic> copy = on(1, broker(1).create_child(child));
+  ASSERT_TRUE(copy) << copy.error().text();
   sim.run_for(10s);
-  EXPECT_EQ(consume_all(*this, 1, copy), sent);
+  EXPECT_EQ(consume_all(*this, 1, copy.value()), sent);
 }
 
 TEST_F(Tiering, ResetFromTheStore_ContinuesAfterTheUploadedRecords) {
