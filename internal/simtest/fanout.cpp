@@ -159,6 +159,7 @@ Task<void> App::change_fanout_topic(Rng& random, Topic topic) {
 void World::watch_fanout() {
   fanout_ = std::make_shared<FanoutWatch>(oracle_, reach_);
   sim_.set_step_observer([this](sim::NodeId node) {
+    if (node >= knobs_.nodes) return;  // the object store
     sim::Machine& stepped = machine(node);
     if (!stepped.up()) return;
     App& app = stepped.component<App>();
