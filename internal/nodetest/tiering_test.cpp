@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "internal/nodetest/four_nodes_for_test.h"
+#include "internal/tiering/format/chain.h"
 #include "internal/tiering/format/list_file.h"
 #include "pkg/objstore/sim/server.h"
 
@@ -19,14 +20,21 @@ class Tiering : public FourNodes {
 
   void configure(int node, Config& config) override {
     const objstore::Settings settings = bucket.settings("s3");
-    config.tiering = {.store = node == without_store ? "" : settings.store,
-                      .endpoint = settings.endpoint,
-                      .access_key_id = settings.access_key_id,
-                      .secret_access_key = settings.secret_access_key,
-                      .cache_bytes = kCacheBytes,
-                      .roll_after = 10min};
+    if (node != without_store) config.tiering.store = settings.store;
+    config.tiering.endpoint = settings.endpoint;
+    config.tiering.access_key_id = settings.access_key_id;
+    config.tiering.secret_access_key = settings.secret_access_key;
+    config.tiering.cache_bytes = kCacheBytes;
+    config.tiering.roll_after = 10min;
     config.timing.tiering_recheck = 1min;
     config.moves.force_promote_after = 1h;
+  }
+
+  NodeOptions node_options() override {
+    NodeOptions options = with_small_segments();
+    options.cache_bytes = 1000;  // so that recent records do not stay in memory
+    options.store_chunk_bytes = 1000;
+    return options;
   }
 
   void create_on(const std::vector<std::string>& nodes) {
@@ -177,6 +185,24 @@ TEST_F(Tiering, StoreHangs_OtherPartitionsAreConsumedAtOnce) {
   EXPECT_THAT(consume_once(*this, 1, topic).error().text(), HasSubstr("object store"));
 }
 
+TEST_F(Tiering, LongPollWhileTheStoreIsDown_WaitsForLocalMessagesAndThenFails) {
+  create_tiered({"n2"});
+  metastore::TopicPatch grow;
+  grow.partitions = 2;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", grow)));
+  sim.run_for(5s);
+  bucket.faults.down = true;
+  for (const int node : {1, 2}) {
+    api::ConsumeRequest request;
+    request.topic = topic.name;
+    request.incarnation = topic.incarnation;
+    request.wait = 10s;
+    const Nanos began = sim.now();
+    EXPECT_THAT(on(node, broker(node).consume(request)).error().text(), HasSubstr("object store"));
+    EXPECT_GE(sim.now() - began, 10s);
+  }
+}
+
 TEST_F(Tiering, StoreReturnsOtherBytes_NoUploadIsRecorded) {
   create_on({"n2"});
   ASSERT_TRUE(alter(1000));
@@ -243,23 +269,41 @@ TEST_F(Tiering, MissingObject_BlocksConsumersUntilAnOperatorGivesItUp) {
 TEST_F(Tiering, DamagedObjectIsGivenUp_LosesOnlyTheDamagedFrame) {
   create_tiered({"n2"});
   bucket.objects.at(objects()[0])[2000] ^= 1;
-  const Error error = consume_once(*this, 1, topic).error();
-  EXPECT_THAT(error.text(), HasSubstr("is damaged"));
-  give_up(error);
+  sim.run_for(2min);  // until nothing is cached
+  Result<std::optional<StoredRecord>> read = std::nullopt;
+  for (Offset offset{0}; read && offset < row().remote.end; offset = offset.next())
+    read = replay(offset);
+  ASSERT_FALSE(read);
+  EXPECT_THAT(read.error().text(), HasSubstr("is damaged"));
+  give_up(read.error());
   EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(sent.size() - 1));
 }
 
-TEST_F(Tiering, Restart_OpensThePartitionWithoutARequest) {
+TEST_F(Tiering, SixteenThousandSegments_AreListedOnceAndThenOpenWithoutARequest) {
   create_tiered({"n2"});
+  sim.run_for(11min);
+  const std::string prefix = parent_path(objects().back()) + '/';
+  RemoteLog remote = row().remote;
+  for (tiering::RemoteSegment next = segment_of(objects().back()); remote.segments < 16'000;) {
+    next.previous = remote.last;
+    next.base = std::exchange(next.end, next.end.next());
+    bucket.objects[prefix + name_of(next)];
+    remote = with_segment(remote, next);
+  }
+  const metastore::SetRemoteLog record{
+      topic.name, topic.incarnation, id.partition, metastore::ownership_of(row()), 0, remote};
+  ASSERT_TRUE(on(1, running(1).node.metastore().propose(record)).value().done());
+  sim.run_for(1min);
   const std::string list = join_path(parent_path(local(2)[0]), tiering::kListName);
   EXPECT_THAT(tiering::decode_list(as_chars(machine(2).disk().seen_bytes(list).value())).segments,
-              SizeIs(objects().size()));
+              SizeIs(16'000));
+
   const std::uint64_t requests = bucket.requests.total();
   restart(2);
-  EXPECT_TRUE(replay(Offset(sent.size() - 1)).value());
-  sim.run_for(10s);
+  produce(1);
+  EXPECT_TRUE(replay(remote.end).value());
   EXPECT_EQ(bucket.requests.total(), requests);
-  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  EXPECT_THAT(replay(Offset(3)).value()->payload, ::testing::StartsWith("m3x"));
 }
 
 TEST_F(Tiering, Move_CopiesOnlyLocalSegmentsAndQuarantinesNothing) {
@@ -335,9 +379,11 @@ TEST_F(Tiering, Child_CopiesRemoteRecordsOfAClosedParent) {
   restart(2);
   metastore::ChildSpec child{topic_spec("child", 1), {"t"}};
   child.link.from = metastore::CopyFrom::earliest;
-  const Topic copy = on(1, broker(1).create_child(child)).value();
+  sim.run_for(5s);
+  const Result<Topic> copy = on(1, broker(1).create_child(child));
+  ASSERT_TRUE(copy) << copy.error().text();
   sim.run_for(10s);
-  EXPECT_EQ(consume_all(*this, 1, copy), sent);
+  EXPECT_EQ(consume_all(*this, 1, copy.value()), sent);
 }
 
 TEST_F(Tiering, ResetFromTheStore_ContinuesAfterTheUploadedRecords) {
