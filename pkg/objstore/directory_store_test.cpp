@@ -66,15 +66,18 @@ TEST(DirectoryStore, PowerCutAtAnyDiskCallOfAPut_LeavesAWholeObjectAndRemovableF
   EXPECT_GT(temporaries, 0);
 }
 
-TEST(DirectoryStore, PutIntoDirectoriesThatNobodySynced_SurvivesAPowerCut) {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    SimulatedDirectory t(seed);
-    ASSERT_TRUE(t.disk().mkdir("/store/a"));
-    ASSERT_TRUE(t.disk().mkdir("/store/a/b"));
-    ASSERT_EQ(t.put("a/b/c", "x"), "ok");
-    restart_after_power_cut(t);
-    EXPECT_EQ(t.list(""), "a/b/c=1 ") << seed;
-  }
+// A power cut cannot show this: the simulated disk keeps the directories that lead to a synced
+// rename.
+TEST(DirectoryStore, PutIntoDirectoriesThatNobodySynced_SyncsEachOfThem) {
+  std::vector<std::string> synced;
+  SimulatedDirectory t;
+  ASSERT_TRUE(t.disk().mkdir("/store/a"));
+  ASSERT_TRUE(t.disk().mkdir("/store/a/b"));
+  t.disk().set_watch([&](FsCall call, const std::string& path) {
+    if (call == FsCall::sync_dir) synced.push_back(path);
+  });
+  ASSERT_EQ(t.put("a/b/c", "x"), "ok");
+  EXPECT_THAT(synced, ElementsAre("/store", "/store/a", "/store/a/b"));
 }
 
 TEST(DirectoryStore, RemovedObject_StaysRemovedAfterAPowerCut) {

@@ -85,6 +85,7 @@ TEST(ContentRange, OnlyAPossibleRange_IsAccepted) {
 }
 
 TEST(Explain, NotFoundWithoutNoSuchKey_IsNotAMissingObject) {
+  EXPECT_EQ(explain({404, "NoSuchBucket", "", ""}, {}).kind, Failure::Kind::permanent);
   EXPECT_EQ(explain(parse_s3_error(404, "<html>Not Found</html>"), {}).kind,
             Failure::Kind::permanent);
   EXPECT_EQ(explain(parse_s3_error(404, "<Error><Code>NoSuchKey</Code></Error>"), {}).kind,

@@ -6,8 +6,11 @@
 
 #include <filesystem>
 #include <optional>
+#include <stdexcept>
 #include <string>
+#include <vector>
 
+#include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/runtime.h"
 #include "pkg/objstore/minio_for_test.h"
