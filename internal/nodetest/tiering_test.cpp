@@ -229,6 +229,18 @@ TEST_F(Tiering, AnotherStore_IsNeitherWrittenNorTrusted) {
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
 }
 
+TEST_F(Tiering, StoreIsUnmountedJustAfterItWasChecked_NoSegmentIsRemoved) {
+  create_tiered({"n2"});
+  const std::string first = local(2)[0];
+  const auto ours = std::exchange(bucket.objects, {});
+  produce(40);
+  EXPECT_EQ(local(2)[0], first);
+  bucket.objects = ours;
+  sim.run_for(30s);
+  EXPECT_THAT(local(2), SizeIs(1));
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
 TEST_F(Tiering, ObjectVanishesWhileItsSegmentIsLocal_IsUploadedAgain) {
   create_on({"n2"});
   ASSERT_TRUE(alter(60'000));
@@ -359,6 +371,40 @@ TEST_F(Tiering, Retention_RemovesObjectsAndOrphansAlsoAfterAnOutage) {
   bucket.objects[first] = "a late upload";
   sim.run_for(70s);
   EXPECT_THAT(objects(), IsEmpty());
+}
+
+TEST_F(Tiering, Retention_KeepsTheYoungerObjects) {
+  create_tiered({"n2"});
+  const Offset old_end = row().remote.end;
+  sim.run_for(2min);
+  produce(80);
+  ASSERT_TRUE(alter({}, 60'000));
+  sim.run_for(10s);
+  EXPECT_EQ(row().remote.start, old_end);
+  EXPECT_THAT(objects(), SizeIs(row().remote.segments));
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(sent.size() - old_end.value()));
+}
+
+TEST_F(Tiering, OwnerIsRestoredFromABackup_ContinuesAfterTheUploadedRecords) {
+  create_tiered({"n2"});
+  const std::string directory = parent_path(local(2)[0]);
+  std::map<std::string, Bytes> backup;
+  for (const std::string& path : machine(2).disk().all_paths()) {
+    if (path.starts_with(directory) && !path.ends_with('/'))
+      backup[path] = machine(2).disk().seen_bytes(path).value();
+  }
+  produce(60);
+  const Offset uploaded = row().remote.end;
+  kill(2);
+  ASSERT_TRUE(remove_tree(machine(2).disk(), directory));
+  ASSERT_TRUE(make_directories(machine(2).disk(), directory));
+  for (const auto& [path, bytes] : backup)
+    ASSERT_TRUE(replace_file(machine(2).disk(), path, bytes));
+  start(2);
+  produce(1);
+  sim.run_for(10s);
+  EXPECT_THAT(replay(uploaded).value()->payload, ::testing::StartsWith("m140x"));
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value() + 1));
 }
 
 TEST_F(Tiering, DeletedTopic_LeavesNoObjectEvenAfterALateUpload) {

@@ -79,6 +79,11 @@ Task<Result<void>> ClusterStore::check() {
           ". Give every node the same tiering.store; a directory must be shared and mounted"));
 }
 
+Task<Result<void>> ClusterStore::check_now() {
+  checked_at_.reset();
+  return check();
+}
+
 Task<Result<void>> ClusterStore::put(std::string key, objstore::Content content) {
   if (!store_) co_return not_configured();
   co_return counted("put", co_await store_->put(std::move(key), std::move(content)));
@@ -147,8 +152,7 @@ Task<Result<std::string>> ClusterStore::get_chunk(std::string prefix, RemoteSegm
 }
 
 Task<Result<void>> ClusterStore::given_up(std::string prefix, OffsetSpan offsets, std::string why) {
-  checked_at_.reset();  // a store that has just been unmounted lacks every object
-  NARAD_CO_TRY(co_await check());
+  NARAD_CO_TRY(co_await check_now());
   const auto statement = co_await size_of(prefix + name_of({offsets.from, offsets.to}));
   if (statement) co_return ok();
   if (statement.error().code() != Errc::not_found) co_return statement.error();

@@ -31,6 +31,8 @@ class ClusterStore {
   // Succeeds if the store has the cluster's marker. Nothing may be written, deleted or believed to
   // be absent without it. A success is remembered for a few seconds.
   Task<Result<void>> check();
+  // Always asks the store. A directory that has just been unmounted would accept an upload.
+  Task<Result<void>> check_now();
 
   // As in objstore::Store: only a missing object gives not_found.
   Task<Result<void>> put(std::string key, objstore::Content content);

@@ -58,7 +58,7 @@ Task<Result<std::string>> check_copy(Context& context, TopicPartition id, std::s
     lack = co_await compare_with(context, place->prefix(), *object, std::move(directory));
   }
   if (!lack && lack.error().code() == Errc::not_found) {
-    NARAD_CO_TRY(co_await context.store.check());
+    NARAD_CO_TRY(co_await context.store.check_now());
     lack = std::string(lack.error().text());
   }
   if (!lack || lack.value().empty()) co_return lack;

@@ -76,6 +76,7 @@ Task<Result<void>> Keeper::adopt(Place place, LocalLog local) {
     }
     if (!remote.empty())
       co_return context_.store.loss_error(place.prefix(), gap, "an object is missing");
+    NARAD_CO_TRY(co_await context_.store.check_now());
     // A segment leaves the disk only when it has expired or its object is recorded, and the store
     // has nothing from before the gap. So retention removed it just as the remote log began.
     remote = starting_at(remote, {}, gap.to);
@@ -96,6 +97,7 @@ Task<Result<void>> Keeper::skip_forward(Place place) {
   if (!held.empty()) {
     NARAD_CO_TRY(const ChainPtr chain, co_await context_.catalog.listed(place));
     NARAD_CO_TRY(co_await confirm(place, local, chain, held));
+    NARAD_CO_TRY(co_await context_.store.check_now());
   }
   const std::optional<Place> now = context_.here(place.id);
   if (!now || !now->same_log(place) || now->row().freeze_armed || !pin->log->accepts_commits())
@@ -131,6 +133,7 @@ Task<Result<void>> Keeper::remove_uploaded(Place place, LocalLog local, ChainPtr
     if (confirmed) end = segment->end;
   }
   if (end > local.view->oldest()) {
+    NARAD_CO_TRY(co_await context_.store.check_now());
     // Proof: the metastore records these segments' objects, which were read back after their
     // upload, and the cluster's store has just shown each of them with its size.
     NARAD_CO_TRY(co_await context_.remove_below(place, end));
