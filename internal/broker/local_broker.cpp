@@ -6,6 +6,7 @@
 
 #include "internal/storage/upload_lag.h"
 #include "internal/wire/store_errors.h"
+#include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
 namespace narad::broker {
@@ -18,6 +19,8 @@ constexpr Nanos kFillTime = std::chrono::milliseconds(10);
 constexpr std::uint64_t kAnswerBytes = 16u << 20;
 // The same limit for take_exhausted(), whose records must fit one commit call.
 constexpr std::uint64_t kExhaustedBytes = 4u << 20;
+// How often it looks for records that are on their way from the object store.
+constexpr Nanos kExhaustedPoll = std::chrono::milliseconds(10);
 
 // Whether a flip has ended the ownership that `row` shows. After a move between two disks, this
 // node is still the owner, but the partition that was open on the old disk is closed.
@@ -325,7 +328,11 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::take_exhausted(TopicPartit
   options.records_max = max;
   options.bytes_max = kExhaustedBytes;
   options.visibility = hold;
-  co_return co_await consume_from(std::move(id), std::move(topic), std::move(options));
+  for (const Deadline until = Deadline::after(env_, kStoreWaitMax);;
+       co_await sleep_for(env_, kExhaustedPoll)) {
+    auto taken = co_await consume_from(id, topic, options);
+    if (taken || !wire::is_store_fetching(taken.error()) || until.passed(env_)) co_return taken;
+  }
 }
 
 // ---- dispatch --------------------------------------------------------------------------------

@@ -372,9 +372,8 @@ Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions optio
     if (taken.done() || (!out.records.empty() && taken.bytes >= options.bytes_max)) break;
 
     const Offset from = taken.leases[taken.next].offset;
-    if (!options.exhausted) {
-      NARAD_CO_TRY(source->prefetch(from));
-    }
+    // Other leases would expire while this call holds the lock and waits for the object store.
+    NARAD_CO_TRY(source->prefetch(from));
     std::uint32_t run = 1;
     while (taken.next + run < taken.leases.size() &&
            taken.leases[taken.next + run].offset == from.plus(run)) {

@@ -447,6 +447,39 @@ TEST_F(Tiering, ResetFromTheStore_ContinuesAfterTheUploadedRecords) {
   EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(60));
 }
 
+TEST_F(Tiering, ResetFromTheStore_FindsUnrecordedObjectsBeforeItTakesACommit) {
+  create_tiered({"n2"});
+  kill(2);
+  const std::string prefix = parent_path(objects().back()) + '/';
+  tiering::RemoteSegment unrecorded = segment_of(objects().back());
+  unrecorded.previous = row().remote.last;
+  unrecorded.base = std::exchange(unrecorded.end, unrecorded.end.plus(1000));
+  bucket.objects[prefix + name_of(unrecorded)];
+  bucket.faults.down = true;
+  sim.run_for(2min);
+  ASSERT_TRUE(
+      on(1, admin(1).reset_partitions({.partition = id, .from_store = true})).value().at(0).done());
+  produce(1);
+  bucket.faults.down = false;
+  sim.run_for(30s);
+  EXPECT_THAT(replay(unrecorded.end).value()->payload, ::testing::StartsWith("m80x"));
+}
+
+TEST_F(Tiering, ExhaustedRecordInTheStore_IsDeadLettered) {
+  create_tiered({"n2"});
+  const Topic dead = on(1, broker(1).create_topic(topic_spec("dead", 1))).value();
+  const api::LeasedMessage failed = consume_once(*this, 1, topic).value().at(0);
+  ASSERT_TRUE(
+      on(1, broker(1).settle(topic.name, topic.incarnation, failed.handle, SettleMode::nack)));
+  sim.run_for(2min);  // until nothing is cached
+  metastore::TopicPatch patch;
+  patch.retries.max_deliveries = 1;
+  patch.retries.dead_letter_topic = "dead";
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  sim.run_for(1min);
+  EXPECT_THAT(consume_all(*this, 1, dead), ::testing::ElementsAre(failed.record.payload));
+}
+
 TEST_F(Tiering, PlainReset_KeepsTheOldObjectsApart) {
   create_tiered({"n2"});
   const std::vector<std::string> old = objects();

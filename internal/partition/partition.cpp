@@ -277,10 +277,11 @@ std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
     Result<void> may = ok();
     if (options_.gate) may = options_.gate->before_append(*request->batch);
     if (may && latched()) may = Error(Errc::unavailable, latched_text_);
-    if (may && view_->hwm < remote_end()) {
+    if (const auto remote = remote_range();
+        may && remote && (view_->hwm < remote->end || remote->may_be_longer)) {
       may = Error(Errc::unavailable,
-                  cat("partition ", to_string(name()), " is about to continue its log at offset ",
-                      remote_end(), ", after its records in the object store"));
+                  cat("partition ", to_string(name()),
+                      " is about to continue its log after its records in the object store"));
     }
     if (!may) {
       finish(*request, may.error());

@@ -20,6 +20,7 @@ inline constexpr Nanos kStoreWaitMax = std::chrono::seconds(2);
 struct RemoteRange {
   Offset start{0};
   Offset end{0};
+  bool may_be_longer = false;  // after a reset, until the owner has looked for further objects
 };
 
 // Consecutive frames that hold the offsets [base, end). They are the bytes that were uploaded.

@@ -207,6 +207,9 @@ void World::check_only_copies() {
         });
       }
     }
+    if (store_)
+      store_->read_records(
+          [&](Offset, std::string_view payload) { copy.payloads.erase(std::string(payload)); });
     if (copy.payloads.empty()) continue;
     oracle_.violation(cat(copy.payloads.size(), " records of ", to_string(copy.log.partition),
                           " are gone that ", host_of(copy.holder),

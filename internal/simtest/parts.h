@@ -314,6 +314,8 @@ class World {
   void look_regularly();
   Oracle::Reroutes reroutes() const {
     if (replicas_ && !plan_.faults.empty()) return Oracle::Reroutes::mirrored;
+    // The new log does not know which WAL records are among the uploaded ones.
+    if (reset_from_store_) return Oracle::Reroutes::mirrored;
     return knobs_.reroutes || deaths_ ? Oracle::Reroutes::possible : Oracle::Reroutes::none;
   }
   void note_deaths(const metastore::State& state);
@@ -363,6 +365,7 @@ class World {
   std::vector<std::unique_ptr<sim::SimFs>> retired_disks_;
   int command_crashes_ = 0;
   bool gave_up_ = false;
+  bool reset_from_store_ = false;
   bool salvaging_ = false;
   bool replica_lost_ = false;     // at most once per run: Raft cannot survive losing a majority
   std::set<int> raft_logs_lost_;  // in the scenario "replication", since the cluster last healed

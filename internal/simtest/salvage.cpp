@@ -110,7 +110,8 @@ Task<Result<bool>> App::reset(TopicPartition partition) {
   ResetRequest request;
   request.partition = partition;
   const Assignment* row = node_.broker().view()->assignment(partition.topic, partition.partition);
-  request.from_store = row != nullptr && !row->remote.empty();
+  request.from_store = row != nullptr && row->remote.active();
+  world_.reset_from_store_ |= request.from_store;
   auto resets = co_await node_.admin().reset_partitions(std::move(request));
   if (!resets) co_return resets.error();
   const PartitionReset& outcome = resets.value().at(0);

@@ -16,6 +16,10 @@ sim::Plan tiering_plan_of(std::uint64_t seed) {
                                  recovery_plan_of,    retries_plan_of};
   sim::Plan plan = kBases.at(sim::derive(seed, "tiered scenario") % kBases.size())(seed);
   plan.options["tiering"] = 1;
+  // S3 refuses a node whose clock is wrong by more than a quarter of an hour.
+  for (sim::Fault& fault : plan.faults) {
+    if (fault.kind == "wall_step") fault.number = 3'600 + (fault.number % 7 - 3) * 3;
+  }
   // Consumers that begin only after the faults find most records in the store.
   if (plan.scenario != kRetriesScenario && sim::derive(seed, "late consumers") % 3 == 0)
     plan.options["late_consumers"] = 1;
@@ -99,10 +103,7 @@ bool World::await_store() {
     });
     return why.empty();
   };
-  // A stepped clock can put a segment's time hours into the future.
-  const bool steps =
-      std::ranges::any_of(plan_.faults, [](const sim::Fault& f) { return f.kind == "wall_step"; });
-  if (sim_.run_until(every(500ms, is_tidy), steps ? 30s : 300s) || steps) return true;
+  if (sim_.run_until(every(500ms, is_tidy), 300s)) return true;
   oracle_.violation(cat("after the faults, ", why));
   return false;
 }

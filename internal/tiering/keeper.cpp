@@ -27,6 +27,10 @@ Task<void> Keeper::run() {
 
 Task<Result<void>> Keeper::visit(Place place) {
   const RemoteLog& remote = place.remote();
+  if (place.awaits_search()) {
+    if (!place.owned) co_return ok();
+    co_return co_await search(std::move(place));
+  }
   if (!place.row().used) {
     // A partition that was reset from the store has records before its first commit.
     if (!place.owned || remote.end == Offset(0)) co_return ok();
@@ -57,6 +61,13 @@ Task<Result<void>> Keeper::activate(Place place, LocalLog local) {
     if (segment.log == local.view->log) start = std::min(start, segment.base);
   }
   co_return co_await context_.record(place, starting_at(place.remote(), {}, start));
+}
+
+// The lost owner may have uploaded more than the metadata shows, above all after a quorum recovery.
+Task<Result<void>> Keeper::search(Place place) {
+  NARAD_CO_TRY(const auto listed, co_await context_.store.list_segments(place.prefix(), Offset(0)));
+  NARAD_CO_TRY(co_await context_.store.check_now());
+  co_return co_await context_.record(place, with_unrecorded(place.remote(), listed));
 }
 
 // Extends the remote log towards the first local segment, with the objects that the store has.

@@ -14,6 +14,7 @@ class Keeper {
  private:
   Task<Result<void>> visit(Place place);
   Task<Result<void>> activate(Place place, LocalLog local);
+  Task<Result<void>> search(Place place);
   Task<Result<void>> adopt(Place place, LocalLog local);
   Task<Result<void>> skip_forward(Place place);
   Task<Result<void>> remove_uploaded(Place place, LocalLog local, ChainPtr chain);

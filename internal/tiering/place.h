@@ -26,6 +26,9 @@ struct Place {
   std::string prefix() const {
     return partition_prefix(store_id, row().incarnation, id.partition, remote());
   }
+  // Whether the partition was reset from the store, and its owner has yet to look for objects that
+  // the metadata lacks.
+  bool awaits_search() const { return remote().active() && remote().version < row().reset_id; }
   // Whether the other place has the same log of the same partition.
   bool same_log(const Place& other) const {
     return row().incarnation == other.row().incarnation && row().reset_id == other.row().reset_id;

@@ -24,7 +24,7 @@ void Reader::follow_metadata() {
 std::optional<RemoteRange> Reader::range() {
   follow_metadata();
   const RemoteLog& remote = place_.remote();
-  if (remote.active()) return RemoteRange{remote.start, remote.end};
+  if (remote.active()) return RemoteRange{remote.start, remote.end, place_.awaits_search()};
   // After a restart, the metadata may be older than the removal of uploaded segments. Their records
   // must not pass as expired.
   if (context_.store.configured() && !context_.has_caught_up()) return RemoteRange{};

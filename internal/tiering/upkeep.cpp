@@ -63,6 +63,7 @@ Task<Result<void>> Upkeep::visit(Place place, State& state) {
     state.start = remote.start;
   }
   if (!place.owned) co_return ok();
+  if (place.awaits_search()) co_return ok();  // any record would end the search
   if (place.topic().tiered()) {
     if (local.sealed_at(remote.end) != nullptr) uploader_.request(place.id);
     context_.report("roll", to_string(place.id), co_await roll(place, local, state));

@@ -17,7 +17,7 @@ CommandResult run(State& state, RaftIndex index, const SetRemoteLog& c) {
   if (c.remote.start > c.remote.end || c.remote.empty() != (c.remote.last == 0)) {
     return invalid("the offsets and the last object of a remote log contradict each other");
   }
-  if (!p.now->used || ownership_of(*p.now) != c.ownership) {
+  if ((!p.now->used && !old.active()) || ownership_of(*p.now) != c.ownership) {
     return conflict_with(p, "its owner has changed");
   }
   if (c.remote.version != old.version || c.remote.series != old.series) {

@@ -31,12 +31,12 @@ class Planner {
     r.owner = row.owner_node;
     r.owner_disk = row.owner_disk;
     r.remote = row.remote;
-    r.from_store = request_.from_store && !row.remote.empty();
+    r.from_store = request_.from_store && row.remote.active();
     const auto [first, last] = facts_.copies.equal_range(partition);
     for (auto it = first; it != last; ++it) r.copies.push_back(it->second);
     r.unanswered = facts_.unanswered;
     find_cause(r, row);
-    // A request for several partitions resets those without objects in the ordinary way.
+    // A request for several partitions resets those that are not tiered in the ordinary way.
     if (r.allowed() && request_.partition && request_.from_store && !r.from_store) {
       refuse(r, "nothing_in_store",
              "the object store has none of its records. Leave out --from-store");

@@ -78,6 +78,17 @@ RemoteLog with_segment(RemoteLog remote, const RemoteSegment& segment) {
   return remote;
 }
 
+RemoteLog with_unrecorded(RemoteLog remote, const std::vector<RemoteSegment>& known) {
+  for (const RemoteSegment& s : known) {  // by ascending base
+    if (s.given_up() || s.end <= remote.end) continue;
+    // Objects are deleted only when they have expired.
+    if (remote.empty() && s.base > remote.end) remote.start = remote.end = s.base;
+    if (s.base <= remote.end && (remote.empty() || s.previous == remote.last))
+      remote = with_segment(remote, s);
+  }
+  return remote;
+}
+
 RemoteLog starting_at(RemoteLog remote, const Chain& chain, Offset start) {
   remote.start = std::max(remote.start, start);
   remote.end = std::max(remote.end, start);

@@ -42,6 +42,10 @@ const RemoteSegment* successor_of(const RemoteLog& remote, LogId log,
 
 // REQUIRES: segment.base <= remote.end < segment.end.
 RemoteLog with_segment(RemoteLog remote, const RemoteSegment& segment);
+// Extends the remote log by all objects among `known` that continue its chain, whichever log they
+// are of. An empty remote log may begin again at a later object. REQUIRES: `known` is a whole
+// listing.
+RemoteLog with_unrecorded(RemoteLog remote, const std::vector<RemoteSegment>& known);
 // Lets the records below `start` expire. REQUIRES: `chain` has every segment that ends after
 // `start`.
 RemoteLog starting_at(RemoteLog remote, const Chain& chain, Offset start);

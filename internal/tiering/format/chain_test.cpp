@@ -85,6 +85,13 @@ TEST_F(Chains, Successor_IsOfTheSameLogAndPrefersTheRecordedPredecessor) {
   EXPECT_EQ(successor_of(first, LogId(7), {c}), nullptr);
 }
 
+TEST_F(Chains, UnrecordedObjects_ExtendTheLogAsFarAsTheyContinueItsChain) {
+  EXPECT_EQ(with_unrecorded(log_of({a}), {a, uploaded(10, 15), b, c, uploaded(40, 50, &c)}),
+            remote);
+  EXPECT_EQ(with_unrecorded({}, {a, b, c}), remote);
+  EXPECT_EQ(with_unrecorded({}, {c}), starting_at(remote, {{c}, {}}, Offset(20)));
+}
+
 TEST_F(Chains, CommitTime_IsInterpolated) {
   EXPECT_EQ(estimate_commit(b, Offset(10)), UnixMillis(19'000));
   EXPECT_EQ(estimate_commit(b, Offset(15)), UnixMillis(19'500));

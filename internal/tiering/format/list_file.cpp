@@ -7,7 +7,7 @@
 namespace narad::tiering {
 namespace {
 
-constexpr std::string_view kListHeading = "narad remote list 1";
+constexpr std::string_view kListHeading = "narad-remote-list 1";
 
 std::string line_of(const RemoteSegment& segment) {
   return cat(name_of(segment), ' ', to_hex16(id_of(segment)));

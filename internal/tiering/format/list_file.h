@@ -3,7 +3,7 @@
 // restart needs no listing of the store. It proves nothing: chain_of() decides which names count.
 // Pure.
 //
-// The first line is "narad remote list 1". Each further line has a name, a space, and its id in
+// The first line is "narad-remote-list 1". Each further line has a name, a space, and its id in
 // hex.
 #include <string>
 #include <string_view>

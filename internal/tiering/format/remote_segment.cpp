@@ -46,13 +46,13 @@ std::optional<RemoteSegment> parse_name(std::string_view name) {
   const auto number = [&](std::size_t i) {
     return parse_number<std::uint64_t>(fields[i]).value_or(0);
   };
-  const auto time = [&](std::size_t i) {
+  const auto millis = [&](std::size_t i) {
     return UnixMillis(parse_number<std::int64_t>(fields[i]).value_or(0));
   };
   RemoteSegment s{Offset(number(0)), Offset(number(1))};
   if (name.ends_with(kUploadedSuffix)) {
-    s.first_commit = time(2);
-    s.written = time(3);
+    s.first_commit = millis(2);
+    s.written = millis(3);
     s.log = LogId(parse_hex16(fields[4]).value_or(0));
     s.segment_bytes = number(5);
     s.index_bytes = number(6);
