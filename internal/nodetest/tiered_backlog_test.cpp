@@ -49,7 +49,7 @@ class TieredBacklog : public FourNodes {
     sim.run_for(20s);
   }
   // Asks a node that is not the owner.
-  PartitionStat stat() { return on(1, broker(1).partition_stats("t", {})).value().at(0); }
+  broker::PartitionStat stat() { return on(1, broker(1).partition_stats("t", {})).value().at(0); }
   double gauge(std::string_view name) {
     return running(2).node.metrics().gauge(name, {"t", "0"}).value();
   }
