@@ -56,7 +56,7 @@ TEST(Features, RaisePastADeadMember_NeedsSkipDead) {
   EXPECT_EQ(refused.status, 409);
   EXPECT_THAT(refused.body, HasSubstr("--skip-dead"));
   EXPECT_EQ(f.post("/v1/cluster/features/raise?skip_dead=true").status, 200);
-  EXPECT_THAT(f.broker.calls, ElementsAre("raise to 8"));
+  EXPECT_THAT(f.broker.calls, ElementsAre("raise to 9"));
 }
 
 TEST(Features, RouteOfAHigherLevel_Is409AndNamesTheNodesUntilTheLevelRises) {
