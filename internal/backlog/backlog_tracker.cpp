@@ -53,6 +53,13 @@ std::optional<UnixMillis> uploaded_commit_time(Partition& log, RemoteRecords& re
   return remote.committed_at(offset);
 }
 
+// Returns an upper bound for the commit time of a record that is in a sealed or a removed segment.
+std::optional<UnixMillis> written_before(const seglog::LogView& log, Offset offset) {
+  const auto at = std::ranges::upper_bound(*log.sealed, offset, {}, &seglog::SegmentInfo::end);
+  const UnixMillis written = at != log.sealed->end() ? at->mtime : log.active.mtime;
+  return written != UnixMillis(0) ? std::optional(written) : std::nullopt;
+}
+
 }  // namespace
 
 // One read of a closed partition's files.
@@ -256,6 +263,10 @@ Task<void> BacklogTracker::read_open() {
     const auto remote = partitions_.remote_records(id);
     if (remote && first < remote->range().value_or(RemoteRange{}).end) {
       committed = uploaded_commit_time(*log, *remote, first);
+      if (!committed && !entry.oldest) {
+        if (const auto bound = written_before(*log->view(), first))
+          entry.oldest = OldestUnacked{first, *bound, false};
+      }
     } else {
       committed = co_await committed_at(std::move(log), first);
     }

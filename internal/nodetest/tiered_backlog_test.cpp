@@ -1,6 +1,7 @@
 // The backlog and the statistics of a partition whose oldest records are only in the object store.
 #include <gmock/gmock.h>
 
+#include "internal/backlog/backlog_tracker.h"
 #include "internal/nodetest/four_nodes_for_test.h"
 #include "pkg/objstore/sim/server.h"
 
@@ -42,21 +43,27 @@ class TieredBacklog : public FourNodes {
       ASSERT_TRUE(
           on(1, broker(1).produce(message_for(topic, id.partition, std::string(200, 'x')))));
   }
-  void restart_owner() {
-    kill(2);
-    start(2);
-    ASSERT_TRUE(sim.run_until([&] { return ready(2); }, 1min));
-    sim.run_for(20s);
+  void await_closing() {
+    ASSERT_TRUE(sim.run_until([&] { return !is_open(); }, 3min));
+  }
+  static Task<bool> refresh(backlog::BacklogTracker& tracker) {
+    co_await tracker.refresh();
+    co_return true;
+  }
+  // A node without HTTP refreshes no tracker of its own.
+  backlog::BacklogTracker new_tracker() {
+    Node& owner = running(2).node;
+    return {machine(2).env(), owner.metastore(), owner.partitions()};
+  }
+  backlog::PartitionBacklog backlog_in(backlog::BacklogTracker& tracker) {
+    on(2, refresh(tracker));
+    return tracker.find(id, row()).value();
   }
   // Asks a node that is not the owner.
   broker::PartitionStat stat() { return on(1, broker(1).partition_stats("t", {})).value().at(0); }
-  double gauge(std::string_view name) {
-    return running(2).node.metrics().gauge(name, {"t", "0"}).value();
-  }
-  double age_error_s() {
+  std::int64_t age_error_s(const backlog::PartitionBacklog& found) {
     const std::int64_t age_s = machine(2).env().clock.wall_millis().value() / 1000 - first_commit_s;
-    return std::abs(gauge("narad_oldest_unconsumed_message_age_seconds") -
-                    static_cast<double>(age_s));
+    return std::abs(static_cast<std::int64_t>(found.oldest_age_ms / 1000) - age_s);
   }
   double fetched_bytes() {
     return running(2).node.metrics().counter("narad_tiering_fetched_bytes_total").value();
@@ -68,41 +75,48 @@ class TieredBacklog : public FourNodes {
   sim::Machine s3{sim, net, 9, "s3"};
 };
 
-TEST_F(TieredBacklog, ClosedAndThenOpen_CountsAndDatesRemoteRecordsWithoutFetchingThem) {
-  restart_owner();
-  ASSERT_FALSE(is_open());
-  EXPECT_EQ(gauge("narad_consumer_lag_messages"), 80);
-  EXPECT_EQ(gauge("narad_consumer_dropped_messages"), 0);
-  EXPECT_LT(age_error_s(), 10);
-
-  EXPECT_EQ(stat().consumers->backlog, 80u);
-  sim.run_for(20s);
-  ASSERT_TRUE(is_open());
-  EXPECT_LT(age_error_s(), 10);
-  EXPECT_EQ(fetched_bytes(), 0);
-}
-
-TEST_F(TieredBacklog, OpenedRightAfterARestart_DatesRemoteRecordsWithoutFetchingThem) {
-  kill(2);
-  start(2);
-  ASSERT_TRUE(sim.run_until([&] { return ready(2); }, 1min));
-  ASSERT_TRUE(on(2, broker(2).partition_stats("t", {})));
-  sim.run_for(20s);
-  ASSERT_TRUE(is_open());
-  EXPECT_LT(age_error_s(), 10);
+TEST_F(TieredBacklog, ClosedOrOpen_CountsAndDatesRemoteRecordsWithoutFetchingThem) {
+  await_closing();
+  for (const bool open : {false, true}) {
+    if (open) stat();
+    backlog::BacklogTracker tracker = new_tracker();
+    const backlog::PartitionBacklog found = backlog_in(tracker);
+    ASSERT_EQ(is_open(), open);
+    EXPECT_EQ(found.figures.backlog, 80u) << open;
+    EXPECT_LE(age_error_s(found), 2) << open;
+  }
   EXPECT_EQ(fetched_bytes(), 0);
 }
 
 TEST_F(TieredBacklog, RemoteRecordsOfAClosedPartitionExpire_CountAsDropped) {
-  restart_owner();
+  await_closing();
+  backlog::BacklogTracker tracker = new_tracker();
+  ASSERT_EQ(backlog_in(tracker).figures.dropped, 0u);
   metastore::TopicPatch patch;
-  patch.retention_ms = 240'000;
+  patch.retention_ms = 300'000;
   ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
   ASSERT_TRUE(sim.run_until([&] { return row().remote.start == Offset(40); }, 2min));
-  sim.run_for(10s);
+  sim.run_for(1s);
+  const backlog::PartitionBacklog found = backlog_in(tracker);
   ASSERT_FALSE(is_open());
-  EXPECT_EQ(gauge("narad_consumer_dropped_messages"), 40);
-  EXPECT_LT(gauge("narad_oldest_unconsumed_message_age_seconds"), 240);
+  EXPECT_EQ(found.figures.dropped, 40u);
+  EXPECT_LT(found.oldest_age_ms, 300'000u);
+}
+
+TEST_F(TieredBacklog, NeitherTheListNorTheStoreCanBeRead_TheAgeIsALowerBound) {
+  const std::string directory = running(2).node.partitions().find_open(id)->directory;
+  ASSERT_TRUE(machine(2).env().fs.remove(join_path(directory, "remote.list")));
+  s3.kill(sim::Machine::Kill::process_exit);
+  machine(2).kill(sim::Machine::Kill::process_exit);
+  start(2);
+  ASSERT_TRUE(sim.run_until([&] { return ready(2); }, 1min));
+  sim.run_for(40s);
+  stat();
+  backlog::BacklogTracker tracker = new_tracker();
+  const backlog::PartitionBacklog found = backlog_in(tracker);
+  EXPECT_EQ(found.figures.backlog, 80u);
+  EXPECT_THAT(found.oldest_age_ms,
+              ::testing::AllOf(::testing::Ge(40'000u), ::testing::Lt(300'000u)));
 }
 
 TEST_F(TieredBacklog, Stats_DescribeTheOldestRemoteSegmentAndTheUploadLag) {
