@@ -53,13 +53,6 @@ std::optional<UnixMillis> uploaded_commit_time(Partition& log, RemoteRecords& re
   return remote.committed_at(offset);
 }
 
-// Returns an upper bound for the commit time of a record that is in a sealed or a removed segment.
-std::optional<UnixMillis> written_before(const seglog::LogView& log, Offset offset) {
-  const auto at = std::ranges::upper_bound(*log.sealed, offset, {}, &seglog::SegmentInfo::end);
-  const UnixMillis written = at != log.sealed->end() ? at->mtime : log.active.mtime;
-  return written != UnixMillis(0) ? std::optional(written) : std::nullopt;
-}
-
 }  // namespace
 
 // One read of a closed partition's files.
@@ -247,9 +240,11 @@ Task<void> BacklogTracker::read_closed() {
 Task<void> BacklogTracker::read_open() {
   for (auto& [id, entry] : entries_) {
     std::shared_ptr<Partition> log;
+    std::string directory;
     if (const auto open = find_open(id, entry.row)) {
       entry.figures = figures_of(*open);
       log = open->log;
+      directory = open->directory;
     }
     if (!log) continue;
     if (entry.figures->backlog == 0) {
@@ -264,8 +259,13 @@ Task<void> BacklogTracker::read_open() {
     if (remote && first < remote->range().value_or(RemoteRange{}).end) {
       committed = uploaded_commit_time(*log, *remote, first);
       if (!committed && !entry.oldest) {
-        if (const auto bound = written_before(*log->view(), first))
-          entry.oldest = OldestUnacked{first, *bound, false};
+        // The time of a local file is an upper bound until this node knows the segment.
+        auto job = [&fs = env_.fs, directory, row = entry.row, start = entry.start] {
+          return read_stored_backlog(fs, directory, row, start, Tail::skip);
+        };
+        const auto stored =
+            co_await blocking(env_, "backlog of a tiered partition", std::move(job));
+        if (stored) entry.oldest = OldestUnacked{first, stored.value().segment_written, false};
       }
     } else {
       committed = co_await committed_at(std::move(log), first);

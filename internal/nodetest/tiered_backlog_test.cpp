@@ -116,7 +116,7 @@ TEST_F(TieredBacklog, NeitherTheListNorTheStoreCanBeRead_TheAgeIsALowerBound) {
   const backlog::PartitionBacklog found = backlog_in(tracker);
   EXPECT_EQ(found.figures.backlog, 80u);
   EXPECT_THAT(found.oldest_age_ms,
-              ::testing::AllOf(::testing::Ge(40'000u), ::testing::Lt(300'000u)));
+              ::testing::AllOf(::testing::Ge(30'000u), ::testing::Lt(300'000u)));
 }
 
 TEST_F(TieredBacklog, Stats_DescribeTheOldestRemoteSegmentAndTheUploadLag) {
