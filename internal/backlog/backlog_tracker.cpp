@@ -240,9 +240,11 @@ Task<void> BacklogTracker::read_closed() {
 Task<void> BacklogTracker::read_open() {
   for (auto& [id, entry] : entries_) {
     std::shared_ptr<Partition> log;
+    std::string directory;
     if (const auto open = find_open(id, entry.row)) {
       entry.figures = figures_of(*open);
       log = open->log;
+      directory = open->directory;
     }
     if (!log) continue;
     if (entry.figures->backlog == 0) {
@@ -256,6 +258,15 @@ Task<void> BacklogTracker::read_open() {
     const auto remote = partitions_.remote_records(id);
     if (remote && first < remote->range().value_or(RemoteRange{}).end) {
       committed = uploaded_commit_time(*log, *remote, first);
+      if (!committed && !entry.oldest) {
+        // The time of a local file is an upper bound until this node knows the segment.
+        auto job = [&fs = env_.fs, directory, row = entry.row, start = entry.start] {
+          return read_stored_backlog(fs, directory, row, start, Tail::skip);
+        };
+        const auto stored =
+            co_await blocking(env_, "backlog of a tiered partition", std::move(job));
+        if (stored) entry.oldest = OldestUnacked{first, stored.value().segment_written, false};
+      }
     } else {
       committed = co_await committed_at(std::move(log), first);
     }
