@@ -108,8 +108,12 @@ TEST_F(Tiering, ExistingRecords_AreUploadedAndThenConsumedAndReplayedFromTheStor
   sim.run_for(5s);
   EXPECT_THAT(local(2), SizeIs(1));
   EXPECT_EQ(row().remote.segments, objects().size());
+  restart(2);  // so that nothing is cached
+  sim.run_for(5s);
   EXPECT_THAT(replay(Offset(3)).value()->payload, ::testing::StartsWith("m3x"));
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  EXPECT_GT(running(2).node.metrics().counter("narad_tiering_fetched_bytes_total").value(),
+            kCacheBytes);
   EXPECT_LE(running(2).node.metrics().gauge("narad_tiering_cache_bytes").value(), kCacheBytes);
 }
 
@@ -281,7 +285,8 @@ TEST_F(Tiering, MissingObject_BlocksConsumersUntilAnOperatorGivesItUp) {
 TEST_F(Tiering, DamagedObjectIsGivenUp_LosesOnlyTheDamagedFrame) {
   create_tiered({"n2"});
   bucket.objects.at(objects()[0])[2000] ^= 1;
-  sim.run_for(2min);  // until nothing is cached
+  restart(2);  // so that nothing is cached
+  sim.run_for(5s);
   Result<std::optional<StoredRecord>> read = std::nullopt;
   for (Offset offset{0}; read && offset < row().remote.end; offset = offset.next())
     read = replay(offset);

@@ -230,6 +230,8 @@ class World {
   void start_store();
   void show_to_store(const metastore::ViewPtr& state);
   bool await_store();
+  bool await_rebuilt_logs();
+  std::shared_ptr<storage::OpenPartition> open_at_owner(const LogName& log);
 
   // ---- retention and clocks (expiry.cpp)
   // From now on, records of this incarnation may be removed once they are `after` old.

@@ -81,6 +81,29 @@ Task<void> App::tiering_operator() {
   }
 }
 
+// A partition that was reset from the store has no records for a moment.
+bool World::await_rebuilt_logs() {
+  return !reset_from_store_ || settle("rebuilding from the store", [&] {
+    look();
+    bool rebuilt = true;
+    each_log(
+        ownership_.newest().get(), [&](const LogName& log, const Topic&, const Assignment& row) {
+          if (!row.remote.active()) return;
+          const auto open = open_at_owner(log);
+          const bool reaches_end =
+              open ? open->log->hwm() >= row.remote.end : row.used || row.remote.end == Offset(0);
+          rebuilt = rebuilt && row.remote.version > row.reset_id && reaches_end;
+        });
+    return rebuilt;
+  });
+}
+
+std::shared_ptr<storage::OpenPartition> World::open_at_owner(const LogName& log) {
+  const std::optional<int> owner = owner_of(log);
+  if (!owner || !machine(*owner).up() || !machine(*owner).component<App>().ready()) return nullptr;
+  return machine(*owner).component<App>().node().partitions().find_open(log.partition);
+}
+
 // Without faults, every sealed segment of a tiered topic leaves the owner's disk, and no object
 // stays that nothing needs.
 bool World::await_store() {
@@ -90,17 +113,13 @@ bool World::await_store() {
     look();
     why = store_->find_orphan();
     if (!why.empty()) why = cat("the store keeps the orphan ", why);
-    each_log(ownership_.newest().get(), [&](const LogName& log, const Topic& topic,
-                                            const Assignment& row) {
-      if (!topic.tiered() || !row.used || !owner_of(log)) return;
-      sim::Machine& owner = machine(*owner_of(log));
-      const auto open = owner.up() && owner.component<App>().ready()
-                            ? owner.component<App>().node().partitions().find_open(log.partition)
-                            : nullptr;
-      if (open && !open->log->view()->sealed->empty())
-        why = cat(to_string(log.partition), " keeps the segment at offset ",
-                  open->log->local_oldest(), " on its owner");
-    });
+    each_log(ownership_.newest().get(),
+             [&](const LogName& log, const Topic& topic, const Assignment& row) {
+               const auto open = topic.tiered() && row.used ? open_at_owner(log) : nullptr;
+               if (open && !open->log->view()->sealed->empty())
+                 why = cat(to_string(log.partition), " keeps the segment at offset ",
+                           open->log->local_oldest(), " on its owner");
+             });
     return why.empty();
   };
   if (sim_.run_until(every(500ms, is_tidy), 300s)) return true;

@@ -359,7 +359,7 @@ RunResult World::run() {
   }
   // Lost data comes first: a decommission waits for such partitions, and for messages to them.
   if (give_up_lost_data() && (!replicas_ || release_replica_moves()) && end_decommission() &&
-      await_replicas() && deliver_everything() && await_store()) {
+      await_replicas() && await_rebuilt_logs() && deliver_everything() && await_store()) {
     for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }
