@@ -148,8 +148,9 @@ Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
   if (!local) co_return unreadable(local.error());
   seen = std::move(local.value());
   Classification decision = classify_stale_copy(seen, owner.value(), terms(copy));
-  if (decision.verdict != SweepVerdict::reclaim || owner.value().opening == 0) co_return decision;
-  decision = co_await confirm_history(copy, seen, std::move(decision));
+  if (decision.verdict == SweepVerdict::reclaim && owner.value().opening != 0) {
+    decision = co_await confirm_history(copy, seen, std::move(decision));
+  }
   if (decision.verdict != SweepVerdict::reclaim || terms(copy).remote.empty()) co_return decision;
   co_return co_await confirm_uploads(std::move(copy), seen, std::move(decision));
 }
