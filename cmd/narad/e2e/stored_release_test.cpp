@@ -39,6 +39,8 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
                      {"NARAD_CLUSTER_PEERS", peers},
                      {"NARAD_CLUSTER_SECRET", Cluster::kSecret},
                      {"NARAD_SECURITY_ENABLED", "true"}};
+      if (expected_.as_object().contains("tiered"))
+        options.env["NARAD_TIERING_STORE"] = dir_ / "store";
       nodes_.push_back(std::make_unique<Broker>(dir_ / cat("n", i + 1), std::move(options)));
     }
     start();
@@ -180,6 +182,16 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
     EXPECT_EQ(delivered, unacked);
   }
 
+  // expect_every_record() reads its older records from the object store.
+  void expect_tiered() {
+    const json::value* tiered = expected_.as_object().if_contains("tiered");
+    if (tiered == nullptr) return;
+    const json::value topic = get("/v1/topics/archive");
+    EXPECT_EQ(topic.at("local_retention_ms"), tiered->at("local_retention_ms"));
+    EXPECT_GE(topic.at("partition_stats").at(0).at("remote_segments").as_int64(),
+              tiered->at("remote_segments").as_int64());
+  }
+
   // The topic was converted from one copy, and its new replica is partly filled.
   void finish_replica_move() {
     const json::value* move = expected_.as_object().if_contains("replica_move");
@@ -222,6 +234,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   expect_history();
   expect_plan_and_pins();
   expect_replicated();
+  expect_tiered();
   ASSERT_NO_FATAL_FAILURE(finish_replica_move());
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 
@@ -244,7 +257,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
 
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
                          ::testing::Values("bccbb52", "level2", "level3", "level4", "level5",
-                                           "level6", "level7", "level8"),
+                                           "level6", "level7", "level8", "level9"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace
