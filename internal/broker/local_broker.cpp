@@ -30,6 +30,24 @@ bool has_flipped(const metastore::State& now, const metastore::TopicRow& row, Pa
          a->owned_by_move != row.assignments[p.value()].owned_by_move;
 }
 
+constexpr std::string_view kBeingRebuilt =
+    "the partition is being rebuilt from its objects; if this lasts, the owner's log says why";
+
+// Whether the partition was reset from the object store, and its log, which ends at `end`, does not
+// include the records there yet. It must not look empty meanwhile.
+bool is_being_rebuilt(const Assignment& row, Offset end = Offset(0)) {
+  return row.remote.active() && end == Offset(0) &&
+         (row.remote.version < row.reset_id || row.remote.end > end);
+}
+
+PartitionStat with_records_in_store(PartitionStat stat, const RemoteLog& remote) {
+  stat.oldest_offset = remote.start;
+  stat.next_offset = stat.high_watermark = remote.end;
+  stat.consumers = ConsumerProgress{remote.start, remote.end.minus(remote.start), 0};
+  stat.commits_wait = kBeingRebuilt;
+  return stat;
+}
+
 delivery::RetryRules retry_rules_of(const Topic& topic) {
   return {topic.max_deliveries, std::chrono::milliseconds(topic.redelivery_backoff_ms)};
 }
@@ -107,7 +125,8 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     if (!messages.empty() && env_.clock.mono() - first_lease > kFillTime) break;
     const std::uint32_t p = (begin + i) % count;
     const Assignment& assignment = topic->assignments[p];
-    if (!assignment.used || assignment.owner_node != node_id_) continue;
+    if (assignment.owner_node != node_id_ || (!assignment.used && !is_being_rebuilt(assignment)))
+      continue;
     if (bytes >= bytes_max) break;
     delivery::ConsumeOptions options;
     options.records_max = max - messages.size();
@@ -137,6 +156,9 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(
     TopicPartition id, metastore::TopicRowPtr row, delivery::ConsumeOptions options) {
   const Incarnation incarnation = row->topic.incarnation;
   std::vector<LeasedMessage> messages;
+  const Assignment& assignment = row->assignments[id.partition.value()];
+  if (!assignment.used && is_being_rebuilt(assignment))
+    co_return wire::store_failure(kBeingRebuilt);
   if (auto may = may_lease(id, incarnation); !may) {
     if (may.error().code() == Errc::not_owner) co_return may.error();
     // Not a freeze: the node has not heard from a leader since it started, which may take long.
@@ -153,6 +175,8 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(
   auto opened = co_await partitions_.open(id, incarnation, storage::OpenFor::read);
   if (!opened) co_return unless_moved(opened.error());
   const storage::Pin& pin = opened.value();
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
+    co_return wire::store_failure(kBeingRebuilt);
   const auto handing_over = [&pin] { return pin->role && !pin->role->grants_leases(); };
   // A consume that leases nothing would wake the waiting consumers again, without end.
   if (handing_over()) co_return messages;
@@ -187,9 +211,14 @@ Task<Result<std::optional<StoredRecord>>> LocalBroker::replay(TopicPartition id,
     co_return Error(Errc::not_found, "no such partition");
   }
   const std::optional<StoredRecord> nothing;
-  if (!topic->assignments[id.partition.value()].used) co_return nothing;
+  const Assignment& assignment = topic->assignments[id.partition.value()];
+  if (!assignment.used && is_being_rebuilt(assignment))
+    co_return wire::store_failure(kBeingRebuilt);
+  if (!assignment.used) co_return nothing;
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, incarnation, storage::OpenFor::read));
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
+    co_return wire::store_failure(kBeingRebuilt);
   if (offset >= pin->log->hwm()) co_return nothing;
   auto batch = co_await pin->log->read(offset, 1, 0);
   if (!batch) {
@@ -227,9 +256,13 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   stat.owner_node = assignment.owner_node;
   stat.segments = 1;  // the API reports one segment even for an unused partition
   stat.consumers.emplace();
+  if (!assignment.used && is_being_rebuilt(assignment))
+    co_return with_records_in_store(stat, assignment.remote);
   if (!assignment.used) co_return stat;
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, row->topic.incarnation, storage::OpenFor::read));
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
+    co_return with_records_in_store(stat, assignment.remote);
   const seglog::LogStats log = pin->log->stats().log;
   stat.segments = log.segments;
   stat.oldest_offset = log.oldest;

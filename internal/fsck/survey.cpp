@@ -223,7 +223,8 @@ class Surveyor {
     const auto stat = target.fs->stat(path);
     if (stat && !stat.value().is_directory) {
       survey_.report.unchecked(Code::unrecognised, path, "is a file, not a directory").remedy =
-          "give the directory that contains it";
+          "give the directory that contains it. To read a segment from the object store, use narad "
+          "fsck dump";
       return;
     }
     auto found = stat ? read(*target.fs, path) : Result<Recognised>(stat.error());

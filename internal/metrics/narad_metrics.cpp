@@ -317,7 +317,9 @@ std::vector<Family> narad_families() {
   add("narad_tiering_requests_total", counter, "Requests to the object store. Retries count once.",
       {"request"});
   add("narad_tiering_request_errors_total", counter,
-      "Requests to the object store that failed after their retries.", {"request"});
+      "Requests to the object store that failed after their retries. A missing or damaged object "
+      "counts as a failed get.",
+      {"request"});
   add("narad_dead_letter_messages_total", counter,
       "Messages of the topic that were committed to its dead-letter topic.", {"topic"});
   add("narad_dead_letter_failures_total", counter,

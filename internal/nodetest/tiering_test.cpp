@@ -282,6 +282,18 @@ TEST_F(Tiering, MissingObject_BlocksConsumersUntilAnOperatorGivesItUp) {
   }
 }
 
+TEST_F(Tiering, MissingObjectOfUnknownName_LeavesTheEarlierOnesReadable) {
+  create_tiered({"n2"});
+  const tiering::RemoteSegment lost = segment_of(objects()[1]);
+  bucket.objects.erase(objects()[1]);
+  ASSERT_TRUE(move_to(*this, topic, 3));
+  sim.run_for(5s);
+  EXPECT_THAT(consume_once(*this, 1, topic).value(), SizeIs(lost.base.value()));
+  EXPECT_THAT(consume_once(*this, 1, topic).error().text(), HasSubstr("an object is missing"));
+  EXPECT_GT(
+      running(3).node.metrics().counter("narad_tiering_request_errors_total", {"get"}).value(), 0);
+}
+
 TEST_F(Tiering, DamagedObjectIsGivenUp_LosesOnlyTheDamagedFrame) {
   create_tiered({"n2"});
   bucket.objects.at(objects()[0])[2000] ^= 1;
@@ -464,7 +476,11 @@ TEST_F(Tiering, ResetFromTheStore_FindsUnrecordedObjectsBeforeItTakesACommit) {
   sim.run_for(2min);
   ASSERT_TRUE(
       on(1, admin(1).reset_partitions({.partition = id, .from_store = true})).value().at(0).done());
-  produce(1);
+  for (int produced = 0; produced < 2; ++produced) {  // before and after the new log is created
+    EXPECT_THAT(replay(Offset(0)).error().text(), HasSubstr("being rebuilt"));
+    EXPECT_THAT(consume_once(*this, 1, topic).error().text(), HasSubstr("being rebuilt"));
+    produce(1);
+  }
   bucket.faults.down = false;
   sim.run_for(30s);
   EXPECT_THAT(replay(unrecorded.end).value()->payload, ::testing::StartsWith("m80x"));

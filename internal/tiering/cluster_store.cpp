@@ -161,6 +161,7 @@ Task<Result<void>> ClusterStore::given_up(std::string prefix, OffsetSpan offsets
 
 Error ClusterStore::loss_error(const std::string& prefix, OffsetSpan offsets,
                                std::string_view why) const {
+  registry_.counter("narad_tiering_request_errors_total", {"get"}).add();
   if (why.starts_with(wire::kStoreErrorMark)) why.remove_prefix(wire::kStoreErrorMark.size());
   return wire::store_failure(cat(why, ". Restore the object, or give up offsets ", offsets.from,
                                  " to ", offsets.to.value() - 1, " by creating an empty object ",

@@ -49,6 +49,7 @@ class ClusterStore {
   // Succeeds if an operator has accepted the loss of these offsets. Otherwise returns an error that
   // says `why` they cannot be read, and how to accept that.
   Task<Result<void>> given_up(std::string prefix, OffsetSpan offsets, std::string why);
+  // Also counts the error.
   Error loss_error(const std::string& prefix, OffsetSpan offsets, std::string_view why) const;
 
  private:

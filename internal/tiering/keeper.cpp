@@ -19,8 +19,10 @@ Task<void> Keeper::run() {
         tiered_here(*context_.metastore.view(), context_.partitions);
     for (const TopicPartition& id : ids) {
       std::optional<Place> place = context_.here(id);
-      if (place)
-        context_.report("local retention", to_string(id), co_await visit(std::move(*place)));
+      if (place) {
+        const char* work = place->awaits_search() ? "rebuild" : "local retention";
+        context_.report(work, to_string(id), co_await visit(std::move(*place)));
+      }
     }
   }
 }

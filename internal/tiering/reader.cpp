@@ -39,10 +39,11 @@ Result<RemoteFrames> Reader::find(Offset offset, FetchCache::Use use) {
   }
   const ChainPtr chain = context_.catalog.known(place_);
   const RemoteSegment* segment = chain->find(offset);
+  const RemoteSegment* next = segment != nullptr ? chain->find(segment->end) : nullptr;
+  if (segment == nullptr) segment = chain->find_detached(offset);
   if (segment == nullptr) return list_segments();
   if (!object_ || object_->segment != *segment) object_.emplace(place_.prefix(), *segment);
-  auto frames = context_.cache.find(
-      *object_, offset, segment != &chain->segments.back() ? segment + 1 : nullptr, use);
+  auto frames = context_.cache.find(*object_, offset, next, use);
   if (!frames) context_.report("read", to_string(place_.id), frames.error());
   return frames;
 }

@@ -426,7 +426,8 @@ std::string encode(const std::vector<PartitionStat>& stats) {
     out.number(s.consumers->backlog);
     out.number(s.consumers->in_flight);
   }
-  // Only replicated partitions wait, so every node that is sent this trailer can read it.
+  // Only replicated and tiered partitions wait, so every node that is sent this trailer can read
+  // it.
   const auto waits = [](const PartitionStat& s) { return s.consumers && !s.commits_wait.empty(); };
   // Likewise, only tiered partitions have an upload lag. Its trailer follows that of the waits.
   const bool lags = std::ranges::any_of(stats, [](const PartitionStat& s) {

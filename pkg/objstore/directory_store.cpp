@@ -53,7 +53,8 @@ class ObjectFiles {
 Result<void> ObjectFiles::check_root() const {
   const auto root = fs_.stat(root_);
   if (root && root.value().is_directory) return ok();
-  if (!root && root.error().code() != Errc::not_found) return root.error();
+  if (root) return Error(Errc::unavailable, "the store's path is a file; name a directory");
+  if (root.error().code() != Errc::not_found) return root.error();
   return Error(Errc::unavailable,
                "the store's directory does not exist; mount its file system, or create it");
 }

@@ -372,13 +372,20 @@ Task<Result<int>> run_replay(Session& s) {
   }
   NARAD_CO_TRY(auto range, co_await replay_range(s, partition));
   Printer printer(s, 0);
+  std::uint64_t skipped = 0;
   for (Offset at = range.from; at < range.to && !printer.done(); at = at.next()) {
     auto message = co_await replay_one(s, partition, at);
-    if (!message && message.error().code() == Errc::gone) continue;
+    if (!message && message.error().code() == Errc::gone) {
+      ++skipped;
+      continue;
+    }
     if (!message) co_return message.error();
     if (!message.value()) break;
     printer.print(*message.value());
   }
+  if (skipped > 0)
+    complain(s.terminal,
+             cat("notice: skipped ", skipped, " offset(s) that have expired or cannot be read"));
   s.terminal.err(cat(printer.count(), " message(s) replayed from p", partition, " [", range.from,
                      ", ", range.to, ")\n"));
   co_return 0;
@@ -443,7 +450,7 @@ CommandSpec replay_command() {
           .summary = "Print a range of messages from a partition",
           .details =
               "Reads stored messages by offset, whether or not they were acked. Consumers are not "
-              "affected. Offsets that retention has already deleted are skipped.\n\n"
+              "affected. Offsets that have expired or cannot be read are skipped, and counted.\n\n"
               "  narad replay orders --partition 0 --from 100 --to 200",
           .flags = {{"partition", 0, integer, "-1", "N", "partition to read (required)", kNone,
                      kPartitionMax},

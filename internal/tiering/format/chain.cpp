@@ -22,16 +22,15 @@ OffsetSpan missing_before(const std::vector<RemoteSegment>& known, Offset start,
   return {start, end};
 }
 
-}  // namespace
-
-const RemoteSegment* Chain::find(Offset offset) const {
+const RemoteSegment* holding(const std::vector<RemoteSegment>& segments, Offset offset) {
   const auto at = std::ranges::upper_bound(segments, offset, {}, &RemoteSegment::end);
   return at != segments.end() && at->base <= offset ? &*at : nullptr;
 }
 
-Chain chain_of(const RemoteLog& remote, const std::vector<RemoteSegment>& known) {
-  std::unordered_map<std::uint64_t, const RemoteSegment*> by_id;
-  for (const RemoteSegment& s : known) by_id.emplace(id_of(s), &s);
+using SegmentsById = std::unordered_map<std::uint64_t, const RemoteSegment*>;
+
+Chain walk_back(const RemoteLog& remote, const std::vector<RemoteSegment>& known,
+                const SegmentsById& by_id) {
   Chain chain;
   Offset covered = remote.end;  // the chain has the offsets from here on
   const RemoteSegment* later = nullptr;
@@ -52,6 +51,31 @@ Chain chain_of(const RemoteLog& remote, const std::vector<RemoteSegment>& known)
   }
   std::ranges::reverse(chain.segments);
   if (covered > remote.start) chain.missing = missing_before(known, remote.start, covered);
+  return chain;
+}
+
+}  // namespace
+
+const RemoteSegment* Chain::find(Offset offset) const { return holding(segments, offset); }
+const RemoteSegment* Chain::find_detached(Offset offset) const { return holding(detached, offset); }
+
+Chain chain_of(const RemoteLog& remote, const std::vector<RemoteSegment>& known) {
+  SegmentsById by_id;
+  for (const RemoteSegment& s : known) by_id.emplace(id_of(s), &s);
+  Chain chain = walk_back(remote, known, by_id);
+  RemoteLog rest = remote;
+  for (OffsetSpan missing = chain.missing; !missing.empty() && missing.from > remote.start;) {
+    const RemoteSegment* last = ending_at(known, missing.from, false);
+    const auto is_rival = [&](const RemoteSegment& s) {
+      return !s.given_up() && s.end == missing.from && s != *last;
+    };
+    if (last == nullptr || std::ranges::any_of(known, is_rival)) break;
+    rest.end = last->end;
+    rest.last = id_of(*last);
+    const Chain earlier = walk_back(rest, known, by_id);
+    chain.detached.insert(chain.detached.begin(), earlier.segments.begin(), earlier.segments.end());
+    missing = earlier.missing;
+  }
   return chain;
 }
 

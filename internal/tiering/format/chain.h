@@ -25,10 +25,15 @@ struct Chain {
   std::vector<RemoteSegment> segments;
   // The last offsets for which no object is known. Empty if `segments` reaches RemoteLog::start.
   OffsetSpan missing;
+  // The segments before missing ones, ascending. Nothing names the last of them, so it is taken
+  // only if no other object ends where it does. They may be read, but are no proof for removing
+  // anything.
+  std::vector<RemoteSegment> detached = {};
 
   bool complete() const { return missing.empty(); }
   // Returns the first segment that holds the offset, or null.
   const RemoteSegment* find(Offset offset) const;
+  const RemoteSegment* find_detached(Offset offset) const;
 };
 
 // Follows the recorded segments back from `remote.last`, as far as they are among `known`. Offsets

@@ -50,6 +50,8 @@ TEST_F(Chains, MissingObject_NamesItsOffsets) {
   EXPECT_THAT(chain.segments, ElementsAre(c));
   EXPECT_EQ(chain.missing, (OffsetSpan{Offset(10), Offset(20)}));
   EXPECT_EQ(chain.find(Offset(5)), nullptr);
+  EXPECT_EQ(*chain.find_detached(Offset(5)), a);
+  EXPECT_EQ(chain_of(remote, {a, uploaded(2, 10), c}).find_detached(Offset(5)), nullptr);
 }
 
 TEST_F(Chains, GivenUpOffsets_StandInOnlyForAMissingObject) {
