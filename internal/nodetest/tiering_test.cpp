@@ -95,7 +95,7 @@ class Tiering : public FourNodes {
     sim.run_for(5s);
   }
 
-  static constexpr std::uint64_t kCacheBytes = 20'000;
+  static constexpr std::uint64_t kCacheBytes = 12'000;
   int without_store = 0;
   objstore::sim::Bucket bucket;
   sim::Machine s3{sim, net, 9, "s3"};
@@ -260,7 +260,8 @@ TEST_F(Tiering, LocalSegmentIsDamagedAfterItsUpload_IsReadFromTheStore) {
   create_on({"n2"});
   ASSERT_TRUE(alter(3'600'000));
   produce(60);
-  ASSERT_TRUE(machine(2).disk().corrupt(local(2)[1], 2000, std::byte{1}));
+  ASSERT_TRUE(machine(2).disk().corrupt(local(2)[1], machine(2).disk().seen_size(local(2)[1]) - 10,
+                                        std::byte{1}));
   restart(2);
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
 }
@@ -296,7 +297,8 @@ TEST_F(Tiering, MissingObjectOfUnknownName_LeavesTheEarlierOnesReadable) {
 
 TEST_F(Tiering, DamagedObjectIsGivenUp_LosesOnlyTheDamagedFrame) {
   create_tiered({"n2"});
-  bucket.objects.at(objects()[0])[2000] ^= 1;
+  std::string& object = bucket.objects.at(objects()[1]);
+  object.at(segment_of(objects()[1]).segment_bytes - 10) ^= 1;
   restart(2);  // so that nothing is cached
   sim.run_for(5s);
   Result<std::optional<StoredRecord>> read = std::nullopt;
