@@ -33,6 +33,7 @@ class TieredCluster : public Cluster {
  public:
   TieredCluster(std::size_t nodes, Variables env)
       : Cluster(ClusterOptions{.nodes = nodes, .env = std::move(env)}) {
+    if (nodes == 1) node(0).env().erase("NARAD_CLUSTER_PEERS");
     if (!start()) fail("the cluster does not start: " + why());
   }
   std::uint16_t port() { return node(0).port(); }
