@@ -1,6 +1,7 @@
 #include "cmd/narad/offline/fsck_remote.h"
 
 #include "cmd/narad/offline/offline.h"
+#include "cmd/narad/parsing/parser.h"
 #include "cmd/narad/serve/node_settings.h"
 #include "pkg/base/text.h"
 
