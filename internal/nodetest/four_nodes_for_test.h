@@ -26,7 +26,8 @@ class FourNodes : public ::testing::Test, public Cluster {
     config.replication.return_after = 20s;
     config.storage.idle_log_eviction_ms = 60'000;
     configure(i, config);
-    machine(i).boot([config, how = node_options()](Env& env) { return std::make_shared<Running>(env, config, how);
+    machine(i).boot([config, how = node_options()](Env& env) {
+      return std::make_shared<Running>(env, config, how);
     });
   }
   void SetUp() override {

@@ -54,7 +54,7 @@ App::App(Env& env, World& world, int index)
               options.serve_http = false;
               options.log = world.knobs_.log;
               options.store_chunk_bytes = 1000;
- if (world.store_) options.cache_bytes = 4000;  // so that reads reach the store
+              if (world.store_) options.cache_bytes = 4000;  // so that reads reach the store
               options.ingress = world.knobs_.ingress;
               options.dispatch = world.knobs_.dispatch;
               options.moves = move_hooks(world.defect_);

@@ -134,7 +134,8 @@ Task<void> App::cancel_plan(RaftIndex plan) {
 bool World::await_plans() {
   const auto over = [&] {
     look();
-    return each_node([](App& app) { return !app.operates(); }) && running_plans(*ownership_.newest()).empty();
+    return each_node([](App& app) { return !app.operates(); }) &&
+           running_plans(*ownership_.newest()).empty();
   };
   return sim_.run_until(every(1s, over), kPlansMax);
 }
