@@ -80,6 +80,7 @@ tiering::Chain StoreWatch::chain_in_store(const LogName& log, const Assignment& 
 }
 
 void StoreWatch::shown(const metastore::ViewPtr& state, std::optional<UnixMillis> latest_wall) {
+  if (state->cluster_id != newest_->cluster_id) excuse_forgotten(*state);
   const metastore::ViewPtr before = std::exchange(newest_, state);
   each_log(state.get(), [&](const LogName& log, const Topic& topic, const Assignment& row) {
     const Assignment* was = before->assignment(log.partition.topic, log.partition.partition);
@@ -109,6 +110,17 @@ void StoreWatch::shown(const metastore::ViewPtr& state, std::optional<UnixMillis
   });
 }
 
+// A quorum recovery can lose the entry that began a remote log. The manual says what an operator
+// must do then, and the simulation's operator does not.
+void StoreWatch::excuse_forgotten(const metastore::State& recovered) {
+  each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
+    const Assignment* now = recovered.assignment(log.partition.topic, log.partition.partition);
+    if (!row.remote.active() || (now != nullptr && now->remote.active())) return;
+    forgot_objects_ = true;
+    read_log(log, row, [&](Offset, std::string_view payload) { oracle_.destroyed(payload); });
+  });
+}
+
 void StoreWatch::check_expiry(const LogName& log, const Topic& topic, const tiering::Chain& before,
                               const RemoteLog& now, std::optional<UnixMillis> latest_wall) {
   if (topic.retention_ms == 0)
@@ -117,13 +129,17 @@ void StoreWatch::check_expiry(const LogName& log, const Topic& topic, const tier
   for (const tiering::RemoteSegment& segment : before.segments) {
     if (segment.end > now.start || !latest_wall) break;
     reach_.hit("tiering: object expired");
-    if (latest_wall->value() - segment.written.value() >= topic.retention_ms) continue;
+    // The file time of a copy that has caught up is later than its records.
+    if (latest_wall->value() - std::min(segment.first_commit, segment.written).value() >=
+        topic.retention_ms)
+      continue;
     oracle_.violation(cat("the object at offset ", segment.base, " of ", to_string(log.partition),
                           " expired too early"));
   }
 }
 
 std::string StoreWatch::find_orphan() const {
+  if (forgot_objects_) return {};
   std::map<std::string, Offset> starts;  // by prefix
   std::vector<std::string> before_resets;
   each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
@@ -147,14 +163,18 @@ std::string StoreWatch::find_orphan() const {
   return {};
 }
 
-void StoreWatch::read_records(const std::function<void(Offset, std::string_view)>& found) const {
+void StoreWatch::read_records(const Found& found) const {
   each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
-    for (const tiering::RemoteSegment& segment : chain_in_store(log, row).segments) {
-      const ByteView object = as_bytes(bucket_.objects.at(prefix_of(log, row) + name_of(segment)));
-      read_segment(object.first(segment.segment_bytes), segment.log, segment.base, Offset(0),
-                   [&](const StoredRecord& record) { found(record.offset, record.payload); });
-    }
+    read_log(log, row, found);
   });
+}
+
+void StoreWatch::read_log(const LogName& log, const Assignment& row, const Found& found) const {
+  for (const tiering::RemoteSegment& segment : chain_in_store(log, row).segments) {
+    const ByteView object = as_bytes(bucket_.objects.at(prefix_of(log, row) + name_of(segment)));
+    read_segment(object.first(segment.segment_bytes), segment.log, segment.base, Offset(0),
+                 [&](const StoredRecord& record) { found(record.offset, record.payload); });
+  }
 }
 
 }  // namespace narad::simtest

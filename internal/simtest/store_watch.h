@@ -35,12 +35,15 @@ class StoreWatch {
   void shown(const metastore::ViewPtr& state, std::optional<UnixMillis> latest_wall);
   // Returns the key of an object that nothing needs any more, or an empty string.
   std::string find_orphan() const;
+  using Found = std::function<void(Offset, std::string_view payload)>;
   // Calls `found` for each intact record that the metadata calls remote.
-  void read_records(const std::function<void(Offset, std::string_view payload)>& found) const;
+  void read_records(const Found& found) const;
 
  private:
   std::string prefix_of(const LogName& log, const Assignment& row) const;
   tiering::Chain chain_in_store(const LogName& log, const Assignment& row) const;
+  void read_log(const LogName& log, const Assignment& row, const Found& found) const;
+  void excuse_forgotten(const metastore::State& recovered);
   void check_expiry(const LogName& log, const Topic& topic, const tiering::Chain& before,
                     const RemoteLog& now, std::optional<UnixMillis> latest_wall);
 
@@ -50,6 +53,7 @@ class StoreWatch {
   objstore::sim::Bucket bucket_;
   sim::Machine machine_;
   metastore::ViewPtr newest_;
+  bool forgot_objects_ = false;
   std::map<std::string, tiering::Chain> chains_;  // by prefix, as of `newest_`
 };
 

@@ -1,6 +1,7 @@
 #include "internal/tiering/format/chain.h"
 
 #include <algorithm>
+#include <iterator>
 #include <unordered_map>
 
 #include "pkg/base/assert.h"
@@ -102,15 +103,28 @@ RemoteLog with_segment(RemoteLog remote, const RemoteSegment& segment) {
   return remote;
 }
 
+// An upload that was repeated leaves two objects with the same predecessor, of which only one has a
+// successor. So every branch is followed, and the longest wins.
 RemoteLog with_unrecorded(RemoteLog remote, const std::vector<RemoteSegment>& known) {
-  for (const RemoteSegment& s : known) {  // by ascending base
-    if (s.given_up() || s.end <= remote.end) continue;
-    // Objects are deleted only when they have expired.
-    if (remote.empty() && s.base > remote.end) remote.start = remote.end = s.base;
-    if (s.base <= remote.end && (remote.empty() || s.previous == remote.last))
-      remote = with_segment(remote, s);
+  std::vector<RemoteSegment> later;
+  std::ranges::copy_if(known, std::back_inserter(later),
+                       [&](const RemoteSegment& s) { return !s.given_up() && s.end > remote.end; });
+  std::ranges::sort(later, {}, [](const RemoteSegment& s) { return std::pair(s.end, id_of(s)); });
+  // Objects are deleted only when they have expired.
+  if (remote.empty() && !later.empty()) {
+    remote.start = remote.end =
+        std::max(remote.end, std::ranges::min(later, {}, &RemoteSegment::base).base);
   }
-  return remote;
+  std::unordered_map<std::uint64_t, RemoteLog> ending_with{{remote.last, remote}};
+  RemoteLog longest = remote;
+  for (const RemoteSegment& s : later) {
+    const auto before = ending_with.find(s.previous);
+    if (before == ending_with.end() && !remote.empty()) continue;
+    const RemoteLog from = before != ending_with.end() ? before->second : remote;
+    if (s.base > from.end || s.end <= from.end) continue;
+    longest = ending_with[id_of(s)] = with_segment(from, s);
+  }
+  return longest;
 }
 
 RemoteLog starting_at(RemoteLog remote, const Chain& chain, Offset start) {

@@ -91,6 +91,8 @@ TEST_F(Chains, UnrecordedObjects_ExtendTheLogAsFarAsTheyContinueItsChain) {
   EXPECT_EQ(with_unrecorded(log_of({a}), {a, uploaded(10, 15), b, c, uploaded(40, 50, &c)}),
             remote);
   EXPECT_EQ(with_unrecorded({}, {a, b, c}), remote);
+  EXPECT_EQ(with_unrecorded(log_of({a}), {a, uploaded(10, 18, &a), b, uploaded(10, 22, &a), c}),
+            remote);
   EXPECT_EQ(with_unrecorded({}, {c}), starting_at(remote, {{c}, {}}, Offset(20)));
 }
 
