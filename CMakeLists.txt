@@ -122,7 +122,7 @@ include(packaging/cmake/directory.cmake)
 # about 30 % less time to compile.
 set(NARAD_CONTROL_PLANE
   cmd/narad cmd/narad-demo cmd/narad-docs internal/admin internal/backlog internal/config internal/monitor internal/moves
-  internal/moves/host internal/plans internal/quarantine internal/recovery internal/repair internal/restore)
+  internal/moves/host internal/plans internal/quarantine internal/queue internal/recovery internal/repair internal/restore)
 
 # A directory comes after its dependencies.
 foreach(dir
@@ -134,7 +134,7 @@ foreach(dir
     internal/dispatch internal/security internal/ui internal/broker/interface internal/api
     internal/storage internal/replication internal/replication/repair internal/replication/mirror
     internal/tiering/format internal/tiering internal/broker internal/moves/host
-    internal/fanout internal/deadletter internal/salvage internal/quarantine
+    internal/fanout internal/deadletter internal/queue internal/salvage internal/quarantine
     internal/backlog internal/restore internal/admin internal/monitor internal/node internal/nodetest
     internal/fsck internal/repair internal/recovery
     internal/simtest internal/tidy

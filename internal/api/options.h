@@ -18,6 +18,7 @@ inline constexpr std::size_t kMovesShownMax = 1'000;  // ended moves per respons
 
 class Backlogs;
 class Disks;
+class Queues;
 class Replicas;
 
 struct Options {
@@ -44,6 +45,7 @@ struct Options {
   Disks* disks = nullptr;        // outlives the Api; null: the disk routes respond 503
   Backlogs* backlogs = nullptr;  // outlives the Api; null: /v1/backlog responds 503
   Replicas* replicas = nullptr;  // outlives the Api; null on a node without peers
+  Queues* queues = nullptr;      // outlives the Api; null: peeks, purges and redrives respond 503
 };
 
 inline constexpr Nanos kWaitCeiling = std::chrono::seconds(30);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "internal/model/attributes.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {
@@ -48,6 +49,28 @@ Result<bool> parse_switch(const http::Query& query, std::string_view name) {
   if (text == "1" || text == "true") return true;
   if (text == "0" || text == "false") return false;
   return bad_input(cat(name, " must be 1 or 0"));
+}
+
+Result<bool> parse_payload_encoding(const http::Query& query) {
+  const std::optional<std::string> text = given(query, "encoding");
+  if (text && *text != "base64") return bad_input("encoding must be base64");
+  return text.has_value();
+}
+
+// Parses the duration `name`, rounded up to a millisecond. `range` describes [least, most].
+Result<std::chrono::milliseconds> parse_bounded(std::string_view name, std::string_view text,
+                                                Nanos least, Nanos most, std::string_view range) {
+  const auto duration = parse_duration(text);
+  if (!duration) return bad_input(cat("invalid ", name, ": ", duration.error().text()));
+  if (duration.value() < least || duration.value() > most) {
+    return bad_input(cat(name, " must be between ", range));
+  }
+  return std::chrono::ceil<std::chrono::milliseconds>(duration.value());
+}
+
+Result<std::chrono::milliseconds> parse_visibility(std::string_view text) {
+  return parse_bounded("visibility", text, std::chrono::milliseconds(1), kVisibilityMax,
+                       "1ms and 12h");
 }
 
 // Fast path for the usual produce and ack query, which has one parameter: it avoids scanning the
@@ -105,6 +128,12 @@ Result<std::optional<std::uint64_t>> parse_stats_query(http::Query query) {
   return n;
 }
 
+Result<std::chrono::milliseconds> parse_produce_delay(const http::Query& query) {
+  NARAD_TRY(const auto text, single(query, "delay"));
+  if (!text || text->empty()) return std::chrono::milliseconds(0);
+  return parse_bounded("delay", *text, Nanos(0), kMessageDelayMax, "0s and 7 days");
+}
+
 Result<ProduceQuery> parse_produce_query(http::Query query) {
   ProduceQuery out;
   if (query.raw().empty()) return out;
@@ -114,6 +143,7 @@ Result<ProduceQuery> parse_produce_query(http::Query query) {
   }
   NARAD_TRY(auto key, single(query, "key"));
   NARAD_TRY(out.partition, produce_partition(query));
+  NARAD_TRY(out.delay, parse_produce_delay(query));
   if (key) out.key = std::move(*key);
   return out;
 }
@@ -163,40 +193,78 @@ Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& optio
     out.wait_clamped = wait.value() > ceiling;
   }
   NARAD_TRY(out.local_only, parse_switch(query, "local_only"));
-  if (auto text = given(query, "encoding")) {
-    if (*text != "base64") return bad_input("encoding must be base64");
-    out.base64 = true;
+  NARAD_TRY(out.base64, parse_payload_encoding(query));
+  if (auto text = given(query, "visibility")) {
+    if (out.offset)
+      return bad_input("visibility cannot be combined with offset: a replay takes no lease");
+    NARAD_TRY(out.visibility, parse_visibility(*text));
   }
   return out;
 }
 
-Result<std::chrono::milliseconds> parse_nack_delay(std::string_view text, SettleMode mode) {
-  if (mode != SettleMode::nack) {
-    return bad_input("delay is only allowed with a nack (extend=0, or mode nack)");
+Result<SettleMode> parse_settle_mode(std::string_view text) {
+  if (text == "ack") return SettleMode::ack;
+  if (text == "extend") return SettleMode::extend;
+  if (text == "nack") return SettleMode::nack;
+  if (text == "release") return SettleMode::release;
+  if (text == "reject") return SettleMode::reject;
+  return bad_input("mode must be ack, extend, nack, release or reject");
+}
+
+Result<Settlement> resolve_settlement(const SettleFields& fields) {
+  const SettleMode mode = fields.mode;
+  Settlement out(mode);
+  if (fields.delay) {
+    if (mode != SettleMode::nack) {
+      return bad_input("delay is only allowed with a nack (extend=0, or mode nack)");
+    }
+    NARAD_TRY(out.delay,
+              parse_bounded("delay", *fields.delay, Nanos(0), kRedeliveryDelayMax, "0s and 12h"));
   }
-  const auto delay = parse_duration(text);
-  if (!delay) return bad_input(cat("invalid delay: ", delay.error().text()));
-  if (delay.value() < Nanos(0) || delay.value() > kRedeliveryDelayMax) {
-    return bad_input("delay must be between 0s and 12h");
+  if (fields.visibility) {
+    if (mode != SettleMode::extend) {
+      return bad_input("visibility is only allowed with an extend (extend=true, or mode extend)");
+    }
+    NARAD_TRY(out.visibility, parse_visibility(*fields.visibility));
   }
-  return std::chrono::ceil<std::chrono::milliseconds>(delay.value());
+  if (fields.late && mode != SettleMode::ack && mode != SettleMode::extend) {
+    return bad_input("late is only allowed with an ack or an extend");
+  }
+  out.late = fields.late;
+  out.reason = fields.reason.value_or("");
+  if (!out.reason.empty() && mode != SettleMode::reject) {
+    return bad_input("reason is only allowed with mode reject");
+  }
+  if (out.reason.size() > kRejectReasonBytesMax || !is_utf8(out.reason)) {
+    return bad_input(cat("reason must be UTF-8 text of at most ", kRejectReasonBytesMax, " bytes"));
+  }
+  return out;
 }
 
 Result<Settlement> parse_settlement(const http::Query& query) {
-  Settlement out;
+  SettleFields fields;
   const std::string extend = query.first("extend").value_or("");
   if (extend == "true" || extend == "1") {
-    out.mode = SettleMode::extend;
+    fields.mode = SettleMode::extend;
   } else if (extend == "0") {
-    out.mode = SettleMode::nack;
+    fields.mode = SettleMode::nack;
   } else if (!extend.empty() && extend != "false") {
     return bad_input("extend must be true or 1 (extend), 0 (nack), or false (ack)");
   }
-  NARAD_TRY(const auto delay, single(query, "delay"));
-  if (delay && !delay->empty()) {
-    NARAD_TRY(out.delay, parse_nack_delay(*delay, out.mode));
+  if (const auto text = given(query, "mode")) {
+    NARAD_TRY(const SettleMode mode, parse_settle_mode(*text));
+    if (!extend.empty() && mode != fields.mode) {
+      return bad_input("mode and extend ask for different outcomes: give only mode");
+    }
+    fields.mode = mode;
   }
-  return out;
+  NARAD_TRY(single(query, "delay"));
+  fields.delay = given(query, "delay");
+  fields.visibility = given(query, "visibility");
+  // An earlier release ignored a reason, so it is read only where it means something.
+  if (fields.mode == SettleMode::reject) fields.reason = given(query, "reason");
+  NARAD_TRY(fields.late, parse_switch(query, "late"));
+  return resolve_settlement(fields);
 }
 
 Result<SettleQuery> parse_settle_query(http::Query query) {
@@ -207,10 +275,51 @@ Result<SettleQuery> parse_settle_query(http::Query query) {
   }
   NARAD_TRY(auto handle, query.get("receipt_handle"));
   if (!handle || handle->empty()) return bad_input("receipt_handle required as a query parameter");
-  NARAD_TRY(const Settlement how, parse_settlement(query));
-  out.mode = how.mode;
-  out.delay = how.delay;
+  NARAD_TRY(out.how, parse_settlement(query));
   NARAD_TRY(out.handle, parse_receipt_handle(*handle));
+  return out;
+}
+
+Result<PeekQuery> parse_peek_query(http::Query query) {
+  PeekQuery out;
+  if (auto text = given(query, "partition")) {
+    const auto partition = parse_index(*text);
+    if (!partition) return invalid_partition();
+    out.partition = *partition;
+    out.one_partition = true;
+  }
+  if (auto text = given(query, "page_token")) {
+    const std::size_t colon = text->find(':');
+    const auto partition = parse_index(text->substr(0, colon));
+    const auto offset = parse_index(text->substr(colon + 1));
+    if (colon == text->npos || !partition || !offset ||
+        (out.one_partition && *partition != out.partition)) {
+      return bad_input("invalid page_token: pass the next_page_token of the same query");
+    }
+    out.partition = *partition;
+    out.offset = Offset(*offset);
+  }
+  if (auto text = given(query, "limit")) {
+    const auto n = parse_index(*text);
+    if (!n || *n == 0 || *n > kConsumeMax) {
+      return bad_input(cat("limit must be an integer from 1 to ", kConsumeMax));
+    }
+    out.limit = static_cast<std::uint32_t>(*n);
+  }
+  if (auto text = given(query, "state")) {
+    for (const MessageState state : kMessageStates) {
+      if (*text == to_string(state)) out.state = state;
+    }
+    if (!out.state) return bad_input("state must be ready, leased, delayed or exhausted");
+  }
+  NARAD_TRY(out.base64, parse_payload_encoding(query));
+  return out;
+}
+
+Result<PurgeQuery> parse_purge_query(http::Query query) {
+  PurgeQuery out;
+  NARAD_TRY(out.dry_run, parse_switch(query, "dry_run"));
+  NARAD_TRY(out.partial, parse_switch(query, "partial"));
   return out;
 }
 

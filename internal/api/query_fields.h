@@ -7,6 +7,7 @@
 #include "internal/api/broker.h"
 #include "internal/api/cluster/admin.h"
 #include "internal/api/options.h"
+#include "internal/model/queue.h"
 #include "pkg/http/query.h"
 
 namespace narad::api {
@@ -23,7 +24,10 @@ Result<std::optional<std::uint64_t>> parse_stats_query(http::Query query);
 struct ProduceQuery {
   std::string key;                         // any bytes; empty if none is given
   std::optional<std::uint64_t> partition;  // not yet checked against the topic
+  std::chrono::milliseconds delay{0};
 };
+// Parses `delay` for any produce route, rounded up to a millisecond. Returns 0 if it is absent.
+Result<std::chrono::milliseconds> parse_produce_delay(const http::Query& query);
 Result<ProduceQuery> parse_produce_query(http::Query query);
 // Parses `partition` for a batch. `key` is refused, because each record has its own.
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query);
@@ -38,19 +42,42 @@ struct ConsumeQuery {
   bool wait_clamped = false;         // the request asked for a longer wait
   bool local_only = false;
   bool base64 = false;
+  std::optional<std::chrono::milliseconds> visibility = {};
 };
 Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& options);
 
 struct SettleQuery {
   ReceiptHandle handle;
-  SettleMode mode = SettleMode::ack;
-  std::optional<std::chrono::milliseconds> delay = {};
+  Settlement how = {};
 };
-// Parses the delay of a nack, rounded up to a millisecond. Fails for any other mode.
-Result<std::chrono::milliseconds> parse_nack_delay(std::string_view text, SettleMode mode);
-// Parses `extend` and `delay`.
+// What a settle request says besides its handles, in the query or in the body.
+struct SettleFields {
+  SettleMode mode = SettleMode::ack;
+  std::optional<std::string> delay = {}, visibility = {}, reason = {};
+  bool late = false;
+};
+Result<SettleMode> parse_settle_mode(std::string_view text);
+// Fails for a field that the mode does not take. Durations are rounded up to a millisecond.
+Result<Settlement> resolve_settlement(const SettleFields& fields);
+// Parses `mode` or `extend`, and the other SettleFields.
 Result<Settlement> parse_settlement(const http::Query& query);
 Result<SettleQuery> parse_settle_query(http::Query query);
+
+struct PeekQuery {
+  std::uint64_t partition = 0;  // where to begin; not yet checked against the topic
+  Offset offset{0};
+  bool one_partition = false;
+  std::uint32_t limit = 100;  // 1 to kConsumeMax
+  std::optional<MessageState> state = {};
+  bool base64 = false;
+};
+Result<PeekQuery> parse_peek_query(http::Query query);
+
+struct PurgeQuery {
+  bool dry_run = false;
+  bool partial = false;
+};
+Result<PurgeQuery> parse_purge_query(http::Query query);
 
 struct MovesQuery {
   bool detail = false;                 // query the destinations for progress

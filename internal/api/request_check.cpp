@@ -153,6 +153,8 @@ Arguments synonyms_of_mode(std::string_view mode) {
   if (mode == "nack")
     return {{"mode", "nack"}, {"extend", "0"}, {"nack", "1"},    {"requeue", "1"},
             {"retry", "1"},   {"failed", "1"}, {"ack", "false"}, {"success", "false"}};
+  if (mode == "release" || mode == "reject")
+    return {{"mode", std::string(mode)}, {std::string(mode), "1"}};
   if (mode == "extend") return {{"mode", "extend"}, {"extend", "1"}, {"nack", "false"}};
   return {{"mode", "ack"}, {"extend", "false"}, {"nack", "false"}, {"nack", "0"},
           {"ack", "1"},    {"success", "1"},    {"ok", "1"},       {"requeue", "false"}};
@@ -287,7 +289,8 @@ class RequestCheck::Inspection {
     };
     off_by_default("dry_run");
     for (const RouteInputs::Parameter& parameter : inputs_.query) {
-      if (parameter.is_switch && parameter.name != "extend") off_by_default(parameter.name);
+      if (parameter.is_switch && parameter.name != "extend" && parameter.name != "mode")
+        off_by_default(parameter.name);
     }
     // A change of a topic or a user is always carried out without further questions.
     if (effect_ == RouteEffect::change) {
@@ -296,10 +299,9 @@ class RequestCheck::Inspection {
   }
 
   std::string settle_mode() const {
-    if (inputs_.query.empty()) {  // ack:batch
-      const Argument* mode = stated("mode");
-      return mode != nullptr ? mode->value : "";
-    }
+    const Argument* mode = stated("mode");
+    if (mode != nullptr && !mode->value.empty()) return mode->value;
+    if (inputs_.query.empty()) return "";  // ack:batch
     const Argument* extend = stated("extend");
     if (extend == nullptr || extend->value.empty() || extend->value == "false") return "ack";
     return extend->value == "0" ? "nack" : "extend";
@@ -367,7 +369,7 @@ class RequestCheck::Inspection {
       }
       return cat("this route does not read ", shown,
                  ": in the query, write extend=0 to nack, extend=0&delay=30s to nack with a delay, "
-                 "or extend=true to extend the lease");
+                 "extend=true to extend the lease, or mode=release or mode=reject");
     }
     const bool hazard = name.resembles("topic") ||
                         (effect_ == RouteEffect::produce && among(kProduceHazards)) ||
@@ -383,7 +385,7 @@ class RequestCheck::Inspection {
       return http::equal_ignoring_case(argument.value, verb);
     };
     if (argument.name == "key") return false;  // of a message that is sent back
-    if (is("ack") || is("extend")) return !is(mode_);
+    if (is("ack") || is("extend") || is(mode_)) return !is(mode_);
     return mode_ != "nack" && std::ranges::any_of(kNackVerbs, is);
   }
 

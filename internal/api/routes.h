@@ -15,6 +15,7 @@
 #include "internal/api/topics/fanout.h"
 #include "internal/api/topics/schemas.h"
 #include "internal/api/turns.h"
+#include "internal/model/message_id.h"
 #include "pkg/http/message.h"
 #include "pkg/http/query.h"
 
@@ -52,7 +53,8 @@ struct Context {
   InFlightLimit produces{"http.max_produce_in_flight_per_identity", options.max_produces_in_flight};
   // For each topic, a counter that selects the partition of the next message without a key.
   std::map<Incarnation, std::uint64_t> keyless_turns;
-  std::uint64_t generated_keys = 0;  // since the start of the process
+  std::uint64_t generated_keys = 0;    // since the start of the process
+  std::optional<MessageIdSource> ids;  // made for the first message
 };
 
 // Whether the request has a non-empty X-Narad-Client header.
@@ -107,6 +109,15 @@ Task<http::Response> consume(Context& context, http::Request request);
 // ack.cpp
 Task<http::Response> ack(Context& context, http::Request request);
 Task<http::Response> ack_batch(Context& context, http::Request request);
+// peek.cpp
+Task<http::Response> peek(Context& context, http::Request request);
+// purge.cpp
+Task<http::Response> purge(Context& context, http::Request request);
+// redrives.cpp
+Task<http::Response> start_redrive(Context& context, http::Request request);
+Task<http::Response> list_redrives(Context& context, http::Request request);
+Task<http::Response> get_redrive(Context& context, http::Request request);
+Task<http::Response> cancel_redrive(Context& context, http::Request request);
 // cluster.cpp
 Task<http::Response> list_members(Context& context, http::Request request);
 // features.cpp

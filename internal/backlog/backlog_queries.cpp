@@ -45,6 +45,8 @@ api::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row)
     }
     total.messages += reported->messages;
     total.in_flight += reported->in_flight;
+    total.delayed += reported->delayed;
+    total.exhausted += reported->exhausted;
     total.size_bytes += reported->size_bytes;
     total.oldest_age_ms = std::max(total.oldest_age_ms, reported->oldest_age_ms);
   }
@@ -152,7 +154,8 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
       if (!found) continue;
       const BacklogFigures& figures = found->figures;
       own.partitions.push_back({PartitionId(p), figures.backlog, figures.in_flight,
-                                figures.size_bytes, found->oldest_age_ms});
+                                figures.size_bytes, found->oldest_age_ms, figures.delayed,
+                                figures.exhausted});
     }
     if (!own.partitions.empty()) report.topics.push_back(std::move(own));
   }

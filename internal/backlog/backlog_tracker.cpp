@@ -28,6 +28,8 @@ BacklogFigures figures_of(const storage::OpenPartition& partition) {
   figures.dropped = consumers.dropped;
   figures.backlog = consumers.backlog();
   figures.in_flight = consumers.in_flight;
+  figures.delayed = consumers.delayed;
+  figures.exhausted = consumers.exhausted;
   figures.first_unacked = std::max(consumers.frontier, partition.log->oldest());
   return figures;
 }
@@ -68,8 +70,8 @@ struct BacklogTracker::Read {
   bool scanned = false;
   std::optional<UnixMillis> committed = {};  // of the first unacked record, if the scan found it
 
-  void run(FileSystem& fs, Tail tail) {
-    const auto backlog = read_stored_backlog(fs, directory, row, start, tail);
+  void run(FileSystem& fs, Tail tail, UnixMillis now) {
+    const auto backlog = read_stored_backlog(fs, directory, row, start, tail, now);
     if (!backlog) return;
     stored = backlog.value();
     if (tail == Tail::skip || stored->figures.backlog == 0 || stored->first_is_remote) return;
@@ -185,9 +187,9 @@ std::optional<BacklogTracker::Read> BacklogTracker::prepare_read(const TopicPart
 }
 
 Task<void> BacklogTracker::read(std::vector<Read> reads, Tail tail) {
-  auto job = [&fs = env_.fs, reads = std::move(reads), tail] {
+  auto job = [&fs = env_.fs, reads = std::move(reads), tail, now = env_.clock.wall_millis()] {
     std::vector<Read> done = reads;
-    for (Read& one : done) one.run(fs, tail);
+    for (Read& one : done) one.run(fs, tail, now);
     return done;
   };
   const std::vector<Read> done =
@@ -213,6 +215,7 @@ void BacklogTracker::store(const Read& read) {
   const BacklogFigures& figures = read.stored->figures;
   entry.figures = figures;
   entry.complete = read.stored->complete;
+  entry.next_due = read.stored->next_due;
   entry.current = !read.closing;
   if (figures.backlog == 0) {
     entry.oldest.reset();
@@ -227,6 +230,7 @@ void BacklogTracker::store(const Read& read) {
 Task<void> BacklogTracker::read_closed() {
   std::vector<Read> batch;
   for (auto& [id, entry] : entries_) {
+    if (entry.next_due && *entry.next_due <= env_.clock.wall_millis()) entry.current = false;
     if (entry.current) continue;
     if (auto one = prepare_read(id, entry)) batch.push_back(std::move(*one));
     if (batch.size() < kReadsPerJob) continue;

@@ -56,6 +56,7 @@ class BacklogTracker {
     bool complete = false;        // StoredBacklog::complete
     std::uint64_t changes = 0;    // counts the events that outdate a read in progress
     Nanos retry_at{0};            // after a failed read
+    std::optional<UnixMillis> next_due;  // StoredBacklog::next_due, which outdates `figures`
     // Expires once the last opening of the partition has written its final state.
     std::weak_ptr<delivery::Delivery> opening;
 

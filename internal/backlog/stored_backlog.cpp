@@ -100,11 +100,28 @@ BacklogFigures count_unacked(const delivery::ConsumerPositions& acks, delivery::
   return figures;
 }
 
+// Without a usable file, every record counts as ready.
+void count_delayed(FileSystem& fs, const std::string& directory, Incarnation topic, UnixMillis now,
+                   StoredBacklog& stored) {
+  if (stored.figures.backlog == 0) return;
+  const auto file = read_file(fs, join_path(directory, delivery::kHistoryFileName),
+                              delivery::kHistoryFileBytesMax);
+  if (!file) return;
+  const delivery::DecodedHistory decoded = delivery::decode_history(file.value());
+  if (decoded.identity != topic.value()) return;
+  for (const delivery::DeliveryCount& count : decoded.history.counts) {
+    const UnixMillis due = std::min(decoded.written_at, now).plus(count.wait_ms);
+    if (due <= now || count.offset < stored.figures.first_unacked) continue;
+    stored.figures.delayed = std::min(stored.figures.delayed + 1, stored.figures.backlog);
+    stored.next_due = std::min(due, stored.next_due.value_or(due));
+  }
+}
+
 }  // namespace
 
 Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,
                                           const Assignment& row, std::optional<Offset> start,
-                                          Tail tail) {
+                                          Tail tail, UnixMillis now) {
   NARAD_TRY(const std::vector<Segment> segments, list_segments(fs, directory));
   NARAD_TRY(const auto hwm, read_hwm(fs, directory));
   if (hwm && row.log != LogId(0) && hwm->log != row.log) {
@@ -121,6 +138,7 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
   NARAD_TRY(const delivery::ConsumerPositions acks,
             delivery::stored_positions(fs, directory, row.incarnation.value(), ignored));
   stored.figures = count_unacked(acks, {std::min(start.value_or(segments.front().base), end), end});
+  count_delayed(fs, directory, row.incarnation, now, stored);
   stored.first_is_remote = stored.figures.first_unacked < segments.front().base;
   stored.figures.segments = segments.size();
   for (const Segment& segment : segments) stored.figures.size_bytes += segment.stat.size;

@@ -20,6 +20,8 @@ struct BacklogFigures {
   std::uint64_t backlog = 0;      // the rest of the lag
   std::uint64_t in_flight = 0;
   Offset first_unacked{0};  // not below the oldest retained record
+  std::uint64_t delayed = 0;
+  std::uint64_t exhausted = 0;  // 0 for a closed partition, which the dead-letter service opens
 };
 
 struct StoredBacklog {
@@ -30,11 +32,12 @@ struct StoredBacklog {
   // When the segment that holds the first unacked record was last written. That record was
   // committed no later.
   UnixMillis segment_written{0};
-  bool first_is_remote = false;  // that record precedes the oldest file
+  bool first_is_remote = false;        // that record precedes the oldest file
+  std::optional<UnixMillis> next_due;  // when the first of the delayed records becomes ready
 };
 
 enum class Tail : std::uint8_t {
-  skip,  // reads only the directory and three small files
+  skip,  // reads only the directory and four files of consumer state and metadata
   scan,  // also reads the active segment if the log was not closed cleanly
 };
 
@@ -43,7 +46,7 @@ enum class Tail : std::uint8_t {
 // names.
 Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,
                                           const Assignment& row, std::optional<Offset> start,
-                                          Tail tail);
+                                          Tail tail, UnixMillis now = UnixMillis(0));
 
 // Returns the commit time of the first readable record at or above `offset` in the segment that
 // holds it, or nullopt if there is none. Reads that segment's frame headers up to the record.

@@ -32,8 +32,16 @@ constexpr Nanos kFetchPollMax = 50ms;
 
 // Builds the call to another owner, without the fields that the feature level does not allow.
 wire::ConsumeCall consume_call(const ConsumeRequest& request, std::uint64_t feature_level) {
-  return {request.topic, request.incarnation, request.partition, request.max,
-          feature_level >= kClientsFeatureLevel ? request.bytes_max : 0};
+  return {request.topic,
+          request.incarnation,
+          request.partition,
+          request.max,
+          feature_level >= kClientsFeatureLevel ? request.bytes_max : 0,
+          request.visibility};
+}
+
+LeaseTerms terms_of(const ConsumeRequest& request) {
+  return {request.bytes_max, request.visibility, request.limits};
 }
 
 template <class T>
@@ -244,12 +252,15 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
   try {
     for (;;) {
       Unavailable unavailable;
+      if (request.limits != nullptr) *request.limits = 0;
+      const UnixMillis asked_at = env_.clock.wall_millis();
       auto found = co_await poll(request, ticket, unavailable);
       if (is_fetching(found, unavailable.store))
         found = co_await poll_until_fetched(request, ticket, unavailable);
       if (!found) co_return found;
       if (!found.value().empty()) {
         count(ConsumeEnd::hit);
+        set_lease_ends(request, asked_at, found.value());
         co_return found;
       }
       if (auto available = check_available(request, unavailable); !available) {
@@ -287,6 +298,14 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
     count(deadline.passed(env_) ? ConsumeEnd::timeout : ConsumeEnd::cancelled);
   }
   co_return Messages();
+}
+
+void Broker::set_lease_ends(const ConsumeRequest& request, UnixMillis began,
+                            Messages& found) const {
+  const auto topic = row(request.topic, request.incarnation);
+  if (!topic) return;
+  const UnixMillis end = began.plus(lease_length(topic.value()->topic, request.visibility).count());
+  for (LeasedMessage& message : found) message.lease_ends = end;
 }
 
 Task<Result<Broker::Messages>> Broker::poll_until_fetched(const ConsumeRequest& request,
@@ -339,7 +358,7 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
   }
   std::uint32_t failed = 0;
   auto here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
-                                      &failed, request.bytes_max);
+                                      &failed, terms_of(request));
   const auto found_here = [&here] { return here && !here.value().empty(); };
   if (!request.local_only && !found_here()) {
     bool all_answered = true;
@@ -352,7 +371,7 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
     if (ticket.woken()) {
       failed = 0;
       here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
-                                     &failed, request.bytes_max);
+                                     &failed, terms_of(request));
     }
   }
   if (found_here()) ticket.used();
@@ -382,10 +401,11 @@ Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const ConsumeRequest& 
   Result<Messages> found = Messages{};
   if (owner.value() == node_id_ || request.local_only) {
     found = co_await local_.consume(request.topic, request.incarnation, request.partition,
-                                    request.max, nullptr, request.bytes_max);
+                                    request.max, nullptr, terms_of(request));
   } else {
     wire::ConsumeCall call = consume_call(request, local_.feature_level());
-    auto asked = remote_->consume(owner.value(), std::move(call), kAskDeadline);
+    auto asked =
+        remote_->consume(owner.value(), std::move(call), kAskDeadline, nullptr, request.limits);
     found = co_await failovers_.while_owner(std::move(asked), owner.value(), request.topic,
                                             request.partition, Errc::not_owner);
   }
@@ -417,7 +437,7 @@ Task<Broker::Messages> Broker::poll_remote_owners(const ConsumeRequest& request,
     const Deadline soon = Deadline::after(env_, kSlowFailure);
     // Use the full deadline: a call that is cut short would leave leases that no client holds.
     std::uint32_t failed = 0;
-    auto asked = remote_->consume(owner, std::move(call), kAskDeadline, &failed);
+    auto asked = remote_->consume(owner, std::move(call), kAskDeadline, &failed, request.limits);
     auto part = co_await failovers_.while_owner(std::move(asked), owner, request.topic,
                                                 std::nullopt, Errc::not_owner);
     if (part && !part.value().empty()) co_return std::move(part.value());
@@ -599,7 +619,7 @@ Task<std::vector<Result<void>>> Broker::settle_at(std::string owner, std::string
   if (how.mode == SettleMode::release && local_.feature_level() < kClientsFeatureLevel) {
     how.mode = SettleMode::nack;
   }
-  wire::SettleCall call{topic, incarnation, how.mode, std::move(handles), how.delay};
+  wire::SettleCall call{topic, incarnation, std::move(how), std::move(handles)};
   auto asked = remote_->settle(owner, std::move(call));
   auto answer = co_await failovers_.while_owner(std::move(asked), owner, topic, std::nullopt,
                                                 Errc::unreachable);

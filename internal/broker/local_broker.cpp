@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "internal/model/attributes.h"
 #include "internal/storage/upload_lag.h"
 #include "internal/wire/store_errors.h"
 #include "pkg/async/timeout.h"
@@ -49,7 +50,7 @@ PartitionStat with_records_in_store(PartitionStat stat, const RemoteLog& remote)
 }
 
 delivery::RetryRules retry_rules_of(const Topic& topic) {
-  return {topic.max_deliveries, std::chrono::milliseconds(topic.redelivery_backoff_ms)};
+  return {topic.max_deliveries, topic.backoff()};
 }
 
 delivery::LeaseCaps caps_of(const Topic& topic) {
@@ -59,10 +60,16 @@ delivery::LeaseCaps caps_of(const Topic& topic) {
   return caps;
 }
 
-Nanos visibility_of(const Topic& topic) {
-  // Very long time-outs are capped at a century, so that adding them to a clock cannot overflow.
-  constexpr std::int64_t kMillisMax = 100ll * 365 * 24 * 3'600'000;
-  return std::chrono::milliseconds(std::min(topic.visibility_timeout_ms, kMillisMax));
+Result<void> outcome_of(delivery::SettleStatus status, const delivery::Delivery& consumers,
+                        Offset offset) {
+  if (status == delivery::SettleStatus::done) return ok();
+  if (status == delivery::SettleStatus::stale) {
+    return consumers.was_acked(offset) ? already_acked() : lease_lost();
+  }
+  return Error(Errc::unavailable,
+               cat(delivery::kRejectionsMax,
+                   " rejected messages of this partition wait for the "
+                   "dead-letter topic; the lease is unchanged, so try again or nack it"));
 }
 
 }  // namespace
@@ -98,7 +105,7 @@ Result<void> LocalBroker::may_settle(const TopicPartition& id, Incarnation incar
 
 Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     std::string name, Incarnation incarnation, std::optional<PartitionId> pinned, std::uint32_t max,
-    std::uint32_t* unavailable, std::uint64_t bytes_max) {
+    std::uint32_t* unavailable, LeaseTerms terms) {
   NARAD_CO_TRY(auto topic, row(name, incarnation));
   const auto count = static_cast<std::uint32_t>(topic->assignments.size());
   std::uint32_t begin = 0, to_poll = count;
@@ -119,7 +126,8 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
   std::vector<LeasedMessage> messages;
   Nanos first_lease{0};
   std::uint64_t bytes = 0;
-  bytes_max = bytes_max == 0 ? kAnswerBytes : std::min(bytes_max, kAnswerBytes);
+  const std::uint64_t bytes_max =
+      terms.bytes_max == 0 ? kAnswerBytes : std::min(terms.bytes_max, kAnswerBytes);
   for (std::uint32_t i = 0; i < to_poll; ++i) {
     // The leases taken so far are already running. A slow disk must not use up their time.
     if (!messages.empty() && env_.clock.mono() - first_lease > kFillTime) break;
@@ -131,9 +139,9 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     delivery::ConsumeOptions options;
     options.records_max = max - messages.size();
     options.bytes_max = bytes_max - bytes;
-    options.visibility = visibility_of(topic->topic);
-    auto part =
-        co_await consume_from(TopicPartition{name, PartitionId(p)}, topic, std::move(options));
+    options.visibility = lease_length(topic->topic, terms.visibility);
+    auto part = co_await consume_from(TopicPartition{name, PartitionId(p)}, topic,
+                                      std::move(options), terms.limits);
     if (!part) {
       // A failing partition does not block the others. One that has just moved is not a failure.
       if (!pinned && part.error().code() == Errc::not_owner) continue;
@@ -143,7 +151,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
       continue;
     }
     if (messages.empty()) first_lease = env_.clock.mono();
-    for (const auto& m : part.value()) bytes += m.record.key.size() + m.record.payload.size();
+    for (const auto& m : part.value()) bytes += m.record.bytes();
     std::move(part.value().begin(), part.value().end(), std::back_inserter(messages));
     if (messages.size() >= max) break;
   }
@@ -152,8 +160,10 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
   co_return *trouble;
 }
 
-Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(
-    TopicPartition id, metastore::TopicRowPtr row, delivery::ConsumeOptions options) {
+Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartition id,
+                                                                   metastore::TopicRowPtr row,
+                                                                   delivery::ConsumeOptions options,
+                                                                   DeliveryLimits* limits) {
   const Incarnation incarnation = row->topic.incarnation;
   std::vector<LeasedMessage> messages;
   const Assignment& assignment = row->assignments[id.partition.value()];
@@ -192,10 +202,13 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(
   }
   auto result = co_await pin->delivery->consume(std::move(options));
   if (!result) co_return unless_moved(result.error());
+  if (limits != nullptr) *limits |= result.value().limits;
   messages.reserve(result.value().records.size());
   for (auto& leased : result.value().records) {
     LeasedMessage message;
-    message.handle = ReceiptHandle{id.partition, leased.record.offset, leased.nonce.value()};
+    message.handle = ReceiptHandle{id.partition, leased.record.offset,
+                                   handle_nonce(leased.record, leased.nonce.value())};
+    message.rejection = std::move(leased.rejection);
     message.record = std::move(leased.record);
     message.delivery_count = leased.deliveries;
     messages.push_back(std::move(message));
@@ -271,7 +284,8 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   stat.size_bytes = log.bytes;
   if (pin->role) stat.commits_wait = pin->role->why_waiting();
   const delivery::DeliveryStats consumers = pin->delivery->stats();
-  stat.consumers = ConsumerProgress{consumers.frontier, consumers.backlog(), consumers.in_flight};
+  stat.consumers = ConsumerProgress{consumers.frontier, consumers.backlog(), consumers.in_flight,
+                                    consumers.delayed, consumers.exhausted};
   // A lone segment was last modified by the last commit.
   UnixMillis oldest = log.segments > 1 ? log.oldest_mtime : log.last_commit;
   const seglog::LogViewPtr local = pin->log->view();
@@ -299,38 +313,63 @@ Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnati
     results.assign(handles.size(), Result<void>(found.error()));
     co_return results;
   }
+  if (how.mode == SettleMode::reject && found.value()->topic.max_deliveries == 0) {
+    const Error error(Errc::conflict,
+                      cat("topic ", topic,
+                          " has no dead-letter topic to take a rejected message: set "
+                          "max_deliveries and dead_letter_topic, or ack the message to drop it"));
+    results.assign(handles.size(), Result<void>(error));
+    co_return results;
+  }
   std::map<PartitionId, std::vector<std::size_t>> by_partition;
   for (std::size_t i = 0; i < handles.size(); ++i) by_partition[handles[i].partition].push_back(i);
   for (const auto& [partition, indices] : by_partition) {
     const auto& assignments = found.value()->assignments;
     if (partition.value() >= assignments.size() || !assignments[partition.value()].used) continue;
-    const TopicPartition id{topic, partition};
-    auto pin = co_await partitions_.open(id, incarnation, storage::OpenFor::read);
-    Result<void> may = ok();
-    if (!pin) may = pin.error();
-    if (may) may = may_settle(id, incarnation);
-    if (!may) {
-      for (std::size_t i : indices) results[i] = may.error();
-      continue;
-    }
-    std::vector<delivery::Lease> leases;
-    leases.reserve(indices.size());
-    for (std::size_t i : indices) {
-      leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
-    }
-    const Topic& settings = found.value()->topic;
-    delivery::Delivery& consumers = *pin.value()->delivery;
-    consumers.set_retry_rules(retry_rules_of(settings));
-    const auto statuses = consumers.settle_many(how, leases, visibility_of(settings));
-    for (std::size_t k = 0; k < indices.size(); ++k) {
-      if (statuses[k] == delivery::SettleStatus::done) {
-        results[indices[k]] = ok();
-      } else if (consumers.was_acked(leases[k].offset)) {
-        results[indices[k]] = already_acked();
-      }
-    }
+    co_await settle_in(found.value()->topic, handles, indices, how, results);
   }
   co_return results;
+}
+
+Task<void> LocalBroker::settle_in(const Topic& topic, const std::vector<ReceiptHandle>& handles,
+                                  const std::vector<std::size_t>& indices, const Settlement& how,
+                                  std::vector<Result<void>>& results) {
+  const TopicPartition id{topic.name, handles[indices.front()].partition};
+  auto pin = co_await partitions_.open(id, topic.incarnation, storage::OpenFor::read);
+  const Result<void> may = pin ? may_settle(id, topic.incarnation) : pin.error();
+  if (!may) {
+    for (std::size_t i : indices) results[i] = may.error();
+    co_return;
+  }
+  std::vector<delivery::Lease> leases;
+  leases.reserve(indices.size());
+  for (std::size_t i : indices) {
+    leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
+  }
+  delivery::Delivery& consumers = *pin.value()->delivery;
+  consumers.set_retry_rules(retry_rules_of(topic));
+  const Nanos visibility = lease_length(topic, how.visibility);
+  const auto statuses = consumers.settle_many(how, leases, visibility);
+  for (std::size_t k = 0; k < indices.size(); ++k) {
+    Result<void>& result = results[indices[k]];
+    result = outcome_of(statuses[k], consumers, leases[k].offset);
+    if (result || !how.late || is_already_acked(result.error())) continue;
+    result = co_await settle_late(pin.value(), handles[indices[k]], how.mode, visibility);
+  }
+}
+
+Task<Result<void>> LocalBroker::settle_late(const storage::Pin& pin, ReceiptHandle handle,
+                                            SettleMode mode, Nanos visibility) {
+  const auto read = co_await pin->log->read(handle.offset, 1, 0);
+  if (!read && read.error().code() == Errc::gone) co_return lease_lost();
+  NARAD_CO_TRY(may_settle(pin->id, pin->incarnation));
+  if (!read) co_return read.error();
+  // Proof for an ack without a lease: the handle was made for the record that has its offset now.
+  const std::vector<StoredRecord>& records = read.value().records;
+  if (records.empty() || !is_handle_of(handle, records.front())) co_return lease_lost();
+  const delivery::Lease lease{handle.offset, delivery::LeaseNonce(handle.nonce)};
+  const delivery::SettleStatus status = pin->delivery->settle_late(mode, lease, visibility);
+  co_return outcome_of(status, *pin->delivery, handle.offset);
 }
 
 // ---- dead letters ----------------------------------------------------------------------------
@@ -376,7 +415,43 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
-  co_return co_await pin->log->commit(std::move(batch));
+  // By their distance from the end of the batch, because duplicates are left out at its start.
+  std::vector<std::pair<std::size_t, UnixMillis>> delayed;
+  for (std::size_t i = 0; i < batch.records.size(); ++i) {
+    const std::string& attributes = batch.records[i].message->attributes;
+    if (attributes.empty()) continue;
+    const auto due = due_time(attributes, env_.clock.wall_millis());
+    if (due) delayed.emplace_back(batch.records.size() - i, *due);
+  }
+  NARAD_CO_TRY(const CommitOutcome outcome, co_await pin->log->commit(std::move(batch)));
+  for (const auto& [from_end, due] : delayed) {
+    if (from_end > outcome.appended) continue;
+    pin->delivery->note_due_time(outcome.first.plus(outcome.appended - from_end), due);
+  }
+  co_return outcome;
+}
+
+// ---- the partition as a queue ------------------------------------------------------------------
+
+Task<Result<std::optional<storage::Pin>>> LocalBroker::open_queue(TopicPartition id,
+                                                                  Incarnation incarnation) {
+  NARAD_CO_TRY(auto topic, row(id.topic, incarnation));
+  if (id.partition.value() >= topic->assignments.size()) {
+    co_return Error(Errc::not_found, "no such partition");
+  }
+  const Assignment& assignment = topic->assignments[id.partition.value()];
+  if (assignment.owner_node != node_id_) {
+    co_return Error(Errc::not_owner, cat("the partition is owned by node ", assignment.owner_node));
+  }
+  if (!assignment.used && is_being_rebuilt(assignment))
+    co_return wire::store_failure(kBeingRebuilt);
+  if (!assignment.used) co_return std::optional<storage::Pin>();
+  NARAD_CO_TRY(storage::Pin pin,
+               co_await partitions_.open(id, incarnation, storage::OpenFor::read));
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
+    co_return wire::store_failure(kBeingRebuilt);
+  pin->delivery->set_retry_rules(retry_rules_of(topic->topic));
+  co_return std::optional(std::move(pin));
 }
 
 }  // namespace narad::broker

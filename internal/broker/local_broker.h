@@ -11,8 +11,16 @@
 #include "internal/metastore/metastore.h"
 #include "internal/moves/source/source.h"
 #include "internal/storage/partitions.h"
+#include "internal/wire/queue_messages.h"
 
 namespace narad::broker {
+
+// These are as in ConsumeRequest.
+struct LeaseTerms {
+  std::uint64_t bytes_max = 0;
+  std::optional<std::chrono::milliseconds> visibility = {};
+  DeliveryLimits* limits = nullptr;
+};
 
 class LocalBroker {
  public:
@@ -25,12 +33,12 @@ class LocalBroker {
   // rotating position. A partition that is frozen for a move returns no records. Errors: not_found,
   // not_owner (pinned only), unavailable, data_loss. If nothing was found and some partitions could
   // not be read, the error is that of one of them, and `unavailable` (which may be null) receives
-  // their number. `bytes_max` is that of ConsumeRequest.
+  // their number.
   Task<Result<std::vector<LeasedMessage>>> consume(std::string topic, Incarnation incarnation,
                                                    std::optional<PartitionId> partition,
                                                    std::uint32_t max,
                                                    std::uint32_t* unavailable = nullptr,
-                                                   std::uint64_t bytes_max = 0);
+                                                   LeaseTerms terms = {});
   // See Interface::replay().
   Task<Result<std::optional<StoredRecord>>> replay(TopicPartition id, Incarnation incarnation,
                                                    Offset offset);
@@ -44,6 +52,17 @@ class LocalBroker {
   // See dispatch::CommitTarget::commit(). Fails with not_owner if another node owns the partition.
   Task<Result<CommitOutcome>> commit(TopicPartition id, CommitBatch batch);
   std::uint64_t feature_level() const { return metastore_.view()->feature_level; }
+
+  // ---- The partition as a queue (local_queue.cpp). Errors: not_found, not_owner, unavailable.
+
+  // Lists unsettled records. With `to_settle`, it fails while a move would not let the caller
+  // settle them afterwards.
+  Task<Result<PeekPage>> peek(TopicPartition id, Incarnation incarnation, PeekRange range,
+                              bool to_settle = false);
+  // Settles the records below the call's end, stores that, and returns how many were not settled.
+  Task<Result<std::uint64_t>> purge(wire::PurgeCall call);
+  // Returns once the acks so far are on disk. Waits a few seconds for the followers to have them.
+  Task<Result<void>> store_acks(TopicPartition id, Incarnation incarnation);
 
   // ---- Dead letters. A record is "exhausted" once its topic has max_deliveries, the record has
   // been delivered that often, and its last lease was nacked or has expired. Consumers no longer
@@ -77,7 +96,16 @@ class LocalBroker {
   Result<void> may_settle(const TopicPartition& id, Incarnation incarnation) const;
   Task<Result<std::vector<LeasedMessage>>> consume_from(TopicPartition id,
                                                         metastore::TopicRowPtr row,
-                                                        delivery::ConsumeOptions options);
+                                                        delivery::ConsumeOptions options,
+                                                        DeliveryLimits* limits = nullptr);
+  // Settles handles of one partition, whose positions in `results` are `indices`.
+  Task<void> settle_in(const Topic& topic, const std::vector<ReceiptHandle>& handles,
+                       const std::vector<std::size_t>& indices, const Settlement& how,
+                       std::vector<Result<void>>& results);
+  Task<Result<void>> settle_late(const storage::Pin& pin, ReceiptHandle handle, SettleMode mode,
+                                 Nanos visibility);
+  // Opens a partition that this node owns. Returns nullopt if it has never been used.
+  Task<Result<std::optional<storage::Pin>>> open_queue(TopicPartition id, Incarnation incarnation);
   Task<Result<PartitionStat>> stat(TopicPartition id, metastore::TopicRowPtr row);
 
   Env& env_;

@@ -35,8 +35,10 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   if (!call) co_return refuse(call.error());
   wire::ConsumeCall& c = call.value();
   std::uint32_t unavailable = 0;
+  DeliveryLimits limits = 0;
+  const LeaseTerms terms{c.bytes_max, c.visibility, &limits};
   auto found = co_await local->consume(std::move(c.topic), c.incarnation, c.partition, c.max,
-                                       &unavailable, c.bytes_max);
+                                       &unavailable, terms);
   if (!found) co_return refuse(found.error(), unavailable);
   std::vector<wire::LeasedRecord> records;
   records.reserve(found.value().size());
@@ -44,16 +46,16 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   for (auto& m : found.value()) {
     records.push_back({m.handle, std::move(m.record), with_counts ? m.delivery_count : 0});
   }
-  co_return answer(wire::encode(records));
+  co_return answer(wire::encode(records, limits));
 }
 
 Task<http::Response> settle(LocalBroker* local, http::Request request) {
   auto call = wire::decode_settle(request.body);
   if (!call) co_return refuse(call.error());
   wire::SettleCall& c = call.value();
-  const Settlement how(c.mode, c.delay);
-  auto outcomes =
-      co_await local->settle(std::move(c.topic), c.incarnation, std::move(c.handles), how);
+
+  auto outcomes = co_await local->settle(std::move(c.topic), c.incarnation, std::move(c.handles),
+                                         std::move(c.how));
   if (local->feature_level() < kClientsFeatureLevel) {
     for (Result<void>& outcome : outcomes) {
       if (!outcome && is_already_acked(outcome.error())) outcome = lease_lost();
@@ -88,6 +90,21 @@ Task<http::Response> stats(LocalBroker* local, http::Request request) {
     out.back().upload_lag_ms = s.upload_lag_ms;
   }
   co_return answer(wire::encode(out));
+}
+
+Task<http::Response> peek(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_peek(request.body);
+  if (!call) co_return refuse(call.error());
+  wire::PeekCall& c = call.value();
+  const auto page = co_await local->peek(std::move(c.partition), c.incarnation, c.range);
+  co_return page ? answer(wire::encode(page.value())) : refuse(page.error());
+}
+
+Task<http::Response> purge(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_purge(request.body);
+  if (!call) co_return refuse(call.error());
+  const auto purged = co_await local->purge(std::move(call.value()));
+  co_return purged ? answer(wire::encode_count(purged.value())) : refuse(purged.error());
 }
 
 Task<http::Response> interest(LongPollNotifier* notifier, peer::Sender sender,
@@ -129,6 +146,8 @@ void add_broker_routes(peer::Server& server, LocalBroker& local, LongPollNotifie
   add("POST /peer/v1/settle", settle, settlements);
   add("POST /peer/v1/replay", replay);
   add("POST /peer/v1/stats", stats);
+  add("POST /peer/v1/peek", peek);
+  add("POST /peer/v1/purge", purge);
   // Neither waits for anything: no deadline to watch.
   peer::RouteOptions notes;
   notes.runs_to_its_end = true;

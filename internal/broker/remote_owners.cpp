@@ -59,11 +59,12 @@ Task<Result<CommitOutcome>> RemoteOwners::commit(std::string node, wire::CommitC
 Task<Result<std::vector<LeasedMessage>>> RemoteOwners::consume(std::string node,
                                                                wire::ConsumeCall call,
                                                                Nanos deadline,
-                                                               std::uint32_t* unavailable) {
+                                                               std::uint32_t* unavailable,
+                                                               DeliveryLimits* limits) {
   const auto lane = call.max <= kQuickRecords ? peer::Lane::quick : peer::Lane::data;
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), lane, "/peer/v1/consume",
                                        wire::encode(call), deadline, unavailable));
-  NARAD_CO_TRY(auto records, wire::decode_leased(body));
+  NARAD_CO_TRY(auto records, wire::decode_leased(body, limits));
   std::vector<LeasedMessage> messages;
   messages.reserve(records.size());
   for (auto& r : records) messages.push_back({std::move(r.record), r.handle, r.delivery_count});
@@ -108,6 +109,25 @@ Task<Result<std::vector<PartitionStat>>> RemoteOwners::stats(std::string node,
     stats.back().upload_lag_ms = s.upload_lag_ms;
   }
   co_return stats;
+}
+
+Task<Result<PeekPage>> RemoteOwners::peek(std::string node, wire::PeekCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/peek",
+                                       wire::encode(call), kReadDeadline));
+  co_return wire::decode_peek_page(body);
+}
+
+Task<Result<std::uint64_t>> RemoteOwners::wait_for_wal(std::string node, wire::WalWaitCall call) {
+  const Nanos deadline = kReadDeadline + std::chrono::milliseconds(call.wait_ms);
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/wal-wait",
+                                       wire::encode(call), deadline));
+  co_return wire::decode_count(body);
+}
+
+Task<Result<std::uint64_t>> RemoteOwners::purge(std::string node, wire::PurgeCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/purge",
+                                       wire::encode(call), kCommitDeadline));
+  co_return wire::decode_count(body);
 }
 
 Task<Result<void>> RemoteOwners::interest(std::string node, wire::InterestCall call) {

@@ -12,6 +12,7 @@
 #include "internal/broker/interface/interface.h"
 #include "internal/peer/peers.h"
 #include "internal/wire/broker_messages.h"
+#include "internal/wire/queue_messages.h"
 
 namespace narad::broker {
 
@@ -25,10 +26,14 @@ class RemoteOwners {
   // could not read, if the owner reports it.
   Task<Result<std::vector<LeasedMessage>>> consume(std::string node, wire::ConsumeCall call,
                                                    Nanos deadline,
-                                                   std::uint32_t* unavailable = nullptr);
+                                                   std::uint32_t* unavailable = nullptr,
+                                                   DeliveryLimits* limits = nullptr);
   Task<Result<std::vector<Result<void>>>> settle(std::string node, wire::SettleCall call);
   Task<Result<std::optional<StoredRecord>>> replay(std::string node, wire::ReplayCall call);
   Task<Result<std::vector<PartitionStat>>> stats(std::string node, wire::StatsCall call);
+  Task<Result<PeekPage>> peek(std::string node, wire::PeekCall call);
+  Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
+  Task<Result<std::uint64_t>> purge(std::string node, wire::PurgeCall call);
   Task<Result<void>> interest(std::string node, wire::InterestCall call);
   Task<Result<void>> wake(std::string node, wire::WakeCall call);
 

@@ -24,6 +24,20 @@ Result<Target> target_of(const metastore::State& state, const std::string& sourc
   return Target{name, target->topic.incarnation, target->topic.partitions};
 }
 
+void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin) {
+  MessageAttributes attributes = decode_attributes(record.attributes);
+  std::vector<DeadLetterOrigin>& origins = attributes.origins;
+  record.id = record.id_at(origin.incarnation, origin.partition);
+  origin.offset = record.offset;
+  origin.produced_at =
+      origins.empty() ? record.id.time().value_or(record.commit_time) : origins.front().produced_at;
+  if (origins.size() >= kOriginsOfMessageMax) origins.erase(origins.begin());
+  origins.push_back(std::move(origin));
+  attributes.delay.reset();
+  attributes.returned = false;
+  record.attributes = encode_attributes(attributes);
+}
+
 std::vector<Part> split(std::vector<StoredRecord> records, const Target& target, UnixMillis now) {
   std::map<PartitionId, Part> by_partition;
   for (StoredRecord& record : records) {
@@ -33,9 +47,9 @@ std::vector<Part> split(std::vector<StoredRecord> records, const Target& target,
             : partition_of_key(record.key, target.partitions);
     Part& part = by_partition[to];
     part.offsets.push_back(record.offset);
-    auto message = std::make_shared<const Message>(Message{target.incarnation, target.topic, to,
-                                                           std::move(record.key), now,
-                                                           std::move(record.payload)});
+    auto message = std::make_shared<const Message>(
+        Message{target.incarnation, target.topic, to, std::move(record.key), now,
+                std::move(record.payload), record.id, std::move(record.attributes)});
     // The sequence only has to ascend: the owner ignores it for origin 0.
     part.commit.records.push_back({Sequence(part.offsets.size()), std::move(message)});
   }

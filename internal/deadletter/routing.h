@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "internal/metastore/state.h"
+#include "internal/model/attributes.h"
 #include "internal/model/message.h"
 #include "pkg/base/result.h"
 
@@ -21,6 +22,10 @@ struct Target {
 // does not exist or has no dead-letter topic, and gone if its dead-letter topic was deleted.
 Result<Target> target_of(const metastore::State& state, const std::string& source,
                          Incarnation incarnation);
+
+// Turns the record into its dead letter, which keeps its id and headers and says where it is from.
+// `origin` needs no offset and no time. Needs feature level 10.
+void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin);
 
 // The records that go to one partition of the target, in their original order.
 struct Part {

@@ -161,6 +161,15 @@ Task<Result<bool>> Service::move_batch(Source source) {
   std::vector<StoredRecord> records;
   for (broker::LeasedMessage& message : taken) {
     commits->handles.emplace(message.record.offset, message.handle);
+    if (local_.feature_level() >= kQueueFeatureLevel) {
+      const Source& from = commits->source;
+      make_dead_letter(message.record, {.topic = from.id.topic,
+                                        .incarnation = from.incarnation,
+                                        .partition = from.id.partition,
+                                        .rejected = message.rejection.has_value(),
+                                        .detail = message.rejection.value_or(""),
+                                        .deliveries = message.delivery_count});
+    }
     records.push_back(std::move(message.record));
   }
   for (Part& part : split(std::move(records), target.value(), env_.clock.wall_millis())) {

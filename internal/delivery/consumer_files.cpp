@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "internal/delivery/offset_set.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 

@@ -2,7 +2,9 @@
 
 #include <array>
 #include <optional>
+#include <utility>
 
+#include "internal/model/attributes.h"
 #include "internal/model/receipt.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
@@ -16,10 +18,11 @@ constexpr std::size_t kEntryChecksumAt = 8;
 // Offsets fit a signed 64-bit integer everywhere (receipt handles, JSON).
 constexpr std::uint64_t kOffsetEndMax = 0x7fff'ffff'ffff'ffff;
 
-void put_header(Bytes& out, std::uint32_t magic, SnapshotId id) {
+void put_header(Bytes& out, std::uint32_t magic, SnapshotId id,
+                std::uint32_t version = kConsumerStateVersion) {
   ByteWriter to(out);
   to.u32(magic);
-  to.u32(kConsumerStateVersion);
+  to.u32(version);
   to.u64(id.identity);
   to.u64(id.sequence);
   to.u64(xxh3(ByteView(out).first(kHeaderChecksumAt), 0));
@@ -51,10 +54,11 @@ Header take_header(ByteView file, std::uint32_t magic) {
   }
   out.version = version;
   out.id = id;
-  if (version != kConsumerStateVersion) {
+  const bool is_history = magic == kHistoryMagic;
+  if (version != kConsumerStateVersion && !(is_history && version == kFullHistoryVersion)) {
     out.readability = Readability::unknown_version;
-    out.problem = cat("has version ", version, ", and this release knows version ",
-                      kConsumerStateVersion, " only");
+    out.problem = cat("has version ", version, ", and this release knows ",
+                      is_history ? "versions 1 and 2" : "version 1", " only");
     return out;
   }
   out.readability = Readability::intact;
@@ -212,50 +216,98 @@ std::optional<std::uint64_t> find_journal_entry(ByteView file, std::uint64_t fro
   return std::nullopt;
 }
 
-Bytes encode_history(std::uint64_t identity, UnixMillis written_at,
-                     const DeliveryHistory& history) {
-  Bytes out;
-  put_header(out, kHistoryMagic, {identity, static_cast<std::uint64_t>(written_at.value())});
-  ByteWriter to(out);
-  to.varint(history.counts.size());
-  Offset base{0};
-  for (const DeliveryCount& count : history.counts) {
+namespace {
+
+// What a file holds besides its counts: a header, runs and rejections of the largest size.
+constexpr std::uint64_t kHistoryRestBytesMax =
+    1024 + kHistoryRunsMax * 20 + kRejectionsMax * (kRejectReasonBytesMax + 12);
+
+bool is_basic(const DeliveryHistory& history) {
+  const auto fits = [](const DeliveryCount& count) {
+    return count.deliveries > 0 && std::cmp_less_equal(count.wait_ms, kRedeliveryDelayMax.count());
+  };
+  return history.rejections.empty() && history.counts.size() <= kBasicHistoryCountsMax &&
+         std::ranges::all_of(history.counts, fits);
+}
+
+void put_counts(Bytes& out, const std::vector<DeliveryCount>& counts) {
+  Bytes entries;
+  ByteWriter to(entries);
+  std::size_t written = 0;
+  for (Offset base{0}; written < counts.size(); base = counts[written++].offset.next()) {
+    if (entries.size() >= kHistoryFileBytesMax - kHistoryRestBytesMax) break;
+    const DeliveryCount& count = counts[written];
     NARAD_ASSERT(base <= count.offset);
     to.varint(count.offset.minus(base));
     to.varint(count.deliveries);
     to.varint(count.wait_ms);
-    base = count.offset.next();
+  }
+  ByteWriter(out).varint(written);
+  ByteWriter(out).bytes(entries);
+}
+
+// Reads an offset as its distance from `next`, and moves `next` past it.
+Offset take_offset(ByteReader& in, Offset& next) {
+  const std::uint64_t distance = in.varint();
+  if (distance >= kOffsetEndMax - next.value()) in.fail();
+  const Offset offset = next.plus(in.ok() ? distance : 0);
+  next = offset.next();
+  return offset;
+}
+
+std::optional<DeliveryHistory> take_history(ByteReader& in, std::uint32_t version) {
+  DeliveryHistory out;
+  const std::uint64_t counts = in.varint();
+  if (counts > kHistoryCountsMax || counts > in.remaining() / 3) return std::nullopt;
+  out.counts.reserve(counts);
+  for (Offset next{0}; out.counts.size() < counts;) {
+    const Offset offset = take_offset(in, next);
+    const std::uint64_t deliveries = in.varint();
+    const std::uint64_t wait_ms = in.varint();
+    if (!in.ok() || deliveries > UINT32_MAX ||
+        std::cmp_greater(wait_ms, kMessageDelayMax.count())) {
+      return std::nullopt;
+    }
+    out.counts.push_back(
+        {offset, static_cast<std::uint32_t>(deliveries), static_cast<std::uint32_t>(wait_ms)});
+  }
+  const std::uint64_t rejections = version == kFullHistoryVersion ? in.varint() : 0;
+  if (rejections > kRejectionsMax) return std::nullopt;
+  for (Offset next{0}; out.rejections.size() < rejections;) {
+    const Offset offset = take_offset(in, next);
+    const ByteView reason = in.bytes(in.varint());
+    if (!in.ok() || reason.size() > kRejectReasonBytesMax) return std::nullopt;
+    out.rejections.push_back({offset, to_text(reason)});
+  }
+  auto acked = take_runs(in, Offset(0), true);
+  if (!acked || acked->size() > kHistoryRunsMax) return std::nullopt;
+  out.acked = std::move(*acked);
+  if (version != kFullHistoryVersion && !is_basic(out)) return std::nullopt;
+  return out;
+}
+
+}  // namespace
+
+Bytes encode_history(std::uint64_t identity, UnixMillis written_at,
+                     const DeliveryHistory& history) {
+  const bool basic = is_basic(history);
+  Bytes out;
+  put_header(out, kHistoryMagic, {identity, static_cast<std::uint64_t>(written_at.value())},
+             basic ? kConsumerStateVersion : kFullHistoryVersion);
+  put_counts(out, history.counts);
+  ByteWriter to(out);
+  if (!basic) to.varint(history.rejections.size());
+  Offset base{0};
+  for (const Rejection& rejection : history.rejections) {
+    to.varint(rejection.offset.minus(base));
+    to.varint(rejection.reason.size());
+    to.bytes(as_bytes(rejection.reason));
+    base = rejection.offset.next();
   }
   put_runs(out, history.acked, Offset(0));
   to.u64(xxh3(out, identity));
   return out;
 }
-
-namespace {
-
-std::optional<DeliveryHistory> take_history(ByteReader& in) {
-  constexpr auto kWaitMsMax = static_cast<std::uint64_t>(kRedeliveryDelayMax.count());
-  DeliveryHistory out;
-  const std::uint64_t counts = in.varint();
-  if (counts > kHistoryCountsMax) return std::nullopt;
-  Offset next{0};
-  for (std::uint64_t n = 0; n < counts; ++n) {
-    const std::uint64_t distance = in.varint();
-    const std::uint64_t deliveries = in.varint();
-    const std::uint64_t wait_ms = in.varint();
-    if (!in.ok() || distance >= kOffsetEndMax - next.value()) return std::nullopt;
-    if (deliveries == 0 || deliveries > UINT32_MAX || wait_ms > kWaitMsMax) return std::nullopt;
-    out.counts.push_back({next.plus(distance), static_cast<std::uint32_t>(deliveries),
-                          static_cast<std::uint32_t>(wait_ms)});
-    next = out.counts.back().offset.next();
-  }
-  auto acked = take_runs(in, Offset(0), true);
-  if (!acked || acked->size() > kHistoryRunsMax) return std::nullopt;
-  out.acked = std::move(*acked);
-  return out;
-}
-
-}  // namespace
 
 DecodedHistory decode_history(ByteView file) {
   DecodedHistory out;
@@ -271,7 +323,7 @@ DecodedHistory decode_history(ByteView file) {
     const ByteView body = file.first(file.size() - sizeof(std::uint64_t));
     ByteReader in(body.subspan(kConsumerHeaderBytes));
     if (load_le<std::uint64_t>(body.data() + body.size()) == xxh3(body, out.identity)) {
-      history = take_history(in);
+      history = take_history(in, header.version);
     }
   }
   if (!history) {
@@ -285,8 +337,9 @@ DecodedHistory decode_history(ByteView file) {
 }
 
 bool clamp_history(DeliveryHistory& history, Offset hwm) {
+  const auto is_above = [hwm](const auto& entry) { return entry.offset >= hwm; };
   bool clamped =
-      std::erase_if(history.counts, [hwm](const auto& c) { return c.offset >= hwm; }) > 0;
+      std::erase_if(history.counts, is_above) + std::erase_if(history.rejections, is_above) > 0;
   if (!history.acked.empty() && history.acked.back().end > hwm) {
     clamped = true;
     std::erase_if(history.acked, [hwm](const OffsetRun& run) { return run.begin >= hwm; });

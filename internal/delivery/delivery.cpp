@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <utility>
 
-#include "internal/delivery/history_file.h"
+#include "internal/delivery/delivery_state.h"
+#include "internal/model/attributes.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -16,177 +18,12 @@ constexpr std::uint32_t kReadAheadRecords = 256;
 constexpr std::uint64_t kReadAheadBytes = 256 * 1024;
 // Limit on the attempts of one consume() whose leased records all turn out to be undeliverable.
 constexpr int kRoundsMax = 64;
-constexpr Nanos kNever = Nanos::max();
 
 Error closing_error(const TopicPartition& partition) {
   return Error(Errc::unavailable, cat(to_string(partition), " is closing on this node; try again"));
 }
 
-// Sorts and merges runs, as the journal requires.
-std::vector<OffsetRun> sorted(std::vector<OffsetRun> runs) {
-  std::sort(runs.begin(), runs.end(),
-            [](const OffsetRun& a, const OffsetRun& b) { return a.begin < b.begin; });
-  std::vector<OffsetRun> out;
-  for (const OffsetRun& run : runs) {
-    if (!out.empty() && run.begin <= out.back().end) {
-      out.back().end = std::max(out.back().end, run.end);
-    } else {
-      out.push_back(run);
-    }
-  }
-  return out;
-}
-
 }  // namespace
-
-struct Delivery::Impl {
-  Impl(Env& e, DeliveryConfig c, std::shared_ptr<RecordSource> s, ConsumerFiles::Opened opened)
-      : env(e),
-        config(std::move(c)),
-        source(std::move(s)),
-        files(std::move(opened.files)),
-        table(opened.positions, first_nonce(env.random.next())),
-        ahead(config.read_ahead),
-        waiters(std::make_shared<Waiters>()),
-        read_lock(env),
-        lease_added(env),
-        leases_ended(env),
-        changed(env),
-        hurry(env),
-        saved(env),
-        history_lock(env),
-        history_changed(env),
-        state_changed(env),
-        call_ended(env),
-        tasks(env) {}
-
-  Env& env;
-  const DeliveryConfig config;
-  const std::shared_ptr<RecordSource> source;
-  // Touched only inside jobs of the writer task, one at a time.
-  const std::shared_ptr<ConsumerFiles> files;
-  LeaseTable table;
-  ReadAhead ahead;
-  DeliveryStats counters;
-  const std::shared_ptr<Waiters> waiters;
-  LeaseCaps caps;                    // as last seen
-  std::uint64_t dropped_logged = 0;  // of table.dropped_total()
-  Mutex read_lock;
-
-  // When the expiry task will next wake up.
-  Nanos armed = kNever;
-  Event lease_added;
-  Event leases_ended;  // no lease is live
-
-  // Saving. The writer task alone starts jobs on the files.
-  std::vector<OffsetRun> pending;  // acks not yet passed to a job
-  bool unsaved = false;            // there is state to save
-  bool must_snapshot = true;       // ConsumerFiles::must_snapshot() after the last job
-  bool went_back = false;          // the table was clamped, so the journal is invalid
-  bool failing = false;
-  std::uint64_t journal_bytes = 0;
-  std::optional<Nanos> last_snapshot;
-  std::uint64_t flush_wanted = 0;
-  std::uint64_t flush_done = 0;
-  Result<void> last_save = ok();
-  Event changed;  // `unsaved` or `flush_wanted` or `closing` was set
-  Event hurry;    // do not wait for the tick
-  Event saved;    // flush_done moved on, or the writer ended
-  bool writer_ended = false;
-
-  // Saving the history.
-  Mutex history_lock;  // held during a write
-  Event history_changed;
-  std::uint64_t history_version = 0;              // table.history_version() as last seen
-  std::uint64_t exhausted_total = 0;              // table.exhausted_total() as last seen
-  std::optional<DeliveryHistory> history_stored;  // nullopt: the file's content is in doubt
-  bool history_unsaved = false;
-  bool history_file_exists = false;
-  bool history_failing = false;
-  bool history_closed = false;
-
-  StateChanges changes;
-  Event state_changed;
-
-  std::uint64_t offered = 0;  // ready records for which a waiter has already been woken
-
-  bool closing = false;
-  std::size_t calls = 0;  // consume() in progress
-  Event call_ended;
-  TaskGroup tasks;
-
-  Nanos now() const { return env.clock.mono(); }
-
-  // Call after every change to the table or the log. Wakes one waiter per record that has become
-  // ready since the last call. Waking one per ready record each time would let a few records make
-  // all waiters poll repeatedly.
-  void offer() {
-    if (!table.has_leases()) leases_ended.notify_all();
-    if (table.history_version() != history_version) note_history();
-    const bool topic_waits = config.topic_waiters && config.topic_waiters->wanted();
-    if (!topic_waits && waiters->size() == 0) {
-      offered = 0;  // a new waiter polls before it waits
-      return;
-    }
-    const std::uint64_t count = table.ready(now(), source->bounds(), caps);
-    const std::uint64_t more = count - std::min(count, offered);
-    offered = count;
-    waiters->wake(more);
-    if (topic_waits) config.topic_waiters->wake(more);
-  }
-  // Like offer(), but also wakes the expiry task if a lease or a delay ends before its timer.
-  void offer_and_arm() {
-    offer();
-    if (auto next = table.next_expiry(); next && *next < armed) lease_added.notify_all();
-  }
-  void log_dropped();
-  void note_history();
-  void adopt(const LoadedHistory& loaded);
-
-  // ---- saving
-  void note_ack(Offset offset) {
-    ++counters.unsaved_acks;
-    if (!pending.empty() && pending.back().end == offset) {
-      pending.back().end = offset.next();
-    } else {
-      pending.push_back({offset, offset.next()});
-    }
-    note_unsaved();
-  }
-  void note_change() {
-    ++changes.consumers;
-    state_changed.notify_all();
-  }
-  void note_unsaved() {
-    note_change();
-    if (unsaved) return;
-    unsaved = true;
-    changed.notify_all();
-  }
-  bool snapshot_due(bool last) const {
-    if (must_snapshot || went_back || last || journal_bytes >= kJournalBytesMax) return true;
-    return journal_bytes >= kJournalBytesSnapshot &&
-           (!last_snapshot || now() - *last_snapshot >= kSnapshotInterval);
-  }
-
-  SettleStatus settle(const Settlement& how, Lease lease, Nanos visibility, Nanos at);
-  Task<Result<void>> flush_now();
-  Task<Result<void>> go_back_to_hwm();
-
-  // Tasks. The delivery outlives them (close() waits).
-  static Task<void> write_states(Impl& me);
-  static Task<void> write_histories(Impl& me);
-  static Task<void> save_history(Impl& me, bool last);
-  static Task<void> expire_leases(Impl& me);
-  static Task<void> watch_commits(Impl& me);
-  static Task<Result<void>> save(Impl& me, bool last);
-
-  // The leases of one consume() call. Those that are not returned to the caller are released.
-  struct Taken;
-  Task<Result<void>> read_taken(Taken& taken, ConsumeOptions options, ConsumeResult& out);
-  Result<void> accept(Taken& taken, ReadBatch batch, ConsumeOptions options, ConsumeResult& out);
-  void skip_lost(Taken& taken, const std::vector<OffsetRun>& runs);
-};
 
 // ---- opening and closing ------------------------------------------------------------------
 
@@ -268,7 +105,7 @@ struct Delivery::Impl::Taken {
   bool done() const { return next == leases.size(); }
   void release_rest() {
     while (!done()) release_next();
-    impl.offer();
+    impl.offer_and_arm();
   }
   // No consumer has seen the lease, so it is not a delivery even if it has expired.
   void release_next() {
@@ -304,7 +141,8 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   }
   Impl::Taken taken(me);
   taken.exhausted = options.exhausted;
-  // Retry if every leased record proved unreadable or its lease expired during the read.
+  // Retry if every leased record proved unreadable or not due, or its lease expired during the
+  // read.
   for (int round = 0; out.records.empty() && round < kRoundsMax; ++round) {
     if (options.may_lease && !options.may_lease()) break;
     if (me.source->bounds().hwm < me.table.position_end()) {
@@ -336,6 +174,7 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   }
   taken.returned = true;
   if (options.exhausted) co_return out;
+  out.limits = me.limits_of(out.outcome);
   for (const LeasedRecord& leased : out.records) {
     me.counters.delivered_bytes_total += leased.record.payload.size();
   }
@@ -343,32 +182,64 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   co_return out;
 }
 
+DeliveryLimits Delivery::Impl::limits_of(ReserveOutcome outcome) {
+  std::optional<DeliveryLimit> limit;
+  if (outcome == ReserveOutcome::cap) limit = DeliveryLimit::in_flight;
+  if (outcome == ReserveOutcome::ahead_full) limit = DeliveryLimit::acked_ahead;
+  if (outcome == ReserveOutcome::too_many_wait) limit = DeliveryLimit::waiting;
+  if (outcome == ReserveOutcome::keeping_order) limit = DeliveryLimit::order;
+  return limit && table.has_free(source->bounds().hwm) ? static_cast<DeliveryLimits>(*limit) : 0;
+}
+
+std::optional<Nanos> Delivery::Impl::wait_until(std::optional<UnixMillis> due) const {
+  if (!due) return std::nullopt;
+  const UnixMillis wall = env.clock.wall_millis();
+  if (*due <= wall) return std::nullopt;
+  // If this clock is far behind, the record is examined again after the longest delay.
+  return now() + std::min(std::chrono::milliseconds(due->minus(wall)), kMessageDelayMax);
+}
+
+// Adds the record of the next lease to the result, unless it is not due. The table's due times only
+// save reads: they may be lost, and the record itself decides.
+void Delivery::Impl::hand_out(Taken& taken, StoredRecord record, ConsumeResult& out) {
+  const Lease lease = taken.leases[taken.next];
+  if (!record.attributes.empty() && !taken.exhausted) {
+    if (const auto due = wait_until(due_time(record.attributes, record.commit_time))) {
+      if (table.postpone(now(), lease, *due) == SettleStatus::stale) table.discount(lease);
+      ++taken.next;
+      return;
+    }
+  }
+  taken.bytes += record.bytes();
+  out.records.push_back(LeasedRecord{std::move(record), lease.nonce, lease.deliveries});
+  if (const std::string* reason = taken.exhausted ? table.rejection(lease.offset) : nullptr) {
+    out.records.back().rejection = *reason;
+  }
+  ++taken.next;
+}
+
+void Delivery::Impl::take_from_memory(Taken& taken, std::uint64_t bytes_max, ConsumeResult& out) {
+  while (!taken.done() && (out.records.empty() || taken.bytes < bytes_max)) {
+    auto record = ahead.take(taken.leases[taken.next].offset);
+    if (!record) return;
+    hand_out(taken, std::move(*record), out);
+  }
+}
+
 // Fills `out` with the leased records, from the read-ahead buffer or the log. Stops at bytes_max,
 // leaving the remaining leases in `taken`. Only one read runs per partition at a time, because a
 // concurrent caller usually finds its records in that read's result.
 Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions options,
                                               ConsumeResult& out) {
-  const auto take_from_memory = [](Taken& from, ReadAhead& ahead, std::uint64_t bytes_max,
-                                   std::vector<LeasedRecord>& to) {
-    while (!from.done()) {
-      if (!to.empty() && from.bytes >= bytes_max) return;
-      const Lease lease = from.leases[from.next];
-      auto record = ahead.take(lease.offset);
-      if (!record) return;
-      from.bytes += record->key.size() + record->payload.size();
-      to.push_back(LeasedRecord{std::move(*record), lease.nonce, lease.deliveries});
-      ++from.next;
-    }
-  };
   out.records.reserve(taken.leases.size());
-  take_from_memory(taken, ahead, options.bytes_max, out.records);
+  take_from_memory(taken, options.bytes_max, out);
   if (taken.done()) co_return ok();
 
   auto lock = co_await read_lock.lock();
   while (!taken.done()) {
     // Skip leases that expired while waiting: another consumer may hold those records.
     while (!taken.done() && !table.is_live(now(), taken.leases[taken.next])) taken.release_next();
-    take_from_memory(taken, ahead, options.bytes_max, out.records);
+    take_from_memory(taken, options.bytes_max, out);
     if (taken.done() || (!out.records.empty() && taken.bytes >= options.bytes_max)) break;
 
     const Offset from = taken.leases[taken.next].offset;
@@ -424,10 +295,12 @@ Result<void> Delivery::Impl::accept(Taken& taken, ReadBatch batch, ConsumeOption
       return Error(Errc::internal, cat("reading ", to_string(config.partition), ": offset ",
                                        lease.offset, " is neither a record nor lost"));
     }
-    StoredRecord& record = batch.records[n++];
-    taken.bytes += record.key.size() + record.payload.size();
-    out.records.push_back(LeasedRecord{std::move(record), lease.nonce, lease.deliveries});
-    ++taken.next;
+    hand_out(taken, std::move(batch.records[n++]), out);
+  }
+  for (const StoredRecord& record : std::span(batch.records).subspan(n)) {
+    if (record.attributes.empty()) continue;
+    const auto due = wait_until(due_time(record.attributes, record.commit_time));
+    if (due) table.delay(record.offset, *due);
   }
   ahead.put(std::move(batch.records), n);
   return ok();
@@ -534,6 +407,9 @@ SettleStatus Delivery::Impl::settle(const Settlement& how, Lease lease, Nanos vi
     case SettleMode::release:
       status = table.release(at, lease);
       break;
+    case SettleMode::reject:
+      status = table.reject(at, lease, how.reason);
+      break;
   }
   return status;
 }
@@ -567,6 +443,43 @@ SettleStatus Delivery::nack(Lease lease) {
   return status;
 }
 
+SettleStatus Delivery::settle_late(SettleMode mode, Lease lease, Nanos visibility) {
+  Impl& me = *impl_;
+  if (me.closing || lease.offset >= me.source->bounds().hwm) return SettleStatus::stale;
+  const bool ack = mode == SettleMode::ack;
+  const SettleStatus status = ack ? me.table.ack_late(me.now(), lease.offset)
+                                  : me.table.extend_late(me.now(), lease, visibility);
+  if (status == SettleStatus::done) {
+    ++(ack ? me.counters.acked_total : me.counters.extended_total);
+    if (ack) me.note_ack(lease.offset);
+  }
+  me.offer_and_arm();
+  return status;
+}
+
+Result<std::uint64_t> Delivery::purge(Offset end) {
+  Impl& me = *impl_;
+  if (me.closing) return closing_error(me.config.partition);
+  const LogBounds bounds = me.source->bounds();
+  me.table.advance_to(std::min(bounds.oldest, bounds.hwm));
+  const OffsetRun range{me.table.frontier(), std::min(end, bounds.hwm)};
+  if (range.begin >= range.end) return std::uint64_t{0};
+  const std::uint64_t purged = me.table.purge(range.end);
+  me.pending.push_back(range);
+  me.counters.unsaved_acks += purged;
+  me.note_unsaved();
+  me.offer();
+  return purged;
+}
+
+void Delivery::note_due_time(Offset offset, UnixMillis due) {
+  Impl& me = *impl_;
+  const std::optional<Nanos> until = me.wait_until(due);
+  if (me.closing || !until || offset >= me.source->bounds().hwm) return;
+  me.table.delay(offset, *until);
+  me.offer_and_arm();
+}
+
 bool Delivery::was_acked(Offset offset) const { return impl_->table.was_acked(offset); }
 
 void Delivery::set_retry_rules(RetryRules rules) {
@@ -578,10 +491,7 @@ void Delivery::set_retry_rules(RetryRules rules) {
 
 ConsumerPositions Delivery::positions() const { return impl_->table.positions(); }
 
-DeliveryHistory Delivery::history(LiveLeases live) const {
-  impl_->table.expire(impl_->now());
-  return impl_->table.history(impl_->now(), live);
-}
+DeliveryHistory Delivery::history(HistoryScope scope) const { return impl_->history(scope); }
 
 StateChanges Delivery::changes() const { return impl_->changes; }
 
@@ -631,148 +541,6 @@ Task<void> Delivery::Impl::expire_leases(Impl& me) {
     me.table.expire(me.now());
     me.offer();
   }
-}
-
-Task<Result<void>> Delivery::Impl::flush_now() {
-  if (writer_ended) co_return last_save;
-  const std::uint64_t mine = ++flush_wanted;
-  changed.notify_all();
-  hurry.notify_all();
-  while (flush_done < mine && !writer_ended) co_await saved.wait();
-  co_return last_save;
-}
-
-Task<Result<void>> Delivery::flush() {
-  auto self = shared_from_this();
-  auto result = co_await impl_->flush_now();
-  co_return result;
-}
-
-// The one place that starts jobs on the files. It is never cancelled while a job runs: close() asks
-// it to end and waits.
-Task<void> Delivery::Impl::write_states(Impl& me) {
-  for (bool last = false; !last;) {
-    while (!me.unsaved && me.flush_wanted == me.flush_done && !me.closing) {
-      co_await me.changed.wait();
-    }
-    const auto pressed = [&me] { return me.flush_wanted != me.flush_done || me.closing; };
-    if (!pressed()) co_await me.hurry.wait_for(me.failing ? kJournalRetry : me.config.journal_tick);
-    // The final write waits until no running call could still settle a record.
-    while (me.closing && me.calls > 0 && me.flush_wanted == me.flush_done) {
-      co_await me.changed.wait();
-    }
-    last = me.closing && me.calls == 0;
-    const std::uint64_t wanted = me.flush_wanted;
-    me.last_save = co_await save(me, last);
-    me.flush_done = wanted;
-    me.writer_ended = last;
-    me.saved.notify_all();
-  }
-}
-
-Task<Result<void>> Delivery::Impl::save(Impl& me, bool last) {
-  if (!me.unsaved && !(last && me.journal_bytes > 0)) co_return ok();
-  const bool snapshot = me.snapshot_due(last);
-  const std::uint64_t acks = me.counters.unsaved_acks;
-  std::vector<OffsetRun> runs = sorted(std::exchange(me.pending, {}));
-  me.unsaved = false;
-  me.went_back = false;
-  if (!snapshot && runs.empty()) co_return ok();  // only lost records, which a read finds again
-
-  struct Saved {
-    Result<void> result;
-    bool must_snapshot;
-    std::uint64_t journal_bytes;
-  };
-  auto job = [files = me.files, snapshot, runs = std::move(runs),
-              positions = snapshot ? me.table.positions() : ConsumerPositions{}] {
-    Result<void> result = snapshot ? files->snapshot(positions) : files->append(runs);
-    return Saved{std::move(result), files->must_snapshot(), files->journal_bytes()};
-  };
-  Saved saved = co_await blocking(me.env, "save consumer state", std::move(job));
-
-  me.must_snapshot = saved.must_snapshot;
-  me.journal_bytes = saved.journal_bytes;
-  if (saved.result) {
-    me.counters.unsaved_acks -= acks;
-    if (snapshot) me.last_snapshot = me.now();
-    if (std::exchange(me.failing, false)) {
-      NARAD_LOG_INFO(me.env.log, "acks are stored again", {"topic", me.config.partition.topic},
-                     {"partition", me.config.partition.partition});
-    }
-  } else {
-    me.unsaved = true;
-    ++me.counters.write_failures_total;
-    if (!std::exchange(me.failing, true)) {
-      NARAD_LOG_ERROR(
-          me.env.log, "acks cannot be stored; they would be delivered again after a crash",
-          {"topic", me.config.partition.topic}, {"partition", me.config.partition.partition},
-          {"error", saved.result.error()});
-    }
-  }
-  co_return std::move(saved.result);
-}
-
-// ---- delivery counts ----------------------------------------------------------------------
-
-void Delivery::Impl::adopt(const LoadedHistory& loaded) {
-  table.restore(now(), loaded.history);
-  history_file_exists = loaded.file_exists;
-  if (loaded.problem.empty()) {
-    history_stored = table.history(now(), LiveLeases::counted);
-    return;
-  }
-  history_unsaved = true;
-  ++counters.state_unreadable_total;
-  NARAD_LOG_WARN(env.log, "stored delivery counts cannot be used; counting starts again",
-                 {"topic", config.partition.topic}, {"partition", config.partition.partition},
-                 {"problem", loaded.problem});
-}
-
-void Delivery::Impl::note_history() {
-  history_version = table.history_version();
-  note_change();
-  if (!std::exchange(history_unsaved, true)) history_changed.notify_all();
-  if (table.exhausted_total() == exhausted_total) return;
-  exhausted_total = table.exhausted_total();
-  if (config.on_exhausted) config.on_exhausted();
-}
-
-Task<void> Delivery::Impl::write_histories(Impl& me) {
-  while (!me.closing) {
-    while (!me.history_unsaved) co_await me.history_changed.wait();
-    co_await sleep_for(me.env, kHistoryInterval);
-    co_await save_history(me, false);
-  }
-}
-
-// close() takes the lock for the last write before it stops the tasks, so no job outlives it.
-Task<void> Delivery::Impl::save_history(Impl& me, bool last) {
-  auto lock = co_await me.history_lock.lock();
-  if (std::exchange(me.history_closed, me.history_closed || last)) co_return;
-  me.history_unsaved = false;
-  const auto& may_store = me.config.may_store_history;
-  if (!me.history_file_exists && !(may_store && may_store())) co_return;
-  me.table.expire(me.now());
-  DeliveryHistory history =
-      me.table.history(me.now(), last ? LiveLeases::counted : LiveLeases::not_counted);
-  if (history == me.history_stored) co_return;
-  me.history_stored.reset();
-  auto job = [fs = &me.env.fs, directory = me.config.directory, identity = me.config.identity,
-              history, now = me.env.clock.wall_millis()] {
-    return store_history(*fs, directory, identity, history, now);
-  };
-  const Result<void> stored = co_await blocking(me.env, "save delivery counts", std::move(job));
-  const bool was_failing = std::exchange(me.history_failing, !stored);
-  if (stored) {
-    me.history_stored = std::move(history);
-    co_return;
-  }
-  me.history_unsaved = true;
-  if (was_failing) co_return;
-  NARAD_LOG_WARN(me.env.log, "delivery counts cannot be stored; they may be lower after a restart",
-                 {"topic", me.config.partition.topic}, {"partition", me.config.partition.partition},
-                 {"error", stored.error()});
 }
 
 }  // namespace narad::delivery

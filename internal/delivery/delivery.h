@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "internal/delivery/consumer_files.h"
-#include "internal/delivery/leases.h"
+#include "internal/delivery/lease_types.h"
 #include "internal/delivery/read_ahead.h"
 #include "internal/delivery/record_source.h"
 #include "internal/delivery/waiters.h"
@@ -36,8 +36,10 @@ inline constexpr Nanos kJournalTick = std::chrono::milliseconds(100);
 inline constexpr Nanos kJournalRetry = std::chrono::seconds(1);
 // Minimum time between snapshots, unless the journal has grown to kJournalBytesMax.
 inline constexpr Nanos kSnapshotInterval = std::chrono::seconds(30);
-// Time from a nack or an expiry to the write of the delivery counts.
+// Time from a nack or an expiry to the write of the delivery counts. The file is written as a
+// whole, so each kHistoryEntriesPerInterval waiting records add another interval.
 inline constexpr Nanos kHistoryInterval = std::chrono::seconds(1);
+inline constexpr std::uint64_t kHistoryEntriesPerInterval = 250'000;
 
 struct DeliveryConfig {
   TopicPartition partition;
@@ -50,6 +52,8 @@ struct DeliveryConfig {
   Nanos journal_tick = kJournalTick;            // from an ack to the start of its write
   // Returns whether `consumer.deliveries` may be created. Empty: it may not.
   std::function<bool()> may_store_history;
+  // Returns whether a history may be a full one (HistoryScope). Empty: it may not.
+  std::function<bool()> may_use_full_history;
   // Called when records have become exhausted. Must not call the Delivery. May be empty.
   std::function<void()> on_exhausted;
 };
@@ -69,12 +73,14 @@ struct ConsumeOptions {
 struct LeasedRecord {
   StoredRecord record;
   LeaseNonce nonce{0};
-  std::uint32_t deliveries = 1;  // so far, including this one
+  std::uint32_t deliveries = 1;               // so far, including this one
+  std::optional<std::string> rejection = {};  // of an exhausted record: the consumer's reason
 };
 
 struct ConsumeResult {
   std::vector<LeasedRecord> records;                      // ascending; empty unless `leased`
   ReserveOutcome outcome = ReserveOutcome::all_reserved;  // why there are none
+  DeliveryLimits limits = 0;  // without records: what holds back one that is ready
 };
 
 struct DeliveryStats {
@@ -146,6 +152,17 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Returns one status per lease, in the same order.
   std::vector<SettleStatus> settle_many(Settlement how, const std::vector<Lease>& leases,
                                         Nanos visibility);
+  // Acks or extends without a live lease (LeaseTable::ack_late). REQUIRES: the caller has checked
+  // that the lease was one of the record that now has its offset.
+  SettleStatus settle_late(SettleMode mode, Lease lease, Nanos visibility);
+  // Settles every record below `end` in memory, and returns how many were not settled. Fails with
+  // unavailable when closing.
+  Result<std::uint64_t> purge(Offset end);
+  // Lists unsettled records without leasing them. Errors: those of the source.
+  Task<Result<PeekPage>> peek(PeekRange range);
+  // Call for a committed record that has a due time, so that it counts as delayed before a consumer
+  // reaches it. Without this call it is still not delivered early.
+  void note_due_time(Offset offset, UnixMillis due);
   // Returns true if a consumer is known to have acked the record.
   bool was_acked(Offset offset) const;
   // Call with the topic's current settings before consuming or settling. Cheap if they are the
@@ -156,7 +173,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   Task<Result<void>> flush();
   // Returns the current frontier and acked-ahead set, for moves and statistics.
   ConsumerPositions positions() const;
-  DeliveryHistory history(LiveLeases live) const;
+  // Is a basic one below feature level 10, whatever the `scope`.
+  DeliveryHistory history(HistoryScope scope) const;
   DeliveryStats stats();
   StateChanges changes() const;
   // Notified when changes() grows.

@@ -7,7 +7,6 @@
 
 namespace narad::delivery {
 namespace {
-constexpr std::size_t kSpareSlots = 16;
 constexpr std::size_t kNotAckedRunsMax = 1024;
 }  // namespace
 
@@ -23,6 +22,10 @@ std::string_view to_string(ReserveOutcome outcome) {
       return "ahead_full";
     case ReserveOutcome::all_reserved:
       return "all_reserved";
+    case ReserveOutcome::too_many_wait:
+      return "too_many_wait";
+    case ReserveOutcome::keeping_order:
+      return "keeping_order";
   }
   return "unknown";
 }
@@ -41,66 +44,38 @@ LeaseTable::LeaseTable(const ConsumerPositions& start, LeaseNonce first_nonce)
   fresh_ = frontier_;
   absorb();
   if (frontier_ > Offset(0)) not_acked_.insert({Offset(0), frontier_});
-  for (const OffsetRun& run : acked_.runs()) not_acked_.insert(run);
+  for (const OffsetRun& run : acked_.runs()) note_not_acked(run);
+  restored_acks_ = acked_.size();
 }
 
-// ---- history ------------------------------------------------------------------------------
-
-void LeaseTable::restore(Nanos now, const DeliveryHistory& history) {
-  NARAD_ASSERT(leases_.empty() && failed_.empty());
-  for (const OffsetRun& run : history.acked) not_acked_.erase(run);
-  for (const DeliveryCount& count : history.counts) {
-    if (count.offset < frontier_ || acked_.contains(count.offset)) continue;
-    const Nanos due = now + std::chrono::milliseconds(count.wait_ms);
-    put_back(count.offset, count.deliveries, due > now ? std::optional(due) : std::nullopt);
-  }
-}
-
-DeliveryHistory LeaseTable::history(Nanos now, LiveLeases live) const {
-  DeliveryHistory out;
-  for (const auto& [offset, failed] : failed_) {
-    const Nanos wait = delayed_.contains(offset) ? std::max(failed.due - now, Nanos(0)) : Nanos(0);
-    const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(wait).count();
-    out.counts.push_back({offset, failed.deliveries, static_cast<std::uint32_t>(wait_ms)});
-  }
-  const std::uint32_t uncertain = live == LiveLeases::counted ? 0 : 1;
-  for (const auto& [offset, held] : leases_) {
-    if (held.deliveries > uncertain) out.counts.push_back({offset, held.deliveries - uncertain, 0});
-  }
-  std::ranges::sort(out.counts, {}, &DeliveryCount::offset);
-  if (out.counts.size() > kHistoryCountsMax) out.counts.resize(kHistoryCountsMax);
-
-  OffsetSet acked = acked_;
-  if (frontier_ > Offset(0)) acked.insert({Offset(0), frontier_});
-  for (const OffsetRun& run : not_acked_.runs()) acked.erase(run);
-  while (acked.run_count() > kHistoryRunsMax) acked.erase(acked.first_run());
-  out.acked = acked.runs();
-  return out;
-}
+// ---- rules --------------------------------------------------------------------------------
 
 void LeaseTable::set_rules(RetryRules rules) {
   const bool same_limit = rules.deliveries_max == rules_.deliveries_max;
   rules_ = rules;
   if (same_limit) return;
   std::vector<std::pair<Offset, std::uint32_t>> changed;
-  for (const auto& [offset, failed] : failed_) {
+  retries_.for_each(kAllOffsets, [&](Offset offset, RetryIndex::Entry entry) {
     // A record that is being dead-lettered is judged when that lease ends.
-    if (is_exhausted(failed.deliveries) == exhausted_.contains(offset) ||
-        leases_.contains(offset)) {
-      continue;
+    if (is_exhausted(offset, entry.deliveries) != exhausted_.contains(offset) &&
+        !leases_.contains(offset)) {
+      changed.emplace_back(offset, entry.deliveries);
     }
-    changed.emplace_back(offset, failed.deliveries);
-  }
+  });
   for (const auto& [offset, deliveries] : changed) {
-    forget({offset, offset.next()});
+    withdraw({offset, offset.next()});
     put_back(offset, deliveries, std::nullopt);
-    if (is_exhausted(deliveries)) ++exhausted_total_;
+    if (is_exhausted(offset, deliveries)) ++exhausted_total_;
     ++history_version_;
   }
 }
 
 void LeaseTable::note_not_acked(OffsetRun range) {
   not_acked_.insert(range);
+  limit_not_acked();
+}
+
+void LeaseTable::limit_not_acked() {
   // Joining the two lowest runs forgets the oldest acks, and never claims one.
   while (not_acked_.run_count() > kNotAckedRunsMax) {
     const Offset gap = not_acked_.first_run().end;
@@ -121,7 +96,7 @@ ReserveOutcome LeaseTable::reserve(Nanos now, LogBounds bounds, LeaseCaps caps, 
   const Nanos expiry = now + visibility;
   for (std::uint64_t n = 0; n < limit; ++n) {
     const std::optional<Offset> offset = lowest_free(bounds.hwm);
-    if (!offset || too_many_wait(*offset, caps)) break;
+    if (!offset || too_many_wait(*offset)) break;
     lease(*offset, expiry, out);
   }
   return ReserveOutcome::leased;
@@ -131,12 +106,13 @@ ReserveOutcome LeaseTable::reserve_exhausted(Nanos now, LogBounds bounds, Nanos 
                                              std::size_t count, std::vector<Lease>& out) {
   follow(now, bounds);
   std::size_t taken = 0;
-  for (const OffsetRun& run : exhausted_.runs()) {
-    for (Offset at = run.begin; at < std::min(run.end, bounds.hwm) && taken < count;
-         at = at.next()) {
+  for (auto begin = exhausted_.next_begin(Offset(0)); begin && taken < count;
+       begin = exhausted_.next_begin(begin->next())) {
+    const Offset end = std::min(exhausted_.run_end(*begin), bounds.hwm);
+    for (Offset at = *begin; at < end && taken < count; at = at.next()) {
       if (leases_.contains(at)) continue;
       hold(at, now + hold_time, 0, out);
-      out.back().deliveries = failed_.at(at).deliveries;
+      out.back().deliveries = stored_deliveries(at);
       ++exhausted_leases_;
       ++taken;
     }
@@ -164,6 +140,7 @@ void LeaseTable::follow(Nanos now, LogBounds bounds) {
 ReserveOutcome LeaseTable::check_caps(LogBounds bounds, LeaseCaps caps, std::uint64_t& limit) {
   if (in_flight() >= caps.in_flight_max) return ReserveOutcome::cap;
   if (frontier_ >= bounds.hwm) return ReserveOutcome::empty;
+  if (caps.in_flight_max == 1 && retries_.backing_off() > 0) return ReserveOutcome::keeping_order;
   limit = caps.in_flight_max - in_flight();
   const std::optional<Offset> lowest = lowest_free(bounds.hwm);
   if (ahead_full(caps)) {
@@ -173,12 +150,12 @@ ReserveOutcome LeaseTable::check_caps(LogBounds bounds, LeaseCaps caps, std::uin
     limit = 1;
   }
   if (!lowest) return ReserveOutcome::all_reserved;
-  return too_many_wait(*lowest, caps) ? ReserveOutcome::ahead_full : ReserveOutcome::leased;
+  return too_many_wait(*lowest) ? ReserveOutcome::too_many_wait : ReserveOutcome::leased;
 }
 
-bool LeaseTable::too_many_wait(Offset offset, LeaseCaps caps) const {
-  return delayed_.size() + exhausted_.size() > caps.acked_ahead_max && offset >= fresh_ &&
-         offset != frontier_ && !failed_.contains(offset);
+bool LeaseTable::too_many_wait(Offset offset) const {
+  return retries_.delayed() + exhausted_.size() >= kWaitingMessagesMax && offset >= fresh_ &&
+         offset != frontier_ && !retries_.find(offset);
 }
 
 std::optional<Offset> LeaseTable::lowest_free(Offset hwm) {
@@ -189,8 +166,7 @@ std::optional<Offset> LeaseTable::lowest_free(Offset hwm) {
   }
   for (;;) {
     Offset past = lost_.run_end(acked_.run_end(fresh_));
-    // After restore(), records at or above fresh_ can be delayed or exhausted.
-    if (!failed_.empty()) past = exhausted_.run_end(delayed_.run_end(past));
+    if (!retries_.empty()) past = exhausted_.run_end(retries_.delayed_end(past));
     if (past == fresh_) break;
     fresh_ = past;
   }
@@ -205,10 +181,9 @@ void LeaseTable::lease(Offset offset, Nanos expiry, std::vector<Lease>& out) {
     NARAD_ASSERT(taken == 1);
   }
   std::uint32_t deliveries = 1;
-  if (!failed_.empty() && offset <= failed_.rbegin()->first) {
-    if (const auto failed = failed_.extract(offset)) {
-      deliveries += std::min(failed.mapped().deliveries, UINT32_MAX - 1);
-    }
+  if (offset < retries_.end()) {
+    deliveries = std::min(stored_deliveries(offset) + 1, RetryIndex::kDeliveriesMax);
+    forget({offset, offset.next()});
   }
   hold(offset, expiry, deliveries, out);
 }
@@ -228,25 +203,73 @@ void LeaseTable::hold(Offset offset, Nanos expiry, std::uint32_t deliveries,
 LeaseTable::Leases::iterator LeaseTable::find_live(Nanos now, Lease lease) {
   expire(now);
   auto it = leases_.find(lease.offset);
-  return it != leases_.end() && it->second.nonce == lease.nonce ? it : leases_.end();
+  return it != leases_.end() && Lease{lease.offset, it->second.nonce} == lease ? it : leases_.end();
 }
 
 SettleStatus LeaseTable::ack(Nanos now, Lease lease) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
-  if (it->second.deliveries == 0) {
+  const bool dead_letter = it->second.deliveries == 0;
+  erase_lease(it);
+  note_acked(lease.offset);
+  if (dead_letter) {
     note_not_acked({lease.offset, lease.offset.next()});
+    rejected_.erase(lease.offset);
     ++dead_lettered_total_;
   }
-  erase_lease(it);
-  if (lease.offset == frontier_) {
+  return SettleStatus::done;
+}
+
+void LeaseTable::note_acked(Offset offset) {
+  if (!not_acked_.empty() && offset <= not_acked_.last()) {
+    not_acked_.erase(offset);
+    limit_not_acked();
+  }
+  if (offset >= excused_end_) ++counted_acks_;
+  if (offset == frontier_) {
     frontier_ = frontier_.next();
     absorb();
   } else {
-    acked_.insert(lease.offset);
+    acked_.insert(offset);
   }
   compact_slots();
+}
+
+SettleStatus LeaseTable::ack_late(Nanos now, Offset offset) {
+  expire(now);
+  if (is_settled(offset)) return SettleStatus::stale;
+  if (const auto it = leases_.find(offset); it != leases_.end()) erase_lease(it);
+  if (retries_.find(offset)) ++history_version_;
+  forget({offset, offset.next()});
+  note_acked(offset);
   return SettleStatus::done;
+}
+
+SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
+  expire(now);
+  const Offset offset = lease.offset;
+  if (is_settled(offset) || leases_.contains(offset) || rejected_.contains(offset)) {
+    return SettleStatus::stale;
+  }
+  return_fresh(offset.next());
+  // It continues the last delivery, whose failure was counted when the lease ran out.
+  const std::uint32_t deliveries = std::max(stored_deliveries(offset), 1u);
+  forget({offset, offset.next()});
+  leases_.emplace(offset, Held{lease.nonce, now + visibility, deliveries});
+  push_slot(Slot{now + visibility, offset, lease.nonce});
+  ++history_version_;
+  return SettleStatus::done;
+}
+
+void LeaseTable::return_fresh(Offset end) {
+  if (end <= fresh_) return;
+  for (const OffsetRun& unacked : acked_.gaps_in({fresh_, end})) {
+    for (const OffsetRun& run : lost_.gaps_in(unacked)) returned_.insert(run);
+  }
+  retries_.for_each({fresh_, end}, [this](Offset offset, RetryIndex::Entry entry) {
+    if (entry.due || exhausted_.contains(offset)) returned_.erase(offset);
+  });
+  fresh_ = end;
 }
 
 SettleStatus LeaseTable::extend(Nanos now, Lease lease, Nanos visibility) {
@@ -255,14 +278,14 @@ SettleStatus LeaseTable::extend(Nanos now, Lease lease, Nanos visibility) {
   const Nanos expiry = now + visibility;
   if (expiry == it->second.expiry) return SettleStatus::done;
   it->second.expiry = expiry;
-  push_slot(Slot{expiry, lease.offset, lease.nonce});
+  push_slot(Slot{expiry, lease.offset, it->second.nonce});
   return SettleStatus::done;
 }
 
 SettleStatus LeaseTable::nack(Nanos now, Lease lease, std::optional<Nanos> delay) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
-  give_back(it, now, delay.value_or(rules_.backoff));
+  give_back(it, now, delay);
   compact_slots();
   return SettleStatus::done;
 }
@@ -270,12 +293,47 @@ SettleStatus LeaseTable::nack(Nanos now, Lease lease, std::optional<Nanos> delay
 SettleStatus LeaseTable::release(Nanos now, Lease lease) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
+  take_back(it, std::nullopt);
+  return SettleStatus::done;
+}
+
+SettleStatus LeaseTable::postpone(Nanos now, Lease lease, Nanos due) {
+  auto it = find_live(now, lease);
+  if (it == leases_.end()) return SettleStatus::stale;
+  take_back(it, due);
+  ++history_version_;
+  return SettleStatus::done;
+}
+
+void LeaseTable::take_back(Leases::iterator it, std::optional<Nanos> due) {
+  const Offset offset = it->first;
   const std::uint32_t held = it->second.deliveries;
-  const std::uint32_t deliveries = held == 0 ? failed_.at(lease.offset).deliveries : held - 1;
+  const std::uint32_t deliveries = held == 0 ? stored_deliveries(offset) : held - 1;
   erase_lease(it);
-  put_back(lease.offset, deliveries, std::nullopt);
+  put_back(offset, deliveries, due);
+  compact_slots();
+}
+
+void LeaseTable::delay(Offset offset, Nanos due) {
+  if (offset < fresh_ || is_settled(offset) || retries_.find(offset)) return;
+  if (retries_.delayed() + exhausted_.size() >= kWaitingMessagesMax) return;
+  retries_.put(offset, {0, due});
+  ++history_version_;
+}
+
+SettleStatus LeaseTable::reject(Nanos now, Lease lease, std::string_view reason) {
+  auto it = find_live(now, lease);
+  if (it == leases_.end()) return SettleStatus::stale;
+  if (rejected_.size() >= kRejectionsMax) return SettleStatus::refused;
+  rejected_.emplace(lease.offset, reason);
+  give_back(it, now, Nanos(0));
   compact_slots();
   return SettleStatus::done;
+}
+
+const std::string* LeaseTable::rejection(Offset offset) const {
+  const auto it = rejected_.find(offset);
+  return it == rejected_.end() ? nullptr : &it->second;
 }
 
 void LeaseTable::discount(Lease lease) {
@@ -285,56 +343,56 @@ void LeaseTable::discount(Lease lease) {
     ++history_version_;
     return;
   }
-  const auto failed = failed_.find(lease.offset);
-  if (failed == failed_.end()) return;  // settled meanwhile
-  const std::uint32_t deliveries = failed->second.deliveries - 1;
+  const std::uint32_t deliveries = stored_deliveries(lease.offset);
+  // It was settled meanwhile, or another consumer has had it and rejected it.
+  if (deliveries == 0 || rejected_.contains(lease.offset)) return;
   if (held != leases_.end()) erase_lease(held);
-  forget({lease.offset, lease.offset.next()});
-  put_back(lease.offset, deliveries, std::nullopt);
+  withdraw({lease.offset, lease.offset.next()});
+  put_back(lease.offset, deliveries - 1, std::nullopt);
   ++history_version_;
   compact_slots();
 }
 
 void LeaseTable::erase_lease(Leases::iterator it) {
   if (it->second.deliveries == 0) {
-    forget({it->first, it->first.next()});
+    withdraw({it->first, it->first.next()});
     --exhausted_leases_;
   }
   leases_.erase(it);
 }
 
-void LeaseTable::give_back(Leases::iterator it, Nanos at, Nanos delay) {
+void LeaseTable::give_back(Leases::iterator it, Nanos at, std::optional<Nanos> delay) {
   const Offset offset = it->first;
   const bool consumer = it->second.deliveries > 0;
-  const std::uint32_t deliveries = consumer ? it->second.deliveries : failed_.at(offset).deliveries;
+  const std::uint32_t deliveries = consumer ? it->second.deliveries : stored_deliveries(offset);
+  const Nanos wait = delay.value_or(std::chrono::milliseconds(rules_.backoff.after(deliveries)));
   erase_lease(it);
   put_back(offset, deliveries,
-           consumer && delay > Nanos(0) ? std::optional(at + delay) : std::nullopt);
+           consumer && wait > Nanos(0) ? std::optional(at + wait) : std::nullopt);
   if (!consumer) return;
   ++history_version_;
-  if (is_exhausted(deliveries)) ++exhausted_total_;
+  if (is_exhausted(offset, deliveries)) ++exhausted_total_;
 }
 
 void LeaseTable::put_back(Offset offset, std::uint32_t deliveries, std::optional<Nanos> due) {
-  if (deliveries > 0) failed_.emplace(offset, Failed{deliveries, due.value_or(Nanos(0))});
-  if (is_exhausted(deliveries)) {
+  if (is_exhausted(offset, deliveries)) {
     exhausted_.insert(offset);
-  } else if (due) {
-    delayed_.insert(offset);
-    delays_.emplace(*due, offset);
-  } else if (offset < fresh_) {
+    due.reset();
+  } else if (!due && offset < fresh_) {
     returned_.insert(offset);
   }
+  retries_.put(offset, {deliveries, due});
+}
+
+void LeaseTable::withdraw(OffsetRun range) {
+  returned_.erase(range);
+  exhausted_.erase(range);
+  retries_.erase(range);
 }
 
 void LeaseTable::forget(OffsetRun range) {
-  returned_.erase(range);
-  delayed_.erase(range);
-  exhausted_.erase(range);
-  for (auto it = failed_.lower_bound(range.begin); it != failed_.end() && it->first < range.end;) {
-    delays_.erase({it->second.due, it->first});
-    it = failed_.erase(it);
-  }
+  withdraw(range);
+  rejected_.erase(rejected_.lower_bound(range.begin), rejected_.lower_bound(range.end));
 }
 
 void LeaseTable::absorb() {
@@ -348,16 +406,34 @@ void LeaseTable::absorb() {
   fresh_ = std::max(fresh_, frontier_);
 }
 
-bool LeaseTable::ahead_full(LeaseCaps caps) const {
+bool LeaseTable::ahead_full(LeaseCaps caps) {
+  const std::uint64_t restored = std::exchange(restored_acks_, 0);
   // A run of lost records counts once: the cap bounds what the set costs, and a damaged stretch of
   // a million records must not hold back the acks of those around it.
-  return acked_.size() + lost_.run_count() >= caps.acked_ahead_max;
+  if (acked_.size() + lost_.run_count() < caps.acked_ahead_max) return false;
+  // Only a waiting record lets the acks exceed both limits. Its wait may have ended since.
+  const bool waited_before =
+      restored > caps.acked_ahead_max && restored - caps.acked_ahead_max > caps.in_flight_max;
+  if (waited_before || is_waiting(frontier_)) {
+    excused_end_ = acked_.empty() ? fresh_ : std::max(fresh_, acked_.last().next());
+    counted_acks_ = 0;
+  }
+  return frontier_ >= excused_end_ || counted_acks_ >= caps.acked_ahead_max;
+}
+
+Offset LeaseTable::next_unsettled(Offset at) const {
+  for (at = std::max(at, frontier_);;) {
+    const Offset past = lost_.run_end(acked_.run_end(at));
+    if (past == at) return at;
+    at = past;
+  }
 }
 
 bool LeaseTable::lose(Nanos now, Lease lease) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return false;
   erase_lease(it);
+  rejected_.erase(lease.offset);
   lost_.insert(lease.offset);
   note_not_acked({lease.offset, lease.offset.next()});
   absorb();
@@ -403,22 +479,18 @@ std::uint64_t LeaseTable::expire(Nanos now) {
     const Slot slot = slots_.back();
     slots_.pop_back();
     if (!slot_is_live(slot)) continue;
-    give_back(leases_.find(slot.offset), slot.expiry, rules_.backoff);
+    give_back(leases_.find(slot.offset), slot.expiry, std::nullopt);
     ++expired;
   }
   if (expired > 0) compact_slots();
-  while (!delays_.empty() && delays_.begin()->first <= now) {
-    const Offset offset = delays_.begin()->second;
-    delays_.erase(delays_.begin());
-    delayed_.erase(offset);
-    if (offset < fresh_) returned_.insert(offset);
+  while (const std::optional<Offset> due = retries_.pop_due(now)) {
+    if (*due < fresh_) returned_.insert(*due);
   }
   return expired;
 }
 
 std::optional<Nanos> LeaseTable::next_expiry() {
-  std::optional<Nanos> due;
-  if (!delays_.empty()) due = delays_.begin()->first;
+  const std::optional<Nanos> due = retries_.next_due();
   while (!slots_.empty()) {
     if (slot_is_live(slots_.front())) {
       return std::min(slots_.front().expiry, due.value_or(Nanos::max()));
@@ -437,20 +509,24 @@ std::uint64_t LeaseTable::dropped_below(Offset oldest) const {
 
 std::uint64_t LeaseTable::advance_to(Offset oldest) {
   if (oldest <= frontier_) return 0;
-  const std::uint64_t dropped = dropped_below(oldest);
-  const OffsetRun range{frontier_, oldest};
-  for (Offset leased : leased_in(range)) erase_lease(leases_.find(leased));
-  forget(range);
-  for (Offset at = frontier_; at < oldest;) {
-    const Offset stop = std::min(oldest, acked_.next_begin(at).value_or(oldest));
-    note_not_acked({at, stop});
-    at = acked_.run_end(stop);
-  }
-  frontier_ = oldest;
-  absorb();
-  compact_slots();
+  const std::uint64_t dropped = purge(oldest);
   dropped_total_ += dropped;
   return dropped;
+}
+
+std::uint64_t LeaseTable::purge(Offset end) {
+  if (end <= frontier_) return 0;
+  const std::uint64_t unsettled = dropped_below(end);
+  const OffsetRun range{frontier_, end};
+  const std::size_t entries = retries_.size();
+  for (Offset leased : leased_in(range)) erase_lease(leases_.find(leased));
+  forget(range);
+  if (retries_.size() != entries) ++history_version_;
+  for (const OffsetRun& run : acked_.gaps_in(range)) note_not_acked(run);
+  frontier_ = end;
+  absorb();
+  compact_slots();
+  return unsettled;
 }
 
 bool LeaseTable::clamp(Offset hwm) {
@@ -458,6 +534,7 @@ bool LeaseTable::clamp(Offset hwm) {
   bool forgot = frontier_ > hwm;
   frontier_ = std::min(frontier_, hwm);
   fresh_ = std::min(fresh_, hwm);
+  excused_end_ = std::min(excused_end_, hwm);
   if (acked_.erase(beyond) > 0) forgot = true;
   lost_.erase(beyond);
   for (Offset leased : leased_in(beyond)) erase_lease(leases_.find(leased));
@@ -504,56 +581,6 @@ std::vector<Offset> LeaseTable::leased_in(OffsetRun range) const {
   }
   std::sort(out.begin(), out.end());
   return out;
-}
-
-void LeaseTable::check_invariants() const {
-  NARAD_ASSERT(acked_.invariants_hold());
-  NARAD_ASSERT(lost_.invariants_hold());
-  NARAD_ASSERT(returned_.invariants_hold());
-  NARAD_ASSERT(frontier_ <= fresh_);
-  NARAD_ASSERT(!acked_.contains(frontier_), "the frontier is settled");
-  NARAD_ASSERT(!lost_.contains(frontier_), "the frontier is settled");
-  NARAD_ASSERT(acked_.empty() || acked_.first() > frontier_);
-  NARAD_ASSERT(lost_.empty() || lost_.first() > frontier_);
-  NARAD_ASSERT(returned_.empty() || returned_.first() >= frontier_);
-  NARAD_ASSERT(returned_.empty() || returned_.last() < fresh_);
-  for (const OffsetRun& run : acked_.runs()) NARAD_ASSERT(lost_.count_in(run) == 0);
-  for (const OffsetRun& run : returned_.runs()) {
-    NARAD_ASSERT(acked_.count_in(run) == 0);
-    NARAD_ASSERT(lost_.count_in(run) == 0);
-  }
-  std::size_t live_slots = 0;
-  for (const Slot& slot : slots_) live_slots += slot_is_live(slot) ? 1 : 0;
-  NARAD_ASSERT(live_slots >= leases_.size(), "a lease has no slot and would never expire");
-  NARAD_ASSERT(slots_.size() <= 2 * leases_.size() + kSpareSlots);
-  for (const auto& [offset, held] : leases_) {
-    NARAD_ASSERT(frontier_ <= offset);
-    const bool consumer = held.deliveries > 0;
-    NARAD_ASSERT(consumer ? offset < fresh_ && !failed_.contains(offset)
-                          : exhausted_.contains(offset));
-    NARAD_ASSERT(held.nonce < next_nonce_);
-    NARAD_ASSERT(!acked_.contains(offset));
-    NARAD_ASSERT(!lost_.contains(offset));
-    NARAD_ASSERT(!returned_.contains(offset));
-  }
-  std::uint64_t waiting = 0;
-  for (const auto& [offset, failed] : failed_) {
-    const bool delayed = delayed_.contains(offset), exhausted = exhausted_.contains(offset);
-    NARAD_ASSERT(offset >= frontier_ && !acked_.contains(offset) && !lost_.contains(offset));
-    NARAD_ASSERT(failed.deliveries > 0 && !(delayed && exhausted));
-    NARAD_ASSERT(delayed == delays_.contains({failed.due, offset}));
-    NARAD_ASSERT(exhausted == is_exhausted(failed.deliveries) || leases_.contains(offset));
-    NARAD_ASSERT(returned_.contains(offset) == (offset < fresh_ && !delayed && !exhausted));
-    waiting += delayed || exhausted ? 1 : 0;
-  }
-  NARAD_ASSERT(waiting == delayed_.size() + exhausted_.size() && delays_.size() == delayed_.size());
-  // Below fresh_ every offset is in exactly one place.
-  if (frontier_ < fresh_) {
-    const OffsetRun known{frontier_, fresh_};
-    NARAD_ASSERT(acked_.count_in(known) + lost_.count_in(known) + returned_.size() +
-                     delayed_.count_in(known) + exhausted_.count_in(known) + in_flight() ==
-                 known.count());
-  }
 }
 
 }  // namespace narad::delivery

@@ -4,100 +4,23 @@
 // bounds. Delivery (delivery.h) owns it and makes acks and delivery counts durable. Leases are
 // never stored, so after a restart every unacked record is delivered again.
 //
-// A record is "settled" once it is acked, unreadable or deleted by retention. The "frontier" is the
-// lowest offset that is not settled. Every offset at or above it is in exactly one state: acked
-// ahead, lost (unreadable), leased, returned (expired or nacked), delayed (returned, but not due
-// yet), exhausted (it has used up its deliveries), or fresh (not delivered since the table was
-// created). The lowest returned or fresh offset is delivered first.
+// Every offset at or above the frontier is in exactly one state: acked ahead, lost (unreadable),
+// leased, returned (expired or nacked), delayed (not due yet), exhausted (it has used up its
+// deliveries, or was rejected), or fresh (not delivered since the table was created). The lowest
+// returned or fresh offset is delivered first. Delayed and exhausted records are "waiting".
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
+
 #include <string_view>
 #include <unordered_map>
 #include <vector>
 
 #include "internal/delivery/offset_set.h"
+#include "internal/delivery/retry_index.h"
 #include "pkg/base/text.h"
 
 namespace narad::delivery {
-
-// Identifies one lease while the partition stays open. At least 1.
-using LeaseNonce = StrongNumber<struct LeaseNonceTag>;
-
-// The settled offsets, in the form that is stored and moved: every offset below `frontier`, plus
-// the runs of `acked_ahead`, which are above it, ascending and not adjacent.
-struct ConsumerPositions {
-  Offset frontier{0};  // the lowest offset that is not settled
-  std::vector<OffsetRun> acked_ahead;
-  friend bool operator==(const ConsumerPositions&, const ConsumerPositions&) = default;
-};
-
-// The topic's limits. They are passed with each call, so a change takes effect at the next one.
-struct LeaseCaps {
-  std::uint64_t in_flight_max = 1024;
-  std::uint64_t acked_ahead_max = 1024;
-};
-
-// The topic's settings for records whose lease was nacked or has expired.
-struct RetryRules {
-  std::uint32_t deliveries_max = 0;  // 0: no limit
-  Nanos backoff{0};
-  friend bool operator==(const RetryRules&, const RetryRules&) = default;
-};
-
-// An unsettled record that has been delivered.
-struct DeliveryCount {
-  Offset offset{0};
-  std::uint32_t deliveries = 1;  // at least 1
-  std::uint32_t wait_ms = 0;     // the rest of its delay
-  friend bool operator==(const DeliveryCount&, const DeliveryCount&) = default;
-};
-
-// What is stored and moved about past deliveries, in addition to the positions.
-struct DeliveryHistory {
-  std::vector<DeliveryCount> counts;  // ascending
-  // Offsets that a consumer is known to have acked, ascending and not adjacent. The positions also
-  // cover records that were dead-lettered, unreadable or deleted by retention.
-  std::vector<OffsetRun> acked;
-  friend bool operator==(const DeliveryHistory&, const DeliveryHistory&) = default;
-};
-inline constexpr std::size_t kHistoryCountsMax = 65'536;  // the lowest offsets are kept
-inline constexpr std::size_t kHistoryRunsMax = 4096;      // the highest runs are kept
-
-// Whether LeaseTable::history() counts a live lease as a delivery. It may yet be released unseen,
-// so count it only when it is about to be forgotten.
-enum class LiveLeases : std::uint8_t { not_counted, counted };
-
-// The records of a partition that exist: [oldest, hwm).
-struct LogBounds {
-  Offset oldest{0};
-  Offset hwm{0};
-  Offset local{0};  // the records below it are only in the object store
-};
-
-struct Lease {
-  Offset offset{0};
-  LeaseNonce nonce{0};
-  std::uint32_t deliveries = 0;  // of the record, set when it is leased; not part of the identity
-  friend bool operator==(const Lease& a, const Lease& b) {
-    return a.offset == b.offset && a.nonce == b.nonce;
-  }
-};
-
-enum class ReserveOutcome : std::uint8_t {
-  leased,        // at least one
-  empty,         // everything below the HWM is settled
-  cap,           // as many leases are live as the topic allows
-  ahead_full,    // the acked-ahead limit is reached and the record at the frontier is not free
-  all_reserved,  // every remaining record is leased, delayed or exhausted
-};
-std::string_view to_string(ReserveOutcome outcome);
-
-enum class SettleStatus : std::uint8_t {
-  done,
-  stale,  // no live lease of that nonce (410)
-};
 
 class LeaseTable {
  public:
@@ -107,7 +30,8 @@ class LeaseTable {
   // Adopts a stored history, and ignores its counts of settled records. REQUIRES: nothing was
   // leased yet; its offsets are below the HWM.
   void restore(Nanos now, const DeliveryHistory& history);
-  DeliveryHistory history(Nanos now, LiveLeases live) const;
+  // A live lease is not counted: if it is lost with the table, its consumer has not failed.
+  DeliveryHistory history(Nanos now, HistoryScope scope) const;
 
   // Applies to leases that end from now on. A new `deliveries_max` also decides anew which records
   // are exhausted. Running delays keep their end.
@@ -140,6 +64,22 @@ class LeaseTable {
   SettleStatus nack(Nanos now, Lease lease, std::optional<Nanos> delay = {});
   // Ends a lease that no consumer has seen. It does not count as a delivery and causes no delay.
   SettleStatus release(Nanos now, Lease lease);
+  // Like release(), for a record that proved not to be due before `due`.
+  SettleStatus postpone(Nanos now, Lease lease, Nanos due);
+  // Delays a fresh record until `due`. Does nothing for any other, or if too many records wait.
+  void delay(Offset offset, Nanos due);
+  // Ends the lease, and makes the record exhausted. REQUIRES: the rules limit the deliveries.
+  SettleStatus reject(Nanos now, Lease lease, std::string_view reason);
+  // Returns the consumer's reason if the record was rejected, and otherwise null.
+  const std::string* rejection(Offset offset) const;
+
+  // These need no live lease. REQUIRES: the record is below the HWM, and `lease` was one of its.
+  //
+  // Settles the record unless it is settled. That ends anyone's lease of it.
+  SettleStatus ack_late(Nanos now, Offset offset);
+  // Resumes the lease, unless the record is settled, rejected or leased.
+  SettleStatus extend_late(Nanos now, Lease lease, Nanos visibility);
+
   // Takes back the delivery and the backoff of a lease that expired before any consumer saw it.
   // REQUIRES: `lease` came from reserve(), is no longer live, and is passed only once.
   void discount(Lease lease);
@@ -164,6 +104,8 @@ class LeaseTable {
   // Call when retention has deleted everything below `oldest`. Advances the frontier there and ends
   // the leases below it. Returns how many of the deleted records were not settled.
   std::uint64_t advance_to(Offset oldest);
+  // Settles every record below `end` and ends its lease. Returns how many were not settled.
+  std::uint64_t purge(Offset end);
   // Forgets all state at or above `hwm`, so that records that later reuse those offsets are
   // delivered. Returns true if a settled position was forgotten; the stored state must then be
   // rewritten before the HWM rises.
@@ -173,13 +115,13 @@ class LeaseTable {
   // Returns the exclusive end of all tracked offsets. If the HWM is below it, call clamp().
   Offset position_end() const {
     const Offset end = acked_.empty() ? fresh_ : std::max(fresh_, acked_.last().next());
-    return failed_.empty() ? end : std::max(end, failed_.rbegin()->first.next());
+    return std::max(end, retries_.end());
   }
   ConsumerPositions positions() const { return {frontier_, acked_.runs()}; }
   // Returns the number of consumers' leases. has_leases() includes those of reserve_exhausted().
   std::uint64_t in_flight() const { return leases_.size() - exhausted_leases_; }
   bool has_leases() const { return !leases_.empty(); }
-  std::uint64_t delayed() const { return delayed_.size(); }
+  std::uint64_t delayed() const { return retries_.delayed(); }
   std::uint64_t exhausted() const { return exhausted_.size(); }
   // These grow whenever a count or a delay changes, a record becomes exhausted, and an exhausted
   // record is acked.
@@ -196,19 +138,25 @@ class LeaseTable {
   // Returns the offset from which no record has been delivered yet.
   Offset fresh() const { return fresh_; }
 
+  // Whether some record would be delivered if no limit applied.
+  bool has_free(Offset hwm) { return lowest_free(hwm).has_value(); }
+
+  // Returns the first offset from `at` on that is not settled.
+  Offset next_unsettled(Offset at) const;
+  // Describes a record without its content. REQUIRES: it is not settled; expire(now) was called.
+  PeekedRecord describe(Nanos now, Offset offset) const;
+
   // Checks the whole table and aborts, naming the violated invariant. Visits every entry.
   void check_invariants() const;
 
  private:
+  static constexpr std::size_t kSpareSlots = 16;
+  static constexpr OffsetRun kAllOffsets{Offset(0), Offset(~std::uint64_t{0})};
+
   struct Held {
     LeaseNonce nonce;
     Nanos expiry;
     std::uint32_t deliveries;  // including this one; 0 for a lease of reserve_exhausted()
-  };
-  // An unsettled record that has been delivered, and that no consumer holds.
-  struct Failed {
-    std::uint32_t deliveries;
-    Nanos due;  // meaningful while the record is delayed
   };
   // An entry of the expiry heap. Extending or settling a lease leaves its old slot in the heap, so
   // a slot is valid only if its nonce and expiry match the lease.
@@ -231,27 +179,43 @@ class LeaseTable {
   // Returns the lowest deliverable offset below `hwm`. Advances fresh_ over settled records.
   std::optional<Offset> lowest_free(Offset hwm);
   // Returns true if leasing this free record could let the waiting records grow without bound.
-  bool too_many_wait(Offset offset, LeaseCaps caps) const;
+  bool too_many_wait(Offset offset) const;
+  bool is_settled(Offset offset) const { return next_unsettled(offset) != offset; }
+  bool is_waiting(Offset offset) const {
+    return exhausted_.contains(offset) || retries_.delayed_end(offset) != offset;
+  }
+  std::uint32_t stored_deliveries(Offset offset) const {
+    return retries_.find(offset).value_or(RetryIndex::Entry()).deliveries;
+  }
+  // Adds a record that is in no state to the acked ones.
+  void note_acked(Offset offset);
+  // Makes the fresh records below `end` returned ones.
+  void return_fresh(Offset end);
+  // Ends a lease without counting it.
+  void take_back(Leases::iterator it, std::optional<Nanos> due);
   void lease(Offset offset, Nanos expiry, std::vector<Lease>& out);
   void hold(Offset offset, Nanos expiry, std::uint32_t deliveries, std::vector<Lease>& out);
   Leases::iterator find_live(Nanos now, Lease lease);
   // Removes the lease, and leaves its record in no state.
   void erase_lease(Leases::iterator it);
-  // Ends a lease without an ack, at time `at`.
-  void give_back(Leases::iterator it, Nanos at, Nanos delay);
+  // Ends a lease without an ack, at time `at`. Without a `delay`, the backoff applies.
+  void give_back(Leases::iterator it, Nanos at, std::optional<Nanos> delay);
   // Makes a record that is in no state exhausted, delayed until `due`, or free.
   void put_back(Offset offset, std::uint32_t deliveries, std::optional<Nanos> due);
-  bool is_exhausted(std::uint32_t deliveries) const {
-    return rules_.deliveries_max != 0 && deliveries >= rules_.deliveries_max;
+  bool is_exhausted(Offset offset, std::uint32_t deliveries) const {
+    return rules_.deliveries_max != 0 &&
+           (deliveries >= rules_.deliveries_max || rejected_.contains(offset));
   }
   // Removes the records of `range` from the returned, delayed and exhausted ones, with their
-  // counts.
+  // counts. Only forget() also removes their rejections.
+  void withdraw(OffsetRun range);
   void forget(OffsetRun range);
   // Records that `range` is settled without a consumer's ack.
   void note_not_acked(OffsetRun range);
+  void limit_not_acked();
   // Advances the frontier over settled runs that begin at it.
   void absorb();
-  bool ahead_full(LeaseCaps caps) const;
+  bool ahead_full(LeaseCaps caps);
   bool slot_is_live(const Slot& slot) const;
   void push_slot(Slot slot);
   void compact_slots();
@@ -262,10 +226,14 @@ class LeaseTable {
   OffsetSet acked_;
   OffsetSet lost_;
   OffsetSet returned_;
-  OffsetSet delayed_;
   OffsetSet exhausted_;
-  std::map<Offset, Failed> failed_;
-  std::set<std::pair<Nanos, Offset>> delays_;  // the delayed records by their due time
+  RetryIndex retries_;
+  std::map<Offset, std::string> rejected_;  // with their reasons
+  // Acks that piled up behind a waiting record do not count against the acked-ahead limit. Until
+  // the frontier reaches `excused_end_`, only the `counted_acks_` from there on do.
+  Offset excused_end_{0};
+  std::uint64_t counted_acks_ = 0;
+  std::uint64_t restored_acks_ = 0;  // ahead of the frontier at the start; 0 after the first check
   // Covers every settled offset that no consumer is known to have acked. It may cover more.
   OffsetSet not_acked_;
   RetryRules rules_;
@@ -280,8 +248,7 @@ class LeaseTable {
 };
 
 // Derives a table's first nonce from 64 random bits. A random start keeps receipt handles from
-// before a reopening from matching new leases. The result is at least 1 and fits 62 bits, so the
-// counter never leaves the range of a handle.
+// before a reopening from matching new leases. The result is at least 1.
 LeaseNonce first_nonce(std::uint64_t random);
 
 }  // namespace narad::delivery

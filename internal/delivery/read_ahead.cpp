@@ -31,7 +31,7 @@ void ReadAhead::put(std::vector<StoredRecord> records, std::size_t first) {
   if (holds_later) return;
   std::uint64_t bytes = 0;
   for (std::size_t n = first; n < records.size(); ++n) {
-    bytes += sizeof(StoredRecord) + records[n].key.size() + records[n].payload.size();
+    bytes += sizeof(StoredRecord) + records[n].bytes();
   }
   if (!has_capacity(bytes)) return;
   clear();

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "internal/delivery/leases.h"
+#include "internal/delivery/lease_types.h"
 #include "internal/model/message.h"
 #include "pkg/async/task.h"
 

@@ -83,6 +83,20 @@ std::uint64_t Dispatcher::undispatched() const {
   return known.undispatched + source.durable_end().minus(std::max(known.next, source.checkpoint()));
 }
 
+std::uint64_t Dispatcher::undispatched(const std::string& topic, Incarnation incarnation,
+                                       Sequence end) const {
+  const Backlog backlog = state_->plan ? state_->plan->backlog(Nanos(0)) : Backlog();
+  const Sequence read = std::max(backlog.end, state_->source.checkpoint());
+  std::uint64_t records = end.minus(std::min(read, end));
+  for (const auto& [home, waiting] : backlog.homes) {
+    if (std::get<Incarnation>(home) == incarnation && std::get<std::string>(home) == topic &&
+        waiting.from < end) {
+      records += waiting.records;
+    }
+  }
+  return records;
+}
+
 std::string Dispatcher::trouble() const {
   if (!state_->read_error.empty()) return state_->read_error;
   if (!state_->plan) return {};

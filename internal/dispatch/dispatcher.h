@@ -40,6 +40,9 @@ class Dispatcher {
   PlanStats stats() const;
   // Returns the number of durable records not known to be dispatched. REQUIRES: the source is open.
   std::uint64_t undispatched() const;
+  // Returns an upper bound on those of one topic whose sequences are below `end`. It is 0 exactly
+  // when all of them are known to be dispatched. Visits every partition with waiting records.
+  std::uint64_t undispatched(const std::string& topic, Incarnation incarnation, Sequence end) const;
   // Returns, for /readyz, why records cannot be dispatched, or an empty string.
   std::string trouble() const;
 

@@ -14,7 +14,7 @@ constexpr std::size_t kKeptMessages = 256;
 constexpr std::uint64_t kRecordOverheadBytes = 32;
 
 std::uint32_t bytes_of(const Message& m) {
-  return static_cast<std::uint32_t>(m.payload.size() + m.key.size() + kRecordOverheadBytes);
+  return static_cast<std::uint32_t>(m.bytes() + kRecordOverheadBytes);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "internal/model/attributes.h"
 #include "pkg/base/assert.h"
 
 namespace narad::fanout {
@@ -45,7 +46,7 @@ bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limit
     if (!first_due_) first_due_ = last_due_;
     if (now < *last_due_) return false;
   }
-  const std::size_t size = record.key.size() + record.payload.size();
+  const std::size_t size = record.bytes();
   if (!empty() && (records() >= limits.records || bytes_ + size > limits.bytes)) return false;
   auto message = std::make_shared<Message>();
   message->incarnation = cursor.child_incarnation;
@@ -53,6 +54,9 @@ bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limit
   message->key = std::move(record.key);
   message->accepted_at = now;
   message->payload = std::move(record.payload);
+  const PartitionId from = cursor.parent.id.partition;
+  message->id = stores_ids_ ? record.id_at(cursor.parent.ownership.incarnation, from) : record.id;
+  message->attributes = std::move(record.attributes);
   messages_.push_back(std::move(message));
   bytes_ += size;
   end_ = end_.next();
@@ -62,6 +66,12 @@ bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limit
 void Batch::skip_to(Offset to) {
   NARAD_ASSERT(empty() && to >= from_);
   end_ = to;
+}
+
+void Batch::pass_returned(Progress& progress) const {
+  for (std::size_t i = 0; i < messages_.size(); ++i) {
+    if (is_returned(messages_[i]->attributes)) progress.mark_copied(from_.plus(i));
+  }
 }
 
 std::vector<Part> Batch::parts(const Progress& progress, const CursorSpec& cursor,

@@ -58,7 +58,9 @@ struct Part {
 // records to copy, or all records that cannot be read.
 class Batch {
  public:
-  explicit Batch(Offset from) : from_(from), end_(from) {}
+  // With `stores_ids`, the copy of a record that was stored without an id gets the derived one.
+  explicit Batch(Offset from, bool stores_ids = false)
+      : from_(from), end_(from), stores_ids_(stores_ids) {}
 
   // Adds the record and returns true, unless the batch is full, the record is not due at `now`, or
   // unreadable records precede it. After false, no more records may be added.
@@ -70,6 +72,9 @@ class Batch {
   // origin 0, because an offset of the parent may name another record after a force-promote.
   std::vector<Part> parts(const Progress& progress, const CursorSpec& cursor,
                           PartitionCounts counts) const;
+
+  // Marks the records that a redrive has returned to the parent. The child has them already.
+  void pass_returned(Progress& progress) const;
 
   Offset from() const { return from_; }
   Offset end() const { return end_; }
@@ -85,6 +90,7 @@ class Batch {
  private:
   Offset from_;
   Offset end_;
+  bool stores_ids_;
   std::vector<MessagePtr> messages_;
   std::size_t bytes_ = 0;
   std::optional<UnixMillis> first_due_, last_due_;

@@ -194,7 +194,7 @@ Task<Result<void>> Cursor::read_batch() {
   Budget::Share memory =
       co_await shared_.sending.take(limits.bytes + limits.records * kRecordOverheadBytes);
   if (over()) co_return ended();
-  Batch batch(progress_->next());
+  Batch batch(progress_->next(), shared_.metastore.view()->feature_level >= kQueueFeatureLevel);
   const Offset hwm = pin->log->hwm();
   const Nanos began = env_.clock.mono();
   tail_bytes_ = parent_->committed_bytes();
@@ -269,6 +269,7 @@ Task<Result<void>> Cursor::commit_batch() {
     NARAD_CO_TRY(may_copy(*view, spec_, shared_.metastore.caught_up()));
     const PartitionCounts counts{view->topics.find(spec_.parent.id.topic)->topic.partitions,
                                  view->topics.find(spec_.child)->topic.partitions};
+    batch_->pass_returned(*progress_);
     commits->parts = batch_->parts(*progress_, spec_, counts);
   }
   commits->child = spec_.child;

@@ -67,8 +67,7 @@ struct Group {
 using GroupPtr = std::shared_ptr<Group>;
 
 std::uint64_t memory_of(const Message& m) {
-  return sizeof(Message) + sizeof(DurableRecord) + 64 + m.topic.size() + m.key.size() +
-         m.payload.size();
+  return sizeof(Message) + sizeof(DurableRecord) + 64 + m.topic.size() + m.bytes();
 }
 
 // The writer's state, copied to the loop after each job that used it.
@@ -891,7 +890,7 @@ Task<Result<WalRange>> Ingress::read(Sequence from, std::size_t records_max,
   out.records.reserve(std::min(static_cast<std::size_t>(recent.end() - it), records_max));
   std::uint64_t bytes = 0;
   for (; it != recent.end() && out.records.size() < records_max && bytes < bytes_max; ++it) {
-    bytes += it->message->payload.size() + it->message->key.size();
+    bytes += it->message->bytes();
     out.records.push_back(*it);
   }
   out.end = from.plus(out.records.size());

@@ -18,9 +18,11 @@ constexpr std::size_t kNameDigits = 20;
 constexpr std::string_view kNameEnd = ".wal";
 
 std::size_t payload_bytes(const Message& m) {
-  return 8 + varint_size(m.topic.size()) + m.topic.size() + varint_size(m.partition.value()) +
-         varint_size(m.key.size()) + m.key.size() + 8 + 1 + varint_size(m.payload.size()) +
-         m.payload.size();
+  const std::size_t id_and_attributes =
+      m.id.empty() ? 0 : MessageId::kBytes + varint_size(m.attributes.size()) + m.attributes.size();
+  return id_and_attributes + 8 + varint_size(m.topic.size()) + m.topic.size() +
+         varint_size(m.partition.value()) + varint_size(m.key.size()) + m.key.size() + 8 + 1 +
+         varint_size(m.payload.size()) + m.payload.size();
 }
 
 std::byte* put_varint(std::byte* to, std::uint64_t v) {
@@ -48,9 +50,13 @@ std::optional<MessageView> decode_payload(ByteView payload) {
   const std::uint64_t partition = in.varint();
   m.key = take_string(in);
   m.accepted_at = UnixMillis(static_cast<std::int64_t>(in.u64()));
-  const std::uint64_t attributes = in.varint();
+  const std::uint64_t has_id = in.varint();
+  if (has_id == 1) {
+    m.id = MessageId::from_bytes(as_chars(in.bytes(MessageId::kBytes)));
+    m.attributes = take_string(in);
+  }
   m.payload = take_string(in);
-  if (!in.ok() || in.remaining() != 0 || attributes != 0) return std::nullopt;
+  if (!in.ok() || in.remaining() != 0 || has_id != (m.id.empty() ? 0 : 1)) return std::nullopt;
   if (partition > UINT32_MAX || m.topic.empty()) return std::nullopt;
   m.partition = PartitionId(static_cast<std::uint32_t>(partition));
   return m;
@@ -124,7 +130,12 @@ void encode_frame(std::byte* to, std::size_t size, const Message& message) {
   to = put_varint(to, message.partition.value());
   to = put_string(to, message.key);
   store_le(to, message.accepted_at.value());
-  to = put_varint(to + 8, 0);
+  to = put_varint(to + 8, message.id.empty() ? 0 : 1);
+  NARAD_ASSERT(message.attributes.empty() || !message.id.empty());
+  if (!message.id.empty()) {
+    std::memcpy(to, message.id.bytes.data(), MessageId::kBytes);
+    to = put_string(to + MessageId::kBytes, message.attributes);
+  }
   to = put_string(to, message.payload);
   NARAD_ASSERT(to == begin + size);
 }
@@ -144,10 +155,13 @@ void seal_frames(std::span<std::byte> frames, std::uint64_t count, OriginId orig
   NARAD_ASSERT(frames.empty());
 }
 
+Message MessageView::copy() const {
+  return {incarnation, std::string(topic),   partition, std::string(key),
+          accepted_at, std::string(payload), id,        std::string(attributes)};
+}
+
 MessagePtr to_message(const MessageView& view) {
-  return std::make_shared<const Message>(Message{view.incarnation, std::string(view.topic),
-                                                 view.partition, std::string(view.key),
-                                                 view.accepted_at, std::string(view.payload)});
+  return std::make_shared<const Message>(view.copy());
 }
 
 std::optional<Frame> decode_frame(ByteView bytes, OriginId origin) {

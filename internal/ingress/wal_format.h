@@ -20,7 +20,8 @@
 //    8  u64  sequence
 //   16  u64  synced: highest sequence known durable when this frame was written (0: none)
 //   24       payload: u64 incarnation, string topic, varint partition, string key, i64 accept time
-//            (Unix ms), varint attribute count (0), string body; a string is varint length, bytes
+//            (Unix ms), u8 0 or {u8 1, 16 bytes of id, string attributes}, string body; a string
+//            is varint length, bytes
 //
 // Sequences are consecutive in an appended segment. A compacted segment (compaction.h) omits
 // dispatched records, so its header stores its size to prove that no other record is missing.
@@ -49,8 +50,9 @@ inline constexpr std::size_t kFramePayloadBytesMax = (16u << 20) - (4u << 10);
 // u64, four one-byte varints, i64, empty strings: no payload is shorter.
 inline constexpr std::size_t kFramePayloadBytesMin = 8 + 1 + 1 + 1 + 8 + 1 + 1;
 static_assert(kFramePayloadBytesMin < kFramePayloadBytesMax);
-// The most bytes that a frame needs besides topic, key and body (every varint at its longest).
-inline constexpr std::size_t kFrameOverheadBytesMax = kFrameHeaderBytes + 8 + 2 + 5 + 4 + 8 + 1 + 4;
+// The most bytes that a frame needs besides its strings (every varint at its longest).
+inline constexpr std::size_t kFrameOverheadBytesMax =
+    kFrameHeaderBytes + 8 + 2 + 5 + 4 + 8 + 1 + MessageId::kBytes + 4 + 4;
 
 struct SegmentHeader {
   struct Compacted {
@@ -98,6 +100,10 @@ struct MessageView {
   std::string_view key;
   UnixMillis accepted_at{0};
   std::string_view payload;
+  MessageId id = {};
+  std::string_view attributes = {};
+
+  Message copy() const;
 };
 MessagePtr to_message(const MessageView& view);
 

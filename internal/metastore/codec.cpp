@@ -73,6 +73,9 @@ void describe(C& row, F& f) {
   f.later("mirrored_since", t.mirrored_since);
   f.later("was_replicated", t.was_replicated);
   f.later("local_retention_ms", t.local_retention_ms);
+  f.later("redelivery_backoff_percent", t.redelivery_backoff_percent);
+  f.later("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms);
+  f.later_objects("redrives", t.redrives);
   f("changed_at", row.changed_at);
 }
 

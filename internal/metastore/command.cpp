@@ -128,6 +128,12 @@ template <>
 constexpr std::string_view kOp<SetRemoteLog> = "set_remote_log";
 template <>
 constexpr std::string_view kOp<ForgetObjects> = "forget_objects";
+template <>
+constexpr std::string_view kOp<StartRedrive> = "start_redrive";
+template <>
+constexpr std::string_view kOp<AdvanceRedrive> = "advance_redrive";
+template <>
+constexpr std::string_view kOp<CancelRedrive> = "cancel_redrive";
 
 // The partition that a command about a move is about.
 template <class C, class F>
@@ -222,6 +228,30 @@ void describe(C& c, F& f) {
   f("node", c.node);
 }
 
+template <Described<StartRedrive> C, class F>
+void describe(C& c, F& f) {
+  f("name", c.name);
+  f.hex("incarnation", c.incarnation);
+  metastore::describe(c.order, f);
+}
+template <Described<AdvanceRedrive> C, class F>
+void describe(C& c, F& f) {
+  f("name", c.name);
+  f.hex("incarnation", c.incarnation);
+  f("id", c.id);
+  f("step", c.step);
+  f("next", c.next);
+  metastore::describe(c.tally, f);
+  f("problem", c.problem);
+  f("failed", c.failed);
+}
+template <Described<CancelRedrive> C, class F>
+void describe(C& c, F& f) {
+  f("name", c.name);
+  f.hex("incarnation", c.incarnation);
+  f("id", c.id);
+}
+
 template <Described<SetStoreId> C, class F>
 void describe(C& c, F& f) {
   f.hex("id", c.id);
@@ -280,6 +310,8 @@ void describe(C& c, F& f) {
   f("redelivery_backoff_ms", c.redelivery_backoff_ms);
   f("max_deliveries", c.max_deliveries);
   f("dead_letter_topic", c.dead_letter_topic);
+  f("redelivery_backoff_percent", c.redelivery_backoff_percent);
+  f("redelivery_backoff_max_ms", c.redelivery_backoff_max_ms);
 }
 
 template <Described<CreateTopic> C, class F>

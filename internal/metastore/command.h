@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "internal/metastore/plan_commands.h"
+#include "internal/metastore/redrive_commands.h"
 #include "internal/metastore/replica_commands.h"
 #include "internal/metastore/state.h"
 #include "internal/metastore/tiering_commands.h"
@@ -32,7 +33,14 @@ struct RetryPatch {
   std::optional<std::uint32_t> max_deliveries = {};
   std::optional<std::string> dead_letter_topic = {};
 
-  bool empty() const { return !redelivery_backoff_ms && !max_deliveries && !dead_letter_topic; }
+  // These two need feature level 10.
+  std::optional<std::uint32_t> redelivery_backoff_percent = {};
+  std::optional<std::int64_t> redelivery_backoff_max_ms = {};
+
+  bool shapes_backoff() const { return redelivery_backoff_percent || redelivery_backoff_max_ms; }
+  bool empty() const {
+    return !redelivery_backoff_ms && !max_deliveries && !dead_letter_topic && !shapes_backoff();
+  }
 };
 
 // Creates a topic, whose name must be free. Its partitions are placed round-robin on the members
@@ -432,16 +440,18 @@ struct Unsupported {
   std::int64_t version = 0;
 };
 
-using Command = std::variant<
-    BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema, AssignPartition, MarkUsed,
-    RegisterMember, Heartbeats, MarkDead, SetDraining, Leaving, RemoveMember, CreateUser,
-    SetUserGrants, SetUserPassword, DeleteUser, SetTarget, ArmFreeze, VoidFreeze, CompleteMove,
-    ForcePromote, ClearTarget, SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember,
-    RaiseFeatureLevel, ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
-    RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan, SetPlanRate, SetPins,
-    ChangeReplicas, PromoteReplica, SetStoreId, SetRemoteLog, ForgetObjects,
-    // Unsupported stays last.
-    Unsupported>;
+using Command =
+    std::variant<BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema,
+                 AssignPartition, MarkUsed, RegisterMember, Heartbeats, MarkDead, SetDraining,
+                 Leaving, RemoveMember, CreateUser, SetUserGrants, SetUserPassword, DeleteUser,
+                 SetTarget, ArmFreeze, VoidFreeze, CompleteMove, ForcePromote, ClearTarget,
+                 SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel,
+                 ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
+                 RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan,
+                 SetPlanRate, SetPins, ChangeReplicas, PromoteReplica, SetStoreId, SetRemoteLog,
+                 ForgetObjects, StartRedrive, AdvanceRedrive, CancelRedrive,
+                 // Unsupported stays last.
+                 Unsupported>;
 
 // Limits on the fields of RegisterMember.
 inline constexpr std::size_t kMemberIdBytesMax = 255;

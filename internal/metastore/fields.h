@@ -253,4 +253,37 @@ void describe(C& r, F& f) {
   f.later("remote_bytes", r.bytes);
 }
 
+template <Described<RedriveOrder> C, class F>
+void describe(C& o, F& f) {
+  f("to", o.to);
+  f.hex("to_incarnation", o.to_incarnation);
+  f("count", o.count);
+  f("rate", o.rate);
+  f("user", o.user);
+  f("started_at_ms", o.started_at);
+  f("total", o.total);
+  f("ends", o.ends);
+  f("unavailable", o.unavailable);
+}
+
+template <Described<RedriveTally> C, class F>
+void describe(C& t, F& f) {
+  f("moved", t.moved);
+  f("refused", t.refused);
+  f("skipped", t.skipped);
+  f("refusals", t.refusals);
+}
+
+template <Described<Redrive> C, class F>
+void describe(C& r, F& f) {
+  f("id", r.id);
+  describe(r.order, f);
+  f.choice("state", r.state, kRedriveStates);
+  f("partition", r.partition);
+  f("next", r.next);
+  f("steps", r.steps);
+  describe(r.tally, f);
+  f("problem", r.problem);
+}
+
 }  // namespace narad::metastore

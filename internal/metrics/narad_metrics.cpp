@@ -41,7 +41,8 @@ std::vector<Family> narad_families() {
   add("narad_bytes_produced_total", counter, "Payload bytes committed to a partition log.", tp);
   add("narad_bytes_consumed_total", counter, "Payload bytes returned to consumers.", tp);
   add("narad_produce_rejections_total", counter,
-      "Produce requests that a rule of the topic rejected. The reason is schema or delayed_child.",
+      "Produce requests that a rule of the topic rejected. The reason is schema, "
+      "delayed_child or waiting_limit.",
       {"topic", "reason"});
   add("narad_consume_wait_seconds", histogram,
       "Duration of consume requests, including the long poll, on the node that the client called. "
@@ -330,6 +331,8 @@ std::vector<Family> narad_families() {
       "Messages on this node that have used up their deliveries and whose last attempt to reach "
       "the dead-letter topic failed.",
       {"topic"});
+  add("narad_redriven_messages_total", counter,
+      "Messages of the topic that a redrive has moved to another topic.", {"topic"});
   add("process_cpu_seconds_total", counter, "User and system CPU time spent in seconds.");
   add("process_resident_memory_bytes", gauge, "Resident memory size in bytes.");
   add("process_virtual_memory_bytes", gauge, "Virtual memory size in bytes.");

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/model/message_id.h"
 #include "internal/model/names.h"
 
 namespace narad {
@@ -17,6 +18,11 @@ struct Message {
   std::string key;           // any bytes; empty: the message has no key
   UnixMillis accepted_at{0};
   std::string payload;
+  // Both are empty below feature level 10.
+  MessageId id = {};
+  std::string attributes = {};  // encoded (attributes.h)
+
+  std::size_t bytes() const { return key.size() + payload.size() + attributes.size(); }
 };
 using MessagePtr = std::shared_ptr<const Message>;
 
@@ -58,6 +64,14 @@ struct StoredRecord {
   UnixMillis commit_time{0};
   std::string key;
   std::string payload;
+  MessageId id = {};            // empty if it was stored without one
+  std::string attributes = {};  // encoded (attributes.h)
+
+  std::size_t bytes() const { return key.size() + payload.size() + attributes.size(); }
+  // Returns the id that clients see, given the record's topic and partition.
+  MessageId id_at(Incarnation topic, PartitionId partition) const {
+    return id.empty() ? derived_id(topic, partition, offset, commit_time) : id;
+  }
 };
 
 // How far the consumers of a partition have come.
@@ -65,6 +79,8 @@ struct ConsumerProgress {
   Offset committed_offset{0};   // every record below it is settled
   std::uint64_t backlog = 0;    // retained records that are not acked, including those in flight
   std::uint64_t in_flight = 0;  // leased records
+  std::uint64_t delayed = 0;    // waiting for the end of a delay or a backoff
+  std::uint64_t exhausted = 0;  // waiting for the dead-letter topic
   friend bool operator==(const ConsumerProgress&, const ConsumerProgress&) = default;
 };
 

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <limits>
 
+#include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
 
 namespace narad {
@@ -42,6 +43,13 @@ Error already_acked() { return Error(Errc::gone, lease_lost().text(), EALREADY);
 
 bool is_already_acked(const Error& error) {
   return error.code() == Errc::gone && error.os_errno() == EALREADY;
+}
+
+std::uint64_t handle_nonce(const StoredRecord& record, std::uint64_t lease) {
+  const auto random = load_le<std::uint64_t>(as_bytes(record.id.view()).data() + 8);
+  const auto time = static_cast<std::uint64_t>(record.commit_time.value());
+  const std::uint64_t check = ((random ^ time) * 0x9e37'79b9'7f4a'7c15) >> 34;
+  return (std::uint64_t{1} << 62) | (check << 32) | static_cast<std::uint32_t>(lease);
 }
 
 }  // namespace narad

@@ -4,7 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "internal/model/backoff.h"
 #include "internal/model/names.h"
+#include "internal/model/redrive.h"
 #include "internal/model/remote_log.h"
 
 namespace narad {
@@ -15,9 +17,10 @@ std::string_view to_string(TopicRole role);
 inline constexpr std::int64_t kRetentionMillisMin = 3'600'000;
 inline constexpr std::uint32_t kPartitionsMax = 108;
 inline constexpr std::size_t kChildrenMax = 108;
-inline constexpr std::int64_t kFanoutDelayMillisMax = 31'536'000'000;    // one year
-inline constexpr std::int64_t kRedeliveryBackoffMillisMax = 43'200'000;  // 12 hours
+inline constexpr std::int64_t kFanoutDelayMillisMax = 31'536'000'000;  // one year
+
 inline constexpr std::uint32_t kMaxDeliveriesMax = 1'000;
+
 inline constexpr std::uint32_t kReplicationFactorMax = 7;
 
 struct Topic {
@@ -74,7 +77,15 @@ struct Topic {
   // If not 0, the topic is tiered: sealed segments are uploaded to the object store, and removed
   // from the nodes once they are this old.
   std::int64_t local_retention_ms = 0;
+  // Each backoff is this percentage of the one before, up to the maximum. 0 turns either off.
+  std::uint32_t redelivery_backoff_percent = 0;
+  std::int64_t redelivery_backoff_max_ms = 0;
+  // The latest redrives of this topic's messages, oldest first. Only the last can be running.
+  std::vector<Redrive> redrives = {};
 
+  Backoff backoff() const {
+    return {redelivery_backoff_ms, redelivery_backoff_percent, redelivery_backoff_max_ms};
+  }
   bool tiered() const { return local_retention_ms != 0; }
   // Whether the partitions have a list of replicas.
   bool replicated() const { return replication_factor > 1 || was_replicated; }

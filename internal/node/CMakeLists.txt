@@ -4,4 +4,5 @@ narad_directory(
     internal/cluster internal/datadir internal/moves internal/dispatch internal/security
     internal/api internal/storage internal/broker internal/moves/host internal/fanout
     internal/deadletter internal/replication internal/replication/repair internal/replication/mirror
-    internal/quarantine internal/restore internal/admin internal/monitor internal/tiering)
+    internal/quarantine internal/restore internal/admin internal/monitor internal/tiering
+    internal/queue)

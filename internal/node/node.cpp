@@ -30,6 +30,8 @@
 #include "internal/node/tiering_parts.h"
 #include "internal/plans/service.h"
 #include "internal/quarantine/service.h"
+#include "internal/queue/redriver.h"
+#include "internal/queue/service.h"
 #include "internal/replication/mirror/service.h"
 #include "internal/replication/repair/scrub.h"
 #include "internal/replication/repair/verifier.h"
@@ -77,6 +79,7 @@ struct Node::Impl {
   void open_monitor();
   Task<void> start_upkeep();
   void open_plans();
+  void open_queues();
   void open_admin();
   void start_dispatching();
   void start_loops();
@@ -154,6 +157,8 @@ struct Node::Impl {
   std::unique_ptr<broker::LongPollNotifier> notifier;
   std::unique_ptr<broker::Drain> drain;
   std::unique_ptr<broker::Broker> broker;
+  std::unique_ptr<queue::WalWait> wal_wait;
+  std::unique_ptr<queue::Service> queues;
   std::unique_ptr<admin::Admin> admin;
   std::unique_ptr<admin::UsageCollector> usage;
   std::unique_ptr<plans::Service> plans;
@@ -161,6 +166,7 @@ struct Node::Impl {
   std::unique_ptr<Source> source;
   std::unique_ptr<dispatch::Dispatcher> dispatcher;
   std::shared_ptr<security::Security> security;
+  std::unique_ptr<queue::Redriver> redriver;
   std::unique_ptr<MetricsListener> metrics_listener;  // null without http.metrics_addr
   std::unique_ptr<api::Api> api;
   RefusalCounter count_refusal;
@@ -179,6 +185,7 @@ api::Admin& Node::admin() { return *impl_->admin; }
 plans::Service& Node::plans() { return *impl_->plans; }
 api::Backlogs& Node::backlogs() { return impl_->monitor->backlogs(); }
 api::Disks& Node::disks() { return *impl_->disks; }
+api::Queues& Node::queues() { return *impl_->queues; }
 api::Replicas& Node::replicas() { return *impl_->replica_admin; }
 api::Fanout& Node::fanout_lag() { return *impl_->fanout; }
 bool Node::has_disk(const std::string& id) const {
@@ -487,7 +494,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   open_plans();
   local = std::make_unique<broker::LocalBroker>(env, node_id, *metastore, *partitions,
                                                 &moves->source());
+  wal_wait = std::make_unique<queue::WalWait>(env, *ingress, [this] { return dispatcher.get(); });
   if (plane) {
+    wal_wait->add_route(plane->server());
     restore = std::make_unique<restore::RestoreWatch>(
         env,
         restore::RestoreWatch::Parts{*data, *metastore, *partitions, *ingress, plane->caller()});
@@ -514,10 +523,18 @@ Task<Result<void>> Node::Impl::open_parts() {
   open_admin();
   start_dispatching();
   fanout->start(*broker);
+  open_queues();
+  co_return ok();
+}
+
+void Node::Impl::open_queues() {
+  const std::string& node_id = data->identity().node_id;
   dead_letters = std::make_unique<deadletter::Service>(
       env, node_id, deadletter::Service::Uses{*metastore, *local, *broker, registry},
       options.wrap_dead_letter_target);
-  co_return ok();
+  const queue::Service::Uses uses{*metastore, *broker, *local, plane ? &plane->owners() : nullptr,
+                                  *wal_wait};
+  queues = std::make_unique<queue::Service>(env, node_id, uses, options.delayed_messages_max);
 }
 
 void Node::Impl::open_replication() {
@@ -667,7 +684,11 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   security =
       std::make_shared<security::Security>(env, *metastore, security_options(config, options));
   NARAD_CO_TRY(co_await security->start());
+  redriver = std::make_unique<queue::Redriver>(
+      env, data->identity().node_id,
+      queue::Redriver::Uses{*metastore, *broker, *local, *broker, security->rates(), registry});
   api::Options how = api_options(config, options);
+  how.queues = queues.get();
   how.disks = disks.get();
   how.replicas = replica_admin.get();
   how.backlogs = &monitor->backlogs();
@@ -885,6 +906,8 @@ Task<void> Node::Impl::stop() {
 Task<void> Node::Impl::close_parts() {
   if (metrics_listener) co_await metrics_listener->stop();
   if (monitor) co_await monitor->stop();
+  if (redriver) co_await redriver->stop();
+  if (queues) co_await queues->stop();
   if (security) co_await security->stop();
   if (alone) co_await alone->stop();
   if (moves) co_await moves->stop_working();
@@ -917,6 +940,8 @@ Task<void> Node::Impl::close_parts() {
   server.reset();
   api.reset();
   metrics_listener.reset();
+  redriver.reset();
+  queues.reset();
   security.reset();
   dispatcher.reset();
   source.reset();

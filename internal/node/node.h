@@ -10,6 +10,7 @@
 
 #include "internal/api/broker.h"
 #include "internal/api/cluster/admin.h"
+#include "internal/api/queues/queues.h"
 #include "internal/api/topics/fanout.h"
 #include "internal/config/config.h"
 #include "internal/datadir/disk_reserve.h"
@@ -47,8 +48,9 @@ namespace narad::node {
 // Settings outside the configuration: sizes that tests and the simulator shrink, and host facts.
 struct NodeOptions {
   NodeRelease release{"dev", kSupportedFeatureLevel};
-  std::string default_node_id = "narad";  // host name
-  bool serve_http = true;                 // false: requests go only through broker() (simulation)
+  std::uint64_t delayed_messages_max = kDelayedMessagesMax;  // for each partition
+  std::string default_node_id = "narad";                     // host name
+  bool serve_http = true;  // false: requests go only through broker() (simulation)
   seglog::Knobs log;
   ingress::Options ingress;    // directory and backlog limit come from the configuration
   dispatch::Options dispatch;  // retry and grace come from the configuration
@@ -110,6 +112,7 @@ class Node {
   plans::Service& plans();
   api::Fanout& fanout_lag();
   api::Backlogs& backlogs();
+  api::Queues& queues();
   api::Disks& disks();
   api::Replicas& replicas();  // REQUIRES: the node has peers
   // Returns the addresses on which HTTP listens; empty if serve_http is off.

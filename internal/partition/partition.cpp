@@ -20,7 +20,9 @@ seglog::AppendBatch to_append_batch(const CommitBatch& batch) {
   out.keeps_mark = batch.keeps_mark;
   out.records.reserve(batch.records.size());
   for (const CommitRecord& r : batch.records) {
-    out.records.push_back({r.sequence, {r.message->key, r.message->payload}});
+    const Message& m = *r.message;
+    const std::string_view id = m.id.empty() ? std::string_view() : m.id.view();
+    out.records.push_back({r.sequence, {m.key, m.payload, id, id.empty() ? id : m.attributes}});
   }
   return out;
 }
@@ -28,7 +30,7 @@ seglog::AppendBatch to_append_batch(const CommitBatch& batch) {
 std::size_t size_of(const CommitBatch& batch) {
   std::size_t bytes = 0;
   for (const CommitRecord& r : batch.records) {
-    bytes += kRecordOverhead + r.message->key.size() + r.message->payload.size();
+    bytes += kRecordOverhead + r.message->bytes();
   }
   return bytes;
 }

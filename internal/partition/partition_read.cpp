@@ -76,8 +76,9 @@ Result<DiskRead> read_run(Offset from, Offset hwm, const Read& read) {
   ReadRun& run = *out.run;
   auto sink = [&run, hwm](Offset offset, UnixMillis time, const seglog::RecordView& record) {
     if (offset >= hwm) return;
-    run.records.push_back({offset, time, std::string(record.key), std::string(record.payload)});
-    run.bytes += sizeof(StoredRecord) + record.key.size() + record.payload.size();
+    run.records.push_back({offset, time, std::string(record.key), std::string(record.payload),
+                           MessageId::from_bytes(record.id), std::string(record.attributes)});
+    run.bytes += sizeof(StoredRecord) + record.bytes();
   };
   NARAD_TRY(seglog::ReadOutcome outcome, read(sink));
   run.from = from;

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::size_t kRunsMax = 4;
 constexpr std::size_t kPositionsMax = 8;
-constexpr std::size_t kEntryOverhead = 160;  // message, reference count, entry
+constexpr std::size_t kEntryOverhead = 208;  // message, reference count, entry
 
 class Taker {
  public:
@@ -19,7 +19,7 @@ class Taker {
     return out_.records.size() >= limits_.records_max || bytes_ + next_bytes > limits_.bytes_max;
   }
   void add(StoredRecord record) {
-    bytes_ += record.key.size() + record.payload.size();
+    bytes_ += record.bytes();
     out_.next = record.offset.next();
     out_.records.push_back(std::move(record));
   }
@@ -50,7 +50,7 @@ ReadBatch take_from(const ReadRun& run, Offset from, const ReadLimits& limits) {
       continue;
     }
     NARAD_ASSERT(record != run.records.end() && record->offset == out.next);
-    if (taker.full(record->key.size() + record->payload.size())) break;
+    if (taker.full(record->bytes())) break;
     taker.add(*record++);
   }
   return out;
@@ -62,7 +62,7 @@ RecordCache::RecordCache(std::shared_ptr<CacheBudget> budget, Limits limits)
 RecordCache::~RecordCache() { budget_->leave(*this); }
 
 std::size_t RecordCache::cost(const TailEntry& entry) {
-  return kEntryOverhead + entry.message->key.size() + entry.message->payload.size();
+  return kEntryOverhead + entry.message->bytes();
 }
 
 void RecordCache::append(Offset offset, UnixMillis commit_time, MessagePtr message) {
@@ -155,8 +155,8 @@ ReadBatch RecordCache::from_tail(Offset from, const ReadLimits& limits) const {
   const auto skip = static_cast<std::ptrdiff_t>(from.minus(tail_.front().offset));
   for (auto it = tail_.begin() + skip; it != tail_.end(); ++it) {
     const Message& m = *it->message;
-    if (taker.full(m.key.size() + m.payload.size())) break;
-    taker.add(StoredRecord{it->offset, it->commit_time, m.key, m.payload});
+    if (taker.full(m.bytes())) break;
+    taker.add(StoredRecord{it->offset, it->commit_time, m.key, m.payload, m.id, m.attributes});
   }
   return out;
 }

@@ -76,7 +76,7 @@ struct PartScan::Files {
       if (in_log && (batch.frames.empty() || batch.frames.back().at != frame.at)) {
         batch.frames.push_back(frame);
       }
-      bytes += record.key.size() + record.payload.size();
+      bytes += record.key.size() + record.payload.size() + record.attributes.size();
       batch.next = record.position.next();
       batch.records.push_back(std::move(record));
       if (in_log && batch.next.index >= segment_end.value()) break;
@@ -243,10 +243,15 @@ std::vector<CommitRecord> PartScan::classify(Batch& batch,
     } else {
       count_stranded(report, offset, record.key.size() + record.payload.size());
       const TopicPartition& home = order_.to.partition;
-      stranded.push_back({offset ? Sequence(record.number + 1) : kNoSequence,
-                          std::make_shared<const Message>(Message{
-                              order_.to.incarnation, home.topic, home.partition,
-                              std::move(record.key), record.time, std::move(record.payload)})});
+      if (record.id.empty() && order_.stores_ids) {
+        record.id =
+            derived_id(order_.to.incarnation, home.partition, Offset(record.number), record.time);
+      }
+      stranded.push_back(
+          {offset ? Sequence(record.number + 1) : kNoSequence,
+           std::make_shared<const Message>(Message{
+               order_.to.incarnation, home.topic, home.partition, std::move(record.key),
+               record.time, std::move(record.payload), record.id, std::move(record.attributes)})});
     }
   }
   for (const salvage::Gap& gap : batch.gaps) {

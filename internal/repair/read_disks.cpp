@@ -5,6 +5,7 @@
 #include "internal/datadir/data_dir.h"
 #include "internal/datadir/identity_file.h"
 #include "internal/delivery/consumer_state.h"
+#include "internal/delivery/offset_set.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"

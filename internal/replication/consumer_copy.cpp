@@ -37,6 +37,11 @@ Task<void> ConsumerCapture::changed() {
   while (consumers && captured_ == consumers->changes()) co_await consumers->state_changed().wait();
 }
 
+delivery::StateChanges ConsumerCapture::changes() const {
+  const auto opened = opened_.lock();
+  return opened ? opened->delivery->changes() : delivery::StateChanges();
+}
+
 bool ConsumerCapture::is_current() const {
   const auto opened = opened_.lock();
   return opened && captured_ == opened->delivery->changes();
@@ -59,7 +64,7 @@ Task<Result<std::string>> ConsumerCapture::capture() {
     for (fanout::FanoutCursor& cursor : cursors_) cursor.next = std::min(cursor.next, end);
   }
   ConsumerCopy copy;
-  copy.history = consumers.history(delivery::LiveLeases::not_counted);
+  copy.history = consumers.history(delivery::HistoryScope::full);
   copy.positions = consumers.positions();
   copy.cursors = cursors_;
   captured_ = {consumers.changes().consumers, cursor_changes};
@@ -85,7 +90,8 @@ Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,
   // its delays count from when it was taken.
   NARAD_TRY(const auto loaded,
             delivery::load_history(fs, directory, identity, kAboveEveryOffset, now));
-  if (loaded.history.counts != copy.history.counts || !loaded.problem.empty()) {
+  if (loaded.history.counts != copy.history.counts ||
+      loaded.history.rejections != copy.history.rejections || !loaded.problem.empty()) {
     NARAD_TRY(delivery::store_history(fs, directory, identity, copy.history,
                                       std::min(copy.taken_at, now)));
   }

@@ -9,13 +9,14 @@
 #include <string_view>
 #include <vector>
 
+#include "internal/delivery/lease_types.h"
 #include "internal/replication/consumer_codec.h"
 #include "internal/storage/partitions.h"
 
 namespace narad::replication {
 
 // A copy holds at most this many runs of acks above the frontier. The lowest are kept.
-inline constexpr std::size_t kCopiedAckRunsMax = 65'536;
+inline constexpr std::size_t kCopiedAckRunsMax = delivery::kHistoryCountsMax;
 
 // Takes copies from an owned partition. Runs on the node's loop, one call at a time.
 class ConsumerCapture {
@@ -27,6 +28,12 @@ class ConsumerCapture {
   Task<void> changed();
   // Whether the state is still that of the last successful capture().
   bool is_current() const;
+  // Whether the last successful capture() includes these changes.
+  bool includes(const delivery::StateChanges& changes) const {
+    return captured_ && captured_->consumers >= changes.consumers;
+  }
+  // Returns the changes so far.
+  delivery::StateChanges changes() const;
   // Returns the encoded copy, or an empty string if there is no state yet. Errors: a disk error
   // from reading the cursors; unavailable if the partition has been closed.
   Task<Result<std::string>> capture();

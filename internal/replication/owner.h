@@ -28,6 +28,7 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
         std::function<void()> reopen);
 
   Task<Result<void>> wait_until_shared() override;
+  Task<void> share_consumers(Nanos timeout) override;
   std::string why_waiting() const override { return refusal_; }
   bool grants_leases() const override { return handing_ == Handing::no; }
   void call_followers() override;

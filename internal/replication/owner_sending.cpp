@@ -20,6 +20,11 @@ constexpr Nanos kSendRetryMax = std::chrono::seconds(1);
 // How long a new high watermark waits for bytes to travel with.
 constexpr Nanos kWatermarkDelay = std::chrono::milliseconds(50);
 constexpr Nanos kCaptureInterval = std::chrono::milliseconds(100);
+// A copy is sent as a whole, so a large one is taken less often.
+constexpr std::size_t kCaptureBytesPerInterval = 256 << 10;
+// Frames and a copy that would not fit into one call together are sent one after the other.
+constexpr std::size_t kCallContentBytesMax = peer::call_bytes_max(peer::Lane::replica) - (1 << 20);
+constexpr Nanos kSharePoll = std::chrono::milliseconds(5);
 
 }  // namespace
 
@@ -111,7 +116,11 @@ Task<Result<void>> Owner::send_once(std::size_t follower) {
   const std::uint64_t consumers_version = consumers_version_;
   const Offset reaches =
       call.chunk ? call.chunk->end : link.end.value_or(seglog::Position{}).offset;
-  if (link.consumers != consumers_version && reaches >= call.committed) call.consumers = consumers_;
+  const bool fits =
+      consumers_.size() + (call.chunk ? call.chunk->bytes.size() : 0) <= kCallContentBytesMax;
+  if (link.consumers != consumers_version && reaches >= call.committed && fits) {
+    call.consumers = consumers_;
+  }
 
   if (!call.throttled) {
     link.called_at = context_.env.clock.mono();
@@ -215,9 +224,27 @@ Task<void> Owner::capture_consumers() {
     if (captured && handing_ == Handing::flushing) {
       progress_.notify_all();
     } else {
-      (void)co_await capture_due_.wait_for(captured ? kCaptureInterval : 10 * kCaptureInterval);
+      const std::size_t intervals =
+          captured ? 1 + consumers_.size() / kCaptureBytesPerInterval : 10;
+      (void)co_await capture_due_.wait_for(kCaptureInterval * intervals);
     }
     if (captured) co_await capture_.changed();
+  }
+}
+
+Task<void> Owner::share_consumers(Nanos timeout) {
+  const Deadline end = Deadline::after(context_.env, timeout);
+  const delivery::StateChanges wanted = capture_.changes();
+  const auto may_wait = [&] { return !stopped_ && epoch_ && !end.passed(context_.env); };
+  capture_due_.notify_all();
+  while (may_wait() && !capture_.includes(wanted)) co_await sleep_for(context_.env, kSharePoll);
+  const std::uint64_t version = consumers_version_;
+  for (std::size_t i = 0; may_wait() && i < epoch_->links.size();) {
+    if (epoch_->in_sync.followers()[i].failing || epoch_->links[i].consumers >= version) {
+      ++i;
+    } else {
+      co_await sleep_for(context_.env, kSharePoll);
+    }
   }
 }
 

@@ -151,6 +151,8 @@ class CopyReader final : public Reader {
     record.time = frame.time;
     record.key = view.value()->key;
     record.payload = view.value()->payload;
+    record.id = MessageId::from_bytes(view.value()->id);
+    record.attributes = view.value()->attributes;
     record.detached = part_ != 0;
     record.log = current_log();
     if (frame.numbers.count() == 0) frame_.reset();

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <variant>
 
+#include "internal/model/message_id.h"
 #include "pkg/base/ids.h"
 
 namespace narad::salvage {
@@ -50,6 +51,9 @@ struct Record {
   PartitionId partition{0};
   bool dispatched = false;  // the checkpoint shows that it has reached a partition
   OriginId origin{0};       // mirror only: the WAL that the sequence belongs to
+
+  MessageId id = {};            // empty if it was stored without one
+  std::string attributes = {};  // encoded (internal/model/attributes.h)
 };
 
 // Bytes or records that a reader could not return.

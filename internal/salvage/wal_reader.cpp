@@ -292,6 +292,8 @@ Record record_of(const ingress::Frame& frame) {
   record.time = frame.message.accepted_at;
   record.key = frame.message.key;
   record.payload = frame.message.payload;
+  record.id = frame.message.id;
+  record.attributes = frame.message.attributes;
   record.topic = frame.message.topic;
   record.incarnation = frame.message.incarnation;
   record.partition = frame.message.partition;

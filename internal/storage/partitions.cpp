@@ -483,6 +483,9 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     return metastore_.view()->feature_level >= kClientsFeatureLevel;
   };
   config.on_exhausted = [this] { exhausted_added_.notify_all(); };
+  config.may_use_full_history = [this] {
+    return metastore_.view()->feature_level >= kQueueFeatureLevel;
+  };
   auto source = std::make_shared<PartitionSource>(opened->log);
   auto delivery = co_await delivery::Delivery::open(env_, std::move(config), std::move(source));
   if (!delivery) {

@@ -39,6 +39,8 @@ class ReplicaRole {
   virtual std::string why_waiting() const { return {}; }
   // Makes an owner call its followers although it has nothing new for them.
   virtual void call_followers() {}
+  // Waits up to `timeout` until the followers have the consumer state as it is now.
+  virtual Task<void> share_consumers(Nanos timeout) { co_return; }
   // False while the partition is being handed over.
   virtual bool grants_leases() const { return true; }
   // Whether the partition should not be closed as idle.

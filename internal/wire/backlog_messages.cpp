@@ -19,6 +19,8 @@ void read_partitions(Fields& f, TopicBacklog& topic) {
         .field("in_flight", p.in_flight)
         .field("bytes", p.size_bytes)
         .field("age_ms", p.oldest_age_ms);
+    if (item.has("delayed")) item.field("delayed", p.delayed);
+    if (item.has("exhausted")) item.field("exhausted", p.exhausted);
     p.partition = PartitionId(static_cast<std::uint32_t>(index));
   });
 }
@@ -52,8 +54,10 @@ std::string encode(const BacklogReport& m) {
           .member("messages", p.messages)
           .member("in_flight", p.in_flight)
           .member("bytes", p.size_bytes)
-          .member("age_ms", p.oldest_age_ms)
-          .end_object();
+          .member("age_ms", p.oldest_age_ms);
+      if (p.delayed != 0) w.member("delayed", p.delayed);
+      if (p.exhausted != 0) w.member("exhausted", p.exhausted);
+      w.end_object();
     }
     w.end_array().end_object();
   }

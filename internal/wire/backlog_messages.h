@@ -28,6 +28,8 @@ struct PartitionBacklog {
   std::uint64_t in_flight = 0;
   std::uint64_t size_bytes = 0;
   std::uint64_t oldest_age_ms = 0;  // by the owner's clock; 0 if there are no messages
+  std::uint64_t delayed = 0;        // these two are left out of the JSON while they are 0
+  std::uint64_t exhausted = 0;
   friend bool operator==(const PartitionBacklog&, const PartitionBacklog&) = default;
 };
 

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
+#include "internal/wire/binary_body.h"
 #include "internal/wire/data_missing.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
@@ -12,93 +14,19 @@
 namespace narad::wire {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+using binary::In;
+using binary::kRecordBytesMin;
+using binary::Out;
 // The kind of a commit, unless it is 0. A release that does not know a kind refuses the commit.
 constexpr std::uint8_t kCommitRerouted = 1;  // never raises the origin's mark either
 constexpr std::uint8_t kCommitKeepsMark = 2;
+constexpr std::uint8_t kCommitWithIds = 0x80;  // added to the kind
+
+// Added to the mode of a settle request that has the fields of feature level 10.
+constexpr std::uint8_t kSettleWithTerms = 0x80;
 // The byte that may follow the handles of a nack.
 constexpr std::uint8_t kNackUnseen = 1;
 constexpr std::uint8_t kNackDelayed = 2;  // followed by the delay in milliseconds
-
-class Out {
- public:
-  Out() { u8(kVersion); }
-  void u8(std::uint8_t v) { text_.push_back(static_cast<char>(v)); }
-  void u64(std::uint64_t v) {
-    char bytes[sizeof v];
-    std::memcpy(bytes, &v, sizeof v);
-    text_.append(bytes, sizeof v);
-  }
-  void number(std::uint64_t v) {
-    for (; v >= 0x80; v >>= 7) u8(static_cast<std::uint8_t>(v | 0x80));
-    u8(static_cast<std::uint8_t>(v));
-  }
-  void string(std::string_view s) {
-    number(s.size());
-    text_.append(s);
-  }
-  void reserve(std::size_t bytes) { text_.reserve(text_.size() + bytes); }
-  std::string take() { return std::move(text_); }
-
- private:
-  std::string text_;
-};
-
-class In {
- public:
-  In(std::string_view what, std::string_view body) : what_(what), in_(as_bytes(body)) {
-    const std::uint8_t version = in_.u8();
-    if (in_.ok() && version != kVersion) version_ = version;
-  }
-  std::uint8_t u8() { return in_.u8(); }
-  std::uint64_t u64() { return in_.u64(); }
-  std::uint64_t number() { return in_.varint(); }
-  std::string string() {
-    const std::uint64_t size = in_.varint();
-    return to_text(in_.bytes(size));
-  }
-  std::uint32_t u32() {
-    const std::uint64_t v = in_.varint();
-    if (v > UINT32_MAX) in_.fail();
-    return static_cast<std::uint32_t>(v);
-  }
-  PartitionId partition() { return PartitionId(u32()); }
-  std::string topic() {
-    std::string name = string();
-    if (in_.ok() && !validate_topic_name(name)) in_.fail();
-    return name;
-  }
-  bool flag() {
-    const std::uint8_t v = in_.u8();
-    if (v > 1) in_.fail();
-    return v == 1;
-  }
-  // Reads the number of items that follow, each of at least `bytes_min` bytes. Returns 0 if the
-  // number is impossible.
-  std::size_t count(std::size_t bytes_min) {
-    const std::uint64_t n = in_.varint();
-    if (n > kItemsMax || n > in_.remaining() / bytes_min) in_.fail();
-    return in_.ok() ? static_cast<std::size_t>(n) : 0;
-  }
-  bool ok() const { return in_.ok() && version_ == 0; }
-  void fail() { in_.fail(); }
-  // Whether optional fields follow at the end of the message.
-  bool has_trailer() const { return ok() && in_.remaining() > 0; }
-  Result<void> finish() const {
-    if (version_ != 0) {
-      return Error(Errc::invalid_argument,
-                   cat(what_, " of version ", version_, "; this release reads ", kVersion));
-    }
-    if (!in_.ok()) return Error(Errc::invalid_argument, cat("malformed ", what_));
-    return ok_result();
-  }
-
- private:
-  static Result<void> ok_result() { return narad::ok(); }
-  std::string_view what_;
-  ByteReader in_;
-  std::uint32_t version_ = 0;  // set if the version is unsupported
-};
 
 void put(Out& out, const ReceiptHandle& h) {
   out.number(h.partition.value());
@@ -114,23 +42,18 @@ ReceiptHandle take_handle(In& in) {
   return h;
 }
 
-void put(Out& out, const StoredRecord& r) {
-  out.number(r.offset.value());
-  out.u64(static_cast<std::uint64_t>(r.commit_time.value()));
-  out.string(r.key);
-  out.string(r.payload);
-}
-constexpr std::size_t kRecordBytesMin = 11;
-StoredRecord take_record(In& in) {
-  StoredRecord r;
-  r.offset = Offset(in.number());
-  r.commit_time = UnixMillis(static_cast<std::int64_t>(in.u64()));
-  r.key = in.string();
-  r.payload = in.string();
-  return r;
-}
+std::size_t weight(const StoredRecord& r) { return r.bytes() + 64; }
 
-std::size_t weight(const StoredRecord& r) { return r.key.size() + r.payload.size() + 40; }
+// 0 stands for none.
+void put_duration(Out& out, std::optional<std::chrono::milliseconds> duration) {
+  out.number(duration ? static_cast<std::uint64_t>(duration->count()) : 0);
+}
+std::optional<std::chrono::milliseconds> take_visibility(In& in) {
+  const std::uint64_t ms = in.number();
+  if (std::cmp_greater(ms, kVisibilityMax.count())) in.fail();
+  if (ms == 0 || !in.ok()) return std::nullopt;
+  return std::chrono::milliseconds(ms);
+}
 
 // Values on the wire are those of Errc; 0 is success.
 Result<void> outcome_of(std::uint8_t code, std::string text) {
@@ -145,7 +68,7 @@ std::string encode(const CommitCall& call) {
   Out out;
   std::size_t bytes = 64 + call.partition.topic.size();
   for (const CommitRecord& r : call.batch.records) {
-    bytes += r.message->key.size() + r.message->payload.size() + 40;
+    bytes += r.message->bytes() + 64;
   }
   out.reserve(bytes);
   out.string(call.partition.topic);
@@ -153,7 +76,12 @@ std::string encode(const CommitCall& call) {
   out.u64(call.batch.incarnation.value());
   out.number(call.batch.assignment_index.value());
   out.u64(call.batch.origin.value());
-  out.u8(call.batch.rerouted ? kCommitRerouted : call.batch.keeps_mark ? kCommitKeepsMark : 0);
+  const bool with_ids = std::ranges::any_of(
+      call.batch.records, [](const CommitRecord& r) { return !r.message->id.empty(); });
+  const int kind = call.batch.rerouted     ? kCommitRerouted
+                   : call.batch.keeps_mark ? kCommitKeepsMark
+                                           : 0;
+  out.u8(static_cast<std::uint8_t>(kind | (with_ids ? kCommitWithIds : 0)));
   out.number(call.batch.records.size());
   for (const CommitRecord& r : call.batch.records) {
     out.number(r.sequence.value());
@@ -161,6 +89,7 @@ std::string encode(const CommitCall& call) {
     out.u64(static_cast<std::uint64_t>(r.message->accepted_at.value()));
     out.string(r.message->key);
     out.string(r.message->payload);
+    if (with_ids) put_id_and_attributes(out, *r.message);
   }
   return out.take();
 }
@@ -173,7 +102,9 @@ Result<CommitCall> decode_commit(std::string_view body) {
   call.batch.incarnation = Incarnation(in.u64());
   call.batch.assignment_index = RaftIndex(in.number());
   call.batch.origin = OriginId(in.u64());
-  const std::uint8_t kind = in.u8();
+  const std::uint8_t first = in.u8();
+  const bool with_ids = (first & kCommitWithIds) != 0;
+  const int kind = first & ~kCommitWithIds;
   if (kind > kCommitKeepsMark) in.fail();
   call.batch.rerouted = kind == kCommitRerouted;
   call.batch.keeps_mark = kind == kCommitKeepsMark;
@@ -189,6 +120,7 @@ Result<CommitCall> decode_commit(std::string_view body) {
     message->accepted_at = UnixMillis(static_cast<std::int64_t>(in.u64()));
     message->key = in.string();
     message->payload = in.string();
+    if (with_ids) take_id_and_attributes(in, *message);
     if (sequence <= previous) in.fail();
     previous = sequence;
     call.batch.records.push_back({sequence, std::move(message)});
@@ -223,7 +155,8 @@ std::string encode(const ConsumeCall& call) {
   out.u8(call.partition ? 1 : 0);
   out.number(call.partition ? call.partition->value() : 0);
   out.number(call.max);
-  if (call.bytes_max != 0) out.number(call.bytes_max);
+  if (call.bytes_max != 0 || call.visibility) out.number(call.bytes_max);
+  if (call.visibility) put_duration(out, call.visibility);
   return out.take();
 }
 
@@ -238,11 +171,12 @@ Result<ConsumeCall> decode_consume(std::string_view body) {
   call.max = in.u32();
   if (call.max == 0 || call.max > kItemsMax) in.fail();
   if (in.has_trailer()) call.bytes_max = in.number();
+  if (in.has_trailer()) call.visibility = take_visibility(in);
   NARAD_TRY(in.finish());
   return call;
 }
 
-std::string encode(const std::vector<LeasedRecord>& records) {
+std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limits) {
   Out out;
   std::size_t bytes = 16;
   for (const LeasedRecord& r : records) bytes += weight(r.record) + 24;
@@ -254,11 +188,15 @@ std::string encode(const std::vector<LeasedRecord>& records) {
   }
   if (!records.empty() && records.front().delivery_count != 0) {
     for (const LeasedRecord& r : records) out.number(r.delivery_count);
+    if (std::ranges::any_of(records, [](const LeasedRecord& r) { return !r.record.id.empty(); })) {
+      for (const LeasedRecord& r : records) put_id_and_attributes(out, r.record);
+    }
   }
+  if (records.empty() && limits != 0) out.u8(limits);
   return out.take();
 }
 
-Result<std::vector<LeasedRecord>> decode_leased(std::string_view body) {
+Result<std::vector<LeasedRecord>> decode_leased(std::string_view body, DeliveryLimits* limits) {
   In in("leased records", body);
   std::vector<LeasedRecord> records;
   const std::size_t count = in.count(kHandleBytesMin + kRecordBytesMin);
@@ -272,23 +210,34 @@ Result<std::vector<LeasedRecord>> decode_leased(std::string_view body) {
   if (in.has_trailer()) {
     for (LeasedRecord& r : records) r.delivery_count = in.u32();
   }
+  if (in.has_trailer()) {
+    for (LeasedRecord& r : records) take_id_and_attributes(in, r.record);
+    if (records.empty() && limits != nullptr) *limits |= in.u8();
+  }
   NARAD_TRY(in.finish());
   return records;
 }
 
 std::string encode(const SettleCall& call) {
+  const Settlement& how = call.how;
   Out out;
   out.string(call.topic);
   out.u64(call.incarnation.value());
-  const bool release = call.mode == SettleMode::release;
-  out.u8(static_cast<std::uint8_t>(release ? SettleMode::nack : call.mode));
+  const bool release = how.mode == SettleMode::release;
+  const auto mode = static_cast<std::uint8_t>(release ? SettleMode::nack : how.mode);
+  out.u8(how.needs_queue_level() ? mode | kSettleWithTerms : mode);
   out.number(call.handles.size());
   for (const ReceiptHandle& h : call.handles) put(out, h);
+  if (how.needs_queue_level()) {
+    out.u8(how.late ? 1 : 0);
+    put_duration(out, how.visibility);
+    out.string(how.reason);
+  }
   if (release) {
     out.u8(kNackUnseen);
-  } else if (call.mode == SettleMode::nack && call.delay) {
+  } else if (how.mode == SettleMode::nack && how.delay) {
     out.u8(kNackDelayed);
-    out.number(static_cast<std::uint64_t>(call.delay->count()));
+    put_duration(out, how.delay);
   }
   return out.take();
 }
@@ -296,20 +245,28 @@ std::string encode(const SettleCall& call) {
 Result<SettleCall> decode_settle(std::string_view body) {
   In in("settle", body);
   SettleCall call;
+  Settlement& how = call.how;
   call.topic = in.topic();
   call.incarnation = Incarnation(in.u64());
   const std::uint8_t mode = in.u8();
-  if (mode > static_cast<std::uint8_t>(SettleMode::nack)) in.fail();
-  call.mode = static_cast<SettleMode>(mode);
+  const bool with_terms = (mode & kSettleWithTerms) != 0;
+  how.mode = static_cast<SettleMode>(mode & ~kSettleWithTerms);
+  if (how.mode > SettleMode::nack && !(with_terms && how.mode == SettleMode::reject)) in.fail();
   const std::size_t count = in.count(kHandleBytesMin);
   call.handles.reserve(count);
   for (std::size_t i = 0; i < count && in.ok(); ++i) call.handles.push_back(take_handle(in));
-  const std::uint8_t kind = call.mode == SettleMode::nack && in.has_trailer() ? in.u8() : 0;
-  if (kind == kNackUnseen) call.mode = SettleMode::release;
+  if (with_terms) {
+    how.late = in.flag();
+    how.visibility = take_visibility(in);
+    how.reason = in.string();
+    if (how.reason.size() > kRejectReasonBytesMax || !how.needs_queue_level()) in.fail();
+  }
+  const std::uint8_t kind = how.mode == SettleMode::nack && in.has_trailer() ? in.u8() : 0;
+  if (kind == kNackUnseen) how.mode = SettleMode::release;
   if (kind == kNackDelayed) {
     const std::uint64_t delay_ms = in.number();
-    if (delay_ms > static_cast<std::uint64_t>(kRedeliveryDelayMax.count())) in.fail();
-    if (in.ok()) call.delay = std::chrono::milliseconds(delay_ms);
+    if (std::cmp_greater(delay_ms, kRedeliveryDelayMax.count())) in.fail();
+    if (in.ok()) how.delay = std::chrono::milliseconds(delay_ms);
   }
   NARAD_TRY(in.finish());
   return call;
@@ -373,6 +330,7 @@ std::string encode(const std::optional<StoredRecord>& record) {
   if (record) {
     out.reserve(weight(*record));
     put(out, *record);
+    if (!record->id.empty()) put_id_and_attributes(out, *record);
   }
   return out.take();
 }
@@ -381,6 +339,7 @@ Result<std::optional<StoredRecord>> decode_replayed(std::string_view body) {
   In in("replayed record", body);
   std::optional<StoredRecord> record;
   if (in.flag()) record = take_record(in);
+  if (record && in.has_trailer()) take_id_and_attributes(in, *record);
   NARAD_TRY(in.finish());
   return record;
 }
@@ -430,9 +389,12 @@ std::string encode(const std::vector<PartitionStat>& stats) {
   // it.
   const auto waits = [](const PartitionStat& s) { return s.consumers && !s.commits_wait.empty(); };
   // Likewise, only tiered partitions have an upload lag. Its trailer follows that of the waits.
-  const bool lags = std::ranges::any_of(stats, [](const PartitionStat& s) {
-    return s.consumers && (s.upload_lag_bytes != 0 || s.upload_lag_ms != 0);
+  const bool retries = std::ranges::any_of(stats, [](const PartitionStat& s) {
+    return s.consumers && s.consumers->delayed + s.consumers->exhausted != 0;
   });
+  const bool lags = retries || std::ranges::any_of(stats, [](const PartitionStat& s) {
+                      return s.consumers && (s.upload_lag_bytes != 0 || s.upload_lag_ms != 0);
+                    });
   if (lags || std::ranges::any_of(stats, waits)) {
     for (const PartitionStat& s : stats) out.string(s.commits_wait);
   }
@@ -441,6 +403,11 @@ std::string encode(const std::vector<PartitionStat>& stats) {
       out.number(s.upload_lag_bytes);
       out.number(s.upload_lag_ms);
     }
+  }
+  for (const PartitionStat& s : stats) {
+    if (!retries || !s.consumers) break;
+    out.number(s.consumers->delayed);
+    out.number(s.consumers->exhausted);
   }
   return out.take();
 }
@@ -473,6 +440,13 @@ Result<std::vector<PartitionStat>> decode_stats_answer(std::string_view body) {
     for (PartitionStat& s : stats) {
       s.upload_lag_bytes = in.number();
       s.upload_lag_ms = in.number();
+    }
+  }
+  if (in.has_trailer()) {
+    for (PartitionStat& s : stats) {
+      if (!s.consumers) break;
+      s.consumers->delayed = in.number();
+      s.consumers->exhausted = in.number();
     }
   }
   NARAD_TRY(in.finish());

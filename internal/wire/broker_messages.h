@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "internal/model/message.h"
+#include "internal/model/queue.h"
 #include "internal/model/receipt.h"
 
 namespace narad::wire {
@@ -35,7 +36,8 @@ struct ConsumeCall {
   Incarnation incarnation{0};
   std::optional<PartitionId> partition;  // nullopt: any partition
   std::uint32_t max = 1;
-  std::uint64_t bytes_max = 0;  // level 5; 0: the owner's own limit
+  std::uint64_t bytes_max = 0;                               // level 5; 0: the owner's own limit
+  std::optional<std::chrono::milliseconds> visibility = {};  // level 10
 };
 struct LeasedRecord {
   ReceiptHandle handle;
@@ -44,16 +46,16 @@ struct LeasedRecord {
 };
 std::string encode(const ConsumeCall& call);
 Result<ConsumeCall> decode_consume(std::string_view body);
-std::string encode(const std::vector<LeasedRecord>& records);
-Result<std::vector<LeasedRecord>> decode_leased(std::string_view body);
+// `limits` travel only with an empty list. The decoder adds them to `*limits`, if that is not null.
+std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limits = 0);
+Result<std::vector<LeasedRecord>> decode_leased(std::string_view body,
+                                                DeliveryLimits* limits = nullptr);
 
 struct SettleCall {
   std::string topic;
   Incarnation incarnation{0};
-  SettleMode mode = SettleMode::ack;
+  Settlement how;  // a release or a delay needs level 5
   std::vector<ReceiptHandle> handles;
-  // Level 5, like SettleMode::release.
-  std::optional<std::chrono::milliseconds> delay = {};
 };
 std::string encode(const SettleCall& call);
 Result<SettleCall> decode_settle(std::string_view body);

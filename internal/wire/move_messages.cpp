@@ -1,6 +1,7 @@
 #include "internal/wire/move_messages.h"
 
 #include <algorithm>
+#include <span>
 
 #include "internal/wire/json_fields.h"
 #include "internal/wire/member_fields.h"
@@ -90,6 +91,19 @@ void write_segments(json::Writer& w, const std::vector<ListedSegment>& segments)
   w.end_array();
 }
 
+// Each run is two varints: its distance from the end of the one before, and its length.
+Bytes pack_runs(std::span<const AckedRun> runs, Offset base) {
+  Bytes bytes;
+  ByteWriter out(bytes);
+  for (const AckedRun& run : runs.first(std::min<std::size_t>(runs.size(), kPackedRunsMax))) {
+    if (bytes.size() + 20 > kPackedRunBytesMax) break;
+    out.varint(run.begin.minus(base));
+    out.varint(run.end.minus(run.begin));
+    base = run.end;
+  }
+  return bytes;
+}
+
 void write_positions(json::Writer& w, const Listing& m) {
   w.member("frontier", m.frontier).key("acked_ahead").begin_array();
   const std::size_t runs = std::min<std::size_t>(m.acked_ahead.size(), kAckedRunsMax);
@@ -98,6 +112,10 @@ void write_positions(json::Writer& w, const Listing& m) {
     w.begin_object().member("begin", r.begin).member("end", r.end).end_object();
   }
   w.end_array();
+  if (runs < m.acked_ahead.size()) {
+    const auto rest = std::span(m.acked_ahead).subspan(runs);
+    w.member("acked_packed", to_base64(pack_runs(rest, m.acked_ahead[runs - 1].end)));
+  }
   if (!m.deliveries.empty()) w.member("deliveries", to_base64(as_bytes(m.deliveries)));
   write(w, m.links);
   w.key("cursors").begin_array();
@@ -275,6 +293,23 @@ void read(MoveFields& f, MoveMarker& m) {
   f.nested("receipt", f.object("receipt"), [&](MoveFields& r) { read(r, m.receipt); });
 }
 
+void read_packed_runs(MoveFields& f, Listing& m) {
+  std::string text;
+  f.field("acked_packed", text, (kPackedRunBytesMax + 2) / 3 * 4);
+  const std::optional<Bytes> bytes = f.ok() ? parse_base64(text) : std::nullopt;
+  ByteReader in(bytes ? ByteView(*bytes) : ByteView());
+  if (!bytes || m.acked_ahead.size() != kAckedRunsMax) in.fail();
+  while (in.ok() && in.remaining() > 0) {
+    const Offset base = m.acked_ahead.back().end;
+    const std::uint64_t gap = in.varint(), length = in.varint();
+    const std::uint64_t room = kNumberMax - base.value();
+    const bool too_many = m.acked_ahead.size() == kAckedRunsMax + kPackedRunsMax;
+    if (length == 0 || gap > room || length > room - gap || too_many) in.fail();
+    if (in.ok()) m.acked_ahead.push_back({base.plus(gap), base.plus(gap + length)});
+  }
+  if (!in.ok()) f.fail("acked_packed", "is malformed");
+}
+
 void read_acked(MoveFields& f, Listing& m) {
   Offset least = m.frontier;
   if (!f.has("acked_ahead")) return;
@@ -286,6 +321,7 @@ void read_acked(MoveFields& f, Listing& m) {
       least = run.end;
     });
   });
+  if (f.has("acked_packed")) read_packed_runs(f, m);
 }
 
 void read_deliveries(MoveFields& f, Listing& m) {

@@ -26,7 +26,9 @@ inline constexpr std::uint64_t kSegmentBytesMax = std::uint64_t{1} << 40;
 inline constexpr std::uint64_t kSidecarsMax = 1024;
 inline constexpr std::uint64_t kSidecarBytesMax = 4096;
 inline constexpr std::uint64_t kAckedRunsMax = 1 << 16;
-inline constexpr std::uint64_t kDeliveriesBytesMax = 2u << 20;
+inline constexpr std::uint64_t kPackedRunsMax = 1 << 21;
+inline constexpr std::uint64_t kPackedRunBytesMax = 8u << 20;
+inline constexpr std::uint64_t kDeliveriesBytesMax = 14u << 20;
 inline constexpr std::uint64_t kDigestsMax = 1 << 20;
 inline constexpr std::uint64_t kMoveReportsMax = 1 << 14;
 inline constexpr std::uint64_t kChunkBytesMax = 8u << 20;
@@ -127,8 +129,9 @@ struct Listing {
   LogId log{0};                         // 0: an older source, or the partition was never used
   std::optional<UnixMillis> listed_at;  // by the owner's clock
   Offset frontier{0};                   // the lowest offset that is not settled
-  // Ascending, disjoint runs above the frontier. Only the first kAckedRunsMax are sent; messages in
-  // the remaining runs are delivered again.
+  // Ascending, disjoint runs above the frontier. Those after the first kAckedRunsMax are sent
+  // packed, which nodes below feature level 10 ignore. Messages in runs that do not arrive are
+  // delivered again.
   std::vector<AckedRun> acked_ahead;
   // The content of `consumer.deliveries`, which the destination verifies. Empty below feature level
   // 5, and if there is nothing to tell.

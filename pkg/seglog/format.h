@@ -8,8 +8,9 @@
 //   24  u32 raw payload bytes  28  u32 header checksum (low half, over the header with 0 here)
 //   32  i64 commit time, ms    40  u64 origin      48  u64 last origin sequence
 //   56  u64 payload checksum (over the stored payload)
-// Payload before the codec: per record {varint length, record}; a record is {u8 version, varint key
-// length, key, varint attribute count, payload}. Future versions must not change the magic, the
+// Payload before the codec: per record {varint length, record}; a record is {u8 1, varint key
+// length, key, u8 0, payload}, or {u8 2, varint key length, key, 16 bytes of id, varint attributes
+// length, attributes, payload}. Future versions must not change the magic, the
 // position of the version, the header's size and checksum, or the log id as the first field of a
 // control frame's payload.
 #include <cstdint>
@@ -19,6 +20,8 @@ namespace narad::seglog {
 inline constexpr std::uint32_t kFrameMagic = 0x4644524e;  // "NRDF"
 inline constexpr std::uint8_t kFrameVersion = 1;
 inline constexpr std::uint8_t kRecordVersion = 1;
+inline constexpr std::uint8_t kRecordVersionWithId = 2;
+inline constexpr std::size_t kRecordIdBytes = 16;
 inline constexpr std::size_t kHeaderBytes = 64;
 // Limit on a frame (header plus stored payload) and on a raw payload. A larger length is damage.
 inline constexpr std::size_t kFrameBytesMax = 16u << 20;

@@ -58,7 +58,8 @@ std::size_t put_varint(std::byte* to, std::uint64_t value) {
 }
 
 std::size_t body_bytes(const RecordView& record) {
-  return 1 + varint_size(record.key.size()) + record.key.size() + 1 + record.payload.size();
+  return 1 + varint_size(record.key.size()) + record.id.size() +
+         varint_size(record.attributes.size()) + record.bytes();
 }
 
 }  // namespace
@@ -129,14 +130,18 @@ void FrameWriter::begin() {
 }
 
 void FrameWriter::add(const RecordView& record) {
-  // {length, version, key length} key {attribute count} payload, in four appends.
-  std::array<std::byte, 2 * kVarintBytesMax + 1> prefix;
-  std::size_t n = put_varint(prefix.data(), body_bytes(record));
-  prefix[n++] = std::byte{kRecordVersion};
-  n += put_varint(prefix.data() + n, record.key.size());
-  out_.insert(out_.end(), prefix.begin(), prefix.begin() + static_cast<std::ptrdiff_t>(n));
+  NARAD_ASSERT(record.id.empty() ? record.attributes.empty() : record.id.size() == kRecordIdBytes);
+  // {length, version, key length} key {id, attributes length} attributes payload.
+  std::array<std::byte, kRecordIdBytes + 2 * kVarintBytesMax> fields;
+  std::size_t n = put_varint(fields.data(), body_bytes(record));
+  fields[n++] = std::byte{record.id.empty() ? kRecordVersion : kRecordVersionWithId};
+  n += put_varint(fields.data() + n, record.key.size());
+  append(out_, as_chars(std::span(fields).first(n)));
   append(out_, record.key);
-  out_.push_back(std::byte{0});
+  std::ranges::copy(as_bytes(record.id), fields.begin());
+  n = record.id.size() + put_varint(fields.data() + record.id.size(), record.attributes.size());
+  append(out_, as_chars(std::span(fields).first(n)));
+  if (!record.attributes.empty()) append(out_, record.attributes);
   append(out_, record.payload);
   ++records_;
 }
@@ -181,18 +186,19 @@ Result<std::optional<RecordView>> RecordReader::next() {
   if (in_.remaining() == 0) return std::optional<RecordView>{};
   ByteReader body(in_.bytes(in_.varint()));
   const std::uint8_t version = body.u8();
-  if (body.ok() && version != kRecordVersion) {
+  if (body.ok() && version != kRecordVersion && version != kRecordVersionWithId) {
     return Error(Errc::unavailable,
                  cat("a record of version ", version,
                      ": written by a newer release; upgrade this node to read it"));
   }
   const ByteView key = body.bytes(body.varint());
-  const std::uint64_t attributes = body.varint();
-  if (!in_.ok() || !body.ok() || attributes != 0) {
+  const ByteView id = body.bytes(version == kRecordVersionWithId ? kRecordIdBytes : 0);
+  const ByteView attributes = body.bytes(body.varint());
+  if (!in_.ok() || !body.ok() || (id.empty() && !attributes.empty())) {
     return Error(Errc::data_loss, "a verified frame holds a record that cannot be read");
   }
-  return std::optional<RecordView>(
-      RecordView{as_chars(key), as_chars(body.bytes(body.remaining()))});
+  return std::optional<RecordView>(RecordView{as_chars(key), as_chars(body.bytes(body.remaining())),
+                                              as_chars(id), as_chars(attributes)});
 }
 
 }  // namespace narad::seglog

@@ -52,6 +52,11 @@ bool payload_verifies(const FrameHeader& header, ByteView stored, LogId seed);
 struct RecordView {
   std::string_view key;
   std::string_view payload;
+  // Opaque to the log. The id is empty or has kRecordIdBytes. Without one there are no attributes.
+  std::string_view id = {};
+  std::string_view attributes = {};
+
+  std::size_t bytes() const { return key.size() + payload.size() + attributes.size(); }
 };
 // Returns the bytes that the record adds to a raw payload, including its length prefix.
 std::size_t record_bytes(const RecordView& record);

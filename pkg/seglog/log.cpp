@@ -129,7 +129,7 @@ std::vector<AppendOutcome> SegmentedLog::encode(const std::vector<AppendBatch>& 
       writer.add(r.record);
       header.last_sequence = std::max(header.last_sequence, r.sequence);
       ++outcome.appended;
-      staged_->record_bytes += r.record.key.size() + r.record.payload.size();
+      staged_->record_bytes += r.record.bytes();
     }
     if (open) end_frame();
     staged_->records += outcome.appended;

@@ -78,7 +78,7 @@ class Collector {
       sink_(offset, item.header.commit_time, *record);
       outcome_.next = offset.next();
       ++records_;
-      bytes_ += record->key.size() + record->payload.size();
+      bytes_ += record->bytes();
     }
     return ok();
   }

@@ -29,8 +29,11 @@ std::string_view op_of(SettleMode mode) {
     case SettleMode::extend:
       return "extend ack";
     case SettleMode::nack:
-    case SettleMode::release:
       return "nack";
+    case SettleMode::release:
+      return "release";
+    case SettleMode::reject:
+      return "reject";
   }
   return "ack";
 }
@@ -43,25 +46,20 @@ struct SettleBatch {
 Result<SettleBatch> parse_settle_batch(std::string body) {
   SettleBatch batch;
   std::string mode;
-  std::optional<std::string> delay;
+  SettleFields fields;
   NARAD_TRY(auto document, json::parse_body(std::move(body)));
   json::Decoder d(document.root());
-  d.field("mode", mode).field("handles", batch.handles).field("delay", delay);
+  d.field("mode", mode).field("handles", batch.handles).field("delay", fields.delay);
+  d.field("visibility", fields.visibility)
+      .field("late", fields.late)
+      .field("reason", fields.reason);
   NARAD_TRY(d.finish());
-  if (mode == "extend") {
-    batch.how.mode = SettleMode::extend;
-  } else if (mode == "nack") {
-    batch.how.mode = SettleMode::nack;
-  } else if (mode != "ack") {
-    return Error(Errc::invalid_argument, "mode must be ack, extend or nack");
-  }
+  NARAD_TRY(fields.mode, parse_settle_mode(mode));
   if (batch.handles.empty() || batch.handles.size() > kSettleMax) {
     return Error(Errc::invalid_argument,
                  cat("handles must contain 1 to ", kSettleMax, " receipt handles"));
   }
-  if (delay) {
-    NARAD_TRY(batch.how.delay, parse_nack_delay(*delay, batch.how.mode));
-  }
+  NARAD_TRY(batch.how, resolve_settlement(fields));
   return batch;
 }
 
@@ -98,9 +96,24 @@ http::Response refuse_single(LogSink& log, SettleMode mode, const Error& error) 
   return http::json_response(410, w.take() + "\n");
 }
 
-// An owner below this level would ignore the delay.
-bool needs_higher_level(const Context& context, const Settlement& how) {
-  return how.delay && context.broker.view()->feature_level < kClientsFeatureLevel;
+// Returns the feature level that the owner needs for this, if the cluster is below it.
+std::optional<std::uint64_t> level_lacking(const Context& context, const Settlement& how) {
+  const bool needs_clients_level = how.delay || how.mode == SettleMode::release;
+  if (!needs_clients_level && !how.needs_queue_level()) return std::nullopt;
+  const std::uint64_t level = how.needs_queue_level() ? kQueueFeatureLevel : kClientsFeatureLevel;
+  return context.broker.view()->feature_level < level ? std::optional(level) : std::nullopt;
+}
+
+// Returns the end of a lease that is extended from now on, or nullopt for any other mode.
+std::optional<UnixMillis> extended_until(const Context& context, const Topic& topic,
+                                         const Settlement& how) {
+  if (how.mode != SettleMode::extend) return std::nullopt;
+  return context.env.clock.wall_millis().plus(broker::lease_length(topic, how.visibility).count());
+}
+
+http::Response with_lease_end(http::Response response, std::optional<UnixMillis> end) {
+  if (end) response.headers.add("X-Narad-Lease-Expires-At-Ms", cat(*end));
+  return response;
 }
 
 // The two batch forms differ in their results: ack:batch repeats each handle, and the
@@ -111,7 +124,8 @@ enum class Form : std::uint8_t { batch, list };
 void write_failure(json::Writer& w, Form form, const Error& error, std::string_view op) {
   const int status = status_of(error.code());
   w.member("status", status);
-  if (form == Form::list) w.member("error", status == 500 ? cat(op, " failed") : error.text());
+  if (form == Form::list || error.code() == Errc::conflict)
+    w.member("error", status == 500 ? cat(op, " failed") : error.text());
   if (error.code() == Errc::gone) w.member("code", gone_code(error));
 }
 
@@ -179,13 +193,14 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
                     : parse_settle_batch(std::move(request.body));
   if (!parsed) co_return fail(log, "ack", parsed.error());
   const SettleBatch batch = std::move(parsed.value());
-  if (needs_higher_level(context, batch.how)) {
-    auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
+  if (const auto level = level_lacking(context, batch.how)) {
+    auto refusal = co_await refuse_below_level(context, *level);
     if (refusal) co_return std::move(*refusal);
   }
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return http::error_response(404, "topic not found");
+  const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, batch.how);
   HandleList list;
   list.handles.reserve(batch.handles.size());
   for (const std::string& handle : batch.handles) list.add(handle);
@@ -213,7 +228,7 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
     w.end_object();
   }
   w.end_array().end_object();
-  co_return http::json_response(200, w.take() + "\n");
+  co_return with_lease_end(http::json_response(200, w.take() + "\n"), lease_end);
 }
 
 }  // namespace
@@ -262,17 +277,18 @@ Task<http::Response> ack(Context& context, http::Request request) {
   }
   auto query = parse_settle_query(http::Query(request.query()));
   if (!query) co_return fail(log, "ack", query.error());
-  const Settlement how(query.value().mode, query.value().delay);
-  if (needs_higher_level(context, how)) {
-    auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
+  const Settlement& how = query.value().how;
+  if (const auto level = level_lacking(context, how)) {
+    auto refusal = co_await refuse_below_level(context, *level);
     if (refusal) co_return std::move(*refusal);
   }
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return http::error_response(404, "topic not found");
+  const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, how);
   auto settled =
       co_await context.broker.settle(name, row->topic.incarnation, query.value().handle, how);
-  if (settled) co_return http::empty_response(204);
+  if (settled) co_return with_lease_end(http::empty_response(204), lease_end);
   co_return refuse_single(log, how.mode,
                           for_contract(settled.error(), uses_contract_3(context, request)));
 }

@@ -1,17 +1,20 @@
 #include "internal/api/messages/batch.h"
 
+#include <utility>
 #include "internal/api/options.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/http/ascii.h"
 #include "pkg/json/document.h"
+#include "pkg/json/fields.h"
 #include "pkg/json/text.h"
 
 namespace narad::api {
 namespace {
 
 constexpr std::string_view kMagic = "NRB1";
+constexpr std::string_view kMagicWithHeaders = "NRB2";
 constexpr std::size_t kRecordBytesMin = 4 + 4 + 1;
 constexpr std::string_view kLineSpace = " \t\r";
 
@@ -35,7 +38,7 @@ Error none() { return bad_input("a batch has at least one record"); }
 // tree can take forty times the size of the text. Whitespace is not counted, and one byte of a
 // string may be written as a six-byte escape.
 Result<void> check_line_size(std::string_view line) {
-  constexpr std::size_t kEnvelopeBytes = 256;
+  constexpr std::size_t kEnvelopeBytes = 256 + 16 * kHeadersMax;
   if (line.size() <= kMessageBytesMax) return ok();
   std::size_t structure = 0, text = 0;
   bool in_string = false, escaped = false;
@@ -48,8 +51,9 @@ Result<void> check_line_size(std::string_view line) {
       ++structure;
     }
   }
-  const bool fits = structure <= kMessageBytesMax + kEnvelopeBytes &&
-                    text <= 6 * (kMessageBytesMax + kKeyBytesMax) + kEnvelopeBytes;
+  const bool fits =
+      structure <= kMessageBytesMax + kEnvelopeBytes &&
+      text <= 6 * (kMessageBytesMax + kKeyBytesMax + kHeadersBytesMax) + kEnvelopeBytes;
   return fits ? ok() : Result<void>(message_too_large());
 }
 
@@ -66,7 +70,7 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   if (!document) return bad_input(cat("invalid json: ", document.error().text()));
   const json::Value object = document.value().root();
   if (!object.is(json::Kind::object)) return bad_input("invalid json: expected an object");
-  std::optional<json::Value> key, key_base64, value, value_base64;
+  std::optional<json::Value> key, key_base64, value, value_base64, headers, delay_ms, id;
   for (std::size_t i = 0; i < object.size(); ++i) {
     const json::Member m = object.member(i);
     const auto is = [&m](std::string_view name) { return http::equal_ignoring_case(m.name, name); };
@@ -74,6 +78,9 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
                                               : is("value")        ? &value
                                               : is("key_base64")   ? &key_base64
                                               : is("value_base64") ? &value_base64
+                                              : is("headers")      ? &headers
+                                              : is("delay_ms")     ? &delay_ms
+                                              : is("id")           ? &id
                                                                    : nullptr;
     if (field == nullptr) return unknown_field(m.name);
     if (*field && (*field)->raw() != m.value.raw()) return repeated_field(m.name);
@@ -96,6 +103,46 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
     NARAD_TRY(record.value, base64_field("value_base64", *value_base64));
   }
   NARAD_TRY(check_record(record.key, record.key_rule, record.value));
+  if (headers) {
+    NARAD_TRY(read_extra_field(ExtraField::headers, *headers, record));
+  }
+  if (delay_ms) {
+    NARAD_TRY(read_extra_field(ExtraField::delay_ms, *delay_ms, record));
+  }
+  if (id) {
+    NARAD_TRY(read_extra_field(ExtraField::id, *id, record));
+  }
+  return record;
+}
+
+Result<std::chrono::milliseconds> checked_delay(std::optional<std::uint64_t> ms) {
+  if (ms && std::cmp_less_equal(*ms, kMessageDelayMax.count()))
+    return std::chrono::milliseconds(*ms);
+  return bad_input(
+      cat("delay_ms must be an integer from 0 to ", kMessageDelayMax.count(), " (7 days)"));
+}
+
+Result<BatchRecord> take_binary_record(ByteReader& reader, KeyRule rule, bool with_headers) {
+  const std::uint32_t key_bytes = reader.u32();
+  const std::uint32_t value_bytes = reader.u32();
+  const std::uint32_t headers_bytes = with_headers ? reader.u32() : 0;
+  const std::uint32_t id_bytes = with_headers ? reader.u32() : 0;
+  const std::uint32_t delay_ms = with_headers ? reader.u32() : 0;
+  const std::string_view key = as_chars(reader.bytes(key_bytes));
+  const std::string_view value = as_chars(reader.bytes(value_bytes));
+  const std::string_view headers = with_headers ? as_chars(reader.bytes(headers_bytes)) : "";
+  const std::string_view id = with_headers ? as_chars(reader.bytes(id_bytes)) : "";
+  if (!reader.ok()) return bad_input("the record is truncated");
+  NARAD_TRY(check_record(key, rule, value));
+  BatchRecord record{std::string(key), std::string(value), rule};
+  if (!with_headers) return record;
+  NARAD_TRY(record.headers, parse_binary_headers(headers));
+  if (delay_ms != 0) {
+    NARAD_TRY(record.delay, checked_delay(delay_ms));
+  }
+  record.id = MessageId::from_bytes(id);
+  if (record.id.empty() && !id.empty())
+    return bad_input("an id has 16 bytes, not all of them zero");
   return record;
 }
 
@@ -106,6 +153,21 @@ Error array_instead_of_lines() {
 }
 
 }  // namespace
+
+Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& record) {
+  if (value.is(json::Kind::null)) return ok();
+  if (field == ExtraField::headers) {
+    NARAD_TRY(record.headers, parse_json_headers(value));
+  } else if (field == ExtraField::delay_ms) {
+    NARAD_TRY(record.delay, checked_delay(json::as<std::uint64_t>(value)));
+  } else {
+    const auto id = parse_message_id(json::as<std::string_view>(value).value_or(""));
+    if (!id)
+      return bad_input("id must be a UUID other than all zeros; leave it out to get a new one");
+    record.id = *id;
+  }
+  return ok();
+}
 
 Error unknown_field(std::string_view name) {
   constexpr std::size_t kNameBytesShown = 100;
@@ -124,7 +186,10 @@ std::string record_name(BatchFormat format, std::size_t index, std::uint32_t lin
 }
 
 Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body, KeyRule rule) {
-  if (!body.starts_with(kMagic)) return bad_input("not a batch: it must begin with NRB1");
+  const bool with_headers = body.starts_with(kMagicWithHeaders);
+  if (!with_headers && !body.starts_with(kMagic)) {
+    return bad_input("not a batch: it must begin with NRB1 or NRB2");
+  }
   ByteReader reader(as_bytes(body.substr(kMagic.size())));
   const std::uint32_t count = reader.u32();
   if (!reader.ok()) return bad_input("not a batch: the record count is missing");
@@ -134,14 +199,9 @@ Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body, KeyRu
   // Never more than the bytes at hand can hold.
   records.reserve(std::min<std::size_t>(count, reader.remaining() / kRecordBytesMin));
   for (std::size_t i = 0; i < count; ++i) {
-    const std::uint32_t key_bytes = reader.u32();
-    const std::uint32_t value_bytes = reader.u32();
-    const ByteView key = reader.bytes(key_bytes);
-    const ByteView value = reader.bytes(value_bytes);
-    const Result<void> valid = reader.ok() ? check_record(as_chars(key), rule, as_chars(value))
-                                           : Result<void>(bad_input("the record is truncated"));
-    if (!valid) return valid.error().with_context(record_name(BatchFormat::binary, i));
-    records.push_back({to_text(key), to_text(value), rule});
+    auto record = take_binary_record(reader, rule, with_headers);
+    if (!record) return record.error().with_context(record_name(BatchFormat::binary, i));
+    records.push_back(std::move(record.value()));
   }
   if (reader.remaining() != 0) {
     return bad_input(cat(reader.remaining(), " bytes follow the last record"));

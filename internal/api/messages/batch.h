@@ -5,7 +5,9 @@
 //
 // binary (`produce:batch`, application/vnd.narad.batch): "NRB1", a u32 record count, and then for
 // each record a u32 key length, a u32 value length, the key and the value. Integers are
-// little-endian. No bytes may follow the last record.
+// little-endian. No bytes may follow the last record. After "NRB2", a record has a u32 key length,
+// a u32 value length, a u32 headers length, a u32 id length (0 or 16) and a u32 delay in
+// milliseconds, and then the key, the value, the headers (header_formats.h) and the id.
 //
 // ndjson (`produce:batch`, application/x-ndjson): one object per line, with `value` or
 // `value_base64`, and optionally `key` or `key_base64`. For a string value, the message is the
@@ -15,12 +17,16 @@
 // json (`produce/batch`): {"messages":[…]}. Each element has `payload`, and optionally
 // `payload_encoding`, `key`, `key_encoding` and `partition`. Without an encoding, the message is
 // the payload's JSON text, byte for byte, so a string keeps its quotes.
+//
+// Both JSON formats also take `headers`, `delay_ms` and `id`.
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "internal/api/messages/header_formats.h"
+#include "internal/model/message_id.h"
 #include "pkg/base/result.h"
 
 namespace narad::api {
@@ -41,6 +47,12 @@ struct BatchRecord {
   KeyRule key_rule = KeyRule::text;
   std::uint32_t line = 0;                    // ndjson only; counted from 1
   std::optional<std::uint64_t> partition{};  // json only; not yet checked against the topic
+  MessageHeaders headers = {};
+  std::optional<std::chrono::milliseconds> delay = {};
+  MessageId id = {};  // empty: the node makes one
+
+  bool is_delayed() const { return delay && delay->count() > 0; }
+  bool needs_queue_level() const { return !headers.empty() || is_delayed() || !id.empty(); }
 };
 
 // Returns the start of an error text about the record at `index`, which counts from 0: "record 1"
@@ -55,6 +67,10 @@ Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body,
 Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body,
                                                     KeyRule rule = KeyRule::text);
 Result<std::vector<BatchRecord>> parse_json_batch(std::string_view body);
+
+// Reads the field `headers`, `delay_ms` or `id` of either JSON format. Null leaves it out.
+enum class ExtraField : std::uint8_t { headers, delay_ms, id };
+Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& record);
 
 // The errors of both JSON formats for a field that is not known, and for one with two values.
 Error unknown_field(std::string_view name);

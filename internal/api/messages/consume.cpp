@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "internal/api/messages/ack.h"
+#include "internal/api/messages/header_formats.h"
 #include "internal/api/messages/message_json.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
@@ -15,6 +16,7 @@ namespace {
 
 constexpr std::string_view kLines = "application/x-ndjson";
 constexpr std::string_view kBinary = "application/vnd.narad.batch";
+constexpr std::string_view kBinaryWithIds = "application/vnd.narad.batch; version=2";
 
 // Returns whether the Accept header names NDJSON with a quality at least that of JSON.
 bool accepts_lines(const http::Request& request) {
@@ -29,9 +31,17 @@ bool accepts_binary(const http::Request& request) {
   const auto quality = [&request](std::string_view type) {
     return http::accept_quality(request.headers, "Accept", type).value_or(0);
   };
-  if (request.headers.get("Accept") == kBinary) return true;  // the usual case
+  const std::optional<std::string_view> accept = request.headers.get("Accept");
+  if (accept == kBinaryWithIds || accept == kBinary) return true;  // the usual cases
   const int binary = quality(kBinary);
   return binary > 0 && binary >= quality("application/json") && binary >= quality(kLines);
+}
+
+// Returns whether the Accept header asks for version 2 of the binary batch.
+bool accepts_ids(const http::Request& request) {
+  const std::string_view accept = request.headers.get("Accept").value_or("");
+  const std::string_view rest = accept.substr(std::min(accept.find(kBinary), accept.size()));
+  return rest.substr(0, rest.find(',')).find("version=2") != std::string_view::npos;
 }
 
 // The text around and between the messages of a response.
@@ -54,12 +64,12 @@ const Shape& shape_of(const Context& context, const http::Request& request,
 
 // Returns a 200 with the messages, and removes the included ones from `messages`. The body stays
 // within `budget` bytes. Only its first message may exceed the shape's limit.
-http::Response messages_response(std::string_view topic, std::vector<LeasedMessage>& messages,
+http::Response messages_response(const Topic& topic, std::vector<LeasedMessage>& messages,
                                  const Shape& shape, MessageFormat format, std::uint64_t budget) {
   const std::uint64_t bytes_max = std::min(budget, shape.bytes_max);
   std::size_t bytes = 64;
   for (const LeasedMessage& m : messages) {
-    bytes += m.record.payload.size() + m.record.key.size() + topic.size() + 184;
+    bytes += m.record.bytes() + topic.name.size() + 264;
   }
   std::string body;
   body.reserve(std::min<std::uint64_t>(bytes, bytes_max));
@@ -69,7 +79,7 @@ http::Response messages_response(std::string_view topic, std::vector<LeasedMessa
     const std::size_t before = body.size();
     const bool first = m == messages.begin();
     if (!first) body += shape.separator;
-    const LeaseFields lease{m->handle, m->delivery_count};
+    const LeaseFields lease{m->handle, m->delivery_count, m->lease_ends};
     append_message(body, topic, m->handle.partition, m->record, &lease, format);
     if (body.size() + shape.end.size() <= (first ? budget : bytes_max)) continue;
     body.resize(before);
@@ -90,33 +100,53 @@ void append_le(std::string& out, Numbers... numbers) {
   out += as_chars(bytes);
 }
 
+// Appends one message in the binary batch format. Version 2 needs its topic.
+void append_binary(std::string& body, const LeasedMessage& m, const Topic* for_version_2) {
+  append_le(body, std::uint32_t{m.handle.partition.value()}, std::uint64_t{m.handle.offset.value()},
+            m.handle.nonce, std::int64_t{m.record.commit_time.value()}, m.delivery_count,
+            static_cast<std::uint32_t>(m.record.key.size()),
+            static_cast<std::uint32_t>(m.record.payload.size()));
+  std::string headers, origin;
+  if (for_version_2 != nullptr) {
+    if (!m.record.attributes.empty()) {
+      const MessageAttributes attributes = decode_attributes(m.record.attributes);
+      headers = binary_headers(attributes.headers);
+      if (!attributes.origins.empty()) origin = dead_letter_json(attributes.origins.back());
+    }
+    const MessageId id = m.record.id_at(for_version_2->incarnation, m.handle.partition);
+    append_le(body, static_cast<std::uint32_t>(headers.size()),
+              static_cast<std::uint32_t>(origin.size()), std::int64_t{m.lease_ends.value()},
+              id.bytes);
+  }
+  body += m.record.key;
+  body += m.record.payload;
+  if (!m.record.attributes.empty()) body.append(headers).append(origin);
+}
+
 // Like messages_response(), in the binary batch format. It has the limits of kWrapped.
-http::Response binary_response(std::vector<LeasedMessage>& messages, std::uint64_t budget) {
-  constexpr std::size_t kBatchHeaderBytes = 8, kMessageHeaderBytes = 40;
+http::Response binary_response(std::vector<LeasedMessage>& messages, const Topic* for_version_2,
+                               std::uint64_t budget) {
+  constexpr std::size_t kBatchHeaderBytes = 8, kMessageHeaderBytesMax = 72;
   const std::uint64_t bytes_max = std::min(budget, kWrapped.bytes_max);
   std::size_t bytes = kBatchHeaderBytes;
-  std::uint32_t count = 0;
-  for (const LeasedMessage& m : messages) {
-    const std::size_t more = kMessageHeaderBytes + m.record.key.size() + m.record.payload.size();
-    if (bytes + more > (count == 0 ? budget : bytes_max)) break;
-    bytes += more;
-    ++count;
-  }
+  for (const LeasedMessage& m : messages) bytes += kMessageHeaderBytesMax + m.record.bytes();
   http::Response response;
   response.content_type = kBinary;
   std::string& body = response.body;
-  body.reserve(bytes);
-  body += "NRC1";
+  body.reserve(std::min<std::uint64_t>(bytes, bytes_max));
+  body += for_version_2 != nullptr ? "NRC2" : "NRC1";
+  std::uint32_t count = 0;
   append_le(body, count);
-  for (const LeasedMessage& m : std::span(messages).first(count)) {
-    append_le(body, std::uint32_t{m.handle.partition.value()},
-              std::uint64_t{m.handle.offset.value()}, m.handle.nonce,
-              std::int64_t{m.record.commit_time.value()}, m.delivery_count,
-              static_cast<std::uint32_t>(m.record.key.size()),
-              static_cast<std::uint32_t>(m.record.payload.size()));
-    body += m.record.key;
-    body += m.record.payload;
+  for (const LeasedMessage& m : messages) {
+    const std::size_t before = body.size();
+    append_binary(body, m, for_version_2);
+    if (body.size() > (count == 0 ? budget : bytes_max)) {
+      body.resize(before);
+      break;
+    }
+    ++count;
   }
+  store_le(reinterpret_cast<std::byte*>(body.data()) + 4, count);
   messages.erase(messages.begin(), messages.begin() + count);
   return response;
 }
@@ -145,9 +175,15 @@ http::Response finished(http::Response response, const ConsumeQuery& query,
   return response;
 }
 
-http::Response nothing_response(std::uint32_t unavailable) {
+http::Response nothing_response(std::uint32_t unavailable, DeliveryLimits limits) {
   http::Response response = http::empty_response(204);
   if (unavailable > 0) response.headers.add("X-Narad-Unavailable-Partitions", cat(unavailable));
+  std::string names;
+  for (const DeliveryLimit limit : kDeliveryLimits) {
+    if ((limits & static_cast<DeliveryLimits>(limit)) == 0) continue;
+    names += cat(names.empty() ? "" : ", ", to_string(limit));
+  }
+  if (!names.empty()) response.headers.add("X-Narad-Limit-Reached", names);
   return response;
 }
 
@@ -165,12 +201,41 @@ ConsumeRequest lease_request(const Topic& topic, std::optional<PartitionId> part
   wanted.partition = partition;
   wanted.max = query.max.value_or(1);
   wanted.local_only = query.local_only;
+  wanted.visibility = query.visibility;
   wanted.wait = query.local_only ? Nanos(0) : query.wait;
   return wanted;
 }
 
-Task<http::Response> replay(Context& context, ReplayRequest wanted, MessageFormat format) {
-  const std::string topic = wanted.topic;
+bool lacks_queue_level(const Context& context, const ConsumeQuery& query) {
+  return query.visibility && context.broker.view()->feature_level < kQueueFeatureLevel;
+}
+
+bool has_other_body_type(const http::Request& request) {
+  return request.method == http::Method::post && !request.body.empty() &&
+         (check_json_type(request) || is_encoded(request));
+}
+
+bool needs_preparation(const Context& context, const http::Request& request,
+                       const ConsumeQuery& query) {
+  return has_other_body_type(request) || lacks_queue_level(context, query);
+}
+
+// Decodes the body and checks the feature level. Returns a refusal, if any.
+Task<std::optional<http::Response>> prepare(Context& context, http::Request& request,
+                                            const ConsumeQuery& query) {
+  std::optional<http::Response> refusal;
+  if (has_other_body_type(request)) {
+    refusal = check_json_type(request);
+    if (!refusal) refusal = co_await decode_body(context, request, kConsumeBodyBytesMax);
+  }
+  if (!refusal && lacks_queue_level(context, query)) {
+    refusal = co_await refuse_below_level(context, kQueueFeatureLevel);
+  }
+  co_return refusal;
+}
+
+Task<http::Response> replay(Context& context, const Topic& topic, ReplayRequest wanted,
+                            MessageFormat format) {
   const PartitionId partition = wanted.partition;
   auto record = co_await context.broker.replay(std::move(wanted));
   if (!record) co_return fail(context.env.log, "consume", record.error());
@@ -193,11 +258,8 @@ Task<http::Response> consume(Context& context, http::Request request) {
   if (!parsed) co_return finished(fail(log, "consume", parsed.error()), {});
   const ConsumeQuery query = parsed.value();
   const bool is_post = request.method == http::Method::post;
-  if (is_post && !request.body.empty()) {
-    auto refusal = check_json_type(request);
-    if (!refusal && is_encoded(request)) {
-      refusal = co_await decode_body(context, request, kConsumeBodyBytesMax);
-    }
+  if (needs_preparation(context, request, query)) {
+    auto refusal = co_await prepare(context, request, query);
     if (refusal) co_return finished(std::move(*refusal), query);
   }
   Result<HandleList> handles = is_post ? take_acks(request) : HandleList();
@@ -221,7 +283,7 @@ Task<http::Response> consume(Context& context, http::Request request) {
   const MessageFormat format{query.base64, accepts_lines(request)};
   if (query.offset) {
     ReplayRequest wanted{name, row->topic.incarnation, *partition, *query.offset};
-    http::Response response = co_await replay(context, std::move(wanted), format);
+    http::Response response = co_await replay(context, row->topic, std::move(wanted), format);
     co_return finished(std::move(response), query, acks);
   }
   const bool binary = query.max && accepts_binary(request);
@@ -236,15 +298,18 @@ Task<http::Response> consume(Context& context, http::Request request) {
     wanted.local_only = true;
   }
   std::uint32_t unavailable = 0;
+  DeliveryLimits limits = 0;
   wanted.unavailable = &unavailable;
+  wanted.limits = &limits;
   auto found = co_await context.broker.consume(std::move(wanted));
   if (!found) co_return finished(fail(log, "consume", found.error()), query, acks);
   std::vector<LeasedMessage>& messages = found.value();
-  if (messages.empty()) co_return finished(nothing_response(unavailable), query, acks);
+  if (messages.empty()) co_return finished(nothing_response(unavailable, limits), query, acks);
   const std::size_t leased = messages.size();
   const std::uint64_t budget = context.responses.available();
-  http::Response response = binary ? binary_response(messages, budget)
-                                   : messages_response(name, messages, shape, format, budget);
+  http::Response response =
+      binary ? binary_response(messages, accepts_ids(request) ? &row->topic : nullptr, budget)
+             : messages_response(row->topic, messages, shape, format, budget);
   if (messages.size() == leased || !context.responses.charge(response)) {
     response = ResponseBudget::refusal();
   }

@@ -72,6 +72,9 @@ struct Fields {
   std::string_view key = kNull;
   std::string_view key_encoding = kNull;
   std::string_view partition = kNull;
+  std::string_view headers = kNull;
+  std::string_view delay_ms = kNull;
+  std::string_view id = kNull;
 };
 
 Result<Fields> split_message(std::string_view message) {
@@ -80,7 +83,10 @@ Result<Fields> split_message(std::string_view message) {
                                {"key", &Fields::key},
                                {"payload_encoding", &Fields::payload_encoding},
                                {"key_encoding", &Fields::key_encoding},
-                               {"partition", &Fields::partition}};
+                               {"partition", &Fields::partition},
+                               {"headers", &Fields::headers},
+                               {"delay_ms", &Fields::delay_ms},
+                               {"id", &Fields::id}};
   if (message.front() != '{') return bad_input("invalid json: expected an object");
   Fields fields;
   Items items(message);
@@ -126,6 +132,18 @@ Result<std::string> payload_of(const Fields& fields) {
   return std::string(fields.payload);
 }
 
+Result<void> read_extra_text(ExtraField field, std::string_view text, BatchRecord& record) {
+  // Headers of the largest size fit even if every byte is escaped.
+  constexpr std::size_t kExtraTextBytesMax = 8 * kHeadersBytesMax;
+  if (text == kNull) return ok();
+  if (text.size() > kExtraTextBytesMax) {
+    return bad_input(cat("headers, delay_ms or id is too long: headers may have ", kHeadersBytesMax,
+                         " bytes in all"));
+  }
+  NARAD_TRY(const auto document, json::Document::parse(std::string(text), json::kPayloadDepthMax));
+  return read_extra_field(field, document.root(), record);
+}
+
 Result<BatchRecord> parse_message(std::string_view message) {
   NARAD_TRY(const Fields fields, split_message(message));
   BatchRecord record;
@@ -139,6 +157,9 @@ Result<BatchRecord> parse_message(std::string_view message) {
     record.partition = parse_number<std::uint64_t>(fields.partition);
     if (!record.partition) return bad_input("invalid partition");
   }
+  NARAD_TRY(read_extra_text(ExtraField::headers, fields.headers, record));
+  NARAD_TRY(read_extra_text(ExtraField::delay_ms, fields.delay_ms, record));
+  NARAD_TRY(read_extra_text(ExtraField::id, fields.id, record));
   return record;
 }
 

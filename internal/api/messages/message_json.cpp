@@ -3,8 +3,10 @@
 #include <array>
 #include <charconv>
 
+#include "internal/api/messages/header_formats.h"
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
+#include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
@@ -52,13 +54,32 @@ void append_payload(std::string& out, std::string_view payload, MessageFormat fo
   }
 }
 
+void append_attributes(std::string& out, const MessageAttributes& attributes) {
+  if (!attributes.headers.empty()) {
+    out += R"(,"headers":)";
+    append_json_headers(out, attributes.headers);
+  }
+  if (attributes.origins.empty()) return;
+  out += R"(,"dead_letter":)";
+  out += dead_letter_json(attributes.origins.back());
+}
+
 }  // namespace
 
-void append_message(std::string& out, std::string_view topic, PartitionId partition,
+std::string dead_letter_json(const DeadLetterOrigin& origin) {
+  json::Writer w;
+  w.begin_object().member("topic", origin.topic).member("partition", origin.partition);
+  w.member("offset", origin.offset).member("reason", origin.reason());
+  if (!origin.detail.empty()) w.member("detail", origin.detail);
+  w.member("deliveries", origin.deliveries).member("produced_at_ms", origin.produced_at);
+  return w.end_object().take();
+}
+
+void append_message(std::string& out, const Topic& topic, PartitionId partition,
                     const StoredRecord& record, const LeaseFields* lease, MessageFormat format) {
   // Topic names contain only A-Z a-z 0-9 . _ -, so they need no escaping.
   out += R"({"topic":")";
-  out += topic;
+  out += topic.name;
   out += R"(","partition":)";
   append_number(out, partition.value());
   out += R"(,"offset":)";
@@ -81,6 +102,14 @@ void append_message(std::string& out, std::string_view topic, PartitionId partit
     out += R"(,"delivery_count":)";
     append_number(out, lease->delivery_count);
   }
+  if (lease != nullptr) {
+    out += R"(,"lease_expires_at_ms":)";
+    append_number(out, lease->ends.value());
+  }
+  out += R"(,"id":")";
+  append_message_id(out, record.id_at(topic.incarnation, partition));
+  out += '"';
+  if (!record.attributes.empty()) append_attributes(out, decode_attributes(record.attributes));
   out += '}';
 }
 

@@ -4,8 +4,10 @@
 #include <string>
 #include <string_view>
 
+#include "internal/model/attributes.h"
 #include "internal/model/message.h"
 #include "internal/model/receipt.h"
+#include "internal/model/topic.h"
 
 namespace narad::api {
 
@@ -18,14 +20,18 @@ struct MessageFormat {
 struct LeaseFields {
   ReceiptHandle handle;
   std::uint32_t delivery_count = 0;  // 0 if the owner did not report it; omitted then
+  UnixMillis ends{0};
 };
 
 // Appends the message object to `out`, without a newline. The order of its keys is part of the API.
 // The payload is embedded unchanged if it is a single JSON value, written as a string if it is
 // UTF-8, and otherwise written as base64 with `payload_encoding`. A key that is not UTF-8 is
 // written as base64 with `key_encoding`, and an empty key is omitted. For a replay, `lease` is
-// null, and `receipt_handle` and `delivery_count` are omitted.
-void append_message(std::string& out, std::string_view topic, PartitionId partition,
+// null, and its fields are omitted. So are `headers` and `dead_letter` if the message has none.
+void append_message(std::string& out, const Topic& topic, PartitionId partition,
                     const StoredRecord& record, const LeaseFields* lease, MessageFormat format);
+
+// Returns the value of `dead_letter`.
+std::string dead_letter_json(const DeadLetterOrigin& origin);
 
 }  // namespace narad::api

@@ -20,6 +20,12 @@ void fill(Message& message, const Topic& topic, BatchRecord& record, UnixMillis 
   message.key = std::move(record.key);
   message.accepted_at = now;
   message.payload = std::move(record.value);
+  message.id = record.id;
+  if (record.headers.empty() && !record.is_delayed()) return;
+  MessageAttributes attributes{std::move(record.headers)};
+  // `now` is rounded down, and a message must not be early.
+  if (record.is_delayed()) attributes.delay = {now.plus(record.delay->count() + 1), *record.delay};
+  message.attributes = encode_attributes(attributes);
 }
 
 // Returns how many of the first positions may share an allocation, which is at least one.

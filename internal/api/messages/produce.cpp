@@ -2,10 +2,13 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <set>
+#include <span>
 
 #include "internal/api/messages/batch.h"
 #include "internal/api/messages/new_messages.h"
 #include "internal/api/query_fields.h"
+#include "internal/api/queues/queues.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
 #include "pkg/base/text.h"
@@ -50,6 +53,7 @@ struct Destination {
   // Whether all members support KeyRule::exact. An older owner refuses to commit a message without
   // a key, and an older node gives consumers U+FFFD for the bytes of a key that are not UTF-8.
   bool exact_keys = false;
+  bool stores_ids = false;  // and headers and delays
 };
 
 // The API reports a missing topic (404) before a conflict (409) and before any other error that
@@ -64,14 +68,20 @@ Result<Destination> find_destination(Context& context, const std::string& name) 
     return Error(Errc::conflict, "direct produce to a delayed child topic is not allowed");
   }
   to.exact_keys = view->feature_level >= kClientsFeatureLevel;
+  to.stores_ids = view->feature_level >= kQueueFeatureLevel;
   return to;
 }
 
 bool has_binary_key(const BatchRecord& record) { return !is_utf8(record.key); }
 
-// Gives the record its final key and partition. REQUIRES: its partition, if it has one, exists.
-void place(Context& context, const Destination& to, BatchRecord& record) {
+// Gives the record its final id, key and partition. REQUIRES: its partition, if it has one, exists.
+void place(Context& context, const Destination& to, BatchRecord& record, UnixMillis now) {
   const Topic& topic = to.row->topic;
+  if (to.stores_ids && record.id.empty()) {
+    if (!context.ids)
+      context.ids = MessageIdSource{context.env.random.next(), context.env.random.next()};
+    record.id = context.ids->next(now);
+  }
   const bool may_lack_key = record.key_rule == KeyRule::exact && to.exact_keys;
   if (record.key.empty() && !may_lack_key) record.key = next_key(context);
   if (record.partition) return;
@@ -85,6 +95,77 @@ Result<void> check_partition(const Destination& to, std::optional<std::uint64_t>
     NARAD_TRY(partition_in(to.row->topic, *partition));
   }
   return ok();
+}
+
+// Refuses a delay that retention would outrun, in the topic or in a child that gets a copy.
+Result<void> check_delay(const Context& context, const Destination& to, const BatchRecord& record) {
+  if (!record.is_delayed()) return ok();
+  const auto check = [delay = *record.delay](const Topic& topic) -> Result<void> {
+    const std::int64_t retained_ms = topic.retention_ms + topic.fanout_delay_ms;
+    if (topic.retention_ms == 0 || delay.count() < retained_ms) return ok();
+    return bad_input(cat("the delay of ", format_duration(delay),
+                         " is not shorter than the retention of ", topic.name, " (",
+                         format_duration(std::chrono::milliseconds(topic.retention_ms)),
+                         "), so the message would be deleted undelivered: shorten the delay, or "
+                         "raise retention_ms"));
+  };
+  NARAD_TRY(check(to.row->topic));
+  const metastore::ViewPtr view = context.broker.view();
+  for (const std::string& name : to.row->topic.children) {
+    if (const metastore::TopicRow* child = view->topics.find(name)) {
+      NARAD_TRY(check(child->topic));
+    }
+  }
+  return ok();
+}
+
+// Returns the feature level that the records need, if the cluster is not known to have it.
+std::optional<std::uint64_t> level_lacking(const Destination& to,
+                                           std::span<const BatchRecord> records) {
+  if (!to.stores_ids && std::ranges::any_of(records, &BatchRecord::needs_queue_level)) {
+    return kQueueFeatureLevel;
+  }
+  if (!to.exact_keys && std::ranges::any_of(records, has_binary_key)) return kClientsFeatureLevel;
+  return std::nullopt;
+}
+
+// Returns a 409 response, or notes in `to` that the cluster has reached the level.
+Task<std::optional<http::Response>> require_level(Context& context, Destination& to,
+                                                  std::uint64_t level) {
+  auto refusal = co_await refuse_below_level(context, level);
+  to.exact_keys = true;
+  to.stores_ids = level >= kQueueFeatureLevel;
+  co_return refusal;
+}
+
+// REQUIRES: the records have been placed.
+Task<Result<void>> admit_delayed(Context& context, const Destination& to,
+                                 std::span<const BatchRecord> records) {
+  std::set<std::uint64_t> checked;
+  for (const BatchRecord& record : records) {
+    if (!context.options.queues || !record.is_delayed() ||
+        !checked.insert(*record.partition).second)
+      continue;
+    const PartitionId partition(static_cast<std::uint32_t>(*record.partition));
+    const auto admitted = co_await context.options.queues->admit_delayed(to.row, partition);
+    if (admitted) continue;
+    context.http_metrics.rejected(to.row->topic.name, "waiting_limit");
+    co_return admitted;
+  }
+  co_return ok();
+}
+
+std::string accepted_body(const Destination& to, const Records& records) {
+  std::string body = cat(R"({"accepted":)", records.size());
+  if (!to.stores_ids) return body + "}\n";
+  body.reserve(body.size() + 16 + 39 * records.size());
+  body += R"(,"ids":[")";
+  for (const BatchRecord& record : records) {
+    if (&record != records.data()) body += R"(",")";
+    append_message_id(body, record.id);
+  }
+  body += "\"]}\n";
+  return body;
 }
 
 // Validates the first `count` records. REQUIRES: the destination has a schema.
@@ -110,8 +191,9 @@ Result<Records> parse_batch(const BatchHead& head, std::string_view body) {
   return parse_json_batch(body);
 }
 
-// Returns the error of the first record that violates the schema or names a partition that does
-// not exist. Within one record the schema comes first, as for a single message.
+// Returns the error of the first record that violates the schema, names a partition that does
+// not exist, or has too long a delay. Within one record the schema comes first, as for a single
+// message.
 Task<Result<void>> check_records(Context& context, const Destination& to, BatchHead head,
                                  std::shared_ptr<const Records> records) {
   const auto about = [&](std::size_t index, const Error& error) {
@@ -120,7 +202,9 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
   Result<void> in_range = ok();
   std::size_t count = 0;
   while (count < records->size() && in_range) {
-    in_range = check_partition(to, (*records)[count++].partition);
+    const BatchRecord& record = (*records)[count++];
+    in_range = check_partition(to, record.partition);
+    if (in_range && record.delay) in_range = check_delay(context, to, record);
   }
   if (to.row->schema() != nullptr) {
     NARAD_CO_TRY(const auto invalid, co_await check_schema(context, to, records, count));
@@ -136,6 +220,13 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
 // The part that both batch routes share. REQUIRES: `request` outlives the task.
 Task<http::Response> accept_batch(Context& context, http::Request& request, BatchHead head) {
   LogSink& log = context.env.log;
+  const auto delay = parse_produce_delay(http::Query(request.query()));
+  if (!delay) co_return fail(log, "produce", delay.error());
+  if (const auto fields = parse_header_fields(request.headers);
+      !fields || !fields.value().empty()) {
+    co_return http::error_response(
+        400, "a batch takes no X-Narad-Header fields: set headers on each message");
+  }
   if (request.body_too_large) co_return too_large();
   if (is_encoded(request)) {
     auto refusal = co_await decode_body(context, request, context.options.max_batch_bytes);
@@ -152,41 +243,57 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
   }
   if (!parsed) co_return fail(log, "produce", parsed.error());
   const auto records = std::make_shared<Records>(std::move(parsed.value()));
+  for (BatchRecord& record : *records) {
+    if (delay.value().count() > 0 && !record.delay) record.delay = delay.value();
+  }
   auto to = find_destination(context, std::string(request.match.param("topic")));
   if (!to) co_return fail(log, "produce", to.error());
   const InFlightLimit::Permit permit(context.produces, request, records->size());
   if (!permit.granted()) co_return context.produces.refusal();
   const auto valid = co_await check_records(context, to.value(), head, records);
   if (!valid) co_return fail(log, "produce", valid.error());
-  if (!to.value().exact_keys && std::ranges::any_of(*records, has_binary_key)) {
-    auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
-    if (refusal) co_return std::move(*refusal);
-    to.value().exact_keys = true;
+  if (const auto level = level_lacking(to.value(), *records)) {
+    if (auto refusal = co_await require_level(context, to.value(), *level))
+      co_return std::move(*refusal);
   }
+
+  const UnixMillis now = context.env.clock.wall_millis();
   for (BatchRecord& record : *records) {
     if (head.partition) record.partition = head.partition;
-    place(context, to.value(), record);
+    place(context, to.value(), record, now);
   }
-  auto messages = make_messages(to.value().row->topic, *records, context.env.clock.wall_millis());
+  if (std::ranges::any_of(*records, &BatchRecord::is_delayed)) {
+    const auto admitted = co_await admit_delayed(context, to.value(), *records);
+    if (!admitted) co_return fail(log, "produce", admitted.error());
+  }
+  auto messages = make_messages(to.value().row->topic, *records, now);
   auto accepted = co_await context.broker.produce_batch(std::move(messages));
   if (!accepted) co_return fail(log, "produce", accepted.error());
-  co_return http::json_response(202, cat("{\"accepted\":", records->size(), "}\n"));
+  co_return http::json_response(202, accepted_body(to.value(), *records));
+}
+
+// Returns the message of a single produce, without its payload.
+Result<BatchRecord> describe_single(const Context& context, const http::Request& request) {
+  NARAD_TRY(ProduceQuery query, parse_produce_query(http::Query(request.query())));
+  BatchRecord record;
+  record.key = std::move(query.key);
+  record.key_rule = key_rule_of(context, request);
+  record.partition = query.partition;
+  record.delay = query.delay;
+  if (record.key_rule == KeyRule::text && has_binary_key(record)) {
+    return bad_input("key is not valid UTF-8");
+  }
+  NARAD_TRY(record.headers, parse_header_fields(request.headers));
+  return record;
 }
 
 }  // namespace
 
 Task<http::Response> produce(Context& context, http::Request request) {
   LogSink& log = context.env.log;
-  auto query = parse_produce_query(http::Query(request.query()));
-  if (!query) co_return fail(log, "produce", query.error());
-  BatchRecord record;
-  record.key = std::move(query.value().key);
-  record.key_rule = key_rule_of(context, request);
-  record.partition = query.value().partition;
-  const bool binary_key = has_binary_key(record);
-  if (binary_key && record.key_rule == KeyRule::text) {
-    co_return http::error_response(400, "key is not valid UTF-8");
-  }
+  auto described = describe_single(context, request);
+  if (!described) co_return fail(log, "produce", described.error());
+  BatchRecord& record = described.value();
   if (request.body_too_large) co_return too_large();
   // Contract 2 stores a compressed body as it was sent.
   if (record.key_rule == KeyRule::exact && is_encoded(request)) {
@@ -214,17 +321,28 @@ Task<http::Response> produce(Context& context, http::Request request) {
   if (const auto in_range = check_partition(to.value(), record.partition); !in_range) {
     co_return fail(log, "produce", in_range.error());
   }
-  if (binary_key && !to.value().exact_keys) {
-    auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
-    if (refusal) co_return std::move(*refusal);
+  if (const auto in_time = check_delay(context, to.value(), record); !in_time) {
+    co_return fail(log, "produce", in_time.error());
   }
-  place(context, to.value(), record);
-  MessagePtr message = make_message(to.value().row->topic, record, context.env.clock.wall_millis());
+  if (const auto level = level_lacking(to.value(), {&record, 1})) {
+    if (auto refusal = co_await require_level(context, to.value(), *level))
+      co_return std::move(*refusal);
+  }
+  if (to.value().stores_ids) add_trace_header(request.headers, record.headers);
+
+  const UnixMillis now = context.env.clock.wall_millis();
+  place(context, to.value(), record, now);
+  if (record.is_delayed()) {
+    const auto admitted = co_await admit_delayed(context, to.value(), {&record, 1});
+    if (!admitted) co_return fail(log, "produce", admitted.error());
+  }
+  MessagePtr message = make_message(to.value().row->topic, record, now);
   const PartitionId partition = message->partition;
   auto accepted = co_await context.broker.produce(std::move(message));
   if (!accepted) co_return fail(log, "produce", accepted.error());
   http::Response response = http::empty_response(202);
   response.headers.add("X-Narad-Partition", std::to_string(partition.value()));
+  if (!record.id.empty()) response.headers.add("X-Narad-Message-Id", to_string(record.id));
   co_return response;
 }
 

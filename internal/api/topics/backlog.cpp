@@ -24,6 +24,10 @@ std::string backlog_body(const std::vector<metastore::TopicRowPtr>& rows,
         .member("in_flight", backlog.in_flight)
         .member("size_bytes", backlog.size_bytes)
         .member("oldest_age_seconds", backlog.oldest_age_ms / 1000)
+        .member("ready", backlog.ready())
+        .member("delayed", backlog.delayed)
+        .member("exhausted", backlog.exhausted)
+        .member("complete", backlog.partitions_unavailable == 0)
         .end_object();
   }
   w.end_array().key("unavailable_nodes").begin_array();

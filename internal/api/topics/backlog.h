@@ -1,6 +1,7 @@
 #pragma once
 // Backlogs is the interface through which the HTTP handlers learn how many messages wait in each
 // topic. internal/backlog implements it. All calls are made on the node's event loop, on any node.
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -18,6 +19,12 @@ struct TopicBacklog {
   std::uint64_t in_flight = 0;
   std::uint64_t size_bytes = 0;
   std::uint64_t oldest_age_ms = 0;  // the maximum
+  std::uint64_t delayed = 0;
+  std::uint64_t exhausted = 0;
+
+  std::uint64_t ready() const {
+    return messages - std::min(messages, in_flight + delayed + exhausted);
+  }
 };
 
 struct BacklogSummary {

@@ -1,5 +1,5 @@
 #pragma once
-// A topic's retry settings in the HTTP API: redelivery_backoff_ms, max_deliveries and
+// A topic's retry settings in the HTTP API: the backoff, max_deliveries and
 // dead_letter_topic. This file reads them from a request, checks who may set them, and writes them
 // into a topic object. The rules that depend on other topics are in metastore/retry_rules.h.
 #include <optional>
@@ -21,6 +21,8 @@ struct RetryFields {
   std::optional<std::int64_t> redelivery_backoff_ms;
   std::optional<std::int64_t> max_deliveries;
   std::optional<std::string> dead_letter_topic;
+  std::optional<std::string> multiplier = {};  // JSON text
+  std::optional<std::int64_t> backoff_max_ms = {};
 };
 void read_retry_fields(json::Decoder& decoder, RetryFields& out);
 
@@ -35,7 +37,8 @@ Result<metastore::RetryPatch> resolve_new_retries(RetryFields fields);
 Task<std::optional<http::Response>> refuse_retries(Context& context, const Call& call,
                                                    metastore::RetryPatch patch);
 
-// Adds the settings that are turned on to an open topic object.
+// Adds the settings that are turned on to an open topic object, and a warning if retention would
+// delete a message before its retries have ended.
 void write_retry_fields(json::Writer& w, const Topic& topic);
 
 }  // namespace narad::api

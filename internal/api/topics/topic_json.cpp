@@ -99,6 +99,8 @@ void write_stat_fields(json::Writer& w, const PartitionStat& s) {
     w.member("committed_offset", s.consumers->committed_offset)
         .member("backlog", s.consumers->backlog)
         .member("in_flight", s.consumers->in_flight);
+    if (s.consumers->delayed != 0) w.member("delayed", s.consumers->delayed);
+    if (s.consumers->exhausted != 0) w.member("exhausted", s.consumers->exhausted);
   }
 }
 

@@ -3,6 +3,7 @@
 // and settle messages. Broker implements it. All calls are made on the node's event loop and take
 // their arguments by value. wire::status_of() maps an error's code to the HTTP status, and its text
 // is shown to the client.
+#include <algorithm>
 #include <cerrno>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "internal/metastore/state.h"
 #include "internal/metastore/topics.h"
 #include "internal/model/message.h"
+#include "internal/model/queue.h"
 #include "internal/model/receipt.h"
 #include "pkg/async/task.h"
 
@@ -31,6 +33,10 @@ struct ConsumeRequest {
   // Leasing stops once keys and payloads reach this size. 0: the owner's own limit, which another
   // node also uses below feature level 5.
   std::uint64_t bytes_max = 0;
+  // The length of the leases, in place of the topic's visibility timeout. Needs feature level 10.
+  std::optional<std::chrono::milliseconds> visibility = {};
+  // With an empty result, receives the limits that hold back messages. May be null.
+  DeliveryLimits* limits = nullptr;
 };
 
 struct LeasedMessage {
@@ -39,7 +45,19 @@ struct LeasedMessage {
   // Includes this delivery. 0: unknown, because another node owns the partition and the cluster is
   // below feature level 5.
   std::uint32_t delivery_count = 1;
+  // By this node's clock, and a little early, because it counts from before the owner was asked.
+  UnixMillis lease_ends{0};
+  std::optional<std::string> rejection = {};  // of an exhausted record: the consumer's reason
 };
+
+// Returns the length of a lease of this topic. Very long timeouts are capped at a century, so that
+// adding them to a clock cannot overflow.
+inline std::chrono::milliseconds lease_length(const Topic& topic,
+                                              std::optional<std::chrono::milliseconds> wanted) {
+  constexpr std::int64_t kMillisMax = 100ll * 365 * 24 * 3'600'000;
+  return wanted.value_or(
+      std::chrono::milliseconds(std::min(topic.visibility_timeout_ms, kMillisMax)));
+}
 
 // The errno of an `unreachable` error whose request was certainly not sent to the owner.
 inline constexpr int kNotSentErrno = ENOTCONN;
@@ -139,7 +157,8 @@ class Interface {
   // watermark. Errors: not_found, gone (the offset is no longer retained, or is unreadable),
   // not_owner, unavailable.
   virtual Task<Result<std::optional<StoredRecord>>> replay(ReplayRequest request) = 0;
-  // Acks, extends, nacks or releases a lease. Errors: gone (lease_lost() or already_acked()),
+  // Acks, extends, nacks, releases or rejects a lease. Errors: gone (lease_lost() or
+  // already_acked()), conflict (a reject in a topic without a dead-letter topic),
   // unavailable, owner_down, and unreachable, which alone leaves open whether it was applied.
   virtual Task<Result<void>> settle(std::string topic, Incarnation incarnation,
                                     ReceiptHandle handle, Settlement how) = 0;

@@ -77,6 +77,11 @@ CommandResult run(State& state, RaftIndex index, const CancelPlan& c);
 CommandResult run(State& state, RaftIndex index, const SetPlanRate& c);
 CommandResult run(State& state, RaftIndex index, const SetPins& c);
 
+// apply_redrives.cpp
+CommandResult run(State& state, RaftIndex index, const StartRedrive& c);
+CommandResult run(State& state, RaftIndex index, const AdvanceRedrive& c);
+CommandResult run(State& state, RaftIndex index, const CancelRedrive& c);
+
 // apply_tiering.cpp
 CommandResult run(State& state, RaftIndex index, const SetStoreId& c);
 CommandResult run(State& state, RaftIndex index, const SetRemoteLog& c);

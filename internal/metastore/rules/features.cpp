@@ -45,6 +45,12 @@ bool moves_replicas(const Command& command) {
          });
 }
 
+bool uses_queue_features(const Command& command) {
+  if (const CreateTopic* create = created_topic(command)) return create->retries.shapes_backoff();
+  if (const auto* c = std::get_if<UpdateTopic>(&command)) return c->retries.shapes_backoff();
+  return is_one_of<StartRedrive, AdvanceRedrive, CancelRedrive>(command);
+}
+
 bool uses_tiering(const Command& command) {
   if (const CreateTopic* create = created_topic(command)) return create->local_retention_ms != 0;
   if (const auto* c = std::get_if<UpdateTopic>(&command)) return c->local_retention_ms.has_value();
@@ -64,6 +70,7 @@ bool uses_replication(const Command& command) {
 }  // namespace
 
 std::uint64_t level_needed(const Command& command) {
+  if (uses_queue_features(command)) return kQueueFeatureLevel;
   if (uses_tiering(command)) return kTieringFeatureLevel;
   if (moves_replicas(command)) return kReplicaMovesFeatureLevel;
   if (uses_replication(command)) return kReplicationFeatureLevel;

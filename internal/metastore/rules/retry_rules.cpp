@@ -67,6 +67,18 @@ Result<void> check_settings(const Topic& t) {
     return bad_input(
         cat("redelivery_backoff_ms must be between 0 and ", kRedeliveryBackoffMillisMax));
   }
+  const Backoff backoff = t.backoff();
+  if (backoff.percent != 0 && (backoff.percent <= 100 || backoff.percent > kBackoffPercentMax)) {
+    return bad_input("redelivery_backoff_multiplier must be between 1 and 100");
+  }
+  if (backoff.max_ms != 0 &&
+      (backoff.max_ms < backoff.first_ms || backoff.max_ms > kRedeliveryBackoffMillisMax)) {
+    return bad_input(cat("redelivery_backoff_max_ms must be between redelivery_backoff_ms (",
+                         backoff.first_ms, ") and ", kRedeliveryBackoffMillisMax, ", or 0"));
+  }
+  if (backoff.first_ms == 0 && backoff != Backoff()) {
+    return bad_input("a multiplier or a maximum of the backoff needs a redelivery_backoff_ms");
+  }
   if (t.max_deliveries > kMaxDeliveriesMax) {
     return bad_input(cat("max_deliveries must be between 0 and ", kMaxDeliveriesMax));
   }
@@ -91,6 +103,9 @@ Result<void> set_retries(const State& state, const RetryPatch& patch, Topic& top
     topic.dead_letter_topic.clear();
     topic.dead_letter_incarnation = Incarnation(0);
   }
+  const Backoff before = patch.redelivery_backoff_ms == 0 ? Backoff() : topic.backoff();
+  topic.redelivery_backoff_percent = patch.redelivery_backoff_percent.value_or(before.percent);
+  topic.redelivery_backoff_max_ms = patch.redelivery_backoff_max_ms.value_or(before.max_ms);
   topic.redelivery_backoff_ms = patch.redelivery_backoff_ms.value_or(topic.redelivery_backoff_ms);
   topic.max_deliveries = patch.max_deliveries.value_or(topic.max_deliveries);
   if (patch.dead_letter_topic && !patch.dead_letter_topic->empty()) {

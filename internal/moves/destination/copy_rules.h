@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "internal/delivery/leases.h"
+#include "internal/delivery/lease_types.h"
 #include "internal/wire/move_messages.h"
 
 namespace narad::moves {

@@ -11,22 +11,22 @@ namespace narad::moves::host {
 namespace {
 
 // Sets the frontier and the acked-ahead runs, cut off at the high watermark.
-void set_positions(wire::Listing& listing, const delivery::ConsumerPositions& positions) {
+void set_positions(wire::Listing& listing, const delivery::ConsumerPositions& positions,
+                   std::size_t most) {
   listing.frontier = std::min(positions.frontier, listing.hwm);
   for (const delivery::OffsetRun& run : positions.acked_ahead) {
-    if (run.begin >= listing.hwm || listing.acked_ahead.size() == wire::kAckedRunsMax) break;
+    if (run.begin >= listing.hwm || listing.acked_ahead.size() == most) break;
     listing.acked_ahead.push_back({run.begin, std::min(run.end, listing.hwm)});
   }
 }
 
 static_assert(delivery::kHistoryFileBytesMax <= wire::kDeliveriesBytesMax);
 
-// The flip that follows a freeze ends the leases that are still live, so a frozen listing counts
-// them.
+// A full history can be large, so only the listing under the freeze has it.
 void set_deliveries(wire::Listing& listing, const delivery::Delivery& consumers, bool frozen,
                     UnixMillis now) {
   const delivery::DeliveryHistory history =
-      consumers.history(frozen ? delivery::LiveLeases::counted : delivery::LiveLeases::not_counted);
+      consumers.history(frozen ? delivery::HistoryScope::full : delivery::HistoryScope::basic);
   if (history == delivery::DeliveryHistory{}) return;
   listing.deliveries = to_text(delivery::encode_history(listing.incarnation.value(), now, history));
 }
@@ -89,7 +89,9 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quie
   const seglog::LogViewPtr log = pin->log->view();
   listing.hwm = log->hwm;
   listing.opening = std::max<std::uint64_t>(first_opening_ + pin->opening, 1);
-  set_positions(listing, positions);
+  const Assignment* moving = now->assignment(move.partition.topic, move.partition.partition);
+  const bool frozen = moving != nullptr && moving->freeze_armed;
+  set_positions(listing, positions, frozen ? SIZE_MAX : wire::kAckedRunsMax);
   transfer::list_segments(listing, *log);
   listing.bytes_per_second = pin->log->stats().bytes_per_second;
   if (move.move_id != RaftIndex(0)) {
@@ -97,8 +99,6 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quie
                                            fanout::partition_links(*now, move.partition),
                                            move.incarnation, log->oldest(), log->hwm);
     if (now->feature_level >= kClientsFeatureLevel) {
-      const Assignment* moving = now->assignment(move.partition.topic, move.partition.partition);
-      const bool frozen = moving != nullptr && moving->freeze_armed;
       set_deliveries(listing, *pin->delivery, frozen, env_.clock.wall_millis());
     }
   }

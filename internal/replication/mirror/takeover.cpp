@@ -49,9 +49,7 @@ Result<Loaded> load_stored(FileSystem& fs, const std::string& path, OriginId ori
     ++out.intact;
     const ingress::MessageView& m = frame.message;
     if (is_dispatched(claim, frame.sequence, m)) return;
-    MirroredMessage message{{m.incarnation, std::string(m.topic), m.partition, std::string(m.key),
-                             m.accepted_at, std::string(m.payload)},
-                            frame.sequence};
+    MirroredMessage message{m.copy(), frame.sequence};
     out.undispatched.push_back(std::make_shared<const MirroredMessage>(std::move(message)));
   });
   return out;
@@ -124,7 +122,7 @@ Task<Result<WalRange>> Takeover::read(Sequence from, std::size_t records_max,
   std::uint64_t bytes = 0;
   while (next < loaded_.size() &&
          (range.records.empty() || (range.records.size() < records_max && bytes < bytes_max))) {
-    bytes += loaded_[next]->key.size() + loaded_[next]->payload.size();
+    bytes += loaded_[next]->bytes();
     range.records.push_back({origin_, range.end, loaded_[next++]});
     range.end = range.end.next();
   }

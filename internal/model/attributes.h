@@ -1,0 +1,84 @@
+#pragma once
+// What a message carries besides its id, key and payload: headers, a delay, and where it was
+// dead-lettered from. The WAL, the logs and the calls between nodes treat the encoded form as
+// opaque bytes, which are empty for a message without attributes. Needs feature level 10. Pure.
+//
+//   u8 flags: 1 has a delay, 2 returned
+//   with a delay: i64 due time in Unix ms, varint delay in ms
+//   varint number of origins, each {string topic, u64 incarnation, varint partition, varint offset,
+//     u8 rejected, string detail, varint deliveries, i64 time first produced}
+//   varint number of headers, each {string name, u8 binary, string value}
+//
+// A string is a varint length and the bytes. Anything after the headers is ignored.
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pkg/base/ids.h"
+#include "pkg/base/result.h"
+
+namespace narad {
+
+inline constexpr std::size_t kHeadersMax = 64;
+inline constexpr std::size_t kHeaderNameBytesMax = 256;
+inline constexpr std::size_t kHeadersBytesMax = 32 << 10;  // of all names and values
+inline constexpr std::chrono::milliseconds kMessageDelayMax = std::chrono::days(7);
+// A message remembers this many dead-letter topics in a chain. The latest are kept.
+inline constexpr std::size_t kOriginsOfMessageMax = 8;
+
+struct MessageHeader {
+  std::string name;
+  std::string value;
+  bool binary = false;  // if false, the value is UTF-8
+  friend bool operator==(const MessageHeader&, const MessageHeader&) = default;
+};
+
+struct MessageDelay {
+  UnixMillis due{0};  // by the clock of the node that accepted the message
+  std::chrono::milliseconds length{0};
+  friend bool operator==(const MessageDelay&, const MessageDelay&) = default;
+};
+
+// The record that a dead letter is a copy of.
+struct DeadLetterOrigin {
+  std::string topic;
+  Incarnation incarnation{0};
+  PartitionId partition{0};
+  Offset offset{0};
+  bool rejected = false;  // by a consumer; otherwise it used up its deliveries
+  std::string detail;     // the consumer's reason; may be empty
+  std::uint32_t deliveries = 0;
+  UnixMillis produced_at{0};
+
+  std::string_view reason() const { return rejected ? "rejected" : "max_deliveries"; }
+  friend bool operator==(const DeadLetterOrigin&, const DeadLetterOrigin&) = default;
+};
+
+struct MessageAttributes {
+  std::vector<MessageHeader> headers;
+  std::optional<MessageDelay> delay = {};
+  std::vector<DeadLetterOrigin> origins = {};  // the latest is last
+  // A redrive has returned the message to its source, whose children have it already.
+  bool returned = false;
+  friend bool operator==(const MessageAttributes&, const MessageAttributes&) = default;
+};
+
+// Returns invalid_argument unless the headers are within the limits, and their names are distinct
+// and made of the characters of an HTTP field name.
+Result<void> check_headers(const std::vector<MessageHeader>& headers);
+
+std::string encode_attributes(const MessageAttributes& attributes);
+// Malformed bytes give no attributes, so that they never keep a message from its consumers.
+MessageAttributes decode_attributes(std::string_view encoded);
+
+// These read only the first bytes of the encoded form.
+//
+// Returns when a delayed record may be delivered. That is never more than its delay after its
+// commit, even if the accepting node's clock was far ahead.
+std::optional<UnixMillis> due_time(std::string_view encoded, UnixMillis committed);
+bool is_returned(std::string_view encoded);
+
+}  // namespace narad
