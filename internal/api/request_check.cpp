@@ -110,11 +110,13 @@ Argument decode_argument(const RawArgument& raw) {
 }
 
 // Adds the fields of an object and of the objects in it, and stops once there are too many. A
-// client may send back the message that it consumed, so a `payload` is left out.
+// client may send back the message that it consumed, so the fields with users' data are left out.
 void add_json_fields(json::Value object, Arguments& out) {
   for (std::size_t i = 0; i < object.size() && out.size() <= kArgumentsMax; ++i) {
     const auto [name, value] = object.member(i);
-    if (value.is(json::Kind::null) || name == "payload") continue;
+    if (value.is(json::Kind::null) || name == "payload" || name == "headers" ||
+        (name == "dead_letter" && value.is(json::Kind::object)))
+      continue;
     out.push_back({std::string(name),
                    std::string(value.is(json::Kind::string) ? value.as_string() : value.raw())});
     if (value.is(json::Kind::object)) add_json_fields(value, out);
@@ -165,6 +167,11 @@ std::string shown_name(std::string_view name) {
 }
 
 Error not_understood(std::string_view why) { return bad_input(cat(why, "; nothing was changed")); }
+
+// Only a reject reads `reason`. In any other request it is an unknown parameter.
+bool is_stray_reason(std::string_view name, const http::Request& request) {
+  return name == "reason" && http::Query(request.query()).first("mode") != "reject";
+}
 
 RouteEffect effect_of(std::string_view pattern, bool administrative) {
   if (administrative) {
@@ -247,7 +254,7 @@ class RequestCheck::Inspection {
       Argument argument = decode_argument(raw);
       const std::string& name = argument.name;
       const auto known = std::ranges::find(inputs_.query, name, &RouteInputs::Parameter::name);
-      if (known == inputs_.query.end()) {
+      if (known == inputs_.query.end() || is_stray_reason(name, request_)) {
         unknown_.push_back(std::move(argument));
         continue;
       }
@@ -319,7 +326,8 @@ class RequestCheck::Inspection {
   // Returns the route's query parameter that `name` stands for.
   std::optional<std::string_view> own_parameter(const Spelling& name) const {
     for (const RouteInputs::Parameter& parameter : inputs_.query) {
-      if (name.resembles(parameter.name)) return parameter.name;
+      if (name.resembles(parameter.name) && !is_stray_reason(parameter.name, request_))
+        return parameter.name;
     }
     return std::nullopt;
   }
@@ -463,6 +471,7 @@ bool RequestCheck::is_plain(const http::Request& request) const {
   for (RawArgument raw; take_argument(rest, raw);) {
     const auto found = std::ranges::find(known, raw.name, &RouteInputs::Parameter::name);
     if (found == known.end() || raw.value.empty() || !has_valid_escapes(raw.value)) return false;
+    if (is_stray_reason(raw.name, request)) return false;
     const std::uint64_t bit = std::uint64_t{1} << (found - known.begin());
     if ((seen & bit) != 0) return false;
     seen |= bit;

@@ -59,7 +59,7 @@ class LocalBroker {
   // settle them afterwards.
   Task<Result<PeekPage>> peek(TopicPartition id, Incarnation incarnation, PeekRange range,
                               bool to_settle = false);
-  // Settles the records below the call's end, stores that, and returns how many were not settled.
+  // See wire::PurgeCall. The result is stored before this returns.
   Task<Result<std::uint64_t>> purge(wire::PurgeCall call);
   // Returns once the acks so far are on disk. Waits a few seconds for the followers to have them.
   Task<Result<void>> store_acks(TopicPartition id, Incarnation incarnation);

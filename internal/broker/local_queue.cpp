@@ -34,14 +34,19 @@ Task<Result<PeekPage>> LocalBroker::peek(TopicPartition id, Incarnation incarnat
 Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
   const TopicPartition& id = call.partition;
   NARAD_CO_TRY(const std::optional<storage::Pin> pin, co_await open_queue(id, call.incarnation));
+  // Until its epoch has begun, a new owner's high watermark may be below committed records.
+  if (pin && (*pin)->role) {
+    NARAD_CO_TRY(co_await (*pin)->role->wait_until_shared());
+  }
   // A move that has begun to hand the partition over might not carry the purge along.
   if (!pin || (*pin)->by_move != call.ownership || !may_lease(id, call.incarnation) ||
       is_handing_over(*pin)) {
     co_return changing_owner(id);
   }
+  if (!call.end) co_return (*pin)->log->hwm().value();
   // Proof for settling messages that no consumer has had: a user has asked for that, and they were
   // committed under this ownership before the request was answered.
-  NARAD_CO_TRY(const std::uint64_t purged, (*pin)->delivery->purge(call.end));
+  NARAD_CO_TRY(const std::uint64_t purged, (*pin)->delivery->purge(*call.end));
   NARAD_CO_TRY(co_await store_acks_of(*pin));
   co_return purged;
 }

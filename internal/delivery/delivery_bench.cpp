@@ -10,6 +10,7 @@
 #include <cstring>
 
 #include "internal/delivery/delivery.h"
+#include "internal/delivery/leases.h"
 #include "pkg/env/real/runtime.h"
 
 namespace narad::delivery {

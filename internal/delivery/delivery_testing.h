@@ -1,5 +1,6 @@
 #pragma once
 // For the tests of this directory: an in-memory log with configurable behaviour.
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@ struct LogData {
   LogBounds bounds;
   std::vector<std::string> payloads;
   std::set<std::uint64_t> lost;
+  std::map<std::uint64_t, StoredRecord> special;  // records that have more than a payload
   Nanos latency{0};
   int fail_in = 0;  // the n-th read from now fails
   int reads = 0;
@@ -45,7 +47,8 @@ class FakeLog final : public RecordSource {
         }
         out.lost.back().end = out.next.next();
       } else {
-        StoredRecord record;
+        const auto special = data_.special.find(out.next.value());
+        StoredRecord record = special == data_.special.end() ? StoredRecord() : special->second;
         record.offset = out.next;
         record.payload = data_.payloads[out.next.value()];
         bytes += record.payload.size();

@@ -182,7 +182,7 @@ class LeaseTable {
   bool too_many_wait(Offset offset) const;
   bool is_settled(Offset offset) const { return next_unsettled(offset) != offset; }
   bool is_waiting(Offset offset) const {
-    return exhausted_.contains(offset) || retries_.delayed_end(offset) != offset;
+    return exhausted_.contains(offset) || retries_.find(offset).value_or(RetryIndex::Entry()).due;
   }
   std::uint32_t stored_deliveries(Offset offset) const {
     return retries_.find(offset).value_or(RetryIndex::Entry()).deliveries;

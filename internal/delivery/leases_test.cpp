@@ -4,51 +4,13 @@
 
 #include <array>
 
+#include "internal/delivery/table_for_test.h"
 #include "pkg/sim/rng.h"
 
 namespace narad::delivery {
 namespace {
 
 using std::chrono::seconds;
-
-constexpr Nanos kVisibility = seconds(30);
-
-// A table over the log [oldest, hwm), with a clock of its own.
-struct Bench {
-  explicit Bench(std::uint64_t hwm, ConsumerPositions start = {}) : table(start, LeaseNonce(1000)) {
-    bounds.hwm = Offset(hwm);
-  }
-  LeaseTable table;
-  LogBounds bounds;
-  LeaseCaps caps;
-  Nanos now{0};
-  ReserveOutcome last = ReserveOutcome::leased;
-
-  std::vector<Lease> take(std::size_t count, Nanos visibility = kVisibility) {
-    std::vector<Lease> out;
-    last = table.reserve(now, bounds, caps, visibility, count, out);
-    table.check_invariants();
-    EXPECT_EQ(out.empty(), last != ReserveOutcome::leased);
-    return out;
-  }
-  Lease one() {
-    auto out = take(1);
-    EXPECT_EQ(out.size(), 1u) << to_string(last);
-    return out.empty() ? Lease{} : out.front();
-  }
-  std::vector<std::uint64_t> offsets(std::size_t count) {
-    std::vector<std::uint64_t> out;
-    for (const Lease& lease : take(count)) out.push_back(lease.offset.value());
-    return out;
-  }
-  SettleStatus ack(Lease lease) {
-    const SettleStatus status = table.ack(now, lease);
-    table.check_invariants();
-    return status;
-  }
-};
-
-using Offsets = std::vector<std::uint64_t>;
 
 TEST(LeaseTable, Reserve_HandsOutTheLowestFreeOffsetUnderAFreshNonce) {
   Bench b(10);
@@ -386,7 +348,7 @@ TEST(LeaseTable, LargeCaps_SettleOutOfOrderAndExpireAtOnce) {
 
 TEST(LeaseTable, Backoff_FollowsNackAndExpiryUnlessADelayReplacesIt) {
   Bench b(5);
-  b.table.set_rules({0, seconds(10)});
+  b.table.set_rules({0, {10'000}});
   const auto leases = b.take(4, seconds(1));
   ASSERT_EQ(b.table.nack(b.now, leases[0]), SettleStatus::done);
   ASSERT_EQ(b.table.nack(b.now, leases[1], Nanos(0)), SettleStatus::done);
@@ -405,24 +367,13 @@ TEST(LeaseTable, Backoff_FollowsNackAndExpiryUnlessADelayReplacesIt) {
   EXPECT_EQ(b.offsets(5), (Offsets{3}));
 }
 
-TEST(LeaseTable, MoreDelayedThanTheCap_OnlyRedeliveriesGoOut) {
-  Bench b(100);
-  b.caps.acked_ahead_max = 2;
-  for (int n = 0; n < 3; ++n) (void)b.table.nack(b.now, b.one(), seconds(60));
-  EXPECT_TRUE(b.take(1).empty());
-  EXPECT_EQ(b.last, ReserveOutcome::ahead_full);
-  EXPECT_EQ(b.table.ready(b.now, b.bounds, b.caps), 0u);
-  b.now = seconds(60);
-  EXPECT_EQ(b.offsets(4), (Offsets{0, 1, 2, 3}));
-}
-
 TEST(LeaseTable, ChangedLimit_DecidesAnewWhatIsExhausted) {
   Bench b(1);
   (void)b.table.nack(b.now, b.one(), seconds(60));
-  b.table.set_rules({1, Nanos(0)});
+  b.table.set_rules({1});
   EXPECT_EQ(b.table.exhausted(), 1u);
   EXPECT_EQ(b.table.delayed(), 0u);
-  b.table.set_rules({2, Nanos(0)});
+  b.table.set_rules({2});
   (void)b.table.nack(b.now, b.one());
   EXPECT_TRUE(b.take(1).empty());
   b.table.set_rules({});
@@ -443,7 +394,7 @@ TEST(LeaseTable, WasAcked_IsFalseForLostAndDeletedRecords) {
 
 TEST(LeaseTable, ManyDeadLetters_KeepTheHistoryBounded) {
   Bench b(20'000);
-  b.table.set_rules({1, Nanos(0)});
+  b.table.set_rules({1});
   std::vector<Lease> out;
   for (int n = 0; n < 10'000; ++n) {
     (void)b.table.reserve(b.now, b.bounds, b.caps, kVisibility, 2, out);
@@ -453,7 +404,7 @@ TEST(LeaseTable, ManyDeadLetters_KeepTheHistoryBounded) {
     (void)b.table.ack(b.now, out.at(2));
     out.clear();
   }
-  EXPECT_LE(b.table.history(b.now, LiveLeases::counted).acked.size(), 1025u);
+  EXPECT_LE(b.table.history(b.now, HistoryScope::full).acked.size(), 1025u);
   EXPECT_TRUE(b.table.was_acked(Offset(19'998)));
   for (std::uint64_t at = 1; at < 20'000; at += 2) ASSERT_FALSE(b.table.was_acked(Offset(at)));
 }
@@ -464,7 +415,7 @@ TEST(LeaseTable, RandomRetries_CountExactlyAndSettleEveryRecord) {
     sim::Rng random(seed);
     Bench b(40);
     b.caps = {1 + random.below(6), 1 + random.below(6)};
-    RetryRules rules{3, seconds(2)};
+    RetryRules rules{3, {2'000}};
     std::array<std::uint32_t, 40> seen{};
     std::array<bool, 40> acked{};
     std::vector<Lease> held;
@@ -500,7 +451,11 @@ TEST(LeaseTable, RandomRetries_CountExactlyAndSettleEveryRecord) {
       } else if (what < 96) {
         rules.deliveries_max = static_cast<std::uint32_t>(random.below(4));
       } else {
-        const DeliveryHistory history = b.table.history(b.now, LiveLeases::counted);
+        for (const Lease& lease : held) {
+          if (b.table.is_live(b.now, lease)) --seen.at(lease.offset.value());
+        }
+        b.table.expire(b.now);
+        const DeliveryHistory history = b.table.history(b.now, HistoryScope::full);
         b.table = LeaseTable(b.table.positions(), LeaseNonce(1));
         b.table.restore(b.now, history);
         held.clear();

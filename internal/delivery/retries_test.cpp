@@ -1,5 +1,6 @@
 // Delivery counts, delays and exhausted records, with their file.
 #include "internal/delivery/fixture_testing.h"
+#include "internal/model/attributes.h"
 
 namespace narad::delivery {
 namespace {
@@ -18,6 +19,14 @@ class Retries : public DeliveryTest {
   void nack(Lease lease, milliseconds delay) {
     EXPECT_EQ(delivery->settle_many({SettleMode::nack, delay}, {lease}, options.visibility).at(0),
               SettleStatus::done);
+  }
+  void commit_delayed(std::size_t count, milliseconds delay) {
+    StoredRecord record;
+    record.commit_time = world.env.clock.wall_millis();
+    record.attributes =
+        encode_attributes({.delay = {{record.commit_time.plus(delay.count()), delay}}});
+    for (std::size_t n = 0; n < count; ++n) data.special[data.payloads.size() + n] = record;
+    log->commit(count);
   }
   void reopen() {
     EXPECT_TRUE(close());
@@ -40,8 +49,8 @@ TEST_F(Retries, CleanClose_KeepsCountsDelaysAndWhoAcked) {
   EXPECT_TRUE(delivery->was_acked(Offset(0)));
   const auto again = take(4);
   ASSERT_EQ(again.size(), 2u);
-  EXPECT_EQ(again[0].deliveries, 3u);
-  EXPECT_EQ(again[1].deliveries, 2u);
+  EXPECT_EQ(again[0].deliveries, 2u) << "a lease that the close ended is no delivery";
+  EXPECT_EQ(again[1].deliveries, 1u);
   world.advance(seconds(9));
   EXPECT_TRUE(take().empty());
   world.advance(milliseconds(1100));
@@ -108,7 +117,7 @@ TEST_F(Retries, DamagedFile_CostsCountsOnlyAndIsReplaced) {
 TEST_F(Retries, LogLostItsEnd_NewRecordsDoNotInheritCounts) {
   open();
   log->commit(2);
-  (void)take(2);
+  for (const Lease& lease : take(2)) nack(lease, seconds(0));
   ASSERT_TRUE(close());
   log->go_back_to(1);
   open();
@@ -143,9 +152,61 @@ TEST_F(Retries, EndOfADelay_WakesALongPoll) {
   EXPECT_EQ(poll.at - began, seconds(3));
 }
 
+TEST_F(Retries, DelayedRecords_AreNeverEarlyEvenIfNoDueTimeWasStored) {
+  open();
+  commit_delayed(1000, seconds(60));
+  log->commit(1);
+  for (int life = 0; life < 2; ++life) {
+    EXPECT_EQ(offsets(1), std::vector<std::uint64_t>{1000});
+    EXPECT_EQ(delivery->stats().delayed, 1000u);
+    crash();
+  }
+  ASSERT_EQ(ack(one()), SettleStatus::done);
+  Poll poll;
+  const Nanos began = world.env.clock.mono();
+  start(poll, seconds(90));
+  world.run_until([&] { return poll.done; });
+  EXPECT_NEAR((poll.at - began) / milliseconds(1), 60'000, 1);
+  EXPECT_EQ(one().deliveries, 1u);
+}
+
+TEST_F(Retries, DueTimesAndRejections_AreStoredOnlyFromTheirFeatureLevelOn) {
+  for (const bool full : {false, true}) {
+    config.may_use_full_history = [full] { return full; };
+    open();
+    delivery->set_retry_rules({5});
+    if (!full) log->commit(1), commit_delayed(1, std::chrono::days(7));
+    delivery->note_due_time(Offset(1),
+                            *due_time(data.special[1].attributes, data.special[1].commit_time));
+    Settlement reject(SettleMode::reject);
+    reject.reason = "no such account";
+    ASSERT_EQ(delivery->settle_many(reject, {one()}, Nanos(0)).at(0), SettleStatus::done);
+    reopen();
+    delivery->set_retry_rules({5});
+    EXPECT_EQ(delivery->stats().delayed, full ? 1u : 0u);
+    EXPECT_EQ(delivery->stats().exhausted, full ? 1u : 0u);
+    if (!full) ASSERT_TRUE(close());
+  }
+  options.exhausted = true;
+  EXPECT_EQ(try_consume().value().records.at(0).rejection, "no such account");
+}
+
+TEST_F(Retries, Purge_SurvivesACrashOnceFlushed) {
+  open();
+  log->commit(10);
+  const auto leases = take(3);
+  ASSERT_EQ(ack(leases[1]), SettleStatus::done);
+  ASSERT_TRUE(world.run(delivery->flush()));
+  EXPECT_EQ(delivery->purge(Offset(8)).value(), 7u);
+  EXPECT_EQ(ack(leases[0]), SettleStatus::stale);
+  ASSERT_TRUE(world.run(delivery->flush()));
+  crash();
+  EXPECT_EQ(offsets(10), (std::vector<std::uint64_t>{8, 9}));
+}
+
 TEST_F(Retries, LeasesThatNoConsumerSaw_AreNoDeliveries) {
   open();
-  delivery->set_retry_rules({1, seconds(60)});
+  delivery->set_retry_rules({1, {60'000}});
   log->commit(1);
   data.fail_in = 1;
   ASSERT_FALSE(try_consume());
@@ -158,7 +219,7 @@ TEST_F(Retries, LastLeaseExpires_TheRecordIsOfferedUntilItIsConfirmed) {
   int announced = 0;
   config.on_exhausted = [&announced] { ++announced; };
   open();
-  delivery->set_retry_rules({1, Nanos(0)});
+  delivery->set_retry_rules({1});
   log->commit(1);
   (void)one();
   world.advance(options.visibility + seconds(1));
@@ -176,7 +237,7 @@ TEST_F(Retries, LastLeaseExpires_TheRecordIsOfferedUntilItIsConfirmed) {
 
 TEST_F(Retries, DeadLetteredRecord_IsSettledButNeverAlreadyAcked) {
   open();
-  delivery->set_retry_rules({1, Nanos(0)});
+  delivery->set_retry_rules({1});
   log->commit(2);
   const auto leases = take(2);
   nack(leases[0], seconds(0));
@@ -184,7 +245,7 @@ TEST_F(Retries, DeadLetteredRecord_IsSettledButNeverAlreadyAcked) {
   options.exhausted = true;
   (void)one();
   reopen();  // the offer was not confirmed
-  delivery->set_retry_rules({1, Nanos(0)});
+  delivery->set_retry_rules({1});
   ASSERT_EQ(ack(one()), SettleStatus::done);
   EXPECT_EQ(delivery->stats().dead_lettered_total, 1u);
   EXPECT_EQ(delivery->stats().acked_total, 0u);

@@ -97,8 +97,8 @@ struct PeersOptions {
   std::string secret;
   bool insecure = false;  // security.enabled = false: an empty secret is accepted
   // raft, control, data, bulk, quick, pulse, replica.
-  std::array<LaneOptions, kLanes> lanes{{{2, 32u << 20},
-                                         {32, 16u << 20},
+  std::array<LaneOptions, kLanes> lanes{{{2, 1u << 20},
+                                         {32, 32u << 20},
                                          {64, 32u << 20},
                                          {4, 16u << 20},
                                          {1, 32u << 20},

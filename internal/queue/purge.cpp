@@ -82,16 +82,15 @@ Task<api::PurgeReport> Service::count_backlog(const Topic& topic) {
 Task<Result<std::uint64_t>> Service::purge_at_owner(const Topic& topic, PartitionId partition) {
   NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
   if (!row.used && !row.remote.active()) co_return std::uint64_t{0};
-  NARAD_CO_TRY(const auto stats, co_await uses_.broker.partition_stats(topic.name, partition));
   NARAD_CO_TRY(check_reachable(row.owner_node));
-  // The owner refuses the call unless it has held the partition since `row` was read.
-  if (stats.size() != 1 || stats.front().owner_node != row.owner_node) {
-    co_return Error(Errc::not_owner, "it is changing its owner");
-  }
-  wire::PurgeCall call{
-      {topic.name, partition}, topic.incarnation, row.owned_by_move, stats.front().high_watermark};
-  if (row.owner_node == node_id_) co_return co_await uses_.local.purge(std::move(call));
-  co_return co_await uses_.remote->purge(row.owner_node, std::move(call));
+  const auto ask = [&](wire::PurgeCall call) {
+    return row.owner_node == node_id_ ? uses_.local.purge(std::move(call))
+                                      : uses_.remote->purge(row.owner_node, std::move(call));
+  };
+  wire::PurgeCall call{{topic.name, partition}, topic.incarnation, row.owned_by_move};
+  NARAD_CO_TRY(const std::uint64_t end, co_await ask(call));
+  call.end = Offset(end);
+  co_return co_await ask(call);
 }
 
 Task<Result<std::uint64_t>> Service::purge_partition(const Topic& topic, PartitionId partition) {

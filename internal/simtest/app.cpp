@@ -117,7 +117,7 @@ Task<void> App::main() {
     for (auto i = static_cast<std::uint32_t>(index_); i < std::size(kFanoutTopics); i += nodes)
       clients_.spawn("fan-out operator", fanout_operator(i));
   } else if (world_.retries_) {
-    if (index_ == 0) clients_.spawn("make topics", make_retry_topics());
+    start_retry_workload();
   } else if (world_.replicas_) {
     if (index_ == 0) clients_.spawn("replication operator", replication_operator());
     if (index_ < 2 && world_.plan_.option("replica_moves", 0) != 0)
@@ -225,6 +225,9 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
   const auto* row = broker.view()->topics.find(name);
   if (row == nullptr) co_return false;
   const Topic topic = row->topic;
+  if (name == kRedrivenTopic || name == kRedriveSource || name == kPurgedTopic) {
+    co_return co_await consume_queue(random, topic, drain);
+  }
   if (topic.max_deliveries != 0) co_return co_await consume_and_fail(random, topic, drain);
   api::ConsumeRequest request;
   request.topic = topic.name;
@@ -629,6 +632,7 @@ Task<void> App::read_log(LogName name, Partition& log) {
     for (const auto& lost : part.value().lost) oracle.hole(name, lost.from, lost.to);
     for (auto& record : part.value().records) {
       oracle.seen(name, record);
+      if (world_.queues_) world_.queues_->seen(name, record);
       // A mirror may commit a duplicate meanwhile.
       if (record.offset < hwm) records.push_back(std::move(record));
     }

@@ -218,8 +218,8 @@ void Oracle::salvaging(std::string_view payload, std::optional<PartitionId> part
   if (!partition || stranded || m.may_be_lost || may_expire) ++m.repeats;
 }
 
-void Oracle::may_repeat(std::string_view payload) {
-  ++messages_.at(id_of(payload).value()).repeats;
+void Oracle::may_repeat(std::string_view payload, std::uint64_t times) {
+  messages_.at(id_of(payload).value()).repeats += times;
 }
 
 std::optional<std::pair<std::string, Incarnation>> Oracle::topic_of(

@@ -86,7 +86,7 @@ class Oracle {
   // owner of `partition` may store it again only if that owner's log can differ at this offset.
   void salvaging(std::string_view payload, std::optional<PartitionId> partition, Offset offset);
   // A salvage sends the message without a comparison, so it may be stored once more.
-  void may_repeat(std::string_view payload);
+  void may_repeat(std::string_view payload, std::uint64_t times = 1);
   // Returns the topic and the incarnation to which the message was sent.
   std::optional<std::pair<std::string, Incarnation>> topic_of(std::string_view payload) const;
 

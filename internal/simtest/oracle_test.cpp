@@ -307,6 +307,8 @@ TEST_F(OracleOfRetries, LostResponse_MayHaveBeenADelivery) {
 TEST_F(OracleOfRetries, RepeatedCount_NeedsACrash) {
   deliver(1);
   deliver(1);
+  retries.failed(log, record.offset, 1);
+  deliver(1);
   retries.crashed();
   deliver(1);
   retries.ack_sent(1);

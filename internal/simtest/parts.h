@@ -15,6 +15,7 @@
 #include "internal/simtest/fsck_check.h"
 #include "internal/simtest/knobs.h"
 #include "internal/simtest/ownership.h"
+#include "internal/simtest/queue_oracle.h"
 #include "internal/simtest/world.h"
 #include "internal/wire/disk_messages.h"
 #include "pkg/async/task_group.h"
@@ -35,9 +36,11 @@ inline constexpr std::uint32_t kRecoveryTopics = 2;
 // Clients use the first kFanoutClientTopics of them.
 inline constexpr const char* kFanoutTopics[] = {"orders", "short", "feed", "mirror", "later"};
 inline constexpr std::uint32_t kFanoutClientTopics = 3;
-// The topics of the scenario "retries": two that clients use, and their dead-letter topic.
+// The topics of the scenario "retries": two that clients use, their dead-letter topic, and those of
+// QueueOracle.
 inline constexpr const char* kDeadLetterTopic = "dead";
-inline constexpr const char* kRetryTopics[] = {"orders", "clicks", kDeadLetterTopic};
+inline constexpr const char* kRetryTopics[] = {"orders",       "clicks",       kDeadLetterTopic,
+                                               kRedrivenTopic, kRedriveSource, kPurgedTopic};
 inline constexpr std::uint32_t kRetryClientTopics = 2;
 // The topics of the scenario "replication": three that clients use, and a child of the first.
 inline constexpr const char* kReplicationTopics[] = {"orders", "short", "clicks", "feed"};
@@ -349,6 +352,7 @@ class World {
   std::optional<FsckCheck> fsck_;           // see runs_fsck()
   std::shared_ptr<FanoutWatch> fanout_;     // null outside the scenario "fanout"
   std::shared_ptr<RetryOracle> retries_;    // null outside the scenario "retries"
+  std::shared_ptr<QueueOracle> queues_;     // likewise
   std::shared_ptr<ReplicaWatch> replicas_;  // null outside the scenario "replication"
   std::shared_ptr<StoreWatch> store_;       // null outside the scenario "tiering"
   std::set<int> stopped_cleanly_;           // nodes whose process is idle after a clean stop
@@ -548,6 +552,15 @@ class App {
   Task<void> make_topic(const char* name, std::uint32_t partitions,
                         metastore::RetryPatch retries = {});
   Task<void> make_retry_topics();
+  // These are in queue_workload.cpp.
+  Task<void> make_queue_topics();
+  Task<void> queue_producer();
+  Task<void> queue_consumer();
+  Task<void> queue_operator();
+  Task<bool> consume_queue(Rng& random, Topic topic, bool drain);
+  // Starts a redrive if there are dead letters and none is running.
+  Task<void> redrive_dead_letters(api::RedriveRequest request);
+  void start_retry_workload();
   Task<bool> consume_and_fail(Rng& random, Topic topic, bool drain);
   Task<void> react(Rng& random, LogName log, api::LeasedMessage message, bool drain);
   const char* draw_topic(Rng& random) const;

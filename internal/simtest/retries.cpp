@@ -54,6 +54,16 @@ std::unique_ptr<dispatch::CommitTarget> plant_in_dead_letters(Defect defect,
   return std::make_unique<DefectiveDeadLetters>(defect, inner);
 }
 
+void App::start_retry_workload() {
+  if (index_ == 0) {
+    clients_.spawn("make topics", make_retry_topics());
+    clients_.spawn("make queue topics", make_queue_topics());
+  }
+  clients_.spawn("queue producer", queue_producer());
+  clients_.spawn("queue consumer", queue_consumer());
+  clients_.spawn("queue operator", operate(queue_operator()));
+}
+
 // Creates the dead-letter topic first, because the other topics name it.
 Task<void> App::make_retry_topics() {
   co_await make_topic(kDeadLetterTopic, 2);
@@ -94,7 +104,7 @@ Task<bool> App::consume_and_fail(Rng& random, Topic topic, bool drain) {
     for (const api::LeasedMessage& message : got.value()) {
       note_delivery(log, message.record, asked,
                     std::chrono::milliseconds(topic.visibility_timeout_ms));
-      oracle.delivered(log, message.record, message.delivery_count);
+      oracle.delivered(log, message.record, message.delivery_count, world_.moment().changes);
     }
     oracle.consume_ended(call, true);
     for (const api::LeasedMessage& message : got.value()) {
@@ -140,6 +150,8 @@ Task<void> App::react(Rng& random, LogName log, api::LeasedMessage message, bool
   world_.look();
   const int boot = sent_to_owner && sees_owner(log) ? world_.boot_id_since(at, log, settled) : -1;
   if (boot < 0) co_return;
+  if (reaction != Reaction::ack)
+    oracle.failed(log, offset, message.delivery_count, settled.changes);
   if (reaction == Reaction::ack) world_.oracle_.acked(log, offset, boot, world_.mono_of(at));
   if (how.delay && oracle.disks_are_sound()) {
     // Until the delay has passed, a delivery is as wrong as one during a lease. A stored delay is
@@ -151,6 +163,7 @@ Task<void> App::react(Rng& random, LogName log, api::LeasedMessage message, bool
 
 void World::check_dead_letters() {
   if (retries_ == nullptr) return;
+  queues_->check_settled();
   const RetryOracle::Totals totals = retries_->check_read_back();
   reach_.hit("retries: dead letter", totals.dead_letters);
   reach_.hit("retries: duplicate dead letter", totals.duplicates);

@@ -34,7 +34,8 @@ std::uint64_t RetryOracle::deliveries_at_most(const Tracked& message) const {
   return deliveries;
 }
 
-void RetryOracle::delivered(const LogName& log, const StoredRecord& record, std::uint32_t count) {
+void RetryOracle::delivered(const LogName& log, const StoredRecord& record, std::uint32_t count,
+                            std::uint64_t changes) {
   const auto at = messages_.find(Oracle::id_of(record.payload).value_or(0));
   if (at == messages_.end()) return;  // the Oracle reports it
   Tracked& message = at->second;
@@ -48,8 +49,8 @@ void RetryOracle::delivered(const LogName& log, const StoredRecord& record, std:
     report(cat(", but had at most ", most, " deliveries"));
   }
   ++message.deliveries;
-  // Counts that never repeat and never exceed the limit also bound the number of deliveries.
-  const bool repeated = !counts_[{log, record.offset}].insert(count).second;
+  // Counts that never repeat and never exceed the limit also bound the number of failures.
+  const bool repeated = used_up_.contains({log, record.offset, count, changes});
   const bool may_fall = disks_fail_ || crashed_at_ > message.sent_at || oracle_.contested(log);
   if (repeated && !may_fall) report(" for the second time, without a crash");
 }

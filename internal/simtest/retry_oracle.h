@@ -30,8 +30,14 @@ class RetryOracle {
   // possible delivery. `all_seen` says that the call granted no lease that the client did not get.
   std::uint64_t consume_began(const std::string& topic);
   void consume_ended(std::uint64_t call, bool all_seen);
-  // Call this before consume_ended().
-  void delivered(const LogName& log, const StoredRecord& record, std::uint32_t count);
+  // Call this before consume_ended(). `changes` counts the changes of ownership so far.
+  void delivered(const LogName& log, const StoredRecord& record, std::uint32_t count,
+                 std::uint64_t changes = 0);
+  // The owner has confirmed a nack of that delivery, so its count is used up. A lease that the
+  // broker ends does not use one up, and a nack under a freeze may not reach the next owner.
+  void failed(const LogName& log, Offset offset, std::uint32_t count, std::uint64_t changes = 0) {
+    used_up_.emplace(log, offset, count, changes);
+  }
   // An ack is about to be sent. It counts as applied unless ack_refused() follows.
   void ack_sent(std::uint64_t id) { ++messages_.at(id).acks; }
   void ack_refused(std::uint64_t id) { --messages_.at(id).acks; }
@@ -78,7 +84,7 @@ class RetryOracle {
   std::map<std::uint64_t, Tracked> messages_;
   std::map<std::uint64_t, Call> unanswered_;
   std::map<LogName, std::vector<StoredRecord>> dead_letters_;
-  std::map<std::pair<LogName, Offset>, std::set<std::uint32_t>> counts_;  // that clients saw
+  std::set<std::tuple<LogName, Offset, std::uint32_t, std::uint64_t>> used_up_;  // see failed()
 };
 
 }  // namespace narad::simtest

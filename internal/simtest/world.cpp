@@ -102,6 +102,7 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
   if (knobs_.replication_factor > 1) watch_replicas();
   if (knobs_.max_deliveries != 0) {
     retries_ = std::make_shared<RetryOracle>(oracle_, knobs_.max_deliveries);
+    queues_ = std::make_shared<QueueOracle>(oracle_);
   }
 }
 

@@ -1,6 +1,7 @@
 // Any bytes as each body. Holds: no crash, and what was understood is written and read back the
 // same.
 #include "internal/wire/broker_messages.h"
+#include "internal/wire/queue_messages.h"
 
 #include <cstdlib>
 
@@ -28,7 +29,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (bytes.empty()) return 0;
   // The first byte says which body it is.
   const std::string_view body = bytes.substr(1);
-  switch (static_cast<unsigned char>(bytes[0]) % 13) {
+  switch (static_cast<unsigned char>(bytes[0]) % 18) {
     case 0:
       round_trip(body, decode_commit);
       break;
@@ -39,7 +40,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       round_trip(body, decode_consume);
       break;
     case 3:
-      round_trip(body, decode_leased);
+      round_trip(body, [](std::string_view b) { return decode_leased(b); });
       break;
     case 4:
       round_trip(body, decode_settle);
@@ -64,6 +65,18 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 11:
       round_trip(body, decode_wake);
+      break;
+    case 13:
+      round_trip(body, decode_peek);
+      break;
+    case 14:
+      round_trip(body, decode_peek_page);
+      break;
+    case 15:
+      round_trip(body, decode_wal_wait);
+      break;
+    case 16:
+      round_trip(body, decode_purge);
       break;
     default:
       (void)decode_error(body).text().size();

@@ -12,6 +12,8 @@
 namespace narad::wire {
 namespace {
 
+auto decode_records(std::string_view body) { return decode_leased(body); }
+
 MessagePtr message(std::string topic, std::uint32_t home, std::string key, std::string payload) {
   auto m = std::make_shared<Message>();
   m->incarnation = Incarnation(0xfedcba9876543210u);
@@ -57,7 +59,7 @@ std::vector<Sample> samples() {
       sample("consume", encode(ConsumeCall{"orders", Incarnation(1), PartitionId(4), 10}),
              decode_consume),
       sample("leased", encode(std::vector<LeasedRecord>{{handle, record(1000, "payload")}}),
-             decode_leased),
+             decode_records),
       sample("settle", encode(SettleCall{"orders", Incarnation(1), SettleMode::nack, {handle}}),
              decode_settle),
       sample("settled",
@@ -148,14 +150,14 @@ TEST(BrokerMessages, RetryFields_FollowTheFieldsThatEveryReleaseReads) {
   const ReceiptHandle handle{PartitionId(2), Offset(1000), 17};
   SettleCall call{"orders", Incarnation(1), SettleMode::nack, {handle}};
   const std::string nack = encode(call);
-  call.delay = std::chrono::milliseconds(300);
+  call.how.delay = std::chrono::milliseconds(300);
   EXPECT_EQ(encode(call), nack + "\x02\xac\x02");
-  EXPECT_EQ(decode_settle(encode(call)).value().delay, call.delay);
-  call.delay = kRedeliveryDelayMax + std::chrono::milliseconds(1);
+  EXPECT_EQ(decode_settle(encode(call)).value().how.delay, call.how.delay);
+  call.how.delay = kRedeliveryDelayMax + std::chrono::milliseconds(1);
   EXPECT_FALSE(decode_settle(encode(call)));
-  call.mode = SettleMode::release;
+  call.how.mode = SettleMode::release;
   EXPECT_EQ(encode(call), nack + "\x01");
-  EXPECT_EQ(decode_settle(encode(call)).value().mode, SettleMode::release);
+  EXPECT_EQ(decode_settle(encode(call)).value().how.mode, SettleMode::release);
 
   std::vector<LeasedRecord> leased{{handle, record(1000, "x")}};
   const std::string without_counts = encode(leased);

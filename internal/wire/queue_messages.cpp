@@ -104,7 +104,8 @@ Result<WalWaitCall> decode_wal_wait(std::string_view body) {
 std::string encode(const PurgeCall& call) {
   binary::Out out = begin_partition_call(call);
   out.number(call.ownership.value());
-  out.number(call.end.value());
+  out.u8(call.end ? 1 : 0);
+  if (call.end) out.number(call.end->value());
   return out.take();
 }
 
@@ -112,7 +113,7 @@ Result<PurgeCall> decode_purge(std::string_view body) {
   binary::In in("purge", body);
   auto call = take_partition_call<PurgeCall>(in);
   call.ownership = RaftIndex(in.number());
-  call.end = Offset(in.number());
+  if (in.flag()) call.end = Offset(in.number());
   NARAD_TRY(in.finish());
   return call;
 }

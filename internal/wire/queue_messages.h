@@ -32,12 +32,13 @@ std::string encode(const WalWaitCall& call);
 Result<WalWaitCall> decode_wal_wait(std::string_view body);
 
 // Settles the records below `end`, so a call that arrives late cannot reach newer ones. The answer
-// counts the records that were not settled.
+// counts the records that were not settled. A call without `end` changes nothing, and its answer
+// is the high watermark, once that covers every committed record.
 struct PurgeCall {
   TopicPartition partition;
   Incarnation incarnation{0};
   RaftIndex ownership{0};  // Assignment::owned_by_move when `end` was read
-  Offset end{0};
+  std::optional<Offset> end = {};
 };
 std::string encode(const PurgeCall& call);
 Result<PurgeCall> decode_purge(std::string_view body);

@@ -192,6 +192,27 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
               tiered->at("remote_segments").as_int64());
   }
 
+  // Ids, headers and origins are stored. The stored delay may have passed by now.
+  void expect_queue() {
+    const json::value* queue = expected_.as_object().if_contains("queue");
+    if (queue == nullptr) return;
+    for (const auto& [topic, messages] : queue->at("messages").as_object()) {
+      const std::string target = cat("/v1/topics/", std::string(topic), "/messages");
+      EXPECT_TRUE(soon(
+          [&] {
+            return get(target).at("messages").as_array().size() == messages.as_array().size();
+          },
+          60s));
+      const json::value found = get(target).at("messages");
+      for (std::size_t i = 0; i < messages.as_array().size(); ++i) {
+        for (const auto& [field, value] : messages.at(i).as_object())
+          EXPECT_EQ(found.at(i).at(field), value);
+      }
+    }
+    EXPECT_EQ(get("/v1/topics/tasks-dead/redrives"), queue->at("redrives"));
+    EXPECT_EQ(get("/v1/topics/tasks").at("redelivery_backoff_multiplier"), 1.5);
+  }
+
   // The topic was converted from one copy, and its new replica is partly filled.
   void finish_replica_move() {
     const json::value* move = expected_.as_object().if_contains("replica_move");
@@ -236,6 +257,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   expect_replicated();
   expect_tiered();
   ASSERT_NO_FATAL_FAILURE(finish_replica_move());
+  expect_queue();
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 
   // Also after the feature level has risen, and through the files that this release has written.
@@ -257,7 +279,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
 
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
                          ::testing::Values("bccbb52", "level2", "level3", "level4", "level5",
-                                           "level6", "level7", "level8", "level9"),
+                                           "level6", "level7", "level8", "level9", "level10"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace
