@@ -321,7 +321,7 @@ Task<Result<void>> Service::Impl::advance(Job& job, SalvageRecord& progress) {
     PartProgress& part = progress.parts[i];
     if (part.done) continue;
     ScanOrder order{job.copy.path_of(job.copy.parts[i]), job.destination(job.copy.parts[i])};
-    order.stores_ids = metastore_.view()->feature_level >= kQueueFeatureLevel;
+    order.stores_ids = metastore.view()->feature_level >= kQueueFeatureLevel;
     order.owner_optional = job.request.action == CopyAction::remove;
     order.remote = remote_of(order.to.partition);
     if (job.sends()) order.target = target;

@@ -1,5 +1,7 @@
 #include "internal/queue/delay_limit.h"
 
+#include "pkg/base/text.h"
+
 namespace narad::queue {
 namespace {
 
