@@ -78,12 +78,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 
   // A history, and one with this content.
   try_history(input);
-  Bytes history = encode_history(7, UnixMillis(1), {});
-  history.resize(kConsumerHeaderBytes);
-  history.insert(history.end(), input.begin(), input.end());
-  const std::uint64_t seal = xxh3(history, 7);
-  ByteWriter(history).u64(seal);
-  try_history(history);
+  for (const std::uint32_t deliveries : {1u, 0u}) {  // which select the version
+    Bytes history = encode_history(7, UnixMillis(1), {{{Offset(0), deliveries, 1}}, {}});
+    history.resize(kConsumerHeaderBytes);
+    history.insert(history.end(), input.begin(), input.end());
+    const std::uint64_t seal = xxh3(history, 7);
+    ByteWriter(history).u64(seal);
+    try_history(history);
+  }
 
   // A snapshot with this content.
   const SnapshotId id{7, 3};

@@ -153,6 +153,15 @@ TEST(ConsumerState, GoldenHistory_IsReadAndWritten) {
   EXPECT_EQ(to_hex(file), to_hex(encode_history(77, UnixMillis(1'783'615'000'123), kHistory)));
 }
 
+TEST(ConsumerState, FullHistory_HasVersion2) {
+  const DeliveryHistory full{{{Offset(5), 0, 300}, {Offset(7), 1, 0}}, {}, {{Offset(7), "no"}}};
+  const Bytes file = encode_history(77, UnixMillis(1), full);
+  EXPECT_EQ(load_le<std::uint32_t>(file.data() + 4), 2u);
+  EXPECT_EQ(to_hex(ByteView(file).first(file.size() - 8).subspan(kConsumerHeaderBytes)),
+            "020500ac020101000107026e6f00");
+  EXPECT_EQ(decode_history(file).history, full);
+}
+
 TEST(ConsumerState, HistoryCutOrChanged_IsDamaged) {
   const Bytes file = encode_history(77, UnixMillis(1), kHistory);
   for (std::size_t at = 0; at < file.size(); ++at) {
@@ -161,9 +170,8 @@ TEST(ConsumerState, HistoryCutOrChanged_IsDamaged) {
     EXPECT_EQ(decode_history(changed).readability, Readability::damaged) << at;
     EXPECT_EQ(decode_history(ByteView(file).first(at)).readability, Readability::damaged) << at;
   }
-  for (const DeliveryCount impossible :
-       {DeliveryCount{Offset(1), 0, 0}, DeliveryCount{Offset(1), 1, 43'200'001},
-        DeliveryCount{Offset(std::uint64_t{1} << 63), 1, 0}}) {
+  for (const DeliveryCount impossible : {DeliveryCount{Offset(1), 1, 604'800'001},
+                                         DeliveryCount{Offset(std::uint64_t{1} << 63), 1, 0}}) {
     EXPECT_EQ(decode_history(encode_history(77, UnixMillis(1), {{impossible}, {}})).readability,
               Readability::damaged);
   }

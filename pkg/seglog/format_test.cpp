@@ -146,6 +146,22 @@ TEST(RecordReader, ArbitraryBytes_Walked_EndOrFailAndNeverRunAway) {
   }
 }
 
+TEST(RecordReader, RecordWithAnId_HasVersion2) {
+  Bytes out;
+  FrameWriter writer(out, LogId(1), {});
+  writer.begin();
+  const RecordView record{"k", "p", "0123456789abcdef", "at"};
+  writer.add(record);
+  const ByteView raw = ByteView(out).subspan(kHeaderBytes);
+  EXPECT_EQ(as_chars(raw),
+            "\x17\x02\x01k0123456789abcdef\x02"
+            "atp");
+  EXPECT_EQ(raw.size(), record_bytes(record));
+  const RecordView read = RecordReader(raw).next().value().value();
+  EXPECT_EQ(std::tie(read.key, read.payload, read.id, read.attributes),
+            std::tie(record.key, record.payload, record.id, record.attributes));
+}
+
 TEST(RecordReader, RecordOfAnotherVersion_Read_IsUnavailableNotDamage) {
   Bytes raw = to_bytes(std::string_view("\x04\x02\x00\x00z", 5));
   auto r = RecordReader(raw).next();

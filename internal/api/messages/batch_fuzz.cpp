@@ -7,15 +7,22 @@
 
 namespace {
 
-std::string encode(const std::vector<narad::api::BatchRecord>& records) {
-  narad::Bytes out = narad::to_bytes("NRB1");
+std::string encode(const std::vector<narad::api::BatchRecord>& records, bool with_headers) {
+  narad::Bytes out = narad::to_bytes(with_headers ? "NRB2" : "NRB1");
   narad::ByteWriter w(out);
   w.u32(static_cast<std::uint32_t>(records.size()));
   for (const auto& r : records) {
     w.u32(static_cast<std::uint32_t>(r.key.size()));
     w.u32(static_cast<std::uint32_t>(r.value.size()));
-    w.bytes(narad::as_bytes(r.key));
-    w.bytes(narad::as_bytes(r.value));
+    const std::string headers = narad::api::binary_headers(r.headers);
+    const std::string_view id = r.id.empty() ? std::string_view() : r.id.view();
+    if (with_headers) {
+      w.u32(static_cast<std::uint32_t>(headers.size()));
+      w.u32(static_cast<std::uint32_t>(id.size()));
+      w.u32(static_cast<std::uint32_t>(r.delay ? r.delay->count() : 0));
+    }
+    w.bytes(narad::as_bytes(r.key + r.value + headers));
+    w.bytes(narad::as_bytes(id));
   }
   return narad::to_text(out);
 }
@@ -35,6 +42,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     NARAD_ASSERT(!r.value.empty() && r.value.size() <= narad::api::kMessageBytesMax);
     NARAD_ASSERT(r.key.size() <= narad::api::kKeyBytesMax);
   }
-  NARAD_ASSERT(encode(records.value()) == body);
+  NARAD_ASSERT(encode(records.value(), body.starts_with("NRB2")) == body);
   return 0;
 }
