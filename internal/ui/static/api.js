@@ -1,8 +1,11 @@
-// Calls the HTTP API of the node that served the page. The login is kept only in this module's
-// memory, so it ends when the tab is closed or reloaded.
+// Calls the HTTP API of the node that served the page. The login is kept in the tab's
+// sessionStorage, so it outlasts a reload. Nothing else is stored.
+import {toBase64} from './payload.js';
 
 const READ_TIMEOUT_MS = 10000;
 const WRITE_TIMEOUT_MS = 30000;
+// A proxy may serve several clusters under one origin, each with a path of its own.
+const LOGIN_KEY = `narad-login ${new URL('.', location.href).pathname}`;
 
 let authorization = '';
 
@@ -21,12 +24,32 @@ export class ApiError extends Error {
 
 /** @param {string} username @param {string} password */
 export function setLogin(username, password) {
-  const utf8 = new TextEncoder().encode(`${username}:${password}`);
-  authorization = `Basic ${btoa(Array.from(utf8, byte => String.fromCharCode(byte)).join(''))}`;
+  authorization = `Basic ${toBase64(`${username}:${password}`)}`;
+}
+
+/** @template T @param {(storage: Storage) => T} use */
+function withStorage(use) {
+  try {
+    return use(sessionStorage);  // eslint-disable-line no-restricted-globals
+  } catch {
+    return undefined;  // the browser forbids storage, so the login ends with the page
+  }
+}
+
+/** Keeps the login for the next load of the page in this tab. */
+export function storeLogin() {
+  withStorage(storage => storage.setItem(LOGIN_KEY, authorization));
+}
+
+/** Uses the stored login, and returns whether there is one. */
+export function restoreLogin() {
+  authorization = withStorage(storage => storage.getItem(LOGIN_KEY)) || '';
+  return authorization !== '';
 }
 
 export function forgetLogin() {
   authorization = '';
+  withStorage(storage => storage.removeItem(LOGIN_KEY));
 }
 
 /** @param {Response} response @param {string} text */
@@ -72,5 +95,6 @@ export async function request(method, path, body) {
   } finally {
     clearTimeout(timer);
   }
+  if (response.status === 401 && headers.get('Authorization') === authorization) forgetLogin();
   return {data: decode(response, text), length: text.length};
 }

@@ -1,9 +1,10 @@
 // The login form.
-import {forgetLogin, request, setLogin} from './api.js';
+import {forgetLogin, request, restoreLogin, setLogin, storeLogin} from './api.js';
 import {h, redraw, show} from './dom.js';
 import {note} from './widgets.js';
 
 const RETRY_MS = 2000;
+export const LOGIN_ENDED = 'The node no longer accepts your login. Sign in again.';
 
 /** @param {Content} content */
 function card(content) {
@@ -31,7 +32,10 @@ function askForLogin(message) {
       report('');
       const form = new FormData(/** @type {HTMLFormElement} */ (event.target));
       setLogin(String(form.get('username')), String(form.get('password')));
-      whoAmI().then(resolve, error => {
+      whoAmI().then(user => {
+        storeLogin();
+        resolve(user);
+      }, error => {
         forgetLogin();
         busy = false;
         report(error.status === 401 ? 'The user name or password is wrong.' : `Could not sign in: ${error.message}.`);
@@ -49,8 +53,19 @@ function askForLogin(message) {
   });
 }
 
+/** @param {string} message @returns {Promise<WhoAmI>} */
+async function resumeOrAsk(message) {
+  if (!restoreLogin()) return askForLogin(message);
+  try {
+    return await whoAmI();
+  } catch (error) {
+    if (/** @type {import('./api.js').ApiError} */ (error).status !== 401) throw error;
+    return askForLogin(LOGIN_ENDED);
+  }
+}
+
 /**
- * Returns the user, after asking for a login if the node requires one.
+ * Returns the user, after asking for a login if the node requires one and the tab has none.
  * @param {string} message shown in the form
  * @returns {Promise<WhoAmI>}
  */
@@ -58,7 +73,9 @@ export async function signIn(message) {
   for (;;) {
     try {
       const settings = (await request('GET', '/ui/settings.json')).data;
-      return await (settings.login_required ? askForLogin(message) : whoAmI());
+      if (settings.login_required) return await resumeOrAsk(message);
+      forgetLogin();
+      return await whoAmI();
     } catch (error) {
       const why = /** @type {Error} */ (error).message;
       show(() => card(note('bad', `Could not reach ${location.host}: ${why}. The page keeps trying.`)));

@@ -5,7 +5,7 @@ import {h, redraw, show} from './dom.js';
 import {drainsSection} from './drains.js';
 import {time} from './format.js';
 import {historySection} from './history.js';
-import {signIn} from './login.js';
+import {LOGIN_ENDED, signIn} from './login.js';
 import {mapSection} from './map.js';
 import {membersSection} from './members.js';
 import {movesSection} from './moves.js';
@@ -18,8 +18,15 @@ import {badge, button, muted} from './widgets.js';
 
 const LINKS = ['Members', 'Partitions', 'Moves', 'Drains', 'Topics', 'History', 'Quarantine'];
 
+/** @param {Poller} poller */
+function signOut(poller) {
+  poller.stop();
+  forgetLogin();
+  location.reload();  // drops everything that was read with the login
+}
+
 /** @param {Page} page */
-function header({sources, user}) {
+function header({poller, sources, user}) {
   const pulse = maySeeCluster(user) ? sources.members : sources.backlog;
   const links = maySeeCluster(user) ? LINKS : [];
   return h('header', {class: 'top'},
@@ -28,8 +35,7 @@ function header({sources, user}) {
     h('div', {class: 'session'},
       pulse.updatedAt > 0 && badge(pulse.error ? 'bad' : 'good', `Updated ${time(pulse.updatedAt)}`),
       h('span', {id: 'user'}, user.security ? user.username : 'Security is off', !user.admin && muted(' (read-only)')),
-      // Reloading drops the login together with everything that was read with it.
-      user.security && button('Sign out', () => location.reload())));
+      user.security && button('Sign out', () => signOut(poller))));
 }
 
 /** @param {Page} page */
@@ -62,7 +68,7 @@ function watch(first) {
 async function run() {
   document.title = `Narad · ${location.host}`;
   window.addEventListener('resize', redraw);
-  for (let message = ''; ; message = 'The node no longer accepts your login. Sign in again.') {
+  for (let message = ''; ; message = LOGIN_ENDED) {
     await watch(await signIn(message));
     forgetLogin();
     closeDialog();
