@@ -83,6 +83,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found that it has lost stored data ({{ $labels.kind }})."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naraddatalost
+      - alert: NaradNewDeadLetters
+        expr: |
+          sum by (job, topic) (increase(narad_dead_letter_messages_total[10m]) > 0
+          or (narad_dead_letter_messages_total > 0 unless narad_dead_letter_messages_total offset 10m)
+          or (narad_dead_letter_messages_total > 0 and on (job, instance) changes(process_start_time_seconds[10m]) > 0))
+        labels:
+          severity: warning
+        annotations:
+          summary: "Messages of {{ $labels.topic }} went to its dead-letter topic."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradnewdeadletters
       - alert: NaradDeadLettersBlocked
         expr: narad_dead_letter_blocked_messages > 0
         for: 5m

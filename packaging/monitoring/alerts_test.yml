@@ -86,6 +86,44 @@ tests:
         eval_time: 3m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradRecordsUnreadable",alertstate="firing",severity="critical",job="narad",instance="n1",topic="orders"}', value: 1}
+  - name: NaradNewDeadLetters once for two nodes
+    interval: 1m
+    input_series:
+      - {series: 'narad_dead_letter_messages_total{job="narad",instance="n1",topic="orders"}', values: 3x20 4x20}
+      - {series: 'narad_dead_letter_messages_total{job="narad",instance="n2",topic="orders"}', values: 1x20 9x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 23m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradNewDeadLetters",alertstate="firing",severity="warning",job="narad",topic="orders"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 19m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 35m
+        exp_samples: []
+  - name: NaradNewDeadLetters for the first of a topic
+    interval: 1m
+    input_series:
+      - {series: 'narad_dead_letter_messages_total{job="narad",instance="n1",topic="orders"}', values: _x20 1x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 21m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradNewDeadLetters",alertstate="firing",severity="warning",job="narad",topic="orders"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 35m
+        exp_samples: []
+  - name: NaradNewDeadLetters again after a restart
+    interval: 1m
+    input_series:
+      - {series: 'narad_dead_letter_messages_total{job="narad",instance="n1",topic="orders"}', values: 1x25}
+      - {series: 'process_start_time_seconds{job="narad",instance="n1"}', values: 1x20 1260x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 23m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradNewDeadLetters",alertstate="firing",severity="warning",job="narad",topic="orders"}', value: 1}
   - name: NaradDeadLettersBlocked
     interval: 1m
     input_series:
