@@ -107,6 +107,15 @@ TEST(WhoAmI, EachKindOfCaller_LearnsItsNameAndRights) {
   EXPECT_THAT(Fixture().get("/v1/whoami").body, StartsWith(R"({"security":false,"admin":true,)"));
 }
 
+TEST(WhoAmI, UserWithGrants_LearnsThemAndTheFeatureLevel) {
+  SecuredFixture f;
+  f.add("worker", {{GrantAction::consume, {"orders", "jobs-*"}}});
+  f.as("worker");
+  const std::string body = f.get("/v1/whoami").body;
+  EXPECT_THAT(body, HasSubstr(R"("grants":[{"action":"consume","patterns":["orders","jobs-*"]}])"));
+  EXPECT_THAT(body, HasSubstr(R"("feature_level":)"));
+}
+
 TEST(Layout, WithoutALeader_IsAvailableOnlyIfItMayBeStale) {
   Fixture f;
   const metastore::RaiseFeatureLevel raise{kPlansFeatureLevel, f.broker.view()->versions.members};
