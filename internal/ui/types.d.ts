@@ -18,6 +18,18 @@ interface Table<T> {
   pageSize?: number;
 }
 
+interface Question {
+  title: string;
+  /** The texts of the buttons that confirm and that decline. */
+  verb: string; dismiss?: string;
+  /** What to look at if the outcome is unknown. */
+  check?: string;
+  dangerous?: boolean;
+  body: () => Content;
+  /** The user cannot confirm while this returns false. */
+  ready?: () => boolean;
+}
+
 type Get = (path: string) => Promise<any>;
 interface Reading<T> {
   read: (get: Get) => Promise<T>;
@@ -40,9 +52,16 @@ interface Sources {
   quarantine: Source<Quarantine>;
   topics: Source<Topic[]>;
   backlog: Source<Backlog>;
+  rates: Source<void>;
 }
+type Trends = import('./static/trends.js').Trends;
 /** What every section is drawn from. `now` is the node's clock, in Unix milliseconds. */
-interface Page { poller: import('./static/poller.js').Poller; sources: Sources; user: WhoAmI; now: number }
+interface Page { poller: import('./static/poller.js').Poller; sources: Sources; trends: Trends; user: WhoAmI; now: number }
+
+/** The part of a payload that is shown. `size` is that of the whole, in bytes. */
+interface Excerpt { size: number; binary: boolean; text: string; cut: boolean }
+interface ListedMessage extends PeekedMessage { excerpt: Excerpt }
+interface MessagePage { messages: ListedMessage[]; unavailable: { partition: number; error: string }[]; next: string }
 
 /** One node's copy of a partition. `change` is what a move does to it. */
 interface Copy {
@@ -52,7 +71,10 @@ interface Copy {
 
 // ---- the fields of the API that the page reads; internal/api/openapi.json describes them
 
-interface WhoAmI { security: boolean; username?: string; admin: boolean; contract: number; time_ms: number }
+interface WhoAmI {
+  security: boolean; username?: string; admin: boolean; contract: number; time_ms: number;
+  feature_level: number; grants?: { action: string; patterns?: string[] }[];
+}
 interface Unanswered { node: string; error: string }
 interface Reason { rule: string; detail: string; hopeless?: boolean }
 
@@ -111,19 +133,35 @@ interface QuarantinedCopy {
 }
 
 interface Topic {
-  name: string; owner?: string; partitions: number; retention_ms: number; visibility_timeout_ms: number;
+  name: string; id: string; owner?: string; partitions: number; retention_ms: number; visibility_timeout_ms: number;
   parent?: string; children?: string[]; replica?: boolean; fanout_delay_ms?: number;
-  max_deliveries?: number; dead_letter_topic?: string; local_retention_ms?: number;
+  max_deliveries?: number; dead_letter_topic?: string; local_retention_ms?: number; warnings?: string[];
 }
 interface PartitionStats {
   index: number; owner_node?: string; owner_liveness?: string;
   oldest_offset: number; high_watermark: number; size_bytes: number; backlog?: number; in_flight?: number;
-  remote_bytes?: number; upload_lag_bytes?: number; upload_lag_ms?: number;
+  remote_bytes?: number; upload_lag_bytes?: number; upload_lag_ms?: number; delayed?: number; commits_wait?: string;
 }
 interface Child { name: string; replica?: boolean; delay_ms: number; lag_messages: number; lag_complete: boolean }
 interface TopicDetails { topic: Topic & { partition_stats: PartitionStats[] }; children: Child[] }
 interface Backlog { topics: TopicBacklog[]; unavailable_nodes: Unanswered[] }
 interface TopicBacklog {
-  name: string; partitions: number; partitions_unavailable: number;
+  name: string; id: string; partitions: number; partitions_unavailable: number;
   backlog: number; in_flight: number; size_bytes: number; oldest_age_seconds: number;
+  ready: number; delayed: number; exhausted: number;
+}
+
+/** As it is returned with `encoding=base64`. */
+interface PeekedMessage {
+  id: string; partition: number; offset: number; timestamp: number; state: string; delivery_count: number;
+  key?: string; key_encoding?: string; payload: string; headers?: Record<string, string | { base64: string }>;
+  ready_at_ms?: number; lease_expires_at_ms?: number; dead_letter?: DeadLetter;
+}
+interface DeadLetter {
+  topic: string; partition: number; offset: number; reason: string; detail?: string; deliveries: number; produced_at_ms: number;
+}
+interface Purge { messages: number; complete: boolean; obstacles: string[] }
+interface Redrive {
+  id: number; topic: string; state: string; to?: string; count?: number; rate?: number; user?: string; started_at_ms: number;
+  total: number; moved: number; refused: number; skipped: number; refusals: string[]; unavailable_partitions: number[]; problem?: string;
 }

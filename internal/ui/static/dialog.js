@@ -8,25 +8,27 @@ export function closeDialog() {
   dialog.close();
 }
 
-/** @param {import('./api.js').ApiError} error */
-function failureText(error) {
+/** @param {import('./api.js').ApiError} error @param {string} check */
+function failureText(error, check) {
   // A node that knows that it made no change says so, also with a 503.
-  if (error.message.includes('nothing was changed')) return `The change failed: ${error.message}.`;
+  if (/nothing was (changed|purged)/.test(error.message)) return `The change failed: ${error.message}.`;
   const refused = error.status >= 400 && error.status < 500;
   if (refused) return `Nothing was changed: ${error.message}.`;
-  return `The change may or may not have been made: ${error.message}. Check the moves before you try again.`;
+  return `The change may or may not have been made: ${error.message}. Check ${check} before you try again.`;
 }
 
 /**
  * Asks for confirmation, and calls `change` if the user gives it. The dialog stays open until the
  * change has succeeded, and shows the error if it fails.
- * @param {{title: string, verb: string, dangerous?: boolean, body: () => Content}} question
+ * @param {Question} question
  * @param {(form: FormData) => Promise<void>} change
+ * @returns {() => void} draws the dialog again, unless it has been closed
  */
-export function confirm({title, verb, dangerous, body}, change) {
+export function confirm({title, verb, dismiss = 'Cancel', check = 'the moves', dangerous, body, ready = () => true}, change) {
   const opener = document.activeElement;
   const section = opener && opener.closest('section');
   let busy = false;
+  let closed = false;
   let failure = '';
   /** @type {(nowBusy: boolean, text: string) => void} */
   const setState = (nowBusy, text) => {
@@ -36,10 +38,10 @@ export function confirm({title, verb, dangerous, body}, change) {
   };
   const onsubmit = (/** @type {Event} */ event) => {
     event.preventDefault();
-    if (busy) return;
+    if (busy || !ready()) return;
     setState(true, '');
     change(new FormData(/** @type {HTMLFormElement} */ (event.target))).then(closeDialog, error => {
-      setState(false, failureText(error));
+      setState(false, failureText(error, check));
       if (!dialog.open) dialog.showModal();  // a browser lets a repeated Escape close any dialog
     });
   };
@@ -50,8 +52,8 @@ export function confirm({title, verb, dangerous, body}, change) {
       h('div', {key: 'failure', role: 'alert'}, failure && note('bad', failure)),
       h('div', {key: 'buttons', class: 'buttons'},
         // Cancel comes first and so gets the focus, unless the body has a field.
-        button(failure ? 'Close' : 'Cancel', () => busy || closeDialog(), {'aria-disabled': String(busy)}),
-        h('button', {class: dangerous ? 'danger' : 'primary', 'aria-disabled': String(busy)}, busy ? 'Working…' : verb))));
+        button(failure ? 'Close' : dismiss, () => busy || closeDialog(), {'aria-disabled': String(busy)}),
+        h('button', {class: dangerous ? 'danger' : 'primary', 'aria-disabled': String(busy || !ready())}, busy ? 'Working…' : verb))));
   }
   // The body may depend on the cluster's state, which can change while the user decides.
   const timer = setInterval(() => dialog.open && draw(), 500);
@@ -59,10 +61,12 @@ export function confirm({title, verb, dangerous, body}, change) {
   dialog.addEventListener('cancel', stayWhileBusy);
   dialog.addEventListener('close', () => {
     dialog.removeEventListener('cancel', stayWhileBusy);
+    closed = true;
     clearInterval(timer);
     if (section && opener && !opener.isConnected) section.focus({preventScroll: true});
   }, {once: true});
   render(dialog, null);
   draw();
   dialog.showModal();
+  return () => closed || draw();
 }

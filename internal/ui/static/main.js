@@ -14,6 +14,7 @@ import {quarantineSection} from './quarantine.js';
 import {addSources, maySeeCluster} from './sources.js';
 import {notices, summary} from './summary.js';
 import {topicsSection} from './topics.js';
+import {Trends} from './trends.js';
 import {badge, button, muted} from './widgets.js';
 
 const LINKS = ['Members', 'Partitions', 'Moves', 'Drains', 'Topics', 'History', 'Quarantine'];
@@ -34,7 +35,7 @@ function header({poller, sources, user}) {
     h('nav', {'aria-label': 'Sections'}, links.map(name => h('a', {href: `#${name.toLowerCase()}`}, name))),
     h('div', {class: 'session'},
       pulse.updatedAt > 0 && badge(pulse.error ? 'bad' : 'good', `Updated ${time(pulse.updatedAt)}`),
-      h('span', {id: 'user'}, user.security ? user.username : 'Security is off', !user.admin && muted(' (read-only)')),
+      h('span', {id: 'user'}, user.security ? user.username : 'Security is off', !user.admin && muted(' (not an admin)')),
       user.security && button('Sign out', () => signOut(poller))));
 }
 
@@ -54,13 +55,14 @@ function screen(page) {
 function watch(first) {
   return new Promise(resolve => {
     const poller = new Poller(redraw, resolve);
-    const sources = addSources(poller, first);
+    const trends = new Trends();
+    const sources = addSources(poller, trends, first);
     poller.tick();
     show(() => {
       const user = sources.user.data || first;
       // The cluster's timestamps are compared with the node's clock, which may differ from the browser's.
       const now = user.time_ms + Date.now() - sources.user.updatedAt;
-      return screen({poller, sources, user, now});
+      return screen({poller, sources, trends, user, now});
     });
   });
 }

@@ -4,7 +4,10 @@ const TEXT_SHOWN_MAX = 16384;
 const LINES_SHOWN_MAX = 200;
 const BINARY_SHOWN_MAX = 1024;
 
-/** Returns the base64 of the UTF-8 of `text`. @param {string} text */
+/**
+ * Returns the base64 of the UTF-8 of `text`.
+ * @param {string} text
+ */
 export function toBase64(text) {
   return btoa(Array.from(new TextEncoder().encode(text), byte => String.fromCharCode(byte)).join(''));
 }
@@ -17,7 +20,11 @@ export function fromBase64(base64) {
   return data;
 }
 
-/** Returns the start of `text`, without splitting a character. @param {string} text @param {number} length */
+/**
+ * Returns the start of `text`, without splitting a character.
+ * @param {string} text
+ * @param {number} length
+ */
 export function startOf(text, length) {
   return text.length <= length ? text : text.slice(0, length).replace(/[\ud800-\udbff]$/, '');
 }

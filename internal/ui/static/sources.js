@@ -10,6 +10,11 @@ export function maySeeCluster(user) {
   return user.admin || user.contract < 3;
 }
 
+/** @param {string} name */
+export function topicPath(name) {
+  return `/v1/topics/${encodeURIComponent(name)}`;
+}
+
 /** @param {Get} get @param {string} route @returns {Promise<any[]>} */
 async function allPages(get, route) {
   const pages = [];
@@ -24,10 +29,11 @@ async function allPages(get, route) {
 
 /**
  * @param {import('./poller.js').Poller} poller
+ * @param {Trends} trends gets the figures for the charts
  * @param {WhoAmI} user the response that the login got
  * @returns {Sources}
  */
-export function addSources(poller, user) {
+export function addSources(poller, trends, user) {
   /** @type {Sources['user']} */
   const whoami = poller.add({everyMs: 30000, read: get => get('/v1/whoami')});
   whoami.data = user;
@@ -78,7 +84,20 @@ export function addSources(poller, user) {
       read: async get => {
         const pages = await allPages(get, '/v1/backlog');
         const silent = new Map(pages.flatMap(page => page.unavailable_nodes).map(n => [n.node, n]));
-        return {topics: pages.flatMap(page => page.topics), unavailable_nodes: [...silent.values()]};
+        const topics = pages.flatMap(page => page.topics);
+        trends.addBacklog(topics, Date.now());
+        return {topics, unavailable_nodes: [...silent.values()]};
+      },
+    }),
+    rates: poller.add({
+      everyMs: 5000,
+      enabled: () => trends.followed.length > 0,
+      read: async get => {
+        for (const trend of trends.followed) {
+          // A topic that cannot be read must not hold up the others. Opening it shows the error.
+          const topic = await get(topicPath(trend.name)).catch(() => null);
+          if (topic) trends.addPartitions(topic, Date.now());
+        }
       },
     }),
   };
@@ -86,18 +105,37 @@ export function addSources(poller, user) {
 
 /**
  * Starts reading one topic's partitions and children. This opens the topic's logs on its owners, so
- * the page does it only for the topic that the user has opened.
+ * the page leaves idle topics alone unless the user opens them.
  * @param {import('./poller.js').Poller} poller
+ * @param {Trends} trends
  * @param {string} name
  * @returns {Source<TopicDetails>}
  */
-export function addTopicSource(poller, name) {
-  const path = `/v1/topics/${encodeURIComponent(name)}`;
+export function addTopicSource(poller, trends, name) {
+  const path = topicPath(name);
   return poller.add({
     everyMs: 5000,
     read: async get => {
       const topic = await get(path);
+      trends.addPartitions(topic, Date.now());
       return {topic, children: topic.children ? (await get(`${path}/children`)).children : []};
     },
   });
+}
+
+/**
+ * Starts reading one topic's redrives: every second while one runs.
+ * @param {import('./poller.js').Poller} poller
+ * @param {string} name
+ * @param {() => boolean} enabled
+ */
+export function addRedriveSource(poller, name, enabled) {
+  /** @type {Source<Redrive[]>} */
+  const source = poller.add({
+    everyMs: 5000,
+    enabled,
+    trigger: () => (!source.error && (source.data || []).some(r => r.state === 'running') ? String(Math.floor(Date.now() / 1000)) : ''),
+    read: async get => (await get(`${topicPath(name)}/redrives`)).redrives,
+  });
+  return source;
 }

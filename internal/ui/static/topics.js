@@ -1,7 +1,8 @@
-// The table of topics with their backlog, and the partitions and children of an opened topic.
+// The table of topics with their backlog, and the details of an opened topic.
+import {charts} from './charts.js';
 import {h, memoized, redraw} from './dom.js';
 import {bytes, count, counted, millis, seconds} from './format.js';
-import {addTopicSource} from './sources.js';
+import {OpenTopic} from './queue.js';
 import {
   badge, disclosure, empty, facts, muted, note, readFailure, searchBox, section, showFirstPage, table, unanswered, unknown,
 } from './widgets.js';
@@ -14,7 +15,7 @@ const LIVENESS_WORDS = {unreachable: 'not responding', unknown: 'not a member', 
 
 let filter = '';
 let order = 'name';
-/** @type {{name: string, source: Source<TopicDetails>} | null} */
+/** @type {OpenTopic | null} */
 let opened = null;
 
 /** @type {(topics: Topic[], backlog: Backlog | undefined, text: string, by: string) => Row[]} */
@@ -132,7 +133,8 @@ function topicDetails({topic, children}, isUnused) {
         {title: 'Partition', cell: p => p.index},
         {title: 'Owner', class: 'wide', cell: owner},
         number('Backlog', p => p.backlog),
-        number('In flight', p => p.in_flight),
+        number('Leased', p => p.in_flight),
+        number('Delayed', p => (p.backlog === undefined ? undefined : p.delayed || 0)),
         number('Oldest offset', p => p.oldest_offset),
         number('High watermark', p => p.high_watermark),
         ...sizes,
@@ -146,21 +148,37 @@ function topicDetails({topic, children}, isUnused) {
  * @param {Page} page
  * @param {string} name
  */
-function toggle({poller}, name) {
-  if (opened) poller.remove(opened.source);
-  opened = opened && opened.name === name ? null : {name, source: addTopicSource(poller, name)};
+function toggle(page, name) {
+  if (opened) opened.close();
+  opened = opened && opened.name === name ? null : new OpenTopic(page, name);
 }
 
-/** @param {Sources} sources @param {Row} row */
-function below(sources, row) {
+/** @param {Page} page @param {Row} row @param {OpenTopic} open */
+function openedTopic({sources, trends, user}, row, open) {
+  const {data, error} = open.details;
+  return h('div', {class: 'details'},
+    readFailure(open.name, open.details),
+    open.view(user, data ? data.topic : row.topic),
+    data ? [
+      charts(trends.of(data.topic), {rates: !error, backlog: !sources.backlog.error}),
+      topicDetails(data, neverUsed(sources, row)),
+    ] : !error && empty('Loading…'));
+}
+
+/** @param {Page} page @param {Row} row */
+function below(page, row) {
   const {topic, stats} = row;
   const missing = stats ? stats.partitions_unavailable : 0;
-  const source = opened && opened.name === topic.name && opened.source;
+  const exhausted = stats ? stats.exhausted : 0;
+  const open = opened && opened.name === topic.name && opened;
+  // The details are newer than the list of topics.
+  const {warnings = []} = open && open.details.data ? open.details.data.topic : topic;
   return [
-    missing > 0 && note('warn', `${count(missing)} of ${counted(topic.partitions, 'partition')} did not report.`),
-    source && h('div', {class: 'details'},
-      readFailure(topic.name, source),
-      source.data ? topicDetails(source.data, neverUsed(sources, row)) : !source.error && empty('Loading…')),
+    missing > 0 &&
+      note('warn', `${count(missing)} of ${counted(topic.partitions, 'partition')} did not report, so the backlog is incomplete.`),
+    exhausted > 0 && note('warn', `${counted(exhausted, 'message waits', 'messages wait')} for the dead-letter topic.`),
+    warnings.map(warning => note('warn', warning)),
+    open && openedTopic(page, row, open),
   ];
 }
 
@@ -183,17 +201,19 @@ function tools() {
 /** @param {Page} page */
 export function topicsSection(page) {
   const {topics, backlog} = page.sources;
-  if (opened && !page.poller.sources.has(opened.source)) opened = null;  // from an earlier login
+  if (opened && opened.poller !== page.poller) opened = null;  // from an earlier login
   /** @type {Column<Row>[]} */
   const columns = [
     {
       title: 'Topic',
       cell: ({topic: {name}}) => disclosure(name, opened !== null && opened.name === name, () => toggle(page, name)),
     },
-    {title: 'Links', class: 'wide', cell: row => links(row.topic)},
+    {title: 'Links', class: 'links', cell: row => links(row.topic)},
     {title: 'Partitions', class: 'number', cell: row => count(row.topic.partitions)},
     {title: 'Backlog', class: 'number', cell: figure(s => count(s.backlog))},
-    {title: 'In flight', class: 'number', cell: figure(s => count(s.in_flight))},
+    {title: 'Ready', class: 'number', cell: figure(s => count(s.ready))},
+    {title: 'Leased', class: 'number', cell: figure(s => count(s.in_flight))},
+    {title: 'Delayed', class: 'number', cell: figure(s => count(s.delayed))},
     {title: 'Oldest unacked', class: 'number', cell: oldestUnacked},
     {title: 'Size', class: 'number', cell: figure(s => bytes(s.size_bytes))},
   ];
@@ -204,7 +224,7 @@ export function topicsSection(page) {
       backlog.data && unanswered('backlog', backlog.data.unavailable_nodes),
       rows.length === 0
         ? empty(list.length === 0 ? 'There are no topics to show.' : 'No topic matches the filter.')
-        : table({name: 'topics', pageSize: 15, key: row => row.topic.name, below: row => below(page.sources, row), columns}, rows),
+        : table({name: 'topics', pageSize: 15, key: row => row.topic.name, below: row => below(page, row), columns}, rows),
     ];
   });
 }
