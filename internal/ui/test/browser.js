@@ -13,21 +13,19 @@ const FLAGS = [
 ];
 
 class Browser {
-  static async start() {
+  async start() {
     const port = await freePort();
     launch('chromedriver', [`--port=${port}`], {...process.env, TMPDIR: scratch});
-    const browser = new Browser();
-    browser.url = `http://127.0.0.1:${port}`;
-    await until('chromedriver', async () => (await browser.send('GET', '/status')).ready);
+    this.url = `http://127.0.0.1:${port}`;
+    await until('chromedriver', async () => (await this.send('GET', '/status')).ready);
     const args = [...FLAGS, `--user-data-dir=${path.join(scratch, 'chromium')}`];
     if (process.getuid() === 0) args.push('--no-sandbox');  // Chromium's sandbox refuses to run as root
-    const session = await browser.send('POST', '/session', {capabilities: {alwaysMatch: {
+    const session = await this.send('POST', '/session', {capabilities: {alwaysMatch: {
       'acceptInsecureCerts': true,  // the test makes its own certificate
       'goog:chromeOptions': {args, prefs: {credentials_enable_service: false}},
       'goog:loggingPrefs': {browser: 'WARNING'},
     }}});
-    browser.url += `/session/${session.sessionId}`;
-    return browser;
+    this.url += `/session/${session.sessionId}`;
   }
 
   async send(method, target, body) {

@@ -44,7 +44,7 @@ function responses({suffix, replicated}, round) {
   };
   const silent = [{node: node(2), error: text('timeout')}];
   return {
-    '/v1/whoami': () => ({security: false, admin: true, contract: 2, time_ms: Date.now()}),
+    '/v1/whoami': () => ({security: false, admin: true, contract: 2, time_ms: Date.now(), feature_level: 10}),
     '/v1/cluster/members': () => ({leader: node(0), members}),
     '/v1/cluster/moves': () => ({
       moves: range(MOVES, i => ({...move(i), ...(unusual[i] || {report})})),
@@ -79,6 +79,7 @@ function responses({suffix, replicated}, round) {
       unavailable_nodes: silent,
       topics: range(TOPICS, t => ({
         name: topic(t), partitions: PARTITIONS_EACH, partitions_unavailable: t === 0 ? 1 : 0, backlog: t, in_flight: 0, size_bytes: t,
+        ready: t, delayed: 0,
       })),
     }),
   };
@@ -94,8 +95,8 @@ function pageOf(body, query) {
 
 /**
  * Starts the mock. While its `failWith` is an HTTP status, every call of the API gets that. Its
- * `bodies` replace the responses of some paths. A body with an `error` is sent with a 503. Its
- * `replicated` gives the partitions replicas.
+ * `bodies` replace the responses of some paths, and may be functions of the query. A body with an
+ * `error` is sent with a 503. Its `replicated` gives the partitions replicas.
  */
 async function startMock(realNode, suffix) {
   const mock = {suffix, replicated: false, failWith: 0, bodies: {}, requests: new Map()};
@@ -110,7 +111,8 @@ async function startMock(realNode, suffix) {
     } else if (mock.failWith) {
       response.writeHead(mock.failWith, {'Retry-After': '1'}).end(JSON.stringify({error: `refused${suffix}`}));
     } else if (url.pathname in mock.bodies) {
-      const body = mock.bodies[url.pathname];
+      const given = mock.bodies[url.pathname];
+      const body = typeof given === 'function' ? given(url.searchParams) : given;
       response.writeHead(body.error ? 503 : 200).end(JSON.stringify(body));
     } else {
       if (url.pathname === '/v1/cluster/members') round++;
@@ -157,10 +159,13 @@ function smallCluster() {
     '/v1/topics': {topics},
     '/v1/topics/orders': details(topics[0], {owner_node: 'n1', owner_liveness: 'unreachable'}),
     '/v1/topics/unused': details(topics[1], {owner_node: 'n4', owner_liveness: 'dead'}),
+    '/v1/topics/orders/redrives': {redrives: []},
+    '/v1/topics/unused/redrives': {redrives: []},
     '/v1/backlog': {
       unavailable_nodes: dead,
       topics: topics.map((topic, i) => ({
         ...topic, partitions_unavailable: 1 - i, backlog: i ? 0 : 7, in_flight: 0, size_bytes: 0, oldest_age_seconds: 0,
+        ready: i ? 0 : 7, delayed: 0,
       })),
     },
   };

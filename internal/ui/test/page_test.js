@@ -1,5 +1,6 @@
 // Drives the status page in a browser. The steps run in order, and each builds on the one before.
-//   node page_test.js NARAD_BINARY SCREENSHOT_DIRECTORY
+//   node page_test.js NARAD_BINARY SCREENSHOT_DIRECTORY [queue]
+// With "queue", only the steps of queue_steps.js run.
 'use strict';
 const assert = require('assert').strict;
 const {execFileSync} = require('child_process');
@@ -9,8 +10,9 @@ const {Browser, Key} = require('./browser.js');
 const {Cluster, PASSWORD, call, ready, startNode} = require('./cluster.js');
 const {replicatedCluster, smallCluster, startMock} = require('./mock.js');
 const {kill, scratch, until} = require('./processes.js');
+const {addQueueSteps} = require('./queue_steps.js');
 
-const [binary, screenshots] = process.argv.slice(2);
+const [binary, screenshots, only] = process.argv.slice(2);
 const MARKUP = '<img src=x onerror="alert(1)"><b>\'$(x)';
 const WIDE = {width: 1280, height: 800};
 const VIEWER = {username: 'viewer', password: 'viewer-password', grants: [{action: 'consume', patterns: ['orders']}]};
@@ -21,7 +23,7 @@ const cluster = new Cluster(binary, {
   NARAD_TIMING_DEAD_AFTER: '6s',
   NARAD_TIMING_JOIN_RETRY: '500ms',
 }, id => (id === 'n2' ? `n2 ${MARKUP}` : id));
-let browser;
+const browser = new Browser();
 let move;  // the move that the steps pause, resume and abort
 let alone;  // a node outside the cluster
 
@@ -73,7 +75,7 @@ step('the page asks for a login, and refuses a wrong password', async () => {
   await save('login');
 }, /whoami .* 401/);
 
-step('it shows the members, and stores no password', async () => {
+step('it shows the members, and stores the login only for its tab', async () => {
   const copy = path.join(cluster.nodes.get('n2').dataDir, 'topics', 'orders', 'p00000.quarantine');
   fs.mkdirSync(copy, {recursive: true});
   fs.writeFileSync(path.join(copy, 'data'), 'stranded');
@@ -82,7 +84,7 @@ step('it shows the members, and stores no password', async () => {
   await browser.shows(row('members', 'n1'), /n1 alive (leader|voter) \d+\.\d+\.\d+.* 127\.0\.0\.1:\d+ \d+ .* free/);
   await browser.shows('#partitions', 'moving out');
   assert.doesNotMatch(await browser.text('#members thead, #partitions'), /Zone|Follows|sync|catching up/);
-  assert.deepEqual(await browser.run(() => [document.cookie, window.localStorage.length, window.sessionStorage.length]), ['', 0, 0]);
+  assert.deepEqual(await browser.run(() => [document.cookie, window.localStorage.length, window.sessionStorage.length]), ['', 0, 1]);
 });
 
 step('a path with markup is shown as text, and quoted in the salvage command', async () => {
@@ -100,11 +102,11 @@ step('the Content-Security-Policy refuses markup', async () => {
 }, /TrustedHTML/);
 
 step('topics show their backlog and children', async () => {
-  await browser.shows(row('topics', 'orders'), 'children: orders-later 9 4,500 0');
+  await browser.shows(row('topics', 'orders'), 'children: orders-later 9 4,500 4,500 0 0');
   await browser.shows(row('topics', 'orders-later'), 'delay child (1 min) of orders');
   await browser.click('#topics button', 'orders');
   await browser.shows('[aria-label="children of orders"]', 'orders-later delay child (1 min) 0');
-  await browser.shows('[aria-label="partitions of orders"] [data-row="8"]', /8 n\d [1-9]\d+ 0 0 [1-9]\d+ .* MiB/);
+  await browser.shows('[aria-label="partitions of orders"] [data-row="8"]', /8 n\d [1-9]\d+ 0 0 0 [1-9]\d+ .* MiB/);
   await save('topic');
   await browser.click('#topics button', 'orders');
 });
@@ -180,7 +182,7 @@ step('it fits a narrow screen, and has a dark scheme', async () => {
 
 step('a user without admin rights sees the move, and cannot act', async () => {
   await switchUser(VIEWER.username, VIEWER.password);
-  await browser.shows('#user', 'read-only');
+  await browser.shows('#user', 'not an admin');
   await browser.shows(row('moves', move.id), '→ n4');
   assert.equal(await browser.count('#moves button'), 0);
   const status = await browser.run(async (target, {username, password}) => {
@@ -256,7 +258,7 @@ step('without a leader, a newly loaded page still shows the cluster', async () =
   await browser.shows('[data-node=n2] .owned', /[1-9]/);
   await browser.shows('#quarantine', 'The quarantined copies on n2 could not be read');
   await save('no-leader');
-});
+}, /topics\/orders.* 503/);
 
 step('a change that fails says so', async () => {
   await browser.click('#moves button', 'Resume all');
@@ -340,6 +342,7 @@ step('a user who is deleted returns to the login form', async () => {
   await call(alone, 'DELETE', `/v1/users/${VIEWER.username}`);
   await browser.shows('.login', 'no longer accepts your login');
   assert.doesNotMatch(await browser.text('body'), /orders/);
+  assert.equal(await browser.run(() => window.sessionStorage.length), 0);
 }, / 401 /);
 
 // ---- the mock
@@ -371,9 +374,9 @@ step('a partition that was never used is empty everywhere, even if its owner is 
   small.bodies = smallCluster();
   await browser.open(small.page);
   await browser.shows('#summary', /2 on members that are dead, 1 of them never used .* 1 partition not counted/);
-  await browser.shows(row('topics', 'unused'), '1 0 0 – 0 B');
+  await browser.shows(row('topics', 'unused'), '1 0 0 0 0 – 0 B');
   await browser.click('#topics button', 'unused');
-  await browser.shows('[aria-label="partitions of unused"]', 'n4 dead never used 0 0 0 0 0 B');
+  await browser.shows('[aria-label="partitions of unused"]', 'n4 dead never used 0 0 0 0 0 0 B');
   await browser.click('#topics button', 'orders');
   await browser.shows('[aria-label="partitions of orders"]', 'n1 not responding unknown unknown');
 });
@@ -511,6 +514,7 @@ step('10,000 partitions with three replicas need few elements, and can be search
   await browser.shows('[data-node=n9] .follows', '2,000');
   await browser.shows('#topics', '1–15 of 2,000');
   await save('large');
+  assert.ok(![...large.requests.keys()].some(target => target.startsWith('/v1/topics/')), 'an idle topic must cost no request');
   assert.ok(await browser.count('*') < 4000, 'the number of elements must not grow with the partitions');
 
   await browser.run(() => {
@@ -542,9 +546,14 @@ step('it says when it is rate-limited, and recovers', async () => {
   await until('the notice to go', async () => await browser.count('#rate-limited') === 0);
 }, / 429 /);
 
+// ---- the work queue
+
+if (only === 'queue') steps.length = 0;
+addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm, switchUser, assertNoMarkup, assertNoSidewaysScrolling});
+
 async function main() {
   fs.mkdirSync(screenshots, {recursive: true});
-  browser = await Browser.start();
+  await browser.start();
   await browser.emulate(WIDE);
   let earlier = null;
   for (const {name, run, provoked} of steps) {

@@ -23,7 +23,8 @@ async function main(binary, file) {
   }
   await cluster.call('PUT', '/v1/cluster/throttle', {max_bytes_per_second: 2 * 1024 * 1024});
 
-  const browser = await Browser.start();
+  const browser = new Browser();
+  await browser.start();
   await browser.emulate({width: 1200, height: 900, scale: 1.5});
   await browser.open(cluster.first.page);
   await browser.signIn('admin', PASSWORD);

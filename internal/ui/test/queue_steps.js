@@ -1,0 +1,317 @@
+// The steps of page_test.js for a topic's messages, its charts and the stored login. They need none of the other steps.
+'use strict';
+const assert = require('assert').strict;
+const fs = require('fs');
+const path = require('path');
+const {Key} = require('./browser.js');
+const {PASSWORD, call, ready, startNode} = require('./cluster.js');
+const {smallCluster, startMock} = require('./mock.js');
+const {kill, scratch, until} = require('./processes.js');
+
+const BIG_NUMBERS = '{"id":12345678901234567890,"price":1.10}';
+const LARGE = 'x'.repeat(300000);
+const BINARY = Buffer.from([0xff, 0x00, 0x3c]);
+const WORKER = {
+  username: 'worker', password: 'worker-password',
+  grants: [{action: 'consume', patterns: ['jobs*']}, {action: 'produce', patterns: ['busy']}],
+};
+
+const base64 = data => Buffer.from(data).toString('base64');
+const message = (payload, more) => ({payload: base64(payload), payload_encoding: 'base64', partition: 0, ...more});
+
+/** Adds the steps. The argument has the helpers of page_test.js. */
+function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm, switchUser, assertNoMarkup, assertNoSidewaysScrolling}) {
+  let node, mock, ids;
+  const api = (method, target, body) => call(node, method, `/v1/topics/${target}`, body);
+  const peek = async topic => (await api('GET', `${topic}/messages?encoding=base64`)).messages;
+  const stored = () => browser.run(() => window.sessionStorage.length);
+  const reload = () => browser.send('POST', '/refresh', {});
+  const act = text => browser.click('#topic-actions button', text);
+  const openMessage = place => browser.click(`${row('messages', place)} .disclosure`);
+  const listed = n => until(`${n} messages in the list`, async () => await browser.count('#messages tbody') === n);
+  const fill = values => browser.run(fields => {
+    for (const [name, value] of Object.entries(fields)) document.querySelector(`dialog [name=${name}]`).value = value;
+  }, values);
+
+  async function produce(topic, messages) {
+    const watermark = async () => (await api('GET', topic)).partition_stats.reduce((total, p) => total + p.high_watermark, 0);
+    const before = await watermark();
+    const accepted = await api('POST', `${topic}/produce/batch`, {messages});
+    await until(`the messages of ${topic} to be committed`, async () => await watermark() === before + messages.length);
+    return accepted.ids;
+  }
+
+  async function open(topic) {
+    await browser.click('#topics th button', topic);
+    await browser.shows(row('topics', topic), 'Retention');
+  }
+
+  step('a reload keeps the login, but only in its tab', async () => {
+    node = await startNode(binary, path.join(scratch, 'queue'), {});
+    await ready(node);
+    await until('the feature level of queues', async () => (await call(node, 'GET', '/v1/whoami')).feature_level >= 10);
+    await call(node, 'POST', '/v1/users', WORKER);
+    for (const topic of [
+      {name: 'busy'}, {name: 'jobs-dead'},
+      {name: 'jobs', max_deliveries: 5, dead_letter_topic: 'jobs-dead', visibility_timeout_ms: 600000},
+      {name: 'slow', retention_ms: 3600000, redelivery_backoff_ms: 7200000},
+    ]) await call(node, 'POST', '/v1/topics', {partitions: 3, ...topic});
+    await produce('jobs', [message('leased')]);
+    await api('GET', 'jobs/consume?wait=5s');
+    ids = await produce('jobs', [
+      message(BIG_NUMBERS),
+      message(`${MARKUP}\u001b\u202e\nsecond line`, {key: `${MARKUP}\u0007`, headers: {note: MARKUP, raw: {base64: base64(BINARY)}}}),
+      message(BINARY, {key: base64(BINARY), key_encoding: 'base64'}),
+      message(LARGE),
+      message('later', {delay_ms: 600000}),
+      ...Array.from({length: 20}, (_, i) => message(`filler ${i}`, {partition: 2})),
+    ]);
+
+    await browser.open(node.page);
+    await browser.signIn('admin', PASSWORD);
+    await browser.shows('#user', 'admin');
+    await reload();
+    await browser.shows('#user', 'admin');
+    const first = await browser.send('GET', '/window');
+    await browser.send('POST', '/window', {handle: (await browser.send('POST', '/window/new', {type: 'tab'})).handle});
+    await browser.open(node.page);
+    await browser.shows('.login', 'Sign in');
+    await browser.send('DELETE', '/window');
+    await browser.send('POST', '/window', {handle: first});
+  });
+
+  step('topics show their ready, leased and delayed messages, and their warnings', async () => {
+    await browser.shows(row('topics', 'jobs'), '3 26 24 1 1');
+    await browser.shows(row('topics', 'slow'), 'raise the retention, or shorten the backoff');
+    await browser.run(() => performance.setResourceTimingBufferSize(10000));
+    await produce('busy', [message('for the step that checks the charts')]);
+  });
+
+  step('messages are listed in pages, and by state and partition', async () => {
+    await open('jobs');
+    await act('Browse messages');
+    await listed(20);
+    await browser.shows(row('messages', '0:0'), 'leased 0 0 1 – leased');
+    await browser.click('[aria-label="Next page of messages"]');
+    await listed(6);
+    assert.ok(await browser.hasFocus('[aria-label="Next page of messages"][aria-disabled=true]'));
+    await browser.click('#messages option', 'delayed');
+    await browser.shows('#messages tbody', new RegExp(`^${ids[4]} delayed 0 5 0 – later$`));
+    await browser.click('#messages option', 'All states');
+    await browser.click('#messages [name=partition]');
+    await browser.press(`0${Key.enter}`);
+    await listed(6);
+    assert.equal((await peek('jobs')).filter(m => m.state === 'leased').length, 1);
+  });
+
+  step('payloads, keys and headers stay text, and a download has the exact bytes', async () => {
+    await browser.shows(row('messages', '0:1'), BIG_NUMBERS);
+    await openMessage('0:2');
+    await browser.shows('.message', `Key ${MARKUP}\\u0007 note: ${MARKUP} raw: base64 /wA8`);
+    await browser.shows('.message pre', `${MARKUP}\\u001b\\u202e second line`);
+    await assertNoMarkup();
+    await save('messages');
+    await openMessage('0:3');
+    await browser.shows('.message', /Key base64 \/wA8 .*3 B, binary.* ff 00 3c$/);
+    await openMessage('0:4');
+    await browser.shows('.message', '293.0 KiB. Only its start is shown.');
+    assert.equal((await browser.text('.message pre')).length, 16384);
+    await browser.devtools('Browser.setDownloadBehavior', {behavior: 'allow', downloadPath: scratch});
+    await browser.click('.message button', 'Download');
+    await until('the download', () => fs.readFileSync(path.join(scratch, `${ids[3]}.bin`), 'utf8') === LARGE);
+    await browser.emulate({width: 360, height: 740});
+    await assertNoSidewaysScrolling();
+    await browser.emulate(WIDE);
+  });
+
+  step('a message is published with a key, headers and a delay', async () => {
+    const payload = `${BIG_NUMBERS}\n✓`;
+    await act('Publish…');
+    await fill({payload, key: 'ключ', headers: 'no colon', delay: '5', unit: '60000'});
+    await browser.click('dialog[open] button', 'Publish');
+    await browser.shows('dialog [role=alert]', 'Nothing was changed: line 1 of the headers');
+    await fill({headers: 'trace: a:b ✓\n\nsource:page'});
+    await save('publish');
+    await confirm('Publish');
+    const sent = await until('the message', async () => (await peek('jobs')).find(m => m.key === 'ключ'));
+    await browser.shows('#topic-result', `Published the message ${sent.id}.`);
+    assert.deepEqual([sent.payload, sent.headers, sent.state], [base64(payload), {trace: 'a:b ✓', source: 'page'}, 'delayed']);
+    assert.ok(Math.abs(sent.ready_at_ms - sent.timestamp * 1000 - 300000) < 30000);
+  });
+
+  step('a dead letter shows its origin, and a redrive returns it', async () => {
+    const {messages} = await api('GET', 'jobs/consume?partition=2&max=20');
+    const reason = encodeURIComponent(MARKUP);
+    for (const m of messages) await api('POST', `jobs/ack?mode=reject&reason=${reason}&receipt_handle=${m.receipt_handle}`);
+    await until('the dead letters', async () => (await peek('jobs-dead')).length === 20);
+    await open('jobs-dead');
+    await act('Browse messages');
+    await browser.click('#messages .disclosure');
+    await browser.shows('.message', /Dead letter from jobs\/2, offset \d+ Reason rejected: <img.* Deliveries there 1/);
+    await assertNoMarkup();
+    await act('Redrive…');
+    await fill({count: '2'});
+    await confirm('Start redrive');
+    await browser.shows('[aria-label="redrives of jobs-dead"]', /done each message's source 2 of 2 moved .* by admin/);
+    assert.equal((await peek('jobs')).filter(m => Buffer.from(m.payload, 'base64').includes('filler')).length, 2);
+  });
+
+  step('a slow redrive to another topic shows its progress, and is cancelled', async () => {
+    await act('Redrive…');
+    await fill({to: 'missing', rate: '1'});
+    await browser.click('dialog[open] button', 'Start redrive');
+    await browser.shows('dialog [role=alert]', 'Nothing was changed: topic missing not found');
+    await fill({to: 'slow'});
+    await confirm('Start redrive');
+    await browser.shows('[aria-label="redrives of jobs-dead"]', /running slow at 1\/s [1-9]\d? of 18 moved/);
+    await browser.click('[aria-label^="Cancel redrive"]');
+    await confirm('Cancel redrive');
+    await browser.shows('[aria-label="redrives of jobs-dead"]', 'cancelled slow');
+    await save('redrive');
+  }, /redrives .* 404/);
+
+  step('a purge counts the messages, and settles them after a confirmation', async () => {
+    await open('jobs');
+    await act('Purge…');
+    await browser.shows('dialog[open]', 'This settles 9 messages');
+    await confirm('Cancel');
+    assert.equal((await peek('jobs')).length, 9);
+    await act('Purge…');
+    await browser.shows('dialog[open]', 'This settles 9 messages');
+    await confirm('Purge');
+    await browser.shows('#topic-result', 'Purged 9 messages.');
+    await browser.shows(row('topics', 'jobs'), '3 0 0 0 0');
+    assert.deepEqual(await peek('jobs'), []);
+  });
+
+  step('the charts cover the time before the topic was opened', async () => {
+    const reads = topic => browser.run(end => performance.getEntriesByType('resource').filter(e => e.name.endsWith(end)).length,
+      `/v1/topics/${topic}`);
+    await until('the page to read the active topic', () => reads('busy'));
+    await produce('busy', Array.from({length: 99}, () => message('more')));
+    await open('busy');
+    await browser.shows('#rates-chart figcaption', /Produced: .* highest [1-9].* Settled: 0 now, mean 0, highest 0/);
+    await browser.shows('#backlog-chart figcaption', /Backlog: 100 now, mean [\d.]+, highest 100/);
+    // The line starts at the left edge and at zero.
+    assert.match(await browser.run(() => document.querySelector('#backlog-chart [role=img] path').getAttribute('d')), /^M0\.0 100\.0H/);
+    await save('charts');
+  });
+
+  step('trends have no false spikes, and their memory and requests are bounded', async () => {
+    await browser.run('async () => { window.Trends = (await import("./trends.js")).Trends; }');
+    const found = await browser.run(() => {
+      const trends = new window.Trends();
+      const up = (watermark, backlog) => ({high_watermark: watermark, backlog});
+      const down = {high_watermark: 0, owner_liveness: 'dead'};
+      const ratesAfter = (id, start, samples) => {
+        samples.forEach((stats, i) => trends.addPartitions({name: 't', id, partition_stats: stats}, start + 5000 * i));
+        const {produced, settled} = trends.of({name: 't', id}).rates;
+        return [produced.starts, produced.values, settled.values];
+      };
+      const outage = ratesAfter('a', 0, [
+        [up(0, 0), up(9000, 0)], [up(50, 25), up(9000, 0)], [up(60, 25), down], [up(70, 25), up(9000, 0)],
+        [up(80, 50), up(9000, 0)],  // acks were forgotten
+        [up(90, 50), up(10, 0)],  // messages were lost
+        [up(90, 50), up(10, 0), up(20, 20)],  // a partition was added
+      ]);
+      const recreated = ratesAfter('b', 35000, [[up(50000, 0)], [up(50005, 0)]]);
+
+      const totals = (name, backlog, unavailable = 0) => ({name, id: 'a', backlog, size_bytes: 0, partitions_unavailable: unavailable});
+      for (let i = 0; i < 2000; i++) {
+        const busy = Array.from({length: 8}, (_, t) => totals(`busy${t}`, i % 2 ? 100 : 0));
+        trends.addBacklog([totals('idle', 7), totals('partial', i === 9 ? 1 : 7, i === 9 ? 1 : 0), ...busy], 5000 * i);
+      }
+      const [idle, partial, busy] = ['idle', 'partial', 'busy0'].map(name => trends.of({name, id: 'a'}).backlog);
+      return {
+        outage, recreated, idle: idle.values, partial: partial.values, topics: trends.all.size,
+        busy: [busy.values.length, busy.starts[0], Math.round(busy.mean()), busy.highest],
+        followed: trends.followed.map(trend => trend.name).join(),
+      };
+    });
+    assert.deepEqual(found, {
+      outage: [[0, 15000, 25000], [10, 2, 4], [5, 0, 0]], recreated: [[35000], [1], [1]],
+      idle: [7], partial: [7, 7], topics: 10, busy: [120, 0, 50, 100], followed: 'busy0,busy1,busy2,busy3,busy4',
+    });
+  });
+
+  step('a user is offered only what its grants allow', async () => {
+    await switchUser(WORKER.username, WORKER.password);
+    for (const [topic, offered] of [['jobs-dead', /^Browse messages Redrive… ?$/], ['busy', /^Publish… ?$/], ['slow', 'no grant']]) {
+      await open(topic);
+      await browser.shows('#topic-actions', offered);
+    }
+  });
+
+  step('signing out forgets the login, and so does a 401', async () => {
+    await browser.click('button', 'Sign out');
+    await browser.shows('.login', 'Sign in');
+    assert.equal(await stored(), 0);
+    await browser.signIn(WORKER.username, WORKER.password);
+    await browser.shows('#user', WORKER.username);
+    await browser.open('about:blank');
+    await call(node, 'DELETE', `/v1/users/${WORKER.username}`);
+    await browser.open(node.page);
+    await browser.shows('.login', 'no longer accepts your login');
+    assert.equal(await stored(), 0);
+  }, / 401 /);
+
+  step('an incomplete backlog, partitions that cannot be listed and refused redrives are reported', async () => {
+    mock = await startMock(node, '');
+    mock.bodies = smallCluster();
+    mock.bodies['/v1/topics/orders/messages'] =
+      {messages: [], next_page_token: '', unavailable_partitions: [{partition: 3, error: MARKUP}]};
+    mock.bodies['/v1/topics/orders/redrives'] = {redrives: [{
+      id: 7, topic: 'orders', state: 'running', started_at_ms: 1, total: 9, moved: 1, refused: 2, skipped: 1,
+      refusals: [`bad ${MARKUP}`], unavailable_partitions: [3], problem: 'node n4 is down',
+    }]};
+    await browser.open(mock.page);
+    await browser.shows(row('topics', 'orders'), /≥ 7 ≥ 7 ≥ 0 ≥ 0 .* the backlog is incomplete/);
+    await open('orders');
+    await act('Browse messages');
+    await browser.shows('#messages', `Partition 3 could not be read: ${MARKUP}`);
+    await browser.shows('[aria-label="redrives of orders"]',
+      /1 of 9 moved .* n4 is down 2 messages were refused.* bad <img.* 1 message was not ready.* 1 partition was down/);
+    await browser.shows('#rates-chart', 'No figures yet');
+    await assertNoMarkup();
+  });
+
+  step('a purge with obstacles is partial only if the user chooses that', async () => {
+    const target = '/v1/topics/orders/purge';
+    const queries = [];
+    let obstacles = [];
+    mock.bodies[target] = query => {
+      queries.push(String(query));
+      if (String(query)) return {messages: 7, complete: obstacles.length === 0, obstacles};
+      obstacles = [`partition 3: ${MARKUP}`];
+      return {error: 'node n4 is down; nothing was purged'};
+    };
+    await act('Purge…');
+    await browser.shows('dialog[open]', 'This settles 7 messages');
+    await browser.click('dialog[open] button', 'Purge');
+    await browser.shows('dialog[open]', /at least 7 messages.* partition 3: <img.* The change failed: node n4 is down/);
+    await assertNoMarkup();
+    await browser.click('dialog[open] button', 'Purge');
+    await browser.click('dialog [name=partial]');
+    await save('purge');
+    await confirm('Purge');
+    await browser.shows('#topic-result', `Purged 7 messages. Others may be left: partition 3: ${MARKUP}`);
+    assert.deepEqual(queries, ['dry_run=true', '', 'dry_run=true', 'partial=true']);
+  }, /purge .* 503/);
+
+  step('below the feature level of queues, the page says so and only publishes', async () => {
+    mock.bodies['/v1/whoami'] = {security: false, admin: true, contract: 2, time_ms: Date.now(), feature_level: 9};
+    mock.bodies['/v1/topics/orders/produce/batch'] = {accepted: 1};
+    await reload();
+    await open('orders');
+    await browser.shows('#topic-actions', /^Publish… Browsing, .* need feature level 10\. The cluster is at level 9\./);
+    await act('Publish…');
+    assert.equal(await browser.count('dialog [name=headers], dialog [name=delay]'), 0);
+    await browser.press('x');
+    await confirm('Publish');
+    await browser.shows('#topic-result', 'Published the message.');
+    await browser.open('about:blank');
+    kill(node.child);
+  });
+}
+
+module.exports = {addQueueSteps};
