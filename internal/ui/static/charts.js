@@ -51,7 +51,7 @@ function chart(id, title, lines, current, from, to) {
       lines.map((line, i) => h('path', {class: `line${i}`, d: pathOf(line.series, from, to, top)}))),
     h('div', {class: 'axis', 'aria-hidden': 'true'}, muted(time(from)), muted(time(to))),
     h('figcaption', null, lines.length === 0
-      ? muted('No figures yet. They need reports from all partitions.')
+      ? muted('No figures yet. They appear within seconds if all partitions report.')
       : lines.map((line, i) => h('p', null, h('span', {class: `sample line${i}`}), figures(line, current)))));
 }
 

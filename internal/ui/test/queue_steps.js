@@ -140,7 +140,7 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
   });
 
   step('a dead letter shows its origin, and a redrive returns it', async () => {
-    const {messages} = await api('GET', 'jobs/consume?partition=2&max=20');
+    const messages = await api('GET', 'jobs/consume?partition=2&max=20');
     const reason = encodeURIComponent(MARKUP);
     for (const m of messages) await api('POST', `jobs/ack?mode=reject&reason=${reason}&receipt_handle=${m.receipt_handle}`);
     await until('the dead letters', async () => (await peek('jobs-dead')).length === 20);
