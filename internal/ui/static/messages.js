@@ -168,9 +168,9 @@ export class MessageList {
           {title: 'Partition', class: 'number', cell: m => m.partition},
           {title: 'Offset', class: 'number', cell: m => m.offset},
           {title: 'Deliveries', class: 'number', cell: m => count(m.delivery_count)},
-          {title: 'Key', cell: m => keyOf(m, preview)},
+          {title: 'Key', class: 'key', cell: m => keyOf(m, preview)},
           {
-            title: 'Payload', class: 'wide',
+            title: 'Payload', class: 'payload',
             cell: ({excerpt}) => (excerpt.binary ? muted(`binary, ${bytes(excerpt.size)}`) : h('code', null, preview(excerpt.text))),
           },
         ],

@@ -82,8 +82,8 @@ export function purge(topic, report) {
   const body = () => {
     if (!dryRun) return failure ? note('bad', `Could not count the messages: ${failure}.`) : h('p', null, 'Counting the messages…');
     return h('div', {class: 'stack'},
-      h('p', null, `This settles ${dryRun.complete ? '' : 'at least '}`, h('strong', null, counted(dryRun.messages, 'message')),
-        ', including leased and delayed ones, and any that arrive before you confirm. It cannot be undone.'),
+      h('p', null, `The topic holds ${dryRun.complete ? '' : 'at least '}`, h('strong', null, counted(dryRun.messages, 'message')),
+        ', including leased and delayed ones. A purge settles them, and any that arrive before you confirm. It cannot be undone.'),
       !dryRun.complete && [
         note('warn', `Not all messages can be reached: ${obstacleList(dryRun.obstacles)}`),
         h('label', {class: 'choice'},

@@ -131,7 +131,6 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
     await browser.click('dialog[open] button', 'Publish');
     await browser.shows('dialog [role=alert]', 'Nothing was changed: line 1 of the headers');
     await fill({headers: 'trace: a:b ✓\n\nsource:page'});
-    await save('publish');
     await confirm('Publish');
     const sent = await until('the message', async () => (await peek('jobs')).find(m => m.key === 'ключ'));
     await browser.shows('#topic-result', `Published the message ${sent.id}.`);
@@ -167,17 +166,16 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
     await browser.click('[aria-label^="Cancel redrive"]');
     await confirm('Cancel redrive');
     await browser.shows('[aria-label="redrives of jobs-dead"]', 'cancelled slow');
-    await save('redrive');
   }, /redrives .* 404/);
 
   step('a purge counts the messages, and settles them after a confirmation', async () => {
     await open('jobs');
     await act('Purge…');
-    await browser.shows('dialog[open]', 'This settles 9 messages');
+    await browser.shows('dialog[open]', 'The topic holds 9 messages');
     await confirm('Cancel');
     assert.equal((await peek('jobs')).length, 9);
     await act('Purge…');
-    await browser.shows('dialog[open]', 'This settles 9 messages');
+    await browser.shows('dialog[open]', 'The topic holds 9 messages');
     await confirm('Purge');
     await browser.shows('#topic-result', 'Purged 9 messages.');
     await browser.shows(row('topics', 'jobs'), '3 0 0 0 0');
@@ -286,7 +284,7 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
       return {error: 'node n4 is down; nothing was purged'};
     };
     await act('Purge…');
-    await browser.shows('dialog[open]', 'This settles 7 messages');
+    await browser.shows('dialog[open]', 'The topic holds 7 messages');
     await browser.click('dialog[open] button', 'Purge');
     await browser.shows('dialog[open]', /at least 7 messages.* partition 3: <img.* The change failed: node n4 is down/);
     await assertNoMarkup();
