@@ -5,7 +5,7 @@ import {h, redraw, show} from './dom.js';
 import {drainsSection} from './drains.js';
 import {time} from './format.js';
 import {historySection} from './history.js';
-import {signIn} from './login.js';
+import {LOGIN_ENDED, signIn} from './login.js';
 import {mapSection} from './map.js';
 import {membersSection} from './members.js';
 import {movesSection} from './moves.js';
@@ -14,12 +14,20 @@ import {quarantineSection} from './quarantine.js';
 import {addSources, maySeeCluster} from './sources.js';
 import {notices, summary} from './summary.js';
 import {topicsSection} from './topics.js';
+import {Trends} from './trends.js';
 import {badge, button, muted} from './widgets.js';
 
 const LINKS = ['Members', 'Partitions', 'Moves', 'Drains', 'Topics', 'History', 'Quarantine'];
 
+/** @param {Poller} poller */
+function signOut(poller) {
+  poller.stop();
+  forgetLogin();
+  location.reload();  // drops everything that was read with the login
+}
+
 /** @param {Page} page */
-function header({sources, user}) {
+function header({poller, sources, user}) {
   const pulse = maySeeCluster(user) ? sources.members : sources.backlog;
   const links = maySeeCluster(user) ? LINKS : [];
   return h('header', {class: 'top'},
@@ -27,9 +35,8 @@ function header({sources, user}) {
     h('nav', {'aria-label': 'Sections'}, links.map(name => h('a', {href: `#${name.toLowerCase()}`}, name))),
     h('div', {class: 'session'},
       pulse.updatedAt > 0 && badge(pulse.error ? 'bad' : 'good', `Updated ${time(pulse.updatedAt)}`),
-      h('span', {id: 'user'}, user.security ? user.username : 'Security is off', !user.admin && muted(' (read-only)')),
-      // Reloading drops the login together with everything that was read with it.
-      user.security && button('Sign out', () => location.reload())));
+      h('span', {id: 'user'}, user.security ? user.username : 'Security is off', !user.admin && muted(' (not an admin)')),
+      user.security && button('Sign out', () => signOut(poller))));
 }
 
 /** @param {Page} page */
@@ -48,13 +55,14 @@ function screen(page) {
 function watch(first) {
   return new Promise(resolve => {
     const poller = new Poller(redraw, resolve);
-    const sources = addSources(poller, first);
+    const trends = new Trends();
+    const sources = addSources(poller, trends, first);
     poller.tick();
     show(() => {
       const user = sources.user.data || first;
       // The cluster's timestamps are compared with the node's clock, which may differ from the browser's.
       const now = user.time_ms + Date.now() - sources.user.updatedAt;
-      return screen({poller, sources, user, now});
+      return screen({poller, sources, trends, user, now});
     });
   });
 }
@@ -62,7 +70,7 @@ function watch(first) {
 async function run() {
   document.title = `Narad · ${location.host}`;
   window.addEventListener('resize', redraw);
-  for (let message = ''; ; message = 'The node no longer accepts your login. Sign in again.') {
+  for (let message = ''; ; message = LOGIN_ENDED) {
     await watch(await signIn(message));
     forgetLogin();
     closeDialog();
