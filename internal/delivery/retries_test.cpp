@@ -23,8 +23,8 @@ class Retries : public DeliveryTest {
   void commit_delayed(std::size_t count, milliseconds delay) {
     StoredRecord record;
     record.commit_time = world.env.clock.wall_millis();
-    record.attributes =
-        encode_attributes({.delay = {{record.commit_time.plus(delay.count()), delay}}});
+    record.attributes = encode_attributes(
+        {.headers = {}, .delay = {{record.commit_time.plus(delay.count()), delay}}});
     for (std::size_t n = 0; n < count; ++n) data.special[data.payloads.size() + n] = record;
     log->commit(count);
   }

@@ -47,11 +47,11 @@ TEST(MessageId, Parse_RefusesAnythingButAUuid) {
 }
 
 TEST(ReceiptHandle, Nonce_TellsRecordsWithOneOffsetApart) {
-  StoredRecord record{Offset(5), UnixMillis(100)};
+  StoredRecord record{Offset(5), UnixMillis(100), "", ""};
   const ReceiptHandle handle{PartitionId(0), Offset(5), handle_nonce(record, ~std::uint64_t{0})};
   EXPECT_EQ(parse_receipt_handle(to_string(handle)).value(), handle);
   EXPECT_TRUE(is_handle_of(handle, record));
-  EXPECT_FALSE(is_handle_of(handle, {Offset(5), UnixMillis(101)}));
+  EXPECT_FALSE(is_handle_of(handle, {Offset(5), UnixMillis(101), "", ""}));
   record.id = MessageIdSource(1, 2).next(record.commit_time);
   EXPECT_FALSE(is_handle_of(handle, record));
 }
@@ -76,7 +76,8 @@ TEST(Attributes, Encoding_IsFixedAndAnyTruncationGivesNone) {
 }
 
 TEST(Attributes, DueTime_IsAtMostTheDelayAfterTheCommit) {
-  const std::string encoded = encode_attributes({.delay = {{UnixMillis(1000), 300ms}}});
+  const std::string encoded =
+      encode_attributes({.headers = {}, .delay = {{UnixMillis(1000), 300ms}}});
   EXPECT_EQ(due_time(encoded, UnixMillis(900)), UnixMillis(1000));
   EXPECT_EQ(due_time(encoded, UnixMillis(100)), UnixMillis(400));
   EXPECT_FALSE(due_time("", UnixMillis(100)));

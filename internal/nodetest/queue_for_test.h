@@ -18,7 +18,10 @@ class QueueTest : public FanoutTest {
   metastore::TopicRowPtr row_of(const Topic& topic, int node = 1) {
     return c.broker(node).view()->topics.get(topic.name);
   }
-  void set(const Topic& topic, metastore::TopicPatch patch) {
+  template <class Field, class Value>
+  void set(const Topic& topic, Field metastore::TopicPatch::* field, Value value) {
+    metastore::TopicPatch patch;
+    patch.*field = std::move(value);
     ASSERT_TRUE(c.on(1, c.broker(1).alter_topic(topic.name, std::move(patch))));
     c.sim.run_for(std::chrono::seconds(1));
   }
@@ -38,11 +41,15 @@ class QueueTest : public FanoutTest {
     return batch.back();
   }
   static MessageAttributes delayed_by(std::chrono::milliseconds delay) {
-    return {.delay = {{UnixMillis(0), delay}}};
+    return {.headers = {}, .delay = {{UnixMillis(0), delay}}};
   }
 
-  std::vector<api::LeasedMessage> take(const Topic& topic,
-                                       api::ConsumeRequest request = {.max = 1000}) {
+  std::vector<api::LeasedMessage> take(const Topic& topic, std::uint32_t max = 1000,
+                                       std::optional<std::chrono::milliseconds> visibility = {}) {
+    api::ConsumeRequest request;
+    request.max = max;
+    request.visibility = visibility;
+    request.limits = &limits;
     request.topic = topic.name;
     request.incarnation = topic.incarnation;
     c.sim.run_for(std::chrono::milliseconds(300));
@@ -61,6 +68,8 @@ class QueueTest : public FanoutTest {
   api::PeekedMessages peek(const Topic& topic, api::PeekRequest request = {}) {
     return c.on(1, queues().peek(row_of(topic), request)).value();
   }
+
+  DeliveryLimits limits = 0;  // that the last take() met
 
  private:
   MessageIdSource ids_{1, 2};

@@ -19,7 +19,7 @@ class WorkQueue : public QueueTest {
   }
   // Makes "orders" a topic with three copies.
   void replicate() {
-    set(parent, {.replication_factor = 3});
+    set(parent, &metastore::TopicPatch::replication_factor, 3u);
     wait_until([&] { return row(parent).in_sync.size() == 3 && !row(parent).moving(); });
   }
   void lose_owner() {
@@ -96,13 +96,13 @@ TEST_F(WorkQueue, TooManyDelayed_RefusesOnlyThatPartitionUntilSomeAreDue) {
 
 TEST_F(WorkQueue, Visibility_SetsTheLeaseAtAnotherOwnerAndAnEmptyAnswerNamesTheLimit) {
   begin(3);
-  set(parent, {.max_in_flight_per_partition = 1});
+  set(parent, &metastore::TopicPatch::max_in_flight_per_partition, 1);
   accept(parent, 2);
-  const api::LeasedMessage first = take(parent, {.visibility = 2h}).at(0);
+  const api::LeasedMessage first = take(parent, 1, 2h).at(0);
   EXPECT_NEAR(first.lease_ends.minus(c.machine(1).clock().wall_millis()), 7'200'000, 100);
   c.sim.run_for(40s);
-  DeliveryLimits limits = 0;
-  EXPECT_TRUE(take(parent, {.limits = &limits}).empty());
+
+  EXPECT_TRUE(take(parent).empty());
   EXPECT_EQ(limits, static_cast<DeliveryLimits>(DeliveryLimit::in_flight));
   Settlement shorten(SettleMode::extend);
   shorten.visibility = 100ms;
@@ -132,7 +132,7 @@ TEST_F(WorkQueue, LeasesEndedByAMove_UseNoDeliveryAndCanBeSettledLate) {
 TEST_F(WorkQueue, Peek_PagesThroughAllPartitionsAndTakesNoLease) {
   begin(3, 3);
   accept(parent, 3);
-  const auto held = take(parent, {.max = 2});
+  const auto held = take(parent, 2);
   ASSERT_TRUE(settle(parent, held.at(0), SettleMode::ack));
   accept(parent, 1, delayed_by(60s), 1);
   accept(parent, 2, {}, 2);
@@ -145,7 +145,7 @@ TEST_F(WorkQueue, Peek_PagesThroughAllPartitionsAndTakesNoLease) {
     from = page.next;
   }
   EXPECT_EQ(seen, "1:leased 2:ready 3:delayed 4:ready 5:ready ");
-  EXPECT_EQ(peek(parent, {.state = MessageState::delayed}).messages.size(), 1u);
+  EXPECT_EQ(peek(parent, {.from = {}, .state = MessageState::delayed}).messages.size(), 1u);
   EXPECT_EQ(progress(parent).in_flight, 1u);
   c.machine(2).kill(sim::Machine::Kill::power_cut);
   EXPECT_EQ(peek(parent).unavailable.at(0).first, PartitionId(0));
@@ -158,7 +158,7 @@ TEST_F(WorkQueue, Purge_SettlesWhatWasAcceptedEvenInAWalAndSurvivesACrash) {
   begin(3, 2);
   accept(parent, 2);
   accept(parent, 1, delayed_by(5s), 1);
-  const auto held = take(parent, {.max = 1});
+  const auto held = take(parent, 1);
   script.refuse = [](const TopicPartition&) { return true; };
   accept(parent, 4);
   EXPECT_EQ(purge({.dry_run = true}).value().messages, 7u);

@@ -13,7 +13,7 @@ class Redrives : public QueueTest {
     begin(nodes);
     dead = create("dead");
     if (nodes > 1) place(dead, 3);
-    set(parent, {.retries = {{}, 5, "dead"}});
+    set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 5, "dead"});
   }
   Topic create(std::string name, std::optional<std::string> schema = {}) {
     metastore::TopicSpec spec = topic_spec(std::move(name), 1);
@@ -55,7 +55,7 @@ TEST_F(Redrives, RejectedMessage_RecordsItsOriginAndReturnsThereWithoutReachingT
       1,        sent->accepted_at};
   EXPECT_EQ(decode_attributes(letter.attributes).origins, std::vector{origin});
 
-  EXPECT_EQ(redrive().tally, (RedriveTally{1}));
+  EXPECT_EQ(redrive().tally, (RedriveTally{1, 0, 0, {}}));
   const api::LeasedMessage back = take(parent).at(0);
   EXPECT_EQ(back.record.id, sent->id);
   EXPECT_EQ(decode_attributes(back.record.attributes),
@@ -80,7 +80,7 @@ TEST_F(Redrives, RecordWithoutAnId_KeepsItsDerivedIdInEveryCopy) {
 TEST_F(Redrives, DelayChild_TakesBackOnlyItsOwnMessagesAndRefusedOnesDoNotChange) {
   begin_with_dead_letters(1);
   const Topic later = create_child("later", 300);
-  set(later, {.retries = {{}, 1, "dead"}});
+  set(later, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 1, "dead"});
   accept(parent, 2);
   reject_all(parent);
   reject_all(later);
@@ -96,7 +96,7 @@ TEST_F(Redrives, MessagesThatCannotMove_StayAndAreCounted) {
   begin_with_dead_letters(1);
   create("small", R"({"maximum":1})");
   accept(dead, 4);
-  ASSERT_EQ(take(dead, {.max = 1}).size(), 1u);
+  ASSERT_EQ(take(dead, 1).size(), 1u);
   EXPECT_THAT(redrive().tally.refusals.at(0), HasSubstr("does not record its source"));
   const RedriveTally tally = redrive({.to = "small"}).tally;
   EXPECT_EQ(std::tuple(tally.moved, tally.refused, tally.skipped), std::tuple(1u, 2u, 1u));
@@ -111,8 +111,8 @@ TEST_F(Redrives, CountRateAndCancel_BoundWhatMoves) {
   begin_with_dead_letters(3);
   accept(parent, 100);
   reject_all(parent);
-  EXPECT_EQ(redrive({.count = 7}).tally.moved, 7u);
-  const RaftIndex id = start_redrive({.rate = 10}).value().id;
+  EXPECT_EQ(redrive({.to = "", .count = 7}).tally.moved, 7u);
+  const RaftIndex id = start_redrive({.to = "", .rate = 10}).value().id;
   EXPECT_EQ(start_redrive().error().code(), Errc::conflict);
   c.sim.run_for(3s);
   EXPECT_EQ(c.on(1, queues().cancel_redrive(row_of(dead), id)).value().state,
@@ -128,7 +128,7 @@ TEST_F(Redrives, CrashesOfEveryNodeAndAMove_DoNotEndIt) {
   begin_with_dead_letters(3);
   accept(parent, 100);
   reject_all(parent);
-  ASSERT_TRUE(start_redrive({.rate = 5}));
+  ASSERT_TRUE(start_redrive({.to = "", .rate = 5}));
   for (const int node : {1, 3}) restart(node, false);
   restart(2, false, [&] {
     wait_until([&] { return latest().problem.starts_with("committing to orders/0"); });

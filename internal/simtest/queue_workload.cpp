@@ -95,7 +95,7 @@ Task<bool> App::consume_queue(Rng& random, Topic topic, bool drain) {
     co_return false;
   }
   QueueOracle& oracle = *world_.queues_;
-  api::ConsumeRequest request{topic.name, topic.incarnation};
+  api::ConsumeRequest request{topic.name, topic.incarnation, std::nullopt};
   request.max = static_cast<std::uint32_t>(random.range(1, 10));
   if (!drain) request.visibility = std::chrono::milliseconds(random.range(100, 1'500));
   const std::uint64_t asked = oracle.tick();
@@ -153,7 +153,8 @@ Task<void> App::queue_operator() {
       continue;
     const std::uint64_t dice = random.below(8);
     if (dice < 4) {
-      api::RedriveRequest request{.count = random.below(3) * 4, .rate = random.below(3) * 5};
+      api::RedriveRequest request{
+          .to = "", .count = random.below(3) * 4, .rate = random.below(3) * 5};
       co_await redrive_dead_letters(std::move(request));
     } else if (dice == 4 && !dead->topic.redrives.empty()) {
       (void)co_await node_.queues().cancel_redrive(dead, dead->topic.redrives.back().id);

@@ -26,8 +26,8 @@ TEST(QueueMessages, IdsAndAttributes_TravelInEveryBodyWithRecords) {
   commit.batch.rerouted = true;
   commit.batch.records = {
       {Sequence(1), std::make_shared<Message>()},
-      {Sequence(2),
-       std::make_shared<Message>(Message{.payload = "p", .id = r.id, .attributes = r.attributes})}};
+      {Sequence(2), std::make_shared<Message>(Message{Incarnation(1), "t", PartitionId(0), "",
+                                                      UnixMillis(0), "p", r.id, r.attributes})}};
   const CommitBatch batch = decode_commit(encode(commit)).value().batch;
   EXPECT_TRUE(batch.rerouted);
   EXPECT_TRUE(batch.records[0].message->id.empty());

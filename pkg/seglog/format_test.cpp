@@ -163,7 +163,7 @@ TEST(RecordReader, RecordWithAnId_HasVersion2) {
 }
 
 TEST(RecordReader, RecordOfAnotherVersion_Read_IsUnavailableNotDamage) {
-  Bytes raw = to_bytes(std::string_view("\x04\x02\x00\x00z", 5));
+  Bytes raw = to_bytes(std::string_view("\x04\x03\x00\x00z", 5));
   auto r = RecordReader(raw).next();
   ASSERT_FALSE(r);
   EXPECT_EQ(r.error().code(), Errc::unavailable);

@@ -6,6 +6,12 @@
 namespace narad::api {
 namespace {
 
+Topic topic_t() {
+  Topic topic;
+  topic.name = "t";
+  return topic;
+}
+
 TEST(Consume, OneMessage_IsTheObjectOfTheContract) {
   Fixture f;
   f.topic("orders");
@@ -162,7 +168,7 @@ std::string payload_of(std::string payload, MessageFormat format = {}) {
   StoredRecord record;
   record.payload = std::move(payload);
   std::string out;
-  append_message(out, Topic{.name = "t"}, PartitionId(0), record, nullptr, format);
+  append_message(out, topic_t(), PartitionId(0), record, nullptr, format);
   const std::size_t begin = out.find("\"payload\":") + 10, end = out.find(",\"timestamp\"");
   return out.substr(begin, end - begin);
 }
@@ -195,7 +201,7 @@ TEST(Timestamp, Milliseconds_AreFloored) {
     StoredRecord record;
     record.commit_time = UnixMillis(ms);
     std::string out;
-    append_message(out, Topic{.name = "t"}, PartitionId(0), record, nullptr, {});
+    append_message(out, topic_t(), PartitionId(0), record, nullptr, {});
     return out.substr(out.find("timestamp"));
   };
   EXPECT_EQ(stamp(1999), "timestamp\":1}");

@@ -28,8 +28,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     stored.payload = r.value;
     for (bool base64 : {false, true}) {
       std::string line;
-      narad::api::append_message(line, narad::Topic{.name = "t"}, narad::PartitionId(0), stored,
-                                 nullptr, {base64, true});
+      narad::Topic topic;
+      topic.name = "t";
+      narad::api::append_message(line, topic, narad::PartitionId(0), stored, nullptr,
+                                 {base64, true});
       // The message is one level around its payload.
       NARAD_ASSERT(narad::json::check(line, narad::json::kPayloadDepthMax + 1).has_value(), line);
       NARAD_ASSERT(line.find('\n') == std::string::npos, line);

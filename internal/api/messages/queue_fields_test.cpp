@@ -139,7 +139,7 @@ TEST(QueueFields, AckWithTheConsumedMessageAsItsBody_IsStillAnAck) {
   QueueFixture f;
   LeasedMessage message = leased(0, 1, 2, "k", "1");
   message.record.attributes =
-      encode_attributes({{{"retry", "1"}, {"mode", "nack"}}, {}, {{"src"}}});
+      encode_attributes({{{"retry", "1"}, {"mode", "nack"}}, {}, {DeadLetterOrigin()}});
   f.broker.queue.push_back(message);
   const std::string body = f.get("/v1/topics/jobs/consume").body;
   const http::Response acked = f.post("/v1/topics/jobs/ack?receipt_handle=0:1:2", body);
