@@ -117,16 +117,19 @@ bool needs_base64(const client::BatchRecord& record) {
   return record.key.empty() || !is_utf8(record.key);
 }
 
-Result<std::uint64_t> accepted_count(std::string body) {
-  auto document = json::Document::parse(std::move(body), json::kBodyDepthMax);
-  if (document && document.value().root().is(json::Kind::object)) {
-    auto accepted = document.value().root().find("accepted");
-    if (accepted && accepted->is(json::Kind::number)) {
-      if (auto n = accepted->as_uint64()) return *n;
-    }
+// Checks what the batch formats cannot express.
+Result<void> check_attributes_of(const client::BatchRecord& record) {
+  if (record.delay < Nanos(0) || record.delay > client::kDelayMax) {
+    return Error(Errc::invalid_argument, "the delay must be from 0 to 7 days");
   }
-  return Error(Errc::data_loss,
-               "the server's response to a batch has no count of accepted records");
+  return client::check_message_headers(record.headers);
+}
+
+Error explain_batch_refusal(Error error) {
+  if (error.code() == Errc::conflict || !client::refused_attributes(error)) return error;
+  return {Errc::conflict,
+          "http 400: this server is older than release 0.11.0; ids, headers and delays need "
+          "cluster feature level 10"};
 }
 
 http::ClientRequest consume_request(Method method, std::string_view topic,
@@ -136,10 +139,12 @@ http::ClientRequest consume_request(Method method, std::string_view topic,
   if (options.max > 1) target += cat("&max=", options.max);
   if (options.wait > Nanos(0)) target += cat("&wait=", options.wait.count(), "ns");
   if (options.partition) target += cat("&partition=", *options.partition);
+  if (options.visibility != Nanos(0))
+    target += cat("&visibility=", options.visibility.count(), "ns");
   http::ClientRequest request(method, std::move(target));
   if (options.max > 1) {
     request.headers.add(kClientHeader, kClientName);
-    request.headers.add("Accept", "application/vnd.narad.batch, application/json;q=0.5");
+    request.headers.add("Accept", "application/vnd.narad.batch; version=2, application/json;q=0.5");
   }
   return request;
 }
@@ -153,6 +158,9 @@ Result<std::vector<client::Received>> messages_of(Result<Answer> response,
   if (answer.status == 204) {
     if (options.unavailable_partitions != nullptr) {
       *options.unavailable_partitions = answer.unavailable_partitions;
+    }
+    if (options.limits_reached != nullptr) {
+      *options.limits_reached = headers.get("X-Narad-Limit-Reached").value_or("");
     }
     return messages;
   }
@@ -224,6 +232,9 @@ Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout
     if (is_unrouted(r.status, r.body)) text += cat("; this server does not offer ", what);
     if (r.status == 504 && changes_state) text += "; the request may have been carried out";
     error = Error(code_of(r.status), std::move(text));
+    if (const auto wait = parse_number<std::uint16_t>(r.headers.get("Retry-After").value_or(""))) {
+      retry_at_ = std::max(retry_at_, env_.clock.mono() + Nanos(std::chrono::seconds(*wait)));
+    }
   } else {
     error = not_a_success(r, what, success, binary_allowed);
   }
@@ -234,6 +245,8 @@ Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout
   if (error) co_return std::move(*error);
   co_return answer;
 }
+
+Nanos Client::retry_after() const { return std::max(retry_at_ - env_.clock.mono(), Nanos(0)); }
 
 Task<Result<Answer>> Client::call(Method method, std::string target, std::string body,
                                   std::string content_type) {
@@ -328,6 +341,9 @@ Task<Result<std::vector<client::ChildInfo>>> Client::children(std::string parent
 
 Task<Result<void>> Client::produce(std::string topic, std::string payload,
                                    client::ProduceOptions options) {
+  if (!options.headers.empty() || options.delay != Nanos(0) || !options.id.empty()) {
+    co_return co_await produce_as_batch(std::move(topic), std::move(payload), std::move(options));
+  }
   std::string target = topic_target(topic, "/produce");
   char separator = '?';
   if (!options.key.empty()) {
@@ -335,18 +351,50 @@ Task<Result<void>> Client::produce(std::string topic, std::string payload,
     separator = '&';
   }
   if (options.partition) target += cat(separator, "partition=", *options.partition);
-  NARAD_CO_TRY(co_await call(kAccepted, Method::post, std::move(target), std::move(payload),
-                             "application/octet-stream"));
+  http::ClientRequest request =
+      request_of(Method::post, std::move(target), std::move(payload), "application/octet-stream");
+  http::ClientResponse head;
+  NARAD_CO_TRY(co_await exchange(std::move(request), options_.timeout, kAccepted, &head));
+  if (options.accepted_id != nullptr) {
+    const std::string_view id = head.headers.get("X-Narad-Message-Id").value_or("");
+    *options.accepted_id = client::MessageId::parse(id).value_or(client::MessageId());
+  }
+  co_return ok();
+}
+
+Task<Result<void>> Client::produce_as_batch(std::string topic, std::string payload,
+                                            client::ProduceOptions options) {
+  std::vector<client::BatchRecord> records;
+  records.push_back({std::move(options.key), std::move(payload), std::move(options.headers),
+                     options.delay, options.id});
+  NARAD_CO_TRY(check_attributes_of(records.front()));
+  std::vector<client::MessageId> ids;
+  const auto sent = co_await produce_batch(std::move(topic), std::move(records), options.partition,
+                                           client::Keys::generate_missing, &ids);
+  if (!sent) {
+    constexpr std::string_view kRecord = "record 1: ";
+    std::string text = sent.error().text();
+    const std::size_t at = client::refused_record(sent.error()) ? text.find(kRecord) : text.npos;
+    if (at != text.npos) text.erase(at, kRecord.size());
+    co_return Error(sent.error().code(), std::move(text));
+  }
+  if (options.accepted_id != nullptr) *options.accepted_id = ids.empty() ? options.id : ids.front();
   co_return ok();
 }
 
 Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
                                                   std::vector<client::BatchRecord> records,
                                                   std::optional<PartitionId> partition,
-                                                  client::Keys keys) {
+                                                  client::Keys keys,
+                                                  std::vector<client::MessageId>* ids) {
   if (records.empty() || records.size() > client::kBatchRecordsMax) {
     co_return Error(Errc::invalid_argument,
                     cat("a batch must have 1 to ", client::kBatchRecordsMax, " records"));
+  }
+  for (std::size_t i = 0; i < records.size(); ++i) {
+    if (!records[i].has_attributes()) continue;
+    const Result<void> valid = check_attributes_of(records[i]);
+    if (!valid) co_return valid.error().with_context(cat("record ", i + 1));
   }
   std::string target = topic_target(topic, "/produce:batch");
   if (partition) target += cat("?partition=", *partition);
@@ -354,16 +402,17 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
     std::string lines = client::encode_exact_batch(records);
     auto sent =
         co_await call(kAccepted, Method::post, target, std::move(lines), "application/x-ndjson");
-    if (sent) co_return accepted_count(std::move(sent.value().body));
+    if (sent) co_return client::decode_accepted(std::move(sent.value().body), ids);
     // An older server has stored nothing, and gets the binary batch.
     if (!sent.error().text().ends_with("unknown field \"key_base64\"")) {
-      co_return sent.error();
+      co_return explain_batch_refusal(sent.error());
     }
   }
   std::string body = client::encode_batch(records);
-  NARAD_CO_TRY(auto answer, co_await call(kAccepted, Method::post, std::move(target),
-                                          std::move(body), std::string(kBinaryBatch)));
-  co_return accepted_count(std::move(answer.body));
+  auto sent = co_await call(kAccepted, Method::post, std::move(target), std::move(body),
+                            std::string(kBinaryBatch));
+  if (!sent) co_return explain_batch_refusal(sent.error());
+  co_return client::decode_accepted(std::move(sent.value().body), ids);
 }
 
 Task<Result<std::vector<client::Received>>> Client::consume(std::string topic,
@@ -467,17 +516,130 @@ Task<Result<void>> Client::nack(std::string topic, std::string handle, Nanos del
                     cat("&extend=0&delay=", delay.count(), "ns"));
 }
 
+Task<Result<void>> Client::ack(std::string topic, std::string handle,
+                               client::SettleOptions options) {
+  return settle_as_batch(std::move(topic), client::AckMode::ack, std::move(handle),
+                         std::move(options));
+}
+Task<Result<void>> Client::extend(std::string topic, std::string handle,
+                                  client::SettleOptions options) {
+  return settle_as_batch(std::move(topic), client::AckMode::extend, std::move(handle),
+                         std::move(options));
+}
+Task<Result<void>> Client::release(std::string topic, std::string handle) {
+  return settle_as_batch(std::move(topic), client::AckMode::release, std::move(handle), {});
+}
+Task<Result<void>> Client::reject(std::string topic, std::string handle, std::string reason) {
+  return settle_as_batch(std::move(topic), client::AckMode::reject, std::move(handle),
+                         {.reason = std::move(reason)});
+}
+
+Task<Result<void>> Client::settle_as_batch(std::string topic, client::AckMode mode,
+                                           std::string handle, client::SettleOptions options) {
+  std::vector<std::string> handles{std::move(handle)};
+  NARAD_CO_TRY(const auto results,
+               co_await settle(std::move(topic), mode, std::move(handles), std::move(options)));
+  if (results.size() != 1) {
+    co_return Error(Errc::data_loss, "the server's response has no result for the receipt handle");
+  }
+  const client::AckResult& result = results.front();
+  if (result.status == 204) co_return ok();
+  std::string why = result.error;
+  if (why.empty()) {
+    why = result.status == 410 ? "the lease has ended" : cat(client::to_string(mode), " failed");
+  }
+  if (!result.code.empty()) why += cat(" (", result.code, ')');
+  co_return Error(code_of(result.status), cat("http ", result.status, ": ", why));
+}
+
 Task<Result<std::vector<client::AckResult>>> Client::settle(std::string topic, client::AckMode mode,
-                                                            std::vector<std::string> handles) {
+                                                            std::vector<std::string> handles,
+                                                            client::SettleOptions options) {
   if (handles.size() > client::kAckHandlesMax) co_return too_many_handles();
   json::Writer w;
   w.begin_object().member("mode", client::to_string(mode)).key("handles").begin_array();
   for (const std::string& handle : handles) w.value(handle);
-  w.end_array().end_object();
-  std::string target = topic_target(topic, "/ack:batch");
-  NARAD_CO_TRY(auto answer,
-               co_await call(kOk, Method::post, std::move(target), w.take(), "application/json"));
+  w.end_array();
+  if (options.visibility != Nanos(0)) w.member("visibility", cat(options.visibility.count(), "ns"));
+  if (options.late) w.member("late", true);
+  if (!options.reason.empty()) w.member("reason", options.reason);
+  http::ClientRequest request =
+      request_of(Method::post, topic_target(topic, "/ack:batch"), w.end_object().take(), {});
+  http::ClientResponse head;
+  NARAD_CO_TRY(auto answer, co_await exchange(std::move(request), options_.timeout, kOk, &head));
+  if (options.lease_expires_at_ms != nullptr) {
+    const std::string_view end = head.headers.get("X-Narad-Lease-Expires-At-Ms").value_or("");
+    *options.lease_expires_at_ms = parse_number<std::int64_t>(end).value_or(0);
+  }
   co_return client::decode_ack_results(std::move(answer.body));
+}
+
+Task<Result<std::vector<client::Backlog>>> Client::backlogs() {
+  std::vector<client::Backlog> all;
+  std::string token;
+  do {
+    std::string target = cat("/v1/backlog?limit=", kPageMax);
+    if (!token.empty()) target += cat("&page_token=", encode_component(token));
+    NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, std::move(target)));
+    NARAD_CO_TRY(auto page, client::decode_backlog_page(std::move(answer.body)));
+    for (client::Backlog& backlog : page.topics) all.push_back(std::move(backlog));
+    if (!page.next_page_token.empty() && page.next_page_token <= token) {
+      co_return Error(Errc::data_loss,
+                      "cannot list the backlog: the server's page token does not advance");
+    }
+    token = std::move(page.next_page_token);
+  } while (!token.empty());
+  co_return all;
+}
+
+Task<Result<client::PeekPage>> Client::peek(std::string topic, client::PeekOptions options) {
+  std::string target = topic_target(topic, cat("/messages?encoding=base64&limit=", options.limit));
+  if (options.partition) target += cat("&partition=", *options.partition);
+  if (!options.state.empty()) target += cat("&state=", encode_component(options.state));
+  if (!options.page_token.empty()) {
+    target += cat("&page_token=", encode_component(options.page_token));
+  }
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, std::move(target)));
+  NARAD_CO_TRY(auto page, client::decode_peek_page(std::move(answer.body)));
+  if (!page.next_page_token.empty() && page.next_page_token == options.page_token) {
+    co_return Error(Errc::data_loss, "cannot peek: the server's page token does not advance");
+  }
+  co_return page;
+}
+
+Task<Result<client::Purged>> Client::purge(std::string topic, client::PurgeOptions options) {
+  std::string target = topic_target(topic, "/purge");
+  if (options.dry_run) target += "?dry_run=true";
+  if (options.partial) target += options.dry_run ? "&partial=true" : "?partial=true";
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::post, std::move(target)));
+  co_return client::decode_purged(std::move(answer.body));
+}
+
+Task<Result<client::Redrive>> Client::start_redrive(std::string topic,
+                                                    client::RedriveOptions options) {
+  std::string target = topic_target(topic, "/redrives");
+  std::string body = client::encode_redrive(options);
+  NARAD_CO_TRY(auto answer,
+               co_await call(kAccepted, Method::post, std::move(target), std::move(body)));
+  co_return client::decode_redrive(std::move(answer.body));
+}
+
+Task<Result<client::Redrive>> Client::redrive(std::string topic, std::uint64_t id) {
+  std::string target = topic_target(topic, cat("/redrives/", id));
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, std::move(target)));
+  co_return client::decode_redrive(std::move(answer.body));
+}
+
+Task<Result<std::vector<client::Redrive>>> Client::redrives(std::string topic) {
+  std::string target = topic_target(topic, "/redrives");
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, std::move(target)));
+  co_return client::decode_redrives(std::move(answer.body));
+}
+
+Task<Result<client::Redrive>> Client::cancel_redrive(std::string topic, std::uint64_t id) {
+  std::string target = topic_target(topic, cat("/redrives/", id));
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::delete_, std::move(target)));
+  co_return client::decode_redrive(std::move(answer.body));
 }
 
 Task<Result<std::vector<client::MemberInfo>>> Client::members() {

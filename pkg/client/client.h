@@ -31,6 +31,7 @@
 
 #include "pkg/async/task.h"
 #include "pkg/client/consumed.h"
+#include "pkg/client/queues.h"
 #include "pkg/client/types.h"
 #include "pkg/http/client.h"
 
@@ -47,6 +48,12 @@ struct ClientOptions {
 struct ProduceOptions {
   std::string key{};                       // empty: the server generates one
   std::optional<PartitionId> partition{};  // overrides the key
+  // These three need feature level 10, as in a BatchRecord. An older server refuses them.
+  std::vector<Header> headers{};
+  Nanos delay{0};
+  MessageId id{};
+  // Receives the id of the accepted message, which is empty below feature level 10. May be null.
+  MessageId* accepted_id = nullptr;
 };
 
 struct ConsumeOptions {
@@ -55,6 +62,24 @@ struct ConsumeOptions {
   std::optional<PartitionId> partition{};
   // With an empty result, receives the number of partitions that could not be read. May be null.
   std::uint32_t* unavailable_partitions = nullptr;
+  // The length of the leases, up to 12 hours; 0: the topic's visibility timeout. It needs feature
+  // level 10, and a server before release 0.11.0 ignores it.
+  Nanos visibility{0};
+  // With an empty result, receives the limits that hold back ready messages, separated by commas,
+  // such as "max_in_flight_per_partition". It becomes empty if there are none. May be null.
+  std::string* limits_reached = nullptr;
+};
+
+// Each option needs feature level 10, and an older server refuses it.
+struct SettleOptions {
+  Nanos visibility{0};  // for an extend: the lease's new length; 0: the topic's visibility timeout
+  // For an ack or an extend: succeed after the lease has ended, if the message is not settled. An
+  // extend also needs that nobody else holds it.
+  bool late = false;
+  std::string reason{};  // for a reject: UTF-8 of at most 256 bytes, which the dead letter keeps
+  // For an extend: receives the Unix time at which the leases end at the earliest, or 0 if the
+  // server does not say. May be null.
+  std::int64_t* lease_expires_at_ms = nullptr;
 };
 
 // The statuses with which the broker reports the success of one call.
@@ -107,10 +132,14 @@ class Client {
   //
   // With Keys::exact, a batch with a binary or absent key is sent in base64, which makes it a third
   // larger. A server that cannot store such keys treats the batch as with Keys::generate_missing.
+  //
+  // If `ids` is not null, it receives the ids of the messages in order, or none below feature level
+  // 10. It must outlive the task.
   Task<Result<std::uint64_t>> produce_batch(std::string topic,
                                             std::vector<client::BatchRecord> records,
                                             std::optional<PartitionId> partition = {},
-                                            client::Keys keys = client::Keys::generate_missing);
+                                            client::Keys keys = client::Keys::generate_missing,
+                                            std::vector<client::MessageId>* ids = nullptr);
   // Leases up to `max` messages. Returns an empty list if none arrives within `wait`.
   Task<Result<std::vector<client::Received>>> consume(std::string topic,
                                                       client::ConsumeOptions options = {});
@@ -133,10 +162,40 @@ class Client {
   Task<Result<void>> nack(std::string topic, std::string handle);
   // Like the call above, but `delay` replaces the topic's backoff. An older server ignores it.
   Task<Result<void>> nack(std::string topic, std::string handle, Nanos delay);
-  // Acks, extends or nacks a batch. Returns one result per handle, in order, or invalid_argument if
+  // Like ack() and extend() above, with options.
+  Task<Result<void>> ack(std::string topic, std::string handle, client::SettleOptions options);
+  Task<Result<void>> extend(std::string topic, std::string handle, client::SettleOptions options);
+  // Gives the message back at once, without counting the delivery. A server before release 0.11.0
+  // returns invalid_argument, and a cluster below feature level 5 returns conflict.
+  Task<Result<void>> release(std::string topic, std::string handle);
+  // Sends the message to the dead-letter topic at once. Returns conflict if the topic has none.
+  Task<Result<void>> reject(std::string topic, std::string handle, std::string reason = {});
+  // Applies `mode` to a batch. Returns one result per handle, in order, or invalid_argument if
   // there are more than kAckHandlesMax.
   Task<Result<std::vector<client::AckResult>>> settle(std::string topic, client::AckMode mode,
-                                                      std::vector<std::string> handles);
+                                                      std::vector<std::string> handles,
+                                                      client::SettleOptions options = {});
+
+  // Returns the backlog of every topic that the user may read, fetching every page. For one topic,
+  // see client::backlog_of().
+  Task<Result<std::vector<client::Backlog>>> backlogs();
+  // Lists unsettled messages by partition and offset, without leasing them.
+  Task<Result<client::PeekPage>> peek(std::string topic, client::PeekOptions options = {});
+  // Settles every message that the topic has accepted. Returns unavailable if a node that may hold
+  // some is down, unless the purge is partial or a dry run.
+  Task<Result<client::Purged>> purge(std::string topic, client::PurgeOptions options = {});
+  // Makes the cluster move the ready messages of a dead-letter topic, and returns at once. Returns
+  // conflict while another redrive of the topic runs.
+  Task<Result<client::Redrive>> start_redrive(std::string topic,
+                                              client::RedriveOptions options = {});
+  Task<Result<client::Redrive>> redrive(std::string topic, std::uint64_t id);
+  // Returns the topic's latest redrives, newest first.
+  Task<Result<std::vector<client::Redrive>>> redrives(std::string topic);
+  // A redrive that has ended is returned unchanged.
+  Task<Result<client::Redrive>> cancel_redrive(std::string topic, std::uint64_t id);
+
+  // Returns how much is left of the longest wait that a refusal has asked for with Retry-After.
+  Nanos retry_after() const;
 
   Task<Result<std::vector<client::MemberInfo>>> members();
   // Removes a Raft server that has no member record. Returns whether it was a voter.
@@ -162,6 +221,14 @@ class Client {
   // as a whole. REQUIRES: `acks` outlives the task.
   Task<Result<void>> ack_separately(std::string topic, std::vector<client::AckResult>& acks);
   Task<Result<void>> settle_one(std::string topic, std::string handle, std::string mode_query);
+  // Settles one handle as a batch. An older server would ignore an unknown mode in a query and ack
+  // the message, but it refuses one in a batch.
+  Task<Result<void>> settle_as_batch(std::string topic, client::AckMode mode, std::string handle,
+                                     client::SettleOptions options);
+  // Produces one message as a batch. HTTP fields would change the case of header names and cannot
+  // hold every text, and an older server would ignore them and the delay.
+  Task<Result<void>> produce_as_batch(std::string topic, std::string payload,
+                                      client::ProduceOptions options);
 
   Env& env_;
   client::ClientOptions options_;
@@ -171,6 +238,7 @@ class Client {
   std::optional<Error> bad_server_;
   http::Client http_;
   bool consume_takes_acks_ = true;  // false once the server has refused the POST with 405
+  Nanos retry_at_{0};               // on the monotonic clock
 };
 
 }  // namespace narad

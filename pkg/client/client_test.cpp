@@ -360,6 +360,140 @@ TEST(BinaryBatch, WrongLengthOrMagic_IsDataLoss) {
   }
 }
 
+constexpr std::string_view kSomeId = "01020304-0506-0708-090a-0b0c0d0e0f10";
+
+// One dead letter with a text header and a binary one, byte for byte as a node sends it.
+std::string golden_batch_with_ids() {
+  return to_text(*parse_base64(
+      "TlJDMgEAAAACAAAABwAAAAAAAAARAAAAAAAAACedxUefAQAAAQAAAAEAAAACAAAADwAAAG4AAABXEsZHnwEAAAEC"
+      "AwQFBgcICQoLDA0ODxBr/wAAAQACAGFoaQEBAAEAYv97InRvcGljIjoiam9icyIsInBhcnRpdGlvbiI6MSwib2Zm"
+      "c2V0Ijo5LCJyZWFzb24iOiJyZWplY3RlZCIsImRldGFpbCI6IndoeSIsImRlbGl2ZXJpZXMiOjMsInByb2R1Y2Vk"
+      "X2F0X21zIjo1fQ=="));
+}
+
+TEST(Client, BatchWithIdsInBinaryOrJson_GivesTheSameAttributes) {
+  run([](Client& client, Script& script) -> Task<void> {
+    script.first = {http::json_response(200, golden_batch_with_ids())};
+    script.first[0].content_type = "application/vnd.narad.batch";
+    script.answer = json_answer(
+        200,
+        cat(R"({"messages":[{"topic":"t","partition":2,"offset":7,"key":"k","payload":"/wA=",)",
+            R"("payload_encoding":"base64","timestamp":1783615560,"receipt_handle":"2:7:17",)",
+            R"("delivery_count":1,"lease_expires_at_ms":1783615590999,"id":")", kSomeId,
+            R"(","headers":{"a":"hi","b":{"base64":"/w=="}},"dead_letter":{"topic":"jobs",)",
+            R"("partition":1,"offset":9,"reason":"rejected","detail":"why","deliveries":3,)",
+            R"("produced_at_ms":5}}]})"));
+    const std::vector<client::Header> headers = {{"a", "hi"}, {"b", "\xff", true}};
+    const client::DeadLetter origin{"jobs", PartitionId(1), Offset(9), "rejected", "why", 3, 5};
+    for (int form = 0; form < 2; ++form) {
+      const auto got = co_await client.consume("t", {.max = 2});
+      EXPECT_EQ(describe(got), "t 2 7 2:7:17 1783615560 1 [k] ff00;");
+      if (!got) co_return;
+      const client::Received& m = got.value().at(0);
+      EXPECT_EQ(m.id.text(), kSomeId);
+      EXPECT_TRUE(m.headers == headers);
+      EXPECT_TRUE(m.dead_letter == origin);
+      EXPECT_EQ(m.lease_expires_at_ms, 1783615590999);
+    }
+    EXPECT_THAT(std::string(*script.seen[0].headers.get("Accept")), HasSubstr("; version=2"));
+  });
+}
+
+TEST(BinaryBatch, TruncatedWithIds_IsDataLoss) {
+  const std::string good = golden_batch_with_ids();
+  for (std::size_t size = 0; size < good.size(); ++size) {
+    const auto messages = client::decode_received_batch(good.substr(0, size), "t");
+    ASSERT_FALSE(messages) << size;
+    EXPECT_EQ(messages.error().code(), Errc::data_loss);
+  }
+}
+
+TEST(Client, ProduceWithAttributes_IsABatchOfOneAndReturnsTheId) {
+  run([](Client& client, Script& script) -> Task<void> {
+    client::MessageId id;
+    client::ProduceOptions options{.accepted_id = &id};
+    script.answer = http::empty_response(202);
+    script.answer.headers.add("X-Narad-Message-Id", kSomeId);
+    EXPECT_TRUE(co_await client.produce("t", "x", options));
+    EXPECT_EQ(std::exchange(id, {}).text(), kSomeId);
+
+    options.headers = {{"A", "b"}};
+    options.delay = std::chrono::microseconds(1500);
+    script.answer = json_answer(202, cat(R"({"accepted":1,"ids":[")", kSomeId, "\"]}"));
+    EXPECT_TRUE(co_await client.produce("t", "x", options));
+    EXPECT_EQ(id.text(), kSomeId);
+    EXPECT_EQ(script.seen.at(1).target, "/v1/topics/t/produce:batch");
+    EXPECT_EQ(to_hex(as_bytes(script.seen[1].body)),
+              "4e52423201000000"
+              "0000000001000000070000000000000002000000"
+              "7800010001004162");
+
+    script.answer = http::error_response(400, "record 1: too long");
+    EXPECT_EQ((co_await client.produce("t", "x", options)).error().text(), "http 400: too long");
+    script.answer = http::error_response(400, "the body must begin with NRB1");
+    const auto old = co_await client.produce("t", "x", options);
+    EXPECT_THAT(old.error().text(), HasSubstr("older than release 0.11.0"));
+    EXPECT_TRUE(client::refused_attributes(old.error()));
+  });
+}
+
+TEST(Client, AttributesThatNoFormatCanHold_AreRefusedWithoutARequest) {
+  run([](Client& client, Script& script) -> Task<void> {
+    const std::vector<client::BatchRecord> bad = {{"k", "v", {{"a", std::string(1 << 16, 'x')}}},
+                                                  {"k", "v", {{"a", "\xff"}}},
+                                                  {"k", "v", {}, std::chrono::days(50)},
+                                                  {"k", "v", {}, seconds(-1)}};
+    for (const client::BatchRecord& record : bad) {
+      const std::vector<client::BatchRecord> records = {{"k", "v"}, record};
+      const auto sent = co_await client.produce_batch("t", records);
+      EXPECT_THAT(sent.error().text(), StartsWith("record 2: "));
+    }
+    EXPECT_TRUE(script.seen.empty());
+  });
+}
+
+TEST(Client, LeaseOptions_NeverTakeAFormThatAnOlderServerReadsAsAnAck) {
+  run([](Client& client, Script& script) -> Task<void> {
+    script.answer = json_answer(200, R"({"results":[{"handle":"h","status":204}]})");
+    script.answer.headers.add("X-Narad-Lease-Expires-At-Ms", "77");
+    std::int64_t end = 0;
+    const client::SettleOptions longer{Nanos(9), true, "", &end};
+    EXPECT_TRUE(co_await client.extend("t", "h", longer));
+    EXPECT_EQ(end, 77);
+    EXPECT_TRUE(co_await client.reject("t", "h", "why"));
+    script.answer = json_answer(200, R"({"results":[{"status":410,"code":"lease_lost"}]})");
+    EXPECT_EQ(client::gone_code((co_await client.release("t", "h")).error()), client::kLeaseLost);
+    std::vector<std::string> seen;
+    for (const http::Request& r : script.seen) seen.push_back(cat(r.target.substr(13), r.body));
+    EXPECT_THAT(seen,
+                ::testing::ElementsAre(
+                    R"(ack:batch{"mode":"extend","handles":["h"],"visibility":"9ns","late":true})",
+                    R"(ack:batch{"mode":"reject","handles":["h"],"reason":"why"})",
+                    R"(ack:batch{"mode":"release","handles":["h"]})"));
+  });
+}
+
+TEST(Client, EmptyConsume_NamesTheLimitThatWasReached) {
+  run([](Client& client, Script& script) -> Task<void> {
+    script.answer.headers.add("X-Narad-Limit-Reached", "waiting_messages");
+    std::string limits;
+    EXPECT_TRUE(co_await client.consume("t", {.visibility = Nanos(9), .limits_reached = &limits}));
+    EXPECT_EQ(script.seen.at(0).target, "/v1/topics/t/consume?encoding=base64&visibility=9ns");
+    EXPECT_EQ(limits, "waiting_messages");
+  });
+}
+
+TEST(Client, RetryAfter_IsRemembered) {
+  run([](Client& client, Script& script) -> Task<void> {
+    EXPECT_EQ(client.retry_after(), Nanos(0));
+    script.answer = http::error_response(429, "slow down");
+    script.answer.headers.add("Retry-After", "7");
+    EXPECT_FALSE(co_await client.redrive("t", 3));
+    EXPECT_EQ(script.seen.at(0).target, "/v1/topics/t/redrives/3");
+    EXPECT_GT(client.retry_after(), seconds(6));
+  });
+}
+
 TEST(AckHeaders, Outcomes_AreUsedOnlyIfTheyAreConsistent) {
   const auto decode = [](std::size_t count, const char* acked, const char* outcomes) {
     std::vector<client::AckResult> acks(count);

@@ -22,8 +22,8 @@ struct Consumed {
   std::vector<std::string> failed_acks() const;
 };
 
-// Decodes a body that begins with `NRC1`. The format does not name the topic, so each message gets
-// `topic`. Returns data_loss if the body is malformed.
+// Decodes a body that begins with `NRC1` or `NRC2`. The format does not name the topic, so each
+// message gets `topic`. Returns data_loss if the body is malformed.
 Result<std::vector<Received>> decode_received_batch(std::string_view body, std::string_view topic);
 
 // Sets the status and code of each of `acks` from the headers X-Narad-Acked (`acked`) and

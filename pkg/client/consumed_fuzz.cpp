@@ -11,9 +11,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   if (const auto messages = client::decode_received_batch(input, "t")) {
     std::size_t bytes = 8;
-    for (const client::Received& m : messages.value())
-      bytes += 40 + m.key.size() + m.payload.size();
-    NARAD_ASSERT(bytes == size);
+    bool has_origin = false;  // the length of its JSON is not kept
+    for (const client::Received& m : messages.value()) {
+      bytes += (input.starts_with("NRC2") ? 72 : 40) + m.key.size() + m.payload.size();
+      for (const client::Header& h : m.headers) bytes += 5 + h.name.size() + h.value.size();
+      has_origin = has_origin || m.dead_letter;
+      NARAD_ASSERT(client::MessageId::parse(m.id.text()) == m.id);
+    }
+    NARAD_ASSERT(has_origin ? bytes < size : bytes == size);
   }
   const std::string_view acked = input.substr(0, input.find(' '));
   client::Consumed consumed;

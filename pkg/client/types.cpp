@@ -1,51 +1,15 @@
 #include "pkg/client/types.h"
 
+#include <algorithm>
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
+#include "pkg/client/response_json.h"
 #include "pkg/json/fields.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
 namespace narad::client {
 namespace {
-
-constexpr std::size_t kAnswerDepthMax = 1'100;  // a payload may nest 1,000 deep
-
-// Every field is optional, so that the client works with older and newer servers.
-constexpr json::Dialect kResponse{.skips_null = true,
-                                  .int64_only = true,
-                                  .code = Errc::data_loss,
-                                  .prefix = "the server's response is malformed: ",
-                                  .not_object = "expected an object",
-                                  .wrong_kind = "{name} is {found}",
-                                  .not_integer = "{name} is no integer"};
-
-Error malformed(std::string_view what) { return {kResponse.code, cat(kResponse.prefix, what)}; }
-
-Result<json::Document> parse(std::string text) {
-  auto document = json::Document::parse(std::move(text), kAnswerDepthMax);
-  if (!document) return malformed(document.error().text());
-  return std::move(document).value();
-}
-
-// Reads the array `name` as the last field of `r`, and returns the first error of both.
-template <class T>
-Result<std::vector<T>> read_list(json::Fields& r, std::string_view name,
-                                 Result<T> (*read)(json::Value)) {
-  std::vector<T> out;
-  r.each(name, [&](json::Value value) -> Result<void> {
-    NARAD_TRY(out.emplace_back(), read(value));
-    return ok();
-  });
-  NARAD_TRY(r.finish());
-  return out;
-}
-
-void read_names(json::Fields& r, std::string_view name, std::vector<std::string>& out) {
-  r.each(name, SIZE_MAX, [&](json::Value item) {
-    if (item.is(json::Kind::string)) out.emplace_back(item.as_string());
-  });
-}
 
 Result<PartitionCopy> read_copy(json::Value value) {
   PartitionCopy copy;
@@ -68,6 +32,8 @@ Result<PartitionStats> read_stats(json::Value value) {
   if (status != "ok" && s.owner_liveness.empty()) s.owner_liveness = "unknown";
   r.field("committed_offset", s.committed_offset).field("owner_epoch", s.owner_epoch);
   r.field("commits_wait", s.commits_wait);
+  r.field("backlog", s.backlog).field("in_flight", s.in_flight);
+  r.field("delayed", s.delayed).field("exhausted", s.exhausted);
   r.field("remote_bytes", s.remote_bytes).field("remote_segments", s.remote_segments);
   r.field("upload_lag_bytes", s.upload_lag_bytes).field("upload_lag_ms", s.upload_lag_ms);
   read_names(r, "replica_nodes", s.replica_nodes);
@@ -98,6 +64,11 @@ Result<TopicInfo> read_topic(json::Value value) {
   r.field("replication_factor", t.replication_factor).field("min_in_sync", t.min_in_sync);
   r.field("pending_min_in_sync", t.pending_min_in_sync);
   read_names(r, "children", t.children);
+  read_names(r, "warnings", t.warnings);
+  if (const auto multiplier = r.find("redelivery_backoff_multiplier", json::Kind::number)) {
+    t.redelivery_backoff_multiplier = multiplier->as_double().value_or(1);
+  }
+  r.field("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms);
   NARAD_TRY(t.stats, read_list(r, "partition_stats", read_stats));
   return t;
 }
@@ -116,30 +87,30 @@ Result<std::string> read_payload(json::Value payload, std::string_view encoding)
   return std::string(payload.raw());
 }
 
-Result<Received> read_received(json::Value value) {
-  Received m;
-  std::string encoding, key_encoding;
-  json::Fields r(value, kResponse);
-  r.field("topic", m.topic).field("partition", m.partition).field("offset", m.offset);
-  r.field("key", m.key).field("payload_encoding", encoding).field("timestamp", m.timestamp_s);
-  r.field("receipt_handle", m.receipt_handle).field("delivery_count", m.delivery_count);
-  r.field("key_encoding", key_encoding);
-  NARAD_TRY(r.finish());
-  if (key_encoding == "base64") {
-    auto key = parse_base64(m.key);
-    if (!key) return malformed("key is not valid base64");
-    m.key = to_text(*key);
-  }
-  auto payload = value.find("payload");
-  if (!payload) return malformed("a message has no payload");
-  NARAD_TRY(m.payload, read_payload(*payload, encoding));
-  return m;
-}
-
 void put_u32(std::string& out, std::size_t n) {
   std::byte bytes[4];
   store_le(bytes, static_cast<std::uint32_t>(n));
   out += as_chars(bytes);
+}
+
+// Rounds up, so that no message is delivered early.
+std::int64_t delay_ms_of(const BatchRecord& record) {
+  return std::chrono::ceil<std::chrono::milliseconds>(record.delay).count();
+}
+
+std::string encode_batch_with_attributes(const std::vector<BatchRecord>& records) {
+  std::string out = "NRB2";
+  put_u32(out, records.size());
+  for (const BatchRecord& r : records) {
+    const std::string headers = encode_headers(r.headers);
+    const std::string_view id(r.id.bytes.data(), r.id.empty() ? 0 : r.id.bytes.size());
+    for (const std::size_t size : {r.key.size(), r.value.size(), headers.size(), id.size()}) {
+      put_u32(out, size);
+    }
+    put_u32(out, static_cast<std::size_t>(delay_ms_of(r)));
+    out.append(r.key).append(r.value).append(headers).append(id);
+  }
+  return out;
 }
 
 // Returns one short line for a body that is not the broker's JSON, such as a proxy's error page.
@@ -169,6 +140,38 @@ std::string summary_of(std::string_view body) {
 
 }  // namespace
 
+Result<Received> read_received(json::Value value) {
+  Received m;
+  std::string encoding, key_encoding;
+  json::Fields r(value, kResponse);
+  r.field("topic", m.topic).field("partition", m.partition).field("offset", m.offset);
+  r.field("key", m.key).field("payload_encoding", encoding).field("timestamp", m.timestamp_s);
+  r.field("receipt_handle", m.receipt_handle).field("delivery_count", m.delivery_count);
+  r.field("key_encoding", key_encoding).field("lease_expires_at_ms", m.lease_expires_at_ms);
+  const auto id = r.find("id", json::Kind::string);
+  NARAD_TRY(r.finish());
+  if (id) {
+    const auto parsed = MessageId::parse(id->as_string());
+    if (!parsed) return malformed("id is not a UUID");
+    m.id = *parsed;
+  }
+  if (const auto headers = r.present("headers")) {
+    NARAD_TRY(m.headers, read_headers(*headers));
+  }
+  if (const auto origin = r.present("dead_letter")) {
+    NARAD_TRY(m.dead_letter, read_dead_letter(*origin));
+  }
+  if (key_encoding == "base64") {
+    auto key = parse_base64(m.key);
+    if (!key) return malformed("key is not valid base64");
+    m.key = to_text(*key);
+  }
+  auto payload = value.find("payload");
+  if (!payload) return malformed("a message has no payload");
+  NARAD_TRY(m.payload, read_payload(*payload, encoding));
+  return m;
+}
+
 std::string_view to_string(AckMode mode) {
   switch (mode) {
     case AckMode::ack:
@@ -177,11 +180,18 @@ std::string_view to_string(AckMode mode) {
       return "extend";
     case AckMode::nack:
       return "nack";
+    case AckMode::release:
+      return "release";
+    case AckMode::reject:
+      return "reject";
   }
   return "ack";
 }
 
 std::string encode_batch(const std::vector<BatchRecord>& records) {
+  if (std::ranges::any_of(records, &BatchRecord::has_attributes)) {
+    return encode_batch_with_attributes(records);
+  }
   std::size_t size = 8;
   for (const BatchRecord& r : records) size += 8 + r.key.size() + r.value.size();
   std::string out;
@@ -201,7 +211,15 @@ std::string encode_exact_batch(const std::vector<BatchRecord>& records) {
   std::string out;
   for (const BatchRecord& r : records) {
     out += cat(R"({"key_base64":")", to_base64(as_bytes(r.key)), R"(","value_base64":")",
-               to_base64(as_bytes(r.value)), "\"}\n");
+               to_base64(as_bytes(r.value)), '"');
+    if (!r.id.empty()) out += cat(R"(,"id":")", r.id.text(), '"');
+    if (r.delay != r.delay.zero()) out += cat(R"(,"delay_ms":)", delay_ms_of(r));
+    if (!r.headers.empty()) {
+      json::Writer headers;
+      write_headers(headers, r.headers);
+      out += cat(R"(,"headers":)", headers.take());
+    }
+    out += "}\n";
   }
   return out;
 }
@@ -233,6 +251,12 @@ std::string encode_new_topic(const NewTopic& topic) {
   if (topic.replication_factor != 0) w.member("replication_factor", topic.replication_factor);
   if (topic.min_in_sync != 0) w.member("min_in_sync", topic.min_in_sync);
   if (topic.local_retention_ms) w.member("local_retention_ms", *topic.local_retention_ms);
+  if (topic.redelivery_backoff_multiplier != 0) {
+    w.member("redelivery_backoff_multiplier", topic.redelivery_backoff_multiplier);
+  }
+  if (topic.redelivery_backoff_max_ms != 0) {
+    w.member("redelivery_backoff_max_ms", topic.redelivery_backoff_max_ms);
+  }
   w.end_object();
   return w.take();
 }
@@ -269,17 +293,23 @@ std::string encode_topic_change(const TopicChange& change) {
   if (change.min_in_sync != 0) w.member("min_in_sync", change.min_in_sync);
   if (change.replication_factor != 0) w.member("replication_factor", change.replication_factor);
   if (change.local_retention_ms) w.member("local_retention_ms", *change.local_retention_ms);
+  if (change.redelivery_backoff_multiplier) {
+    w.member("redelivery_backoff_multiplier", *change.redelivery_backoff_multiplier);
+  }
+  if (change.redelivery_backoff_max_ms) {
+    w.member("redelivery_backoff_max_ms", *change.redelivery_backoff_max_ms);
+  }
   w.end_object();
   return w.take();
 }
 
 Result<TopicInfo> decode_topic(std::string text) {
-  NARAD_TRY(auto document, parse(std::move(text)));
+  NARAD_TRY(auto document, parse_response(std::move(text)));
   return read_topic(document.root());
 }
 
 Result<TopicPage> decode_topic_page(std::string text) {
-  NARAD_TRY(auto document, parse(std::move(text)));
+  NARAD_TRY(auto document, parse_response(std::move(text)));
   TopicPage page;
   json::Fields r(document.root(), kResponse);
   r.field("next_page_token", page.next_page_token);
@@ -288,7 +318,7 @@ Result<TopicPage> decode_topic_page(std::string text) {
 }
 
 Result<std::vector<SchemaVersion>> decode_schema_history(std::string text) {
-  NARAD_TRY(auto document, parse(std::move(text)));
+  NARAD_TRY(auto document, parse_response(std::move(text)));
   json::Fields r(document.root(), kResponse);
   auto list = r.find("versions", json::Kind::array);
   NARAD_TRY(r.finish());
@@ -305,13 +335,42 @@ Result<std::vector<SchemaVersion>> decode_schema_history(std::string text) {
   return versions;
 }
 
+Result<std::uint64_t> decode_accepted(std::string text, std::vector<MessageId>* ids) {
+  // A node writes the count first, so the long list of ids need not be parsed to find it.
+  constexpr std::string_view kStart = R"({"accepted":)";
+  if (ids == nullptr && text.starts_with(kStart)) {
+    const std::string_view rest = std::string_view(text).substr(kStart.size());
+    const std::size_t end = rest.find_first_of(",}");
+    const auto count = parse_number<std::uint64_t>(rest.substr(0, end));
+    if (count && end != rest.npos) return *count;
+  }
+  const auto document = parse_response(std::move(text));
+  const auto count =
+      document ? json::get<std::uint64_t>(document.value().root(), "accepted") : std::nullopt;
+  if (!count) {
+    return Error(Errc::data_loss,
+                 "the server's response to a batch has no count of accepted records");
+  }
+  if (ids == nullptr) return *count;
+  ids->clear();
+  json::Fields r(document.value().root(), kResponse);
+  r.each("ids", [ids](json::Value value) -> Result<void> {
+    const auto id = MessageId::parse(json::as<std::string_view>(value).value_or(""));
+    if (!id) return malformed("an id is not a UUID");
+    ids->push_back(*id);
+    return ok();
+  });
+  NARAD_TRY(r.finish());
+  return *count;
+}
+
 Result<Received> decode_received(std::string text) {
-  NARAD_TRY(auto document, parse(std::move(text)));
+  NARAD_TRY(auto document, parse_response(std::move(text)));
   return read_received(document.root());
 }
 
 Result<std::vector<Received>> decode_received_list(std::string text) {
-  NARAD_TRY(auto document, parse(std::move(text)));
+  NARAD_TRY(auto document, parse_response(std::move(text)));
   const json::Value root = document.root();
   const std::optional<json::Value> list =
       root.is(json::Kind::object) ? root.find("messages") : root;
@@ -326,7 +385,7 @@ Result<std::vector<Received>> decode_received_list(std::string text) {
 }
 
 Result<std::vector<AckResult>> decode_ack_results(std::string text) {
-  NARAD_TRY(auto document, parse(std::move(text)));
+  NARAD_TRY(auto document, parse_response(std::move(text)));
   json::Fields r(document.root(), kResponse);
   auto list = r.find("results", json::Kind::array);
   NARAD_TRY(r.finish());
@@ -335,6 +394,7 @@ Result<std::vector<AckResult>> decode_ack_results(std::string text) {
     AckResult result;
     json::Fields item(list->element(i), kResponse);
     item.field("handle", result.handle).field("status", result.status).field("code", result.code);
+    item.field("error", result.error);
     NARAD_TRY(item.finish());
     results.push_back(std::move(result));
   }
@@ -342,7 +402,7 @@ Result<std::vector<AckResult>> decode_ack_results(std::string text) {
 }
 
 Result<std::vector<ChildInfo>> decode_children(std::string text) {
-  NARAD_TRY(auto document, parse(std::move(text)));
+  NARAD_TRY(auto document, parse_response(std::move(text)));
   json::Fields r(document.root(), kResponse);
   auto list = r.find("children", json::Kind::array);
   NARAD_TRY(r.finish());
@@ -361,7 +421,7 @@ Result<std::vector<ChildInfo>> decode_children(std::string text) {
 }
 
 Result<std::vector<MemberInfo>> decode_members(std::string text) {
-  NARAD_TRY(auto document, parse(std::move(text)));
+  NARAD_TRY(auto document, parse_response(std::move(text)));
   json::Fields r(document.root(), kResponse);
   auto list = r.find("members", json::Kind::array);
   NARAD_TRY(r.finish());
@@ -421,6 +481,16 @@ std::optional<std::size_t> refused_record(const Error& error) {
   text.remove_prefix(kRecord.size());
   const auto number = parse_number<std::size_t>(text.substr(0, text.find(':')));
   return number == 0U ? std::nullopt : number;
+}
+
+bool refused_attributes(const Error& error) {
+  const std::string_view text = error.text();
+  if (error.code() == Errc::conflict) return text.find("feature level 10") != text.npos;
+  if (!text.starts_with("http 400")) return false;
+  // These come from a release that knows neither the second binary format nor the JSON fields.
+  if (text.find("NRB1") != text.npos) return text.find("NRB2") == text.npos;
+  return text.ends_with(R"(unknown field "id")") || text.ends_with(R"(unknown field "headers")") ||
+         text.ends_with(R"(unknown field "delay_ms")");
 }
 
 }  // namespace narad::client

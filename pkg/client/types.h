@@ -1,6 +1,7 @@
 #pragma once
 // The request and response types of the HTTP API, with pure functions that encode and decode them.
 // Times and sizes use the same units as the JSON fields.
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -10,6 +11,7 @@
 
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
+#include "pkg/client/attributes.h"
 
 namespace narad::client {
 
@@ -50,6 +52,12 @@ struct PartitionStats {
   std::uint64_t remote_segments = 0;
   std::uint64_t upload_lag_bytes = 0;  // of the sealed segments that are not uploaded yet
   std::uint64_t upload_lag_ms = 0;     // since the oldest of them was last written
+  // The messages that are not settled. Not set if the server does not report it.
+  std::optional<std::uint64_t> backlog{};
+  // These three are parts of `backlog`. The rest of it is ready.
+  std::uint64_t in_flight = 0;  // leased
+  std::uint64_t delayed = 0;    // waiting for the end of a delay or a backoff
+  std::uint64_t exhausted = 0;  // waiting for the dead-letter topic
 
   bool available() const { return owner_liveness.empty(); }
 };
@@ -81,6 +89,9 @@ struct TopicInfo {
   std::uint32_t min_in_sync = 1;
   std::uint32_t pending_min_in_sync = 0;  // a higher value that waits for replicas, or 0
   std::int64_t local_retention_ms = 0;    // 0 = not tiered
+  double redelivery_backoff_multiplier = 1;
+  std::int64_t redelivery_backoff_max_ms = 0;  // 0 = 12 hours
+  std::vector<std::string> warnings{};         // about settings that work against each other
 };
 
 struct SchemaVersion {
@@ -127,6 +138,8 @@ struct NewTopic {
   std::uint32_t min_in_sync = 0;
   // If it is not set, only a replica of a tiered topic is tiered. 0 = not tiered.
   std::optional<std::int64_t> local_retention_ms{};
+  double redelivery_backoff_multiplier = 0;  // 1 to 100, with at most two decimals
+  std::int64_t redelivery_backoff_max_ms = 0;
 };
 
 // 0 and empty mean "unchanged".
@@ -146,6 +159,10 @@ struct TopicChange {
   std::uint32_t min_in_sync = 0;
   std::uint32_t replication_factor = 0;
   std::optional<std::int64_t> local_retention_ms{};  // unchanged if not set; 0 stops the uploads
+  // These two are unchanged if they are not set. A multiplier of 1 keeps the backoff constant, and
+  // a maximum of 0 stands for 12 hours.
+  std::optional<double> redelivery_backoff_multiplier{};
+  std::optional<std::int64_t> redelivery_backoff_max_ms{};
 };
 
 struct Received {
@@ -158,6 +175,11 @@ struct Received {
   std::string receipt_handle;  // empty on replay
   // 1 on the first delivery. 0 on replay, and if the server does not count deliveries.
   std::uint32_t delivery_count = 0;
+  MessageId id{};  // empty if the server is older than 0.11.0
+  std::vector<Header> headers{};
+  std::optional<DeadLetter> dead_letter{};
+  // When the lease ends at the earliest, in Unix time by the server's clock. 0 if it is unknown.
+  std::int64_t lease_expires_at_ms = 0;
 };
 
 // How a batch treats the keys of its records.
@@ -169,6 +191,12 @@ enum class Keys : std::uint8_t {
 struct BatchRecord {
   std::string key;  // see Keys
   std::string value{};
+  // These three need feature level 10.
+  std::vector<Header> headers{};
+  std::chrono::nanoseconds delay{0};  // until it may be delivered; at most kDelayMax
+  MessageId id{};                     // empty: the server makes one
+
+  bool has_attributes() const { return !headers.empty() || delay != delay.zero() || !id.empty(); }
 };
 inline constexpr std::size_t kBatchRecordsMax = 10'000;
 inline constexpr std::size_t kBatchBytesMax = std::size_t{16} << 20;
@@ -176,13 +204,16 @@ inline constexpr std::size_t kMessageBytesMax = std::size_t{1} << 20;
 inline constexpr std::size_t kAckHandlesMax = 1'000;
 inline constexpr std::size_t kConsumeMax = 1'000;
 
-enum class AckMode : std::uint8_t { ack, extend, nack };
+// A nack counts as a failed delivery, and a release does not. A reject sends the message to the
+// dead-letter topic at once.
+enum class AckMode : std::uint8_t { ack, extend, nack, release, reject };
 std::string_view to_string(AckMode mode);
 
 struct AckResult {
   std::string handle;
-  int status = 0;      // the status that a single call would return: 204, 400, 410, 503
-  std::string code{};  // with 410: kAlreadyAcked or kLeaseLost; empty if the server does not say
+  int status = 0;       // the status that a single call would return: 204, 400, 410, 503
+  std::string code{};   // with 410: kAlreadyAcked or kLeaseLost; empty if the server does not say
+  std::string error{};  // with 409: the reason
 };
 // The message is acked, for example by an earlier call whose response was lost.
 inline constexpr std::string_view kAlreadyAcked = "already_acked";
@@ -203,7 +234,9 @@ struct MemberInfo {
 
 // ---- bodies (pure; used by Client and by tests) -----------------------------------------------
 
-// `NRB1`, u32 count, then per record u32 key length, u32 value length, key, value.
+// `NRB1`, u32 count, then per record u32 key length, u32 value length, key, value. If a record
+// has_attributes(), the batch has the format `NRB2`, which docs/http-api.md describes.
+// REQUIRES, for both encoders: the headers and delays are within their limits.
 std::string encode_batch(const std::vector<BatchRecord>& records);
 // NDJSON with keys and values in base64, which preserves binary and absent keys.
 std::string encode_exact_batch(const std::vector<BatchRecord>& records);
@@ -217,6 +250,9 @@ Result<TopicInfo> decode_topic(std::string text);
 Result<TopicPage> decode_topic_page(std::string text);
 Result<std::vector<ChildInfo>> decode_children(std::string text);
 Result<std::vector<SchemaVersion>> decode_schema_history(std::string text);
+// Returns the count in the response to a batch. If `ids` is not null, it receives the messages'
+// ids, or none if the cluster gives none.
+Result<std::uint64_t> decode_accepted(std::string text, std::vector<MessageId>* ids);
 Result<Received> decode_received(std::string text);
 // Accepts an array of messages, or an object that holds the array in `messages`.
 Result<std::vector<Received>> decode_received_list(std::string text);
@@ -235,5 +271,8 @@ std::string_view gone_code(const Error& error);
 // Returns the record for which Client::produce_batch() was refused, counted from 1. Returns nullopt
 // if the error is not about one record.
 std::optional<std::size_t> refused_record(const Error& error);
+// Returns whether a produce was refused because the cluster does not store ids, headers and delays
+// yet. Nothing was stored then.
+bool refused_attributes(const Error& error);
 
 }  // namespace narad::client

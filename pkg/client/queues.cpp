@@ -1,0 +1,132 @@
+#include "pkg/client/queues.h"
+
+#include <algorithm>
+
+#include "pkg/client/response_json.h"
+#include "pkg/json/writer.h"
+
+namespace narad::client {
+namespace {
+
+void count_ready(Backlog& b) {
+  b.ready = b.messages - std::min(b.messages, b.in_flight + b.delayed + b.exhausted);
+}
+
+Result<Backlog> read_backlog(json::Value value) {
+  Backlog b;
+  json::Fields r(value, kResponse);
+  r.field("name", b.topic).field("backlog", b.messages).field("in_flight", b.in_flight);
+  r.field("delayed", b.delayed).field("exhausted", b.exhausted);
+  r.field("partitions_unavailable", b.partitions_unavailable);
+  NARAD_TRY(r.finish());
+  count_ready(b);
+  return b;
+}
+
+Result<Peeked> read_peeked(json::Value value) {
+  Peeked peeked;
+  NARAD_TRY(peeked.message, read_received(value));
+  json::Fields r(value, kResponse);
+  r.field("state", peeked.state).field("ready_at_ms", peeked.ready_at_ms);
+  NARAD_TRY(r.finish());
+  return peeked;
+}
+
+Result<UnreadPartition> read_unread_partition(json::Value value) {
+  UnreadPartition unread;
+  json::Fields r(value, kResponse);
+  r.field("partition", unread.partition).field("error", unread.error);
+  NARAD_TRY(r.finish());
+  return unread;
+}
+
+Result<PartitionId> read_partition_number(json::Value value) {
+  const auto number = json::as<std::uint32_t>(value);
+  if (!number) return malformed("expected the number of a partition");
+  return PartitionId(*number);
+}
+
+Result<Redrive> read_redrive(json::Value value) {
+  Redrive d;
+  json::Fields r(value, kResponse);
+  r.field("id", d.id).field("topic", d.topic).field("state", d.state).field("user", d.user);
+  r.field("to", d.options.to).field("count", d.options.count).field("rate", d.options.rate);
+  r.field("started_at_ms", d.started_at_ms).field("total", d.total).field("moved", d.moved);
+  r.field("refused", d.refused).field("skipped", d.skipped).field("problem", d.problem);
+  read_names(r, "refusals", d.refusals);
+  NARAD_TRY(d.unavailable_partitions,
+            read_list(r, "unavailable_partitions", read_partition_number));
+  if (d.id == 0 || d.state.empty()) return malformed("expected a redrive");
+  return d;
+}
+
+}  // namespace
+
+Backlog backlog_of(const TopicInfo& topic, std::optional<PartitionId> only) {
+  Backlog b{topic.name};
+  for (const PartitionStats& p : topic.stats) {
+    if (only && p.index != *only) continue;
+    const bool known = p.available() && (p.backlog || p.oldest_offset >= p.high_watermark);
+    if (!known) ++b.partitions_unavailable;
+    b.messages += p.backlog.value_or(0);
+    b.in_flight += p.in_flight;
+    b.delayed += p.delayed;
+    b.exhausted += p.exhausted;
+  }
+  count_ready(b);
+  return b;
+}
+
+std::string encode_redrive(const RedriveOptions& options) {
+  json::Writer w;
+  w.begin_object();
+  if (!options.to.empty()) w.member("to", options.to);
+  if (options.count != 0) w.member("count", options.count);
+  if (options.rate != 0) w.member("rate", options.rate);
+  return w.end_object().take();
+}
+
+Result<BacklogPage> decode_backlog_page(std::string text) {
+  NARAD_TRY(const auto document, parse_response(std::move(text)));
+  BacklogPage page;
+  json::Fields r(document.root(), kResponse);
+  r.field("next_page_token", page.next_page_token);
+  NARAD_TRY(page.topics, read_list(r, "topics", read_backlog));
+  return page;
+}
+
+Result<PeekPage> decode_peek_page(std::string text) {
+  NARAD_TRY(const auto document, parse_response(std::move(text)));
+  PeekPage page;
+  json::Fields r(document.root(), kResponse);
+  r.field("next_page_token", page.next_page_token);
+  NARAD_TRY(page.messages, read_list(r, "messages", read_peeked));
+  NARAD_TRY(page.unavailable_partitions,
+            read_list(r, "unavailable_partitions", read_unread_partition));
+  if (!r.has("messages")) return malformed("expected a list of messages");
+  return page;
+}
+
+Result<Purged> decode_purged(std::string text) {
+  NARAD_TRY(const auto document, parse_response(std::move(text)));
+  Purged purged;
+  json::Fields r(document.root(), kResponse);
+  r.field("messages", purged.messages);
+  read_names(r, "obstacles", purged.obstacles);
+  NARAD_TRY(r.finish());
+  if (!r.has("messages")) return malformed("expected the number of purged messages");
+  return purged;
+}
+
+Result<Redrive> decode_redrive(std::string text) {
+  NARAD_TRY(const auto document, parse_response(std::move(text)));
+  return read_redrive(document.root());
+}
+
+Result<std::vector<Redrive>> decode_redrives(std::string text) {
+  NARAD_TRY(const auto document, parse_response(std::move(text)));
+  json::Fields r(document.root(), kResponse);
+  return read_list(r, "redrives", read_redrive);
+}
+
+}  // namespace narad::client
