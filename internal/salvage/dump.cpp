@@ -2,11 +2,15 @@
 
 #include <utility>
 
+#include "internal/api/messages/header_formats.h"
+#include "internal/api/messages/message_json.h"
 #include "internal/datadir/quarantine_note.h"
 #include "internal/delivery/consumer_state.h"
 #include "internal/fanout/cursors/cursor_file.h"
+#include "internal/model/attributes.h"
 #include "internal/salvage/copy_reader.h"
 #include "internal/salvage/dump_line.h"
+#include "internal/salvage/identity.h"
 #include "internal/salvage/selection.h"
 #include "internal/transfer/staging_rules.h"
 #include "pkg/base/text.h"
@@ -40,6 +44,7 @@ class Dumper {
 
   DumpOutcome run(const Source& source) {
     unit_ = source.unit();
+    ids_ = RecordIds(source);
     if (options_.markers) {
       source.copy ? copy_markers(*source.copy) : wal_markers(*source.wal);
       for (const std::string& remark : source.remarks()) emit(line("remark").text("text", remark));
@@ -160,6 +165,11 @@ class Dumper {
                .number("deliveries", count.deliveries)
                .number("wait_ms", count.wait_ms));
     }
+    for (const delivery::Rejection& rejection : decoded.history.rejections) {
+      emit(line("rejection")
+               .number("offset", rejection.offset.value())
+               .text("reason", rejection.reason));
+    }
   }
 
   void cursor(const Copy& copy, const std::string& name, ByteView bytes) {
@@ -259,7 +269,23 @@ class Dumper {
       out.text("topic", found.topic).number("partition", found.partition.value());
       out.id("incarnation", found.incarnation.value()).flag("dispatched", found.dispatched);
     }
+    if (const MessageId id = ids_.of(found); !id.empty()) out.text("id", narad::to_string(id));
+    if (!found.attributes.empty()) add_attributes(out, found);
     emit(out.message(found.key, found.payload));
+  }
+
+  static void add_attributes(DumpLine& out, const Record& found) {
+    const MessageAttributes attributes = decode_attributes(found.attributes);
+    if (const auto due = due_time(found.attributes, found.time)) out.time("due", *due);
+    if (!attributes.headers.empty()) {
+      std::string headers;
+      api::append_json_headers(headers, attributes.headers);
+      out.raw("headers", headers);
+    }
+    if (!attributes.origins.empty()) {
+      out.raw("dead_letter", api::dead_letter_json(attributes.origins.back()));
+    }
+    out.flag("returned", attributes.returned);
   }
 
   void gap(const Gap& found) {
@@ -278,6 +304,7 @@ class Dumper {
   FileSystem& fs_;
   const DumpOptions& options_;
   std::string_view unit_;
+  RecordIds ids_;
   DumpOutcome outcome_;
   std::optional<RaftIndex> marker_epoch_;  // set if the next frame is an epoch marker
   bool open_ = true;                       // the caller wants more lines

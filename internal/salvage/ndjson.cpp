@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "internal/api/messages/header_formats.h"
 #include "internal/api/options.h"
+#include "internal/salvage/identity.h"
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
@@ -48,7 +50,7 @@ void write_value(json::Writer& object, std::string_view payload) {
   }
 }
 
-Result<std::string> batch_line(const Record& record) {
+Result<std::string> batch_line(const Record& record, UnixMillis now) {
   if (record.payload.size() > api::kMessageBytesMax) {
     return Error(Errc::too_large, cat("its payload has ", record.payload.size(),
                                       " bytes, and the limit is ", api::kMessageBytesMax));
@@ -67,6 +69,14 @@ Result<std::string> batch_line(const Record& record) {
     line.member("key_base64", to_base64(as_bytes(record.key)));
   }
   write_value(line, record.payload);
+  if (!record.id.empty()) line.member("id", narad::to_string(record.id));
+  if (const auto headers = decode_attributes(record.attributes).headers; !headers.empty()) {
+    std::string object;
+    api::append_json_headers(object, headers);
+    line.key("headers").raw(object);
+  }
+  if (const auto delay = delay_left(record, now); delay.count() > 0)
+    line.member("delay_ms", delay.count());
   return line.end_object().take() + '\n';
 }
 

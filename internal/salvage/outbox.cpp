@@ -15,8 +15,14 @@ constexpr std::uint64_t kProgressSeed = 0x6e61726164707267;  // "naradprg"
 // The size of the header of a binary batch, and of each record's two lengths.
 constexpr std::size_t kFramingBytes = 8;
 
+// What an id adds to a record: three more integers, and the id itself.
+constexpr std::size_t kIdFramingBytes = 12 + MessageId::kBytes;
+
+// A header takes at most twice as many bytes in a batch as in the stored attributes.
 std::size_t wire_bytes(const Record& record) {
-  return kFramingBytes + record.key.size() + record.payload.size();
+  const bool plain = record.id.empty() && record.attributes.empty();
+  return kFramingBytes + record.key.size() + record.payload.size() +
+         (plain ? 0 : kIdFramingBytes + 2 * record.attributes.size());
 }
 
 std::uint64_t add_to_digest(std::uint64_t digest, const Record& record) {

@@ -4,8 +4,10 @@
 #include "internal/api/messages/batch.h"
 #include "internal/api/options.h"
 #include "internal/delivery/consumer_files.h"
+#include "internal/model/attributes.h"
 #include "internal/model/topic.h"
 #include "internal/raftnode/log_store.h"
+#include "internal/salvage/identity.h"
 #include "internal/salvage/ndjson.h"
 #include "internal/salvage/outbox.h"
 #include "internal/salvage/store_for_test.h"
@@ -261,6 +263,36 @@ TEST(Outbox, BodyTooLarge_HalvesTheBatchDownToOneRecord) {
   EXPECT_EQ(outbox->rejected(too_large), Reaction::refused);
 }
 
+TEST(BatchLine, IdHeadersAndTheRestOfTheDelay_ComeBackFromTheBatchParser) {
+  using std::chrono::milliseconds;
+  Record record = record_of("k", "v");
+  record.time = UnixMillis(1000);
+  record.id = MessageId::from_bytes("0123456789abcdef");
+  const std::vector<MessageHeader> headers = {{"Text", "a\n"}, {"bytes", "\xff", true}};
+  record.attributes =
+      encode_attributes({headers, MessageDelay{UnixMillis(6000), milliseconds(5000)}});
+  const auto parsed_at = [&](std::int64_t now_ms) {
+    return must(api::parse_ndjson_batch(must(batch_line(record, UnixMillis(now_ms))))).at(0);
+  };
+  EXPECT_TRUE(parsed_at(4000).id == record.id);
+  EXPECT_TRUE(parsed_at(4000).headers == headers);
+  EXPECT_EQ(parsed_at(4000).delay, milliseconds(2000));
+  EXPECT_EQ(parsed_at(0).delay, milliseconds(5000)) << "a slow clock does not lengthen the delay";
+  EXPECT_FALSE(parsed_at(6000).delay);
+}
+
+TEST(RecordIds, RecordWithoutAnId_GetsTheDerivedOneOnlyIfItsPlaceIsKnown) {
+  Record record = record_of("k", "v", 7);
+  Source source;
+  source.copy.emplace().partition = PartitionId(2);
+  EXPECT_TRUE(RecordIds(source).of(record).empty());
+  source.copy->incarnation = Incarnation(5);
+  EXPECT_TRUE(RecordIds(source).of(record) ==
+              derived_id(Incarnation(5), PartitionId(2), Offset(7), record.time));
+  record.id = MessageId::from_bytes("0123456789abcdef");
+  EXPECT_TRUE(RecordIds(source).of(record) == record.id);
+}
+
 TEST(Dump, OffsetRange_PrintsItsFrameAndRecordsOnly) {
   sim::SimFs fs;
   fill_copy(fs);
@@ -285,6 +317,18 @@ TEST(Dump, Markers_AreEscapedInTextAndValidInJson) {
   for (std::size_t at = 0; at < lines.size(); at = lines.find('\n', at) + 1) {
     EXPECT_TRUE(json::is_payload(lines.substr(at, lines.find('\n', at) - at)));
   }
+}
+
+TEST(Dump, Rejection_IsShownWithItsEscapedReason) {
+  sim::SimFs fs;
+  fill_copy(fs);
+  delivery::DeliveryHistory history;
+  history.counts = {{Offset(12), 1, 0}};
+  history.rejections = {{Offset(12), "no \x1b[2J"}};
+  put(fs, join_path(kCopy, delivery::kHistoryFileName),
+      to_text(delivery::encode_history(kIncarnation.value(), UnixMillis(5), history)));
+  const std::string text = dump_text(fs, kCopy, {.frames = false, .records = false});
+  EXPECT_NE(text.find(R"(rejection offset=12 reason="no \u001b[2J")"), text.npos) << text;
 }
 
 TEST(Dump, RaftEntries_HaveNoPasswordHashAndChangeNoFile) {

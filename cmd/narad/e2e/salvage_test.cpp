@@ -42,8 +42,8 @@ TEST(SalvagePage, EveryCommand_Works) {
   const Ran ran = run_page("docs/operate/salvage.md", {kStrandedRecords, {}});
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr("B lacks 2 records of A. A lacks 1 record of B."));
-  EXPECT_THAT(ran.out, HasSubstr("{\"key\":\"customer-42\",\"value\":{\"order\":5}}\n"));
-  EXPECT_THAT(ran.out, HasSubstr("{\"accepted\":2}"));
+  EXPECT_THAT(ran.out, HasSubstr(R"({"key":"customer-42","value":{"order":5},"id":")"));
+  EXPECT_THAT(ran.out, HasSubstr(R"({"accepted":2,)"));
   EXPECT_THAT(ran.out, HasSubstr("Sent 2 records to topic orders."));
   EXPECT_THAT(ran.out, HasSubstr("record offset=3 "));
   EXPECT_THAT(ran.out, HasSubstr("\"op\":\"create_topic\""));

@@ -8,6 +8,7 @@
 #include "cmd/narad/offline/offline.h"
 #include "cmd/narad/offline/salvage_produce.h"
 #include "internal/fsck/report.h"
+#include "internal/salvage/identity.h"
 #include "internal/salvage/ndjson.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -78,6 +79,7 @@ class Salvage {
       say(cat(gap.path, ": ", describe(gap, unit)));
       if (report_.gaps.size() < SalvageReport::kGapsMax) report_.gaps.push_back(gap);
     };
+    ids_ = salvage::RecordIds(source);
     selection_.emplace(fs_, std::move(source), std::move(options));
     return ok();
   }
@@ -100,8 +102,8 @@ class Salvage {
       return ok();
     };
     std::uint64_t records = 0;
-    while (const std::optional<salvage::Record> record = selection_->next()) {
-      const auto line = salvage::batch_line(*record);
+    while (const std::optional<salvage::Record> record = next_record()) {
+      const auto line = salvage::batch_line(*record, wall_clock_now());
       if (!line) {
         say(cat("a broker would refuse the record at ", report_.wal ? "sequence " : "offset ",
                 record->number, ": ", line.error().text()));
@@ -133,7 +135,7 @@ class Salvage {
             "\n", args_.given("partition") ? cat(args_.integer("partition")) : "", "\n", topic_id);
     NARAD_TRY(report_.progress_file, progress_path(destination));
     NARAD_TRY(auto outbox, salvage::Outbox::open(fs_, report_.progress_file, destination,
-                                                 [this] { return selection_->next(); }));
+                                                 [this] { return next_record(); }));
     report_.sent_earlier = outbox->progress().sent;
     report_.refused = outbox->progress().refused;
     return outbox;
@@ -159,6 +161,13 @@ class Salvage {
 
  private:
   void say(std::string_view text) { complain(terminal_, printable(text, false)); }
+
+  // Returns the next selected record, with the id that it is to keep.
+  std::optional<salvage::Record> next_record() {
+    std::optional<salvage::Record> record = selection_->next();
+    if (record) record->id = keeps_ids_ ? ids_.of(*record) : MessageId();
+    return record;
+  }
 
   Result<void> check_copies(const salvage::Copy& copy, const salvage::SelectionOptions& options) {
     if (args_.given("from-topic"))
@@ -250,6 +259,8 @@ class Salvage {
   RealFs fs_;
   std::vector<std::string> inputs_;  // resolved: DIR, then the other copy
   std::optional<salvage::Selection> selection_;
+  const bool keeps_ids_ = !args_.flag("no-ids");
+  salvage::RecordIds ids_;
   SalvageReport report_;
 };
 
@@ -305,6 +316,9 @@ CommandSpec fsck_salvage_command() {
           "records in order and stores its progress after each batch of at most 1,000. If it is "
           "stopped, run the same command again: no record is lost, and at most one batch is "
           "repeated.\n\n"
+          "A record keeps its id, its headers and what is left of its delay. A cluster below "
+          "feature level 10 stores none of these. --produce then leaves out the ids by itself, and "
+          "a file for such a cluster needs --no-ids.\n\n"
           "The exit status is 0 if every selected record was salvaged. Otherwise it is the sum of "
           "the values that apply:\n\n"
           "- 4: records are damaged, or the broker refuses them.\n"
@@ -316,6 +330,8 @@ CommandSpec fsck_salvage_command() {
                  "leave out the records that consumers have acked, or that a WAL has dispatched"},
                 {"from-topic", 0, text, "", "TOPIC",
                  "the topic to take from a WAL (default: --topic, or the only topic in it)"},
+                {"no-ids", 0, boolean, "false", "",
+                 "leave out the ids, so that the broker gives the messages new ones"},
                 {"to", 0, text, "", "FILE", "write to this new file, or to standard output if -"},
                 {"produce", 0, boolean, "false", "", "send the records to a broker"},
                 {"topic", 0, text, "", "TOPIC", "the topic to send to"},

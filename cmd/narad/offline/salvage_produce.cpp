@@ -1,10 +1,13 @@
 #include "cmd/narad/offline/salvage_produce.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/interrupt.h"
 #include "internal/fsck/report.h"
+#include "internal/model/attributes.h"
+#include "internal/salvage/identity.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
@@ -106,6 +109,22 @@ class Attempts {
   bool in_doubt_ = false;  // a failed attempt may have stored the current batch
 };
 
+std::vector<client::BatchRecord> batch_records(std::span<const salvage::Record> batch,
+                                               bool with_ids, UnixMillis now) {
+  std::vector<client::BatchRecord> records;
+  records.reserve(batch.size());
+  for (const salvage::Record& record : batch) {
+    client::BatchRecord out{record.key, record.payload};
+    if (with_ids) out.id.bytes = record.id.bytes;
+    for (MessageHeader& header : decode_attributes(record.attributes).headers) {
+      out.headers.push_back({std::move(header.name), std::move(header.value), header.binary});
+    }
+    out.delay = salvage::delay_left(record, now);
+    records.push_back(std::move(out));
+  }
+  return records;
+}
+
 // Reading one topic fails while one of its partitions has lost its files, and a list does not.
 Task<Result<client::TopicInfo>> find_topic(Session& session, std::string name) {
   auto topic = co_await session.client.topic(name);
@@ -151,16 +170,24 @@ Task<void> produce_records(Session& session, salvage::Outbox& outbox, SalvageRep
     partition = PartitionId(static_cast<std::uint32_t>(session.args.integer("partition")));
   }
   Attempts attempts(session, outbox, report);
-  for (;;) {
+  for (bool with_ids = true;;) {
     // Only this task uses the outbox, so the batch stays valid while it waits.
     const std::span<const salvage::Record> batch = outbox.batch();
     if (interrupt_requested()) co_return;
     if (batch.empty()) break;
-    std::vector<client::BatchRecord> records;
-    records.reserve(batch.size());
-    for (const salvage::Record& record : batch) records.push_back({record.key, record.payload});
+    auto records = batch_records(batch, with_ids, session.env.clock.wall_millis());
     auto sent = co_await session.client.produce_batch(report.destination, std::move(records),
                                                       partition, client::Keys::exact);
+    if (!sent && sent.error().text().find("the cluster is about to reach") != std::string::npos) {
+      sent = Error(Errc::busy, sent.error().text());  // the level is being raised, so keep the ids
+    }
+    // Headers and delays are never left out, so a batch that has them fails the second time too.
+    if (!sent && client::refused_attributes(sent.error()) && std::exchange(with_ids, false)) {
+      complain(
+          session.terminal,
+          "notice: the cluster is below feature level 10, so the records are sent without ids");
+      continue;
+    }
     if (sent && sent.value() != batch.size()) {
       sent = Error(Errc::data_loss, cat("the server accepted ", sent.value(), " of ", batch.size(),
                                         " records; check its address"));
