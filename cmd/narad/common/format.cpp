@@ -4,6 +4,7 @@
 #include <ctime>
 
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/json/document.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
@@ -89,9 +90,8 @@ std::string raw_line(const client::Received& m, bool for_terminal) {
   return cat(for_terminal ? printable(line, true) : line, "\n");
 }
 
-std::string json_line(const client::Received& m, bool with_handle) {
-  json::Writer w;
-  w.begin_object().member("topic", m.topic).member("partition", m.partition);
+void write_message_members(json::Writer& w, const client::Received& m, bool with_handle) {
+  w.member("topic", m.topic).member("partition", m.partition);
   w.member("offset", m.offset);
   if (!is_utf8(m.key)) {
     w.member("key", to_base64(as_bytes(m.key))).member("key_encoding", "base64");
@@ -109,8 +109,25 @@ std::string json_line(const client::Received& m, bool with_handle) {
   w.member("timestamp", m.timestamp_s);
   if (with_handle && !m.receipt_handle.empty()) w.member("receipt_handle", m.receipt_handle);
   if (m.delivery_count != 0) w.member("delivery_count", m.delivery_count);
-  w.end_object();
-  return cat(w.take(), "\n");
+  if (with_handle && m.lease_expires_at_ms != 0)
+    w.member("lease_expires_at_ms", m.lease_expires_at_ms);
+  if (!m.id.empty()) w.member("id", m.id.text());
+  if (!m.headers.empty()) client::write_headers(w.key("headers"), m.headers);
+  if (m.dead_letter) client::write_dead_letter(w.key("dead_letter"), *m.dead_letter);
+}
+
+std::string json_line(const client::Received& m, bool with_handle) {
+  json::Writer w;
+  write_message_members(w.begin_object(), m, with_handle);
+  return cat(w.end_object().take(), "\n");
+}
+
+std::string backlog_text(const client::Backlog& b) {
+  std::string text = cat(b.ready, " ready, ", b.in_flight, " leased, ", b.delayed, " delayed");
+  if (b.exhausted > 0) text += cat(", ", b.exhausted, " waiting for the dead-letter topic");
+  if (b.complete()) return text;
+  return cat(text, "; incomplete, because ",
+             counted(b.partitions_unavailable, "partition is", "partitions are"), " unavailable");
 }
 
 std::string unavailable_text(std::string_view topic, const client::PartitionStats& p) {

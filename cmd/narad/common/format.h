@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "pkg/base/quoting.h"
-#include "pkg/client/types.h"
+#include "pkg/client/queues.h"
 
 namespace narad::cli {
 
@@ -26,6 +26,11 @@ std::string raw_line(const client::Received& message, bool for_terminal = false)
 // Formats a message as one line of JSON, with the members of the API's consume response. A JSON
 // payload that spans several lines is compacted.
 std::string json_line(const client::Received& message, bool with_handle);
+// Writes the members of that line into an open object.
+void write_message_members(json::Writer& w, const client::Received& message, bool with_handle);
+
+// Returns "3 ready, 1 leased, 0 delayed", and says if the figures leave out partitions.
+std::string backlog_text(const client::Backlog& backlog);
 
 // Returns a sentence that names a partition that is not available(), its owner and the reason.
 std::string unavailable_text(std::string_view topic, const client::PartitionStats& partition);

@@ -100,6 +100,19 @@ TEST(MessageLine, BinaryKey_IsShownInHex) {
   EXPECT_EQ(message_line(m, 0), "[p2 @17] key=ff00 (binary) 1\n");
 }
 
+TEST(JsonLine, IdHeadersAndOrigin_FollowTheOlderMembers) {
+  client::Received m = message("1");
+  m.id.bytes.back() = 1;
+  m.headers = {{"a", "x\n"}, {"b", "\xff", true}};
+  m.dead_letter = {"jobs", PartitionId(1), Offset(9), "max_deliveries", "", 3, 5};
+  EXPECT_EQ(json_line(m, false),
+            R"({"topic":"","partition":2,"offset":17,"payload":1,"timestamp":0,)"
+            R"("id":"00000000-0000-0000-0000-000000000001",)"
+            R"("headers":{"a":"x\n","b":{"base64":"/w=="}},"dead_letter":{"topic":"jobs",)"
+            R"("partition":1,"offset":9,"reason":"max_deliveries","deliveries":3,)"
+            "\"produced_at_ms\":5}}\n");
+}
+
 TEST(JsonLine, EveryPayload_StaysOnOneLine) {
   const auto line = [](std::string_view rest) {
     return R"({"topic":"","partition":2,"offset":17,"payload":)" + std::string(rest) + "}\n";

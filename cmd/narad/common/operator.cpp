@@ -1,5 +1,7 @@
 #include "cmd/narad/common/operator.h"
 
+#include <algorithm>
+
 #include "pkg/base/text.h"
 
 namespace narad::cli {
@@ -30,6 +32,13 @@ void note_ignored(const Session& s, std::string_view flag, std::string_view when
 bool is_retryable(const Error& error) {
   return error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome ||
          error.code() == Errc::busy;
+}
+
+Task<bool> waited_out(Session& s, Error error, Deadline end) {
+  const Nanos wait = std::max<Nanos>(s.client.retry_after(), std::chrono::milliseconds(250));
+  if (error.code() != Errc::busy || wait > end.left(s.env)) co_return false;
+  co_await sleep_for(s.env, wait);
+  co_return true;
 }
 
 std::optional<std::uint32_t> partition_operand(const Session& s) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "cmd/narad/common/session.h"
+#include "pkg/async/timeout.h"
 
 namespace narad::cli {
 
@@ -29,6 +30,10 @@ bool refuses_empty(const Session& s, std::initializer_list<std::string_view> fla
 void note_ignored(const Session& s, std::string_view flag, std::string_view when);
 // Returns whether a retry against the same server may succeed.
 bool is_retryable(const Error& error);
+// If `error` is a 429, waits for as long as the server has asked, and returns true. The request was
+// not carried out then, so it is safe to repeat. Returns false at once if the wait would end after
+// `end`.
+Task<bool> waited_out(Session& s, Error error, Deadline end);
 // Adds a hint to the error: the members command for an unknown node, `on_conflict` for a conflict.
 Error with_member_hint(Error error, std::string_view on_conflict);
 // Returns PARTITION, the second operand. If it is not a number, prints a usage error and returns

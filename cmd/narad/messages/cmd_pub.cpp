@@ -3,6 +3,7 @@
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/messages/commands.h"
+#include "cmd/narad/messages/header_flags.h"
 #include "cmd/narad/messages/pub_lines.h"
 #include "pkg/base/text.h"
 
@@ -27,6 +28,10 @@ Task<Result<int>> run_pub(Session& s) {
   if (std::int64_t p = s.args.integer("partition"); p >= 0) {
     options.partition = PartitionId(static_cast<std::uint32_t>(p));
   }
+  NARAD_CO_TRY(options.headers,
+               parse_header_flags({s.args.list("header"), s.args.list("binary-header")}));
+  options.delay = s.args.duration("delay");
+  if (options.delay > client::kDelayMax) co_return refuse("--delay must be at most 7d");
   if (s.args.flag("lines")) co_return co_await pub_lines(s, std::move(options));
   if (s.args.integer("rate") > 0 && !s.args.given("count")) {
     complain(s.terminal, "notice: --rate has no effect without --count or --lines");
@@ -35,8 +40,11 @@ Task<Result<int>> run_pub(Session& s) {
   std::int64_t count = s.args.integer("count");
   const std::string& topic = s.args.operand(0);
   if (count <= 1) {
+    client::MessageId id;
+    options.accepted_id = &id;
     NARAD_CO_TRY(co_await s.client.produce(topic, message, options));
-    s.terminal.err(cat("accepted (", message.size(), " bytes)\n"));
+    s.terminal.err(cat("accepted (", message.size(), " bytes)",
+                       id.empty() ? "" : cat(" id=", id.text()), "\n"));
     co_return 0;
   }
   std::int64_t rate = s.args.integer("rate");
@@ -72,8 +80,12 @@ CommandSpec pub_command() {
       .details =
           "Sends MESSAGE, or the contents of --file. If MESSAGE is "
           "omitted or is \"-\", all of standard input is sent as one message.\n\n"
-          "When the command prints \"accepted\", the broker has synced the message to disk.\n\n"
-          "  narad pub orders --key customer-42 '{\"order\":1}'\n\n"
+          "When the command prints \"accepted\", the broker has synced the message to disk. "
+          "For a single message, that line also has the message's id.\n\n"
+          "  narad pub orders --key customer-42 '{\"order\":1}'\n"
+          "  narad pub reminders --delay 10m --header tenant=acme 'call back'\n\n"
+          "A message may have 64 headers, with 32 KiB of names and values in all. The headers and "
+          "the delay apply to every message that the command sends.\n\n"
           "With --lines, each line of a file or of standard input is one message, and MESSAGE "
           "is the name of the file. Lines end with LF or CRLF and hold at most 1 MiB. Empty "
           "lines and a UTF-8 byte order mark are skipped. Lines are sent in batches, as soon as "
@@ -81,17 +93,20 @@ CommandSpec pub_command() {
           "lines were accepted.\n\n"
           "  narad pub orders --lines --file orders.jsonl\n"
           "  tail -f app.log | narad pub logs --lines",
-      .flags = {{"key", 'k', text, "", "KEY",
-                 "message key; messages with the same key go to the same partition and keep "
-                 "their order, unless that partition is unavailable"},
-                {"partition", 0, integer, "-1", "N", "produce to this partition", kNone,
-                 kPartitionMax},
-                {"file", 'f', text, "", "PATH", "read the message from this file"},
-                {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
-                {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
-                {"rate", 0, integer, "0", "N",
-                 "with --count or --lines, send N messages per second (0 = no limit)", 0,
-                 kRateMax}},
+      .flags =
+          {{"key", 'k', text, "", "KEY",
+            "message key; messages with the same key go to the same partition and keep "
+            "their order, unless that partition is unavailable"},
+           {"partition", 0, integer, "-1", "N", "produce to this partition", kNone, kPartitionMax},
+           {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
+           {"binary-header", 0, list, "", "NAME=BASE64", "add a binary header; may be repeated"},
+           {"delay", 0, duration, "0", "DURATION",
+            "deliver the message only after this time, up to 7d"},
+           {"file", 'f', text, "", "PATH", "read the message from this file"},
+           {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
+           {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
+           {"rate", 0, integer, "0", "N",
+            "with --count or --lines, send N messages per second (0 = no limit)", 0, kRateMax}},
       .connects = true,
       .run = pub};
 }

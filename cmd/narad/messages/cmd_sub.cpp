@@ -9,6 +9,7 @@
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/messages/commands.h"
 #include "cmd/narad/messages/pipe_reader.h"
+#include "cmd/narad/messages/queue_end.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -19,6 +20,8 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Nanos kPoll = seconds(10);
+constexpr Nanos kPollUntilEmpty = seconds(2);  // between two looks at a backlog that is not empty
+constexpr Nanos kSubVisibilityMax = std::chrono::hours(12);
 constexpr Nanos kErrorPauseMin = seconds(1);
 constexpr Nanos kErrorPauseMax = seconds(10);
 constexpr Nanos kPeekPause = milliseconds(400);
@@ -125,17 +128,25 @@ void conclude(const Session& s, Printer& printer, Leases& leases, bool read) {
   }
 }
 
-// Nacks without the topic's backoff, because no consumer has tried the message.
+// Gives a message back without counting the delivery and without the topic's backoff, because no
+// consumer has tried it. An older cluster gets the nearest request that it knows.
+Task<Result<void>> release_or_nack(Session& s, std::string handle) {
+  const std::string& topic = s.args.operand(0);
+  auto done = co_await s.client.release(topic, handle);
+  if (!done && done.error().code() == Errc::invalid_argument) {
+    done = co_await s.client.nack(topic, handle, Nanos(0));
+  }
+  // A cluster below feature level 5 refuses both.
+  if (!done && done.error().code() == Errc::conflict) done = co_await s.client.nack(topic, handle);
+  co_return done;
+}
+
 Task<void> give_back(Session& s, std::string handle) {
   for (int attempt = 1;; ++attempt) {
-    auto done = co_await s.client.nack(s.args.operand(0), handle, Nanos(0));
-    // A cluster below feature level 5 refuses a delay.
-    if (!done && done.error().code() == Errc::conflict) {
-      done = co_await s.client.nack(s.args.operand(0), handle);
-    }
+    const auto done = co_await release_or_nack(s, handle);
     if (done || done.error().code() == Errc::gone) co_return;
     if (attempt == kAckTries || !is_retryable(done.error())) {
-      complain(s.terminal, cat("nack ", handle, ": ", done.error().text()));
+      complain(s.terminal, cat("release ", handle, ": ", done.error().text()));
       co_return;
     }
     co_await sleep_for(s.env, milliseconds(200) * attempt);
@@ -165,27 +176,96 @@ Task<std::optional<client::Consumed>> next_message(Session& s, std::vector<std::
                                                    client::ConsumeOptions options) {
   // A request with an ack does not wait, so that the ack's outcome is known at once.
   const bool waits = acks.empty();
-  options.wait = waits ? kPoll : Nanos(0);
+  if (!waits) options.wait = Nanos(0);
   auto consuming = s.client.ack_and_consume(s.args.operand(0), std::move(acks), options);
   if (!waits) co_return co_await std::move(consuming);
   auto closed = output_closed(s);
   co_return co_await result_before(std::move(consuming), std::move(closed));
 }
 
-// Runs until the printer is done (ok), or until an error that retrying cannot fix. It leases one
-// message at a time, so it never takes a message that --count would not let it print.
-Task<Result<void>> consume_forever(Session& s, Printer& printer, Leases& leases) {
-  client::ConsumeOptions options;
-  if (std::int64_t p = s.args.integer("partition"); p >= 0) {
-    options.partition = PartitionId(static_cast<std::uint32_t>(p));
+// Explains on standard error why consumes return nothing, and follows --until-empty.
+class IdleWatch {
+ public:
+  explicit IdleWatch(Session& s) : s_(s), until_empty_(s.args.flag("until-empty")) {
+    if (const std::int64_t p = s.args.integer("partition"); p >= 0) {
+      partition_ = PartitionId(static_cast<std::uint32_t>(p));
+    }
+    if (until_empty_) wait_ = Nanos(0);
   }
-  std::uint32_t unavailable = 0;
-  options.unavailable_partitions = &unavailable;
+
+  // Returns the options of the next consume, which must not outlive this object.
+  client::ConsumeOptions options() {
+    return {.wait = wait_,
+            .partition = partition_,
+            .unavailable_partitions = &unavailable_,
+            .visibility = s_.args.duration("visibility"),
+            .limits_reached = &limits_};
+  }
+
+  void got_message() { end_.reset(); }
+
+  // Returns whether the command has reached the end of the queue.
+  Task<Result<bool>> got_nothing() {
+    if (std::exchange(reported_unavailable_, unavailable_) != unavailable_ && unavailable_ > 0) {
+      complain(s_.terminal,
+               cat(unavailable_,
+                   " of the topic's partitions cannot be read now; see narad cluster members"));
+    }
+    if (!limits_.empty() && std::exchange(reported_limits_, limits_) != limits_) {
+      complain(s_.terminal, cat("notice: messages are held back by ", limits_));
+    }
+    if (!until_empty_) co_return false;
+    const auto topic = co_await s_.client.topic(s_.args.operand(0));
+    if (!topic) {
+      NARAD_CO_TRY(failed(topic.error()));
+      co_return false;
+    }
+    const client::Backlog backlog = client::backlog_of(topic.value(), partition_);
+    const QueueEnd::Verdict verdict = end_.observe(backlog, s_.env.clock.mono());
+    if (verdict == QueueEnd::Verdict::unknown) co_return unknown_end(backlog_text(backlog));
+    const bool waiting = verdict == QueueEnd::Verdict::waiting;
+    // A message that is only ready has arrived since the consume, or a limit explains it.
+    if (waiting && backlog.in_flight + backlog.delayed > 0 &&
+        !std::exchange(reported_wait_, true)) {
+      complain(s_.terminal, cat("notice: waiting for the backlog: ", backlog_text(backlog)));
+    }
+    wait_ = waiting ? kPollUntilEmpty : Nanos(QueueEnd::kQuiet);
+    co_return verdict == QueueEnd::Verdict::reached;
+  }
+
+  // Returns an error if the command must end after a request has failed with `error`.
+  Result<void> failed(const Error& error) {
+    if (!is_retryable(error)) return error;
+    if (!until_empty_) return ok();
+    wait_ = kPollUntilEmpty;
+    if (end_.observe(std::nullopt, s_.env.clock.mono()) != QueueEnd::Verdict::unknown) return ok();
+    return unknown_end(error.text());
+  }
+
+ private:
+  static Error unknown_end(std::string_view why) {
+    return {Errc::unavailable, cat("cannot tell whether the queue is empty: ", why)};
+  }
+
+  Session& s_;
+  const bool until_empty_;
+  std::optional<PartitionId> partition_;
+  Nanos wait_ = kPoll;
+  QueueEnd end_;
+  std::uint32_t unavailable_ = 0, reported_unavailable_ = 0;
+  std::string limits_, reported_limits_;
+  bool reported_wait_ = false;
+};
+
+// Runs until the printer is done or --until-empty is met (ok), or until an error that retrying
+// cannot fix. It leases one message at a time, so it never takes a message that --count would not
+// let it print.
+Task<Result<void>> consume_forever(Session& s, Printer& printer, Leases& leases) {
+  IdleWatch idle(s);
   RetryBackoff backoff(s);
   PipeReader reader(s);
   while (!printer.done() && leases.unwanted.empty()) {
-    const std::uint32_t reported = unavailable;
-    const auto got = co_await next_message(s, leases.unacked, options);
+    const auto got = co_await next_message(s, leases.unacked, idle.options());
     if (!got) continue;
     const auto& messages = got->messages;
     const bool leased = messages && !messages.value().empty();
@@ -193,19 +273,18 @@ Task<Result<void>> consume_forever(Session& s, Printer& printer, Leases& leases)
     if (leased) leases.unwanted = messages.value().front().receipt_handle;
     leases.unacked = got->failed_acks();
     if (!leases.unacked.empty()) co_await flush(s, leases.unacked);
-    if (unavailable > 0 && unavailable != reported) {
-      complain(s.terminal,
-               cat(unavailable,
-                   " of the topic's partitions cannot be read now; see narad cluster members"));
-    }
     if (!messages) {
-      Error error = messages.error();
-      if (!is_retryable(error)) co_return error;
-      co_await backoff.after(error);
+      NARAD_CO_TRY(idle.failed(messages.error()));
+      co_await backoff.after(messages.error());
       continue;
     }
     backoff.reset();
-    if (!leased) continue;
+    if (!leased) {
+      NARAD_CO_TRY(const bool at_end, co_await idle.got_nothing());
+      if (at_end) break;
+      continue;
+    }
+    idle.got_message();
     reader.before_write();
     if (!printer.print(messages.value().front())) break;
     leases.unread = std::exchange(leases.unwanted, {});
@@ -303,14 +382,30 @@ Task<Result<int>> read_until_interrupted(Session& s, Printer& printer, Leases& l
     (void)co_await finishes_within(s.env, kAckAfterInterruptMax, std::move(flushing));
   }
   if (!leases.unwanted.empty()) {
-    complain(s.terminal, cat("nack ", leases.unwanted, ": no response; the lease will expire"));
+    complain(s.terminal, cat("release ", leases.unwanted, ": no response; the lease will expire"));
   }
   for (const std::string& handle : leases.unacked) {
     complain(s.terminal, cat("ack ", handle, ": no response; the message may be delivered again"));
   }
   s.terminal.err(cat(printer.count(), " message(s)\n"));
   if (ended && !*ended) co_return ended->error();
+  if (!ended && s.args.flag("until-empty"))
+    co_return refuse("interrupted before the end of the queue");
   co_return 0;
+}
+
+Result<void> check_lease_flags(const Arguments& args) {
+  if (args.flag("until-empty") && (args.flag("peek") || args.flag("no-ack"))) {
+    return refuse(
+        cat("--until-empty cannot be combined with ", args.flag("peek") ? "--peek" : "--no-ack",
+            ", which leaves the messages in the queue; to list them use narad topic peek"));
+  }
+  if (args.given("visibility") && args.flag("peek")) {
+    return refuse("--visibility cannot be combined with --peek, which takes no lease");
+  }
+  if (args.duration("visibility") > kSubVisibilityMax)
+    return refuse("--visibility must be at most 12h");
+  return ok();
 }
 
 Task<Result<int>> run_sub(Session& s) {
@@ -318,6 +413,7 @@ Task<Result<int>> run_sub(Session& s) {
   bool from = s.args.integer("from") >= 0;
   if (from && !peek) co_return refuse("--from needs --peek; to read a range use narad replay");
   if (from && s.args.integer("partition") < 0) co_return refuse("--from needs --partition");
+  NARAD_CO_TRY(check_lease_flags(s.args));
   NARAD_CO_TRY(check_format(s.args));
   Printer printer(s, static_cast<std::uint64_t>(s.args.integer("count")));
   Leases leases;
@@ -419,10 +515,17 @@ CommandSpec sub_command() {
       .details =
           "Prints each message and then acks it, so other consumers do not receive it. Each line "
           "shows the partition, offset, key, time and payload. A key that is not UTF-8 is shown in "
-          "hex and marked (binary).\n\n"
+          "hex and marked (binary). With -o jsonl, a line also has the id, the headers and the "
+          "origin of a dead letter.\n\n"
           "A message that cannot be written, or that is still in a pipe when its reader exits, is "
-          "nacked, and the command exits 1. The command waits up to 5 seconds for the reader to "
+          "given back, and the command exits 1. The command waits up to 5 seconds for the reader "
+          "to "
           "take a message. It then acks without waiting until the reader has caught up.\n\n"
+          "With --until-empty, the command exits 0 once the backlog has had no ready, leased or "
+          "delayed message for half a second. It waits for delays to end, and for the leases of "
+          "other consumers, whose messages may come back. It exits 1 if it is interrupted, or if "
+          "nothing else is left and a partition stays unavailable for 30 seconds. The backlog does "
+          "not count messages that still wait in an ingress WAL or in a fan-out parent.\n\n"
           "With --peek, the command prints new messages as they arrive without leasing or acking "
           "them, so consumers are not affected. It fails if the owner of a partition is down.",
       .flags = {{"peek", 0, boolean, "false", "", "print messages without consuming them"},
@@ -432,6 +535,9 @@ CommandSpec sub_command() {
                  "start at this offset instead of the end (needs --peek and --partition)", kNone},
                 {"count", 0, integer, "0", "N",
                  "exit after N messages (the default is to run until interrupted)", 1, kCountMax},
+                {"until-empty", 0, boolean, "false", "", "exit at the end of the queue"},
+                {"visibility", 0, duration, "0", "DURATION",
+                 "length of each lease, up to 12h (0 = the topic's visibility timeout)"},
                 kRaw,
                 kMessageOutput,
                 {"no-ack", 0, boolean, "false", "",

@@ -32,7 +32,8 @@ Task<bool> PipeReader::takes(std::string handle) {
     if (behind_) co_return true;
     if (extend.passed(s_.env)) {
       // If the lease has ended, the ack reports that.
-      (void)co_await s_.client.extend(s_.args.operand(0), handle);
+      client::SettleOptions options{.visibility = s_.args.duration("visibility")};
+      (void)co_await s_.client.extend(s_.args.operand(0), handle, std::move(options));
       extend = Deadline::after(s_.env, kPipeExtendEvery);
     }
     co_await sleep_for(s_.env, pause);

@@ -102,7 +102,7 @@ class LineSender {
     while (batch_.size() < batch_lines_max_ && bytes < kBatchBytes && !interrupt_requested()) {
       NARAD_CO_TRY(std::optional<Line> line, splitter_.next());
       if (line) {
-        bytes += options_.key.size() + line->text.size();
+        bytes += shared_bytes_ + line->text.size();
         batch_.push_back(std::move(*line));
         continue;
       }
@@ -129,7 +129,9 @@ class LineSender {
     for (int busy = 0; !batch_.empty();) {
       const std::size_t count = std::min(batch_.size(), batch_lines_max_);
       std::vector<client::BatchRecord> records;
-      for (std::size_t i = 0; i < count; ++i) records.push_back({options_.key, batch_[i].text});
+      for (std::size_t i = 0; i < count; ++i) {
+        records.push_back({options_.key, batch_[i].text, options_.headers, options_.delay});
+      }
       const auto sent = co_await s_.client.produce_batch(s_.args.operand(0), std::move(records),
                                                          options_.partition);
       if (sent) {
@@ -189,6 +191,9 @@ class LineSender {
 
   Session& s_;
   const client::ProduceOptions options_;
+  // What every message has besides its line.
+  const std::size_t shared_bytes_ =
+      options_.key.size() + client::encode_headers(options_.headers).size();
   const int fd_;
   const std::int64_t rate_;
   const Nanos started_ = s_.env.clock.mono();
