@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "cmd/narad/e2e/cluster.h"
+#include "internal/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -101,7 +102,7 @@ TEST_F(Cli, NoBroker_IsATransportError) {
 TEST_F(Cli, ProduceAndConsume_ShowEveryKindOfPayload) {
   good({"topic", "add", "t"});
   Ran pub = narad({"pub", "t", "{\"id\":1}", "-k", "k1", "--partition", "2"});
-  EXPECT_EQ(pub.err, "accepted (8 bytes)\n");
+  EXPECT_THAT(pub.err, ContainsRegex("^accepted [(]8 bytes[)] id=[0-9a-f-]{36}\n$"));
   good({"pub", "t", "plain", "--partition", "2"});
   write_text(directory_ / "bytes", std::string("A\xff\0", 3));
   good({"pub", "t", "--file", directory_ / "bytes", "--partition", "2"});
@@ -437,8 +438,9 @@ TEST_F(Cli, SubWhileAPartitionIsUnavailable_SaysSo) {
 }
 
 TEST_F(Cli, Features_ShowsTheLevelAndRaisingItAgainSucceeds) {
-  EXPECT_EQ(json::parse(good({"cluster", "features"})).at("feature_level"), 9);
-  EXPECT_EQ(json::parse(good({"cluster", "features", "raise"})).at("feature_level"), 9);
+  EXPECT_EQ(json::parse(good({"cluster", "features"})).at("feature_level"), kSupportedFeatureLevel);
+  EXPECT_EQ(json::parse(good({"cluster", "features", "raise"})).at("feature_level"),
+            kSupportedFeatureLevel);
   EXPECT_THAT(good({"cluster", "members", "-o", "text"}), HasSubstr("VERSION"));
 }
 
@@ -584,6 +586,9 @@ TEST(CliAlone, CommandsWithoutABroker_AnswerByTheirManners) {
       {1, {"topic", "attach", "a", "b"}},
       {1, {"topic", "detach", "a", "b"}},
       {1, {"topic", "children", "a"}},
+      {1, {"topic", "peek", "t"}},
+      {1, {"topic", "purge", "t", "-f"}},
+      {1, {"topic", "redrive", "t"}},
       {1, {"pub", "t", "m"}},
       {1, {"pub", "t", "m", "--count", "3"}},
       {1, {"sub", "t", "--peek"}},

@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <csignal>
+
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/manual_page_for_test.h"
 #include "internal/model/feature_level.h"
@@ -154,9 +156,109 @@ TEST_F(Commands, Redrive_EndsWhileMessagesReturnAndLosesNoneIfTheTargetFails) {
   ASSERT_TRUE(holds("dlq", 300));
   const Ran failed = sh("narad topic redrive dlq --to closed");
   EXPECT_EQ(failed.exit.code, 1);
-  EXPECT_EQ(failed.out, "moved 0 messages from dlq to closed\n");
+  EXPECT_EQ(failed.out, "moved 0 messages from dlq to closed; 300 were refused and stay in dlq\n");
   // The fan-out copies every message back.
-  EXPECT_EQ(good("narad topic redrive dlq --to t"), "moved 300 messages from dlq to t\n");
+  const Ran moved = sh("narad topic redrive dlq --to t");
+  EXPECT_EQ(moved.exit.code, 0);
+  EXPECT_EQ(moved.out, "moved 300 messages from dlq to t\n");
+  EXPECT_THAT(moved.err, HasSubstr("also copied to its children closed, dlq"));
+}
+
+TEST_F(Commands, DeadLetter_ShowsItsOriginAndReturnsWithItsIdAndHeaders) {
+  good(
+      R"(narad topic add dlq; narad topic add t --partitions 1 --max-deliveries 1 --dead-letter-topic dlq
+          narad topic add child --parent t)");
+  const std::string accepted = sh("narad pub t -H 'Tenant= a,b=c' --binary-header sum=/w== 7").err;
+  const std::string attributes = cat(R"("id":")", accepted.substr(accepted.find("id=") + 3, 36),
+                                     R"(","headers":{"Tenant":" a,b=c","sum":{"base64":"/w=="}})");
+  EXPECT_THAT(good("narad sub t --count 1 --no-ack --visibility 50ms -o jsonl"),
+              HasSubstr(attributes));
+  ASSERT_TRUE(holds("dlq", 1));
+  EXPECT_THAT(good("narad topic peek dlq"), HasSubstr("dead letter of t [p0 @0]: max_deliveries"));
+  EXPECT_THAT(good("narad topic peek dlq -o json"),
+              HasSubstr(attributes + R"(,"dead_letter":{"topic":"t")"));
+  EXPECT_THAT(good("for p in data/topics/dlq/p*; do narad fsck dump $p -o json; done"),
+              HasSubstr(attributes + R"(,"dead_letter":{"topic":"t")"));
+  EXPECT_EQ(good("narad topic redrive dlq"), "moved 1 message from dlq to its source\n");
+  EXPECT_THAT(good("narad sub t --until-empty -o jsonl"), HasSubstr(attributes + "}\n"));
+  EXPECT_EQ(good("narad sub child --until-empty --raw"), "7\n");
+}
+
+TEST_F(Commands, Redrive_ContinuesAfterAnInterruptionUntilItIsCancelled) {
+  good("narad topic add dlq --partitions 1; narad topic add t; seq 500 | narad pub dlq --lines");
+  ASSERT_TRUE(holds("dlq", 500));
+  EXPECT_EQ(good("narad topic redrive dlq --to t --count 3"), "moved 3 messages from dlq to t\n");
+  Child following({narad_binary(), "topic", "redrive", "dlq", "--to", "t", "--rate", "2"},
+                  options());
+  ASSERT_TRUE(soon([&] {
+    return good("narad topic peek t --limit 4 -o json").find(R"("truncated":true)") !=
+           std::string::npos;
+  }));
+  following.signal(SIGINT);
+  EXPECT_EQ(following.wait(seconds(20)).value().code, 1);
+  EXPECT_THAT(following.err(), HasSubstr("continues in the cluster; watch it with"));
+  EXPECT_THAT(good("narad topic redrive dlq --status"), ContainsRegex("running[^\n]*\n[^\n]*done"));
+  EXPECT_THAT(sh("narad topic redrive dlq --to t --detach").err, HasSubstr("is still running"));
+  EXPECT_THAT(good("narad topic redrive dlq --cancel"), HasSubstr("is cancelled: moved "));
+  EXPECT_EQ(sh("narad topic redrive dlq --status --wait").exit.code, 1);
+  EXPECT_EQ(sh("narad topic redrive dlq --cancel").exit.code, 1);
+  good("narad topic redrive dlq --to t --detach; narad topic redrive dlq --status --wait");
+  EXPECT_EQ(good("narad topic peek dlq"), "");
+}
+
+TEST_F(Commands, PeekAndPurge_CoverReadyLeasedAndDelayedMessages) {
+  good(R"(narad topic add t --partitions 1; seq 3 | narad pub t --lines; narad pub t --delay 1h 4
+          narad sub t --count 1 --no-ack --visibility 1h)");
+  ASSERT_TRUE(holds("t", 4));
+  EXPECT_THAT(sh("narad topic info t").err, HasSubstr("2 ready, 1 leased, 1 delayed"));
+  EXPECT_THAT(good("narad topic ls --backlog"), ContainsRegex("t +4 +2 +1 +1 +0 +yes"));
+  EXPECT_THAT(good("narad topic peek t --state delayed"),
+              ContainsRegex("^[^\n]* 4\n +delayed until"));
+  EXPECT_THAT(good("narad topic peek t --limit 3 -o json"), HasSubstr(R"("truncated":true)"));
+  EXPECT_THAT(good("narad topic peek t --limit 4 -o json"), HasSubstr(R"("truncated":false)"));
+  const Ran declined = sh("echo n | narad topic purge t");
+  EXPECT_EQ(declined.exit.code, 1);
+  EXPECT_THAT(declined.out, HasSubstr("purge 4 messages from t"));
+  EXPECT_EQ(good("narad topic purge t --dry-run --force"), "would purge 4 messages from t\n");
+  EXPECT_THAT(good("echo y | narad topic purge t"), HasSubstr("purged 4 messages from t\n"));
+  EXPECT_EQ(good("narad sub t --until-empty"), "");
+}
+
+TEST_F(Commands, SubUntilEmpty_WaitsForDelayedAndLeasedMessages) {
+  good(R"(narad topic add t; narad pub t 1; narad sub t --count 1 --no-ack --visibility 2s
+          narad pub t --delay 3s 2)");
+  EXPECT_EQ(good("set -o pipefail; narad sub t --until-empty --raw | sort"), "1\n2\n");
+}
+
+TEST_F(Commands, MessageThatSubGivesBack_KeepsItsDeliveries) {
+  good("narad topic add t; narad pub t 1; narad sub t >/dev/full || true");
+  EXPECT_THAT(good("narad sub t --count 1 -o jsonl"), HasSubstr(R"("delivery_count":1)"));
+}
+
+TEST_F(Commands, GrowingBackoffThatOutlivesRetention_IsWarnedOf) {
+  const Ran added =
+      sh("narad topic add t --retention 1h --redelivery-backoff 1s --redelivery-backoff-multiplier "
+         "1.1");
+  EXPECT_THAT(added.out, HasSubstr(R"("redelivery_backoff_multiplier": 1.1,)"));
+  EXPECT_THAT(added.err, HasSubstr("warning: a failing message can wait"));
+  const Ran capped = sh("narad topic edit t --redelivery-backoff-max 5m");
+  EXPECT_THAT(capped.out, HasSubstr(R"("redelivery_backoff_max_ms": 300000)"));
+  EXPECT_EQ(capped.err, "");
+}
+
+TEST_F(Commands, Salvage_KeepsIdsHeadersAndDelays) {
+  good(R"(narad topic add t --partitions 1; narad topic add rescued --partitions 1
+          narad pub t -k a -H x=y --delay 1h 1)");
+  ASSERT_TRUE(holds("t", 1));
+  const std::string id = text_field(good("narad topic peek t -o jsonl"), "id");
+  const std::string attributes = cat(R"("id":")", id, R"(","headers":{"x":"y"})");
+  EXPECT_THAT(good("narad fsck dump data/topics/t/p00000"), HasSubstr(cat("id=", id, " due=")));
+  EXPECT_THAT(good("narad fsck salvage data/topics/t/p00000 --to -"),
+              HasSubstr(attributes + R"(,"delay_ms":3)"));
+  EXPECT_THAT(good("narad fsck salvage data/topics/t/p00000 --to - --no-ids"), Not(HasSubstr(id)));
+  good("narad fsck salvage data/topics/t/p00000 --produce --topic rescued");
+  ASSERT_TRUE(holds("rescued", 1));
+  EXPECT_THAT(good("narad topic peek rescued --state delayed -o jsonl"), HasSubstr(attributes));
 }
 
 TEST_F(Commands, Sub_CarriesItsAcksAndSendsTheLastOneBeforeItExits) {
@@ -222,6 +324,9 @@ TEST_F(Commands, FlagThatWouldBeIgnored_IsRefusedOrNamed) {
   for (const auto& [line, why] :
        {std::pair{"pub t text --file m", "either MESSAGE or --file"},
         {"ctx add c --server $NARAD_ADDR --cafile m", "--cafile needs an https"},
+        {"sub t --until-empty --no-ack", "cannot be combined with --no-ack"},
+        {"topic redrive t --to ''", "--to is empty"},
+        {"topic redrive t --cancel --count 1", "cannot be combined with --cancel"},
         {"fsck --undo --quick absent", "--quick has no effect with --undo"},
         {"fsck salvage absent --to out --ctx c", "--ctx has no effect without --produce"}}) {
     const Ran ran = sh(cat("narad ", line));
@@ -339,6 +444,8 @@ TEST(ClientCommandsWithANodeDown, UnavailablePartition_IsNamedWithItsOwner) {
   const Ran peek = narad({"sub", "t", "--peek"});
   EXPECT_EQ(peek.exit.code, 1);
   EXPECT_THAT(peek.err, named);
+  EXPECT_EQ(narad({"topic", "purge", "t", "--dry-run"}).exit.code, 1);
+  EXPECT_EQ(narad({"topic", "purge", "t", "--force"}).exit.code, 1);
 }
 
 }  // namespace

@@ -81,7 +81,8 @@ until curl -sf http://127.0.0.1:7942/readyz >/dev/null; do sleep 0.05; done
   const Ran ran = run_page("docs/http-api.md", {kNode, {}});
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr(R"("key":"customer-42","payload":{"id":1})"));
-  EXPECT_THAT(ran.out, HasSubstr("{\"accepted\":2}\n{\"accepted\":3}\n{\"accepted\":1}\n"));
+  EXPECT_THAT(ran.out,
+              ContainsRegex("\"accepted\":2,[^\n]*\n[{]\"accepted\":3,[^\n]*\n[{]\"accepted\":1,"));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
+#include "cmd/narad/topics/queue_view.h"
 #include "cmd/narad/topics/replication_notes.h"
 #include "cmd/narad/topics/tiering_notes.h"
 #include "internal/model/topic.h"
@@ -71,6 +72,13 @@ void write_schema_and_retries(json::Writer& w, const Arguments& args, std::strin
   if (args.given("redelivery-backoff")) {
     w.member("redelivery_backoff_ms", millis(args.duration("redelivery-backoff")));
   }
+  if (const auto multiplier =
+          parse_backoff_multiplier(args.text("redelivery-backoff-multiplier"))) {
+    w.member("redelivery_backoff_multiplier", *multiplier);
+  }
+  if (args.given("redelivery-backoff-max")) {
+    w.member("redelivery_backoff_max_ms", millis(args.duration("redelivery-backoff-max")));
+  }
   if (args.given("max-deliveries")) w.member("max_deliveries", args.integer("max-deliveries"));
   if (args.given("dead-letter-topic"))
     w.member("dead_letter_topic", args.text("dead-letter-topic"));
@@ -114,6 +122,15 @@ Result<void> check_setting_flags(const Arguments& args) {
   if (millis(args.duration("redelivery-backoff")) > kRedeliveryBackoffMillisMax) {
     return refuse("--redelivery-backoff must be at most 12h");
   }
+  if (millis(args.duration("redelivery-backoff-max")) > kRedeliveryBackoffMillisMax) {
+    return refuse("--redelivery-backoff-max must be at most 12h");
+  }
+  if (args.given("redelivery-backoff-multiplier") &&
+      !parse_backoff_multiplier(args.text("redelivery-backoff-multiplier"))) {
+    return refuse(
+        "--redelivery-backoff-multiplier must be a number from 1 to 100, with at most two "
+        "decimals");
+  }
   return ok();
 }
 
@@ -128,6 +145,11 @@ void write_partition_limits(json::Writer& w, const Arguments& args) {
     w.member("max_in_flight_per_partition", args.integer("max-in-flight"));
   if (args.integer("max-acked-ahead") > 0)
     w.member("max_acked_ahead_per_partition", args.integer("max-acked-ahead"));
+}
+
+void print_topic_warnings(Session& s, std::string topic_json) {
+  const auto topic = client::decode_topic(std::move(topic_json));
+  if (topic) s.terminal.err(topic_warnings(topic.value()));
 }
 
 Task<Result<int>> add_topic(Session& s) {
@@ -165,6 +187,7 @@ Task<Result<int>> add_topic(Session& s) {
                co_await s.client.call(client::kCreated, Method::post, std::move(target),
                                       std::move(body), "application/json"));
   print_json(s.terminal, answer.body);
+  print_topic_warnings(s, answer.body);
   if (factor == 0) s.terminal.err(co_await one_copy_note(s.client, answer.body));
   if (s.args.flag("replica") && s.args.text("from") != "earliest") {
     s.terminal.err(late_replica_note(std::move(answer.body)));
@@ -203,7 +226,14 @@ std::string topics_json(const std::vector<client::TopicInfo>& topics) {
   return cat(w.take(), "\n");
 }
 
+Task<Result<int>> list_backlogs(Session& s) {
+  NARAD_CO_TRY(const auto backlogs, co_await s.client.backlogs());
+  print_out(s.terminal, s.args.flag("json") ? backlogs_json(backlogs) : backlog_table(backlogs));
+  co_return 0;
+}
+
 Task<Result<int>> list_topics(Session& s) {
+  if (s.args.flag("backlog")) co_return co_await list_backlogs(s);
   NARAD_CO_TRY(auto topics, co_await s.client.all_topics());
   if (s.args.flag("json")) {
     print_out(s.terminal, topics_json(topics));
@@ -232,6 +262,8 @@ Task<Result<int>> info(Session& s) {
   for (const client::PartitionStats& p : topic.stats) {
     if (!p.available()) complain(s.terminal, unavailable_text(topic.name, p));
   }
+  s.terminal.err(topic_warnings(topic));
+  s.terminal.err(backlog_note(topic));
   s.terminal.err(out_of_sync_note(topic));
   s.terminal.err(tiering_note(topic));
   if (topic.dead_letter_topic_deleted) {
@@ -307,6 +339,7 @@ Task<Result<int>> edit(Session& s) {
   }
   if (!answer) co_return answer.error();
   print_json(s.terminal, answer.value().body);
+  print_topic_warnings(s, answer.value().body);
   if (s.args.given("retention")) {
     s.terminal.err(co_await shorter_replicas_note(s.client, std::move(answer.value().body)));
   }
@@ -404,6 +437,19 @@ constexpr FlagSpec kRedeliveryBackoff = {
     "0",
     "DURATION",
     "how long a message waits after a nack or an expired lease, up to 12h (0 = no wait)"};
+constexpr FlagSpec kBackoffMultiplier = {
+    "redelivery-backoff-multiplier",
+    0,
+    FlagKind::text,
+    "",
+    "FACTOR",
+    "make each backoff this many times the one before, from 1 (constant) to 100, such as 1.5"};
+constexpr FlagSpec kBackoffMax = {"redelivery-backoff-max",
+                                  0,
+                                  FlagKind::duration,
+                                  "0",
+                                  "DURATION",
+                                  "the longest backoff, up to 12h (0 = 12h)"};
 constexpr FlagSpec kVisibility = {"visibility",
                                   0,
                                   FlagKind::duration,
@@ -471,6 +517,8 @@ CommandSpec topic_add_command() {
            kMaxDeliveries,
            kDeadLetterTopic,
            kRedeliveryBackoff,
+           kBackoffMultiplier,
+           kBackoffMax,
            {"parent", 0, text, "", "TOPIC", "create the topic as a fan-out child of this topic"},
            kDelay,
            kFrom,
@@ -520,6 +568,8 @@ CommandSpec topic_edit_command() {
            kMaxDeliveries,
            kDeadLetterTopic,
            kRedeliveryBackoff,
+           kBackoffMultiplier,
+           kBackoffMax,
            {"replication-factor", 0, integer, "0", "N", "new number of copies of each partition", 1,
             kReplicationFactorMax},
            kMinInSync},
@@ -536,7 +586,8 @@ CommandSpec topic_info_command() {
           .details =
               "The settings include the schema version and any retry settings. A partition "
               "whose owner is down has the status owner_unavailable and zeros for its figures, "
-              "and is also named on standard error.\n\n"
+              "and is also named on standard error. So are the totals of a backlog, and any "
+              "warnings about the settings.\n\n"
               "In a replicated topic, each partition lists its replica_nodes and "
               "in_sync_nodes. Nodes that are out of sync are named on standard error.\n\n"
               "In a tiered topic, size_bytes counts the local segments and remote_bytes those in "
@@ -572,12 +623,16 @@ CommandSpec topic_group() {
       topic_add_command(),
       {.name = "ls",
        .summary = "List topics",
-       .flags = {{"json", 0, boolean, "false", "", "print the list as one line of JSON"}},
+       .flags = {{"backlog", 0, boolean, "false", "",
+                  "show how many messages are ready, leased and delayed, instead of the settings"},
+                 {"json", 0, boolean, "false", "", "print the list as one line of JSON"}},
        .connects = true,
        .run = topic_ls},
       topic_info_command(),
       topic_edit_command(),
       topic_schema_command(),
+      topic_peek_command(),
+      topic_purge_command(),
       topic_redrive_command(),
       {.name = "rm",
        .operands = "NAME",

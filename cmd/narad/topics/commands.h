@@ -5,6 +5,8 @@
 namespace narad::cli {
 
 CommandSpec topic_group();
+CommandSpec topic_peek_command();
+CommandSpec topic_purge_command();
 CommandSpec topic_redrive_command();
 
 }  // namespace narad::cli

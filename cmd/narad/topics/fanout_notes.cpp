@@ -94,4 +94,27 @@ Task<std::string> uncopied_note(Client& client, std::string parent, std::string 
                 "attach it again with --from earliest\n");
 }
 
+Task<std::string> redrive_copies_note(Client& client, std::string from, std::string to) {
+  const auto topics = co_await client.all_topics();
+  if (!topics) co_return "";
+  const auto target = std::ranges::find(topics.value(), to, &client::TopicInfo::name);
+  if (target == topics.value().end() || target->children.empty()) co_return "";
+  // The first messages are a sample. The rest may have come from any topic that sends dead letters.
+  const auto sample = co_await client.peek(from);
+  const auto returns = [&to](const client::Peeked& peeked) {
+    return peeked.message.dead_letter && peeked.message.dead_letter->topic == to;
+  };
+  const auto is_other_source = [&](const client::TopicInfo& t) {
+    return t.dead_letter_topic == from && t.name != to;
+  };
+  if (sample && std::ranges::all_of(sample.value().messages, returns) &&
+      (sample.value().next_page_token.empty() ||
+       std::ranges::none_of(topics.value(), is_other_source))) {
+    co_return "";
+  }
+  co_return cat("note: messages that did not come from ", printable(to, false),
+                " are also copied to its ", target->children.size() == 1 ? "child " : "children ",
+                printable(joined(target->children), false), "\n");
+}
+
 }  // namespace narad::cli

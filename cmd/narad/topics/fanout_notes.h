@@ -19,5 +19,7 @@ Task<std::string> children_note(Client& client, std::string parent);
 Task<std::string> dependants_note(Client& client, std::string topic);
 // Says how many messages `child` will never get if it is detached now.
 Task<std::string> uncopied_note(Client& client, std::string parent, std::string child);
+// Names the children of `to`, unless the messages of the dead-letter topic `from` all came from it.
+Task<std::string> redrive_copies_note(Client& client, std::string from, std::string to);
 
 }  // namespace narad::cli

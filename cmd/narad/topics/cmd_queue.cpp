@@ -1,0 +1,204 @@
+// `narad topic peek` and `narad topic purge`.
+#include <algorithm>
+#include <map>
+
+#include "cmd/narad/common/flags.h"
+#include "cmd/narad/common/format.h"
+#include "cmd/narad/common/operator.h"
+#include "cmd/narad/topics/commands.h"
+#include "cmd/narad/topics/queue_view.h"
+#include "pkg/base/text.h"
+#include "pkg/base/words.h"
+#include "pkg/json/writer.h"
+
+namespace narad::cli {
+namespace {
+
+// Prints the messages of a peek as they arrive, so that a long list needs no memory.
+class PeekPrinter {
+ public:
+  explicit PeekPrinter(Session& s)
+      : terminal_(s.terminal),
+        format_(s.args.text("output")),
+        limit_(static_cast<std::uint64_t>(s.args.integer("limit"))) {}
+
+  // Asks for one message more than the limit, which shows whether the list is truncated.
+  std::uint32_t page_size() const {
+    if (limit_ == 0 || limit_ - printed_ >= client::kPeekMax) return client::kPeekMax;
+    return static_cast<std::uint32_t>(limit_ - printed_ + 1);
+  }
+
+  // Returns whether more messages are wanted.
+  bool print(const client::PeekPage& page) {
+    for (const client::UnreadPartition& p : page.unavailable_partitions)
+      unread_[p.partition] = p.error;
+    std::string out;
+    for (const client::Peeked& peeked : page.messages) {
+      truncated_ = limit_ != 0 && printed_ == limit_;
+      if (truncated_) break;
+      if (format_ == "json") {
+        out += cat(printed_ == 0 ? kJsonStart : ",", "\n", peeked_json(peeked));
+      } else if (format_ == "jsonl") {
+        out += cat(peeked_json(peeked), "\n");
+      } else {
+        out += peeked_text(peeked, utc_offset_s_, terminal_.out_is_terminal());
+      }
+      ++printed_;
+    }
+    print_out(terminal_, out);
+    return !truncated_ && !terminal_.out_failed();
+  }
+
+  // Returns the exit status.
+  int finish() {
+    json::Writer unread;
+    unread.begin_array();
+    for (const auto& [partition, error] : unread_) {
+      complain(terminal_,
+               cat("partition ", partition, " cannot be read: ", printable(error, false)));
+      unread.begin_object().member("partition", partition).member("error", error).end_object();
+    }
+    if (format_ == "json") {
+      print_out(terminal_, cat(printed_ == 0 ? kJsonStart : "\n", R"(],"truncated":)",
+                               truncated_ ? "true" : "false", R"(,"unavailable_partitions":)",
+                               unread.end_array().take(), "}\n"));
+    } else {
+      terminal_.err(cat(counted(printed_, "message"),
+                        truncated_ ? "; there are more, which --limit 0 lists" : "", "\n"));
+    }
+    return unread_.empty() ? 0 : 1;
+  }
+
+ private:
+  static constexpr const char* kJsonStart = R"({"messages":[)";
+
+  Terminal& terminal_;
+  const std::string format_;
+  const std::uint64_t limit_;  // 0: none
+  const std::int64_t utc_offset_s_ = local_utc_offset_s();
+  std::uint64_t printed_ = 0;
+  bool truncated_ = false;
+  std::map<PartitionId, std::string> unread_;
+};
+
+Task<Result<client::PeekPage>> peek_page(Session& s, client::PeekOptions options) {
+  for (const Deadline end = Deadline::after(s.env, kRetryTimeout);;) {
+    auto page = co_await s.client.peek(s.args.operand(0), options);
+    if (page || !co_await waited_out(s, page.error(), end)) co_return page;
+  }
+}
+
+Task<Result<int>> peek_topic(Session& s) {
+  client::PeekOptions options{.state = s.args.text("state")};
+  if (s.args.given("partition")) {
+    options.partition = PartitionId(static_cast<std::uint32_t>(s.args.integer("partition")));
+  }
+  PeekPrinter printer(s);
+  do {
+    options.limit = printer.page_size();
+    NARAD_CO_TRY(const client::PeekPage page, co_await peek_page(s, options));
+    if (!printer.print(page)) break;
+    options.page_token = page.next_page_token;
+  } while (!options.page_token.empty());
+  co_return printer.finish();
+}
+
+// Sends the request, and prints the obstacles.
+Task<Result<client::Purged>> request_purge(Session& s, client::PurgeOptions options) {
+  for (const Deadline end = Deadline::after(s.env, kRetryTimeout);;) {
+    auto purged = co_await s.client.purge(s.args.operand(0), options);
+    if (purged) {
+      for (const std::string& obstacle : purged.value().obstacles) {
+        complain(s.terminal, printable(obstacle, false));
+      }
+      co_return purged;
+    }
+    const Error& error = purged.error();
+    if (co_await waited_out(s, error, end)) continue;
+    if (error.text().ends_with("a partial purge of the rest")) {
+      co_return Error(error.code(), cat(error.text(), " with --partial"));
+    }
+    if (options.dry_run || error.code() != Errc::unknown_outcome) co_return purged;
+    co_return Error(error.code(), cat(error.text(), "; the topic may have been purged"));
+  }
+}
+
+Task<Result<int>> purge_topic(Session& s) {
+  const std::string& name = s.args.operand(0);
+  const bool dry_run = s.args.flag("dry-run");
+  if (dry_run || !s.args.flag("force")) {
+    NARAD_CO_TRY(const client::Purged found, co_await request_purge(s, {.dry_run = true}));
+    const std::string what = cat(found.complete() ? "" : "at least ",
+                                 counted(found.messages, "message"), " from ", name);
+    if (dry_run) {
+      print_out(s.terminal, cat("would purge ", what, "\n"));
+      co_return found.complete() ? 0 : 1;
+    }
+    print_out(s.terminal, cat("purge ", what, ", and any that arrive before you answer? [y/N] "));
+    const std::string answer = s.terminal.read_line();
+    if (answer != "y" && answer != "Y" && answer != "yes") co_return refuse("aborted");
+  }
+  const client::PurgeOptions options{.partial = s.args.flag("partial")};
+  NARAD_CO_TRY(const client::Purged purged, co_await request_purge(s, options));
+  print_out(s.terminal, cat("purged ", counted(purged.messages, "message"), " from ", name,
+                            purged.complete() ? "" : "; the purge is incomplete", "\n"));
+  co_return purged.complete() ? 0 : 1;
+}
+
+int topic_peek(const Arguments& a, Terminal& t) { return run_session(a, t, peek_topic); }
+int topic_purge(const Arguments& a, Terminal& t) { return run_session(a, t, purge_topic); }
+
+}  // namespace
+
+CommandSpec topic_peek_command() {
+  using enum FlagKind;
+  return {
+      .name = "peek",
+      .operands = "NAME",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "List the unacked messages of a topic without leasing them",
+      .details =
+          "Lists the messages by partition and offset, each with its state, deliveries, id and "
+          "headers. A dead letter also shows where it came from and why. Consumers are not "
+          "affected.\n\n"
+          "  narad topic peek orders-dlq\n"
+          "  narad topic peek orders --state delayed --limit 0 -o jsonl\n\n"
+          "A delayed message waits for the end of its delay or of a backoff. An exhausted one "
+          "waits for the dead-letter topic.\n\n"
+          "The exit status is 1 if a partition cannot be read. The others are still listed.",
+      .flags = {{"partition", 0, integer, "0", "N", "list only this partition (default: all)", 0,
+                 kPartitionMax},
+                {"state", 0, choice, "", "ready|leased|delayed|exhausted",
+                 "list only the messages in this state"},
+                {"limit", 0, integer, "100", "N", "list at most N messages (0 = all)"},
+                {"output", 'o', choice, "text", "text|json|jsonl",
+                 "output format; json prints one document, and jsonl one message on each line"}},
+      .connects = true,
+      .run = topic_peek};
+}
+
+CommandSpec topic_purge_command() {
+  using enum FlagKind;
+  return {.name = "purge",
+          .operands = "NAME",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Discard the unacked messages of a topic",
+          .details =
+              "Settles every message that the topic has accepted, including leased and delayed "
+              "ones, so that no consumer gets it. The command shows the count and asks first. The "
+              "topic keeps its settings, and narad replay still reads the messages until they "
+              "expire. Fan-out children keep their copies.\n\n"
+              "If a node that may hold messages is down, nothing is purged unless you give "
+              "--partial.\n\n"
+              "The exit status is 1 if the purge, or the count of a dry run, is incomplete.",
+          .flags = {{"force", 'f', boolean, "false", "", "do not ask for confirmation"},
+                    {"dry-run", 0, boolean, "false", "", "only count the messages"},
+                    {"partial", 0, boolean, "false", "",
+                     "purge what can be reached, and name the rest"}},
+          .connects = true,
+          .run = topic_purge};
+}
+
+}  // namespace narad::cli

@@ -1,0 +1,166 @@
+#include "cmd/narad/topics/queue_view.h"
+
+#include <algorithm>
+
+#include "cmd/narad/common/format.h"
+#include "cmd/narad/common/view_parts.h"
+#include "pkg/base/text.h"
+#include "pkg/base/words.h"
+#include "pkg/json/writer.h"
+
+namespace narad::cli {
+namespace {
+
+std::string time_of_ms(std::int64_t unix_ms) {
+  constexpr std::int64_t kLastSecond = 253'402'300'799;  // of the year 9999
+  return time_text(std::clamp<std::int64_t>(unix_ms / 1000, 0, kLastSecond));
+}
+
+std::string dead_letter_text(const client::DeadLetter& origin) {
+  std::string text =
+      cat("dead letter of ", origin.topic, " [p", origin.partition, " @", origin.offset,
+          "]: ", origin.reason, " after ", counted(origin.deliveries, "delivery", "deliveries"),
+          ", first produced ", time_of_ms(origin.produced_at_ms));
+  return origin.detail.empty() ? text : cat(text, ", reason: ", origin.detail);
+}
+
+}  // namespace
+
+std::optional<double> parse_backoff_multiplier(std::string_view text) {
+  const std::size_t point = std::min(text.find('.'), text.size());
+  std::string decimals(text.substr(std::min(point + 1, text.size())));
+  if (decimals.size() > 2 || text.ends_with('.')) return std::nullopt;
+  decimals.resize(2, '0');
+  const auto percent = parse_number<std::uint32_t>(cat(text.substr(0, point), decimals));
+  if (!percent || *percent < 100 || *percent > 10'000) return std::nullopt;
+  return *percent / 100.0;
+}
+
+std::string topic_warnings(const client::TopicInfo& topic) {
+  std::string out;
+  for (const std::string& warning : topic.warnings) {
+    out += cat("warning: ", printable(warning, false), "\n");
+  }
+  return out;
+}
+
+std::string backlog_note(const client::TopicInfo& topic) {
+  const client::Backlog backlog = client::backlog_of(topic);
+  if (backlog.messages == 0 && !topic.partial) return "";
+  return cat("note: backlog: ", backlog_text(backlog), "\n");
+}
+
+std::string backlog_table(const std::vector<client::Backlog>& backlogs) {
+  if (backlogs.empty()) return "no topics\n";
+  std::vector<Row> rows;
+  for (const client::Backlog& b : backlogs) {
+    const std::string unavailable = counted(b.partitions_unavailable, "partition");
+    rows.push_back({printable(b.topic, false), cat(b.messages), cat(b.ready), cat(b.in_flight),
+                    cat(b.delayed), cat(b.exhausted),
+                    b.complete() ? "yes" : cat("no: ", unavailable, " unavailable")});
+  }
+  return together(align({{"NAME"},
+                         {"BACKLOG", true},
+                         {"READY", true},
+                         {"LEASED", true},
+                         {"DELAYED", true},
+                         {"EXHAUSTED", true},
+                         {"COMPLETE"}},
+                        rows));
+}
+
+std::string backlogs_json(const std::vector<client::Backlog>& backlogs) {
+  json::Writer w;
+  w.begin_array();
+  for (const client::Backlog& b : backlogs) {
+    w.begin_object().member("name", b.topic).member("backlog", b.messages).member("ready", b.ready);
+    w.member("in_flight", b.in_flight)
+        .member("delayed", b.delayed)
+        .member("exhausted", b.exhausted);
+    w.member("partitions_unavailable", b.partitions_unavailable).member("complete", b.complete());
+    w.end_object();
+  }
+  return w.end_array().take() + '\n';
+}
+
+std::string peeked_text(const client::Peeked& peeked, std::int64_t utc_offset_s,
+                        bool for_terminal) {
+  const client::Received& m = peeked.message;
+  std::string out = message_line(m, utc_offset_s, for_terminal);
+  const auto add = [&out](const std::string& line) {
+    out += cat("    ", printable(line, false), "\n");
+  };
+  const std::int64_t until_ms = std::max(peeked.ready_at_ms, m.lease_expires_at_ms);
+  add(cat(peeked.state, until_ms == 0 ? "" : cat(" until ", time_of_ms(until_ms)), ", ",
+          counted(m.delivery_count, "delivery", "deliveries"), ", id ", m.id.text()));
+  for (const client::Header& header : m.headers) {
+    add(header.binary ? cat("binary header ", header.name, "=", to_base64(as_bytes(header.value)))
+                      : cat("header ", header.name, "=", header.value));
+  }
+  if (m.dead_letter) add(dead_letter_text(*m.dead_letter));
+  return out;
+}
+
+std::string peeked_json(const client::Peeked& peeked) {
+  json::Writer w;
+  write_message_members(w.begin_object(), peeked.message, true);
+  if (peeked.message.delivery_count == 0) w.member("delivery_count", 0);
+  w.member("state", peeked.state);
+  if (peeked.ready_at_ms != 0) w.member("ready_at_ms", peeked.ready_at_ms);
+  return w.end_object().take();
+}
+
+std::string redrive_summary(const client::Redrive& r) {
+  const std::string_view sources = r.moved == 1 ? "its source" : "their sources";
+  std::string text = cat("moved ", counted(r.moved, "message"), " from ", r.topic, " to ",
+                         r.options.to.empty() ? sources : std::string_view(r.options.to));
+  if (r.refused > 0) {
+    text += cat("; ", counted(r.refused, "was refused and stays", "were refused and stay"), " in ",
+                r.topic);
+  }
+  if (r.skipped > 0) {
+    text += cat("; ", counted(r.skipped, "was not ready and stays", "were not ready and stay"),
+                " in ", r.topic);
+  }
+  return printable(text, false) + '\n';
+}
+
+std::vector<std::string> redrive_problems(const client::Redrive& r) {
+  std::vector<std::string> lines;
+  for (const std::string& refusal : r.refusals)
+    lines.push_back(cat("refused the message at ", refusal));
+  if (r.refused > r.refusals.size()) {
+    lines.push_back(cat("refused ", counted(r.refused - r.refusals.size(), "more message")));
+  }
+  if (r.skipped > 0) {
+    lines.push_back(cat("skipped ", counted(r.skipped, "leased, delayed or exhausted message"),
+                        "; see ", shell_command("narad topic peek", {r.topic})));
+  }
+  for (const PartitionId partition : r.unavailable_partitions) {
+    lines.push_back(
+        cat("left out partition ", partition, " of ", r.topic, ", because its owner was down"));
+  }
+  if (r.state == "cancelled") lines.push_back(cat("redrive ", r.id, " was cancelled"));
+  if (r.state == "failed") lines.push_back(cat("redrive ", r.id, " failed: ", r.problem));
+  if (r.running() && !r.problem.empty())
+    lines.push_back(cat("redrive ", r.id, " waits: ", r.problem));
+  for (std::string& line : lines) line = printable(line, false);
+  return lines;
+}
+
+std::string redrive_table(const std::vector<client::Redrive>& redrives) {
+  if (redrives.empty()) return "no redrives\n";
+  std::vector<Row> rows;
+  for (const client::Redrive& r : redrives) {
+    rows.push_back({cat(r.id), printable(r.state, false), time_of_ms(r.started_at_ms),
+                    r.options.to.empty() ? "(sources)" : printable(r.options.to, false),
+                    cat(r.total), cat(r.moved), cat(r.refused), cat(r.skipped)});
+  }
+  const std::vector<Column> columns = {
+      {"ID", true},      {"STATE"},       {"STARTED"},       {"TO"},
+      {"BACKLOG", true}, {"MOVED", true}, {"REFUSED", true}, {"SKIPPED", true}};
+  const std::string problems = together(redrive_problems(redrives.front()));
+  return cat(together(align(columns, rows)), problems.empty() ? "" : "\n", problems);
+}
+
+}  // namespace narad::cli

@@ -1,0 +1,36 @@
+#pragma once
+// The text that the `narad topic` commands print about backlogs, peeked messages and redrives. Each
+// function returns whole lines, or nothing. Text from users and servers is escaped. Pure.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pkg/client/queues.h"
+
+namespace narad::cli {
+
+// Accepts a decimal number from 1 to 100 with at most two decimals.
+std::optional<double> parse_backoff_multiplier(std::string_view text);
+std::string topic_warnings(const client::TopicInfo& topic);
+
+// Returns nothing if the topic is known to be empty.
+std::string backlog_note(const client::TopicInfo& topic);
+std::string backlog_table(const std::vector<client::Backlog>& backlogs);
+std::string backlogs_json(const std::vector<client::Backlog>& backlogs);
+
+// Returns the line that `sub` prints, followed by indented lines for the state, the headers and the
+// origin. The arguments are those of message_line().
+std::string peeked_text(const client::Peeked& peeked, std::int64_t utc_offset_s, bool for_terminal);
+// Returns one JSON object with the members of the API, without a newline.
+std::string peeked_json(const client::Peeked& peeked);
+
+// Returns the line that begins with "moved". Scripts rely on its format.
+std::string redrive_summary(const client::Redrive& redrive);
+// Returns the reasons why a redrive waits or has left messages behind, without newlines.
+std::vector<std::string> redrive_problems(const client::Redrive& redrive);
+// Returns a table of the redrives, followed by the problems of the first.
+std::string redrive_table(const std::vector<client::Redrive>& redrives);
+
+}  // namespace narad::cli
