@@ -127,8 +127,10 @@ std::string redrive_summary(const client::Redrive& r) {
 
 std::vector<std::string> redrive_problems(const client::Redrive& r) {
   std::vector<std::string> lines;
-  for (const std::string& refusal : r.refusals)
-    lines.push_back(cat("refused the message at ", refusal));
+  for (const std::string& refusal : r.refusals) {
+    const bool needs_target = refusal.ends_with("name a target");
+    lines.push_back(cat("refused the message at ", refusal, needs_target ? " with --to" : ""));
+  }
   if (r.refused > r.refusals.size()) {
     lines.push_back(cat("refused ", counted(r.refused - r.refusals.size(), "more message")));
   }
