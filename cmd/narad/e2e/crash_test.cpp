@@ -170,7 +170,7 @@ TEST(Sigterm, DelayedMessage_LetsOthersPassAndKeepsItsDelay) {
   Http again(broker.port());
   EXPECT_EQ(text_field(again.post(good)->body, "code"), "already_acked");
   EXPECT_EQ(text_field(again.post(slow)->body, "code"), "lease_lost");
-  (void)lease(again, "slow", 2);
+  (void)lease(again, "slow", 1);  // the restart ended its lease, which does not use up a delivery
   EXPECT_EQ(again.get("/v1/topics/t/consume")->status, 204);
 }
 
