@@ -254,7 +254,7 @@ class RequestCheck::Inspection {
       Argument argument = decode_argument(raw);
       const std::string& name = argument.name;
       const auto known = std::ranges::find(inputs_.query, name, &RouteInputs::Parameter::name);
-      if (known == inputs_.query.end() || is_stray_reason(name, request_)) {
+      if (known == inputs_.query.end()) {
         unknown_.push_back(std::move(argument));
         continue;
       }
@@ -272,6 +272,10 @@ class RequestCheck::Inspection {
         continue;
       }
       stated_.push_back(std::move(argument));
+    }
+    if (const Argument* reason = stated("reason"); reason && is_stray_reason("reason", request_)) {
+      unknown_.push_back(*reason);
+      std::erase_if(stated_, [](const Argument& argument) { return argument.name == "reason"; });
     }
     return ok();
   }

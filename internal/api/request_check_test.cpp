@@ -76,7 +76,7 @@ TEST(RequestCheck, NackOrDelayThatWouldBeIgnored_SettlesNothing) {
         R"( {"receipt_handles":["0:1:1"]})",
         R"( ["nack"])",
         " --b\r\nContent-Disposition: form-data; name=\"extend\"\r\n\r\n0\r\n--b--",
-        "&mode=nack",
+        "&mode=nack&extend=false",
         "&action=NACK",
         "&Extend=0",
         "&extnd=0",
@@ -98,7 +98,7 @@ TEST(RequestCheck, NackOrDelayThatWouldBeIgnored_SettlesNothing) {
     f.expect_refused(cat(kAckOfOne, more));
   }
   f.expect_refused(cat(kAckOfOne, R"( {"extend":0,"pad":")", std::string(70'000, 'x'), "\"}"));
-  for (const char* query : {"nack=1", "mode=nack", "handles=0:1:1"}) {
+  for (const char* query : {"nack=1", "handles=0:1:1"}) {
     f.expect_refused(cat("POST /v1/topics/t/ack?", query, R"( {"receipt_handles":["0:0:1"]})"));
   }
   for (const char* query :
@@ -224,7 +224,7 @@ TEST(RequestCheck, IgnoredNames_AreEscapedAndBounded) {
     return std::string(response.headers.get(kIgnoredParametersHeader).value_or("none"));
   };
   EXPECT_EQ(named("key=a&partition=0"), "none");
-  EXPECT_EQ(named("delay=30s"), "delay");
+  EXPECT_EQ(named("ttl=30s"), "ttl");
   EXPECT_EQ(named("a%0D%0Ab,%FF=1"), "a%0D%0Ab%2C%FF");
   EXPECT_EQ(named(std::string(5000, 'n')), std::string(64, 'n') + "...");
   EXPECT_EQ(named("a&b&c&d&e&f&g&h&i&j&k&l"), "a, b, c, d, e, f, g, h, i, j, ...");

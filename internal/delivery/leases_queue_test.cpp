@@ -33,8 +33,7 @@ TEST(LeaseTable, WaitingRecord_NeverStopsThoseBehindIt) {
   // Once it is leased again, the limit counts the acks from there on.
   int acked = 0;
   for (; b.table.ready(b.now, b.bounds, b.caps) > 0; ++acked) ack_records(b, 1);
-  EXPECT_GE(acked, 4);
-  EXPECT_LE(acked, 5);
+  EXPECT_EQ(acked, 3) << "and the last of the 50";
 }
 
 TEST(LeaseTable, AcksBehindAWaitThatEndedWhileClosed_DoNotStopThePartition) {

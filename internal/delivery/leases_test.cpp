@@ -649,6 +649,8 @@ void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
           }
         }
         table = LeaseTable(positions, LeaseNonce(naive.nonce));
+        // The reference has no waiting records, so the first check must not suspect one.
+        (void)table.ready(now, {Offset(0), Offset(hwm)}, {1000, 1000});
         naive.dropped = 0;
       }
       given.clear();

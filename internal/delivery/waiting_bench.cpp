@@ -4,8 +4,6 @@
 //   internal_delivery_waiting_bench [--check]
 //
 // --check exits with 1 above 64 bytes for each record.
-#include <sys/resource.h>
-
 #include <cstdio>
 
 #include "internal/delivery/consumer_state.h"
@@ -14,10 +12,13 @@
 
 namespace {
 
-double peak_resident_bytes() {
-  rusage usage{};
-  getrusage(RUSAGE_SELF, &usage);
-  return 1024.0 * static_cast<double>(usage.ru_maxrss);
+double resident_bytes(narad::Env& env) {
+  std::array<std::byte, 4096> buffer{};
+  const auto file = env.fs.open("/proc/self/status", narad::OpenMode::read);
+  const std::size_t size = file.value()->pread(buffer, 0).value();
+  std::string_view text = narad::as_chars(std::span(buffer).first(size));
+  text.remove_prefix(text.find_first_of("0123456789", text.find("VmRSS:")));
+  return 1024.0 * narad::parse_number<std::uint32_t>(text.substr(0, text.find(' '))).value_or(0);
 }
 
 }  // namespace
@@ -27,7 +28,7 @@ int main(int argc, char** argv) {
   using namespace narad::delivery;
   Runtime runtime{RuntimeOptions()};
   Env& env = runtime.env();
-  const double before = peak_resident_bytes();
+  const double before = resident_bytes(env);
   LeaseTable table({}, LeaseNonce(1));
   const LogBounds bounds{Offset(0), Offset(2 * kDelayedMessagesMax)};
   for (std::vector<Lease> leases; table.delayed() < kDelayedMessagesMax; leases.clear()) {
@@ -36,7 +37,7 @@ int main(int argc, char** argv) {
     (void)table.nack(Nanos(0), leases.at(0), delay);
     (void)table.ack(Nanos(0), leases.at(1));
   }
-  const double each = (peak_resident_bytes() - before) / kDelayedMessagesMax;
+  const double each = (resident_bytes(env) - before) / kDelayedMessagesMax;
   const Nanos began = env.clock.mono();
   const Bytes file = encode_history(1, UnixMillis(0), table.history(Nanos(0), HistoryScope::full));
   const std::chrono::duration<double, std::milli> took = env.clock.mono() - began;

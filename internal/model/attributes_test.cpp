@@ -29,7 +29,7 @@ TEST(MessageId, NewIds_AreDistinctUuidsOfVersion7WhateverTheClockDoes) {
 
 TEST(MessageId, DerivedId_IsFixedAndDependsOnTheWholePlace) {
   const MessageId id = derived_id(Incarnation(1), PartitionId(2), Offset(3), UnixMillis(4));
-  EXPECT_EQ(to_string(id), "@DERIVED@");
+  EXPECT_EQ(to_string(id), "236422b8-29d0-8e84-aed2-6ea453d6f074");
   EXPECT_FALSE(id.time());
   EXPECT_NE(id, derived_id(Incarnation(9), PartitionId(2), Offset(3), UnixMillis(4)));
   EXPECT_NE(id, derived_id(Incarnation(1), PartitionId(9), Offset(3), UnixMillis(4)));

@@ -684,9 +684,6 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   security =
       std::make_shared<security::Security>(env, *metastore, security_options(config, options));
   NARAD_CO_TRY(co_await security->start());
-  redriver = std::make_unique<queue::Redriver>(
-      env, data->identity().node_id,
-      queue::Redriver::Uses{*metastore, *broker, *local, *broker, security->rates(), registry});
   api::Options how = api_options(config, options);
   how.queues = queues.get();
   how.disks = disks.get();
@@ -750,6 +747,10 @@ Task<std::optional<http::Response>> Node::Impl::refuse_large_body(
 }
 
 void Node::Impl::start_loops() {
+  security::Rates* const rates = security ? &security->rates() : nullptr;
+  redriver = std::make_unique<queue::Redriver>(
+      env, data->identity().node_id,
+      queue::Redriver::Uses{*metastore, *broker, *local, *broker, rates, registry});
   tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
   tasks.spawn("storage watch", upkeep->run());
   tasks.spawn("disk drains", disks->run());

@@ -42,6 +42,7 @@ TEST_F(WorkQueue, DelayedMessage_KeepsItsIdAndHeadersAndWaitsAcrossAMoveAndACras
   ASSERT_TRUE(move_to(c, parent, 3));
   EXPECT_EQ(progress(parent).delayed, 1u);
   restart(3, false);
+  c.sim.run_for(5s);
   EXPECT_TRUE(take(parent).empty());
   EXPECT_TRUE(take(child).empty());
   c.sim.run_for(60s);

@@ -107,16 +107,19 @@ Task<Result<void>> Redriver::take_step(Step& step) {
     step.report.failed = true;
     co_return may;
   }
-  co_await wait_for_rate_limits(step);
-  const bool rate_limited = uses_.rates.limited() && !redrive.order.user.empty();
+
+  const bool rate_limited = uses_.rates && uses_.rates->limited() && !redrive.order.user.empty();
   PeekRange range{redrive.next, redrive_batch_size(redrive)};
-  if (rate_limited) range.bytes_max = kRateLimitedBatchBytes;
+  if (rate_limited) {
+    co_await wait_for_rate_limits(step);
+    range.bytes_max = kRateLimitedBatchBytes;
+  }
   NARAD_CO_TRY(PeekPage page,
                co_await uses_.local.peek(step.source(), from.incarnation, range, true));
   const Offset end = redrive.order.ends[redrive.partition];
   std::erase_if(page.records, [end](const PeekedRecord& r) { return r.record.offset >= end; });
   NARAD_CO_TRY(co_await sort_out(step, std::move(page.records)));
-  if (rate_limited) uses_.rates.charge(redrive.order.user, step.bytes, env_.clock.mono());
+  if (rate_limited) uses_.rates->charge(redrive.order.user, step.bytes, env_.clock.mono());
 
   Result<void> outcome = ok();
   for (const auto& [to, part] : step.parts) {
@@ -136,9 +139,9 @@ Task<Result<void>> Redriver::take_step(Step& step) {
 
 Task<void> Redriver::wait_for_rate_limits(const Step& step) {
   const std::string& user = step.redrive.order.user;
-  if (user.empty()) co_return;
+
   // Waiting twice as long leaves the user's own requests a chance.
-  while (const auto wait = uses_.rates.admit(user, env_.clock.mono())) {
+  while (const auto wait = uses_.rates->admit(user, env_.clock.mono())) {
     co_await sleep_for(env_, 2 * *wait);
   }
 }

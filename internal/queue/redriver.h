@@ -35,7 +35,7 @@ class Redriver {
     broker::Interface& broker;
     broker::LocalBroker& local;
     dispatch::CommitTarget& target;
-    security::Rates& rates;
+    security::Rates* rates;  // null on a node without an HTTP API
     metrics::Registry& registry;
   };
   Redriver(Env& env, std::string node_id, Uses uses);

@@ -260,16 +260,14 @@ TEST(MoveMessages, Lengths_AreBounded) {
   EXPECT_TRUE(decode_move_reports(encode(long_text)));
 }
 
-// Acks beyond what a listing holds are left out: they are delivered again, nothing is skipped.
-TEST(MoveMessages, TooManyAckedRuns_TheFirstAreSent) {
+TEST(MoveMessages, MoreAckedRunsThanTheListHolds_ArePacked) {
   Listing m = older_listing();
   for (std::uint64_t i = 0; i < kAckedRunsMax + 2; ++i) {
     m.acked_ahead.push_back({Offset(1000 + 2 * i), Offset(1001 + 2 * i)});
   }
   const auto read = decode_listing(encode(m));
   ASSERT_TRUE(read);
-  ASSERT_EQ(read.value().acked_ahead.size(), kAckedRunsMax);
-  EXPECT_EQ(read.value().acked_ahead.back(), m.acked_ahead[kAckedRunsMax - 1]);
+  EXPECT_TRUE(read.value().acked_ahead == m.acked_ahead);
 }
 
 TEST(MoveMarker, File_RoundTrips_MRK_2_MRK_4_MRK_5) {

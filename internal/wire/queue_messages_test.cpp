@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include "internal/wire/broker_messages.h"
-#include "internal/wire/move_messages.h"
 
 namespace narad::wire {
 namespace {
@@ -40,18 +39,6 @@ TEST(QueueMessages, IdsAndAttributes_TravelInEveryBodyWithRecords) {
   expect_id_and_attributes(page.records.at(0).record);
   EXPECT_EQ(page.records[0].wait_ms, 900u);
   EXPECT_EQ(page.next, Offset(9));
-}
-
-TEST(QueueMessages, Listing_CarriesMoreRunsThanItsJsonListHolds) {
-  Listing listing;
-  for (std::uint64_t n = 0; n < kAckedRunsMax + 1000; ++n) {
-    listing.acked_ahead.push_back({Offset(3 * n + 1), Offset(3 * n + 3)});
-  }
-  listing.hwm = listing.acked_ahead.back().end;
-  listing.segments.emplace_back();
-  const auto decoded = decode_listing(encode(listing));
-  ASSERT_TRUE(decoded) << decoded.error().text();
-  EXPECT_TRUE(decoded.value().acked_ahead == listing.acked_ahead);
 }
 
 }  // namespace

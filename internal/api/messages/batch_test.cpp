@@ -34,8 +34,8 @@ TEST(BinaryBatch, EveryTruncation_IsRefusedWithTheRecordNamed) {
 }
 
 TEST(BinaryBatch, Limits_AreEnforcedBeforeAnythingIsAllocated) {
-  EXPECT_EQ(problem(parse_binary_batch("NRB2" + u32(1))),
-            "invalid_argument: not a batch: it must begin with NRB1");
+  EXPECT_EQ(problem(parse_binary_batch("NRB3" + u32(1))),
+            "invalid_argument: not a batch: it must begin with NRB1 or NRB2");
   EXPECT_EQ(problem(parse_binary_batch("NRB1" + u32(0))),
             "invalid_argument: a batch has at least one record");
   EXPECT_EQ(problem(parse_binary_batch("NRB1" + u32(10'001))),

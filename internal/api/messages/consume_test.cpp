@@ -6,6 +6,16 @@
 namespace narad::api {
 namespace {
 
+// Removes the ids and the ends of leases, which queue_fields_test.cpp covers.
+std::string without_ids(std::string body) {
+  for (const std::string_view field : {R"(,"lease_expires_at_ms":)", R"(,"id":")"}) {
+    for (std::size_t at = body.find(field); at != body.npos; at = body.find(field, at)) {
+      body.erase(at, body.find_first_of(",}", at + 1) - at);
+    }
+  }
+  return body;
+}
+
 Topic topic_t() {
   Topic topic;
   topic.name = "t";
@@ -20,7 +30,7 @@ TEST(Consume, OneMessage_IsTheObjectOfTheContract) {
   EXPECT_EQ(response.status, 200);
   EXPECT_EQ(response.content_type, "application/json");
   EXPECT_EQ(
-      response.body,
+      without_ids(response.body),
       R"({"topic":"orders","partition":2,"offset":0,"key":"customer-42",)"
       R"("payload":{"order_id":"ord_123"},"timestamp":1783615560,"receipt_handle":"2:0:17","delivery_count":1})"
       "\n");
@@ -90,7 +100,7 @@ TEST(Consume, Max_AnswersAListEvenOfOne) {
   f.broker.queue.push_back(leased(1, 9, 2, "k", "text"));
   auto response = f.get("/v1/topics/orders/consume?max=2");
   EXPECT_EQ(
-      response.body,
+      without_ids(response.body),
       R"([{"topic":"orders","partition":0,"offset":4,"payload":1,"timestamp":1783615560,)"
       R"("receipt_handle":"0:4:1","delivery_count":1},{"topic":"orders","partition":1,"offset":9,"key":"k",)"
       R"("payload":"text","timestamp":1783615560,"receipt_handle":"1:9:2","delivery_count":1}])"
@@ -121,7 +131,7 @@ TEST(Consume, AcceptLines_AnswersOneMessageALine) {
   const auto response = f.get("/v1/topics/orders/consume?max=5");
   EXPECT_EQ(response.content_type, "application/x-ndjson");
   EXPECT_EQ(
-      response.body,
+      without_ids(response.body),
       R"({"topic":"orders","partition":0,"offset":4,"payload":"ewp9","payload_encoding":"base64",)"
       R"("timestamp":1783615560,"receipt_handle":"0:4:1","delivery_count":1})"
       "\n"
@@ -139,9 +149,10 @@ TEST(Consume, Replay_HasNoHandle) {
   f.broker.stored[Offset(7)] = leased(1, 7, 1, "k", "{}").record;
   const auto response = f.get("/v1/topics/orders/consume?partition=1&offset=7&wait=5s");
   EXPECT_EQ(response.status, 200);
-  EXPECT_EQ(response.body, R"({"topic":"orders","partition":1,"offset":7,"key":"k","payload":{},)"
-                           R"("timestamp":1783615560})"
-                           "\n");
+  EXPECT_EQ(without_ids(response.body),
+            R"({"topic":"orders","partition":1,"offset":7,"key":"k","payload":{},)"
+            R"("timestamp":1783615560})"
+            "\n");
   ASSERT_EQ(f.broker.replays.size(), 1u);
   EXPECT_EQ(f.broker.replays[0].partition, PartitionId(1));
   EXPECT_TRUE(f.broker.consumes.empty());
@@ -202,7 +213,7 @@ TEST(Timestamp, Milliseconds_AreFloored) {
     record.commit_time = UnixMillis(ms);
     std::string out;
     append_message(out, topic_t(), PartitionId(0), record, nullptr, {});
-    return out.substr(out.find("timestamp"));
+    return without_ids(out.substr(out.find("timestamp")));
   };
   EXPECT_EQ(stamp(1999), "timestamp\":1}");
   EXPECT_EQ(stamp(0), "timestamp\":0}");
@@ -256,13 +267,13 @@ TEST(Consume, BinaryKeyAndDeliveryCount_AreInTheMessage) {
   f.topic("t");
   f.broker.queue.push_back(leased(0, 1, 2, "\xff", "1"));
   f.broker.queue.back().delivery_count = 7;
-  EXPECT_EQ(f.get("/v1/topics/t/consume").body,
+  EXPECT_EQ(without_ids(f.get("/v1/topics/t/consume").body),
             R"({"topic":"t","partition":0,"offset":1,"key":"/w==","key_encoding":"base64",)"
             R"("payload":1,"timestamp":1783615560,"receipt_handle":"0:1:2","delivery_count":7})"
             "\n");
   f.broker.queue.push_back(leased(0, 1, 2, "", "1"));
   f.broker.queue.back().delivery_count = 0;  // from an owner of an earlier release
-  EXPECT_TRUE(f.get("/v1/topics/t/consume").body.ends_with("\"0:1:2\"}\n"));
+  EXPECT_TRUE(without_ids(f.get("/v1/topics/t/consume").body).ends_with("\"0:1:2\"}\n"));
 }
 
 TEST(Consume, MaxWithContract3_WrapsTheListUnlessLinesAreAccepted) {
@@ -293,7 +304,7 @@ TEST(Consume, MaxWithContract3_SendsAtMost8MiBButAlwaysOneMessage) {
                       leased(0, 2, 2, "", std::string(1 << 19, '\1')), leased(0, 3, 3, "", "1")};
     const auto response = f.get("/v1/topics/t/consume?max=10");
     EXPECT_GT(response.body.size(), 6 * bytes);
-    EXPECT_LT(response.body.size(), 6 * bytes + 200) << "only the first message";
+    EXPECT_LT(response.body.size(), 6 * bytes + 300) << "only the first message";
     EXPECT_TRUE(response.body.ends_with("}]}\n"));
     ASSERT_EQ(f.broker.settled.size(), 2u);
     EXPECT_EQ(f.broker.settled[0].first.offset, Offset(2));

@@ -101,7 +101,7 @@ Task<http::Response> start_redrive(Context& context, http::Request request) {
 
 Task<http::Response> list_redrives(Context& context, http::Request request) {
   (void)co_await context.broker.catch_up();  // without a leader, the local state is shown
-  const auto row = find_queue(context, request);
+  const auto row = find_queue(context, request, false);
   if (!row) co_return fail(context.env.log, "list redrives", row.error());
   const Topic& topic = row.value()->topic;
   json::Writer w;
@@ -120,7 +120,7 @@ Task<http::Response> get_redrive(Context& context, http::Request request) {
     const auto current = co_await context.broker.catch_up();
     if (!current) co_return fail(log, "get redrive", current.error());
   }
-  const auto row = find_queue(context, request);
+  const auto row = find_queue(context, request, false);
   if (!row) co_return fail(log, "get redrive", row.error());
   const Topic& topic = row.value()->topic;
   const auto found = std::ranges::find(topic.redrives, id.value(), &Redrive::id);

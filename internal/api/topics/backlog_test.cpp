@@ -41,7 +41,8 @@ TEST(Backlog, Topics_ArePagedWithTheirTotalsAndTheSilentNodes) {
   EXPECT_EQ(f.get("/v1/backlog?limit=2&page_token=b").body,
             cat(R"({"next_page_token":"","topics":[{"name":"c","id":")", id,
                 R"(","partitions":3,"partitions_unavailable":1,"backlog":500,"in_flight":2,)"
-                R"("size_bytes":4096,"oldest_age_seconds":12}],)"
+                R"("size_bytes":4096,"oldest_age_seconds":12,"ready":498,"delayed":0,)"
+                R"("exhausted":0,"complete":false}],)"
                 R"("unavailable_nodes":[{"node":"n3","error":"the node is dead"}]})",
                 "\n"));
   EXPECT_EQ(f.get("/v1/backlog?limit=0").status, 400);
