@@ -248,12 +248,13 @@ SettleStatus LeaseTable::ack_late(Nanos now, Offset offset) {
 SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
   expire(now);
   const Offset offset = lease.offset;
-  if (is_settled(offset) || leases_.contains(offset) || rejected_.contains(offset)) {
+  const RetryIndex::Entry last = retries_.find(offset).value_or(RetryIndex::Entry());
+  if (is_settled(offset) || leases_.contains(offset) || (is_waiting(offset) && !last.ran_out)) {
     return SettleStatus::stale;
   }
   return_fresh(offset.next());
-  // It continues the last delivery, whose failure was counted when the lease ran out.
-  const std::uint32_t deliveries = std::max(stored_deliveries(offset), 1u);
+  // A lease that ran out was counted as a failure, and now continues.
+  const std::uint32_t deliveries = last.deliveries + (last.ran_out ? 0 : 1);
   forget({offset, offset.next()});
   leases_.emplace(offset, Held{lease.nonce, now + visibility, deliveries});
   push_slot(Slot{now + visibility, offset, lease.nonce});
@@ -361,27 +362,30 @@ void LeaseTable::erase_lease(Leases::iterator it) {
   leases_.erase(it);
 }
 
-void LeaseTable::give_back(Leases::iterator it, Nanos at, std::optional<Nanos> delay) {
+void LeaseTable::give_back(Leases::iterator it, Nanos at, std::optional<Nanos> delay,
+                           bool ran_out) {
   const Offset offset = it->first;
   const bool consumer = it->second.deliveries > 0;
   const std::uint32_t deliveries = consumer ? it->second.deliveries : stored_deliveries(offset);
   const Nanos wait = delay.value_or(std::chrono::milliseconds(rules_.backoff.after(deliveries)));
   erase_lease(it);
   put_back(offset, deliveries,
-           consumer && wait > Nanos(0) ? std::optional(at + wait) : std::nullopt);
+           consumer && wait > Nanos(0) ? std::optional(at + wait) : std::nullopt,
+           consumer && ran_out);
   if (!consumer) return;
   ++history_version_;
   if (is_exhausted(offset, deliveries)) ++exhausted_total_;
 }
 
-void LeaseTable::put_back(Offset offset, std::uint32_t deliveries, std::optional<Nanos> due) {
+void LeaseTable::put_back(Offset offset, std::uint32_t deliveries, std::optional<Nanos> due,
+                          bool ran_out) {
   if (is_exhausted(offset, deliveries)) {
     exhausted_.insert(offset);
     due.reset();
   } else if (!due && offset < fresh_) {
     returned_.insert(offset);
   }
-  retries_.put(offset, {deliveries, due});
+  retries_.put(offset, {deliveries, due, ran_out});
 }
 
 void LeaseTable::withdraw(OffsetRun range) {
@@ -479,7 +483,7 @@ std::uint64_t LeaseTable::expire(Nanos now) {
     const Slot slot = slots_.back();
     slots_.pop_back();
     if (!slot_is_live(slot)) continue;
-    give_back(leases_.find(slot.offset), slot.expiry, std::nullopt);
+    give_back(leases_.find(slot.offset), slot.expiry, std::nullopt, true);
     ++expired;
   }
   if (expired > 0) compact_slots();

@@ -77,7 +77,8 @@ class LeaseTable {
   //
   // Settles the record unless it is settled. That ends anyone's lease of it.
   SettleStatus ack_late(Nanos now, Offset offset);
-  // Resumes the lease, unless the record is settled, rejected or leased.
+  // Resumes the lease, unless the record is settled or leased, or waits for any other reason than
+  // that its last lease ran out.
   SettleStatus extend_late(Nanos now, Lease lease, Nanos visibility);
 
   // Takes back the delivery and the backoff of a lease that expired before any consumer saw it.
@@ -199,9 +200,10 @@ class LeaseTable {
   // Removes the lease, and leaves its record in no state.
   void erase_lease(Leases::iterator it);
   // Ends a lease without an ack, at time `at`. Without a `delay`, the backoff applies.
-  void give_back(Leases::iterator it, Nanos at, std::optional<Nanos> delay);
+  void give_back(Leases::iterator it, Nanos at, std::optional<Nanos> delay, bool ran_out = false);
   // Makes a record that is in no state exhausted, delayed until `due`, or free.
-  void put_back(Offset offset, std::uint32_t deliveries, std::optional<Nanos> due);
+  void put_back(Offset offset, std::uint32_t deliveries, std::optional<Nanos> due,
+                bool ran_out = false);
   bool is_exhausted(Offset offset, std::uint32_t deliveries) const {
     return rules_.deliveries_max != 0 &&
            (deliveries >= rules_.deliveries_max || rejected_.contains(offset));

@@ -80,6 +80,21 @@ TEST(LeaseTable, LateExtend_NeedsAFreeRecordAndLateAckDoesNot) {
   EXPECT_TRUE(b.table.was_acked(first.offset));
 }
 
+TEST(LeaseTable, LateExtend_UndoesAnExpiryButNeverANack) {
+  Bench b(1);
+  b.table.set_rules({2, {60'000}});
+  const Lease lease = b.one();
+  b.now += kVisibility;
+  ASSERT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::done) << "during its backoff";
+  ASSERT_EQ(b.table.nack(b.now, lease), SettleStatus::done);
+  EXPECT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::stale);
+  b.now += 60s;
+  ASSERT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::done);
+  ASSERT_EQ(b.table.nack(b.now, lease), SettleStatus::done);
+  EXPECT_EQ(b.table.exhausted(), 1u);
+  EXPECT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::stale);
+}
+
 TEST(LeaseTable, Rejects_AreLimitedAndEndWithTheDeadLetterTopic) {
   Bench b(kRejectionsMax + 1);
   b.caps.in_flight_max = kRejectionsMax + 1;
@@ -131,7 +146,7 @@ class QueueModel {
       ASSERT_EQ(b_.table.ack_late(b_.now, at) == SettleStatus::done, !cell.settled);
       cell = {.settled = true};
     } else if (dice < 90) {
-      const bool may = !cell.settled && !live && !cell.rejected;
+      const bool may = !cell.settled && !live && !cell.rejected && cell.due <= b_.now;
       const Lease lease{at, LeaseNonce(++late_nonces_)};
       ASSERT_EQ(b_.table.extend_late(b_.now, lease, 2s) == SettleStatus::done, may);
       if (may) cell = {lease, b_.now + 2s};

@@ -7,14 +7,14 @@
 namespace narad::delivery {
 
 RetryIndex::Entry RetryIndex::unpack(Packed packed) {
-  Entry entry{static_cast<std::uint32_t>(packed.deliveries)};
+  Entry entry{static_cast<std::uint32_t>(packed.deliveries), std::nullopt, packed.ran_out != 0};
   if (packed.due_ms != 0) entry.due = std::chrono::milliseconds(std::uint64_t{packed.due_ms});
   return entry;
 }
 
 void RetryIndex::put(Offset offset, Entry entry) {
   if (entry.deliveries == 0 && !entry.due) return;
-  Packed packed{0, std::min(entry.deliveries, kDeliveriesMax)};
+  Packed packed{0, std::min(entry.deliveries, kDeliveriesMax), entry.ran_out ? 1u : 0u};
   if (entry.due) {
     const std::int64_t due_ms = std::chrono::ceil<std::chrono::milliseconds>(*entry.due).count();
     packed.due_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(due_ms, 1));

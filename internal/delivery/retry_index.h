@@ -14,11 +14,12 @@ namespace narad::delivery {
 class RetryIndex {
  public:
   // A count stays at this value once it has reached it.
-  static constexpr std::uint32_t kDeliveriesMax = (1u << 22) - 1;
+  static constexpr std::uint32_t kDeliveriesMax = (1u << 21) - 1;
 
   struct Entry {
     std::uint32_t deliveries = 0;
     std::optional<Nanos> due = {};  // set while the record is delayed; a whole millisecond
+    bool ran_out = false;  // its last lease is known to have expired, and was not given back
   };
 
   // Does nothing for an entry without a count and a due time. REQUIRES: `offset` has no entry.
@@ -53,7 +54,8 @@ class RetryIndex {
  private:
   struct Packed {
     std::uint64_t due_ms : 42;  // of the monotonic clock; 0 if the record is not delayed
-    std::uint64_t deliveries : 22;
+    std::uint64_t deliveries : 21;
+    std::uint64_t ran_out : 1;
   };
   static Entry unpack(Packed packed);
 

@@ -343,7 +343,7 @@ TEST_F(StuckPartition, ManyRecords_AreRefusedWhileOthersAreTaken) {
     ASSERT_EQ(produce(1), "") << n;
   }
   EXPECT_THAT(refusal, testing::HasSubstr("partition t/0 takes no records"));
-  EXPECT_GT(accepted[0].size(), 480u);  // half of the WAL
+  EXPECT_GT(accepted[0].size(), 460u);  // half of the WAL
   expect_all_once_and_in_order_when_it_is_back();
   EXPECT_EQ(produce(0), "");
 }

@@ -53,7 +53,9 @@ class QueueTest : public FanoutTest {
     request.topic = topic.name;
     request.incarnation = topic.incarnation;
     c.sim.run_for(std::chrono::milliseconds(300));
-    return c.on(1, c.broker(1).consume(std::move(request))).value();
+    auto got = c.on(1, c.broker(1).consume(std::move(request)));
+    EXPECT_TRUE(got) << got.error().text();
+    return got ? std::move(got.value()) : std::vector<api::LeasedMessage>();
   }
   Result<void> settle(const Topic& topic, const api::LeasedMessage& message, Settlement how) {
     return c.on(1,

@@ -34,7 +34,7 @@ class WorkQueue : public QueueTest {
 TEST_F(WorkQueue, DelayedMessage_KeepsItsIdAndHeadersAndWaitsAcrossAMoveAndACrash) {
   begin(3);
   const Topic child = create_child("audit");
-  MessageAttributes attributes = delayed_by(60s);
+  MessageAttributes attributes = delayed_by(100s);
   attributes.headers = {{"tenant", "a"}};
   const MessagePtr sent = accept(parent, 1, attributes);
   c.sim.run_for(1s);
@@ -42,7 +42,7 @@ TEST_F(WorkQueue, DelayedMessage_KeepsItsIdAndHeadersAndWaitsAcrossAMoveAndACras
   ASSERT_TRUE(move_to(c, parent, 3));
   EXPECT_EQ(progress(parent).delayed, 1u);
   restart(3, false);
-  c.sim.run_for(5s);
+  c.sim.run_for(40s);  // until the connections from before the crash are closed as idle
   EXPECT_TRUE(take(parent).empty());
   EXPECT_TRUE(take(child).empty());
   c.sim.run_for(60s);

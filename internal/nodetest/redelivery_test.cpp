@@ -38,7 +38,7 @@ struct Redelivery : testing::Test {
     const Error lost = settle(node, first[3].handle, SettleMode::ack).error();
     EXPECT_EQ(lost.code(), Errc::gone);
     EXPECT_FALSE(is_already_acked(lost));
-    EXPECT_EQ(consume(node), (Counts{{2, 2}, {3, 2}}));
+    EXPECT_EQ(consume(node), (Counts{{2, 2}, {3, 1}}));
     for (const auto& m : leased) EXPECT_TRUE(settle(node, m.handle, SettleMode::ack));
     c.sim.run_for(10min);
     EXPECT_EQ(consume(node), (Counts{{1, 2}}));

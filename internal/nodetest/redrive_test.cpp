@@ -104,7 +104,8 @@ TEST_F(Redrives, MessagesThatCannotMove_StayAndAreCounted) {
   EXPECT_EQ(progress(dead).backlog, 3u);
   EXPECT_EQ(start_redrive({.to = "nowhere"}).error().code(), Errc::not_found);
   EXPECT_EQ(start_redrive({.to = "dead"}).error().code(), Errc::invalid_argument);
-  EXPECT_THAT(redrive({.to = "orders", .user = "nobody"}).problem, HasSubstr("no consume grant"));
+  EXPECT_THAT(redrive({.to = "orders", .user = "nobody"}).problem,
+              HasSubstr("user nobody was deleted"));
 }
 
 TEST_F(Redrives, CountRateAndCancel_BoundWhatMoves) {

@@ -62,8 +62,14 @@ std::set<std::string> consume_all(Cluster& c, int node, const Topic& topic) {
     if (!leased || leased.value().empty()) return payloads;
     for (const api::LeasedMessage& m : leased.value()) {
       payloads.emplace(m.record.payload);
-      EXPECT_TRUE(c.on(
-          node, c.broker(node).settle(topic.name, topic.incarnation, m.handle, SettleMode::ack)));
+      const auto ack = [&] {
+        return c.on(
+            node, c.broker(node).settle(topic.name, topic.incarnation, m.handle, SettleMode::ack));
+      };
+      Result<void> acked = ack();
+      // After a power cut of the owner, the first call may find a dead connection.
+      if (!acked && acked.error().code() == Errc::unreachable) acked = ack();
+      EXPECT_TRUE(acked) << acked.error().text();
     }
   }
 }

@@ -609,7 +609,7 @@ TEST_F(PartitionTest, TailLimits_OlderRecordsComeFromDisk) {
 }
 
 TEST_F(PartitionTest, SharedBudget_TheCacheUsedLeastRecentlyGivesUpFirst) {
-  options.cache = std::make_shared<CacheBudget>(40'000);
+  options.cache = std::make_shared<CacheBudget>(50'000);
   open();
   PartitionOptions other_options = partition_options("/data/p00004");
   other_options.cache = options.cache;
@@ -617,7 +617,7 @@ TEST_F(PartitionTest, SharedBudget_TheCacheUsedLeastRecentlyGivesUpFirst) {
   ASSERT_TRUE(commit(batch(1, 1, 100, 200)));
   EXPECT_TRUE(partition->read_cached(Offset(0), 1, 1));
   ASSERT_TRUE(run(other->commit(batch(1, 1, 100, 200))));
-  EXPECT_LE(options.cache->used(), 40'000u);
+  EXPECT_LE(options.cache->used(), 50'000u);
   EXPECT_FALSE(partition->read_cached(Offset(0), 1, 1)) << "gave up its oldest records";
   EXPECT_TRUE(other->read_cached(Offset(0), 1, 1));
   run(other->close());

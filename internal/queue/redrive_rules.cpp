@@ -23,7 +23,8 @@ Result<void> check_redrive_grant(const metastore::State& state, const RedriveOrd
                                  GrantAction action, const std::string& topic) {
   if (order.user.empty()) return ok();
   const metastore::UserPtr user = state.users.get(order.user);
-  if (user && security::may(user, action, topic)) return ok();
+  if (!user) return Error(Errc::forbidden, cat("user ", order.user, " was deleted"));
+  if (security::may(user, action, topic)) return ok();
   return Error(Errc::forbidden, cat("user ", order.user, " has no ", to_string(action),
                                     " grant that matches ", topic));
 }

@@ -95,7 +95,8 @@ struct Redrive {
   bool running() const { return state == "running"; }
   // Returns whether it has ended and left no message behind that it was asked to move.
   bool succeeded() const {
-    return state == "done" && refused == 0 && skipped == 0 && unavailable_partitions.empty();
+    const bool left_none = refused == 0 && skipped == 0 && unavailable_partitions.empty();
+    return state == "done" && (left_none || (options.count != 0 && moved >= options.count));
   }
 };
 

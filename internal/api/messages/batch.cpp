@@ -171,8 +171,9 @@ Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& 
 
 Error unknown_field(std::string_view name) {
   constexpr std::size_t kNameBytesShown = 100;
-  return bad_input(
-      cat("invalid json: unknown field ", json::quote(shortened(name, kNameBytesShown, "..."))));
+  return bad_input(cat("invalid json: unknown field ",
+                       json::quote(shortened(name, kNameBytesShown, "...")),
+                       name == "delay" ? "; write delay_ms" : ""));
 }
 
 Error repeated_field(std::string_view name) {

@@ -14,7 +14,9 @@ Task<http::Response> purge(Context& context, http::Request request) {
   if (!row) co_return fail(log, "purge", row.error());
   const std::string& name = row.value()->topic.name;
   const PurgeRequest wanted{query.value().dry_run, query.value().partial};
-  if (wanted.dry_run) call_of(request).target = cat(name, " (dry run)");
+  if (wanted.dry_run || wanted.partial) {
+    call_of(request).target = cat(name, wanted.dry_run ? " (dry run)" : " (partial)");
+  }
 
   const auto report = co_await context.options.queues->purge(row.value(), wanted);
   if (!report) co_return fail(log, "purge", report.error());
