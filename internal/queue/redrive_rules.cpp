@@ -5,6 +5,7 @@
 #include "internal/model/attributes.h"
 #include "internal/model/names.h"
 #include "internal/security/rights.h"
+#include "pkg/base/text.h"
 
 namespace narad::queue {
 namespace {

@@ -2,6 +2,7 @@
 
 #include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
+#include "pkg/http/ascii.h"
 #include "pkg/http/message.h"
 #include "pkg/json/document.h"
 
