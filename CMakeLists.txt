@@ -80,7 +80,9 @@ endif()
 find_package(OpenSSL REQUIRED)
 # Always link RE2 statically. The shared library does not export the hooks that detect expensive matches.
 find_library(LIB_re2 libre2.a REQUIRED)
-foreach(lib sqlite3 z zstd xxhash re2 cares crypt expat)
+# Abseil's B-trees are headers, but their assertions need this library.
+find_library(LIB_absl libabsl_raw_logging_internal.a REQUIRED)
+foreach(lib sqlite3 z zstd xxhash re2 cares crypt expat absl)
   find_library(LIB_${lib} ${lib} REQUIRED)
   add_library(ext_${lib} INTERFACE)
   target_link_libraries(ext_${lib} INTERFACE ${LIB_${lib}})
