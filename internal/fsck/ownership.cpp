@@ -260,8 +260,10 @@ class Cluster {
     const std::string what =
         cat(to_string(partition_of(unit)), " has two owners: this node's metastore names node ",
             unit.node->id(), ", and another names node ", row.owner_node);
-    // Two replicas of one log agree on every entry that both have committed.
-    if (own.committed->applied >= row.changed_at && states_.front()->applied >= row.changed_at) {
+    // Two replicas of one log agree on every entry that both have committed. `row` may come from a
+    // deposed leader's entries, so the committed state must disagree too.
+    if (own.committed->applied >= row.changed_at && states_.front()->applied >= row.changed_at &&
+        !is_owner(*states_.front(), unit)) {
       unit.report.problem(Code::two_owners, unit.copy.path, what + "; the metastores have diverged")
           .remedy =
           "do not start both nodes. Keep the metastore that the majority has, and move "
