@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/api/routes.h"
+#include "internal/api/users/user_json.h"
 #include "internal/ui/assets.h"
 #include "pkg/json/writer.h"
 
@@ -52,20 +53,6 @@ http::Response page_settings(const Context& context) {
   return with_page_headers(http::json_response(200, w.take() + "\n"));
 }
 
-void write_grants(json::Writer& w, const std::vector<Grant>& grants) {
-  w.key("grants").begin_array();
-  for (const Grant& grant : grants) {
-    w.begin_object().member("action", to_string(grant.action));
-    if (!grant.patterns.empty()) {
-      w.key("patterns").begin_array();
-      for (const std::string& pattern : grant.patterns) w.value(pattern);
-      w.end_array();
-    }
-    w.end_object();
-  }
-  w.end_array();
-}
-
 }  // namespace
 
 Task<http::Response> redirect_to_status_page(Context&, http::Request) {
@@ -93,7 +80,7 @@ Task<http::Response> whoami(Context& context, http::Request request) {
   w.member("contract", context.options.contract_3 ? 3 : 2);
   w.member("time_ms", context.env.clock.wall_millis());
   w.member("feature_level", context.broker.view()->feature_level);
-  if (caller != nullptr && !caller->grants.empty()) write_grants(w, caller->grants);
+  if (caller != nullptr) write_grants(w, caller->grants);
   w.end_object();
   co_return http::json_response(200, w.take() + "\n");
 }

@@ -12,19 +12,7 @@ namespace {
 
 void write_user(json::Writer& w, const User& user) {
   w.begin_object().member("username", user.username);
-  if (!user.grants.empty()) {
-    w.key("grants").begin_array();
-    for (const Grant& grant : user.grants) {
-      w.begin_object().member("action", to_string(grant.action));
-      if (!grant.patterns.empty()) {
-        w.key("patterns").begin_array();
-        for (const std::string& pattern : grant.patterns) w.value(pattern);
-        w.end_array();
-      }
-      w.end_object();
-    }
-    w.end_array();
-  }
+  write_grants(w, user.grants);
   if (user.root) w.member("root", true);
   if (user.created_at.value() != 0) w.member("created_at_ms", user.created_at);
   if (user.updated_at.value() != 0) w.member("updated_at_ms", user.updated_at);
@@ -73,6 +61,21 @@ Result<void> check_password(std::string_view field, std::string_view password) {
 }
 
 }  // namespace
+
+void write_grants(json::Writer& w, const std::vector<Grant>& grants) {
+  if (grants.empty()) return;
+  w.key("grants").begin_array();
+  for (const Grant& grant : grants) {
+    w.begin_object().member("action", to_string(grant.action));
+    if (!grant.patterns.empty()) {
+      w.key("patterns").begin_array();
+      for (const std::string& pattern : grant.patterns) w.value(pattern);
+      w.end_array();
+    }
+    w.end_object();
+  }
+  w.end_array();
+}
 
 std::string user_body(const User& user) {
   json::Writer w;

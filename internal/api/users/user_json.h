@@ -6,9 +6,12 @@
 
 #include "internal/metastore/state.h"
 #include "internal/security/security.h"
+#include "pkg/json/writer.h"
 
 namespace narad::api {
 
+// Writes the member "grants", or nothing if there are none.
+void write_grants(json::Writer& w, const std::vector<Grant>& grants);
 // Returns `{"username":…}` and a newline. Never includes the password or its hash.
 std::string user_body(const User& user);
 // Returns an array of all users in ascending name order, and a newline.
