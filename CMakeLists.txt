@@ -133,7 +133,7 @@ foreach(dir
     internal/config internal/metrics internal/loadgen internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
     internal/wire internal/metastore/sim_test internal/peer internal/spread internal/plans internal/cluster internal/datadir
     internal/fanout/cursors internal/transfer internal/moves
-    internal/dispatch internal/security internal/ui internal/broker/interface internal/api
+    internal/dispatch internal/security internal/ui internal/broker/interface internal/api internal/sqs
     internal/storage internal/replication internal/replication/repair internal/replication/mirror
     internal/tiering/format internal/tiering internal/broker internal/moves/host
     internal/fanout internal/deadletter internal/queue internal/salvage internal/quarantine

@@ -27,6 +27,7 @@ Task<void> Admin::stop() {
   co_await resets_.stop();
   co_await reports_.stop();
   co_await quarantine_.stop();
+  co_await barrier_.stop();
 }
 
 // ---- moves -----------------------------------------------------------------------------------

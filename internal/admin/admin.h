@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/admin/member_barrier.h"
 #include "internal/admin/reset.h"
 #include "internal/api/cluster/admin.h"
 #include "internal/cluster/operations.h"
@@ -64,6 +65,7 @@ class Admin final : public api::Admin {
   Task<Result<Explanation>> explain(TopicPartition partition) override;
   Task<Result<std::vector<PartitionReset>>> reset_partitions(ResetRequest request) override;
   Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) override;
+  Task<std::vector<std::string>> await_members() override { return barrier_.wait(); }
   api::ClusterInfo cluster_info() const override;
 
   // Cancels the calls to other nodes that are in flight. Idempotent.
@@ -84,6 +86,7 @@ class Admin final : public api::Admin {
   const std::function<Task<Result<wire::Promotion>>(wire::PromoteRequest)> promote_;
   moves::host::MoveReportCollector reports_;
   peer::AskAll<wire::QuarantinedCopies> quarantine_;
+  MemberBarrier barrier_{env_, node_id_, metastore_, peers_};
 };
 
 }  // namespace narad::admin

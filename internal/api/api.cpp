@@ -2,14 +2,12 @@
 
 #include <algorithm>
 
+#include "internal/api/audited_write.h"
 #include "internal/api/browser_guard.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/request_check.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
-#include "pkg/env/net.h"
-#include "pkg/json/document.h"
-#include "pkg/json/text.h"
 
 namespace narad::api {
 namespace {
@@ -119,15 +117,6 @@ std::optional<http::Response> redirect_browser(const http::Request& request) {
   return response;
 }
 
-// Returns the error text of a response, or "" if it is not an error.
-std::string error_text(const http::Response& response) {
-  if (response.status < 300) return {};
-  auto document = json::Document::parse(response.body, json::kBodyDepthMax);
-  if (!document || !document.value().root().is(json::Kind::object)) return response.body;
-  const auto text = document.value().root().find("error");
-  return text && text->is(json::Kind::string) ? std::string(text->as_string()) : std::string();
-}
-
 }  // namespace
 
 bool has_client_header(const http::Request& request) {
@@ -190,38 +179,6 @@ http::Handler Api::handler() {
   return [this](http::Request&& request) { return handle(std::move(request)); };
 }
 
-// Runs an administrative write and records it in the audit log. The line is written even if the
-// request is interrupted, because the write may have been applied.
-Task<http::Response> Api::recorded(const RouteSpec& spec, const RequestCheck& check,
-                                   http::Request request) {
-  security::AuditEvent event;
-  const auto call = std::static_pointer_cast<const Call>(request.context);
-  event.user = security::name_of(call->caller);
-  event.remote = to_string(*request.peer);
-  event.action = spec.audit;
-  if (!request.match.route->params.empty()) event.target = request.match.values[0];
-  http::Response response;
-  std::exception_ptr cut_off;
-  try {
-    response = co_await call_handler(spec, check, *context_, std::move(request));
-  } catch (...) {
-    cut_off = std::current_exception();
-  }
-  if (cut_off) {
-    co_await clear_cancellation();
-    response = http::error_response(
-        503, "the request was interrupted before a response was sent: it may have been applied");
-  }
-  event.time = context_->env.clock.wall_millis();
-  event.status = response.status;
-  event.unknown = cut_off || call->outcome_unknown;
-  event.error = error_text(response);
-  if (!call->target.empty()) event.target = call->target;
-  co_await context_->security.audit().record(std::move(event));
-  if (cut_off) std::rethrow_exception(cut_off);
-  co_return response;
-}
-
 // Runs before authentication, so that a cross-origin page cannot trigger a login prompt. A consume
 // counts as a write because it takes leases.
 std::optional<http::Response> Api::refuse_browser(const http::Request& request) const {
@@ -243,7 +200,9 @@ Task<http::Response> Api::dispatch(const http::Route& route, http::Request& requ
   const RouteSpec& spec = routes_[static_cast<std::size_t>(route.id)];
   const RequestCheck& check = checks_[static_cast<std::size_t>(route.id)];
   if (!spec.audit.empty() && context_->security.audit().enabled()) {
-    return recorded(spec, check, std::move(request));
+    AuditedWrite write(request, spec.audit);
+    return audited(*context_, std::move(write),
+                   call_handler(spec, check, *context_, std::move(request)));
   }
   if (check.is_plain(request) && goes_straight_through(spec, *context_, request)) {
     return spec.handler(*context_, std::move(request));

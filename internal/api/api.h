@@ -44,6 +44,7 @@ class Api {
   // Sets the service behind the routes for plans and pins. It must outlive the Api.
   void set_plans(plans::Service& plans);
 
+  Context& context() { return *context_; }
   const http::Router& router() const { return router_; }
   // Returns the server's admission hook, which matches the route, decodes the credentials and sets
   // the body size limit. It may be called on an I/O thread.
@@ -59,8 +60,6 @@ class Api {
  private:
   std::optional<http::Response> refuse_browser(const http::Request& request) const;
   Task<http::Response> dispatch(const http::Route& route, http::Request& request);
-  Task<http::Response> recorded(const RouteSpec& spec, const RequestCheck& check,
-                                http::Request request);
 
   std::unique_ptr<Context> context_;
   http::Router router_;

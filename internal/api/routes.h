@@ -1,61 +1,15 @@
 #pragma once
-// The route table, the declarations of all handlers, and the context and helpers that they share.
+// The route table, the declarations of all handlers, and the helpers that they share.
 // Handlers run on the node's event loop. Private to this directory.
 #include <span>
 
-#include "internal/api/broker.h"
-#include "internal/api/cluster/admin.h"
+#include "internal/api/context.h"
 #include "internal/api/gate.h"
-#include "internal/api/http_metrics.h"
-#include "internal/api/in_flight_limit.h"
-#include "internal/api/options.h"
-#include "internal/api/request_body.h"
-#include "internal/api/response_budget.h"
 #include "internal/api/route_inputs.h"
-#include "internal/api/topics/fanout.h"
-#include "internal/api/topics/schemas.h"
-#include "internal/api/turns.h"
-#include "internal/model/message_id.h"
 #include "pkg/http/message.h"
 #include "pkg/http/query.h"
 
-namespace narad::plans {
-class Service;
-}
-
 namespace narad::api {
-
-// The dependencies and state that all handlers share. Owned by the Api.
-struct Context {
-  Context(Env& e, Broker& b, Admin& a, security::Security& s, metrics::Registry& r, Options o)
-      : env(e),
-        broker(b),
-        admin(a),
-        security(s),
-        registry(r),
-        options(std::move(o)),
-        http_metrics(r) {}
-  Env& env;
-  Broker& broker;
-  Admin& admin;
-  security::Security& security;
-  metrics::Registry& registry;
-  const Options options;
-  plans::Service* plans = nullptr;  // set before the first request
-  HttpMetrics http_metrics;
-  Fanout* fanout = nullptr;  // null: the lag of children is unknown
-  SchemaCache schemas{env};
-  PayloadValidator validator{env, registry, schemas};
-  Turns batch_parsing{env};
-  ResponseBudget responses{options.response_bytes_max};
-  Decompression decompression{env};
-  InFlightLimit consumes{"http.max_consume_in_flight_per_identity", options.max_consumes_in_flight};
-  InFlightLimit produces{"http.max_produce_in_flight_per_identity", options.max_produces_in_flight};
-  // For each topic, a counter that selects the partition of the next message without a key.
-  std::map<Incarnation, std::uint64_t> keyless_turns;
-  std::uint64_t generated_keys = 0;    // since the start of the process
-  std::optional<MessageIdSource> ids;  // made for the first message
-};
 
 // Whether the request has a non-empty X-Narad-Client header.
 bool has_client_header(const http::Request& request);
@@ -123,9 +77,6 @@ Task<http::Response> list_members(Context& context, http::Request request);
 // features.cpp
 Task<http::Response> get_features(Context& context, http::Request request);
 Task<http::Response> raise_features(Context& context, http::Request request);
-// Returns the 409 response for a route that needs feature level `level`, or nullopt if catching up
-// with the leader shows that the cluster has reached it.
-Task<std::optional<http::Response>> refuse_below_level(Context& context, std::uint64_t level);
 // moves.cpp
 Task<http::Response> list_moves(Context& context, http::Request request);
 Task<http::Response> get_move(Context& context, http::Request request);
@@ -185,6 +136,10 @@ Task<http::Response> get_user(Context& context, http::Request request);
 Task<http::Response> delete_user(Context& context, http::Request request);
 Task<http::Response> set_user_grants(Context& context, http::Request request);
 Task<http::Response> set_user_password(Context& context, http::Request request);
+// access_keys.cpp
+Task<http::Response> add_access_key(Context& context, http::Request request);
+Task<http::Response> list_access_keys(Context& context, http::Request request);
+Task<http::Response> remove_access_key(Context& context, http::Request request);
 // status_page.cpp
 Task<http::Response> redirect_to_status_page(Context& context, http::Request request);
 Task<http::Response> status_page(Context& context, http::Request request);
@@ -211,9 +166,5 @@ http::Response fail_operation(Context& context, const Call& call, std::string_vi
 // themselves, because they validate the query first. For other routes it is called before the
 // handler runs.
 http::Response too_large();
-
-// Returns a media type header's value in lower case and without parameters, such as
-// "application/json".
-std::string media_type(std::string_view header);
 
 }  // namespace narad::api

@@ -2,6 +2,8 @@
 
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
+#include "pkg/json/document.h"
+#include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
@@ -21,6 +23,15 @@ http::Response fail(LogSink& log, std::string_view op, const Error& error) {
   NARAD_LOG_ERROR(log, "request failed", {"op", op}, {"code", to_string(error.code())},
                   {"error", error});
   return http::error_response(status, cat(op, " failed"));
+}
+
+std::string error_text(const http::Response& response) {
+  if (response.status < 300) return {};
+  auto document = json::Document::parse(response.body, json::kBodyDepthMax);
+  if (!document || !document.value().root().is(json::Kind::object)) return response.body;
+  auto text = document.value().root().find("error");
+  if (!text) text = document.value().root().find("message");  // of the SQS endpoint
+  return text && text->is(json::Kind::string) ? std::string(text->as_string()) : std::string();
 }
 
 http::Response refuse(const Refusal& refusal) {

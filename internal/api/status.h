@@ -19,6 +19,9 @@ using wire::status_of;
 // error's own text. `owner_down` and `unavailable` add Retry-After.
 http::Response fail(LogSink& log, std::string_view op, const Error& error);
 
+// Returns the error text of a response, or "" if it is not an error.
+std::string error_text(const http::Response& response);
+
 // One rule that blocks a cluster operation.
 struct Reason {
   std::string rule;    // machine-readable name

@@ -88,6 +88,8 @@ class Schema {
     number("http.max_produce_in_flight_per_identity",
            "NARAD_HTTP_MAX_PRODUCE_IN_FLIGHT_PER_IDENTITY",
            c.http.max_produce_in_flight_per_identity);
+    text("sqs.addr", "NARAD_SQS_ADDR", c.sqs.addr);
+    text("sqs.public_url", "NARAD_SQS_PUBLIC_URL", c.sqs.public_url);
     text("cluster.addr", "NARAD_CLUSTER_ADDR", c.cluster.addr);
     text("cluster.advertise_addr", "NARAD_CLUSTER_ADVERTISE_ADDR", c.cluster.advertise_addr);
     text("cluster.node_id", "NARAD_NODE_ID", c.cluster.node_id);
@@ -173,6 +175,8 @@ class Schema {
     flag("security.enabled", "NARAD_SECURITY_ENABLED", c.security.enabled);
     text("security.admin_password_file", "NARAD_ADMIN_PASSWORD_FILE",
          c.security.admin_password_file);
+    text("security.access_key_secret_file", "NARAD_ACCESS_KEY_SECRET_FILE",
+         c.security.access_key_secret_file);
     text("security.cluster_tls_cert_file", "NARAD_CLUSTER_TLS_CERT_FILE",
          c.security.cluster_tls_cert_file);
     text("security.cluster_tls_key_file", "NARAD_CLUSTER_TLS_KEY_FILE",
@@ -415,6 +419,8 @@ class Loader {
     config_.http.local_hosts_only = input_.dev;
     config_.cluster.secret = secret(kClusterSecret, config_.cluster.secret_file);
     config_.security.admin_password = secret(kAdminPassword, config_.security.admin_password_file);
+    config_.security.access_key_secret =
+        secret(kAccessKeySecret, config_.security.access_key_secret_file);
     if (config_.tiering.store.starts_with("s3://")) apply_aws_variables();
     const bool testing = input_.dev || variable("NARAD_TESTING") == "1";
     for (const Setting& setting : schema_.all()) {
@@ -449,6 +455,8 @@ class Loader {
   };
   static constexpr Secret kClusterSecret = {"NARAD_CLUSTER_SECRET", "cluster.secret_file"};
   static constexpr Secret kAdminPassword = {"NARAD_ADMIN_PASSWORD", "security.admin_password_file"};
+  static constexpr Secret kAccessKeySecret = {"NARAD_ACCESS_KEY_SECRET",
+                                              "security.access_key_secret_file"};
 
   std::string variable(std::string_view name) const {
     const auto found = input_.env.find(std::string(name));

@@ -44,6 +44,7 @@ struct Config {
     std::string tls_cert_file;
     std::string tls_key_file;
     std::vector<std::string> trusted_origins;  // web pages that may write and consume
+    std::vector<std::string> trusted_proxies;  // addresses and networks whose X-Forwarded-* count
     bool local_hosts_only = false;             // --dev only: the Host header is checked
     std::uint32_t contract = 2;                // 2 or 3
     std::string metrics_addr;                  // empty: /metrics is on `addr`
@@ -52,6 +53,10 @@ struct Config {
     std::optional<std::uint32_t> max_consume_in_flight_per_identity;
     std::uint32_t max_produce_in_flight_per_identity = 0;
   } http;
+  struct Sqs {
+    std::string addr;        // empty: no SQS endpoint
+    std::string public_url;  // empty: queue URLs name the host that the client called
+  } sqs;
   struct Cluster {
     std::string addr = ":7943";
     std::string advertise_addr;  // what other nodes dial; empty: this node's entry in `peers`
@@ -64,6 +69,8 @@ struct Config {
     std::vector<std::string> initial_members;
     std::string secret_file;
     std::string secret;  // from NARAD_CLUSTER_SECRET or secret_file
+    std::string previous_secret_file;
+    std::string previous_secret;  // from NARAD_CLUSTER_PREVIOUS_SECRET or previous_secret_file
     // --bootstrap only: bootstrap a cluster without waiting for unreachable peers.
     bool bootstrap = false;
   } cluster;
@@ -149,6 +156,8 @@ struct Config {
     std::string cluster_tls_ca_file;
     std::string admin_password_file;
     std::string admin_password;  // from NARAD_ADMIN_PASSWORD or admin_password_file
+    std::string access_key_secret_file;
+    std::string access_key_secret;  // from NARAD_ACCESS_KEY_SECRET or access_key_secret_file
     bool allow_plaintext_raft = false;
     bool allow_insecure_cluster = false;
     bool allow_legacy_cluster_auth = false;

@@ -52,6 +52,12 @@ constexpr Meaning kMeanings[] = {
      "means no limit. With http.contract 3, the default is 1024."},
     {"http.max_produce_in_flight_per_identity",
      "The same limit for produce requests. A batch counts as its number of messages."},
+    {"sqs.addr",
+     "Address of the SQS endpoint, such as :9324. It has the TLS certificate, the timeouts and the "
+     "limits of http.addr. If it is empty, there is no such endpoint."},
+    {"sqs.public_url",
+     "The start of every queue URL, such as https://sqs.example.com. If it is empty, a queue URL "
+     "names the host that the client called."},
     {"cluster.addr",
      "Address on which this node listens for other nodes, as host:port. Must match its entry in "
      "cluster.peers, unless cluster.advertise_addr is set."},
@@ -200,6 +206,10 @@ constexpr Meaning kMeanings[] = {
      "Whether requests need a login. If false, anyone who can reach the API may do everything."},
     {"security.admin_password_file",
      "File that holds the first password of the user admin, instead of NARAD_ADMIN_PASSWORD."},
+    {"security.access_key_secret_file",
+     "File that holds the secret from which the secrets of access keys are derived, instead of "
+     "NARAD_ACCESS_KEY_SECRET. It must be the same on every node. Without it, anyone who can read "
+     "the metastore's files can compute them."},
     {"security.cluster_tls_cert_file",
      "PEM certificate chain for TLS between nodes. Set all three cluster_tls files or none."},
     {"security.cluster_tls_key_file", "PEM private key for security.cluster_tls_cert_file."},

@@ -93,6 +93,29 @@ void validate_addresses(const Config& c, Problems& problems) {
   }
 }
 
+void validate_sqs(const Config& c, Problems& problems) {
+  const std::string& addr = c.sqs.addr;
+  if (!addr.empty() && !addr.ends_with(":0") &&
+      one_of(addr, {c.http.addr, c.cluster.addr, c.http.metrics_addr})) {
+    problems.emplace_back(
+        "sqs.addr: must differ from http.addr, cluster.addr and http.metrics_addr");
+  }
+  std::string_view url = c.sqs.public_url;
+  if (url.ends_with('/')) url.remove_suffix(1);
+  if (!url.empty() &&
+      !(is_origin(url) && (url.starts_with("http://") || url.starts_with("https://")))) {
+    problems.emplace_back(
+        "sqs.public_url: write a scheme and a host without a path, such as "
+        "https://sqs.example.com:9324");
+  }
+  constexpr std::size_t kSecretBytesMin = 16;
+  if (const std::size_t bytes = c.security.access_key_secret.size();
+      bytes > 0 && bytes < kSecretBytesMin) {
+    problems.push_back(cat("NARAD_ACCESS_KEY_SECRET: must have at least ", kSecretBytesMin,
+                           " bytes; openssl rand -base64 32 makes a good one"));
+  }
+}
+
 void validate_contract(const Config& c, Problems& problems) {
   if (c.http.contract != 2 && c.http.contract != 3)
     problems.emplace_back("http.contract: use 2 or 3");
@@ -269,6 +292,7 @@ std::vector<std::string> validate(Config& c) {
           "cluster.zone: must be up to 64 letters, digits, '.', '_' or '-', such as eu-west-1a");
   validate_peers(c, problems);
   validate_addresses(c, problems);
+  validate_sqs(c, problems);
   validate_contract(c, problems);
   if (!c.cluster.peers.empty() && c.security.enabled) {
     require(!c.cluster.secret.empty() || !c.cluster.secret_file.empty(),

@@ -76,6 +76,7 @@ void describe(C& row, F& f) {
   f.later("redelivery_backoff_percent", t.redelivery_backoff_percent);
   f.later("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms);
   f.later_objects("redrives", t.redrives);
+  f.later_objects("annotations", t.annotations);
   f("changed_at", row.changed_at);
 }
 
@@ -187,6 +188,7 @@ void describe(C& u, F& f) {
   f("root", u.root);
   f("created_at_ms", u.created_at);
   f("updated_at_ms", u.updated_at);
+  f.later_objects("access_keys", u.access_keys);
   f("changed_at", u.changed_at);
 }
 

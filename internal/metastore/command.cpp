@@ -134,6 +134,10 @@ template <>
 constexpr std::string_view kOp<AdvanceRedrive> = "advance_redrive";
 template <>
 constexpr std::string_view kOp<CancelRedrive> = "cancel_redrive";
+template <>
+constexpr std::string_view kOp<AddAccessKey> = "add_access_key";
+template <>
+constexpr std::string_view kOp<RemoveAccessKey> = "remove_access_key";
 
 // The partition that a command about a move is about.
 template <class C, class F>
@@ -332,6 +336,7 @@ void describe(C& c, F& f) {
   f.later("replication_factor", c.replication_factor);
   f.later("min_in_sync", c.min_in_sync);
   f.later("local_retention_ms", c.local_retention_ms);
+  f.later_objects("annotations", c.annotations);
 }
 
 template <Described<NewLink> C, class F>
@@ -379,6 +384,8 @@ void describe(C& c, F& f) {
   f("min_in_sync", c.min_in_sync);
   f("replication_factor", c.replication_factor);
   f("local_retention_ms", c.local_retention_ms);
+  f.later_objects("annotations", c.annotations.set);
+  f.later("removed_annotations", c.annotations.removed);
 }
 
 template <Described<DeleteTopic> C, class F>
@@ -500,6 +507,19 @@ void describe(C& c, F& f) {
   f("version", c.version);
   f("password_hash", c.password_hash);
   f("now_ms", c.now);
+}
+
+template <Described<AddAccessKey> C, class F>
+void describe(C& c, F& f) {
+  f("username", c.username);
+  f("version", c.version);
+  metastore::describe(c.key, f);
+}
+
+template <Described<RemoveAccessKey> C, class F>
+void describe(C& c, F& f) {
+  f("username", c.username);
+  f("id", c.id);
 }
 
 template <Described<DeleteUser> C, class F>

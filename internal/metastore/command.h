@@ -62,9 +62,10 @@ struct CreateTopic {
   // Refuses a name that differs from an existing one only in letter case. Needs feature level 5.
   bool check_letter_case = false;
   // Any other values than 0 need feature level 7.
-  std::uint32_t replication_factor = 0;  // 0: one copy
-  std::uint32_t min_in_sync = 0;         // 0: 2, or 1 with one copy
-  std::int64_t local_retention_ms = 0;   // any other value needs feature level 9 and a store id
+  std::uint32_t replication_factor = 0;      // 0: one copy
+  std::uint32_t min_in_sync = 0;             // 0: 2, or 1 with one copy
+  std::int64_t local_retention_ms = 0;       // any other value needs feature level 9 and a store id
+  std::vector<Annotation> annotations = {};  // need feature level 11
 };
 
 // Changes the settings that are present. The partition count may only grow; new partitions are
@@ -85,6 +86,7 @@ struct UpdateTopic {
   // Topic::pending_min_in_sync. If the topic had one copy, its moves end. Needs feature level 8.
   std::optional<std::uint32_t> replication_factor = {};
   std::optional<std::int64_t> local_retention_ms = {};  // needs feature level 9
+  AnnotationPatch annotations = {};                     // needs feature level 11
 };
 
 struct DeleteTopic {
@@ -255,6 +257,19 @@ struct SetUserPassword {
   RaftIndex version{0};
   std::string password_hash;
   UnixMillis now{0};
+};
+
+// Gives a user one more access key, whose id no user may have. Needs feature level 11.
+struct AddAccessKey {
+  std::string username;
+  RaftIndex version{0};
+  AccessKey key;
+};
+
+// Needs feature level 11. It names no version, because the id is unique.
+struct RemoveAccessKey {
+  std::string username;
+  std::string id;
 };
 
 // Deletes a user. Refused for root.
@@ -440,18 +455,17 @@ struct Unsupported {
   std::int64_t version = 0;
 };
 
-using Command =
-    std::variant<BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema,
-                 AssignPartition, MarkUsed, RegisterMember, Heartbeats, MarkDead, SetDraining,
-                 Leaving, RemoveMember, CreateUser, SetUserGrants, SetUserPassword, DeleteUser,
-                 SetTarget, ArmFreeze, VoidFreeze, CompleteMove, ForcePromote, ClearTarget,
-                 SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel,
-                 ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
-                 RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan,
-                 SetPlanRate, SetPins, ChangeReplicas, PromoteReplica, SetStoreId, SetRemoteLog,
-                 ForgetObjects, StartRedrive, AdvanceRedrive, CancelRedrive,
-                 // Unsupported stays last.
-                 Unsupported>;
+using Command = std::variant<
+    BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema, AssignPartition, MarkUsed,
+    RegisterMember, Heartbeats, MarkDead, SetDraining, Leaving, RemoveMember, CreateUser,
+    SetUserGrants, SetUserPassword, DeleteUser, SetTarget, ArmFreeze, VoidFreeze, CompleteMove,
+    ForcePromote, ClearTarget, SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember,
+    RaiseFeatureLevel, ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
+    RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan, SetPlanRate, SetPins,
+    ChangeReplicas, PromoteReplica, SetStoreId, SetRemoteLog, ForgetObjects, StartRedrive,
+    AdvanceRedrive, CancelRedrive, AddAccessKey, RemoveAccessKey,
+    // Unsupported stays last.
+    Unsupported>;
 
 // Limits on the fields of RegisterMember.
 inline constexpr std::size_t kMemberIdBytesMax = 255;

@@ -253,6 +253,20 @@ void describe(C& r, F& f) {
   f.later("remote_bytes", r.bytes);
 }
 
+template <Described<AccessKey> C, class F>
+void describe(C& k, F& f) {
+  f("id", k.id);
+  f("key_seed", k.seed);
+  f("check", k.check);
+  f("created_at_ms", k.created_at);
+}
+
+template <Described<Annotation> C, class F>
+void describe(C& a, F& f) {
+  f("name", a.name);
+  f("value", a.value);
+}
+
 template <Described<RedriveOrder> C, class F>
 void describe(C& o, F& f) {
   f("to", o.to);

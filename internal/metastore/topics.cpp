@@ -38,6 +38,7 @@ CreateTopic create_command(Env& env, TopicSpec spec) {
   c.strict_schema = spec.strict_schema;
   c.retries = std::move(spec.retries);
   c.local_retention_ms = spec.local_retention_ms;
+  c.annotations = std::move(spec.annotations);
   // A topic with one copy needs no feature level, however it was asked for.
   if (spec.replication_factor > 1 || spec.min_in_sync > 1) {
     c.replication_factor = spec.replication_factor;
@@ -64,6 +65,7 @@ Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch
   c.max_acked_ahead_per_partition = patch.max_acked_ahead_per_partition;
   c.partitions = patch.partitions;
   c.retries = std::move(patch.retries);
+  c.annotations = std::move(patch.annotations);
   // A topic that keeps one copy needs no feature level.
   if (row->topic.replicated() || patch.min_in_sync > 1u || patch.replication_factor > 1u) {
     c.min_in_sync = patch.min_in_sync;

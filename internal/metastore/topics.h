@@ -25,6 +25,7 @@ struct TopicSpec {
   std::uint32_t replication_factor = 0;  // 0: one copy
   std::uint32_t min_in_sync = 0;         // 0: 2, or 1 with one copy
   std::int64_t local_retention_ms = 0;   // 0: not tiered
+  std::vector<Annotation> annotations = {};
 };
 
 struct TopicPatch {
@@ -37,6 +38,7 @@ struct TopicPatch {
   std::optional<std::uint32_t> min_in_sync = {};  // see UpdateTopic
   std::optional<std::uint32_t> replication_factor = {};
   std::optional<std::int64_t> local_retention_ms = {};
+  AnnotationPatch annotations = {};
 };
 
 // Returns the command that creates the topic, with a random incarnation and the current time.

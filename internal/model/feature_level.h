@@ -13,6 +13,7 @@
 //   8  moves of replicas, changes of the replication factor, and zones
 //   9  tiered storage
 //  10  message ids, headers and delays, leases of any length, rejects, purges and redrives
+//  11  access keys, and the annotations of topics
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -30,7 +31,8 @@ inline constexpr std::uint64_t kReplicationFeatureLevel = 7;
 inline constexpr std::uint64_t kReplicaMovesFeatureLevel = 8;
 inline constexpr std::uint64_t kTieringFeatureLevel = 9;
 inline constexpr std::uint64_t kQueueFeatureLevel = 10;
-inline constexpr std::uint64_t kSupportedFeatureLevel = 10;  // by this binary
+inline constexpr std::uint64_t kSqsFeatureLevel = 11;
+inline constexpr std::uint64_t kSupportedFeatureLevel = 11;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/model/annotations.h"
 #include "internal/model/backoff.h"
 #include "internal/model/names.h"
 #include "internal/model/redrive.h"
@@ -18,9 +19,7 @@ inline constexpr std::int64_t kRetentionMillisMin = 3'600'000;
 inline constexpr std::uint32_t kPartitionsMax = 108;
 inline constexpr std::size_t kChildrenMax = 108;
 inline constexpr std::int64_t kFanoutDelayMillisMax = 31'536'000'000;  // one year
-
 inline constexpr std::uint32_t kMaxDeliveriesMax = 1'000;
-
 inline constexpr std::uint32_t kReplicationFactorMax = 7;
 
 struct Topic {
@@ -82,6 +81,7 @@ struct Topic {
   std::int64_t redelivery_backoff_max_ms = 0;
   // The latest redrives of this topic's messages, oldest first. Only the last can be running.
   std::vector<Redrive> redrives = {};
+  Annotations annotations = {};
 
   Backoff backoff() const {
     return {redelivery_backoff_ms, redelivery_backoff_percent, redelivery_backoff_max_ms};

@@ -26,6 +26,18 @@ struct Grant {
   friend bool operator==(const Grant&, const Grant&) = default;
 };
 
+inline constexpr std::size_t kAccessKeysMax = 10;  // for each user
+
+// A key with which a user signs requests to the SQS endpoint. Its secret is not stored, but derived
+// (internal/security/access_keys.h). Needs feature level 11.
+struct AccessKey {
+  std::string id;
+  std::string seed;   // random; sent only to other nodes
+  std::string check;  // the start of the secret's hash, which shows whether a derivation is right
+  UnixMillis created_at{0};
+  friend bool operator==(const AccessKey&, const AccessKey&) = default;
+};
+
 struct User {
   std::string username;
   std::string password_hash;  // bcrypt, 60 characters; sent only to other nodes
@@ -34,6 +46,7 @@ struct User {
   UnixMillis created_at{0};
   UnixMillis updated_at{0};
   RaftIndex changed_at{0};  // entry that last changed it; commands must name this version
+  std::vector<AccessKey> access_keys = {};  // oldest first
 
   std::string_view key() const { return username; }
   friend bool operator==(const User&, const User&) = default;

@@ -5,4 +5,4 @@ narad_directory(
     internal/api internal/storage internal/broker internal/moves/host internal/fanout
     internal/deadletter internal/replication internal/replication/repair internal/replication/mirror
     internal/quarantine internal/restore internal/admin internal/monitor internal/tiering
-    internal/queue)
+    internal/queue internal/sqs)

@@ -54,6 +54,7 @@ security::Options security_options(const Config& config, const NodeOptions& node
   options.requests_per_second = config.limits.requests_per_second;
   options.bytes_per_second = config.limits.bytes_per_second;
   options.audit_file = config.audit.file;
+  options.access_key_secret = config.security.access_key_secret;
   return options;
 }
 

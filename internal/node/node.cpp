@@ -27,6 +27,7 @@
 #include "internal/node/http_options.h"
 #include "internal/node/metrics_listener.h"
 #include "internal/node/move_parts.h"
+#include "internal/node/sqs_listener.h"
 #include "internal/node/tiering_parts.h"
 #include "internal/plans/service.h"
 #include "internal/quarantine/service.h"
@@ -78,6 +79,9 @@ struct Node::Impl {
   Result<void> may_mirror();
   void open_monitor();
   Task<void> start_upkeep();
+  std::size_t client_connections() const;
+  http::ServerOptions client_server_options(std::function<std::size_t()> other_connections);
+  Task<void> stop_listeners(Nanos grace);
   void open_plans();
   void open_queues();
   void open_admin();
@@ -171,6 +175,7 @@ struct Node::Impl {
   std::unique_ptr<api::Api> api;
   RefusalCounter count_refusal;
   std::unique_ptr<http::Server> server;
+  std::unique_ptr<SqsListener> sqs;  // null without sqs.addr
   TaskGroup tasks;
 };
 
@@ -265,7 +270,7 @@ Task<Result<void>> Node::Impl::start() {
   if (!opened) {
     const Error error = opened.error();
     co_await tasks.stop();
-    if (server) co_await server->stop(Nanos(0));
+    co_await stop_listeners(Nanos(0));
     co_await close_parts();
     co_return error;
   }
@@ -423,9 +428,7 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.read_ahead_bytes = options.read_ahead_bytes;
   partition_options.max_disk_percent = config.moves.max_disk_percent;
   partition_options.cache_bytes = options.cache_bytes;
-  partition_options.open_max = [this] {
-    return descriptors.partitions_max(server ? server->stats().connections : 0);
-  };
+  partition_options.open_max = [this] { return descriptors.partitions_max(client_connections()); };
   partition_options.dispatched = [this](OriginId origin, Sequence sequence) {
     return ingress && ingress->dispatched().covers(origin, sequence);
   };
@@ -497,6 +500,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   wal_wait = std::make_unique<queue::WalWait>(env, *ingress, [this] { return dispatcher.get(); });
   if (plane) {
     wal_wait->add_route(plane->server());
+    admin::MemberBarrier::add_route(plane->server(), *metastore);
     restore = std::make_unique<restore::RestoreWatch>(
         env,
         restore::RestoreWatch::Parts{*data, *metastore, *partitions, *ingress, plane->caller()});
@@ -699,12 +703,9 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry, std::move(how));
   api->set_fanout(*fanout);
   api->set_plans(*plans);
-  http::ServerOptions server_options = http_server_options(config, options);
-  server_options.connections_allowed = [this] {
-    return descriptors.connections_max(partitions->open_count());
-  };
-  server_options.on_refusal = count_refusal = refusal_counter(registry);
-  server_options.turned_away_max = descriptors.turned_away_max();
+  count_refusal = refusal_counter(registry);
+  const http::ServerOptions server_options =
+      client_server_options([this] { return sqs ? sqs->connections() : 0; });
   if (const std::uint64_t most = descriptors.connections_max(0);
       most < server_options.connections_max) {
     NARAD_LOG_INFO(env.log,
@@ -731,7 +732,38 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   Env& net_env = options.http_env != nullptr ? *options.http_env : env;
   server =
       std::make_unique<http::Server>(net_env, server_options, std::move(admit), std::move(handler));
-  co_return server->listen(at);
+  NARAD_CO_TRY(server->listen(at));
+  if (config.sqs.addr.empty()) co_return ok();
+  sqs = std::make_unique<SqsListener>(
+      net_env, config, *api, client_server_options([this] { return server->stats().connections; }),
+      [this] { return ready; });
+  co_return sqs->listen();
+}
+
+std::size_t Node::Impl::client_connections() const {
+  return (server ? server->stats().connections : 0) + (sqs ? sqs->connections() : 0);
+}
+
+// The HTTP API and the SQS endpoint share the limits on connections.
+http::ServerOptions Node::Impl::client_server_options(
+    std::function<std::size_t()> other_connections) {
+  http::ServerOptions how = http_server_options(config, options);
+  how.connections_allowed = [this, most = how.connections_max,
+                             others = std::move(other_connections)] {
+    const std::size_t all = std::min(most, descriptors.connections_max(partitions->open_count()));
+    return all - std::min(all, others());
+  };
+  how.on_refusal = count_refusal;
+  how.turned_away_max = descriptors.turned_away_max() / (config.sqs.addr.empty() ? 1 : 2);
+  return how;
+}
+
+Task<void> Node::Impl::stop_listeners(Nanos grace) {
+  if (sqs) {
+    co_await sqs->stop_with(*server, grace);
+  } else if (server) {
+    co_await server->stop(grace);
+  }
 }
 
 Task<http::Response> Node::Impl::not_ready(const http::Request& request) const {
@@ -895,7 +927,7 @@ Task<void> Node::Impl::stop() {
   if (replicas) co_await replicas->hand_over_all();
   if (broker) broker->end_waits();  // long polls would delay the stop for their whole wait
   if (plane) co_await plane->transfer_leadership();
-  if (server) co_await server->stop(config.http.shutdown_grace);
+  co_await stop_listeners(config.http.shutdown_grace);
   co_await tasks.stop();
   co_await close_parts();
   stopped = true;
@@ -938,6 +970,7 @@ Task<void> Node::Impl::close_parts() {
   }
   if (partitions) co_await partitions->close_all();
   if (metastore) co_await metastore->close();
+  sqs.reset();
   server.reset();
   api.reset();
   metrics_listener.reset();

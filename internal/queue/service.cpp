@@ -101,6 +101,14 @@ Task<Result<api::PeekedMessages>> Service::peek(metastore::TopicRowPtr topic,
   co_return out;
 }
 
+Task<bool> Service::await_own_messages(metastore::TopicRowPtr topic,
+                                       std::chrono::milliseconds timeout) {
+  wire::WalWaitCall call{topic->topic.name, topic->topic.incarnation,
+                         static_cast<std::uint32_t>(timeout.count())};
+  const Result<std::uint64_t> left = co_await uses_.wal.wait(std::move(call));
+  co_return left&& left.value() == 0;
+}
+
 Task<Result<Redrive>> Service::start_redrive(metastore::TopicRowPtr topic,
                                              api::RedriveRequest request) {
   const Topic& from = topic->topic;

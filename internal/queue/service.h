@@ -35,6 +35,8 @@ class Service final : public api::Queues {
   Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
                                       api::RedriveRequest request) override;
   Task<Result<Redrive>> cancel_redrive(metastore::TopicRowPtr topic, RaftIndex id) override;
+  Task<bool> await_own_messages(metastore::TopicRowPtr topic,
+                                std::chrono::milliseconds timeout) override;
   Task<Result<void>> admit_delayed(metastore::TopicRowPtr topic, PartitionId partition) override {
     return delay_limit_.admit(std::move(topic), partition);
   }

@@ -13,8 +13,8 @@ namespace {
 
 constexpr std::uint64_t kCurrentFileBytesMax = 64u << 10;
 
-// Copies a JSON value, replacing each member that is named like a password. The parser limits the
-// depth of the recursion.
+// Copies a JSON value, replacing the seeds of access keys and each member that is named like a
+// password. The parser limits the depth of the recursion.
 void write_redacted(json::Writer& out, json::Value value) {
   if (value.is(json::Kind::array)) {
     out.begin_array();
@@ -24,7 +24,7 @@ void write_redacted(json::Writer& out, json::Value value) {
     out.begin_object();
     for (std::size_t i = 0; i < value.size(); ++i) {
       const json::Member member = value.member(i);
-      if (member.name.find("password") != member.name.npos) {
+      if (member.name.find("password") != member.name.npos || member.name == "key_seed") {
         out.member(member.name, "[redacted]");
       } else {
         write_redacted(out.key(member.name), member.value);

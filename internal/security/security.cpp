@@ -196,6 +196,18 @@ Task<Result<User>> Security::set_password(metastore::UserPtr user, std::string p
   co_return co_await propose(std::move(command));
 }
 
+Task<Result<NewAccessKey>> Security::add_access_key(metastore::UserPtr user) {
+  NewAccessKey key = access_keys_.generate(env_.random, env_.clock.wall_millis());
+  metastore::Command command =
+      metastore::AddAccessKey{user->username, user->changed_at, key.stored};
+  NARAD_CO_TRY(co_await propose(std::move(command)));
+  co_return key;
+}
+
+Task<Result<User>> Security::remove_access_key(std::string username, std::string id) {
+  return propose(metastore::RemoveAccessKey{std::move(username), std::move(id)});
+}
+
 Task<Result<User>> Security::delete_user(metastore::UserPtr user) {
   metastore::Command command = metastore::DeleteUser{user->username, user->changed_at};
   co_return co_await propose(std::move(command));

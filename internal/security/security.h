@@ -8,6 +8,7 @@
 // Users can still be managed then, which is how an operator recovers after losing every password.
 #include <functional>
 
+#include "internal/security/access_keys.h"
 #include "internal/security/audit.h"
 #include "internal/security/authenticator.h"
 #include "internal/security/password_keeper.h"
@@ -25,6 +26,7 @@ struct Options {
   std::string audit_file;                     // empty: no audit log
   PasswordKeeper* password_keeper = nullptr;  // null: a generated password is only logged
   bool log_password = true;  // false: a generated password goes only to the keeper, if there is one
+  std::string access_key_secret = {};  // the master secret of AccessKeys
 };
 
 // Validates a configured root password, on which the API's validation has not run. If an
@@ -55,6 +57,7 @@ class Security {
 
   bool enabled() const { return options_.enabled; }
   Authenticator& authenticator() { return authenticator_; }
+  AccessKeys& access_keys() { return access_keys_; }
   Rates& rates() { return rates_; }
   Audit& audit() { return audit_; }
   metastore::ViewPtr view() const { return proposer_.view(); }
@@ -67,6 +70,8 @@ class Security {
   Task<Result<User>> set_grants(metastore::UserPtr user, std::vector<Grant> grants);
   Task<Result<User>> set_password(metastore::UserPtr user, std::string password);
   Task<Result<User>> delete_user(metastore::UserPtr user);
+  Task<Result<NewAccessKey>> add_access_key(metastore::UserPtr user);
+  Task<Result<User>> remove_access_key(std::string username, std::string id);
 
  private:
   Task<Result<std::string>> hash(std::string password);
@@ -79,6 +84,7 @@ class Security {
   metastore::Proposer& proposer_;
   const Options options_;
   Authenticator authenticator_;
+  AccessKeys access_keys_{options_.access_key_secret};
   Rates rates_;
   Audit audit_;
   TaskGroup tasks_;

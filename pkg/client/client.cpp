@@ -240,7 +240,8 @@ Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout
   }
   const auto unavailable = r.headers.get("X-Narad-Unavailable-Partitions").value_or("0");
   Answer answer{r.status, std::exchange(r.body, {}),
-                parse_number<std::uint32_t>(unavailable).value_or(0)};
+                parse_number<std::uint32_t>(unavailable).value_or(0),
+                std::string(r.headers.get("X-Narad-Unconfirmed-Nodes").value_or(""))};
   if (head != nullptr) *head = std::move(r);
   if (error) co_return std::move(*error);
   co_return answer;

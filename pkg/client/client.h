@@ -93,6 +93,7 @@ struct Answer {
   int status = 0;  // 200 to 299
   std::string body;
   std::uint32_t unavailable_partitions = 0;  // X-Narad-Unavailable-Partitions
+  std::string unconfirmed_nodes{};           // X-Narad-Unconfirmed-Nodes
 };
 
 }  // namespace client

@@ -3,6 +3,7 @@
 #include "cmd/narad/access/commands.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -115,10 +116,73 @@ Task<Result<int>> remove_user(Session& s) {
   co_return 0;
 }
 
+Task<Result<int>> add_key(Session& s) {
+  NARAD_CO_TRY(co_await print_response(s, client::kCreated, Method::post,
+                                       user_path(s.args.operand(0), "/keys")));
+  print_err(s.terminal, "note: store the secret now; it cannot be shown again\n");
+  co_return 0;
+}
+
+Task<Result<int>> list_keys(Session& s) {
+  return print_response(s, client::kOk, Method::get, user_path(s.args.operand(0), "/keys"));
+}
+
+Task<Result<int>> remove_key(Session& s) {
+  const std::string key = cat("/keys/", http::encode_component(s.args.operand(1)));
+  NARAD_CO_TRY(const client::Answer answer,
+               co_await s.client.call(client::kNoContent, Method::delete_,
+                                      user_path(s.args.operand(0), key)));
+  if (answer.unconfirmed_nodes.empty()) co_return 0;
+  print_err(
+      s.terminal,
+      cat("warning: the key is revoked, but these nodes did not confirm it, and may accept it "
+          "until they reach the leader again: ",
+          printable(answer.unconfirmed_nodes, false), "\n"));
+  co_return 0;
+}
+
+int key_add(const Arguments& a, Terminal& t) { return run_session(a, t, add_key); }
+int key_ls(const Arguments& a, Terminal& t) { return run_session(a, t, list_keys); }
+int key_rm(const Arguments& a, Terminal& t) { return run_session(a, t, remove_key); }
 int user_add(const Arguments& a, Terminal& t) { return run_session(a, t, add_user); }
 int user_grant(const Arguments& a, Terminal& t) { return run_session(a, t, grant); }
 int user_ls(const Arguments& a, Terminal& t) { return run_session(a, t, list_users); }
 int user_rm(const Arguments& a, Terminal& t) { return run_session(a, t, remove_user); }
+
+CommandSpec key_group() {
+  CommandSpec group = {.name = "key", .summary = "Manage access keys for the SQS endpoint"};
+  group.children = {
+      {.name = "add",
+       .operands = "USERNAME",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Make an access key, and print it as JSON",
+       .details =
+           "The key signs requests to the SQS endpoint, and has the grants of its user. Give "
+           "access_key_id and secret_access_key to the SDK. The secret is shown only once.\n\n"
+           "Users can manage their own keys, and admins those of others. A user has at most "
+           "10.",
+       .connects = true,
+       .run = key_add},
+      {.name = "ls",
+       .operands = "USERNAME",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "List the access keys of a user as JSON, without their secrets",
+       .connects = true,
+       .run = key_ls},
+      {.name = "rm",
+       .operands = "USERNAME ACCESS_KEY_ID",
+       .operands_min = 2,
+       .operands_max = 2,
+       .summary = "Revoke an access key",
+       .details = "When the command ends, every node refuses the key. A warning names any node "
+                  "that did not confirm this within two seconds.",
+       .connects = true,
+       .run = key_rm},
+  };
+  return group;
+}
 
 }  // namespace
 
@@ -165,6 +229,7 @@ CommandSpec user_group() {
        .flags = {grant},
        .connects = true,
        .run = user_grant},
+      key_group(),
       {.name = "ls", .summary = "List users as JSON", .connects = true, .run = user_ls},
       {.name = "rm",
        .operands = "USERNAME",

@@ -92,7 +92,8 @@ CommandSpec fsck_dump_command() {
               "a directory of such files. Each line "
               "is one item. A record has its id, and any due time, headers and dead-letter origin. "
               "Text shows the beginning of a long payload, and JSON all of it. "
-              "Password hashes in Raft entries are redacted. The command changes nothing.\n\n"
+              "Password hashes and the seeds of access keys in Raft entries are redacted. The "
+              "command changes nothing.\n\n"
               "The exit status is the sum of the values that apply: 4 if the dump met damage, 8 if "
               "something could not be read, 16 for a usage error and 32 if it was interrupted.",
           .flags = {{"show", 0, choice, "all", "all|markers|frames|records",

@@ -121,7 +121,7 @@ std::string configuration_page() {
       "and the TLS certificates.\n\n"
       "The file holds no secrets. Name files for them in cluster.secret_file and "
       "security.admin_password_file, or set "
-      "NARAD_CLUSTER_SECRET and NARAD_ADMIN_PASSWORD.";
+      "NARAD_CLUSTER_SECRET, NARAD_ADMIN_PASSWORD and NARAD_ACCESS_KEY_SECRET.";
   return cat(page_heading("narad.json", 5, "configuration file of a Narad node"),
              ".SH SYNOPSIS\n.I /etc/narad/narad.json\n.SH DESCRIPTION\n",
              roff_details(kDescription),

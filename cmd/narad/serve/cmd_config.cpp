@@ -51,6 +51,7 @@ std::vector<std::string> start_up_problems(const Config& config) {
   check_listener("http.addr", config.http.addr);
   if (!config.http.metrics_addr.empty())
     check_listener("http.metrics_addr", config.http.metrics_addr);
+  if (!config.sqs.addr.empty()) check_listener("sqs.addr", config.sqs.addr);
   if (!config.cluster.peers.empty()) check_listener("cluster.addr", config.cluster.addr);
   for (const ClusterPeer& peer : config.cluster.peers)
     check("cluster.peers", parse_endpoint(peer.addr));

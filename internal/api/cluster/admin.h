@@ -146,6 +146,10 @@ class Admin {
   // conflict (the members have changed since that check).
   virtual Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) = 0;
 
+  // Waits up to two seconds until the other members have applied every change that this node has.
+  // Returns those that have not confirmed it, which includes the dead ones. Needs feature level 11.
+  virtual Task<std::vector<std::string>> await_members() { co_return std::vector<std::string>(); }
+
   // Returns the leader and the roles from local state, without contacting other nodes.
   virtual ClusterInfo cluster_info() const { return {}; }
 };

@@ -1,14 +1,11 @@
 // Handlers for produce, singly and in batches.
 #include <algorithm>
-#include <array>
-#include <charconv>
-#include <set>
 #include <span>
 
 #include "internal/api/messages/batch.h"
+#include "internal/api/messages/destination.h"
 #include "internal/api/messages/new_messages.h"
 #include "internal/api/query_fields.h"
-#include "internal/api/queues/queues.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
 #include "pkg/base/text.h"
@@ -21,100 +18,15 @@ using Records = std::vector<BatchRecord>;
 // A batch larger than this is parsed in a blocking job instead of on the loop.
 constexpr std::size_t kParseInlineBytesMax = 1 << 20;
 
-// Generates a key for a message without one: "key-1", "key-2", … "key-a", from a per-process
-// counter in base 36.
-std::string next_key(Context& context) {
-  std::array<char, 20> key{'k', 'e', 'y', '-'};
-  auto [end, ec] =
-      std::to_chars(key.data() + 4, key.data() + key.size(), ++context.generated_keys, 36);
-  return {key.data(), end};
-}
-
-// Returns the topic's partitions in turn. The first is chosen at random, so that nodes do not all
-// begin with the same one.
-PartitionId next_partition(Context& context, const Topic& topic) {
-  auto& turns = context.keyless_turns;
-  auto turn = turns.find(topic.incarnation);
-  if (turn == turns.end()) {
-    // Forget the counters once most of them belong to deleted topics.
-    if (turns.size() > 2 * context.broker.view()->topics.size()) turns.clear();
-    turn = turns.emplace(topic.incarnation, context.env.random.next() % topic.partitions).first;
-  }
-  return PartitionId(static_cast<std::uint32_t>(turn->second++ % topic.partitions));
-}
-
 KeyRule key_rule_of(const Context& context, const http::Request& request) {
   return uses_contract_3(context, request) ? KeyRule::exact : KeyRule::text;
 }
 
-// The topic's row, looked up once per request.
-struct Destination {
-  metastore::TopicRowPtr row;
-  // Whether all members support KeyRule::exact. An older owner refuses to commit a message without
-  // a key, and an older node gives consumers U+FFFD for the bytes of a key that are not UTF-8.
-  bool exact_keys = false;
-  bool stores_ids = false;  // and headers and delays
-};
-
-// The API reports a missing topic (404) before a conflict (409) and before any other error that
-// depends on the topic.
-Result<Destination> find_destination(Context& context, const std::string& name) {
-  const metastore::ViewPtr view = context.broker.view();
-  Destination to;
-  to.row = view->topics.get(name);
-  if (to.row == nullptr) return Error(Errc::not_found, "topic not found");
-  if (to.row->topic.role == TopicRole::child && to.row->topic.fanout_delay_ms > 0) {
-    context.http_metrics.rejected(name, "delayed_child");
-    return Error(Errc::conflict, "direct produce to a delayed child topic is not allowed");
-  }
-  to.exact_keys = view->feature_level >= kClientsFeatureLevel;
-  to.stores_ids = view->feature_level >= kQueueFeatureLevel;
-  return to;
-}
-
 bool has_binary_key(const BatchRecord& record) { return !is_utf8(record.key); }
-
-// Gives the record its final id, key and partition. REQUIRES: its partition, if it has one, exists.
-void place(Context& context, const Destination& to, BatchRecord& record, UnixMillis now) {
-  const Topic& topic = to.row->topic;
-  if (to.stores_ids && record.id.empty()) {
-    if (!context.ids)
-      context.ids = MessageIdSource{context.env.random.next(), context.env.random.next()};
-    record.id = context.ids->next(now);
-  }
-  const bool may_lack_key = record.key_rule == KeyRule::exact && to.exact_keys;
-  if (record.key.empty() && !may_lack_key) record.key = next_key(context);
-  if (record.partition) return;
-  const PartitionId partition = record.key.empty() ? next_partition(context, topic)
-                                                   : partition_of_key(record.key, topic.partitions);
-  record.partition = partition.value();
-}
 
 Result<void> check_partition(const Destination& to, std::optional<std::uint64_t> partition) {
   if (partition) {
     NARAD_TRY(partition_in(to.row->topic, *partition));
-  }
-  return ok();
-}
-
-// Refuses a delay that retention would outrun, in the topic or in a child that gets a copy.
-Result<void> check_delay(const Context& context, const Destination& to, const BatchRecord& record) {
-  if (!record.is_delayed()) return ok();
-  const auto check = [delay = *record.delay](const Topic& topic) -> Result<void> {
-    const std::int64_t retained_ms = topic.retention_ms + topic.fanout_delay_ms;
-    if (topic.retention_ms == 0 || delay.count() < retained_ms) return ok();
-    return bad_input(cat("the delay of ", format_duration(delay),
-                         " is not shorter than the retention of ", topic.name, " (",
-                         format_duration(std::chrono::milliseconds(topic.retention_ms)),
-                         "), so the message would be deleted undelivered: shorten the delay, or "
-                         "raise retention_ms"));
-  };
-  NARAD_TRY(check(to.row->topic));
-  const metastore::ViewPtr view = context.broker.view();
-  for (const std::string& name : to.row->topic.children) {
-    if (const metastore::TopicRow* child = view->topics.find(name)) {
-      NARAD_TRY(check(child->topic));
-    }
   }
   return ok();
 }
@@ -138,23 +50,6 @@ Task<std::optional<http::Response>> require_level(Context& context, Destination&
   co_return refusal;
 }
 
-// REQUIRES: the records have been placed.
-Task<Result<void>> admit_delayed(Context& context, const Destination& to,
-                                 std::span<const BatchRecord> records) {
-  std::set<std::uint64_t> checked;
-  for (const BatchRecord& record : records) {
-    if (!context.options.queues || !record.is_delayed() ||
-        !checked.insert(*record.partition).second)
-      continue;
-    const PartitionId partition(static_cast<std::uint32_t>(*record.partition));
-    const auto admitted = co_await context.options.queues->admit_delayed(to.row, partition);
-    if (admitted) continue;
-    context.http_metrics.rejected(to.row->topic.name, "waiting_limit");
-    co_return admitted;
-  }
-  co_return ok();
-}
-
 std::string accepted_body(const Destination& to, const Records& records) {
   std::string body = cat(R"({"accepted":)", records.size());
   if (!to.stores_ids) return body + "}\n";
@@ -166,16 +61,6 @@ std::string accepted_body(const Destination& to, const Records& records) {
   }
   body += "\"]}\n";
   return body;
-}
-
-// Validates the first `count` records. REQUIRES: the destination has a schema.
-Task<Result<std::optional<InvalidPayload>>> check_schema(Context& context, const Destination& to,
-                                                         std::shared_ptr<const Records> records,
-                                                         std::size_t count) {
-  std::vector<std::string_view> payloads;
-  payloads.reserve(count);
-  for (std::size_t i = 0; i < count; ++i) payloads.push_back((*records)[i].value);
-  return context.validator.validate(to.row, std::move(payloads), std::move(records));
 }
 
 // What the route, the query and the headers of a batch request say.
@@ -207,11 +92,9 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
     if (in_range && record.delay) in_range = check_delay(context, to, record);
   }
   if (to.row->schema() != nullptr) {
-    NARAD_CO_TRY(const auto invalid, co_await check_schema(context, to, records, count));
-    if (invalid) {
-      context.http_metrics.rejected(to.row->topic.name, "schema");
-      co_return about(invalid->index, invalid->error);
-    }
+    NARAD_CO_TRY(const auto invalid,
+                 co_await check_schema(context, to, std::span(*records).first(count), records));
+    if (invalid) co_return about(invalid->index, invalid->error);
   }
   if (!in_range) co_return about(count - 1, in_range.error());
   co_return check_partition(to, head.partition);
@@ -310,12 +193,9 @@ Task<http::Response> produce(Context& context, http::Request request) {
   if (to.value().row->schema() != nullptr) {
     const auto shared = std::make_shared<Records>(1);
     std::swap(shared->front().value, record.value);
-    const auto checked = co_await check_schema(context, to.value(), shared, 1);
+    const auto checked = co_await check_schema(context, to.value(), *shared, shared);
     if (!checked) co_return fail(log, "produce", checked.error());
-    if (const auto& invalid = checked.value()) {
-      context.http_metrics.rejected(name, "schema");
-      co_return fail(log, "produce", invalid->error);
-    }
+    if (const auto& invalid = checked.value()) co_return fail(log, "produce", invalid->error);
     std::swap(shared->front().value, record.value);
   }
   if (const auto in_range = check_partition(to.value(), record.partition); !in_range) {

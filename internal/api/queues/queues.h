@@ -63,6 +63,11 @@ class Queues {
                                               RedriveRequest request) = 0;
   virtual Task<Result<Redrive>> cancel_redrive(metastore::TopicRowPtr topic, RaftIndex id) = 0;
 
+  // Waits up to `timeout` until the messages that this node has accepted for the topic have reached
+  // their partitions. Returns whether they have.
+  virtual Task<bool> await_own_messages(metastore::TopicRowPtr topic,
+                                        std::chrono::milliseconds timeout) = 0;
+
   // Call before accepting a delayed message. Fails with unavailable while kDelayedMessagesMax
   // messages of the partition are known to wait. Waits at most a quarter of a second.
   virtual Task<Result<void>> admit_delayed(metastore::TopicRowPtr topic, PartitionId partition) = 0;

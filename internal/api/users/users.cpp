@@ -2,35 +2,16 @@
 #include "internal/api/gate.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
+#include "internal/api/users/user_changes.h"
 #include "internal/api/users/user_json.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {
 namespace {
 
-// A change carries the version of the user row that it was checked against. If another request
-// changes the row first, the checks run again, for at most this many attempts.
-constexpr int kTries = 3;
-
-http::Response user_not_found() { return http::error_response(404, "user not found"); }
-
 http::Response only_root(const security::Caller& caller) {
   return forbidden(cat("user ", security::name_of(caller),
                        " is not root, and only root can assign admin grants"));
-}
-
-bool changed_meanwhile(const Result<User>& result) {
-  return !result && result.error().code() == Errc::conflict;
-}
-
-// Returns the user to change, or null if it does not exist. Catches up with the leader before
-// returning null: a wrong 404 for a deletion would leave open an account that the caller believes
-// is closed.
-Task<Result<metastore::UserPtr>> user_to_change(Context& context, std::string name) {
-  if (!context.security.view()->users.contains(name)) {
-    NARAD_CO_TRY(co_await context.broker.catch_up());
-  }
-  co_return context.security.view()->users.get(name);
 }
 
 }  // namespace
@@ -74,7 +55,8 @@ Task<http::Response> delete_user(Context& context, http::Request request) {
     if (security::name_of(caller) == name)
       co_return forbidden("users cannot delete their own account");
     auto deleted = co_await context.security.delete_user(user);
-    if (deleted) co_return http::empty_response(204);
+    if (deleted && user->access_keys.empty()) co_return http::empty_response(204);
+    if (deleted) co_return co_await once_members_know(context, http::empty_response(204));
     if (changed_meanwhile(deleted) && attempt < kTries) continue;
     co_return fail_write(context, call_of(request), "delete user", deleted.error());
   }
@@ -95,7 +77,11 @@ Task<http::Response> set_user_grants(Context& context, http::Request request) {
     if (user == nullptr) co_return user_not_found();
     if (user->root) co_return forbidden("the root user needs no grants");
     auto changed = co_await context.security.set_grants(user, grants.value());
-    if (changed) co_return http::json_response(200, user_body(changed.value()));
+    if (changed) {
+      http::Response response = http::json_response(200, user_body(changed.value()));
+      if (user->access_keys.empty()) co_return response;
+      co_return co_await once_members_know(context, std::move(response));
+    }
     if (changed_meanwhile(changed) && attempt < kTries) continue;
     co_return fail_write(context, call_of(request), "set grants", changed.error());
   }

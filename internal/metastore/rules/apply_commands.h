@@ -91,6 +91,8 @@ CommandResult run(State& state, RaftIndex index, const ForgetObjects& c);
 CommandResult run(State& state, RaftIndex index, const CreateUser& c);
 CommandResult run(State& state, RaftIndex index, const SetUserGrants& c);
 CommandResult run(State& state, RaftIndex index, const SetUserPassword& c);
+CommandResult run(State& state, RaftIndex index, const AddAccessKey& c);
+CommandResult run(State& state, RaftIndex index, const RemoveAccessKey& c);
 CommandResult run(State& state, RaftIndex index, const DeleteUser& c);
 
 inline CommandResult refuse(ResultCode code, std::string text) {

@@ -149,6 +149,11 @@ void remember_deleted(State& state, DeletedTopic deleted) {
   state.deleted.erase(key);
 }
 
+Result<void> annotate(Topic& topic, const AnnotationPatch& patch) {
+  NARAD_TRY(topic.annotations, patched(std::move(topic.annotations), patch));
+  return ok();
+}
+
 }  // namespace
 
 std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
@@ -183,6 +188,7 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
                   "a deleted topic of this name had the same incarnation: retry with a new one");
   }
   if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());
+  if (auto set = annotate(row.topic, {c.annotations}); !set) return refuse(set.error());
   if (c.schema) {
     if (state.feature_level >= kClientsFeatureLevel) {
       const auto fits = check_schema_room(state, nullptr, c.schema->size());
@@ -226,6 +232,7 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
     row.topic.max_acked_ahead_per_partition = *c.max_acked_ahead_per_partition;
   }
   if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());
+  if (auto set = annotate(row.topic, c.annotations); !set) return refuse(set.error());
   if (auto set = set_replication(state, *old, c, row.topic); !set) return refuse(set.error());
   const bool other_factor = row.topic.replication_factor != old->topic.replication_factor;
   const std::uint32_t before = row.topic.partitions;

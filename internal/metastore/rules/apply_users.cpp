@@ -1,4 +1,6 @@
-// Applies the commands that change users and their grants.
+// Applies the commands that change users, their grants and their access keys.
+#include <algorithm>
+
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/rules/apply_commands.h"
 #include "pkg/base/text.h"
@@ -85,6 +87,36 @@ CommandResult run(State& state, RaftIndex index, const SetUserPassword& c) {
   User user = *old;
   user.password_hash = c.password_hash;
   user.updated_at = c.now;
+  return store_user(state, std::move(user), index);
+}
+
+CommandResult run(State& state, RaftIndex index, const AddAccessKey& c) {
+  if (c.key.id.empty() || c.key.seed.empty())
+    return invalid("an access key needs an id and a seed");
+  const User* old = state.users.find(c.username);
+  if (old == nullptr) return user_not_found();
+  if (old->changed_at != c.version) return changed_meanwhile(*old);
+  if (old->access_keys.size() >= kAccessKeysMax) {
+    return invalid(cat("user ", c.username, " has ", kAccessKeysMax,
+                       " access keys, which is the limit: remove one first"));
+  }
+  bool taken = false;
+  state.users.for_each([&](const UserPtr& user) {
+    taken = taken || std::ranges::count(user->access_keys, c.key.id, &AccessKey::id) > 0;
+  });
+  if (taken) return refuse(ResultCode::conflict, "the id of the access key is taken");
+  User user = *old;
+  user.access_keys.push_back(c.key);
+  return store_user(state, std::move(user), index);
+}
+
+CommandResult run(State& state, RaftIndex index, const RemoveAccessKey& c) {
+  const User* old = state.users.find(c.username);
+  if (old == nullptr) return user_not_found();
+  User user = *old;
+  if (std::erase_if(user.access_keys, [&c](const AccessKey& key) { return key.id == c.id; }) == 0) {
+    return refuse(ResultCode::not_found, "access key not found");
+  }
   return store_user(state, std::move(user), index);
 }
 

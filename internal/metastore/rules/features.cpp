@@ -45,6 +45,12 @@ bool moves_replicas(const Command& command) {
          });
 }
 
+bool uses_sqs_features(const Command& command) {
+  if (const CreateTopic* create = created_topic(command)) return !create->annotations.empty();
+  if (const auto* c = std::get_if<UpdateTopic>(&command)) return !c->annotations.empty();
+  return is_one_of<AddAccessKey, RemoveAccessKey>(command);
+}
+
 bool uses_queue_features(const Command& command) {
   if (const CreateTopic* create = created_topic(command)) return create->retries.shapes_backoff();
   if (const auto* c = std::get_if<UpdateTopic>(&command)) return c->retries.shapes_backoff();
@@ -70,6 +76,7 @@ bool uses_replication(const Command& command) {
 }  // namespace
 
 std::uint64_t level_needed(const Command& command) {
+  if (uses_sqs_features(command)) return kSqsFeatureLevel;
   if (uses_queue_features(command)) return kQueueFeatureLevel;
   if (uses_tiering(command)) return kTieringFeatureLevel;
   if (moves_replicas(command)) return kReplicaMovesFeatureLevel;

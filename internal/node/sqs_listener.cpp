@@ -1,0 +1,68 @@
+#include "internal/node/sqs_listener.h"
+
+#include <utility>
+
+#include "pkg/async/concurrent_tasks.h"
+#include "pkg/env/net.h"
+
+namespace narad::node {
+namespace {
+
+bool is_health_check(std::string_view path) { return path == "/healthz" || path == "/readyz"; }
+
+http::ServerOptions with_health_checks(http::ServerOptions options) {
+  options.served_when_full = is_health_check;
+  return options;
+}
+
+http::Admit admit_sqs(sqs::Endpoint& endpoint, const api::Api& api) {
+  return [&endpoint, admit_api = api.admit()](http::Request& request) {
+    return is_health_check(request.path()) ? admit_api(request) : endpoint.admit(request);
+  };
+}
+
+http::Handler serve_sqs(sqs::Endpoint& endpoint, api::Api& api) {
+  return [&endpoint, &api](http::Request&& request) {
+    return is_health_check(request.path()) ? api.handle(std::move(request))
+                                           : endpoint.handle(std::move(request));
+  };
+}
+
+Task<bool> stop_server(http::Server& server, Nanos grace) {
+  co_await server.stop(grace);
+  co_return true;
+}
+
+}  // namespace
+
+SqsListener::SqsListener(Env& env, const Config& config, api::Api& api, http::ServerOptions options,
+                         std::function<bool()> ready)
+    : env_(env),
+      address_(config.sqs.addr),
+      secured_(config.security.enabled),
+      endpoint_(api.context(),
+                {config.sqs.public_url, !config.http.tls_cert_file.empty(), std::move(ready)}),
+      server_(env, with_health_checks(std::move(options)), admit_sqs(endpoint_, api),
+              serve_sqs(endpoint_, api)) {}
+
+Result<void> SqsListener::listen() {
+  const auto at = parse_endpoint(address_);
+  const Result<void> listening = at ? server_.listen(at.value()) : Result<void>(at.error());
+  if (!listening) return listening.error().with_context("sqs.addr");
+  NARAD_LOG_INFO(env_.log, "serving SQS", {"sqs_addr", to_string(server_.local().front())});
+  if (!secured_ && !is_loopback(at.value())) {
+    NARAD_LOG_WARN(env_.log,
+                   "security.enabled=false: anyone who can reach this address has full access",
+                   {"sqs_addr", address_});
+  }
+  return ok();
+}
+
+Task<void> SqsListener::stop_with(http::Server& other, Nanos grace) {
+  ConcurrentTasks stopping(env_);
+  stopping.add(stop_server(server_, grace));
+  stopping.add(stop_server(other, grace));
+  co_await stopping.run();
+}
+
+}  // namespace narad::node

@@ -1,0 +1,48 @@
+#pragma once
+// Access keys sign requests to the SQS endpoint. A signature is an HMAC, so unlike a password, a
+// key's secret must be known to every node. It is not stored: the user's row has a random seed, and
+// the secret is the HMAC of that seed under the node's *master secret*, which may be empty. Does no
+// I/O. Security owns the object, and it runs on the node's event loop.
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "internal/metastore/state.h"
+#include "pkg/env/random.h"
+#include "pkg/objstore/sigv4.h"
+
+namespace narad::security {
+
+struct NewAccessKey {
+  AccessKey stored;
+  std::string secret;
+};
+
+class AccessKeys {
+ public:
+  explicit AccessKeys(std::string master_secret) : master_secret_(std::move(master_secret)) {}
+
+  NewAccessKey generate(Random& random, UnixMillis now) const;
+
+  // Returns the user that has the key in `state`, or null.
+  metastore::UserPtr user_of(const metastore::State& state, std::string_view id);
+  // Returns the key that signs for `scope`, or nullopt if the access key was made under another
+  // master secret. One that was made without a master secret stays valid when one is set.
+  // REQUIRES: the last call of user_of() has found the key.
+  std::optional<objstore::Sha256> signing_key(std::string_view id,
+                                              const objstore::sigv4::Scope& scope);
+
+ private:
+  struct Known {
+    metastore::UserPtr user;
+    const AccessKey* key = nullptr;  // in `user`
+    std::string scope = {};          // of the last signing key
+    objstore::Sha256 signing_key = {};
+  };
+
+  const std::string master_secret_;
+  std::map<std::string, Known, std::less<>> known_;  // by id
+  RaftIndex users_version_{0};                       // that `known_` describes
+};
+
+}  // namespace narad::security
