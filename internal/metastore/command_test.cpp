@@ -126,7 +126,9 @@ std::vector<Command> one_of_each() {
       SetRemoteLog{"orders", Incarnation(1), PartitionId(2), RaftIndex(90), 604'800'000, remote},
       ResetPartition{"orders", Incarnation(1), PartitionId(2), RaftIndex(70), RaftIndex(55), "b0",
                      "narad-2", "d3", LogId(1), "reset", "lost", UnixMillis(5), true},
-      ForgetObjects{"orders@0000000000000001"}};
+      ForgetObjects{"orders@0000000000000001"},
+      AddAccessKey{"svc", RaftIndex(9), {"NKIA1", "5eed", "c0de", UnixMillis(5)}},
+      RemoveAccessKey{"svc", "NKIA1"}};
 }
 
 TEST(Command, Encoding_RoundTrips) {

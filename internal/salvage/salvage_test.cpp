@@ -341,7 +341,8 @@ TEST(Dump, RaftEntries_HaveNoPasswordHashAndChangeNoFile) {
         must(raftnode::LogStore::create(fs, "/meta", store, {raft::ReplicaId(7), "n1", {}, {}}));
     raft::Ready ready;
     for (const char* payload :
-         {R"({"op":"create_user","password_hash":"$2b$secret"})", "broken $2b$secret"}) {
+         {R"({"op":"create_user","password_hash":"$2b$secret"})", "broken $2b$secret",
+          R"({"op":"add_access_key","key_seed":"secret"})"}) {
       ready.entries.push_back({raft::Index(ready.entries.size() + 1), raft::Term(1),
                                raft::EntryKind::command, raft::payload_of(payload)});
     }

@@ -39,7 +39,7 @@ constexpr std::string_view kAllowedCharacters =
 
 Error bad_attribute(std::string_view name, std::string_view problem) {
   return fault(Fault::invalid_parameter_value,
-               cat("The message attribute '", name, "' ", problem, '.'));
+               cat("Message (user) attribute '", name, "' ", problem, '.'));
 }
 
 Result<void> check_attribute_name(std::string_view name) {
@@ -93,8 +93,8 @@ Result<MessageAttribute> read_attribute(std::string_view name, json::Value objec
   NARAD_TRY(const std::string_view text, fields.text("StringValue"));
   NARAD_TRY(const std::string_view base64, fields.text("BinaryValue"));
   if (text.empty() != out.binary() || base64.empty() == out.binary()) {
-    return bad_attribute(name, cat("must contain a non-empty ", out.binary() ? "Binary" : "String",
-                                   "Value, and no other value"));
+    return bad_attribute(name, cat("must contain a non-empty value of type '",
+                                   out.binary() ? "Binary" : "String", "'"));
   }
   const std::optional<Bytes> bytes = parse_base64(base64);
   if (!bytes) return bad_attribute(name, "has a BinaryValue that is not base64");

@@ -50,8 +50,9 @@ Result<std::optional<std::int64_t>> Parameters::number(std::string_view name, Ra
   NARAD_TRY(const auto value, find(name, json::Kind::number));
   const std::optional<std::int64_t> n = value ? value->as_int64() : std::nullopt;
   if (!value || (n && *n >= range.least && *n <= range.most)) return n;
-  return invalid_parameter(name, value->raw(),
-                           cat("Must be between ", range.least, " and ", range.most));
+  return invalid_parameter(
+      name, value->raw(),
+      cat("Must be between ", range.least, " and ", range.most, ", if provided"));
 }
 
 Result<std::vector<std::string_view>> Parameters::texts(std::string_view name) const {

@@ -50,7 +50,7 @@ Result<RedrivePolicy> parse_redrive_policy(std::string_view text) {
     return invalid("It may have only deadLetterTargetArn and maxReceiveCount");
   const auto queue =
       name_in_arn(json::get<std::string_view>(root, "deadLetterTargetArn").value_or(""));
-  if (!queue) return invalid("deadLetterTargetArn is not the ARN of a queue");
+  if (!queue) return invalid("Invalid value for deadLetterTargetArn");
   // SDKs write the count as a number or as a string.
   const json::Value given = *root.find("maxReceiveCount");
   const auto count =

@@ -53,11 +53,7 @@ Result<std::int64_t> attribute_number(std::string_view name, std::string_view te
   return invalid_value(name, cat("an integer from ", range.least, " to ", range.most));
 }
 
-Error unknown_attribute(std::string_view name, std::string_view value) {
-  if (name == "FifoQueue" && http::equal_ignoring_case(value, "true")) {
-    return fault(Fault::unsupported_operation,
-                 "Narad does not support FIFO queues. Leave out the attribute FifoQueue.");
-  }
+Error unknown_attribute(std::string_view name) {
   const bool fifo = std::ranges::count(kFifoAttributes, name) > 0;
   return fault(Fault::invalid_attribute_name,
                cat("Unknown Attribute ", name, '.',
@@ -96,7 +92,7 @@ Result<void> add_to_patch(metastore::TopicPatch& patch, const std::string& name,
     return ok();
   }
   const StoredAttribute* stored = find_stored(name);
-  if (stored == nullptr) return unknown_attribute(name, value);
+  if (stored == nullptr) return unknown_attribute(name);
   NARAD_TRY(check_stored(*stored, value));
   if (name == "RedrivePolicy") {
     NARAD_TRY(RedrivePolicy policy, value.empty() ? RedrivePolicy() : parse_redrive_policy(value));
@@ -116,6 +112,11 @@ bool is_redrive_policy_of(const Topic& topic, std::string_view text) {
   return policy && policy.value() == RedrivePolicy{topic.dead_letter_topic, topic.max_deliveries};
 }
 
+bool is_true(const TextMap& attributes, std::string_view name) {
+  const auto found = attributes.find(name);
+  return found != attributes.end() && http::equal_ignoring_case(found->second, "true");
+}
+
 std::size_t characters_in(std::string_view utf8) {
   return static_cast<std::size_t>(
       std::ranges::count_if(utf8, [](char c) { return (c & 0xc0) != 0x80; }));
@@ -123,14 +124,27 @@ std::size_t characters_in(std::string_view utf8) {
 
 }  // namespace
 
+Result<void> refuse_fifo(std::string_view name, const TextMap& attributes) {
+  const bool by_name = name.ends_with(".fifo"), by_attribute = is_true(attributes, "FifoQueue");
+  if (!by_name && !by_attribute) return ok();
+  // With only one of the two, the request is invalid on AWS too.
+  return fault(
+      by_name && by_attribute ? Fault::unsupported_operation : Fault::invalid_parameter_value,
+      "Narad does not support FIFO queues. Leave out the attribute FifoQueue, and the "
+      "suffix .fifo of the name.");
+}
+
 Result<metastore::TopicPatch> patch_for_attributes(const TextMap& attributes, UnixMillis now) {
   metastore::TopicPatch patch;
-  // This name has the most helpful error, whatever else a request for a FIFO queue sets.
-  if (const auto fifo = attributes.find("FifoQueue"); fifo != attributes.end()) {
-    return unknown_attribute(fifo->first, fifo->second);
-  }
   for (const auto& [name, value] : attributes) {
     NARAD_TRY(add_to_patch(patch, name, value));
+  }
+  const auto kms_key = attributes.find("KmsMasterKeyId");
+  if (is_true(attributes, "SqsManagedSseEnabled") && kms_key != attributes.end() &&
+      !kms_key->second.empty()) {
+    return fault(Fault::invalid_attribute_name,
+                 "You can use one type of server-side encryption (SSE) at one time. You can either "
+                 "enable KMS SSE or SQS SSE.");
   }
   if (attributes.empty()) return patch;
   patch.annotations.set.push_back(

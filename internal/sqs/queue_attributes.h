@@ -14,6 +14,8 @@ namespace narad::sqs {
 // The lease of a topic must have a length, so this one stands for a VisibilityTimeout of 0.
 inline constexpr std::int64_t kNoVisibilityMillis = 1;
 
+// Fails if a new queue with this name and these attributes would be a FIFO queue.
+Result<void> refuse_fifo(std::string_view name, const TextMap& attributes);
 // Returns the change that sets the attributes. Does not check that a dead-letter queue exists.
 Result<metastore::TopicPatch> patch_for_attributes(const TextMap& attributes, UnixMillis now);
 // Returns the attributes that the queue has, without the counts of its messages.

@@ -26,8 +26,8 @@ groups:
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradmetricsstale
       - alert: NaradServerErrors
         expr: |
-          sum by (job, instance) (rate(narad_http_requests_total{status=~"5..",route=~".*/v1/.*"}[5m]))
-          / sum by (job, instance) (rate(narad_http_requests_total{route=~".*/v1/.*"}[5m])) > 0.05
+          sum by (job, instance) (rate(narad_http_requests_total{status=~"5..",route=~".*/v1/.*|SQS .*"}[5m]))
+          / sum by (job, instance) (rate(narad_http_requests_total{route=~".*/v1/.*|SQS .*"}[5m])) > 0.05
         for: 10m
         labels:
           severity: warning

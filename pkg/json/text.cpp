@@ -38,11 +38,22 @@ struct NullHandler {
 
 bool is_space(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
 
-std::string explain(const error_code& ec, std::size_t depth_max) {
+// Boost.JSON reports a leading surrogate that no escape follows as a plain syntax error.
+bool ends_with_leading_surrogate(std::string_view text) {
+  if (text.ends_with('\\')) text.remove_suffix(1);
+  if (text.size() < 6) return false;
+  text.remove_prefix(text.size() - 6);
+  return (text.starts_with("\\ud") || text.starts_with("\\uD")) &&
+         std::string_view("89abAB").find(text[3]) != text.npos;
+}
+
+// `read` is the text before the error.
+std::string explain(const error_code& ec, std::string_view read, std::size_t depth_max) {
   namespace bj = boost::json;
   if (ec == bj::error::incomplete) return "the text ends inside a value";
   if (ec == bj::error::too_deep) return cat("nested deeper than ", depth_max, " levels");
-  if (ec == bj::error::illegal_leading_surrogate || ec == bj::error::illegal_trailing_surrogate) {
+  if (ec == bj::error::illegal_leading_surrogate || ec == bj::error::illegal_trailing_surrogate ||
+      (ec == bj::error::syntax && ends_with_leading_surrogate(read))) {
     return "a \\u escape names half of a surrogate pair";
   }
   if (ec == bj::error::exponent_overflow) return "the exponent of a number is out of range";
@@ -70,7 +81,7 @@ Result<void> check(std::string_view text, std::size_t depth_max) {
   boost::json::basic_parser<NullHandler> parser(options);
   error_code ec;
   std::size_t used = parser.write_some(false, text.data(), text.size(), ec);
-  if (ec) return Error(Errc::invalid_argument, cat(explain(ec, depth_max), " (byte ", used, ")"));
+  if (ec) return bad_input(cat(explain(ec, text.substr(0, used), depth_max), " (byte ", used, ")"));
   while (used < text.size() && is_space(text[used])) ++used;
   if (used < text.size()) {
     return Error(Errc::invalid_argument, cat("more text after the value (byte ", used, ")"));

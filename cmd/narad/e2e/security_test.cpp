@@ -332,6 +332,22 @@ TEST_F(Security, UserCommands_PrintWhatReleaseTwoPrints) {
   EXPECT_EQ(ran.err, "narad: http 404: user not found\n");
 }
 
+TEST_F(Security, KeyCommands_AddListAndRevoke) {
+  Broker broker(data_, secured());
+  start(broker);
+  const std::map<std::string, std::string> root{{"NARAD_USER", "admin"}, {"NARAD_PASS", "first"}};
+  const Ran added = narad(broker, {"user", "key", "add", "admin"}, root);
+  ASSERT_THAT(added.out, ContainsRegex(R"("secret_access_key": "[0-9a-f]{40}")")) << added.err;
+  const std::string id = added.out.substr(added.out.find("NKIA"), 20);
+  EXPECT_THAT(narad(broker, {"user", "key", "ls", "admin"}, root).out,
+              ::testing::AllOf(HasSubstr(id), Not(HasSubstr("secret"))));
+  const Ran removed = narad(broker, {"user", "key", "rm", "admin", id}, root);
+  EXPECT_EQ(removed.exit.code, 0);
+  EXPECT_EQ(removed.err, "");
+  EXPECT_EQ(narad(broker, {"user", "key", "rm", "admin", id}, root).err,
+            "narad: http 404: access key not found\n");
+}
+
 TEST_F(Security, ClientCommands_LogInWithFlagsEnvironmentAndContext) {
   Broker broker(data_, secured());
   start(broker);

@@ -26,7 +26,8 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
              "--no-same-owner", "-C", dir_.path()});
     ASSERT_EQ(unpacked.exit.code, 0) << unpacked.err;
     expected_ = json::parse(read_text(dir_ / "expected.json"));
-    const std::vector<std::uint16_t> ports = free_ports(6);
+    const std::vector<std::uint16_t> ports = free_ports(7);
+    sqs_port_ = ports[6];
     std::string peers;
     for (std::size_t i = 0; i < 3; ++i) {
       peers += cat(i == 0 ? "" : ",", "n", i + 1, "@127.0.0.1:", ports[i]);
@@ -41,6 +42,10 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
                      {"NARAD_SECURITY_ENABLED", "true"}};
       if (expected_.as_object().contains("tiered"))
         options.env["NARAD_TIERING_STORE"] = dir_ / "store";
+      if (const json::value* sqs = expected_.as_object().if_contains("sqs")) {
+        options.env["NARAD_ACCESS_KEY_SECRET"] = text_of(sqs->at("master_secret"));
+        if (i == 0) options.env["NARAD_SQS_ADDR"] = cat("127.0.0.1:", sqs_port_);
+      }
       nodes_.push_back(std::make_unique<Broker>(dir_ / cat("n", i + 1), std::move(options)));
     }
     start();
@@ -213,6 +218,24 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
     EXPECT_EQ(get("/v1/topics/tasks").at("redelivery_backoff_multiplier"), 1.5);
   }
 
+  // The stored key still signs, and each stored request has the same response.
+  void expect_sqs() {
+    const json::value* sqs = expected_.as_object().if_contains("sqs");
+    if (sqs == nullptr) return;
+    for (const json::value& call : sqs->at("calls").as_array()) {
+      const Ran ran =
+          run({"curl", "-sS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:sqs", "--user",
+               text_of(sqs->at("key")), "--header",
+               "X-Amz-Target: AmazonSQS." + text_of(call.at("action")), "--data",
+               json::serialize(call.at("request")), cat("http://127.0.0.1:", sqs_port_, "/")});
+      ASSERT_EQ(ran.exit.code, 0) << ran.err;
+      json::value response = json::parse(ran.out);
+      if (json::value* messages = response.as_object().if_contains("Messages"))
+        messages->at(0).as_object().erase("ReceiptHandle");
+      EXPECT_EQ(response, call.at("response"));
+    }
+  }
+
   // The topic was converted from one copy, and its new replica is partly filled.
   void finish_replica_move() {
     const json::value* move = expected_.as_object().if_contains("replica_move");
@@ -246,6 +269,7 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
 
   TempDir dir_;
   json::value expected_;
+  std::uint16_t sqs_port_ = 0;
   std::vector<std::unique_ptr<Broker>> nodes_;
 };
 
@@ -258,6 +282,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   expect_tiered();
   ASSERT_NO_FATAL_FAILURE(finish_replica_move());
   expect_queue();
+  expect_sqs();
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 
   // Also after the feature level has risen, and through the files that this release has written.
@@ -279,7 +304,8 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
 
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
                          ::testing::Values("bccbb52", "level2", "level3", "level4", "level5",
-                                           "level6", "level7", "level8", "level9", "level10"),
+                                           "level6", "level7", "level8", "level9", "level10",
+                                           "level11"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace

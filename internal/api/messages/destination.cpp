@@ -21,7 +21,8 @@ std::string next_key(Context& context) {
 
 // Returns the topic's partitions in turn. The first is chosen at random, so that nodes do not all
 // begin with the same one.
-PartitionId next_partition(Context& context, const Topic& topic) {
+PartitionId next_partition(Context& context, const Destination& to) {
+  const Topic& topic = to.row->topic;
   auto& turns = context.keyless_turns;
   auto turn = turns.find(topic.incarnation);
   if (turn == turns.end()) {
@@ -29,7 +30,8 @@ PartitionId next_partition(Context& context, const Topic& topic) {
     if (turns.size() > 2 * context.broker.view()->topics.size()) turns.clear();
     turn = turns.emplace(topic.incarnation, context.env.random.next() % topic.partitions).first;
   }
-  return PartitionId(static_cast<std::uint32_t>(turn->second++ % topic.partitions));
+  return PartitionId(
+      static_cast<std::uint32_t>(turn->second++ / to.keyless_run % topic.partitions));
 }
 
 }  // namespace
@@ -90,7 +92,7 @@ void place(Context& context, const Destination& to, BatchRecord& record, UnixMil
   const bool may_lack_key = record.key_rule == KeyRule::exact && to.exact_keys;
   if (record.key.empty() && !may_lack_key) record.key = next_key(context);
   if (record.partition) return;
-  const PartitionId partition = record.key.empty() ? next_partition(context, topic)
+  const PartitionId partition = record.key.empty() ? next_partition(context, to)
                                                    : partition_of_key(record.key, topic.partitions);
   record.partition = partition.value();
 }

@@ -14,7 +14,8 @@ struct Destination {
   // Whether all members support KeyRule::exact. An older owner refuses to commit a message without
   // a key, and an older node gives consumers U+FFFD for the bytes of a key that are not UTF-8.
   bool exact_keys = false;
-  bool stores_ids = false;  // and headers and delays
+  bool stores_ids = false;        // and headers and delays
+  std::uint32_t keyless_run = 1;  // this many messages without a key go to one partition in a row
 };
 
 // Errors: not_found, and conflict for a delay child. The API reports them before any other error

@@ -38,6 +38,32 @@ TEST(CreateUser, AnswersTheUserAndNeverAnythingOfThePassword) {
   EXPECT_TRUE(f.row("new")->password_hash.starts_with("$2b$10$"));
 }
 
+TEST(AccessKeyRoutes, ShowTheSecretOnce_AndNeverItsSeed) {
+  Users f;
+  f.as("svc");
+  const auto made = f.post("/v1/users/svc/keys");
+  ASSERT_EQ(made.status, 201) << made.body;
+  EXPECT_TRUE(made.no_store);
+  const AccessKey key = f.row("svc")->access_keys.at(0);
+  const std::string shown = cat(R"({"access_key_id":")", key.id,
+                                R"(","username":"svc","created_at_ms":)", key.created_at);
+  EXPECT_TRUE(made.body.starts_with(shown + R"(,"secret_access_key":")")) << made.body;
+  EXPECT_EQ(f.get("/v1/users/svc/keys").body, cat('[', shown, "}]\n"));
+  f.as("admin");
+  EXPECT_EQ(f.get("/v1/users/svc").body.find(key.seed), std::string::npos);
+  EXPECT_EQ(f.remove("/v1/users/deputy/keys/" + key.id).status, 404);
+  EXPECT_EQ(f.remove("/v1/users/svc/keys/" + key.id).status, 204);
+  EXPECT_EQ(f.get("/v1/users/svc/keys").body, "[]\n");
+}
+
+TEST(AccessKeyRoutes, OnlyRoot_ChangesTheKeysOfRoot) {
+  Users f;
+  ASSERT_EQ(f.post("/v1/users/admin/keys").status, 201);
+  f.as("deputy");
+  EXPECT_EQ(f.post("/v1/users/admin/keys").status, 403);
+  EXPECT_EQ(f.remove("/v1/users/admin/keys/" + f.row("admin")->access_keys.at(0).id).status, 403);
+}
+
 const std::tuple<http::Method, const char*, const char*, int> kChangesOfLate[] = {
     {http::Method::delete_, "/v1/users/late", "", 204},
     {http::Method::put, "/v1/users/late/grants", R"({"grants":[]})", 200},

@@ -20,6 +20,8 @@ struct Shared {
   const std::string public_url;  // without a final slash; may be empty
   const bool tls;
   RecentSends sends = {};
+  RecentSends dead_letters =
+      {};  // a receive from a queue counts as a send to its dead-letter queue
   FirstReceives first_receives = {};
   // The queues that are being purged. A request's frame may outlive this object.
   const std::shared_ptr<std::set<Incarnation>> purging = std::make_shared<std::set<Incarnation>>();

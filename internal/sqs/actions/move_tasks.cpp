@@ -11,7 +11,7 @@ namespace {
 constexpr Range kMovesPerSecond{1, 500};
 
 Error no_such_task() {
-  return fault(Fault::resource_not_found, "The task does not exist, or is not running.");
+  return fault(Fault::resource_not_found, "Task does not exist. It may have ended.");
 }
 
 // Returns the queue that the parameter names by its ARN.

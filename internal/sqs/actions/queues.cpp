@@ -136,11 +136,8 @@ Task<Reply> create_queue(Call& call) {
   NARAD_CO_TRY(const std::string_view name, call.parameters.required_text("QueueName"));
   call.audit_as(std::string(name));
   NARAD_CO_TRY(require_grant(call, GrantAction::create, name));
-  if (name.ends_with(".fifo")) {
-    co_return fault(Fault::unsupported_operation,
-                    "Narad does not support FIFO queues. Choose a name without the suffix .fifo.");
-  }
   NARAD_CO_TRY(const TextMap attributes, call.parameters.text_map("Attributes"));
+  NARAD_CO_TRY(refuse_fifo(name, attributes));
   NARAD_CO_TRY(auto patch, patch_for_attributes(attributes, call.context.env.clock.wall_millis()));
   (void)co_await broker.catch_up();  // without a leader, an existing queue is still found
   if (!broker.view()->topics.contains(name)) {

@@ -3,6 +3,7 @@
 #include "internal/sqs/limits.h"
 #include "internal/sqs/message_format.h"
 #include "internal/sqs/queue_attributes.h"
+#include "pkg/async/timeout.h"
 
 namespace narad::sqs {
 namespace {
@@ -11,6 +12,10 @@ using LeasedMessages = std::vector<broker::LeasedMessage>;
 
 // With a VisibilityTimeout of 0, messages are leased for this long and given back at once.
 constexpr std::chrono::seconds kBriefLease{5};
+// On AWS, the receive that finds a dead letter moves it. Here that takes a moment, for which a
+// short poll of the dead-letter queue waits.
+constexpr std::chrono::milliseconds kDeadLetterWait{300};
+constexpr std::chrono::milliseconds kRetryPause{250};
 
 struct Receive {
   broker::ConsumeRequest consume;
@@ -32,6 +37,28 @@ Result<Receive> read_receive(const Call& call) {
       broker::lease_length(topic, out.consume.visibility).count() <= kNoVisibilityMillis;
   if (out.stays_visible) out.consume.visibility = kBriefLease;
   return out;
+}
+
+// A long poll outlasts an outage of the queue's partitions, or else ends empty, because some
+// workers exit at the first 503.
+Task<Result<LeasedMessages>> lease_messages(Call& call, broker::ConsumeRequest request) {
+  Env& env = call.context.env;
+  const bool long_poll = request.wait > Nanos(0);
+  RecentSends& dead_letters = call.shared.dead_letters;
+  if (!long_poll && dead_letters.should_wait(call.topic().incarnation, env.clock.mono())) {
+    request.wait = kDeadLetterWait;
+  }
+  for (const Deadline end = Deadline::after(env, request.wait);;) {
+    auto leased = co_await call.context.broker.consume(request);
+    if (call.topic().max_deliveries > 0) {
+      dead_letters.sent(call.topic().dead_letter_incarnation, env.clock.mono());
+    }
+    if (leased || !long_poll || fault_of(leased.error()).status != 503) co_return leased;
+    if (end.passed(env) || call.context.broker.readiness().shutting_down)
+      co_return LeasedMessages();
+    co_await sleep_for(env, std::min<Nanos>(kRetryPause, end.left(env)));
+    request.wait = std::max(end.left(env), Nanos(0));
+  }
 }
 
 // If the time is forgotten, the earliest possible one stands for it.
@@ -76,7 +103,7 @@ Task<Reply> receive_message(Call& call) {
   co_await await_recent_sends(call);
   DeliveryLimits limits = 0;
   receive.consume.limits = &limits;
-  NARAD_CO_TRY(const LeasedMessages messages, co_await context.broker.consume(receive.consume));
+  NARAD_CO_TRY(const LeasedMessages messages, co_await lease_messages(call, receive.consume));
   if (messages.empty())
     co_return reply_without_messages(call.topic(), receive.consume.wait, limits);
 

@@ -8,6 +8,15 @@
 namespace narad::sqs {
 namespace {
 
+// SQS promises no order, but many clients expect that of a quiet queue.
+constexpr std::uint32_t kKeylessRun = 100;
+
+Result<api::Destination> destination_of(Call& call) {
+  NARAD_TRY(api::Destination to, api::find_destination(call.context, call.topic().name));
+  to.keyless_run = kKeylessRun;
+  return to;
+}
+
 // Applies the queue's attributes, and gives the message its id and its partition.
 Result<void> prepare_message(Call& call, const api::Destination& to, SentMessage& message,
                              UnixMillis now) {
@@ -51,7 +60,7 @@ void note_send(Call& call) {
 Task<Reply> send_message(Call& call) {
   api::Context& context = call.context;
   NARAD_CO_TRY(SentMessage message, read_sent_message(call.parameters));
-  NARAD_CO_TRY(const api::Destination to, api::find_destination(context, call.topic().name));
+  NARAD_CO_TRY(const api::Destination to, destination_of(call));
   const api::InFlightLimit::Permit permit(context.produces, call.request, 1);
   if (!permit.granted()) co_return too_many_in_flight(context.produces);
   const UnixMillis now = context.env.clock.wall_millis();
@@ -87,7 +96,7 @@ Task<Reply> send_message_batch(Call& call) {
                     cat("Batch requests cannot be longer than ", kMessageBytes.most,
                         " bytes. You have sent ", bytes, " bytes."));
   }
-  NARAD_CO_TRY(const api::Destination to, api::find_destination(context, call.topic().name));
+  NARAD_CO_TRY(const api::Destination to, destination_of(call));
   const api::InFlightLimit::Permit permit(context.produces, call.request, entries.size());
   if (!permit.granted()) co_return too_many_in_flight(context.produces);
 
