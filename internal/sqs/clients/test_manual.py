@@ -1,0 +1,25 @@
+"""Runs the examples of docs/sqs.md as they are written."""
+
+import pytest
+
+from calls import Queue, connect
+from manual import example
+from nodes import Process, run
+
+
+@pytest.fixture(scope="session")
+def shop(node):
+    return node.add_user("shop", "create:shop-*", "produce:shop-*", "consume:shop-*")
+
+
+def test_boto3_example_prints_and_deletes_its_message(node, shop):
+    assert run("python", "-c", example("sqs.md", "boto3", "python"), env=shop.variables(node.sqs_url)) == '{"order":1} acme\n'
+    Queue(connect(node, shop), "shop-orders").wait_for_counts()
+
+
+def test_celery_example_runs_its_task(node, shop, tmp_path):
+    (tmp_path / "tasks.py").write_text(example("sqs.md", "Celery", "python"))
+    with Process(tmp_path / "worker.log", ["bash", "-ec", example("sqs.md", "Celery", "sh")], shop.variables(node.sqs_url)) as worker:
+        worker.wait_for_output("charged")
+        Queue(connect(node, shop), "shop-celery").wait_for_counts()
+        assert "42" in worker.output().partition("charged")[2]
