@@ -314,7 +314,7 @@ TEST(SqsNodes, MetricsAuditLogAndRateLimits_CoverTheEndpoint) {
   while (served < 100 && c.sqs(2, "ListQueues").code() == "ok") ++served;
   EXPECT_EQ(c.sqs(2, "ListQueues").code(), "RequestThrottled");
   EXPECT_THAT(c.native(2, http::Method::get, "/metrics").body,
-              HasSubstr(cat(R"(route="SQS ListQueues",status="200"} )", served, '\n')));
+              HasSubstr(cat(R"(route="SQS ListQueues",method="POST",status="200"} )", served, '\n')));
   EXPECT_THAT(to_text(read_file(c.machine(1).env().fs, "/audit.jsonl", 1 << 20).value()),
               testing::AllOf(HasSubstr(c.key.access_key_id),
                              testing::Not(HasSubstr(c.key.secret_access_key))));
