@@ -224,6 +224,10 @@ Task<http::Response> Api::handle(http::Request&& request) {
   http::Response response;
   std::optional<http::Response> refusal = refuse_browser(request);
   if (!refusal && route == nullptr) refusal = redirect_browser(request);
+  if (!refusal && route == nullptr && request.headers.get("X-Amz-Target")) {
+    refusal =
+        http::text_response(404, "this is Narad's own API; SQS is served at the setting sqs.addr");
+  }
   if (!refusal && needs_login) {
     if (recall_login(security, request)) {
       refusal = check_rate(security, *call, began);

@@ -109,15 +109,6 @@ class SqsCluster : public Cluster {
                cat(R"("VisibilityTimeout":60,"ReceiptHandle":")", received["ReceiptHandle"], '"'));
   }
 
-  objstore::Credentials key;
-
- private:
-  struct Caller {
-    explicit Caller(Env& env) : http(env), tasks(env) {}
-    http::Client http;
-    TaskGroup tasks;
-  };
-
   SqsAnswer exchange(Endpoint to, http::ClientRequest request) {
     Caller& caller = client_.component<Caller>();
     const auto out = std::make_shared<std::optional<Result<http::ClientResponse>>>();
@@ -128,6 +119,15 @@ class SqsCluster : public Cluster {
     if (!*out || !**out) return {};
     return {std::move((*out)->value())};
   }
+
+  objstore::Credentials key;
+
+ private:
+  struct Caller {
+    explicit Caller(Env& env) : http(env), tasks(env) {}
+    http::Client http;
+    TaskGroup tasks;
+  };
 
   sim::Machine client_{sim, net, 3, "client"};
 };
@@ -181,7 +181,7 @@ TEST(SqsNodes, QuietQueue_KeepsItsOrder_AndABusyOneUsesEveryPartition) {
     EXPECT_GT(stat.consumers.value_or(ConsumerProgress()).backlog, 0u);
 }
 
-TEST(SqsNodes, ShortPoll_SeesTheDeadLetterOfTheReceiveBeforeIt) {
+TEST(SqsNodes, ShortPoll_SeesTheDeadLetterOfTheReceiveBeforeIt_AlsoInAQueueThatWasMadeAgain) {
   SqsCluster c;
   ASSERT_EQ(c.sqs(1, "CreateQueue", R"("QueueName":"q-dead")").code(), "ok");
   ASSERT_EQ(
@@ -190,6 +190,8 @@ TEST(SqsNodes, ShortPoll_SeesTheDeadLetterOfTheReceiveBeforeIt) {
             R"("{\"deadLetterTargetArn\":\"arn:aws:sqs:r:0:q-dead\",\"maxReceiveCount\":1}"})")
           .code(),
       "ok");
+  ASSERT_EQ(c.sqs(1, "DeleteQueue", R"("QueueUrl":"q-dead")").code(), "ok");
+  ASSERT_EQ(c.sqs(1, "CreateQueue", R"("QueueName":"q-dead")").code(), "ok");
   ASSERT_EQ(c.sqs(1, "SendMessage", R"("MessageBody":"m")").code(), "ok");
   EXPECT_EQ(c.sqs(1, "ReceiveMessage")["Body"], "m");
   EXPECT_EQ(c.sqs(1, "ReceiveMessage").body, "{}");
@@ -249,6 +251,13 @@ TEST(SqsNodes, RequestWithoutItsOwnSignature_ChangesNothing) {
   plain.headers.add("X-Amz-Target", "AmazonSQS.PurgeQueue");
   EXPECT_EQ(c.send(1, plain).code(), "MissingAuthenticationToken");
   EXPECT_EQ(c.sqs(1, "ReceiveMessage", R"("WaitTimeSeconds":2)").body, "{}");
+}
+
+TEST(SqsNodes, ClientAtTheOtherPort_IsToldSo) {
+  SqsCluster c;
+  EXPECT_THAT(c.exchange({"n1", 7942}, c.signed_request("ListQueues", "")).body,
+              HasSubstr("sqs.addr"));
+  EXPECT_THAT(c.send(1, {http::Method::get, "/v1/topics"}).body, HasSubstr("http.addr"));
 }
 
 TEST(SqsNodes, Key_HasTheGrantsThatItsUserHasNow) {
@@ -313,8 +322,9 @@ TEST(SqsNodes, MetricsAuditLogAndRateLimits_CoverTheEndpoint) {
   int served = 0;
   while (served < 100 && c.sqs(2, "ListQueues").code() == "ok") ++served;
   EXPECT_EQ(c.sqs(2, "ListQueues").code(), "RequestThrottled");
-  EXPECT_THAT(c.native(2, http::Method::get, "/metrics").body,
-              HasSubstr(cat(R"(route="SQS ListQueues",method="POST",status="200"} )", served, '\n')));
+  EXPECT_THAT(
+      c.native(2, http::Method::get, "/metrics").body,
+      HasSubstr(cat(R"(route="SQS ListQueues",method="POST",status="200"} )", served, '\n')));
   EXPECT_THAT(to_text(read_file(c.machine(1).env().fs, "/audit.jsonl", 1 << 20).value()),
               testing::AllOf(HasSubstr(c.key.access_key_id),
                              testing::Not(HasSubstr(c.key.secret_access_key))));

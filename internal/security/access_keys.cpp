@@ -34,6 +34,11 @@ NewAccessKey AccessKeys::generate(Random& random, UnixMillis now) const {
   return {std::move(key), std::move(secret)};
 }
 
+std::string_view AccessKeys::master_secret_of(const AccessKey& key) const {
+  if (check_of(derive_secret("", key)) == key.check) return "none";
+  return check_of(derive_secret(master_secret_, key)) == key.check ? "current" : "other";
+}
+
 metastore::UserPtr AccessKeys::user_of(const metastore::State& state, std::string_view id) {
   if (std::exchange(users_version_, state.versions.users) != state.versions.users) {
     known_.clear();

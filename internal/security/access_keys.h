@@ -24,6 +24,9 @@ class AccessKeys {
 
   NewAccessKey generate(Random& random, UnixMillis now) const;
 
+  // Returns under which master secret the key was made: "current", "none" or "other".
+  std::string_view master_secret_of(const AccessKey& key) const;
+
   // Returns the user that has the key in `state`, or null.
   metastore::UserPtr user_of(const metastore::State& state, std::string_view id);
   // Returns the key that signs for `scope`, or nullopt if the access key was made under another

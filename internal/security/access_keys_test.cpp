@@ -34,6 +34,8 @@ TEST(AccessKeys, Secret_FollowsFromTheRowOnlyWithTheMasterSecret) {
             objstore::sigv4::signing_key(key.secret, kKeyScope));
   EXPECT_EQ(signing_key_under("other", key.stored), std::nullopt);
   EXPECT_EQ(signing_key_under("", key.stored), std::nullopt);
+  EXPECT_EQ(AccessKeys("master").master_secret_of(key.stored), "current");
+  EXPECT_EQ(AccessKeys("other").master_secret_of(key.stored), "other");
 }
 
 TEST(AccessKeys, KeyFromBeforeAMasterSecret_StaysValid) {

@@ -100,6 +100,9 @@ std::optional<http::Response> Endpoint::refuse_unservable(const http::Request& r
     if (why) return fault_response(Error(Errc::forbidden, *why));
   }
   if (request.match.route == nullptr) {
+    if (request.path().starts_with("/v1/")) {
+      return http::error_response(404, "this is the SQS endpoint; Narad's own API is at http.addr");
+    }
     const std::optional<std::string_view> target = request.headers.get("X-Amz-Target");
     if (!target || request.method != http::Method::post) return query_protocol_response();
     return fault_response(fault(Fault::invalid_action,

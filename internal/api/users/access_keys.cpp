@@ -7,9 +7,11 @@ namespace narad::api {
 namespace {
 
 // Leaves the object open.
-void write_access_key(json::Writer& w, const std::string& username, const AccessKey& key) {
+void write_access_key(json::Writer& w, Context& context, const std::string& username,
+                      const AccessKey& key) {
   w.begin_object().member("access_key_id", key.id).member("username", username);
   w.member("created_at_ms", key.created_at);
+  w.member("master_secret", context.security.access_keys().master_secret_of(key));
 }
 
 // Another admin could otherwise act as root.
@@ -33,7 +35,7 @@ Task<http::Response> add_access_key(Context& context, http::Request request) {
     if (!added) co_return fail_write(context, call, "add access key", added.error());
     call.target = cat(name, ' ', added.value().stored.id);
     json::Writer w;
-    write_access_key(w, name, added.value().stored);
+    write_access_key(w, context, name, added.value().stored);
     w.member("secret_access_key", added.value().secret).end_object();
     http::Response response = http::json_response(201, w.take() + '\n');
     response.no_store = true;
@@ -49,7 +51,7 @@ Task<http::Response> list_access_keys(Context& context, http::Request request) {
   json::Writer w;
   w.begin_array();
   for (const AccessKey& key : user->access_keys) {
-    write_access_key(w, user->username, key);
+    write_access_key(w, context, user->username, key);
     w.end_object();
   }
   co_return http::json_response(200, w.end_array().take() + '\n');

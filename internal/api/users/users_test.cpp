@@ -45,8 +45,9 @@ TEST(AccessKeyRoutes, ShowTheSecretOnce_AndNeverItsSeed) {
   ASSERT_EQ(made.status, 201) << made.body;
   EXPECT_TRUE(made.no_store);
   const AccessKey key = f.row("svc")->access_keys.at(0);
-  const std::string shown = cat(R"({"access_key_id":")", key.id,
-                                R"(","username":"svc","created_at_ms":)", key.created_at);
+  const std::string shown =
+      cat(R"({"access_key_id":")", key.id, R"(","username":"svc","created_at_ms":)", key.created_at,
+          R"(,"master_secret":"none")");
   EXPECT_TRUE(made.body.starts_with(shown + R"(,"secret_access_key":")")) << made.body;
   EXPECT_EQ(f.get("/v1/users/svc/keys").body, cat('[', shown, "}]\n"));
   f.as("admin");

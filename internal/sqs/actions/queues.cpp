@@ -98,6 +98,29 @@ Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view na
   return spec;
 }
 
+// A RedrivePolicy names its target, but a topic is bound to one incarnation. So a queue that is
+// made again takes the place of the deleted one, in each policy that the caller could have set.
+Task<Result<void>> adopt_sources(Call& call, const Topic& target) {
+  std::vector<metastore::TopicRowPtr> sources;
+  call.context.broker.view()->topics.for_each([&](const metastore::TopicRowPtr& row) {
+    const Topic& source = row->topic;
+    if (source.dead_letter_topic == target.name &&
+        source.dead_letter_incarnation != target.incarnation &&
+        security::may_manage(call.caller(), &source)) {
+      sources.push_back(row);
+    }
+  });
+  metastore::TopicPatch patch;
+  patch.retries.dead_letter_topic = target.name;
+  for (const metastore::TopicRowPtr& source : sources) {
+    if (!check_dead_letter_queue(call, source->topic.name, patch.retries)) continue;
+    const auto changed = co_await call.context.broker.alter_topic(source->topic.name, patch);
+    // The SDK repeats CreateQueue, and with it this step, only if the node is at fault.
+    if (!changed && !fault_of(changed.error()).by_sender()) co_return changed.error();
+  }
+  co_return ok();
+}
+
 // A partition whose owner does not respond is left out. No consumer can get its messages either.
 Task<Result<void>> add_counts(Call& call, TextMap& attributes) {
   co_await await_recent_sends(call);
@@ -143,7 +166,10 @@ Task<Reply> create_queue(Call& call) {
   if (!broker.view()->topics.contains(name)) {
     NARAD_CO_TRY(metastore::TopicSpec spec, spec_of_queue(call, name, std::move(patch)));
     const auto created = co_await broker.create_topic(std::move(spec));
-    if (created) co_return url_reply(call, name);
+    if (created) {
+      NARAD_CO_TRY(co_await adopt_sources(call, created.value()));
+      co_return url_reply(call, name);
+    }
     if (created.error().code() != Errc::exists) co_return created.error();
     NARAD_CO_TRY(co_await broker.catch_up());
   }
@@ -154,6 +180,7 @@ Task<Reply> create_queue(Call& call) {
                         "attribute ",
                         *differs));
   }
+  NARAD_CO_TRY(co_await adopt_sources(call, row->topic));
   co_return url_reply(call, name);
 }
 
