@@ -1,5 +1,7 @@
 // Handlers for liveness, readiness, metrics and the OpenAPI document.
+#include "internal/api/forwarded.h"
 #include "internal/api/routes.h"
+#include "pkg/base/assert.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
@@ -48,8 +50,16 @@ Task<http::Response> metrics_text(Context& context, http::Request) {
   co_return response;
 }
 
-Task<http::Response> openapi(Context&, http::Request) {
-  co_return http::json_response(200, std::string(openapi_document()));
+Task<http::Response> openapi(Context&, http::Request request) {
+  std::string document(openapi_document());
+  // A prefix has no character that JSON would escape.
+  if (const std::string_view prefix = forwarded_prefix(request.headers); !prefix.empty()) {
+    constexpr std::string_view kServers = R"("servers": [{"url": "/)";
+    const std::size_t at = document.find(kServers);
+    NARAD_ASSERT(at != std::string::npos);
+    document.insert(at + kServers.size(), prefix.substr(1));
+  }
+  co_return http::json_response(200, std::move(document));
 }
 
 }  // namespace narad::api

@@ -78,6 +78,7 @@ class Schema {
     text("http.tls_cert_file", "NARAD_HTTP_TLS_CERT_FILE", c.http.tls_cert_file);
     text("http.tls_key_file", "NARAD_HTTP_TLS_KEY_FILE", c.http.tls_key_file);
     list("http.trusted_origins", "NARAD_HTTP_TRUSTED_ORIGINS", c.http.trusted_origins);
+    list("http.trusted_proxies", "NARAD_HTTP_TRUSTED_PROXIES", c.http.trusted_proxies);
     number("http.contract", "NARAD_HTTP_CONTRACT", c.http.contract);
     text("http.metrics_addr", "NARAD_HTTP_METRICS_ADDR", c.http.metrics_addr);
     flag("http.metrics_unauthenticated", "NARAD_HTTP_METRICS_UNAUTHENTICATED",
@@ -97,6 +98,8 @@ class Schema {
     peers("cluster.peers", "NARAD_CLUSTER_PEERS", c.cluster.peers);
     list("cluster.initial_members", "NARAD_CLUSTER_INITIAL_MEMBERS", c.cluster.initial_members);
     text("cluster.secret_file", "NARAD_CLUSTER_SECRET_FILE", c.cluster.secret_file);
+    text("cluster.previous_secret_file", "NARAD_CLUSTER_PREVIOUS_SECRET_FILE",
+         c.cluster.previous_secret_file);
     number("cluster.raft_snapshot_threshold", "NARAD_CLUSTER_RAFT_SNAPSHOT_THRESHOLD",
            c.cluster.raft_snapshot_threshold);
     duration("cluster.raft_snapshot_interval", "NARAD_CLUSTER_RAFT_SNAPSHOT_INTERVAL",
@@ -418,6 +421,7 @@ class Loader {
     config_.cluster.bootstrap = input_.bootstrap;
     config_.http.local_hosts_only = input_.dev;
     config_.cluster.secret = secret(kClusterSecret, config_.cluster.secret_file);
+    config_.cluster.previous_secret = secret(kPreviousSecret, config_.cluster.previous_secret_file);
     config_.security.admin_password = secret(kAdminPassword, config_.security.admin_password_file);
     config_.security.access_key_secret =
         secret(kAccessKeySecret, config_.security.access_key_secret_file);
@@ -452,11 +456,15 @@ class Loader {
   struct Secret {
     std::string_view variable;
     std::string_view file_setting;
+    bool may_be_empty;  // an empty file means that there is no such secret
   };
-  static constexpr Secret kClusterSecret = {"NARAD_CLUSTER_SECRET", "cluster.secret_file"};
-  static constexpr Secret kAdminPassword = {"NARAD_ADMIN_PASSWORD", "security.admin_password_file"};
+  static constexpr Secret kClusterSecret = {"NARAD_CLUSTER_SECRET", "cluster.secret_file", false};
+  static constexpr Secret kPreviousSecret = {"NARAD_CLUSTER_PREVIOUS_SECRET",
+                                             "cluster.previous_secret_file", true};
+  static constexpr Secret kAdminPassword = {"NARAD_ADMIN_PASSWORD", "security.admin_password_file",
+                                            false};
   static constexpr Secret kAccessKeySecret = {"NARAD_ACCESS_KEY_SECRET",
-                                              "security.access_key_secret_file"};
+                                              "security.access_key_secret_file", false};
 
   std::string variable(std::string_view name) const {
     const auto found = input_.env.find(std::string(name));
@@ -554,7 +562,7 @@ class Loader {
     std::string value = variable(which.variable);
     std::string source = value.empty() ? "default" : std::string(which.variable);
     if (!file.empty()) {
-      auto read = value.empty() ? read_secret(file)
+      auto read = value.empty() ? read_secret(which, file)
                                 : Error(Errc::invalid_argument,
                                         cat(which.variable, " is set too; give only one of them"));
       if (read) {
@@ -568,9 +576,12 @@ class Loader {
     return value;
   }
 
-  Result<std::string> read_secret(const std::string& file) const {
+  Result<std::string> read_secret(const Secret& which, const std::string& file) const {
     if (!input_.read_file) return Error(Errc::invalid_argument, "files cannot be read here");
     NARAD_TRY(const std::string content, input_.read_file(file));
+    if (which.may_be_empty && content.find_first_not_of("\r\n") == std::string::npos) {
+      return std::string();
+    }
     return secret_in(content, file);
   }
 

@@ -45,6 +45,23 @@ TEST(Config, Layers_LaterOneWins) {
   EXPECT_EQ(load_config(input).value().http.addr, "127.0.0.1:3");
 }
 
+TEST(Config, TrustedProxies_MustBeAddressesOrNetworks) {
+  EXPECT_EQ(problem_of(file(R"({"http":{"trusted_proxies":["10.0.0.9","fd00::/8"]}})")), "");
+  EXPECT_THAT(problem_of(file(R"({"http":{"trusted_proxies":["lb.example"]}})")),
+              HasSubstr("http.trusted_proxies: \"lb.example\" is not an IP address"));
+}
+
+TEST(Config, PreviousSecret_MayBeAnEmptyFileAndNeedsACurrentOne) {
+  ConfigInput input = file(R"({"cluster":{"previous_secret_file":"previous"}})");
+  std::string content = "old\n";
+  input.read_file = [&](const std::string&) { return Result<std::string>(content); };
+  EXPECT_THAT(problem_of(input), HasSubstr("needs a current secret"));
+  input.env["NARAD_CLUSTER_SECRET"] = "new";
+  EXPECT_EQ(load_config(input).value().cluster.previous_secret, "old");
+  content = "\n";
+  EXPECT_EQ(load_config(input).value().cluster.previous_secret, "");
+}
+
 TEST(Config, UnknownKey_IsNamedWithItsPathAndASuggestion) {
   EXPECT_EQ(problem_of(file(R"({"storage":{"codex":"zstd"}})")),
             "config: unknown key \"storage.codex\" (did you mean \"storage.codec\"?) (narad.json, "

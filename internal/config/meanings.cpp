@@ -37,6 +37,9 @@ constexpr Meaning kMeanings[] = {
     {"http.tls_key_file", "PEM private key for http.tls_cert_file."},
     {"http.trusted_origins",
      "Origins (scheme://host[:port]) of web pages that may write and consume from a browser."},
+    {"http.trusted_proxies",
+     "Addresses and networks of reverse proxies, such as 10.0.0.9 or 10.0.1.0/24. X-Forwarded-For, "
+     "X-Forwarded-Host and X-Forwarded-Prefix are used only in requests from these."},
     {"http.contract",
      "The API contract: 2 or 3. With 2, only requests with an X-Narad-Client header get the "
      "answers of contract 3. With 3, every request does, and stricter access rules apply."},
@@ -78,6 +81,10 @@ constexpr Meaning kMeanings[] = {
      "Ids of the peers that may bootstrap a new cluster. Other nodes only join an existing one. "
      "Empty means all peers."},
     {"cluster.secret_file", "File that holds the cluster secret, instead of NARAD_CLUSTER_SECRET."},
+    {"cluster.previous_secret_file",
+     "File that holds a second cluster secret, instead of NARAD_CLUSTER_PREVIOUS_SECRET. The node "
+     "accepts it too, so that the secret can be changed one node at a time. An empty file means "
+     "none."},
     {"cluster.raft_snapshot_threshold", "Accepted for compatibility and ignored, with a warning."},
     {"cluster.raft_snapshot_interval", "Accepted for compatibility and ignored, with a warning."},
     {"cluster.raft_trailing_logs", "Accepted for compatibility and ignored, with a warning."},

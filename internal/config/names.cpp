@@ -70,17 +70,12 @@ std::string suggest_key(std::string_view unknown) {
 }
 
 std::vector<UnknownVariable> unknown_variables(const std::map<std::string, std::string>& env) {
-  std::vector<std::string> known = {"NARAD_CLUSTER_SECRET",
-                                    "NARAD_ADMIN_PASSWORD",
-                                    "NARAD_ACCESS_KEY_SECRET",
-                                    "NARAD_TESTING",
-                                    "NARAD_ADDR",
-                                    "NARAD_USER",
-                                    "NARAD_PASS",
-                                    "NARAD_PASS_FILE",
-                                    "NARAD_CAFILE",
-                                    "NARAD_CONFIG_DIR",
-                                    "NARAD_RESTART_ON_UPGRADE"};
+  std::vector<std::string> known = {"NARAD_CLUSTER_SECRET", "NARAD_CLUSTER_PREVIOUS_SECRET",
+                                    "NARAD_ADMIN_PASSWORD", "NARAD_ACCESS_KEY_SECRET",
+                                    "NARAD_TESTING",        "NARAD_ADDR",
+                                    "NARAD_USER",           "NARAD_PASS",
+                                    "NARAD_PASS_FILE",      "NARAD_CAFILE",
+                                    "NARAD_CONFIG_DIR",     "NARAD_RESTART_ON_UPGRADE"};
   std::map<std::string, std::string> by_key;  // NARAD_STORAGE_DATA_DIR is a likely guess
   for (const SettingInfo& setting : describe_settings()) {
     if (setting.env.empty()) continue;

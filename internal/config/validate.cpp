@@ -7,6 +7,7 @@
 #include "internal/config/store_settings.h"
 #include "internal/model/feature_level.h"
 #include "internal/model/topic.h"
+#include "pkg/base/ip_address.h"
 #include "pkg/base/words.h"
 
 namespace narad {
@@ -35,6 +36,12 @@ bool one_of(std::string_view value, const std::string_view (&allowed)[N]) {
 }
 
 void validate_peers(const Config& c, Problems& problems) {
+  if (!c.cluster.previous_secret.empty() && c.cluster.secret.empty() &&
+      c.cluster.secret_file.empty()) {
+    problems.emplace_back(
+        "NARAD_CLUSTER_PREVIOUS_SECRET: needs a current secret too, in NARAD_CLUSTER_SECRET or "
+        "cluster.secret_file");
+  }
   const auto& peers = c.cluster.peers;
   if (peers.empty()) return;
   if (peers.size() < 3) problems.push_back("cluster.peers: give none, or at least 3");
@@ -90,6 +97,12 @@ void validate_addresses(const Config& c, Problems& problems) {
   if (!metrics.empty() && !metrics.ends_with(":0") &&
       (metrics == c.http.addr || metrics == c.cluster.addr)) {
     problems.emplace_back("http.metrics_addr: must differ from http.addr and cluster.addr");
+  }
+  for (const std::string& proxy : c.http.trusted_proxies) {
+    if (parse_ip_network(proxy)) continue;
+    problems.push_back(cat("http.trusted_proxies: \"", proxy,
+                           "\" is not an IP address or a network: write 10.0.0.9 or 10.0.1.0/24, "
+                           "without a name or a port"));
   }
 }
 

@@ -44,6 +44,7 @@ peer::PeersOptions peers_options(const Config& config, monitor::CallMetrics& cal
   peer::PeersOptions options;
   options.counter_of = [&calls](std::string_view target) { return calls.counter_of(target); };
   options.secret = config.cluster.secret;
+  options.previous_secret = config.cluster.previous_secret;
   options.insecure = !config.security.enabled;
   return options;
 }
@@ -51,6 +52,7 @@ peer::ServerOptions server_options(const Config& config, std::size_t body_bytes_
   peer::ServerOptions options;
   options.buffered_bytes_max = body_bytes_max;
   options.secret = config.cluster.secret;
+  options.previous_secret = config.cluster.previous_secret;
   options.insecure = !config.security.enabled;
   return options;
 }

@@ -10,6 +10,7 @@
 #include "internal/admin/replicas.h"
 #include "internal/admin/usage.h"
 #include "internal/api/api.h"
+#include "internal/api/trusted_proxies.h"
 #include "internal/broker/broker.h"
 #include "internal/broker/drain.h"
 #include "internal/broker/partition_sizes.h"
@@ -18,6 +19,7 @@
 #include "internal/deadletter/service.h"
 #include "internal/dispatch/source.h"
 #include "internal/metrics/narad_metrics.h"
+#include "internal/monitor/host_status.h"
 #include "internal/monitor/monitor.h"
 #include "internal/monitor/node_metrics.h"
 #include "internal/node/cluster_options.h"
@@ -103,6 +105,8 @@ struct Node::Impl {
     if (const auto s = drain ? drain->status() : wire::DrainStatus{}; s.wal_open) {
       r.ingress = wire::IngressStatus{s.drain_id != RaftIndex(0), s.unanswered, s.wal_records};
     }
+    r.host = monitor::host_status(env.clock.wall_millis(), options.certificates,
+                                  !config.cluster.previous_secret.empty());
     return r;
   }
   std::string why_unfit() const;
@@ -730,8 +734,11 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
     return admission;
   };
   Env& net_env = options.http_env != nullptr ? *options.http_env : env;
-  server =
-      std::make_unique<http::Server>(net_env, server_options, std::move(admit), std::move(handler));
+  server = std::make_unique<http::Server>(
+      net_env, server_options,
+      api::behind_proxies(config.http.trusted_proxies, api::ForwardedHost::replaces_host,
+                          std::move(admit)),
+      std::move(handler));
   NARAD_CO_TRY(server->listen(at));
   if (config.sqs.addr.empty()) co_return ok();
   sqs = std::make_unique<SqsListener>(

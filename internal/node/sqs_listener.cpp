@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "internal/api/trusted_proxies.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/env/net.h"
 
@@ -42,7 +43,9 @@ SqsListener::SqsListener(Env& env, const Config& config, api::Api& api, http::Se
       secured_(config.security.enabled),
       endpoint_(api.context(),
                 {config.sqs.public_url, !config.http.tls_cert_file.empty(), std::move(ready)}),
-      server_(env, with_health_checks(std::move(options)), admit_sqs(endpoint_, api),
+      server_(env, with_health_checks(std::move(options)),
+              api::behind_proxies(config.http.trusted_proxies, api::ForwardedHost::ignored,
+                                  admit_sqs(endpoint_, api)),
               serve_sqs(endpoint_, api)) {}
 
 Result<void> SqsListener::listen() {

@@ -158,9 +158,13 @@ Task<bool> take_hello(StreamHolder stream, Frame frame, const Self* self, std::s
   co_return true;
 }
 
+bool holds_proof(const Frame& frame, const wire::Proof& expected) {
+  const auto proof = wire::decode_proof(frame.body());
+  return proof && wire::same_proof(proof.value(), expected);
+}
+
 Task<bool> take_proof(StreamHolder stream, Frame frame, wire::Proof expected, Out out) {
-  auto proof = wire::decode_proof(frame.body());
-  if (!proof || !wire::same_proof(proof.value(), expected)) {
+  if (!holds_proof(frame, expected)) {
     co_await refuse(stream, wrong_proof(out->self, *out->who), out);
     co_return false;
   }
@@ -216,7 +220,11 @@ Task<void> server_handshake(Env& env, StreamHolder stream, HandshakeSide side,
   if (!co_await send(stream, hello, out)) co_return;
   auto answer = co_await receive(stream, PreambleKind::proof, out);
   if (!answer) co_return;
-  const auto expected = wire::prove(side.secret, wire::ProofRole::caller, theirs->bytes, hello);
+  auto expected = wire::prove(side.secret, wire::ProofRole::caller, theirs->bytes, hello);
+  if (!side.previous_secret.empty() && !holds_proof(*answer, expected)) {
+    side.secret = side.previous_secret;
+    expected = wire::prove(side.secret, wire::ProofRole::caller, theirs->bytes, hello);
+  }
   if (!co_await take_proof(stream, *answer, expected, out)) co_return;
   if (crowded()) {
     co_await refuse(stream,

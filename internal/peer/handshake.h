@@ -43,6 +43,8 @@ inline constexpr const char* kNoSecret =
 struct HandshakeSide {
   std::string secret;
   const Self* self = nullptr;
+  // The server side also accepts this secret, and then proves itself with it. Empty: none.
+  std::string previous_secret = {};
 };
 
 // Runs the client side. `meant` is the expected node id of the peer; empty accepts any node.

@@ -4,6 +4,7 @@
 #include <boost/system/system_error.hpp>
 #include <deque>
 #include <map>
+#include <set>
 
 #include "internal/peer/channel.h"
 #include "internal/peer/handshake.h"
@@ -96,6 +97,12 @@ struct Dialled {
   StreamHolder stream = std::make_shared<std::unique_ptr<Stream>>();
   error_code connect_error;
   std::shared_ptr<Handshake> handshake = std::make_shared<Handshake>();
+  bool with_previous_secret = false;
+
+  bool secret_refused() const {
+    return handshake->end == Handshake::End::refused_by_them &&
+           handshake->code == wire::RefusalCode::proof;
+  }
 };
 
 Task<void> open_stream(Env& env, Endpoint at, std::shared_ptr<Dialled> out) {
@@ -193,6 +200,7 @@ struct Peers::State {
   std::shared_ptr<Registry> registry = std::make_shared<Registry>();
   std::array<PeersStats, kLanes> stats;
   Mismatches mismatches;
+  std::set<Endpoint> on_previous_secret;  // addresses that last accepted the previous secret
   std::function<void(const std::string&)> on_exit;
   bool stopping = false;
   std::size_t calls = 0;  // in flight
@@ -346,7 +354,8 @@ Task<void> Peers::State::try_dial(std::shared_ptr<State> s, Endpoint at, Lane la
     *why = in_time ? out->connect_error.message() : "the connection attempt timed out";
     co_return;
   }
-  HandshakeSide side{s->options.secret, &s->self};
+  HandshakeSide side{out->with_previous_secret ? s->options.previous_secret : s->options.secret,
+                     &s->self};
   auto handshaking = client_handshake(s->env, out->stream, side, lane, meant, out->handshake);
   const bool finished =
       co_await finishes_within(s->env, s->options.handshake_timeout, std::move(handshaking));
@@ -362,13 +371,25 @@ Task<ConnectionPtr> Peers::State::dial(std::shared_ptr<State> s, Endpoint at, La
     why = kNoSecret;
     co_return nullptr;
   }
-  auto dialled = std::make_shared<Dialled>();
+  std::shared_ptr<Dialled> dialled;
   auto reason = std::make_shared<std::string>();
   const bool by_address = meant.empty();
-  auto dialling = try_dial(s, at, lane, std::move(meant), dialled, reason);
-  auto stopping = wait_stopped(s);
-  if (!co_await finishes_before(std::move(dialling), std::move(stopping)))
-    *reason = "this node is shutting down";
+  // While the secret is being changed, a peer may know only one of this node's two.
+  const bool previous_first = s->on_previous_secret.contains(at);
+  for (const bool previous : {previous_first, !previous_first}) {
+    dialled = std::make_shared<Dialled>();
+    dialled->with_previous_secret = previous;
+    auto dialling = try_dial(s, at, lane, meant, dialled, reason);
+    auto stopping = wait_stopped(s);
+    if (!co_await finishes_before(std::move(dialling), std::move(stopping)))
+      *reason = "this node is shutting down";
+    if (s->options.previous_secret.empty() || !dialled->secret_refused()) break;
+  }
+  if (dialled->with_previous_secret && dialled->handshake->end == Handshake::End::proven) {
+    s->on_previous_secret.insert(at);
+  } else {
+    s->on_previous_secret.erase(at);
+  }
   const Handshake& h = *dialled->handshake;
   if (refused) *refused = refusal_of(*dialled);
   if (!h.lost_by_tls && h.code != wire::RefusalCode::proof) {

@@ -95,7 +95,8 @@ struct PeersOptions {
   // cancelled calls and call_address() are not counted. May be empty.
   std::function<CallCounter*(std::string_view target)> counter_of;
   std::string secret;
-  bool insecure = false;  // security.enabled = false: an empty secret is accepted
+  std::string previous_secret;  // tried with a peer that refuses `secret`; empty: none
+  bool insecure = false;        // security.enabled = false: an empty secret is accepted
   // raft, control, data, bulk, quick, pulse, replica.
   std::array<LaneOptions, kLanes> lanes{{{2, 1u << 20},
                                          {32, 32u << 20},

@@ -61,6 +61,60 @@ TEST(PeerProof, WrongSecret_IsRefusedAndBothSidesSayWhy) {
   c.stop_all();
 }
 
+void set_secrets(TestCluster& c, int node, const std::string& secret, const std::string& previous) {
+  NodeSetup& setup = c.setup(node);
+  setup.peers.secret = setup.server.secret = secret;
+  setup.peers.previous_secret = setup.server.previous_secret = previous;
+}
+
+TEST(PeerProof, SecretChangedOneNodeAtATime_NoCallFails) {
+  TestCluster c(3);
+  for (int i = 0; i < 3; ++i) set_secrets(c, i, "old", "");
+  c.boot_all();
+  for (const char* previous : {"old", ""}) {
+    for (int changed = 0; changed < 3; ++changed) {
+      c.machine(changed).kill(sim::Machine::Kill::process_exit);
+      set_secrets(c, changed, "new", previous);
+      c.boot(changed);
+      c.sim.run_for(seconds(1));
+      for (int pair = 0; pair < 9; ++pair) {
+        if (pair / 3 == pair % 3) continue;
+        for (const Lane lane : {Lane::control, Lane::data}) {
+          const auto r = c.echo(pair / 3, pair % 3, lane);
+          EXPECT_TRUE(r) << "after n" << changed << ": " << c.error_of(r);
+        }
+        EXPECT_TRUE(c.node(pair / 3).peers.mismatches().empty());
+      }
+    }
+  }
+  c.stop_all();
+}
+
+TEST(PeerProof, PeerWithOnlyThePreviousSecret_RefusesOneConnection) {
+  TestCluster c(2);
+  set_secrets(c, 0, "new", "old");
+  set_secrets(c, 1, "old", "");
+  c.boot_all();
+  for (const Lane lane : {Lane::control, Lane::data, Lane::bulk}) EXPECT_TRUE(c.echo(0, 1, lane));
+  c.sim.run_for(seconds(10));
+  EXPECT_EQ(c.node(1).server.stats().refused, 1u);
+  c.stop_all();
+}
+
+TEST(PeerProof, NeitherSecretInCommon_IsRefusedInBothDirections) {
+  // An empty previous secret must not admit a node that has no secret.
+  for (const auto& [previous, other] : {std::pair("old", "third"), std::pair("", "")}) {
+    TestCluster c(2);
+    set_secrets(c, 0, "new", previous);
+    set_secrets(c, 1, other, "");
+    c.setup(1).peers.insecure = c.setup(1).server.insecure = true;
+    c.boot_all();
+    EXPECT_TRUE(contains(c.error_of(c.echo(0, 1)), "do not have the same cluster secret"));
+    EXPECT_TRUE(contains(c.error_of(c.echo(1, 0)), "do not have the same cluster secret"));
+    c.stop_all();
+  }
+}
+
 TEST(PeerProof, CalledNodeWithoutTheSecret_IsNotBelieved) {
   // It lets everybody in, but cannot prove itself.
   TestCluster c(2);

@@ -151,7 +151,7 @@ Task<void> Server::State::greet(std::shared_ptr<State> s, std::shared_ptr<Greeti
   } listed(s, greeting.get());
 
   auto handshake = std::make_shared<Handshake>();
-  HandshakeSide side{s->options.secret, &s->self};
+  HandshakeSide side{s->options.secret, &s->self, s->options.previous_secret};
   auto crowded = [s] { return s->connections() >= s->options.connections_max; };
   auto handshaking =
       server_handshake(s->env, greeting->stream, side, std::move(crowded), handshake);

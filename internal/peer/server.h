@@ -40,7 +40,8 @@ struct RouteOptions {
 
 struct ServerOptions {
   std::string secret;
-  bool insecure = false;  // security.enabled = false: an empty secret is accepted
+  std::string previous_secret;  // also accepted; empty: none
+  bool insecure = false;        // security.enabled = false: an empty secret is accepted
   Nanos handshake_timeout = std::chrono::seconds(5);
   std::size_t handshakes_max = 256;     // unauthenticated; beyond this the oldest is closed
   std::size_t connections_max = 4'096;  // authenticated; beyond this new ones are refused

@@ -183,6 +183,8 @@ constexpr Allowed kAllowed[] = {
     {"pkg/http/session.cpp", "co_spawn"},
     // Stops the task group of another loop, and waits for the report.
     {"pkg/http/io_servers.cpp", "co_spawn"},
+    // inet_pton and inet_ntop only convert text.
+    {"pkg/base/ip_address.cpp", "arpa/inet.h"},
     // The simulator starts the root task of a node itself.
     {"pkg/sim/", "co_spawn"},
     // This fixture runs a real server in a child process.

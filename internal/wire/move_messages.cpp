@@ -13,6 +13,7 @@ namespace narad::wire {
 namespace {
 
 constexpr std::size_t kWordBytesMax = 64;
+constexpr std::size_t kCertificateUsesMax = 16;
 constexpr std::size_t kLinkEpochDigits = 16;
 constexpr std::size_t kNonceDigits = 32;
 constexpr std::uint64_t kPartitionMax = UINT32_MAX;
@@ -521,6 +522,15 @@ std::string encode(const MoveReports& m) {
     w.member("produce_in_flight", m.ingress->produce_in_flight);
     w.member("dispatch_backlog", m.ingress->dispatch_backlog);
   }
+  if (m.host) {
+    w.member("time_ms", m.host->time).member("previous_secret", m.host->previous_secret);
+    w.key("certificates").begin_array();
+    for (const ExpiringCertificate& c : m.host->certificates) {
+      w.begin_object().member("use", c.use).member("subject", fitted(c.subject));
+      w.member("expires_ms", c.expires).end_object();
+    }
+    w.end_array();
+  }
   w.end_object();
   return w.take();
 }
@@ -603,6 +613,15 @@ Result<MoveReports> decode_move_reports(std::string_view body) {
       f.field("draining", ingress.draining);
       f.count("produce_in_flight", ingress.produce_in_flight);
       f.count("dispatch_backlog", ingress.dispatch_backlog);
+    }
+    if (f.has("time_ms")) {
+      HostStatus& host = m.host.emplace();
+      f.field("time_ms", host.time).field("previous_secret", host.previous_secret);
+      f.objects("certificates", kCertificateUsesMax, [&](json::Fields& item) {
+        ExpiringCertificate& c = host.certificates.emplace_back();
+        item.field("use", c.use, kWordBytesMax).field("subject", c.subject, kTextBytesMax);
+        item.field("expires_ms", c.expires);
+      });
     }
     if (!f.has("total_bytes")) return;
     f.count("data_bytes", m.disk.data).count("available_bytes", m.disk.available);

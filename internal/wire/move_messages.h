@@ -225,6 +225,20 @@ struct IngressStatus {
   std::uint64_t dispatch_backlog = 0;  // records in its ingress WAL
   friend bool operator==(const IngressStatus&, const IngressStatus&) = default;
 };
+// Of the certificates that a node uses for one purpose, the one that expires first.
+struct ExpiringCertificate {
+  std::string use;  // "http" or "cluster"
+  std::string subject;
+  UnixMillis expires{0};
+  friend bool operator==(const ExpiringCertificate&, const ExpiringCertificate&) = default;
+};
+// The clock and the credentials of a node.
+struct HostStatus {
+  UnixMillis time{0};  // when the report was made
+  std::vector<ExpiringCertificate> certificates = {};
+  bool previous_secret = false;  // the node still accepts a previous cluster secret
+  friend bool operator==(const HostStatus&, const HostStatus&) = default;
+};
 struct MoveReports {
   std::vector<MoveReport> moves;
   DiskUse disk = {};
@@ -232,6 +246,7 @@ struct MoveReports {
   std::uint64_t partitions_missing = 0;  // that the node owns, and whose files it cannot find
   // Absent: a release before feature level 5, or the ingress WAL is not open.
   std::optional<IngressStatus> ingress = {};
+  std::optional<HostStatus> host = {};  // absent: a release before 0.12.0
   friend bool operator==(const MoveReports&, const MoveReports&) = default;
 };
 

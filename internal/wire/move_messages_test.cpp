@@ -305,6 +305,16 @@ TEST(MoveMessages, Statuses_AndTheNodeThatSlowsAMove_SurviveTheWire) {
   EXPECT_EQ(decode_move_reports(encode(slowed)).value(), slowed);
 }
 
+TEST(MoveMessages, HostStatus_MatchesItsGoldenTextAndIsOptional) {
+  const std::string golden = R"({"moves":[],"time_ms":9,"previous_secret":true,)"
+                             R"("certificates":[{"use":"http","subject":"CN=n1","expires_ms":7}]})";
+  MoveReports m;
+  EXPECT_FALSE(decode_move_reports(encode(m)).value().host);
+  m.host = HostStatus{UnixMillis(9), {{"http", "CN=n1", UnixMillis(7)}}, true};
+  EXPECT_EQ(encode(m), golden);
+  EXPECT_EQ(decode_move_reports(golden).value(), m);
+}
+
 TEST(MoveMessages, DeliveryCounts_TravelWithTheFirstPageOnly) {
   Listing m;
   m.incarnation = Incarnation(1);

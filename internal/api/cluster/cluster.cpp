@@ -93,6 +93,29 @@ void write_disk_of(json::Writer& w, const std::string& node, const ReportsByNode
   w.member("disk_total_bytes", disk.total);
 }
 
+// The period, on this node's clock, in which the members made their reports.
+struct ReportPeriod {
+  UnixMillis begin, end;
+};
+
+void write_host_of(json::Writer& w, const std::string& node, const ReportsByNode& reports,
+                   ReportPeriod period) {
+  const auto at = reports.find(node);
+  if (at == reports.end() || !at->second || !at->second.value().host) return;
+  const wire::HostStatus& host = *at->second.value().host;
+  // A slow response must not look like a wrong clock, so only the distance from the period counts.
+  const UnixMillis reported = std::max(host.time, UnixMillis(0));
+  const UnixMillis nearest = std::min(std::max(reported, period.begin), period.end);
+  w.member("clock_offset_ms", reported.value() - nearest.value());
+  if (host.previous_secret) w.member("previous_secret", true);
+  w.key("certificates").begin_array();
+  for (const wire::ExpiringCertificate& c : host.certificates) {
+    w.begin_object().member("use", c.use).member("subject", c.subject);
+    w.member("expires_at", c.expires.value() / 1000).end_object();
+  }
+  w.end_array();
+}
+
 // Counts of a member's partitions.
 struct MemberLoad {
   std::uint64_t owned = 0, outbound = 0, inbound = 0;
@@ -131,6 +154,7 @@ std::map<std::string_view, MemberLoad> member_loads(const metastore::State& stat
 Task<http::Response> list_members(Context& context, http::Request request) {
   const auto detail = parse_members_query(http::Query(request.query()));
   if (!detail) co_return fail(context.env.log, "list members", detail.error());
+  const UnixMillis asked = context.env.clock.wall_millis();
   const Reported reported = co_await ask_members(context, detail.value());
   Drains drains;
   for (const DrainVerdict& v : reported.drains) drains.emplace(v.node, &v);
@@ -171,6 +195,7 @@ Task<http::Response> list_members(Context& context, http::Request request) {
     if (detail.value()) w.member("inbound_moves", load.inbound);
     write_disk_of(w, m->id, reported.reports);
     write_release_of(w, *m, reported.reports);
+    write_host_of(w, m->id, reported.reports, {asked, now});
     write_drain_of(w, *m, drains, contract_3);
     if (detail.value()) write_node_status(w, *view, *m, reported.reports, reported.quarantined);
     w.end_object();

@@ -333,6 +333,22 @@ TEST(Members, UnderContract3_DecommissionBlockedHasCodesOrIsAbsent) {
   EXPECT_TRUE(has(f.get("/v1/cluster/members").body, R"([{"code":"move_budget_full",)"));
 }
 
+TEST(Members, Detail_HasTheClockAndCertificatesOfNodesThatReportThem) {
+  Fixture f;
+  wire::MoveReports own;
+  f.broker.reports = {{"n1", own}};
+  EXPECT_FALSE(has(f.get("/v1/cluster/members?detail=true").body, "clock_offset_ms"));
+  own.host = wire::HostStatus{UnixMillis(1), {{"http", "CN=n1", UnixMillis(5'000)}}, true};
+  f.broker.reports = {{"n1", own}};
+  const std::string body = f.get("/v1/cluster/members?detail=true").body;
+  EXPECT_TRUE(has(body, R"("clock_offset_ms":-)")) << body;
+  EXPECT_TRUE(has(
+      body,
+      R"("previous_secret":true,"certificates":[{"use":"http","subject":"CN=n1","expires_at":5}])"))
+      << body;
+  expect_fits("Members", body);
+}
+
 TEST(Members, Detail_HasEachNodesStatusOrTheReasonWhyNot) {
   Fixture f;
   for (const char* id : {"n2", "n3", "n4", "n5"}) {
