@@ -7,6 +7,7 @@ narad_directory(
   TEST_DEPS internal/api internal/metrics
   ALONE cmd_version.cpp
   EXCLUDE main.cpp)
+narad_embed(cmd_narad ${CMAKE_SOURCE_DIR}/packaging/monitoring/alerts.yml narad::cli::setup alert_rules)
 set_source_files_properties(cmd_version.cpp PROPERTIES COMPILE_DEFINITIONS NARAD_VERSION="${NARAD_VERSION}")
 add_custom_target(narad_commit_source BYPRODUCTS commit.cpp VERBATIM
   COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/commit.cpp

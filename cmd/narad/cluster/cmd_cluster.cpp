@@ -5,6 +5,7 @@
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/moves/commands.h"
 #include "cmd/narad/plans/commands.h"
+#include "cmd/narad/setup/commands.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 
@@ -41,7 +42,8 @@ CommandSpec cluster_group() {
       .name = "cluster",
       .summary = "Inspect and manage the cluster",
       .details =
-          "These commands print text on a terminal and JSON otherwise; use -o to choose.\n\n"
+          "Except for init, these commands print text on a terminal and JSON otherwise; use -o to "
+          "choose.\n\n"
           "Exit status:\n\n"
           "- 0: success.\n"
           "- 1: the request was refused, or a check did not pass.\n"
@@ -50,6 +52,8 @@ CommandSpec cluster_group() {
           "- 130: --watch or --wait was interrupted.",
       .exit_style = ExitCodeStyle::operators};
   group.children = {
+      cluster_init_command(),
+      doctor_command(),
       members_command(),
       moves_group(),
       plan_group(),

@@ -9,6 +9,7 @@ CommandSpec members_command();
 CommandSpec decommission_command();
 CommandSpec safe_to_stop_command();
 CommandSpec disks_command();
+CommandSpec doctor_command();
 CommandSpec features_group();
 CommandSpec quarantine_command();
 CommandSpec promote_replica_command();

@@ -30,6 +30,10 @@ std::optional<std::uint64_t> Fields::maybe(std::string_view name) const {
   return static_cast<std::uint64_t>(*n);
 }
 
+std::optional<std::int64_t> Fields::difference(std::string_view name) const {
+  return json::get<std::int64_t>(object_, name);
+}
+
 std::int64_t Fields::time(std::string_view name) const {
   constexpr std::uint64_t kMax = 253'402'300'799;
   return static_cast<std::int64_t>(std::min(count(name), kMax));

@@ -24,6 +24,7 @@ class Fields {
   bool flag(std::string_view name) const;
   std::optional<std::uint64_t> maybe(std::string_view name) const;
   std::uint64_t count(std::string_view name) const { return maybe(name).value_or(0); }
+  std::optional<std::int64_t> difference(std::string_view name) const;  // may be negative
   std::int64_t time(std::string_view name) const;  // Unix seconds, capped at the year 9999
   std::vector<std::string> texts(std::string_view name) const;
   std::optional<Fields> object(std::string_view name) const;

@@ -8,7 +8,9 @@
 #include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/serve/certificates.h"
 #include "cmd/narad/serve/commands.h"
+#include "cmd/narad/serve/config_check.h"
 #include "cmd/narad/serve/node_settings.h"
+#include "cmd/narad/setup/commands.h"
 #include "internal/config/names.h"
 #include "internal/security/security.h"
 #include "pkg/base/quoting.h"
@@ -22,10 +24,10 @@ namespace narad::cli {
 namespace {
 
 // Loads the settings, and prints the warnings and problems.
-std::optional<Config> checked_config(const Arguments& args, Terminal& terminal,
+std::optional<Config> checked_config(const std::string& file, Terminal& terminal,
                                      std::vector<SettingValue>* values) {
   SettingSources sources;
-  sources.config_path = args.text("config");
+  sources.config_path = file;
   for (const UnknownVariable& unknown : unknown_variables(sources.input.env)) {
     complain(terminal,
              cat("warning: unknown variable ", unknown.name, " is ignored",
@@ -120,31 +122,7 @@ Result<std::string> try_store(const Config& config) {
 }
 
 int config_check(const Arguments& args, Terminal& terminal) {
-  const auto config = checked_config(args, terminal, nullptr);
-  if (!config) return 1;
-  const CertificateFindings tls = inspect_certificates(*config, RealClock().wall_millis());
-  for (const auto& warnings : {warnings_of(*config), tls.warnings}) {
-    for (const std::string& warning : warnings) complain(terminal, cat("warning: ", warning));
-  }
-  std::vector<std::string> problems = start_up_problems(*config);
-  problems.insert(problems.end(), tls.problems.begin(), tls.problems.end());
-  std::string store;
-  if (!config->tiering.store.empty()) {
-    const auto tried = try_store(*config);
-    if (tried) {
-      store = tried.value();
-    } else {
-      problems.push_back(tried.error().text());
-    }
-  }
-  for (const std::string& problem : problems) print_err(terminal, cat("config: ", problem, "\n"));
-  if (!problems.empty()) return 1;
-  if (!store.empty()) print_out(terminal, cat("The object store ", store, " works.\n"));
-  const std::string file = args.text("config");
-  print_out(terminal, file.empty() ? "The defaults and the environment are valid. No file was "
-                                     "checked; name one with --config.\n"
-                                   : cat(file, " is valid.\n"));
-  return 0;
+  return check_config_file(args.text("config"), terminal);
 }
 
 std::string as_json(const std::vector<SettingValue>& values) {
@@ -173,7 +151,7 @@ std::string as_table(const std::vector<SettingValue>& values) {
 
 int config_show(const Arguments& args, Terminal& terminal) {
   std::vector<SettingValue> values;
-  if (!checked_config(args, terminal, &values)) return 1;
+  if (!checked_config(args.text("config"), terminal, &values)) return 1;
   const bool one = args.operand_count() == 1;
   if (one) {
     const std::string key = lower_case(args.operand(0));
@@ -193,11 +171,44 @@ int config_show(const Arguments& args, Terminal& terminal) {
 
 }  // namespace
 
+std::vector<std::string> config_problems(const Config& config) {
+  std::vector<std::string> problems = start_up_problems(config);
+  const CertificateFindings tls = inspect_certificates(config, RealClock().wall_millis());
+  problems.insert(problems.end(), tls.problems.begin(), tls.problems.end());
+  return problems;
+}
+
+int check_config_file(const std::string& file, Terminal& terminal) {
+  const auto config = checked_config(file, terminal, nullptr);
+  if (!config) return 1;
+  const CertificateFindings tls = inspect_certificates(*config, RealClock().wall_millis());
+  for (const auto& warnings : {warnings_of(*config), tls.warnings}) {
+    for (const std::string& warning : warnings) complain(terminal, cat("warning: ", warning));
+  }
+  std::vector<std::string> problems = config_problems(*config);
+  std::string store;
+  if (!config->tiering.store.empty()) {
+    const auto tried = try_store(*config);
+    if (tried) {
+      store = tried.value();
+    } else {
+      problems.push_back(tried.error().text());
+    }
+  }
+  for (const std::string& problem : problems) print_err(terminal, cat("config: ", problem, "\n"));
+  if (!problems.empty()) return 1;
+  if (!store.empty()) print_out(terminal, cat("The object store ", store, " works.\n"));
+  print_out(terminal, file.empty() ? "The defaults and the environment are valid. No file was "
+                                     "checked; name one with --config.\n"
+                                   : cat(file, " is valid.\n"));
+  return 0;
+}
+
 CommandSpec config_group() {
   const FlagSpec file = {"config", 0, FlagKind::text, "", "PATH", "JSON configuration file"};
   CommandSpec group = {
       .name = "config",
-      .summary = "Check or show the settings of a node without running it",
+      .summary = "Check, show or install the settings of a node without running it",
       .details =
           "These commands read the defaults, the --config file and the NARAD_* variables, as narad "
           "serve does. "
@@ -224,7 +235,8 @@ CommandSpec config_group() {
            "Secrets are hidden. With SETTING, such as storage.data_dir, it prints only that value.",
        .flags = {file, kTextOutput},
        .exit_style = ExitCodeStyle::operators,
-       .run = config_show}};
+       .run = config_show},
+      config_install_command()};
   return group;
 }
 

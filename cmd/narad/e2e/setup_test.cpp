@@ -1,0 +1,169 @@
+// The files and the refusals of `narad cluster init` and `narad config install`. .ci/cluster-setup
+// runs the cluster that they set up.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "cmd/narad/e2e/child.h"
+
+namespace narad::e2e {
+namespace {
+
+class ClusterSetup : public ::testing::Test {
+ protected:
+  using Words = std::vector<std::string>;
+  using Files = std::map<std::string, std::string>;
+
+  void SetUp() override { succeeds(creation("prod")); }
+
+  static Words creation(const std::string& out) {
+    return {"cluster",      "init",   "--out",        out,      "--node",
+            "n1=127.0.0.1", "--node", "n2=127.0.0.2", "--node", "n3=127.0.0.3"};
+  }
+  static Words update(Words words) {
+    words.insert(words.begin(), {"cluster", "init", "--out", "prod"});
+    return words;
+  }
+  static Words install(const std::string& bundle, Words words = {}) {
+    words.insert(words.begin(), {"config", "install", bundle, "--root", "root"});
+    return words;
+  }
+
+  Ran narad(Words words) const {
+    words.insert(words.begin(), narad_binary());
+    return run(std::move(words), {.env = {}, .cwd = dir_.path()});
+  }
+  void succeeds(const Words& words) const {
+    const Ran ran = narad(words);
+    EXPECT_EQ(ran.exit.code, 0) << ran.err;
+  }
+  void changes_nothing(const Words& words, const std::string& why, int status = 1) const {
+    const Files before = files();
+    const Ran ran = narad(words);
+    EXPECT_EQ(ran.exit.code, status) << ran.out;
+    EXPECT_THAT(ran.err, ::testing::HasSubstr(why));
+    EXPECT_TRUE(files() == before) << why;
+  }
+  Files files() const {
+    Files all;
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(dir_.path())) {
+      if (entry.is_regular_file()) all[entry.path()] = read_text(entry.path());
+    }
+    return all;
+  }
+  static struct stat status_of(const std::string& path) {
+    struct stat status{};
+    EXPECT_EQ(::stat(path.c_str(), &status), 0) << path;
+    return status;
+  }
+
+  const TempDir dir_;
+  const std::string config_ = dir_ / "root/etc/narad/narad.json";
+};
+
+TEST_F(ClusterSetup, Secrets_ArePrivateAndTheCaKeyIsInOneFile) {
+  succeeds(update({"--rotate-secret"}));
+  succeeds(install("prod/update-1/n1"));
+  Words secrets = {"PRIVATE KEY"};
+  for (const char* name :
+       {"cluster-secret", "update-1/cluster-secret", "admin-password", "access-key-secret"}) {
+    secrets.push_back(read_text(dir_ / "prod/" + name).substr(0, 32));
+  }
+  const std::string ca_key = read_text(dir_ / "prod/ca.key");
+  for (const auto& [path, text] : files()) {
+    const bool secret = std::ranges::any_of(
+        secrets, [&](const std::string& s) { return text.find(s) != text.npos; });
+    EXPECT_EQ(status_of(path).st_mode & 0777, secret || text.empty() ? 0600u : 0644u) << path;
+    EXPECT_EQ(text.find(ca_key) != text.npos, path == dir_ / "prod/ca.key") << path;
+  }
+}
+
+TEST_F(ClusterSetup, LaterRuns_ReplaceNoFile) {
+  const Files first = files();
+  succeeds(update({"--add", "--node", "n4=127.0.0.4"}));
+  std::filesystem::create_directory(dir_ / "prod/update-2");  // of a run that did not finish
+  succeeds(update({"--remove", "n2"}));
+  succeeds(update({"--renew"}));
+  EXPECT_TRUE(std::ranges::includes(files(), first));
+  EXPECT_TRUE(std::filesystem::exists(dir_ / "prod/update-4/n4"));
+  EXPECT_FALSE(std::filesystem::exists(dir_ / "prod/update-4/n2"));
+  EXPECT_THAT(read_text(dir_ / "prod/update-3/haproxy/haproxy.cfg"),
+              ::testing::Not(::testing::HasSubstr("server n2")));
+}
+
+TEST_F(ClusterSetup, InitThatCannotWork_WritesNothing) {
+  changes_nothing(creation("prod"), "already holds a cluster");
+  write_text(dir_ / "ca.key", "the user's");
+  changes_nothing(creation("."), "./ca.key exists");
+  changes_nothing(update({"--add", "--node", "n1=127.0.0.9"}), "already has a node n1");
+  changes_nothing(update({"--remove", "n1"}), "at least three");
+  changes_nothing(update({"--finish-rotation"}), "no rotation");
+  changes_nothing(update({"--renew", "--trusted-proxy", "lb"}), "write an IP address");
+  changes_nothing(update({"--renew", "--add"}), "only one of", 2);
+  changes_nothing(update({"--add"}), "give --node", 2);
+  changes_nothing({"cluster", "init", "--out", "prod/n1", "--renew"}, "has no cluster.json");
+  succeeds(update({"--rotate-secret"}));
+  changes_nothing(update({"--rotate-secret"}), "not finished");
+}
+
+TEST_F(ClusterSetup, PackagedConfiguration_IsSavedAndAnEditedOneIsKept) {
+  std::filesystem::create_directories(dir_ / "root/etc/narad");
+  const std::string packaged = read_text("packaging/narad.json");
+  write_text(config_, packaged);
+  succeeds(install("prod/n1"));
+  EXPECT_EQ(read_text(config_ + ".old-1"), packaged);
+  const std::string edited = read_text(config_) + "// a change\n";
+  write_text(config_, edited);
+  succeeds(update({"--renew"}));
+  succeeds(install("prod/update-1/n1"));
+  EXPECT_EQ(read_text(config_), edited);
+  EXPECT_EQ(read_text(dir_ / "root/etc/narad/node.pem"),
+            read_text(dir_ / "prod/update-1/n1/node.pem"));
+  succeeds(install("prod/update-1/n1", {"--replace-config"}));
+  EXPECT_EQ(read_text(config_ + ".old-2"), edited);
+}
+
+TEST_F(ClusterSetup, WrongBundle_IsNotInstalled) {
+  succeeds(install("prod/n1"));
+  succeeds(creation("new/other"));
+  succeeds(update({"--rotate-secret"}));
+  succeeds(update({"--finish-rotation"}));
+  changes_nothing(install("prod"), "a bundle is the directory");
+  changes_nothing(install("prod/n2"), "it configures node n1, and the bundle is for n2");
+  changes_nothing(install("new/other/n1"), "another CA");
+  changes_nothing(install("prod/update-2/n1"), "--rotate-secret must be installed first");
+  succeeds(install("prod/update-1/n1"));
+  changes_nothing(install("prod/n1"), "older than the installed bundle");
+  write_text(dir_ / "prod/update-2/n1/node.key", read_text(dir_ / "prod/n1/node.key"));
+  changes_nothing(install("prod/update-2/n1"), "cannot work on this machine");
+  succeeds(install("new/other/n1", {"--force"}));
+}
+
+TEST_F(ClusterSetup, DataOfANodeThatRanAlone_IsRefused) {
+  Child alone({narad_binary(), "serve", "--addr", "127.0.0.1:0", "--node-id", "n1", "--data-dir",
+               dir_ / "root/var/lib/narad"},
+              {.env = {{"NARAD_SECURITY_ENABLED", "false"}, {"NARAD_STORAGE_RESERVE_BYTES", "0"}},
+               .cwd = {}});
+  ASSERT_TRUE(alone.line_with("status page", std::chrono::seconds(60))) << alone.err();
+  alone.kill9();
+  changes_nothing(install("prod/n1"), "has run alone");
+}
+
+TEST_F(ClusterSetup, ServiceUser_CanReadItsSecretsButNotChangeThem) {
+  changes_nothing(install("prod/n1", {"--user", "no-such-user"}), "has no user no-such-user");
+  if (::geteuid() != 0) GTEST_SKIP() << "needs root";
+  succeeds(install("prod/n1", {"--user", "nobody"}));
+  const struct stat key = status_of(dir_ / "root/etc/narad/node.key");
+  const struct stat data = status_of(dir_ / "root/var/lib/narad");
+  EXPECT_EQ(key.st_mode & 0777, 0640u);
+  EXPECT_EQ(key.st_uid, 0u);
+  EXPECT_NE(data.st_uid, 0u);
+  EXPECT_EQ(key.st_gid, data.st_gid);
+}
+
+}  // namespace
+}  // namespace narad::e2e

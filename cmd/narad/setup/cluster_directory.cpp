@@ -1,0 +1,122 @@
+#include "cmd/narad/setup/cluster_directory.h"
+
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <set>
+
+#include "cmd/narad/common/file.h"
+#include "internal/config/config.h"
+#include "pkg/base/text.h"
+
+namespace narad::cli::setup {
+namespace {
+
+constexpr std::size_t kStateFileBytesMax = 1 << 20;
+constexpr std::string_view kUpdatePrefix = "update-";
+
+bool is_taken(const std::string& path) {
+  std::error_code ec;
+  return std::filesystem::exists(std::filesystem::symlink_status(path, ec));
+}
+
+Result<std::set<std::uint32_t>> update_numbers(const std::string& out) {
+  std::set<std::uint32_t> numbers;
+  std::error_code ec;
+  for (std::filesystem::directory_iterator at(out, ec), end; !ec && at != end; at.increment(ec)) {
+    const std::string name = at->path().filename();
+    if (!name.starts_with(kUpdatePrefix)) continue;
+    if (const auto n = parse_number<std::uint32_t>(name.substr(kUpdatePrefix.size())))
+      numbers.insert(*n);
+  }
+  if (ec) return Error::system(ec.value(), cat("list ", out));
+  return numbers;
+}
+
+Result<std::string> stored_secret(const std::string& path, bool may_be_empty = false) {
+  NARAD_TRY(const std::string text, read_whole(path, kStateFileBytesMax));
+  if (may_be_empty && text.empty()) return text;
+  return secret_in(text, path);
+}
+
+Result<void> create_private_directory(const std::string& path) {
+  if (::mkdir(path.c_str(), 0700) == 0) return sync_parent_directory(path);
+  const int failure = errno;
+  if (failure == EEXIST) return ok();
+  const std::string parent = std::filesystem::path(path).parent_path();
+  if (failure != ENOENT || parent.empty() || is_taken(parent))
+    return Error::system(failure, cat("create ", path));
+  NARAD_TRY(create_private_directory(parent));
+  return create_private_directory(path);
+}
+
+}  // namespace
+
+std::string secret_text(const std::string& secret) { return secret.empty() ? "" : secret + "\n"; }
+
+Result<ClusterState> read_cluster_state(const std::string& out) {
+  if (!is_taken(out + "/cluster.json") || !is_taken(out + "/ca.pem")) {
+    return Error(
+        Errc::not_found,
+        cat(out,
+            " has no cluster.json and ca.pem; give the --out of the first narad cluster init"));
+  }
+  std::string latest = out;
+  NARAD_TRY(const auto numbers, update_numbers(out));
+  for (const std::uint32_t number : numbers) {
+    std::string update = cat(out, '/', kUpdatePrefix, number);
+    if (is_taken(update + "/cluster.json")) latest = std::move(update);
+  }
+  NARAD_TRY(std::string text, read_whole(latest + "/cluster.json", kStateFileBytesMax));
+  auto description = decode_description(std::move(text));
+  if (!description) return description.error().with_context(latest + "/cluster.json");
+  ClusterState state{std::move(description).value()};
+  NARAD_TRY(state.authority.certificate, read_whole(out + "/ca.pem", kStateFileBytesMax));
+  NARAD_TRY(state.authority.key, read_whole(out + "/ca.key", kStateFileBytesMax));
+  NARAD_TRY(state.admin_password, stored_secret(out + "/admin-password"));
+  NARAD_TRY(state.access_key_secret, stored_secret(out + "/access-key-secret"));
+  NARAD_TRY(state.secret, stored_secret(latest + "/cluster-secret"));
+  NARAD_TRY(state.previous_secret, stored_secret(latest + "/previous-cluster-secret", true));
+  return state;
+}
+
+Result<std::string> next_update_directory(const std::string& out) {
+  NARAD_TRY(const auto numbers, update_numbers(out));
+  return cat(out, '/', kUpdatePrefix, numbers.empty() ? 1 : std::uint64_t{*numbers.rbegin()} + 1);
+}
+
+Result<void> write_run(const std::string& directory, const ClusterState& state, bool first,
+                       std::vector<NewFile> files) {
+  if (first) {
+    files.push_back({"ca.pem", state.authority.certificate});
+    files.push_back({"ca.key", state.authority.key, true});
+    files.push_back({"admin-password", secret_text(state.admin_password), true});
+    files.push_back({"access-key-secret", secret_text(state.access_key_secret), true});
+  }
+  files.push_back({"cluster-secret", secret_text(state.secret), true});
+  files.push_back({"previous-cluster-secret", secret_text(state.previous_secret), true});
+  // This file comes last, because it marks the run as finished.
+  files.push_back({"cluster.json", encode_description(state.description)});
+  if (is_taken(directory + "/cluster.json")) {
+    return Error(Errc::conflict,
+                 cat(directory,
+                     " already holds a cluster, and no file is ever replaced; choose another "
+                     "--out, or change that cluster with --add or --renew"));
+  }
+  for (const NewFile& file : files) {
+    const std::string top = cat(directory, '/', file.path.substr(0, file.path.find('/')));
+    if (!is_taken(top)) continue;
+    return Error(Errc::conflict,
+                 cat(top, " exists, and no file is ever replaced; choose another --out"));
+  }
+  NARAD_TRY(create_private_directory(directory));
+  for (const NewFile& file : files) {
+    const std::string path = cat(directory, '/', file.path);
+    NARAD_TRY(create_private_directory(path.substr(0, path.rfind('/'))));
+    NARAD_TRY(create_file(path, file.content, {file.secret ? 0600u : 0644u}));
+  }
+  return ok();
+}
+
+}  // namespace narad::cli::setup

@@ -1,0 +1,290 @@
+// `narad cluster init`: writes the CA, the secrets and the bundles of a cluster, without a server.
+#include <algorithm>
+#include <filesystem>
+
+#include "cmd/narad/common/contexts.h"
+#include "cmd/narad/common/flags.h"
+#include "cmd/narad/common/operator.h"
+#include "cmd/narad/setup/cluster_directory.h"
+#include "cmd/narad/setup/commands.h"
+#include "cmd/narad/setup/generated_files.h"
+#include "pkg/base/quoting.h"
+#include "pkg/base/text.h"
+#include "pkg/base/words.h"
+#include "pkg/env/real/system.h"
+
+namespace narad::cli {
+namespace setup {
+namespace {
+
+enum class InitMode : std::uint8_t { create, add, remove, renew, rotate, finish_rotation };
+
+constexpr std::pair<InitMode, std::string_view> kInitModeFlags[] = {
+    {InitMode::add, "add"},
+    {InitMode::remove, "remove"},
+    {InitMode::renew, "renew"},
+    {InitMode::rotate, "rotate-secret"},
+    {InitMode::finish_rotation, "finish-rotation"}};
+
+constexpr std::uint16_t kUnprivilegedPortMin = 1024;
+constexpr std::size_t kNewSecretBytes = 32;
+constexpr std::size_t kNewPasswordBytes = 16;
+
+// One run of the command.
+struct InitRun {
+  InitMode mode = InitMode::create;
+  std::string out;
+  std::string directory;  // `out`, or an update in it
+  std::vector<NodeDescription> given_nodes;
+  ClusterState state;
+  UnixMillis now{0};
+  std::chrono::days lifetime{0};
+  UnixMillis expires{0};  // of the new certificates
+
+  std::vector<NodeDescription> bundled_nodes() const {
+    const bool only_given = mode == InitMode::add || mode == InitMode::remove;
+    return only_given ? given_nodes : state.description.nodes;
+  }
+};
+
+Result<InitRun> read_init_arguments(const Arguments& args) {
+  InitRun run;
+  for (const auto& [mode, flag] : kInitModeFlags) {
+    if (mode == InitMode::remove ? !args.given(flag) : !args.flag(flag)) continue;
+    if (run.mode != InitMode::create) {
+      return refuse(
+          "give only one of --add, --remove, --renew, --rotate-secret and --finish-rotation");
+    }
+    run.mode = mode;
+  }
+  run.out = args.text("out");
+  if (run.out.empty()) return refuse("--out is required: name the directory for the files");
+  while (run.out.size() > 1 && run.out.ends_with('/')) run.out.pop_back();
+  if (!is_utf8(run.out)) return refuse("--out must be UTF-8, because contexts.json names it");
+  const bool takes_nodes = run.mode == InitMode::create || run.mode == InitMode::add;
+  if (takes_nodes != args.given("node")) {
+    return refuse(takes_nodes ? "give --node ID=HOST for each new node"
+                              : "--node is only for a new cluster, or with --add");
+  }
+  if ((args.given("proxy") || args.given("trusted-proxy")) && run.mode != InitMode::create &&
+      run.mode != InitMode::renew) {
+    return refuse("--proxy and --trusted-proxy are only for a new cluster, or with --renew");
+  }
+  if (args.given("proxy") && args.text("proxy").empty()) return refuse("--proxy is empty");
+  for (const std::string& text : args.list("node")) {
+    NARAD_TRY(NodeDescription node, parse_node(text));
+    run.given_nodes.push_back(std::move(node));
+  }
+  run.now = RealClock().wall_millis();
+  run.lifetime = std::chrono::days(args.integer("days"));
+  return run;
+}
+
+Result<void> create_state(InitRun& run) {
+  run.directory = run.out;
+  run.state.description.nodes = run.given_nodes;
+  NARAD_TRY(run.state.authority, create_authority(run.now));
+  NARAD_TRY(run.state.admin_password, random_secret(kNewPasswordBytes));
+  NARAD_TRY(run.state.access_key_secret, random_secret(kNewSecretBytes));
+  NARAD_TRY(run.state.secret, random_secret(kNewSecretBytes));
+  return ok();
+}
+
+Result<void> update_state(InitRun& run, const Arguments& args) {
+  NARAD_TRY(run.state, read_cluster_state(run.out));
+  NARAD_TRY(run.directory, next_update_directory(run.out));
+  ClusterState& state = run.state;
+  for (const NodeDescription& node : run.given_nodes) {
+    NARAD_TRY(add_node(state.description, node));
+  }
+  for (const std::string& id : args.list("remove")) {
+    NARAD_TRY(remove_node(state.description, id));
+  }
+  if (run.mode == InitMode::rotate) {
+    if (!state.previous_secret.empty()) {
+      return refuse(
+          "the last rotation is not finished; install its bundles, and then use --finish-rotation");
+    }
+    state.previous_secret = state.secret;
+    NARAD_TRY(state.secret, random_secret(kNewSecretBytes));
+  } else if (run.mode == InitMode::finish_rotation) {
+    if (state.previous_secret.empty())
+      return refuse("there is no rotation to finish; --rotate-secret begins one");
+    state.previous_secret.clear();
+  }
+  return ok();
+}
+
+ContextStore contexts_of(const InitRun& run) {
+  const std::string ca_file = std::filesystem::absolute(run.out + "/ca.pem");
+  const auto connection = [&](const HostPort& at) {
+    return Connection{cat("https://", at.text()), "admin", run.state.admin_password, ca_file};
+  };
+  const Description& cluster = run.state.description;
+  ContextStore store{cluster.nodes.front().id, {{"proxy", connection(cluster.proxy)}}};
+  for (const NodeDescription& node : cluster.nodes) store.contexts[node.id] = connection(node.http);
+  return store;
+}
+
+Result<std::vector<NewFile>> files_of_run(InitRun& run) {
+  const ClusterState& state = run.state;
+  const Description& cluster = state.description;
+  const std::string& ca = state.authority.certificate;
+  NARAD_TRY(const Issued proxy,
+            issue_certificate(state.authority,
+                              {"Narad proxy", proxy_hosts(cluster), false, run.lifetime}, run.now));
+  run.expires = proxy.expires;
+  std::vector<NewFile> files = {
+      {"contexts.json", encode_contexts(contexts_of(run)), true},
+      {"haproxy/haproxy.cfg", haproxy_config(cluster)},
+      {"haproxy/narad-proxy.pem", proxy.pair.certificate + proxy.pair.key, true},
+      {"haproxy/narad-ca.pem", ca},
+      {"prometheus/prometheus.yml", prometheus_config(cluster)},
+      {"prometheus/narad-alerts.yml", std::string(alert_rules())},
+      {"prometheus/narad-ca.pem", ca}};
+  for (const NodeDescription& node : run.bundled_nodes()) {
+    NARAD_TRY(const Issued issued,
+              issue_certificate(state.authority, {node.id, node_hosts(node), true, run.lifetime},
+                                run.now));
+    const std::string& id = node.id;
+    files.insert(files.end(),
+                 {{id + "/narad.json", node_config(cluster, node)},
+                  {id + "/ca.pem", ca},
+                  {id + "/node.pem", issued.pair.certificate},
+                  {id + "/node.key", issued.pair.key, true},
+                  {id + "/cluster-secret", secret_text(state.secret), true},
+                  {id + "/previous-cluster-secret", secret_text(state.previous_secret), true},
+                  {id + "/admin-password", secret_text(state.admin_password), true},
+                  {id + "/access-key-secret", secret_text(state.access_key_secret), true}});
+  }
+  return files;
+}
+
+std::string steps_on_each_node(const InitRun& run) {
+  const auto nodes = run.bundled_nodes();
+  if (nodes.empty()) return "";
+  const bool restarts = run.mode == InitMode::rotate || run.mode == InitMode::finish_rotation;
+  std::string text =
+      cat("\nCopy each bundle to its machine, and run there",
+          restarts ? ", one node at a time" : "", ":\n", "  sudo narad config install ",
+          nodes.size() == 1 ? nodes.front().id : "BUNDLE", "\n  sudo systemctl ",
+          restarts                      ? "restart"
+          : run.mode == InitMode::renew ? "reload"
+                                        : "enable --now",
+          " narad\n");
+  if (run.mode == InitMode::rotate) {
+    text += cat("\nWhen every node has restarted:\n  narad cluster init --finish-rotation --out ",
+                shell_path(run.out), "\n");
+  }
+  return text;
+}
+
+std::string init_summary(const InitRun& run) {
+  const Description& cluster = run.state.description;
+  std::vector<std::string> ids;
+  for (const NodeDescription& node : run.bundled_nodes()) ids.push_back(node.id);
+  std::string text = cat("Wrote to ", run.directory, ":\n");
+  if (!ids.empty())
+    text += cat(ids.size() == 1 ? "  the bundle " : "  the bundles ", joined(ids), "\n");
+  text += cat("  haproxy, which serves https://", cluster.proxy.text(),
+              "\n  prometheus\n  contexts.json, for the CLI\n", "The new certificates expire on ",
+              format_rfc3339(run.expires).substr(0, 10), ".\n", steps_on_each_node(run));
+  if (run.mode == InitMode::create) {
+    text += cat("\nThen, on this machine:\n  export NARAD_CONFIG_DIR=",
+                shell_quote(std::filesystem::absolute(run.out).string()),
+                "\n  narad cluster doctor\n\nKeep ", run.out,
+                " private, and back it up. It holds the CA's key and the admin's password.\n");
+  } else if (run.mode == InitMode::renew) {
+    text += "\nIf you use HAProxy, give it its new files too, and reload it.\n";
+  } else if (run.mode == InitMode::add || run.mode == InitMode::remove) {
+    text += "\nGive HAProxy and Prometheus their new files, and reload them.\n";
+  }
+  return text;
+}
+
+Result<void> carry_out_init(InitRun& run, const Arguments& args) {
+  const bool first = run.mode == InitMode::create;
+  NARAD_TRY(first ? create_state(run) : update_state(run, args));
+  NARAD_TRY(set_proxy(run.state.description, args.text("proxy"), args.list("trusted-proxy")));
+  NARAD_TRY(check_description(run.state.description));
+  NARAD_TRY(std::vector<NewFile> files, files_of_run(run));
+  return write_run(run.directory, run.state, first, std::move(files));
+}
+
+int cluster_init(const Arguments& args, Terminal& terminal) {
+  auto read = read_init_arguments(args);
+  if (!read) {
+    complain(terminal, cat(read.error().text(), "; see narad help cluster init"));
+    return kUsage;
+  }
+  InitRun& run = read.value();
+  if (const auto done = carry_out_init(run, args); !done) {
+    complain(terminal, done.error().text());
+    return kRefused;
+  }
+  print_out(terminal, init_summary(run));
+  for (const NodeDescription& node : run.given_nodes) {
+    if (std::min(node.http.port, node.cluster_port) >= kUnprivilegedPortMin) continue;
+    complain(terminal, cat("notice: ", node.id,
+                           " has a port below 1024, which the systemd service may open only if you "
+                           "give it CAP_NET_BIND_SERVICE"));
+  }
+  if (args.given("proxy") && run.state.description.trusted_proxies.empty()) {
+    complain(terminal,
+             "notice: the nodes will see the proxy's address instead of each client's, because its "
+             "IP address is unknown; name it in http.trusted_proxies, or with --trusted-proxy");
+  } else if (run.mode == InitMode::renew && (args.given("proxy") || args.given("trusted-proxy"))) {
+    complain(terminal,
+             "notice: a node keeps its narad.json; to change http.trusted_proxies, install with "
+             "--replace-config and restart it");
+  }
+  return 0;
+}
+
+}  // namespace
+}  // namespace setup
+
+CommandSpec cluster_init_command() {
+  using enum FlagKind;
+  return {.name = "init",
+          .summary = "Create the certificates, secrets and configuration of a cluster",
+          .details =
+              "Works offline. It writes a CA, the secrets, the admin's password, and a bundle for "
+              "each node, which narad config install puts in place. It also writes contexts for "
+              "the CLI, and configurations for HAProxy and Prometheus. New topics of the cluster "
+              "get three copies.\n\n"
+              "  narad cluster init --out prod --node n1=10.0.0.1 \\\n"
+              "    --node n2=10.0.0.2 --node n3=10.0.0.3\n\n"
+              "HOST is the name or the IP address at which clients and other nodes reach the node. "
+              "Write HOST:PORT, or [IPV6]:PORT, for another port than 7942. These options may "
+              "follow, each after a comma:\n\n"
+              "- zone=ZONE: the node's rack or availability zone.\n"
+              "- cluster-port=PORT: the port for other nodes. The default is the one after PORT.\n"
+              "- name=HOST: a further name or address for its certificate. It can be repeated.\n\n"
+              "No file is ever replaced. A later run with the same --out, and with --add, "
+              "--remove, --renew, --rotate-secret or --finish-rotation, writes to a new directory "
+              "in it: update-1, update-2 and so on. Every bundle is complete, so a node needs only "
+              "its newest one. The CA's key is in no bundle.",
+          .flags = {{"out", 0, text, "", "DIR", "directory of the cluster's files (required)"},
+                    {"node", 0, list, "", "ID=HOST",
+                     "a node; give at least three, or with --add the new ones"},
+                    {"proxy", 0, text, "", "HOST[:PORT]",
+                     "address at which clients reach HAProxy (default: 127.0.0.1; the default port "
+                     "is 7940)"},
+                    {"trusted-proxy", 0, list, "", "ADDRESS",
+                     "IP address or network from which a proxy calls the nodes (default: that of "
+                     "--proxy, if it is an IP address)"},
+                    {"days", 0, integer, "365", "N", "lifetime of the new certificates", 1, 3650},
+                    {"add", 0, boolean, "false", "", "write bundles for further nodes"},
+                    {"remove", 0, list, "", "ID",
+                     "leave a decommissioned node out of the generated files"},
+                    {"renew", 0, boolean, "false", "", "write bundles with new certificates"},
+                    {"rotate-secret", 0, boolean, "false", "",
+                     "write bundles with a new cluster secret, which also accept the current one"},
+                    {"finish-rotation", 0, boolean, "false", "",
+                     "write bundles that no longer accept the previous secret"}},
+          .exit_style = ExitCodeStyle::operators,
+          .run = setup::cluster_init};
+}
+
+}  // namespace narad::cli

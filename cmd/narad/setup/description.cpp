@@ -1,0 +1,265 @@
+#include "cmd/narad/setup/description.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <set>
+
+#include "internal/config/names.h"
+#include "pkg/base/ip_address.h"
+#include "pkg/base/text.h"
+#include "pkg/json/fields.h"
+#include "pkg/json/text.h"
+#include "pkg/json/writer.h"
+
+namespace narad::cli::setup {
+namespace {
+
+constexpr std::uint16_t kNodePortDefault = 7942;
+constexpr std::size_t kNodesMin = 3;
+constexpr std::size_t kIdBytesMax = 64;  // of a zone, and of the common name of a certificate
+constexpr std::uint64_t kDescriptionVersion = 1;
+
+// A node's id is the name of its bundle and of its context, so it must differ from these.
+constexpr std::array<std::string_view, 11> kReservedIds = {
+    "access-key-secret",       "admin-password", "ca.key",        "ca.pem",
+    "cluster-secret",          "cluster.json",   "contexts.json", "haproxy",
+    "previous-cluster-secret", "prometheus",     "proxy"};
+
+Error invalid(std::string text) { return {Errc::invalid_argument, std::move(text)}; }
+
+std::vector<std::string_view> pieces_of(std::string_view text, char separator) {
+  std::vector<std::string_view> pieces;
+  for (std::size_t at = 0; at <= text.size(); at += pieces.back().size() + 1) {
+    pieces.push_back(text.substr(at, text.find(separator, at) - at));
+  }
+  return pieces;
+}
+
+bool is_plain_word(std::string_view text, std::string_view punctuation) {
+  const auto is_alphanumeric = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+  };
+  return !text.empty() && text.size() <= kIdBytesMax && is_alphanumeric(text.front()) &&
+         std::ranges::all_of(text, [&](char c) {
+           return is_alphanumeric(c) || punctuation.find(c) != punctuation.npos;
+         });
+}
+
+Result<std::string> parse_host(std::string_view text) {
+  const bool bracketed = text.starts_with('[') && text.ends_with(']');
+  if (const auto ip = parse_ip_address(bracketed ? text.substr(1, text.size() - 2) : text)) {
+    if (!ip->is_unspecified()) return format_ip_address(*ip);
+    return invalid(cat(text, " is not the address of a machine; give the one that others call"));
+  }
+  const std::string name = lower_case(text.substr(0, text.size() - (text.ends_with('.') ? 1 : 0)));
+  const auto labels = pieces_of(name, '.');
+  const bool valid = std::ranges::all_of(labels, [](std::string_view label) {
+    return is_plain_word(label, "-") && label.size() <= 63 && !label.ends_with('-');
+  });
+  const bool numeric = labels.back().find_first_not_of("0123456789") == std::string_view::npos;
+  if (valid && !numeric && name.size() <= 253) return name;
+  return invalid(
+      cat("\"", text,
+          "\" is neither an IP address nor a host name; a name has letters, digits, '-' and '.'"));
+}
+
+Result<std::uint16_t> parse_port(std::string_view text) {
+  if (const auto port = parse_number<std::uint16_t>(text); port && *port != 0) return *port;
+  return invalid(cat("the port \"", text, "\" is not a number from 1 to 65535"));
+}
+
+Result<HostPort> parse_host_port(std::string_view text, std::uint16_t default_port) {
+  if (text.find("://") != text.npos) return invalid("write HOST or HOST:PORT, without a scheme");
+  HostPort out{"", default_port};
+  const std::size_t colon = text.rfind(':');
+  if (colon != text.npos && (text.find(':') == colon || text[colon - 1] == ']')) {
+    NARAD_TRY(out.port, parse_port(text.substr(colon + 1)));
+    text = text.substr(0, colon);
+  }
+  NARAD_TRY(out.host, parse_host(text));
+  if (out.host == "localhost") out.host = "127.0.0.1";
+  return out;
+}
+
+Result<void> apply_node_option(NodeDescription& node, std::string_view option) {
+  const std::size_t equals = option.find('=');
+  const std::string_view key = equals == option.npos ? "" : option.substr(0, equals);
+  const std::string_view value = option.substr(equals + 1);
+  if (key == "name") {
+    NARAD_TRY(std::string name, parse_host(value));
+    node.names.push_back(std::move(name));
+  } else if (key == "cluster-port" && node.cluster_port == 0) {
+    NARAD_TRY(node.cluster_port, parse_port(value));
+  } else if (key == "zone" && node.zone.empty()) {
+    if (!is_plain_word(value, "._-")) {
+      return invalid("a zone has up to 64 letters, digits, '.', '_' or '-', such as eu-west-1a");
+    }
+    node.zone = value;
+  } else {
+    return invalid(cat("\"", option,
+                       "\" is unknown or repeated; the options are zone=ZONE, cluster-port=PORT "
+                       "and name=HOST, and each node needs a --node of its own"));
+  }
+  return ok();
+}
+
+Result<NodeDescription> parse_node_parts(std::string_view text) {
+  const auto parts = pieces_of(text, ',');
+  const std::size_t equals = parts.front().find('=');
+  if (equals == text.npos) return invalid("write ID=HOST, such as n1=10.0.0.1");
+  NodeDescription node;
+  node.id = text.substr(0, equals);
+  if (!is_plain_word(node.id, "._-")) {
+    return invalid(
+        "an id has up to 64 letters, digits, '.', '_' or '-', and starts with a letter or digit");
+  }
+  const std::string folded = lower_case(node.id);
+  if (folded.starts_with("update-") || std::ranges::count(kReservedIds, folded) != 0) {
+    return invalid("this id is the name of a generated file; choose another");
+  }
+  NARAD_TRY(node.http, parse_host_port(parts.front().substr(equals + 1), kNodePortDefault));
+  for (std::size_t i = 1; i < parts.size(); ++i) {
+    NARAD_TRY(apply_node_option(node, parts[i]));
+  }
+  if (node.cluster_port != 0) return node;
+  if (node.http.port == UINT16_MAX) return invalid("there is no next port; add cluster-port=PORT");
+  node.cluster_port = static_cast<std::uint16_t>(node.http.port + 1);
+  return node;
+}
+
+std::string node_argument(const NodeDescription& node) {
+  std::string text = cat(node.id, '=', node.http.text(), ",cluster-port=", node.cluster_port);
+  if (!node.zone.empty()) text += cat(",zone=", node.zone);
+  for (const std::string& name : node.names) text += cat(",name=", name);
+  return text;
+}
+
+void write_texts(json::Writer& w, std::string_view name, const std::vector<std::string>& texts) {
+  w.key(name).begin_array();
+  for (const std::string& text : texts) w.value(text);
+  w.end_array();
+}
+
+}  // namespace
+
+std::string HostPort::text() const {
+  return host.find(':') == host.npos ? cat(host, ':', port) : cat('[', host, "]:", port);
+}
+
+bool HostPort::is_loopback() const {
+  const auto ip = parse_ip_address(host);
+  return ip && ip->is_loopback();
+}
+
+Result<NodeDescription> parse_node(std::string_view text) {
+  auto node = parse_node_parts(text);
+  if (!node) return node.error().with_context(cat("--node ", text));
+  return node;
+}
+
+Result<void> set_proxy(Description& cluster, std::string_view address,
+                       const std::vector<std::string>& trusted) {
+  if (!address.empty()) {
+    const auto proxy = parse_host_port(address, kProxyPortDefault);
+    if (!proxy) return proxy.error().with_context(cat("--proxy ", address));
+    cluster.proxy = proxy.value();
+    cluster.trusted_proxies.clear();
+    // A proxy that listens on loopback calls other machines from another address.
+    const bool local_nodes = !cluster.nodes.empty() && cluster.nodes.front().http.is_loopback();
+    if (parse_ip_address(cluster.proxy.host) && cluster.proxy.is_loopback() == local_nodes) {
+      cluster.trusted_proxies = {cluster.proxy.host};
+    }
+  }
+  if (!trusted.empty()) cluster.trusted_proxies = trusted;
+  return ok();
+}
+
+Result<void> add_node(Description& cluster, NodeDescription node) {
+  if (std::ranges::count(cluster.removed, node.id) != 0) {
+    return invalid(cat(node.id, " was removed, and its id can never join again; choose another"));
+  }
+  cluster.added.push_back(node.id);
+  cluster.nodes.push_back(std::move(node));
+  return ok();
+}
+
+Result<void> remove_node(Description& cluster, const std::string& id) {
+  if (std::erase_if(cluster.nodes, [&](const NodeDescription& n) { return n.id == id; }) == 0) {
+    return invalid(cat("--remove ", id, ": the cluster has no such node"));
+  }
+  std::erase(cluster.added, id);
+  cluster.removed.push_back(id);
+  return ok();
+}
+
+Result<void> check_description(const Description& cluster) {
+  if (cluster.nodes.size() < kNodesMin) {
+    return invalid(cat(
+        "a cluster needs at least three nodes to survive the loss of one, and this one would have ",
+        cluster.nodes.size()));
+  }
+  std::set<std::string> ids;
+  std::map<std::string, std::string> users = {{cluster.proxy.text(), "the proxy"}};
+  for (const NodeDescription& node : cluster.nodes) {
+    if (!ids.insert(lower_case(node.id)).second) {
+      return invalid(cat("the cluster already has a node ", node.id, "; each needs its own id"));
+    }
+    for (const auto& [address, user] :
+         {std::pair(node.http.text(), node.id),
+          std::pair(node.cluster().text(), cat("the cluster port of ", node.id))}) {
+      const auto [at, fresh] = users.emplace(address, user);
+      if (fresh) continue;
+      return invalid(cat(at->second, " and ", user, " would both use ", address,
+                         "; give one another port. A node uses PORT and, unless cluster-port is "
+                         "set, the next one"));
+    }
+    if (node.http.is_loopback() != cluster.nodes.front().http.is_loopback()) {
+      return invalid(cat("only one of ", cluster.nodes.front().id, " and ", node.id,
+                         " has a loopback address, which other machines cannot reach; use such "
+                         "addresses for all nodes or for none"));
+    }
+  }
+  for (const std::string& proxy : cluster.trusted_proxies) {
+    if (parse_ip_network(proxy)) continue;
+    return invalid(cat("--trusted-proxy ", proxy,
+                       ": write an IP address or a network, such as 10.0.0.9 or 10.0.1.0/24"));
+  }
+  return ok();
+}
+
+std::string encode_description(const Description& cluster) {
+  json::Writer w;
+  w.begin_object().member("version", kDescriptionVersion).key("nodes").begin_array();
+  for (const NodeDescription& node : cluster.nodes) w.value(node_argument(node));
+  w.end_array();
+  write_texts(w, "added", cluster.added);
+  write_texts(w, "removed", cluster.removed);
+  w.member("proxy", cluster.proxy.text());
+  write_texts(w, "trusted_proxies", cluster.trusted_proxies);
+  w.end_object();
+  return cat(json::pretty(w.take()).value_or("{}"), "\n");
+}
+
+Result<Description> decode_description(std::string text) {
+  NARAD_TRY(const auto document, json::Document::parse(std::move(text), json::kBodyDepthMax));
+  if (json::get<std::uint64_t>(document.root(), "version") != kDescriptionVersion) {
+    return invalid("its version is unknown; use the release that wrote it");
+  }
+  Description cluster;
+  std::vector<std::string> nodes;
+  std::string proxy;
+  json::Fields f(document.root());
+  f.field("nodes", nodes).field("added", cluster.added).field("removed", cluster.removed);
+  f.field("proxy", proxy).field("trusted_proxies", cluster.trusted_proxies);
+  NARAD_TRY(f.finish());
+  for (const std::string& argument : nodes) {
+    NARAD_TRY(NodeDescription node, parse_node(argument));
+    cluster.nodes.push_back(std::move(node));
+  }
+  NARAD_TRY(cluster.proxy, parse_host_port(proxy, kProxyPortDefault));
+  NARAD_TRY(check_description(cluster));
+  return cluster;
+}
+
+}  // namespace narad::cli::setup
