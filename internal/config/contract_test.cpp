@@ -35,6 +35,8 @@ constexpr Row kRows[] = {
     {"security.admin_password_file", "NARAD_ADMIN_PASSWORD_FILE", ""},
     {"storage.data_dir", "NARAD_DATA_DIR", "data"},
     {"http.trusted_origins", "NARAD_HTTP_TRUSTED_ORIGINS", ""},
+    {"http.trusted_proxies", "NARAD_HTTP_TRUSTED_PROXIES", ""},
+    {"cluster.previous_secret_file", "NARAD_CLUSTER_PREVIOUS_SECRET_FILE", ""},
     {"storage.reserve_bytes", "NARAD_STORAGE_RESERVE_BYTES", "67108864"},
     {"storage.data_dirs", "NARAD_STORAGE_DATA_DIRS", ""},
     {"storage.lost_disks", "NARAD_STORAGE_LOST_DISKS", ""},

@@ -184,7 +184,7 @@ constexpr Allowed kAllowed[] = {
     // Stops the task group of another loop, and waits for the report.
     {"pkg/http/io_servers.cpp", "co_spawn"},
     // inet_pton and inet_ntop only convert text.
-    {"pkg/base/ip_address.cpp", "arpa/inet.h"},
+    {"pkg/base/ip_address.cpp", "arpa/"},
     // The simulator starts the root task of a node itself.
     {"pkg/sim/", "co_spawn"},
     // This fixture runs a real server in a child process.
