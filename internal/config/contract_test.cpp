@@ -33,6 +33,7 @@ constexpr Row kRows[] = {
     {"cluster.initial_members", "NARAD_CLUSTER_INITIAL_MEMBERS", ""},
     {"cluster.secret_file", "NARAD_CLUSTER_SECRET_FILE", ""},
     {"security.admin_password_file", "NARAD_ADMIN_PASSWORD_FILE", ""},
+    {"security.access_key_secret_file", "NARAD_ACCESS_KEY_SECRET_FILE", ""},
     {"storage.data_dir", "NARAD_DATA_DIR", "data"},
     {"http.trusted_origins", "NARAD_HTTP_TRUSTED_ORIGINS", ""},
     {"http.trusted_proxies", "NARAD_HTTP_TRUSTED_PROXIES", ""},

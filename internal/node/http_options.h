@@ -18,10 +18,10 @@ bool is_always_served(std::string_view path);
 
 api::Options api_options(const Config& config, const NodeOptions& node);
 security::Options security_options(const Config& config, const NodeOptions& node);
-// The caller adds the limits that follow from the limit on open files.
 // Returns a callback that adds a response to the HTTP metrics, for one that the Api did not make.
 using RefusalCounter = std::function<void(const http::Refusal&)>;
 RefusalCounter refusal_counter(metrics::Registry& registry);
+// The caller adds the limits that follow from the limit on open files.
 http::ServerOptions http_server_options(const Config& config, const NodeOptions& node);
 
 }  // namespace narad::node

@@ -10,7 +10,6 @@
 #include "internal/admin/replicas.h"
 #include "internal/admin/usage.h"
 #include "internal/api/api.h"
-#include "internal/api/trusted_proxies.h"
 #include "internal/broker/broker.h"
 #include "internal/broker/drain.h"
 #include "internal/broker/partition_sizes.h"
@@ -22,6 +21,7 @@
 #include "internal/monitor/host_status.h"
 #include "internal/monitor/monitor.h"
 #include "internal/monitor/node_metrics.h"
+#include "internal/node/client_listeners.h"
 #include "internal/node/cluster_options.h"
 #include "internal/node/cluster_plane.h"
 #include "internal/node/descriptor_budget.h"
@@ -29,7 +29,6 @@
 #include "internal/node/http_options.h"
 #include "internal/node/metrics_listener.h"
 #include "internal/node/move_parts.h"
-#include "internal/node/sqs_listener.h"
 #include "internal/node/tiering_parts.h"
 #include "internal/plans/service.h"
 #include "internal/quarantine/service.h"
@@ -81,9 +80,6 @@ struct Node::Impl {
   Result<void> may_mirror();
   void open_monitor();
   Task<void> start_upkeep();
-  std::size_t client_connections() const;
-  http::ServerOptions client_server_options(std::function<std::size_t()> other_connections);
-  Task<void> stop_listeners(Nanos grace);
   void open_plans();
   void open_queues();
   void open_admin();
@@ -93,8 +89,6 @@ struct Node::Impl {
   Task<void> check_disks();
   Task<void> serve_anyway();
   void become_ready();
-  Task<http::Response> not_ready(const http::Request& request) const;
-  Task<std::optional<http::Response>> refuse_large_body(const http::Request& request) const;
   Task<void> stop();
   Task<void> close_parts();
 
@@ -177,9 +171,7 @@ struct Node::Impl {
   std::unique_ptr<queue::Redriver> redriver;
   std::unique_ptr<MetricsListener> metrics_listener;  // null without http.metrics_addr
   std::unique_ptr<api::Api> api;
-  RefusalCounter count_refusal;
-  std::unique_ptr<http::Server> server;
-  std::unique_ptr<SqsListener> sqs;  // null without sqs.addr
+  std::unique_ptr<ClientListeners> listeners;
   TaskGroup tasks;
 };
 
@@ -209,7 +201,7 @@ metastore::Proposer& Node::metastore() { return *impl_->metastore; }
 const ingress::Ingress& Node::ingress() const { return *impl_->ingress; }
 dispatch::PlanStats Node::dispatch_stats() const { return impl_->dispatcher->stats(); }
 std::vector<Endpoint> Node::http_endpoints() const {
-  return impl_->server ? impl_->server->local() : std::vector<Endpoint>{};
+  return impl_->listeners ? impl_->listeners->api_endpoints() : std::vector<Endpoint>{};
 }
 
 namespace {
@@ -274,7 +266,7 @@ Task<Result<void>> Node::Impl::start() {
   if (!opened) {
     const Error error = opened.error();
     co_await tasks.stop();
-    co_await stop_listeners(Nanos(0));
+    if (listeners) co_await listeners->stop(Nanos(0));
     co_await close_parts();
     co_return error;
   }
@@ -294,11 +286,12 @@ void Node::Impl::become_ready() {
   moves->start([this] { return ingress->durable_end().value(); });
   if (alone) alone->start();
   publisher.became_ready(env.clock.mono() - options.started_at);
-  NARAD_LOG_INFO(env.log, "node ready", {"node", data->identity().node_id},
-                 {"cluster", to_hex16(data->identity().cluster_id)}, {"data_dir", data->root()},
-                 {"listen", server ? to_string(server->local().front()) : std::string("none")},
-                 {"io_threads", io_threads}, {"security", config.security.enabled ? "on" : "off"},
-                 {"version", options.release.version});
+  NARAD_LOG_INFO(
+      env.log, "node ready", {"node", data->identity().node_id},
+      {"cluster", to_hex16(data->identity().cluster_id)}, {"data_dir", data->root()},
+      {"listen", listeners ? to_string(listeners->api_endpoints().front()) : std::string("none")},
+      {"io_threads", io_threads}, {"security", config.security.enabled ? "on" : "off"},
+      {"version", options.release.version});
 }
 
 Task<Result<void>> Node::Impl::open_data() {
@@ -432,7 +425,9 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.read_ahead_bytes = options.read_ahead_bytes;
   partition_options.max_disk_percent = config.moves.max_disk_percent;
   partition_options.cache_bytes = options.cache_bytes;
-  partition_options.open_max = [this] { return descriptors.partitions_max(client_connections()); };
+  partition_options.open_max = [this] {
+    return descriptors.partitions_max(listeners ? listeners->connections() : 0);
+  };
   partition_options.dispatched = [this](OriginId origin, Sequence sequence) {
     return ingress && ingress->dispatched().covers(origin, sequence);
   };
@@ -707,82 +702,21 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry, std::move(how));
   api->set_fanout(*fanout);
   api->set_plans(*plans);
-  count_refusal = refusal_counter(registry);
-  const http::ServerOptions server_options =
-      client_server_options([this] { return sqs ? sqs->connections() : 0; });
+  http::ServerOptions server_options = http_server_options(config, options);
+  server_options.on_refusal = refusal_counter(registry);
+  server_options.turned_away_max = descriptors.turned_away_max();
   if (const std::uint64_t most = descriptors.connections_max(0);
       most < server_options.connections_max) {
     NARAD_LOG_INFO(env.log,
                    "the limit on open files allows fewer connections than http.max_connections",
                    {"open_files", env.process.descriptor_limit()}, {"connections", most});
   }
-  // Until this node has caught up with the metadata, "no such topic" could be wrong.
-  auto handler = [this, inner = api->handler()](http::Request&& request) {
-    if (ready || is_always_served(request.path())) return inner(std::move(request));
-    return not_ready(request);
-  };
-  // So could "no such user", which a request with a large body gets before any handler runs.
-  // `admit` may run on an I/O thread, so only the check that it returns may read `ready`.
-  auto admit = [this, inner = api->admit()](http::Request& request) {
-    http::Admission admission = inner(request);
-    if (admission.before_large_body) {
-      admission.before_large_body =
-          [this, check = std::move(admission.before_large_body)](const http::Request& head) {
-            return ready ? check(head) : refuse_large_body(head);
-          };
-    }
-    return admission;
-  };
-  Env& net_env = options.http_env != nullptr ? *options.http_env : env;
-  server = std::make_unique<http::Server>(
-      net_env, server_options,
-      api::behind_proxies(config.http.trusted_proxies, api::ForwardedHost::replaces_host,
-                          std::move(admit)),
-      std::move(handler));
-  NARAD_CO_TRY(server->listen(at));
-  if (config.sqs.addr.empty()) co_return ok();
-  sqs = std::make_unique<SqsListener>(
-      net_env, config, *api, client_server_options([this] { return server->stats().connections; }),
-      [this] { return ready; });
-  co_return sqs->listen();
-}
-
-std::size_t Node::Impl::client_connections() const {
-  return (server ? server->stats().connections : 0) + (sqs ? sqs->connections() : 0);
-}
-
-// The HTTP API and the SQS endpoint share the limits on connections.
-http::ServerOptions Node::Impl::client_server_options(
-    std::function<std::size_t()> other_connections) {
-  http::ServerOptions how = http_server_options(config, options);
-  how.connections_allowed = [this, most = how.connections_max,
-                             others = std::move(other_connections)] {
-    const std::size_t all = std::min(most, descriptors.connections_max(partitions->open_count()));
-    return all - std::min(all, others());
-  };
-  how.on_refusal = count_refusal;
-  how.turned_away_max = descriptors.turned_away_max() / (config.sqs.addr.empty() ? 1 : 2);
-  return how;
-}
-
-Task<void> Node::Impl::stop_listeners(Nanos grace) {
-  if (sqs) {
-    co_await sqs->stop_with(*server, grace);
-  } else if (server) {
-    co_await server->stop(grace);
-  }
-}
-
-Task<http::Response> Node::Impl::not_ready(const http::Request& request) const {
-  http::Response response = http::error_response(
-      503, cat("this node is not ready: ", joined(readiness().waiting_for, "; ")));
-  count_refusal({request.match.route, request.method, response.status, response.body.size()});
-  co_return response;
-}
-
-Task<std::optional<http::Response>> Node::Impl::refuse_large_body(
-    const http::Request& request) const {
-  co_return co_await not_ready(request);
+  listeners = std::make_unique<ClientListeners>(
+      options.http_env != nullptr ? *options.http_env : env, config, *api, server_options,
+      ClientListeners::Hooks{
+          [this] { return ready; }, [this] { return joined(readiness().waiting_for, "; "); },
+          [this] { return descriptors.connections_max(partitions->open_count()); }});
+  co_return listeners->listen(at);
 }
 
 void Node::Impl::start_loops() {
@@ -934,7 +868,7 @@ Task<void> Node::Impl::stop() {
   if (replicas) co_await replicas->hand_over_all();
   if (broker) broker->end_waits();  // long polls would delay the stop for their whole wait
   if (plane) co_await plane->transfer_leadership();
-  co_await stop_listeners(config.http.shutdown_grace);
+  if (listeners) co_await listeners->stop(config.http.shutdown_grace);
   co_await tasks.stop();
   co_await close_parts();
   stopped = true;
@@ -977,8 +911,7 @@ Task<void> Node::Impl::close_parts() {
   }
   if (partitions) co_await partitions->close_all();
   if (metastore) co_await metastore->close();
-  sqs.reset();
-  server.reset();
+  listeners.reset();
   api.reset();
   metrics_listener.reset();
   redriver.reset();

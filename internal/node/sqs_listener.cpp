@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "internal/api/trusted_proxies.h"
-#include "pkg/async/concurrent_tasks.h"
 #include "pkg/env/net.h"
 
 namespace narad::node {
@@ -27,11 +26,6 @@ http::Handler serve_sqs(sqs::Endpoint& endpoint, api::Api& api) {
     return is_health_check(request.path()) ? api.handle(std::move(request))
                                            : endpoint.handle(std::move(request));
   };
-}
-
-Task<bool> stop_server(http::Server& server, Nanos grace) {
-  co_await server.stop(grace);
-  co_return true;
 }
 
 }  // namespace
@@ -59,13 +53,6 @@ Result<void> SqsListener::listen() {
                    {"sqs_addr", address_});
   }
   return ok();
-}
-
-Task<void> SqsListener::stop_with(http::Server& other, Nanos grace) {
-  ConcurrentTasks stopping(env_);
-  stopping.add(stop_server(server_, grace));
-  stopping.add(stop_server(other, grace));
-  co_await stopping.run();
 }
 
 }  // namespace narad::node

@@ -1,6 +1,6 @@
 #pragma once
 // SqsListener serves the SQS endpoint on sqs.addr, and /healthz and /readyz for its load balancer.
-// Owned by the node; runs on its loop. It has no durable state.
+// Owned by ClientListeners; runs on the node's loop. It has no durable state.
 #include <functional>
 #include <string>
 
@@ -17,8 +17,7 @@ class SqsListener {
               std::function<bool()> ready);
 
   Result<void> listen();
-  // Stops this listener and `other` at the same time, so that they share the grace period.
-  Task<void> stop_with(http::Server& other, Nanos grace);
+  http::Server& server() { return server_; }
   std::size_t connections() const { return server_.stats().connections; }
 
  private:

@@ -38,8 +38,14 @@ TEST(CreateUser, AnswersTheUserAndNeverAnythingOfThePassword) {
   EXPECT_TRUE(f.row("new")->password_hash.starts_with("$2b$10$"));
 }
 
+struct UsersWithKeys : Users {
+  UsersWithKeys() {
+    broker.apply(metastore::RaiseFeatureLevel{kSqsFeatureLevel, broker.view()->versions.members});
+  }
+};
+
 TEST(AccessKeyRoutes, ShowTheSecretOnce_AndNeverItsSeed) {
-  Users f;
+  UsersWithKeys f;
   f.as("svc");
   const auto made = f.post("/v1/users/svc/keys");
   ASSERT_EQ(made.status, 201) << made.body;
@@ -58,7 +64,8 @@ TEST(AccessKeyRoutes, ShowTheSecretOnce_AndNeverItsSeed) {
 }
 
 TEST(AccessKeyRoutes, OnlyRoot_ChangesTheKeysOfRoot) {
-  Users f;
+  EXPECT_EQ(Users().post("/v1/users/admin/keys").status, 409);
+  UsersWithKeys f;
   ASSERT_EQ(f.post("/v1/users/admin/keys").status, 201);
   f.as("deputy");
   EXPECT_EQ(f.post("/v1/users/admin/keys").status, 403);

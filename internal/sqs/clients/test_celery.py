@@ -16,7 +16,7 @@ def start_haproxy(cluster):
     for number, node in enumerate(cluster.nodes, 1):
         configuration = replace_once(configuration, f"10.0.0.{number}:9324", node.settings["NARAD_SQS_ADDR"])
     (cluster.directory / "haproxy.cfg").write_text(configuration)
-    haproxy = cluster.enter_context(Process(cluster.directory / "haproxy.log", ["/usr/sbin/haproxy", "-f", "haproxy.cfg"]))
+    haproxy = cluster.enter_context(Process(cluster.directory / "haproxy.log", ["haproxy", "-f", "haproxy.cfg"]))
     haproxy.wait_until("HAProxy is ready", lambda: is_ready(f"http://{address}"))
     return f"http://{address}"
 
