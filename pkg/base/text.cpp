@@ -36,11 +36,11 @@ std::string to_hex16(std::uint64_t value) {
 }
 
 std::string to_hex(ByteView bytes) {
-  std::string out;
-  out.reserve(bytes.size() * 2);
+  std::string out(bytes.size() * 2, '0');
+  char* at = out.data();
   for (std::byte b : bytes) {
-    out += kHex[static_cast<unsigned>(b) >> 4];
-    out += kHex[static_cast<unsigned>(b) & 15];
+    *at++ = kHex[static_cast<unsigned>(b) >> 4];
+    *at++ = kHex[static_cast<unsigned>(b) & 15];
   }
   return out;
 }

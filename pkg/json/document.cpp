@@ -141,8 +141,9 @@ class TreeBuilder {
     std::vector<std::uint32_t> children;  // of all open values; names count as children of objects
     const std::string& s = t.text;
     // An upper bound, since characters inside strings count too. Unused capacity is never touched.
-    std::size_t values = 1;
-    for (char c : s) values += c == ',' || c == ':' || c == '[' || c == '{' ? 1 : 0;
+    std::uint32_t values = 1;
+    // Without branches, the compiler vectorises this loop.
+    for (const char c : s) values += (c == ',') + (c == ':') + (c == '[') + (c == '{');
     t.nodes.reserve(values + 1);
     t.links.reserve(values + 1);
     auto add = [&](Kind kind, std::size_t begin, std::size_t end) {
@@ -181,13 +182,10 @@ class TreeBuilder {
           break;
         }
         case '"': {
-          bool escaped = false;
-          for (++i; s[i] != '"'; ++i) {
-            if (s[i] == '\\') {
-              escaped = true;
-              ++i;
-            }
-          }
+          const std::size_t quote = s.find('"', ++i);
+          const std::size_t escape = std::string_view(s).substr(0, quote).find('\\', i);
+          const bool escaped = escape != std::string_view::npos;
+          for (i = escaped ? escape : quote; s[i] != '"';) i += s[i] == '\\' ? 2 : 1;
           ++i;
           const std::uint32_t id = add(Kind::string, begin, i);
           if (escaped) {

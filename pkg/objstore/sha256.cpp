@@ -2,7 +2,8 @@
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
+
+#include <memory>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -20,6 +21,20 @@ const EVP_MD* sha256_algorithm() {
   return kAlgorithm;
 }
 
+using MacContext = std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)>;
+
+MacContext new_hmac_context() {
+  std::string digest = EVP_MD_get0_name(sha256_algorithm());
+  const std::unique_ptr<EVP_MAC, decltype(&EVP_MAC_free)> hmac(
+      EVP_MAC_fetch(nullptr, "HMAC", nullptr), EVP_MAC_free);
+  MacContext context(hmac ? EVP_MAC_CTX_new(hmac.get()) : nullptr, EVP_MAC_CTX_free);
+  const OSSL_PARAM parameters[] = {OSSL_PARAM_construct_utf8_string("digest", digest.data(), 0),
+                                   OSSL_PARAM_construct_end()};
+  NARAD_ASSERT(context && EVP_MAC_CTX_set_params(context.get(), parameters) == 1,
+               "out of memory for an HMAC");
+  return context;
+}
+
 }  // namespace
 
 Sha256 sha256(ByteView bytes) {
@@ -32,10 +47,17 @@ Sha256 sha256(ByteView bytes) {
 
 Sha256 hmac_sha256(ByteView key, std::string_view message) {
   Sha256 digest;
-  const unsigned char* done = HMAC(sha256_algorithm(), key.data(), static_cast<int>(key.size()),
-                                   reinterpret_cast<const unsigned char*>(message.data()),
-                                   message.size(), digest.data(), nullptr);
-  NARAD_ASSERT(done != nullptr, "out of memory for an HMAC");
+  // Making a context takes longer than the HMAC of a short message.
+  thread_local const MacContext context = new_hmac_context();
+  // A null key would keep the previous one.
+  const auto* key_bytes =
+      reinterpret_cast<const unsigned char*>(key.empty() ? "" : as_chars(key).data());
+  const bool done =
+      EVP_MAC_init(context.get(), key_bytes, key.size(), nullptr) == 1 &&
+      EVP_MAC_update(context.get(), reinterpret_cast<const unsigned char*>(message.data()),
+                     message.size()) == 1 &&
+      EVP_MAC_final(context.get(), digest.data(), nullptr, digest.size()) == 1;
+  NARAD_ASSERT(done, "out of memory for an HMAC");
   return digest;
 }
 

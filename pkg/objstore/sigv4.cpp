@@ -1,7 +1,6 @@
 #include "pkg/objstore/sigv4.h"
 
 #include <algorithm>
-#include <map>
 
 #include "pkg/base/text.h"
 #include "pkg/http/ascii.h"
@@ -12,34 +11,42 @@ namespace {
 
 constexpr std::string_view kAlgorithm = "AWS4-HMAC-SHA256";
 
-// Removes the blanks at both ends, and replaces each other run of them with one space.
-std::string squeezed(std::string_view value) {
-  std::string out;
-  for (const char c : value) {
-    if (c != ' ' && c != '\t') {
-      out += c;
-    } else if (!out.empty() && out.back() != ' ') {
-      out += ' ';
-    }
+// Leaves out the blanks at both ends, and replaces each other run of them with one space.
+void append_squeezed(std::string& out, std::string_view value) {
+  const auto is_blank = [](char c) { return c == ' ' || c == '\t'; };
+  const auto first = std::ranges::find_if_not(value, is_blank);
+  for (auto word = first; word != value.end();) {
+    const auto end = std::find_if(word, value.end(), is_blank);
+    if (word != first) out += ' ';
+    out.append(word, end);
+    word = std::find_if_not(end, value.end(), is_blank);
   }
-  if (out.ends_with(' ')) out.pop_back();
-  return out;
 }
 
-std::map<std::string, std::string> canonical_headers(const Pairs& headers) {
-  std::map<std::string, std::string> out;
-  for (const auto& [name, value] : headers) {
-    std::string lower = name;
-    std::ranges::transform(lower, lower.begin(), http::to_lower);
-    const auto [at, first] = out.try_emplace(std::move(lower));
-    at->second += cat(first ? "" : ",", squeezed(value));
-  }
-  return out;
-}
-
-std::string names_of(const std::map<std::string, std::string>& headers) {
+// Appends a line for each name, with the values in their order. Returns the list of the names.
+std::string append_canonical_headers(std::string& out, const Pairs& headers) {
+  std::vector<const Pairs::value_type*> sorted;
+  sorted.reserve(headers.size());
+  for (const auto& header : headers) sorted.push_back(&header);
+  std::ranges::sort(sorted, [](const auto* a, const auto* b) {
+    if (http::equal_ignoring_case(a->first, b->first)) return a < b;
+    return std::ranges::lexicographical_compare(a->first, b->first, {}, http::to_lower,
+                                                http::to_lower);
+  });
   std::string names;
-  for (const auto& [name, value] : headers) names += cat(names.empty() ? "" : ";", name);
+  names.reserve(128);
+  for (std::size_t i = 0; i < sorted.size(); ++i) {
+    const auto& [name, value] = *sorted[i];
+    if (i > 0 && http::equal_ignoring_case(name, sorted[i - 1]->first)) {
+      out.back() = ',';
+    } else {
+      if (i > 0) names += ';';
+      std::ranges::transform(name, std::back_inserter(names), http::to_lower);
+      out.append(names, names.size() - name.size()) += ':';
+    }
+    append_squeezed(out, value);
+    out += '\n';
+  }
   return names;
 }
 
@@ -79,11 +86,12 @@ std::string canonical_query(const Pairs& query) {
 }
 
 std::string canonical_request(const Request& request) {
-  const auto headers = canonical_headers(request.headers);
   std::string out =
       cat(request.method, '\n', request.path, '\n', canonical_query(request.query), '\n');
-  for (const auto& [name, value] : headers) out += cat(name, ':', value, '\n');
-  return cat(out, '\n', names_of(headers), '\n', request.payload_hash);
+  out.reserve(512);
+  const std::string names = append_canonical_headers(out, request.headers);
+  out.append("\n").append(names).append("\n").append(request.payload_hash);
+  return out;
 }
 
 std::string credential_scope(const Scope& scope) {
@@ -109,8 +117,9 @@ Sha256 signature(const Request& request, const Scope& scope, const Sha256& key) 
 std::string authorization(const Request& request, const Scope& scope,
                           const Credentials& credentials) {
   const Sha256 key = signing_key(credentials.secret_access_key, scope);
+  std::string lines;
   return cat(kAlgorithm, " Credential=", credentials.access_key_id, '/', credential_scope(scope),
-             ", SignedHeaders=", names_of(canonical_headers(request.headers)),
+             ", SignedHeaders=", append_canonical_headers(lines, request.headers),
              ", Signature=", to_hex(signature(request, scope, key)));
 }
 
