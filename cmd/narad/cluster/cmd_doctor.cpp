@@ -86,8 +86,8 @@ CommandSpec doctor_command() {
               "each of the findings has severity, check, problem, affected and remedy.\n\n"
               "Exit status:\n\n"
               "- 0: nothing was found, or only warnings with --fail-on critical.\n"
-              "- 1: something was found, or the request was refused.\n"
-              "- 3: the cluster could not be examined.",
+              "- 1: something was found, or the login or a connection flag is wrong.\n"
+              "- 3: no node gave the information.",
           .flags = {{"fail-on", 0, choice, "warning", "warning|critical",
                      "the mildest finding that makes the exit status 1"},
                     {"ignore", 0, list, "", "CHECK", "leave out the findings of this check"},

@@ -83,11 +83,26 @@ void check_member(const MemberFacts& m, Findings& out) {
              "List them with narad cluster quarantine, and then salvage or remove each."},
             cat(m.id, ": ", counted(m.quarantined_copies, "copy", "copies")));
   }
-  if (m.previous_secret) {
-    out.add({warning, "previous_secret", "Nodes still accept the previous cluster secret.",
-             "Once every node has restarted with the new secret, remove the previous one: narad "
-             "cluster init --finish-rotation."},
-            m.id);
+}
+
+// A node without a previous secret may be before the first round of a rotation, or after the
+// second.
+void check_rotation(const Facts& facts, Findings& out) {
+  const auto rotating = std::ranges::count(facts.members, true, &MemberFacts::previous_secret);
+  if (rotating == 0) return;
+  for (const MemberFacts& m : facts.members) {
+    if (std::cmp_equal(rotating, facts.members.size())) {
+      out.add({warning, "previous_secret", "Every node still accepts the previous cluster secret.",
+               "Remove it with narad cluster init --finish-rotation."},
+              m.id);
+    } else {
+      out.add(
+          {warning, "previous_secret", "A round of the change of the cluster secret is under way.",
+           "Restart every node with its bundle of this round before you begin the next."},
+          cat(m.id, m.previous_secret                   ? ": accepts two secrets"
+                    : m.alive && m.status_error.empty() ? ": accepts one"
+                                                        : ": unknown"));
+    }
   }
 }
 
@@ -272,6 +287,7 @@ std::vector<Finding> diagnose(const Facts& facts) {
   Findings out;
   check_membership(facts, out);
   check_clocks(facts, out);
+  check_rotation(facts, out);
   for (const MemberFacts& member : facts.members) {
     check_member(member, out);
     check_expiry(member, facts.now_s, out);

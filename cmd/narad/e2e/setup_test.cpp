@@ -138,9 +138,13 @@ TEST_F(ClusterSetup, WrongBundle_IsNotInstalled) {
   changes_nothing(install("prod/update-2/n1"), "--rotate-secret must be installed first");
   succeeds(install("prod/update-1/n1"));
   changes_nothing(install("prod/n1"), "older than the installed bundle");
+  succeeds(install("prod/update-2/n1"));
+  changes_nothing(install("prod/update-1/n1"), "which came from update-2");
+  const std::string installed_key = read_text(dir_ / "prod/update-2/n1/node.key");
   write_text(dir_ / "prod/update-2/n1/node.key", read_text(dir_ / "prod/n1/node.key"));
   changes_nothing(install("prod/update-2/n1"), "cannot work on this machine");
   succeeds(install("new/other/n1", {"--force"}));
+  EXPECT_EQ(read_text(dir_ / "root/etc/narad/node.key.old-1"), installed_key);
 }
 
 TEST_F(ClusterSetup, DataOfANodeThatRanAlone_IsRefused) {

@@ -65,7 +65,7 @@ Result<ClusterState> read_cluster_state(const std::string& out) {
   std::string latest = out;
   NARAD_TRY(const auto numbers, update_numbers(out));
   for (const std::uint32_t number : numbers) {
-    std::string update = cat(out, '/', kUpdatePrefix, number);
+    std::string update = update_directory(out, number);
     if (is_taken(update + "/cluster.json")) latest = std::move(update);
   }
   NARAD_TRY(std::string text, read_whole(latest + "/cluster.json", kStateFileBytesMax));
@@ -81,9 +81,13 @@ Result<ClusterState> read_cluster_state(const std::string& out) {
   return state;
 }
 
-Result<std::string> next_update_directory(const std::string& out) {
+Result<std::uint64_t> next_update(const std::string& out) {
   NARAD_TRY(const auto numbers, update_numbers(out));
-  return cat(out, '/', kUpdatePrefix, numbers.empty() ? 1 : std::uint64_t{*numbers.rbegin()} + 1);
+  return numbers.empty() ? 1 : std::uint64_t{*numbers.rbegin()} + 1;
+}
+
+std::string update_directory(const std::string& out, std::uint64_t number) {
+  return cat(out, '/', kUpdatePrefix, number);
 }
 
 Result<void> write_run(const std::string& directory, const ClusterState& state, bool first,

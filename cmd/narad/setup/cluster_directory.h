@@ -32,8 +32,9 @@ std::string secret_text(const std::string& secret);
 
 // Returns the state after the last run that finished.
 Result<ClusterState> read_cluster_state(const std::string& out);
-// Returns the path of the directory for the next run, which does not exist yet.
-Result<std::string> next_update_directory(const std::string& out);
+// Returns the number of the next run, whose directory does not exist yet.
+Result<std::uint64_t> next_update(const std::string& out);
+std::string update_directory(const std::string& out, std::uint64_t number);
 
 // Durably writes `files` and the state into `directory`, and creates that if necessary. It writes
 // nothing if one of the names is taken. `first` says that this is the cluster's first run.

@@ -35,6 +35,7 @@ struct InitRun {
   InitMode mode = InitMode::create;
   std::string out;
   std::string directory;  // `out`, or an update in it
+  std::uint64_t update = 0;
   std::vector<NodeDescription> given_nodes;
   ClusterState state;
   UnixMillis now{0};
@@ -63,8 +64,10 @@ Result<InitRun> read_init_arguments(const Arguments& args) {
   if (!is_utf8(run.out)) return refuse("--out must be UTF-8, because contexts.json names it");
   const bool takes_nodes = run.mode == InitMode::create || run.mode == InitMode::add;
   if (takes_nodes != args.given("node")) {
-    return refuse(takes_nodes ? "give --node ID=HOST for each new node"
-                              : "--node is only for a new cluster, or with --add");
+    return refuse(takes_nodes
+                      ? "give --node ID=HOST for each new node, or --renew to change a cluster"
+                      : "--node is only for a new cluster, or with --add. To change a node's names "
+                        "or zone, edit the newest cluster.json, and use --renew");
   }
   if ((args.given("proxy") || args.given("trusted-proxy")) && run.mode != InitMode::create &&
       run.mode != InitMode::renew) {
@@ -92,7 +95,8 @@ Result<void> create_state(InitRun& run) {
 
 Result<void> update_state(InitRun& run, const Arguments& args) {
   NARAD_TRY(run.state, read_cluster_state(run.out));
-  NARAD_TRY(run.directory, next_update_directory(run.out));
+  NARAD_TRY(run.update, next_update(run.out));
+  run.directory = update_directory(run.out, run.update);
   ClusterState& state = run.state;
   for (const NodeDescription& node : run.given_nodes) {
     NARAD_TRY(add_node(state.description, node));
@@ -149,6 +153,7 @@ Result<std::vector<NewFile>> files_of_run(InitRun& run) {
     const std::string& id = node.id;
     files.insert(files.end(),
                  {{id + "/narad.json", node_config(cluster, node)},
+                  {id + "/update", cat(run.update, '\n')},
                   {id + "/ca.pem", ca},
                   {id + "/node.pem", issued.pair.certificate},
                   {id + "/node.key", issued.pair.key, true},
@@ -186,9 +191,11 @@ std::string init_summary(const InitRun& run) {
   std::string text = cat("Wrote to ", run.directory, ":\n");
   if (!ids.empty())
     text += cat(ids.size() == 1 ? "  the bundle " : "  the bundles ", joined(ids), "\n");
-  text += cat("  haproxy, which serves https://", cluster.proxy.text(),
-              "\n  prometheus\n  contexts.json, for the CLI\n", "The new certificates expire on ",
-              format_rfc3339(run.expires).substr(0, 10), ".\n", steps_on_each_node(run));
+  text += cat(
+      "  haproxy, which serves https://", cluster.proxy.text(),
+      "\n  prometheus\n  contexts.json, for the CLI\n",
+      ids.empty() ? "The proxy's new certificate expires on " : "The new certificates expire on ",
+      format_rfc3339(run.expires).substr(0, 10), ".\n", steps_on_each_node(run));
   if (run.mode == InitMode::create) {
     text += cat("\nThen, on this machine:\n  export NARAD_CONFIG_DIR=",
                 shell_quote(std::filesystem::absolute(run.out).string()),
@@ -197,7 +204,9 @@ std::string init_summary(const InitRun& run) {
   } else if (run.mode == InitMode::renew) {
     text += "\nIf you use HAProxy, give it its new files too, and reload it.\n";
   } else if (run.mode == InitMode::add || run.mode == InitMode::remove) {
-    text += "\nGive HAProxy and Prometheus their new files, and reload them.\n";
+    text += "\nGive HAProxy and Prometheus their new files, and reload them. For the CLI:\n";
+    text += cat("  export NARAD_CONFIG_DIR=",
+                shell_quote(std::filesystem::absolute(run.directory).string()), '\n');
   }
   return text;
 }

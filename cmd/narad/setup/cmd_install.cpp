@@ -36,7 +36,8 @@ constexpr BundleFile kBundleFiles[] = {{"previous-cluster-secret", true},
                                        {"access-key-secret", true},
                                        {"ca.pem", false},
                                        {"node.key", true},
-                                       {"node.pem", false}};
+                                       {"node.pem", false},
+                                       {"update", false}};
 
 struct ServiceUser {
   uid_t uid;
@@ -51,7 +52,8 @@ struct Installation {
   std::string config_text;  // of the bundle, as it was written
   Config config;            // of the bundle, with the paths that it will have
   bool keeps_config = false;
-  std::string replaced_config;  // the text that is saved before it is replaced; may be empty
+  bool config_differs = false;  // the one that is kept, from the bundle's
+  SharedFiles installed, offered;
 
   std::string directory() const { return cat(root, kConfigDirectory); }
   std::string config_path() const { return directory() + "/narad.json"; }
@@ -99,6 +101,9 @@ Result<SharedFiles> shared_files_in(const std::string& directory) {
     NARAD_TRY(const std::string text, read_if_present(directory + name));
     if (const auto line = secret_in(text, name)) *secret = line.value();
   }
+  NARAD_TRY(const std::string update, read_if_present(directory + "/update"));
+  files.update =
+      parse_number<std::uint32_t>(update.substr(0, update.find_first_of("\r\n"))).value_or(0);
   return files;
 }
 
@@ -137,7 +142,7 @@ Result<void> read_bundle(Installation& in) {
 
 // Decides what becomes of the node's narad.json. One without peers is taken for the package's.
 Result<void> examine_config(Installation& in, bool replace) {
-  NARAD_TRY(std::string text, read_if_present(in.config_path()));
+  NARAD_TRY(const std::string text, read_if_present(in.config_path()));
   in.keeps_config = text == in.config_with(in.directory());
   if (text.empty() || in.keeps_config) return ok();
   if (!replace) {
@@ -148,20 +153,18 @@ Result<void> examine_config(Installation& in, bool replace) {
           installed ? why_not_kept(installed.value(), in.config) : installed.error().text();
       if (!why.empty()) {
         return refuse(cat("cannot keep ", in.config_path(), ": ", why,
-                          "; correct it, or give --replace-config"));
+                          ". To replace the file, give --replace-config"));
       }
       in.config = installed.value();
+      in.config_differs = true;
       return ok();
     }
   }
-  in.replaced_config = std::move(text);
   return ok();
 }
 
 Result<void> check_against_node(const Installation& in) {
-  NARAD_TRY(const SharedFiles installed, shared_files_in(in.directory()));
-  NARAD_TRY(const SharedFiles offered, shared_files_in(in.bundle));
-  if (const std::string why = why_cut_off(installed, offered); !why.empty()) {
+  if (const std::string why = why_cut_off(in.installed, in.offered); !why.empty()) {
     return refuse(cat(in.bundle, " is refused: ", why, ". To install it anyway, give --force"));
   }
   if (in.keeps_config) return ok();
@@ -186,8 +189,21 @@ Result<void> create_missing_directory(const std::filesystem::path& path, FileAcc
   return sync_parent_directory(path);
 }
 
-// Returns the path at which the replaced configuration was saved, or "".
-Result<std::string> write_installation(const Installation& in) {
+// Copies a file that is about to be replaced to PATH.old-N, and tells the user.
+Result<void> save_former(const std::string& path, FileAccess access, Terminal& terminal) {
+  NARAD_TRY(const std::string text, read_if_present(path));
+  if (text.empty()) return ok();
+  std::string saved;
+  std::error_code ec;
+  for (int n = 1; saved.empty() || std::filesystem::exists(saved, ec); ++n)
+    saved = cat(path, ".old-", n);
+  NARAD_TRY(create_file(saved, text, access));
+  print_out(terminal,
+            cat("The former ", path.substr(path.rfind('/') + 1), " is now ", saved, ".\n"));
+  return ok();
+}
+
+Result<void> write_installation(const Installation& in, Terminal& terminal) {
   NARAD_TRY(create_missing_directory(in.directory(), {0755}));
   if (!in.root.empty()) {
     NARAD_TRY(
@@ -198,22 +214,19 @@ Result<std::string> write_installation(const Installation& in) {
   // The service can read its secrets, but not change them.
   const FileAccess secret =
       in.user.uid == ::geteuid() ? FileAccess{0600} : FileAccess{0640, ::geteuid(), in.user.gid};
+  // What --force replaces may exist nowhere else.
+  const bool forced = !why_cut_off(in.installed, in.offered).empty();
   for (const BundleFile& file : kBundleFiles) {
-    NARAD_TRY(replace_file(cat(in.directory(), '/', file.name), in.files.at(file.name),
-                           file.secret ? secret : FileAccess{0644}));
+    const std::string path = cat(in.directory(), '/', file.name);
+    NARAD_TRY(const std::string former, read_if_present(path));
+    if (forced && former != in.files.at(file.name)) {
+      NARAD_TRY(save_former(path, secret, terminal));
+    }
+    NARAD_TRY(replace_file(path, in.files.at(file.name), file.secret ? secret : FileAccess{0644}));
   }
-  std::string saved;
-  if (in.keeps_config) return saved;
-  std::error_code ec;
-  for (int n = 1;
-       !in.replaced_config.empty() && (saved.empty() || std::filesystem::exists(saved, ec)); ++n) {
-    saved = cat(in.config_path(), ".old-", n);
-  }
-  if (!saved.empty()) {
-    NARAD_TRY(create_file(saved, in.replaced_config, secret));
-  }
-  NARAD_TRY(replace_file(in.config_path(), in.config_with(in.directory()), {0644}));
-  return saved;
+  if (in.keeps_config) return ok();
+  NARAD_TRY(save_former(in.config_path(), secret, terminal));
+  return replace_file(in.config_path(), in.config_with(in.directory()), {0644});
 }
 
 Result<void> prepare_installation(Installation& in, const Arguments& args) {
@@ -230,6 +243,8 @@ Result<void> prepare_installation(Installation& in, const Arguments& args) {
     return refuse("only root can install files for another user; run this with sudo");
   }
   NARAD_TRY(read_bundle(in));
+  NARAD_TRY(in.installed, shared_files_in(in.directory()));
+  NARAD_TRY(in.offered, shared_files_in(in.bundle));
   NARAD_TRY(examine_config(in, args.flag("replace-config")));
   return args.flag("force") ? ok() : check_against_node(in);
 }
@@ -245,16 +260,20 @@ int config_install(const Arguments& args, Terminal& terminal) {
     complain(terminal, "nothing was changed");
     return kRefused;
   }
-  const auto saved = write_installation(in);
-  if (!saved) {
-    complain(terminal, cat(saved.error().text(), "; correct that, and install the bundle again"));
+  if (const auto written = write_installation(in, terminal); !written) {
+    complain(terminal, cat(written.error().text(), "; correct that, and install the bundle again"));
     return kRefused;
   }
-  print_out(terminal, cat("Installed the bundle of ", in.config.cluster.node_id, " in ",
-                          in.directory(), ".\n"));
-  if (in.keeps_config) print_out(terminal, "The node's own narad.json was kept.\n");
-  if (!saved.value().empty())
-    print_out(terminal, cat("The former narad.json is now ", saved.value(), ".\n"));
+  const std::uint32_t update = in.offered.update;
+  print_out(
+      terminal,
+      cat("Installed the ", update == 0 ? "first " : "", "bundle of ", in.config.cluster.node_id,
+          update == 0 ? "" : cat(" from update-", update), " in ", in.directory(), ".\n"));
+  if (in.config_differs) {
+    print_out(terminal,
+              "The node's own narad.json was kept. It differs from the bundle's, which "
+              "--replace-config installs.\n");
+  }
   return check_config_file(in.config_path(), terminal);
 }
 
@@ -276,9 +295,10 @@ CommandSpec config_install_command() {
           "A narad.json that already configures this node as a member of a cluster is kept, with "
           "your changes. One without peers, such as the package's, is replaced, and saved as "
           "narad.json.old-N.\n\n"
-          "Nothing is changed if the bundle belongs to another cluster or node, if it does not "
-          "accept the node's current cluster secret, or if the data directory belongs to a node "
-          "that has run alone.",
+          "Nothing is changed if the bundle belongs to another cluster or node, if it is older "
+          "than the installed one or does not accept the node's current cluster secret, or if the "
+          "data directory belongs to a node that has run alone. With --force, the files that such "
+          "a bundle replaces are saved as NAME.old-N.",
       .flags =
           {{"root", 0, text, "", "DIR",
             "put etc/narad, var/lib/narad and var/log/narad under this directory"},

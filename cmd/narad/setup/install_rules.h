@@ -13,11 +13,13 @@ struct SharedFiles {
   std::string secret;
   std::string previous_secret;
   std::string access_key_secret;
+  std::uint32_t update = 0;  // the N of the directory update-N that the bundle came from
 };
 
 // Each function returns the reason to refuse the bundle, or "".
 
-// Refuses a bundle after which the node could not talk to the nodes that it can talk to now.
+// Refuses an older bundle, and one after which the node could not talk to the nodes that it can
+// talk to now.
 std::string why_cut_off(const SharedFiles& installed, const SharedFiles& bundle);
 // Refuses a bundle that the node's data directory would contradict at the next start.
 std::string why_other_data(const datadir::Identity& stored, const Config& bundle);
