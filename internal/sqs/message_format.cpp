@@ -8,6 +8,7 @@
 #include "internal/sqs/faults.h"
 #include "internal/sqs/names.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/text.h"
 #include "pkg/http/ascii.h"
 #include "pkg/json/fields.h"
 
