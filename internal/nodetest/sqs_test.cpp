@@ -292,6 +292,9 @@ TEST(SqsNodes, RevokedKey_IsRefusedByEveryNodeThatTheResponseDoesNotName) {
   c.use_new_key("app");
   c.net.partition({c.machine(3).id()});
   c.sim.run_for(5s);
+  const SqsAnswer revoked =
+      c.native(1, http::Method::delete_, "/v1/users/app/keys/" + c.key.access_key_id);
+  EXPECT_EQ(revoked.headers.get("X-Narad-Unconfirmed-Nodes"), "n3");
   const SqsAnswer deleted = c.native(1, http::Method::delete_, "/v1/users/app");
   EXPECT_EQ(deleted.headers.get("X-Narad-Unconfirmed-Nodes"), "n3");
   c.net.heal();
