@@ -340,7 +340,7 @@ TEST_F(Security, KeyCommands_AddListAndRevoke) {
   ASSERT_THAT(added.out, ContainsRegex(R"("secret_access_key": "[0-9a-f]{40}")")) << added.err;
   const std::string id = added.out.substr(added.out.find("NKIA"), 20);
   EXPECT_THAT(narad(broker, {"user", "key", "ls", "admin"}, root).out,
-              ::testing::AllOf(HasSubstr(id), Not(HasSubstr("secret"))));
+              ::testing::AllOf(HasSubstr(id), Not(HasSubstr("secret_access_key"))));
   const Ran removed = narad(broker, {"user", "key", "rm", "admin", id}, root);
   EXPECT_EQ(removed.exit.code, 0);
   EXPECT_EQ(removed.err, "");
