@@ -257,6 +257,7 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
       auto found = co_await poll(request, ticket, unavailable);
       if (is_fetching(found, unavailable.store))
         found = co_await poll_until_fetched(request, ticket, unavailable);
+      if (!found && request.outlasts_outage && found.error().code() == Errc::unavailable) break;
       if (!found) co_return found;
       if (!found.value().empty()) {
         count(ConsumeEnd::hit);
@@ -265,6 +266,10 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
       }
       if (auto available = check_available(request, unavailable); !available) {
         const bool may_wait = !waits_ended_ && !request.local_only && !deadline.passed(env_);
+        if (request.outlasts_outage) {
+          if (may_wait && co_await wait_to_retry(deadline)) continue;
+          break;
+        }
         if (!may_wait || !failovers_.is_replicated(request.topic)) co_return available.error();
         if (!failover_due) failover_due = retry_deadline();
         if (!co_await wait_to_retry(*failover_due)) co_return available.error();
@@ -291,7 +296,7 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
     throw;
   }
   // An empty response would say that the topic has no message to deliver.
-  if (store) co_return Error(Errc::unavailable, store->text());
+  if (store && !request.outlasts_outage) co_return Error(Errc::unavailable, store->text());
   if (request.wait == Nanos(0)) {
     count(ConsumeEnd::no_wait);
   } else {

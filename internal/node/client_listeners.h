@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/node/http_options.h"
+#include "internal/api/readiness_gate.h"
 #include "internal/node/sqs_listener.h"
 
 namespace narad::node {
@@ -21,8 +21,8 @@ class ClientListeners {
     std::function<std::size_t()> connections_max;  // that the limit on open files allows now
   };
 
-  // `env` has the network for clients, with its TLS. `options` are for both listeners together, and
-  // have `on_refusal`. `api` must outlive this object.
+  // `env` has the network for clients, with its TLS. `options` are for both listeners together.
+  // `api` must outlive this object.
   ClientListeners(Env& env, const Config& config, api::Api& api, const http::ServerOptions& options,
                   Hooks hooks);
   ClientListeners(const ClientListeners&) = delete;
@@ -38,14 +38,10 @@ class ClientListeners {
   std::size_t sqs_connections() const { return sqs_ ? sqs_->connections() : 0; }
   http::ServerOptions share_of(http::ServerOptions all, const Config& config,
                                std::function<std::size_t()> other_connections) const;
-  http::Admit admit_when_ready(const api::Api& api) const;
-  http::Handler serve_when_ready(api::Api& api) const;
-  Task<http::Response> not_ready(const http::Request& request) const;
-  Task<std::optional<http::Response>> refuse_large_body(const http::Request& request) const;
 
   Env& env_;
   const Hooks hooks_;
-  const RefusalCounter count_refusal_;
+  const api::ReadinessGate gate_;
   http::Server server_;
   std::unique_ptr<SqsListener> sqs_;  // null without sqs.addr
 };

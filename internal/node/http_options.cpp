@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "internal/api/http_metrics.h"
+#include "internal/api/readiness_gate.h"
 #include "internal/node/node.h"
 
 namespace narad::node {
@@ -17,10 +18,6 @@ std::size_t body_budget(const Config& config, const NodeOptions& node) {
 }
 
 }  // namespace
-
-bool is_always_served(std::string_view path) {
-  return path == "/healthz" || path == "/readyz" || path == "/metrics";
-}
 
 api::Options api_options(const Config& config, const NodeOptions& node) {
   api::Options options;
@@ -73,7 +70,7 @@ http::ServerOptions http_server_options(const Config& config, const NodeOptions&
       config.http.max_connections == 0 ? UINT32_MAX : config.http.max_connections;
   options.groups_writes = true;
   options.io_loops = node.io_loops;
-  options.served_when_full = is_always_served;
+  options.served_when_full = api::is_always_served;
   options.buffered_bytes_max = body_budget(config, node);
   options.header_bytes_max = static_cast<std::size_t>(config.http.max_header_bytes);
   return options;

@@ -13,9 +13,6 @@ namespace narad::node {
 
 struct NodeOptions;
 
-// Health and metrics routes are served even if the node is not ready or is at its connection limit.
-bool is_always_served(std::string_view path);
-
 api::Options api_options(const Config& config, const NodeOptions& node);
 security::Options security_options(const Config& config, const NodeOptions& node);
 // Returns a callback that adds a response to the HTTP metrics, for one that the Api did not make.

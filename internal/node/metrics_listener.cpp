@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "internal/api/readiness_gate.h"
 #include "internal/node/http_options.h"
 
 namespace narad::node {
@@ -18,7 +19,7 @@ http::ServerOptions listener_options(const Config& config, metrics::Registry& re
   options.idle_timeout = config.http.idle_timeout;
   options.connections_max = kConnectionsMax;
   options.turned_away_max = kTurnedAwayMax;
-  options.served_when_full = is_always_served;
+  options.served_when_full = api::is_always_served;
   options.on_refusal = refusal_counter(registry);
   return options;
 }
@@ -40,8 +41,8 @@ http::Admit admit_small(const api::Api& api) {
 
 http::Handler monitoring_routes_of(api::Api& api, metrics::Registry& registry) {
   return [&api, count = refusal_counter(registry)](http::Request&& request) {
-    return is_always_served(request.path()) ? api.handle(std::move(request))
-                                            : not_served(request.method, count);
+    return api::is_always_served(request.path()) ? api.handle(std::move(request))
+                                                 : not_served(request.method, count);
   };
 }
 

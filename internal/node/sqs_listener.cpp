@@ -3,32 +3,10 @@
 #include <utility>
 
 #include "internal/api/trusted_proxies.h"
+#include "internal/sqs/health_checks.h"
 #include "pkg/env/net.h"
 
 namespace narad::node {
-namespace {
-
-bool is_health_check(std::string_view path) { return path == "/healthz" || path == "/readyz"; }
-
-http::ServerOptions with_health_checks(http::ServerOptions options) {
-  options.served_when_full = is_health_check;
-  return options;
-}
-
-http::Admit admit_sqs(sqs::Endpoint& endpoint, const api::Api& api) {
-  return [&endpoint, admit_api = api.admit()](http::Request& request) {
-    return is_health_check(request.path()) ? admit_api(request) : endpoint.admit(request);
-  };
-}
-
-http::Handler serve_sqs(sqs::Endpoint& endpoint, api::Api& api) {
-  return [&endpoint, &api](http::Request&& request) {
-    return is_health_check(request.path()) ? api.handle(std::move(request))
-                                           : endpoint.handle(std::move(request));
-  };
-}
-
-}  // namespace
 
 SqsListener::SqsListener(Env& env, const Config& config, api::Api& api, http::ServerOptions options,
                          std::function<bool()> ready)
@@ -37,10 +15,10 @@ SqsListener::SqsListener(Env& env, const Config& config, api::Api& api, http::Se
       secured_(config.security.enabled),
       endpoint_(api.context(),
                 {config.sqs.public_url, !config.http.tls_cert_file.empty(), std::move(ready)}),
-      server_(env, with_health_checks(std::move(options)),
+      server_(env, sqs::with_health_checks(std::move(options)),
               api::behind_proxies(config.http.trusted_proxies, api::ForwardedHost::ignored,
-                                  admit_sqs(endpoint_, api)),
-              serve_sqs(endpoint_, api)) {}
+                                  sqs::admit_with_health_checks(endpoint_, api)),
+              sqs::serve_with_health_checks(endpoint_, api)) {}
 
 Result<void> SqsListener::listen() {
   const auto at = parse_endpoint(address_);

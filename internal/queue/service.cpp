@@ -106,7 +106,7 @@ Task<bool> Service::await_own_messages(metastore::TopicRowPtr topic,
   wire::WalWaitCall call{topic->topic.name, topic->topic.incarnation,
                          static_cast<std::uint32_t>(timeout.count())};
   const Result<std::uint64_t> left = co_await uses_.wal.wait(std::move(call));
-  co_return left&& left.value() == 0;
+  co_return left.has_value() && left.value() == 0;
 }
 
 Task<Result<Redrive>> Service::start_redrive(metastore::TopicRowPtr topic,

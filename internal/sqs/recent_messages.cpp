@@ -6,7 +6,7 @@
 
 namespace narad::sqs {
 
-void RecentSends::sent(Incarnation queue, Nanos now) {
+void ExpectedArrivals::expect(Incarnation queue, Nanos now) {
   if (queues_.size() >= sweep_at_) {
     std::erase_if(queues_, [now](const auto& entry) {
       return std::max(entry.second.wait_until, entry.second.paused_until) <= now;
@@ -16,13 +16,13 @@ void RecentSends::sent(Incarnation queue, Nanos now) {
   queues_[queue].wait_until = now + kWaitMax;
 }
 
-bool RecentSends::should_wait(Incarnation queue, Nanos now) const {
+bool ExpectedArrivals::should_wait(Incarnation queue, Nanos now) const {
   const auto found = queues_.find(queue);
   if (found == queues_.end()) return false;
   return now < found->second.wait_until && now >= found->second.paused_until;
 }
 
-void RecentSends::wait_timed_out(Incarnation queue, Nanos now) {
+void ExpectedArrivals::wait_timed_out(Incarnation queue, Nanos now) {
   queues_[queue].paused_until = now + kPauseAfterTimeout;
 }
 

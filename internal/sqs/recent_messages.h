@@ -11,14 +11,14 @@
 
 namespace narad::sqs {
 
-// A sent message reaches its partition a moment after the response. A receive or a count that
-// follows through the same node waits for that, unless the queue's partitions are stuck.
-class RecentSends {
+// The queues that may get a message in a moment, because of a request to this node. A receive or a
+// count that follows waits for it, unless the queue's partitions are stuck.
+class ExpectedArrivals {
  public:
   static constexpr std::chrono::milliseconds kWaitMax{1000};
   static constexpr std::chrono::seconds kPauseAfterTimeout{10};
 
-  void sent(Incarnation queue, Nanos now);
+  void expect(Incarnation queue, Nanos now);
   bool should_wait(Incarnation queue, Nanos now) const;
   void wait_timed_out(Incarnation queue, Nanos now);
   std::size_t size() const { return queues_.size(); }

@@ -7,22 +7,22 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(RecentSends, ReceivesWaitOnlyBrieflyAfterASend_AndNotForAStuckQueue) {
-  RecentSends sends;
+TEST(ExpectedArrivals, ReceivesWaitOnlyBrieflyAfterASend_AndNotForAStuckQueue) {
+  ExpectedArrivals sends;
   const Incarnation queue(1);
-  sends.sent(queue, 1s);
+  sends.expect(queue, 1s);
   EXPECT_TRUE(sends.should_wait(queue, 1999ms));
   EXPECT_FALSE(sends.should_wait(queue, 2s));
   EXPECT_FALSE(sends.should_wait(Incarnation(2), 1s));
   sends.wait_timed_out(queue, 2s);
-  sends.sent(queue, 11'500ms);
+  sends.expect(queue, 11'500ms);
   EXPECT_FALSE(sends.should_wait(queue, 11'999ms));
   EXPECT_TRUE(sends.should_wait(queue, 12s));
 }
 
-TEST(RecentSends, QuietQueues_AreForgotten) {
-  RecentSends sends;
-  for (std::uint64_t n = 1; n <= 1000; ++n) sends.sent(Incarnation(n), std::chrono::seconds(n));
+TEST(ExpectedArrivals, QuietQueues_AreForgotten) {
+  ExpectedArrivals sends;
+  for (std::uint64_t n = 1; n <= 1000; ++n) sends.expect(Incarnation(n), std::chrono::seconds(n));
   EXPECT_LE(sends.size(), 64u);
 }
 

@@ -3,7 +3,6 @@
 #include "cmd/narad/access/commands.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
-#include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -84,30 +83,14 @@ Task<Result<int>> add_user(Session& s) {
                                     std::move(body));
 }
 
-// Makes a request that takes rights from access keys, and prints its response.
-Task<Result<int>> restrict_keys(Session& s, client::Success success, Method method,
-                                std::string target, std::string body = {}) {
-  std::string type = body.empty() ? "" : "application/json";
-  NARAD_CO_TRY(
-      const client::Answer answer,
-      co_await s.client.call(success, method, std::move(target), std::move(body), std::move(type)));
-  print_json(s.terminal, answer.body);
-  if (answer.unconfirmed_nodes.empty()) co_return 0;
-  print_err(s.terminal,
-            cat("warning: these nodes did not confirm the change, and may accept the user's access "
-                "keys as before until they reach the leader again: ",
-                printable(answer.unconfirmed_nodes, false), "\n"));
-  co_return 0;
-}
-
 Task<Result<int>> grant(Session& s) {
   json::Writer w;
   w.begin_object();
   NARAD_CO_TRY(write_grants(w, s.args.list("grant")));
   w.end_object();
   std::string body = w.take();
-  co_return co_await restrict_keys(s, client::kOk, Method::put,
-                                   user_path(s.args.operand(0), "/grants"), std::move(body));
+  co_return co_await print_response(s, client::kOk, Method::put,
+                                    user_path(s.args.operand(0), "/grants"), std::move(body));
 }
 
 Task<Result<int>> list_users(Session& s) {
@@ -119,7 +102,7 @@ Task<Result<int>> remove_user(Session& s) {
   const std::string& user = s.args.operand(0);
   // The list is read first, because the caller may be deleting its own login.
   const auto topics = co_await s.client.all_topics();
-  NARAD_CO_TRY(co_await restrict_keys(s, client::kNoContent, Method::delete_, user_path(user)));
+  NARAD_CO_TRY(co_await print_response(s, client::kNoContent, Method::delete_, user_path(user)));
   if (!topics) co_return 0;
   std::vector<std::string> owned;
   for (const client::TopicInfo& t : topics.value()) {
@@ -145,7 +128,7 @@ Task<Result<int>> list_keys(Session& s) {
 
 Task<Result<int>> remove_key(Session& s) {
   const std::string key = cat("/keys/", http::encode_component(s.args.operand(1)));
-  return restrict_keys(s, client::kNoContent, Method::delete_, user_path(s.args.operand(0), key));
+  return print_response(s, client::kNoContent, Method::delete_, user_path(s.args.operand(0), key));
 }
 
 int key_add(const Arguments& a, Terminal& t) { return run_session(a, t, add_key); }

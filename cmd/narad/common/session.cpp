@@ -5,6 +5,7 @@
 #include "cmd/narad/common/contexts.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/passwords.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
 #include "pkg/env/real/runtime.h"
@@ -136,6 +137,12 @@ Task<Result<int>> print_response(Session& s, client::Success success, http::Meth
   NARAD_CO_TRY(auto answer, co_await s.client.call(success, method, std::move(target),
                                                    std::move(body), std::move(type)));
   print_json(s.terminal, answer.body);
+  if (!answer.unconfirmed_nodes.empty()) {
+    print_err(s.terminal,
+              cat("warning: these nodes did not confirm the change, and may accept the user's "
+                  "access keys as before until they reach the leader again: ",
+                  printable(answer.unconfirmed_nodes, false), "\n"));
+  }
   co_return 0;
 }
 

@@ -40,7 +40,7 @@ std::optional<Config> checked_config(const std::string& file, Terminal& terminal
 }
 
 // Returns the problems that a node would find only while it starts.
-std::vector<std::string> start_up_problems(const Config& config) {
+std::vector<std::string> start_up_problems(const Config& config, const CertificateFindings& tls) {
   std::vector<std::string> problems;
   const auto check = [&](std::string_view subject, const auto& result) {
     if (!result) problems.push_back(cat(subject, ": ", result.error().text()));
@@ -65,6 +65,7 @@ std::vector<std::string> start_up_problems(const Config& config) {
   if (std::filesystem::exists(data, ec) && !std::filesystem::is_directory(data, ec)) {
     problems.push_back(cat("storage.data_dir: ", data.string(), " is not a directory"));
   }
+  problems.insert(problems.end(), tls.problems.begin(), tls.problems.end());
   return problems;
 }
 
@@ -172,10 +173,7 @@ int config_show(const Arguments& args, Terminal& terminal) {
 }  // namespace
 
 std::vector<std::string> config_problems(const Config& config) {
-  std::vector<std::string> problems = start_up_problems(config);
-  const CertificateFindings tls = inspect_certificates(config, RealClock().wall_millis());
-  problems.insert(problems.end(), tls.problems.begin(), tls.problems.end());
-  return problems;
+  return start_up_problems(config, inspect_certificates(config, RealClock().wall_millis()));
 }
 
 int check_config_file(const std::string& file, Terminal& terminal) {
@@ -185,7 +183,7 @@ int check_config_file(const std::string& file, Terminal& terminal) {
   for (const auto& warnings : {warnings_of(*config), tls.warnings}) {
     for (const std::string& warning : warnings) complain(terminal, cat("warning: ", warning));
   }
-  std::vector<std::string> problems = config_problems(*config);
+  std::vector<std::string> problems = start_up_problems(*config, tls);
   std::string store;
   if (!config->tiering.store.empty()) {
     const auto tried = try_store(*config);

@@ -26,8 +26,6 @@ constexpr std::array<std::string_view, 11> kReservedIds = {
     "cluster-secret",          "cluster.json",   "contexts.json", "haproxy",
     "previous-cluster-secret", "prometheus",     "proxy"};
 
-Error invalid(std::string text) { return {Errc::invalid_argument, std::move(text)}; }
-
 std::vector<std::string_view> pieces_of(std::string_view text, char separator) {
   std::vector<std::string_view> pieces;
   for (std::size_t at = 0; at <= text.size(); at += pieces.back().size() + 1) {
@@ -50,7 +48,7 @@ Result<std::string> parse_host(std::string_view text) {
   const bool bracketed = text.starts_with('[') && text.ends_with(']');
   if (const auto ip = parse_ip_address(bracketed ? text.substr(1, text.size() - 2) : text)) {
     if (!ip->is_unspecified()) return format_ip_address(*ip);
-    return invalid(cat(text, " is not the address of a machine; give the one that others call"));
+    return bad_input(cat(text, " is not the address of a machine; give the one that others call"));
   }
   const std::string name = lower_case(text.substr(0, text.size() - (text.ends_with('.') ? 1 : 0)));
   const auto labels = pieces_of(name, '.');
@@ -59,18 +57,18 @@ Result<std::string> parse_host(std::string_view text) {
   });
   const bool numeric = labels.back().find_first_not_of("0123456789") == std::string_view::npos;
   if (valid && !numeric && name.size() <= 253) return name;
-  return invalid(
+  return bad_input(
       cat("\"", text,
           "\" is neither an IP address nor a host name; a name has letters, digits, '-' and '.'"));
 }
 
 Result<std::uint16_t> parse_port(std::string_view text) {
   if (const auto port = parse_number<std::uint16_t>(text); port && *port != 0) return *port;
-  return invalid(cat("the port \"", text, "\" is not a number from 1 to 65535"));
+  return bad_input(cat("the port \"", text, "\" is not a number from 1 to 65535"));
 }
 
 Result<HostPort> parse_host_port(std::string_view text, std::uint16_t default_port) {
-  if (text.find("://") != text.npos) return invalid("write HOST or HOST:PORT, without a scheme");
+  if (text.find("://") != text.npos) return bad_input("write HOST or HOST:PORT, without a scheme");
   HostPort out{"", default_port};
   const std::size_t colon = text.rfind(':');
   if (colon != text.npos && (text.find(':') == colon || text[colon - 1] == ']')) {
@@ -93,13 +91,13 @@ Result<void> apply_node_option(NodeDescription& node, std::string_view option) {
     NARAD_TRY(node.cluster_port, parse_port(value));
   } else if (key == "zone" && node.zone.empty()) {
     if (!is_plain_word(value, "._-")) {
-      return invalid("a zone has up to 64 letters, digits, '.', '_' or '-', such as eu-west-1a");
+      return bad_input("a zone has up to 64 letters, digits, '.', '_' or '-', such as eu-west-1a");
     }
     node.zone = value;
   } else {
-    return invalid(cat("\"", option,
-                       "\" is unknown or repeated; the options are zone=ZONE, cluster-port=PORT "
-                       "and name=HOST, and each node needs a --node of its own"));
+    return bad_input(cat("\"", option,
+                         "\" is unknown or repeated; the options are zone=ZONE, cluster-port=PORT "
+                         "and name=HOST, and each node needs a --node of its own"));
   }
   return ok();
 }
@@ -107,23 +105,24 @@ Result<void> apply_node_option(NodeDescription& node, std::string_view option) {
 Result<NodeDescription> parse_node_parts(std::string_view text) {
   const auto parts = pieces_of(text, ',');
   const std::size_t equals = parts.front().find('=');
-  if (equals == text.npos) return invalid("write ID=HOST, such as n1=10.0.0.1");
+  if (equals == text.npos) return bad_input("write ID=HOST, such as n1=10.0.0.1");
   NodeDescription node;
   node.id = text.substr(0, equals);
   if (!is_plain_word(node.id, "._-")) {
-    return invalid(
+    return bad_input(
         "an id has up to 64 letters, digits, '.', '_' or '-', and starts with a letter or digit");
   }
   const std::string folded = lower_case(node.id);
   if (folded.starts_with("update-") || std::ranges::count(kReservedIds, folded) != 0) {
-    return invalid("this id is the name of a generated file; choose another");
+    return bad_input("this id is the name of a generated file; choose another");
   }
   NARAD_TRY(node.http, parse_host_port(parts.front().substr(equals + 1), kNodePortDefault));
   for (std::size_t i = 1; i < parts.size(); ++i) {
     NARAD_TRY(apply_node_option(node, parts[i]));
   }
   if (node.cluster_port != 0) return node;
-  if (node.http.port == UINT16_MAX) return invalid("there is no next port; add cluster-port=PORT");
+  if (node.http.port == UINT16_MAX)
+    return bad_input("there is no next port; add cluster-port=PORT");
   node.cluster_port = static_cast<std::uint16_t>(node.http.port + 1);
   return node;
 }
@@ -177,7 +176,7 @@ Result<void> set_proxy(Description& cluster, std::string_view address,
 
 Result<void> add_node(Description& cluster, NodeDescription node) {
   if (std::ranges::count(cluster.removed, node.id) != 0) {
-    return invalid(cat(node.id, " was removed, and its id can never join again; choose another"));
+    return bad_input(cat(node.id, " was removed, and its id can never join again; choose another"));
   }
   cluster.added.push_back(node.id);
   cluster.nodes.push_back(std::move(node));
@@ -186,7 +185,7 @@ Result<void> add_node(Description& cluster, NodeDescription node) {
 
 Result<void> remove_node(Description& cluster, const std::string& id) {
   if (std::erase_if(cluster.nodes, [&](const NodeDescription& n) { return n.id == id; }) == 0) {
-    return invalid(cat("--remove ", id, ": the cluster has no such node"));
+    return bad_input(cat("--remove ", id, ": the cluster has no such node"));
   }
   std::erase(cluster.added, id);
   cluster.removed.push_back(id);
@@ -195,7 +194,7 @@ Result<void> remove_node(Description& cluster, const std::string& id) {
 
 Result<void> check_description(const Description& cluster) {
   if (cluster.nodes.size() < kNodesMin) {
-    return invalid(cat(
+    return bad_input(cat(
         "a cluster needs at least three nodes to survive the loss of one, and this one would have ",
         cluster.nodes.size()));
   }
@@ -203,27 +202,27 @@ Result<void> check_description(const Description& cluster) {
   std::map<std::string, std::string> users = {{cluster.proxy.text(), "the proxy"}};
   for (const NodeDescription& node : cluster.nodes) {
     if (!ids.insert(lower_case(node.id)).second) {
-      return invalid(cat("the cluster already has a node ", node.id, "; each needs its own id"));
+      return bad_input(cat("the cluster already has a node ", node.id, "; each needs its own id"));
     }
     for (const auto& [address, user] :
          {std::pair(node.http.text(), node.id),
           std::pair(node.cluster().text(), cat("the cluster port of ", node.id))}) {
       const auto [at, fresh] = users.emplace(address, user);
       if (fresh) continue;
-      return invalid(cat(at->second, " and ", user, " would both use ", address,
-                         "; give one another port. A node uses PORT and, unless cluster-port is "
-                         "set, the next one"));
+      return bad_input(cat(at->second, " and ", user, " would both use ", address,
+                           "; give one another port. A node uses PORT and, unless cluster-port is "
+                           "set, the next one"));
     }
     if (node.http.is_loopback() != cluster.nodes.front().http.is_loopback()) {
-      return invalid(cat("only one of ", cluster.nodes.front().id, " and ", node.id,
-                         " has a loopback address, which other machines cannot reach; use such "
-                         "addresses for all nodes or for none"));
+      return bad_input(cat("only one of ", cluster.nodes.front().id, " and ", node.id,
+                           " has a loopback address, which other machines cannot reach; use such "
+                           "addresses for all nodes or for none"));
     }
   }
   for (const std::string& proxy : cluster.trusted_proxies) {
     if (parse_ip_network(proxy)) continue;
-    return invalid(cat("--trusted-proxy ", proxy,
-                       ": write an IP address or a network, such as 10.0.0.9 or 10.0.1.0/24"));
+    return bad_input(cat("--trusted-proxy ", proxy,
+                         ": write an IP address or a network, such as 10.0.0.9 or 10.0.1.0/24"));
   }
   return ok();
 }
@@ -244,7 +243,7 @@ std::string encode_description(const Description& cluster) {
 Result<Description> decode_description(std::string text) {
   NARAD_TRY(const auto document, json::Document::parse(std::move(text), json::kBodyDepthMax));
   if (json::get<std::uint64_t>(document.root(), "version") != kDescriptionVersion) {
-    return invalid("its version is unknown; use the release that wrote it");
+    return bad_input("its version is unknown; use the release that wrote it");
   }
   Description cluster;
   std::vector<std::string> nodes;

@@ -37,6 +37,8 @@ struct ConsumeRequest {
   std::optional<std::chrono::milliseconds> visibility = {};
   // With an empty result, receives the limits that hold back messages. May be null.
   DeliveryLimits* limits = nullptr;
+  // While no partition is available, waits for all of `wait`, and then ends empty and not in error.
+  bool outlasts_outage = false;
 };
 
 struct LeasedMessage {

@@ -19,9 +19,8 @@ struct Shared {
   api::Context& context;
   const std::string public_url;  // without a final slash; may be empty
   const bool tls;
-  RecentSends sends = {};
-  RecentSends dead_letters =
-      {};  // a receive from a queue counts as a send to its dead-letter queue
+  ExpectedArrivals sends = {};         // a message reaches its partition after the response
+  ExpectedArrivals dead_letters = {};  // a receive may move one to the dead-letter queue
   FirstReceives first_receives = {};
   // The queues that are being purged. A request's frame may outlive this object.
   const std::shared_ptr<std::set<Incarnation>> purging = std::make_shared<std::set<Incarnation>>();

@@ -3,7 +3,6 @@
 #include "internal/sqs/limits.h"
 #include "internal/sqs/message_format.h"
 #include "internal/sqs/queue_attributes.h"
-#include "pkg/async/timeout.h"
 
 namespace narad::sqs {
 namespace {
@@ -15,7 +14,6 @@ constexpr std::chrono::seconds kBriefLease{5};
 // On AWS, the receive that finds a dead letter moves it. Here that takes a moment, for which a
 // short poll of the dead-letter queue waits.
 constexpr std::chrono::milliseconds kDeadLetterWait{300};
-constexpr std::chrono::milliseconds kRetryPause{250};
 
 struct Receive {
   broker::ConsumeRequest consume;
@@ -32,6 +30,8 @@ Result<Receive> read_receive(const Call& call) {
   out.consume.max = static_cast<std::uint32_t>(most.value_or(1));
   out.consume.wait =
       std::chrono::seconds(wait_s.value_or(stored_number(topic, "ReceiveMessageWaitTimeSeconds")));
+  // Some workers exit at the first 503.
+  out.consume.outlasts_outage = out.consume.wait > Nanos(0);
   if (visibility_s) out.consume.visibility = std::chrono::seconds(*visibility_s);
   out.stays_visible =
       broker::lease_length(topic, out.consume.visibility).count() <= kNoVisibilityMillis;
@@ -39,26 +39,16 @@ Result<Receive> read_receive(const Call& call) {
   return out;
 }
 
-// A long poll outlasts an outage of the queue's partitions, or else ends empty, because some
-// workers exit at the first 503.
 Task<Result<LeasedMessages>> lease_messages(Call& call, broker::ConsumeRequest request) {
-  Env& env = call.context.env;
-  const bool long_poll = request.wait > Nanos(0);
-  RecentSends& dead_letters = call.shared.dead_letters;
-  if (!long_poll && dead_letters.should_wait(call.topic().incarnation, env.clock.mono())) {
+  const Clock& clock = call.context.env.clock;
+  const Topic& topic = call.topic();
+  ExpectedArrivals& dead_letters = call.shared.dead_letters;
+  if (request.wait == Nanos(0) && dead_letters.should_wait(topic.incarnation, clock.mono())) {
     request.wait = kDeadLetterWait;
   }
-  for (const Deadline end = Deadline::after(env, request.wait);;) {
-    auto leased = co_await call.context.broker.consume(request);
-    if (call.topic().max_deliveries > 0) {
-      dead_letters.sent(call.topic().dead_letter_incarnation, env.clock.mono());
-    }
-    if (leased || !long_poll || fault_of(leased.error()).status != 503) co_return leased;
-    if (end.passed(env) || call.context.broker.readiness().shutting_down)
-      co_return LeasedMessages();
-    co_await sleep_for(env, std::min<Nanos>(kRetryPause, end.left(env)));
-    request.wait = std::max(end.left(env), Nanos(0));
-  }
+  auto leased = co_await call.context.broker.consume(std::move(request));
+  if (topic.max_deliveries > 0) dead_letters.expect(topic.dead_letter_incarnation, clock.mono());
+  co_return leased;
 }
 
 // If the time is forgotten, the earliest possible one stands for it.

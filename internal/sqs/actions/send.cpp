@@ -52,7 +52,7 @@ Task<Result<void>> admit_message(Call& call, const api::Destination& to,
 }
 
 void note_send(Call& call) {
-  call.shared.sends.sent(call.topic().incarnation, call.context.env.clock.mono());
+  call.shared.sends.expect(call.topic().incarnation, call.context.env.clock.mono());
 }
 
 }  // namespace
