@@ -45,12 +45,12 @@ struct TestWorld {
     CommitOutcome out;
     for (const CommitRecord& r : batch.records) {
       Sequence& last = p.table[batch.origin];
-      if (batch.rerouted) rerouted.insert(r.message->payload);
+      if (batch.rerouted) rerouted.emplace(r.message->payload);
       if (!batch.rerouted && r.sequence <= last) {
         ++out.known;
         continue;
       }
-      p.log.push_back({r.message->payload, r.sequence, batch.rerouted});
+      p.log.push_back({std::string(r.message->payload), r.sequence, batch.rerouted});
       if (!batch.rerouted) last = r.sequence;
       ++out.appended;
     }

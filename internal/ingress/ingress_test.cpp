@@ -628,7 +628,7 @@ Task<void> collect(Env& env, Ingress& ingress, std::set<std::string>& out) {
     auto r = co_await ingress.read(at, 100, 1 << 20);
     EXPECT_TRUE(r);
     if (!r) co_return;
-    for (auto& record : r.value().records) EXPECT_TRUE(out.insert(record.message->payload).second);
+    for (auto& record : r.value().records) EXPECT_TRUE(out.emplace(record.message->payload).second);
     at = r.value().end;
   }
 }

@@ -163,8 +163,8 @@ class Driver {
     auto acked = acked_.find(record.sequence);
     if (acked == acked_.end()) {
       ++kept_extra;
-      acked_[record.sequence] = {record.origin, record.message->payload};
-    } else if (acked->second != std::pair(record.origin, record.message->payload)) {
+      acked_[record.sequence] = {record.origin, std::string(record.message->payload)};
+    } else if (acked->second != std::pair(record.origin, std::string(record.message->payload))) {
       fail(cat("record ", record.sequence, " is another one than was acknowledged"));
     }
   }

@@ -50,8 +50,9 @@ TEST(WalFrame, AnyMessage_ComesBackWhole) {
     m.partition = PartitionId(static_cast<std::uint32_t>(rng.next()));
     m.accepted_at = UnixMillis(static_cast<std::int64_t>(rng.next()));
     m.key.assign(rng.below(300), 'k');
-    m.payload.resize(rng.below(70000));
-    for (char& c : m.payload) c = static_cast<char>(rng.next());
+    std::string payload(rng.below(70000), 0);
+    for (char& c : payload) c = static_cast<char>(rng.next());
+    m.payload = std::move(payload);
     const Sequence sequence(1 + rng.below(1'000'000));
     Bytes bytes = frames_of({m}, sequence, Sequence(sequence.value() - 1));
     auto frame = decode_frame(bytes, kOrigin);
@@ -106,7 +107,8 @@ TEST(WalFrame, MessageBeyondTheLimit_IsTooLarge) {
 TEST(WalFrame, LargestMessage_ComesBack) {
   Message m = keyed_message();
   const std::size_t overhead = frame_bytes(m).value() - kFrameHeaderBytes - m.payload.size();
-  m.payload.assign(kFramePayloadBytesMax - overhead - 3, 'x');  // its length takes 4 bytes, not 1
+  // Its length takes 4 bytes, not 1.
+  m.payload = std::string(kFramePayloadBytesMax - overhead - 3, 'x');
   ASSERT_EQ(frame_bytes(m).value(), kFrameHeaderBytes + kFramePayloadBytesMax);
   EXPECT_TRUE(decode_frame(frames_of({m}, Sequence(1), Sequence(0)), kOrigin));
 }

@@ -6,6 +6,7 @@
 
 #include "internal/model/message_id.h"
 #include "internal/model/names.h"
+#include "internal/model/payload.h"
 
 namespace narad {
 
@@ -17,7 +18,7 @@ struct Message {
   PartitionId partition{0};  // home partition: where the key hashes to
   std::string key;           // any bytes; empty: the message has no key
   UnixMillis accepted_at{0};
-  std::string payload;
+  Payload payload;
   // Both are empty below feature level 10.
   MessageId id = {};
   std::string attributes = {};  // encoded (attributes.h)

@@ -156,7 +156,8 @@ ReadBatch RecordCache::from_tail(Offset from, const ReadLimits& limits) const {
   for (auto it = tail_.begin() + skip; it != tail_.end(); ++it) {
     const Message& m = *it->message;
     if (taker.full(m.bytes())) break;
-    taker.add(StoredRecord{it->offset, it->commit_time, m.key, m.payload, m.id, m.attributes});
+    taker.add(StoredRecord{it->offset, it->commit_time, m.key, std::string(m.payload), m.id,
+                           m.attributes});
   }
   return out;
 }

@@ -16,8 +16,9 @@ inline MessagePtr message(std::uint64_t origin, std::uint64_t sequence, std::siz
   m->topic = "orders";
   m->partition = PartitionId(3);
   m->key = cat("k", origin, "-", sequence);
-  m->payload = cat("m", origin, "-", sequence, " ");
-  m->payload.resize(std::max(bytes, m->payload.size()), '.');
+  std::string payload = cat("m", origin, "-", sequence, " ");
+  payload.resize(std::max(bytes, payload.size()), '.');
+  m->payload = std::move(payload);
   return m;
 }
 

@@ -4,7 +4,7 @@ namespace narad::simtest {
 
 void QueueOracle::sent(std::uint64_t id, const Message& message) {
   Tracked& tracked = messages_[id] = {message, tick()};
-  tracked.message.payload.clear();
+  tracked.message.payload = {};
   // check_settled() takes the place of the Oracle's check that it was delivered.
   oracle_.dead_lettered(id);
   if (message.topic == kRedrivenTopic) oracle_.may_repeat(message.payload, 1000);

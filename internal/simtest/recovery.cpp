@@ -45,7 +45,7 @@ std::set<std::string> payloads_on(const sim::SimFs& disk) {
               [&](Offset, std::string_view payload) { payloads.emplace(payload); });
   }
   const auto pending = pending_records(*image);
-  for (const DurableRecord& record : pending.value()) payloads.insert(record.message->payload);
+  for (const DurableRecord& record : pending.value()) payloads.emplace(record.message->payload);
   return payloads;
 }
 

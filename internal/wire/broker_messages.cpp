@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cstring>
+#include <span>
 #include <utility>
 
+#include "internal/model/message_block.h"
 #include "internal/wire/binary_body.h"
 #include "internal/wire/data_missing.h"
 #include "pkg/base/bytes.h"
@@ -62,6 +64,38 @@ Result<void> outcome_of(std::uint8_t code, std::string text) {
   return Error(known ? static_cast<Errc>(code) : Errc::internal, std::move(text));
 }
 
+// A record of a commit, with views into the call's body.
+struct SentRecord {
+  Sequence sequence{0};
+  PartitionId partition{0};
+  UnixMillis accepted_at{0};
+  std::string_view key, payload, attributes;
+  MessageId id = {};
+};
+
+void add_records(CommitCall& call, std::span<const SentRecord> records) {
+  call.batch.records.reserve(records.size());
+  while (!records.empty()) {
+    MessageBlock::Size size;
+    for (const SentRecord& r : records) {
+      if (!size.add(r.payload.size(), r.key.size() + r.attributes.size())) break;
+    }
+    MessageBlock block(size);
+    for (const SentRecord& r : records.first(size.messages)) {
+      auto message = block.add(r.payload);
+      message->incarnation = call.batch.incarnation;
+      message->topic = call.partition.topic;
+      message->partition = r.partition;
+      message->accepted_at = r.accepted_at;
+      message->key = r.key;
+      message->id = r.id;
+      if (!r.attributes.empty()) message->attributes = r.attributes;
+      call.batch.records.push_back({r.sequence, std::move(message)});
+    }
+    records = records.subspan(size.messages);
+  }
+}
+
 }  // namespace
 
 std::string encode(const CommitCall& call) {
@@ -109,24 +143,21 @@ Result<CommitCall> decode_commit(std::string_view body) {
   call.batch.rerouted = kind == kCommitRerouted;
   call.batch.keeps_mark = kind == kCommitKeepsMark;
   const std::size_t count = in.count(12);
-  call.batch.records.reserve(count);
-  Sequence previous{0};
-  for (std::size_t i = 0; i < count && in.ok(); ++i) {
-    const Sequence sequence(in.number());
-    auto message = std::make_shared<Message>();
-    message->incarnation = call.batch.incarnation;
-    message->topic = call.partition.topic;
-    message->partition = in.partition();
-    message->accepted_at = UnixMillis(static_cast<std::int64_t>(in.u64()));
-    message->key = in.string();
-    message->payload = in.string();
-    if (with_ids) take_id_and_attributes(in, *message);
-    if (sequence <= previous) in.fail();
-    previous = sequence;
-    call.batch.records.push_back({sequence, std::move(message)});
+  std::vector<SentRecord> records;
+  records.reserve(count);
+  for (Sequence previous{0}; records.size() < count && in.ok();) {
+    SentRecord& r = records.emplace_back();
+    r.sequence = Sequence(in.number());
+    r.partition = in.partition();
+    r.accepted_at = UnixMillis(static_cast<std::int64_t>(in.u64()));
+    r.key = in.view();
+    r.payload = in.view();
+    if (with_ids) take_id_and_attributes(in, r);
+    if (r.sequence <= std::exchange(previous, r.sequence)) in.fail();
   }
   if (count == 0) in.fail();
   NARAD_TRY(in.finish());
+  add_records(call, records);
   return call;
 }
 

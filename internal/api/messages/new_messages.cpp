@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/model/message_block.h"
+
 namespace narad::api {
 namespace {
 
@@ -13,13 +15,13 @@ std::uint32_t partition_of(const BatchRecord& record) {
   return static_cast<std::uint32_t>(record.partition.value());
 }
 
+// Sets everything but the payload.
 void fill(Message& message, const Topic& topic, BatchRecord& record, UnixMillis now) {
   message.incarnation = topic.incarnation;
   message.topic = topic.name;
   message.partition = PartitionId(partition_of(record));
   message.key = std::move(record.key);
   message.accepted_at = now;
-  message.payload = std::move(record.value);
   message.id = record.id;
   if (record.headers.empty() && !record.is_delayed()) return;
   MessageAttributes attributes{std::move(record.headers)};
@@ -28,17 +30,15 @@ void fill(Message& message, const Topic& topic, BatchRecord& record, UnixMillis 
   message.attributes = encode_attributes(attributes);
 }
 
-// Returns how many of the first positions may share an allocation, which is at least one.
-std::size_t shared_count(std::span<const Position> positions,
-                         std::span<const BatchRecord> records) {
-  std::size_t count = 0;
-  std::size_t bytes = 0;
+// Returns the size of the block that begins at the first position.
+MessageBlock::Size block_size(std::span<const Position> positions,
+                              std::span<const BatchRecord> records) {
+  MessageBlock::Size size;
   for (const auto& [partition, index] : positions) {
-    bytes += records[index].key.size() + records[index].value.size();
-    if (partition != positions.front().first || bytes > kSharedBytesMax) break;
-    if (++count == kSharedMessagesMax) break;
+    if (partition != positions.front().first) break;
+    if (!size.add(records[index].value.size(), records[index].key.size())) break;
   }
-  return std::max<std::size_t>(count, 1);
+  return size;
 }
 
 }  // namespace
@@ -46,6 +46,7 @@ std::size_t shared_count(std::span<const Position> positions,
 MessagePtr make_message(const Topic& topic, BatchRecord& record, UnixMillis now) {
   auto message = std::make_shared<Message>();
   fill(*message, topic, record, now);
+  message->payload = std::move(record.value);
   return message;
 }
 
@@ -59,14 +60,20 @@ std::vector<MessagePtr> make_messages(const Topic& topic, std::span<BatchRecord>
   std::ranges::sort(positions);
   std::vector<MessagePtr> messages(records.size());
   for (std::span<const Position> rest = positions; !rest.empty();) {
-    const std::size_t count = shared_count(rest, records);
-    const auto shared = std::make_shared<Message[]>(count);
-    for (std::size_t i = 0; i < count; ++i) {
-      Message& message = shared.get()[i];
-      fill(message, topic, records[rest[i].second], now);
-      messages[rest[i].second] = MessagePtr(shared, &message);
+    const MessageBlock::Size size = block_size(rest, records);
+    const std::span<const Position> own = rest.first(size.messages);
+    rest = rest.subspan(size.messages);
+    if (size.messages == 1) {
+      messages[own[0].second] = make_message(topic, records[own[0].second], now);
+      continue;
     }
-    rest = rest.subspan(count);
+    MessageBlock block(size);
+    for (const auto& [partition, index] : own) {
+      // The value is freed at once, so that a large batch is not held twice.
+      auto message = block.add(std::exchange(records[index].value, {}));
+      fill(*message, topic, records[index], now);
+      messages[index] = std::move(message);
+    }
   }
   return messages;
 }

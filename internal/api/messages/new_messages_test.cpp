@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "internal/model/message_block.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {
@@ -36,9 +37,23 @@ TEST(NewMessages, Batch_KeepsItsOrderAndContent) {
 }
 
 TEST(NewMessages, OneMessage_KeepsOnlyAFewOthersAlive) {
-  EXPECT_EQ(batch_of(100, 10, 1).front().use_count(), kSharedMessagesMax);
-  EXPECT_EQ(batch_of(100, kSharedBytesMax / 3, 1).front().use_count(), 2);
-  for (const MessagePtr& large : batch_of(5, kSharedBytesMax, 1)) EXPECT_EQ(large.use_count(), 1);
+  EXPECT_EQ(batch_of(100, 10, 1).front().use_count(), MessageBlock::kMessagesMax);
+  EXPECT_EQ(batch_of(100, MessageBlock::kBytesMax / 3, 1).front().use_count(), 2);
+  for (const MessagePtr& large : batch_of(5, MessageBlock::kBytesMax, 1))
+    EXPECT_EQ(large.use_count(), 1);
+}
+
+TEST(NewMessages, CopyOfAMessage_OutlivesItsBlock) {
+  auto messages = batch_of(2, 100, 1);
+  const char* const in_block = messages[0]->payload.view().data();
+  EXPECT_EQ(messages[1]->payload.view().data(), in_block + 100);
+  const Message copy = *messages[0];
+  Message assigned;
+  assigned = *messages[1];
+  EXPECT_NE(copy.payload.view().data(), in_block);
+  messages.clear();
+  EXPECT_EQ(copy.payload, std::string(100, 'a'));
+  EXPECT_EQ(assigned.payload, std::string(100, 'b'));
 }
 
 TEST(NewMessages, MessagesOfAStalledPartition_KeepNoOthersAlive) {

@@ -142,8 +142,9 @@ CommitBatch MoveWorld::batch(std::uint32_t p, std::uint64_t count, std::size_t b
     message->topic = "orders";
     message->partition = PartitionId(p);
     message->key = "k";
-    message->payload = cat("record ", ++produced, " ");
-    message->payload.resize(std::max(bytes, message->payload.size()), '.');
+    std::string payload = cat("record ", ++produced, " ");
+    payload.resize(std::max(bytes, payload.size()), '.');
+    message->payload = std::move(payload);
     b.records.push_back({Sequence(produced), std::move(message)});
   }
   return b;
