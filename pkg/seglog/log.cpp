@@ -16,6 +16,15 @@ namespace {
 constexpr std::size_t kBufferBytesKept = 1u << 20;
 constexpr std::uint64_t kAdoptWindow = 256u << 10;
 
+// Returns the size of the batches with one frame each, and without compression.
+std::size_t usual_bytes(const std::vector<AppendBatch>& batches) {
+  std::size_t bytes = batches.size() * kHeaderBytes;
+  for (const AppendBatch& batch : batches) {
+    for (const AppendRecord& r : batch.records) bytes += record_bytes(r.record);
+  }
+  return bytes;
+}
+
 void shrink(Bytes& buffer) {
   if (buffer.capacity() > kBufferBytesKept) {
     Bytes().swap(buffer);
@@ -82,6 +91,7 @@ Result<std::vector<AppendOutcome>> SegmentedLog::stage(const std::vector<AppendB
 // Encodes the records that are not duplicates as frames in buffer_.
 std::vector<AppendOutcome> SegmentedLog::encode(const std::vector<AppendBatch>& batches) {
   buffer_.clear();
+  buffer_.reserve(usual_bytes(batches));
   FrameWriter writer(buffer_, id_, knobs_.compression);
   std::vector<AppendOutcome> outcomes;
   outcomes.reserve(batches.size());
@@ -188,11 +198,10 @@ Result<void> SegmentedLog::write_frames(ByteView frames) {
 // Reads back the frames. They come from the page cache, so this checks the write path but
 // not the device.
 Result<void> SegmentedLog::verify_written(ByteView frames) {
-  read_back_.resize(frames.size());
-  auto read = read_exact(*file_, read_back_, active_.bytes);
+  const auto back = std::make_unique_for_overwrite<std::byte[]>(frames.size());
+  auto read = read_exact(*file_, {back.get(), frames.size()}, active_.bytes);
   const bool same =
-      read && (frames.empty() || std::memcmp(read_back_.data(), frames.data(), frames.size()) == 0);
-  shrink(read_back_);
+      read && (frames.empty() || std::memcmp(back.get(), frames.data(), frames.size()) == 0);
   if (!read && read.error().code() != Errc::data_loss) return read.error();
   if (same) return ok();
   ++stats_.read_back_mismatches;

@@ -276,7 +276,6 @@ class SegmentedLog {
   std::optional<StagedFrames> staged_;
   std::optional<Error> latched_;
   Bytes buffer_;  // the staged frames
-  Bytes read_back_;
 
   std::uint64_t hwm_sequence_ = 0;
   std::optional<Offset> hwm_on_disk_;  // committed() as last stored
