@@ -92,9 +92,9 @@ Broker::Broker(Env& env, std::string node_id, Parts parts, std::function<Readine
       prepare_tiering_(std::move(parts.prepare_tiering)),
       barriers_(
           env, [this](Nanos deadline) { return metastore_.barrier(deadline); }, kCatchUpRound),
-      failovers_(metastore_, partitions_),
+      failovers_(env_, metastore_, partitions_),
       tasks_(env) {
-  if (remote_ != nullptr) tasks_.spawn("wake after failovers", failovers_.wake_long_polls());
+  if (remote_ != nullptr) tasks_.spawn("watch failovers", failovers_.run());
 }
 
 metastore::ViewPtr Broker::view() const { return metastore_.view(); }

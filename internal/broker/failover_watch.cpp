@@ -11,7 +11,7 @@ bool FailoverWatch::is_replicated(const std::string& topic) const {
 }
 
 // The new owner may learn of the change last, so each node also wakes the polls on other nodes.
-Task<void> FailoverWatch::wake_long_polls() {
+Task<void> FailoverWatch::run() {
   const auto wake = [this](const metastore::TopicRow* before, const metastore::TopicRow* now) {
     if (before == nullptr || now == nullptr || !now->topic.replicated()) return;
     if (!std::ranges::equal(before->assignments, now->assignments, {}, &Assignment::owner_node,
@@ -25,6 +25,7 @@ Task<void> FailoverWatch::wake_long_polls() {
     if (view->versions.assignments != seen->versions.assignments) {
       seen->topics.diff(view->topics, wake);
     }
+    end_replaced_calls();
     seen = view;
   }
 }
@@ -40,8 +41,26 @@ bool FailoverWatch::was_replaced(const Callee& callee) const {
                                              &Assignment::owner_node) == row->assignments.end();
 }
 
-Task<void> FailoverWatch::until_replaced(Callee callee) {
-  while (!was_replaced(callee)) co_await metastore_.changed().wait();
+FailoverWatch::WatchedPtr FailoverWatch::watch(Callee callee) {
+  if (calls_.size() >= sweep_at_) {
+    std::erase_if(calls_, [](const auto& call) { return call.expired(); });
+    sweep_at_ = std::max<std::size_t>(64, 2 * calls_.size());
+  }
+  auto watched = std::make_shared<WatchedCall>(env_, std::move(callee));
+  watched->ended = was_replaced(watched->callee);
+  calls_.push_back(watched);
+  return watched;
+}
+
+void FailoverWatch::end_replaced_calls() {
+  for (const auto& call : calls_) {
+    const WatchedPtr watched = call.lock();
+    if (watched && was_replaced(watched->callee)) watched->end();
+  }
+}
+
+Task<void> FailoverWatch::until_ended(WatchedPtr watched) {
+  while (!watched->ended) co_await watched->changed.wait();
 }
 
 }  // namespace narad::broker

@@ -9,16 +9,17 @@ namespace {
 
 // Two tasks that run against each other in finishes_before().
 struct Pair {
-  explicit Pair(Env& env) : never(env) {}
+  explicit Pair(Env& env) : ended(env) {}
   int running = 2;
-  Event never;
+  Event ended;
 };
 
-// The first task of a pair to finish stays suspended, so that the race ends with the second.
+// The first task of a pair to finish stays suspended, so that the race ends with the second. That
+// one wakes it before the race cancels it, because a cancellation costs an exception.
 Task<void> run_in_pair(Task<void> task, std::shared_ptr<Pair> pair) {
   co_await std::move(task);
-  if (--pair->running == 0) co_return;
-  for (;;) co_await pair->never.wait();
+  if (--pair->running == 0) pair->ended.notify_all();
+  while (pair->running > 0) co_await pair->ended.wait();
 }
 
 Task<void> run_all(Env& env, std::vector<Task<void>> tasks) {
