@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <new>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "internal/wire/call_frame.h"
+#include "pkg/async/timeout.h"
 
 namespace narad::peer {
 
@@ -14,14 +17,16 @@ http::Response too_late(ServerStats& stats) {
 }
 
 struct CallSession::Call {
-  explicit Call(Env& env) : changed(env) {}
   std::uint64_t id = 0;
   Nanos left{0};
   http::Request request;
   bool timed = true;  // cancel it at its deadline; assumed until the route is known
   bool late = false;  // it was cancelled at its deadline
   bool ended = false;
-  Event changed;  // it has ended
+  // These are set while the call is in timed_.
+  std::optional<std::list<std::shared_ptr<Call>>::iterator> place;
+  Nanos until{0};
+  std::weak_ptr<asio::cancellation_signal> task;
 };
 
 CallSession::CallSession(Env& env, std::shared_ptr<Stream> stream, CallSessionOptions options,
@@ -34,7 +39,8 @@ CallSession::CallSession(Env& env, std::shared_ptr<Stream> stream, CallSessionOp
       reader_(stream_, options.call_bytes_max + wire::kCallOverheadMax),
       writer_(env, stream_),
       heard_at_(env.clock.mono()),
-      answered_(env) {}
+      answered_(env),
+      deadlines_changed_(env) {}
 
 Task<void> CallSession::run(std::shared_ptr<CallSession> self, TaskGroup* tasks) {
   CallSession& s = *self;
@@ -46,7 +52,7 @@ Task<void> CallSession::run(std::shared_ptr<CallSession> self, TaskGroup* tasks)
       const auto frame = wire::decode_call_frame(*bytes);
       well_formed = frame && frame.value().target.starts_with('/');
       if (!well_formed) break;
-      auto call = std::make_shared<Call>(s.env_);
+      auto call = std::make_shared<Call>();
       call->id = frame.value().id;
       call->request.method = http::Method::post;
       call->request.target = frame.value().target;
@@ -64,6 +70,7 @@ Task<void> CallSession::run(std::shared_ptr<CallSession> self, TaskGroup* tasks)
     s.writer_.send_now();
   } while (well_formed && !s.draining_ && co_await s.reader_.fill());
   while (s.calls_ > 0) co_await s.answered_.wait();
+  s.deadlines_changed_.notify_all();
   s.writer_.close();
 }
 
@@ -73,17 +80,45 @@ void CallSession::begin(const std::shared_ptr<CallSession>& self, TaskGroup& tas
   self->beginning_ = true;
   auto task = tasks.spawn_one("peer call", answer(self, call));
   self->beginning_ = false;
-  if (!call->ended && call->timed) {
-    tasks.spawn("peer deadline", cut_off(std::move(call), std::move(task)));
+  if (call->ended || !call->timed || task.expired()) return;
+  call->place = self->timed_.insert(self->timed_.end(), call);
+  call->until = Deadline::after(self->env_, call->left).at();
+  call->task = std::move(task);
+  if (call->until < self->next_deadline_) {
+    self->next_deadline_ = call->until;
+    self->deadlines_changed_.notify_all();
   }
+  if (!std::exchange(self->watching_, true)) tasks.spawn("peer deadlines", watch_deadlines(self));
 }
 
-Task<void> CallSession::cut_off(std::shared_ptr<Call> call,
-                                std::weak_ptr<asio::cancellation_signal> task) {
-  if (!call->ended) (void)co_await call->changed.wait_for(call->left);
-  if (call->ended) co_return;
-  call->late = true;
-  if (const auto signal = task.lock()) signal->emit(asio::cancellation_type::terminal);
+// One timer serves all calls, because nearly all of them end long before their deadline.
+Task<void> CallSession::watch_deadlines(std::shared_ptr<CallSession> self) {
+  while (!self->timed_.empty()) {
+    (void)co_await self->deadlines_changed_.wait_for(self->next_deadline_ -
+                                                     self->env_.clock.mono());
+    self->cut_off_late_calls();
+  }
+  self->watching_ = false;
+}
+
+void CallSession::cut_off_late_calls() {
+  const Nanos now = env_.clock.mono();
+  std::vector<std::weak_ptr<asio::cancellation_signal>> late;
+  next_deadline_ = Nanos::max();
+  timed_.remove_if([&](const std::shared_ptr<Call>& call) {
+    if (call->until > now) {
+      next_deadline_ = std::min(next_deadline_, call->until);
+      return false;
+    }
+    call->late = true;
+    call->place.reset();
+    late.push_back(call->task);
+    return true;
+  });
+  // A cancellation may end a call at once, so it must not happen while the list is visited.
+  for (const auto& task : late) {
+    if (const auto signal = task.lock()) signal->emit(asio::cancellation_type::terminal);
+  }
 }
 
 void CallSession::drain() {
@@ -119,7 +154,7 @@ Task<void> CallSession::answer(std::shared_ptr<CallSession> self, std::shared_pt
     }
     ~Counted() {
       call.ended = true;
-      call.changed.notify_all();
+      if (call.place) session.timed_.erase(*call.place);
       --session.calls_;
       session.call_bytes_ -= bytes;
       session.answered_.notify_all();

@@ -3,6 +3,7 @@
 // end. Each response is sent as soon as its handler finishes, regardless of earlier calls. Internal
 // to this directory. Runs on one loop; its tasks own it until its stream is closed.
 #include <functional>
+#include <list>
 #include <memory>
 #include <string>
 
@@ -53,8 +54,8 @@ class CallSession {
   static void begin(const std::shared_ptr<CallSession>& self, TaskGroup& tasks,
                     std::shared_ptr<Call> call);
   static Task<void> answer(std::shared_ptr<CallSession> self, std::shared_ptr<Call> call);
-  static Task<void> cut_off(std::shared_ptr<Call> call,
-                            std::weak_ptr<asio::cancellation_signal> task);
+  static Task<void> watch_deadlines(std::shared_ptr<CallSession> self);
+  void cut_off_late_calls();
   bool has_capacity() const;
   Task<void> wait_for_capacity();
 
@@ -71,6 +72,11 @@ class CallSession {
   std::size_t call_bytes_ = 0;
   Nanos heard_at_;
   Event answered_;
+  // The running calls that are cancelled at their deadline.
+  std::list<std::shared_ptr<Call>> timed_;
+  bool watching_ = false;               // watch_deadlines() runs
+  Nanos next_deadline_ = Nanos::max();  // no deadline in timed_ is earlier
+  Event deadlines_changed_;
 };
 
 }  // namespace narad::peer

@@ -91,6 +91,24 @@ TEST(QuickLane, DeadlinePassed_IsUnknownAndTheHandlerIsCancelled) {
   c.stop_all();
 }
 
+TEST(QuickLane, CallsOnOneConnection_AreEachCancelledAtTheirOwnDeadline) {
+  TestCluster c(2);
+  c.boot_all();
+  ASSERT_TRUE(c.echo(0, 1, Lane::quick));
+  std::vector<decltype(start_waiting(c, seconds(1)))> calls;
+  for (const int deadline_s : {3, 1, 2}) {
+    calls.push_back(start_waiting(c, seconds(deadline_s)));
+    c.sim.run_for(milliseconds(10));
+  }
+  ASSERT_TRUE(c.echo(0, 1, Lane::quick));  // the connection is not silent, so it stays in use
+  c.sim.run_for(milliseconds(500));
+  for (int cancelled = 0; cancelled <= 3; ++cancelled) {
+    EXPECT_EQ(c.setup(1).cancelled, cancelled);
+    c.sim.run_for(seconds(1));
+  }
+  c.stop_all();
+}
+
 TEST(QuickLane, DeadlinePassed_AHandlerThatRunsToItsEndIsLeftAlone) {
   TestCluster c(2);
   c.boot_all();

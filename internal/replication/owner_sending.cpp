@@ -18,7 +18,7 @@ constexpr Nanos kCatchUpDeadline = std::chrono::seconds(30);
 constexpr Nanos kSendRetryMin = std::chrono::milliseconds(50);
 constexpr Nanos kSendRetryMax = std::chrono::seconds(1);
 // How long a new high watermark waits for bytes to travel with.
-constexpr Nanos kWatermarkDelay = std::chrono::milliseconds(50);
+constexpr Nanos kWatermarkDelay = std::chrono::milliseconds(500);
 constexpr Nanos kCaptureInterval = std::chrono::milliseconds(100);
 // A copy is sent as a whole, so a large one is taken less often.
 constexpr std::size_t kCaptureBytesPerInterval = 256 << 10;

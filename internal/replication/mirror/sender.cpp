@@ -22,6 +22,17 @@ constexpr Nanos kFailureRemembered = std::chrono::seconds(30);
 // With one more record of the largest size, a write still fits the replica lane.
 constexpr std::size_t kPartBytesMax = 8u << 20;
 
+// Returns about the size of a write of the first messages that belong to one topic.
+std::size_t usual_write_bytes(std::span<const MessagePtr> messages) {
+  constexpr std::size_t kRecordOverhead = 96;
+  std::size_t bytes = 0;
+  for (const MessagePtr& m : messages) {
+    if (m->incarnation != messages.front()->incarnation || bytes >= kPartBytesMax) break;
+    bytes += kRecordOverhead + m->topic.size() + m->bytes();
+  }
+  return bytes;
+}
+
 }  // namespace
 
 // Records of one group that go into one write. They need the same number of mirrors.
@@ -29,6 +40,10 @@ struct Sender::Part {
   Part(Env& env, std::uint32_t mirrors)
       : needed(mirrors), deadline(Deadline::after(env, kWriteDeadline)), answered(env) {}
   bool is_confirmed() const { return confirmed.size() >= needed; }
+  void give_up() {
+    given_up = true;
+    answered.notify_all();
+  }
 
   const std::size_t needed;
   const Deadline deadline;
@@ -43,7 +58,7 @@ struct Sender::Part {
 
 class Sender::Copies final : public ingress::GroupCopies {
  public:
-  Copies(Env& env, Sequence first, std::size_t count) : env_(env), first_(first), part_of_(count) {}
+  Copies(Sequence first, std::size_t count) : first_(first), part_of_(count) {}
   void assign(std::size_t index, const std::shared_ptr<Part>& part) {
     if (part->records++ == 0) parts.push_back(part);
     part_of_[index] = part.get();
@@ -56,7 +71,7 @@ class Sender::Copies final : public ingress::GroupCopies {
   Task<Result<void>> confirmed(Sequence first, std::size_t count) override {
     for (Part* part : parts_of(first, count)) {
       while (part != nullptr && !part->is_confirmed()) {
-        if (part->given_up || part->deadline.passed(env_)) {
+        if (part->given_up) {
           co_return Error(
               Errc::unknown_outcome,
               cat("the topic's min_in_sync needs the message on ",
@@ -64,7 +79,7 @@ class Sender::Copies final : public ingress::GroupCopies {
                   " confirmed it (", part->last_error,
                   "). This node has it and may still deliver it; send it again to be sure"));
         }
-        (void)co_await part->answered.wait_for(part->deadline.left(env_));
+        co_await part->answered.wait();
       }
     }
     co_return ok();
@@ -76,7 +91,6 @@ class Sender::Copies final : public ingress::GroupCopies {
   std::span<Part* const> parts_of(Sequence first, std::size_t count) const {
     return std::span(part_of_).subspan(first.minus(first_), count);
   }
-  Env& env_;
   const Sequence first_;
   std::vector<Part*> part_of_;  // by position in the group; null if the record is not mirrored
 };
@@ -110,14 +124,20 @@ std::shared_ptr<ingress::GroupCopies> Sender::send(OriginId origin, Sequence fir
       needed = mirrors_needed(*view, m.topic, m.incarnation);
     }
     if (needed == 0) continue;
-    if (!copies) copies = std::make_shared<Copies>(env_, first, messages.size());
+    if (!copies) copies = std::make_shared<Copies>(first, messages.size());
     std::shared_ptr<Part>& part = filling[needed];
-    if (!part || part->body.size() >= kPartBytesMax) part = std::make_shared<Part>(env_, needed);
+    if (!part || part->body.size() >= kPartBytesMax) {
+      part = std::make_shared<Part>(env_, needed);
+      part->body.reserve(usual_write_bytes(messages.subspan(i)));
+    }
     add_to_write(part->body, origin, first.plus(i), m);
     copies->assign(i, part);
   }
   if (!copies) return nullptr;
-  for (const auto& part : copies->parts) tasks_.spawn("mirror: deliver", deliver(part));
+  for (const auto& part : copies->parts) {
+    if (tasks_.stopping()) part->give_up();
+    tasks_.spawn("mirror: deliver", deliver(part));
+  }
   return copies;
 }
 
@@ -149,7 +169,9 @@ void Sender::start_writes(const std::shared_ptr<Part>& part, std::size_t count) 
   }
 }
 
+// Producers wait without a timer of their own, so this gives up however it ends.
 Task<void> Sender::deliver(std::shared_ptr<Part> part) {
+  const std::unique_ptr<Part, void (*)(Part*)> at_end(part.get(), [](Part* p) { p->give_up(); });
   const Deadline retries = Deadline::after(env_, kRetryFor);
   Deadline slow = Deadline::after(env_, kSlowAfter);
   while (!part->is_confirmed() && !part->deadline.passed(env_)) {
@@ -165,10 +187,7 @@ Task<void> Sender::deliver(std::shared_ptr<Part> part) {
     if (part->writing.size() < missing) start_writes(part, missing - part->writing.size());
     (void)co_await part->answered.wait_for(slow.left(env_));
   }
-  if (part->is_confirmed()) co_return;
-  part->given_up = true;
-  unconfirmed_.add(static_cast<double>(part->records));
-  part->answered.notify_all();
+  if (!part->is_confirmed()) unconfirmed_.add(static_cast<double>(part->records));
 }
 
 Task<void> Sender::write_to(std::shared_ptr<Part> part, std::string node) {

@@ -26,7 +26,7 @@ class Sender final : public ingress::Mirrors {
 
   std::shared_ptr<ingress::GroupCopies> send(OriginId origin, Sequence first,
                                              std::span<const MessagePtr> messages) override;
-  // Ends all calls. Copies that are not confirmed by then fail at their deadline.
+  // Ends all calls. Copies that are not confirmed by then fail.
   Task<void> stop() { return tasks_.stop(); }
 
  private:
