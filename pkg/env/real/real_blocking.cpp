@@ -22,7 +22,7 @@ struct RealBlocking::Item {
   VoidHandler handler;
 };
 
-RealBlocking::RealBlocking(unsigned threads) {
+RealBlocking::RealBlocking(unsigned threads) : workers_(threads) {
   NARAD_ASSERT(threads > 0);
   threads_.reserve(threads);
   for (unsigned i = 0; i < threads; ++i) threads_.emplace_back([this, i] { work(i); });
@@ -31,19 +31,27 @@ RealBlocking::RealBlocking(unsigned threads) {
 RealBlocking::~RealBlocking() { stop(); }
 
 void RealBlocking::run(const char* name, UniqueFunction job, VoidHandler handler) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (stopping_) return;
-    queue_.emplace_back(name, std::move(job), std::move(handler));
-  }
-  wake_.notify_one();
+  std::unique_lock lock(mutex_);
+  if (stopping_) return;
+  queue_.emplace_back(name, std::move(job), std::move(handler));
+  if (idle_.empty()) return;
+  Worker& worker = *idle_.back();
+  idle_.pop_back();
+  worker.idle = false;
+  lock.unlock();
+  worker.wake.notify_one();
 }
 
 void RealBlocking::work(unsigned index) {
   prepare_thread(cat("narad-job-", index));
+  Worker& self = workers_[index];
   std::unique_lock lock(mutex_);
   for (;;) {
-    wake_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
+    while (!stopping_ && queue_.empty()) {
+      self.idle = true;
+      idle_.push_back(&self);
+      self.wake.wait(lock, [&] { return stopping_ || !self.idle; });
+    }
     if (stopping_) return;
     Item item = std::move(queue_.front());
     queue_.pop_front();
@@ -62,7 +70,7 @@ void RealBlocking::stop() {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  wake_.notify_all();
+  for (Worker& worker : workers_) worker.wake.notify_one();
   for (auto& thread : threads_) thread.join();
   threads_.clear();
   // Destroying a handler may call run() again, so do it without holding the lock.

@@ -24,10 +24,16 @@ class RealBlocking final : public Blocking {
 
  private:
   struct Item;
+  struct Worker {
+    std::condition_variable wake;
+    bool idle = false;  // it is in idle_
+  };
   void work(unsigned index);
 
   std::mutex mutex_;
-  std::condition_variable wake_;
+  // The waiting threads. The last to have run a job gets the next, while its caches are warm.
+  std::vector<Worker*> idle_;
+  std::vector<Worker> workers_;
   std::deque<Item> queue_;
   bool stopping_ = false;
   std::vector<std::thread> threads_;
