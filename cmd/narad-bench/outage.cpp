@@ -17,6 +17,7 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t kBusyPartitions = 6;
 constexpr std::size_t kIdlePerTopic = 100;
+constexpr std::string_view kAfter = "after";  // the payload of messages sent after the fault
 
 // Each idle partition gets one message, because a partition that was never used has no files.
 Result<void> add_idle_partitions(Cluster& cluster, std::size_t count) {
@@ -63,12 +64,15 @@ class Witnesses {
       fault_at_ = Clock::now();
     }
     fault();
-    if (!all_deliver("after")) return Error(Errc::unavailable, "a partition did not fail over");
+    if (!all_deliver(kAfter.data()))
+      return Error(Errc::unavailable, "a partition did not fail over");
     std::this_thread::sleep_for(1s);
     stop_ = true;
     threads_.clear();  // waits for the requests in progress, which count too
     return outage_;
   }
+
+  std::int64_t accepted() const { return accepted_; }
 
  private:
   // Makes the producers send `payload`, and waits until each watched partition has delivered it.
@@ -89,13 +93,19 @@ class Witnesses {
     Http http(port);
     for (std::size_t n = 0; !stop_; ++n) {
       const auto begin = Clock::now();
-      const auto answer = http.post(cat("/v1/topics/busy/produce?partition=", n % kBusyPartitions),
-                                    payload_.load());
+      const char* payload = payload_;
+      const auto answer =
+          http.post(cat("/v1/topics/busy/produce?partition=", n % kBusyPartitions), payload);
       {
         const std::lock_guard lock(mutex_);
         outage_.longest_produce_ms =
             std::max(outage_.longest_produce_ms, seconds_since(begin) * 1e3);
-        if (!answer || answer->status != 202) ++outage_.produce_errors;
+        const bool confirmed = answer && answer->status == 202;
+        if (confirmed) ++accepted_;
+        if (!confirmed) ++outage_.produce_errors;
+        if (confirmed && payload == kAfter && outage_.accepts_again_s == 0) {
+          outage_.accepts_again_s = seconds_since(fault_at_);
+        }
       }
       std::this_thread::sleep_until(begin + 2ms);
     }
@@ -137,6 +147,7 @@ class Witnesses {
 
   std::size_t watched_ = 0;
   std::atomic<const char*> payload_{"before"};
+  std::atomic<std::int64_t> accepted_{0};
   std::atomic<bool> stop_{false};
   std::mutex mutex_;
   std::set<std::size_t> delivered_;  // the partitions that have delivered `payload_`
@@ -148,7 +159,8 @@ class Witnesses {
 }  // namespace
 
 Result<Outage> measure_outage(const OutageOptions& options) {
-  Cluster cluster(ClusterOptions{.testing = false, .through_relay = options.fault == Fault::cut});
+  Cluster cluster(ClusterOptions{
+      .testing = false, .binary = options.binary, .through_relay = options.fault == Fault::cut});
   if (!cluster.start()) {
     return Error(Errc::unavailable, cat("the cluster does not start: ", cluster.why()));
   }
@@ -158,12 +170,21 @@ Result<Outage> measure_outage(const OutageOptions& options) {
   const auto leader = cluster.leader();
   if (!healthy || !leader) return Error(Errc::unavailable, "the cluster is not healthy");
   const std::size_t victim = options.of_leader ? *leader : (*leader + 1) % 3;
-  return Witnesses(cluster, victim).watch([&] {
+  Witnesses witnesses(cluster, victim);
+  Result<Outage> outage = witnesses.watch([&] {
     if (options.fault == Fault::kill) cluster.node(victim).kill9();
     if (options.fault == Fault::stop) (void)cluster.node(victim).terminate();
     if (options.fault == Fault::hang) cluster.node(victim).child().signal(SIGSTOP);
     if (options.fault == Fault::cut) cluster.relay().cut_off(victim);
   });
+  const auto all_stored = [&] {
+    return stored(cluster.node((victim + 1) % 3).port(), "busy") >= witnesses.accepted();
+  };
+  if (outage && options.count_messages && !soon(all_stored)) {
+    return Error(Errc::internal,
+                 cat("the topic has fewer than the ", witnesses.accepted(), " accepted messages"));
+  }
+  return outage;
 }
 
 }  // namespace narad::e2e

@@ -1,6 +1,7 @@
 #pragma once
 // Measures what the clients of the surviving nodes notice when one of three nodes fails.
 #include <cstddef>
+#include <string>
 #include <vector>
 
 #include "pkg/base/result.h"
@@ -13,11 +14,15 @@ struct OutageOptions {
   Fault fault = Fault::kill;
   bool of_leader = false;  // whether the failing node is the Raft leader
   std::size_t idle_partitions = 0;
+  std::string binary{};         // empty: the binary of this build
+  bool count_messages = false;  // fail if the topic ends with fewer messages than were accepted
 };
 
 struct Outage {
   double longest_produce_ms = 0;
   int produce_errors = 0;
+  // From the fault until the first 202 for a message that was sent after it.
+  double accepts_again_s = 0;
   // From the fault until each partition of the node has delivered a message that was sent after it.
   double delivers_again_s = 0;
   // For each partition of the node, the longest time between two deliveries.

@@ -1,4 +1,4 @@
-// Compares this build with Redis and with another Narad binary, in interleaved runs.
+// Compares this build with Redis, NATS and another Narad binary, in interleaved runs.
 // docs/benchmarks.md describes the method, and kUsage the options.
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -15,7 +15,9 @@
 #include <thread>
 
 #include "cmd/narad-bench/figures.h"
+#include "cmd/narad-bench/nats/runs.h"
 #include "cmd/narad-bench/peers_report.h"
+#include "cmd/narad-bench/peers_rows.h"
 #include "cmd/narad-bench/peers_runs.h"
 #include "pkg/base/text.h"
 
@@ -29,44 +31,22 @@ constexpr const char* kChart = "docs/benchmarks.svg";
 constexpr const char* kUsage = R"(usage: ./dev bench peers [OPTION...]
   --baseline PATH   another narad binary to compare with (default: $NARAD_BASELINE, or none)
   --binary PATH     the narad binary to measure (default: this build)
-  --only ROW,...    run only these rows: produce, latency, batch, consume, flow, loop, threads
+  --only ROW,...    run only these rows: produce, latency, batch, consume, flow, loop, threads,
+                    cluster-produce, cluster-latency, cluster-batch, cluster-flow,
+                    cluster-failover, cluster-partitions
   --pairs N         runs of each server for each row, from 1 to 100 (default: 5)
   --seconds S       length of each measurement, from 0.1 to 10 (default: 2)
   --no-redis        do not run Redis
+  --no-nats         do not run NATS
   --no-verify       do not read the messages back
   --verbose         print every run, with its CPU time for each message
   --check           exit with 1 if a row that was compared misses its target
-  --write           update the table and the chart of docs/benchmarks.md
+  --write           update the tables and the chart of docs/benchmarks.md
 Data goes to $TMPDIR. An error or a failed verification exits with 2.
 )";
 
 // Set by SIGINT and SIGTERM. The benchmark then stops with an exception, which deletes its data.
 volatile std::sig_atomic_t interrupted = 0;
-
-struct Case {
-  std::string name;  // for --only
-  Workload workload;
-  Comparison comparison;
-  const char* io_threads = nullptr;  // this build's http.io_threads, if not the default
-};
-
-std::vector<Case> all_cases() {
-  using enum Workload::Kind;
-  constexpr Unit kRate = Unit::messages_per_second;
-  return {
-      {"produce", {produce, 64, 1}, {"Produce, 64 connections", kRate, kRedis, 1.3}},
-      {"latency", {latency, 1, 1}, {"Produce, 1 connection, p50", Unit::p50_ms, kRedis, 1}},
-      {"batch", {produce, 16, 100}, {"Produce, batches of 100", kRate, kRedis, 3}},
-      {"consume", {consume, 3, 100}, {"Consume and ack, batches of 100", kRate, kBaseline, 2}},
-      {"flow", {flow, 64, 1}, {"Produce, consume and ack, single calls", kRate, kBaseline, 1.5}},
-      {"loop",
-       {produce, 64, 1, true},
-       {"CPU of the broker's thread per produce, 2 I/O threads", Unit::main_thread_us, kNoIoThreads,
-        0.5},
-       "2"},
-      {"threads", {produce, 64, 1}, {"Produce, default I/O threads", kRate, kNoIoThreads, 1}},
-  };
-}
 
 struct Options {
   std::vector<Case> cases = all_cases();
@@ -74,7 +54,7 @@ struct Options {
   std::string baseline;
   int pairs = 5;
   RunOptions run;
-  bool redis = true, verbose = false, check = false, write = false, help = false;
+  bool redis = true, nats = true, verbose = false, check = false, write = false, help = false;
 };
 
 [[noreturn]] void refuse(const std::string& why) {
@@ -113,8 +93,10 @@ void validate(const Options& options) {
   }
   if (!options.write) return;
   if (options.cases.size() != all_cases().size() || options.baseline.empty() || !options.redis ||
-      !options.run.verify) {
-    refuse("--write needs a full run: give --baseline, and no --only, --no-redis or --no-verify");
+      !options.nats || !options.run.verify) {
+    refuse(
+        "--write needs a full run: give --baseline, and no --only, --no-redis, --no-nats or "
+        "--no-verify");
   }
   if (!replace_section(read_text(kPage), "")) {
     refuse(cat(kPage, " is missing or has no generated section; run from the repository's root"));
@@ -137,6 +119,7 @@ Options parse_options(const std::vector<std::string>& args) {
   if (const char* baseline = std::getenv("NARAD_BASELINE")) options.baseline = baseline;
   const std::map<std::string, std::pair<bool*, bool>> switches = {
       {"--no-redis", {&options.redis, false}},
+      {"--no-nats", {&options.nats, false}},
       {"--no-verify", {&options.run.verify, false}},
       {"--verbose", {&options.verbose, true}},
       {"--check", {&options.check, true}},
@@ -202,22 +185,37 @@ class Scratch {
   std::uintmax_t bytes_ = 0;
 };
 
+// Returns the path of a program on $PATH, or an empty string.
+std::string find_program(const std::string& name) {
+  ChildOptions shell;
+  if (const char* path = std::getenv("PATH")) shell.env["PATH"] = path;
+  const Ran found = run({"sh", "-c", "command -v " + name}, shell);
+  if (found.exit.code != 0) return "";
+  return fs::absolute(found.out.substr(0, found.out.find('\n')));
+}
+
+std::string find_nats() {
+  std::string found = find_program("nats-server");
+  if (found.empty()) {
+    throw std::runtime_error(
+        "nats-server is not on PATH. Put it there, install Go so that ./dev can build it, or pass "
+        "--no-nats.");
+  }
+  return found;
+}
+
 // Returns the path of redis-server. Debian's package of that name adds only a system service and a
 // link to redis-check-rdb, which is in redis-tools and acts as the server under the link's name.
 // With only redis-tools installed, this function makes such a link in `links`.
 std::string find_redis(const TempDir& links) {
-  const char* path = std::getenv("PATH");
-  ChildOptions shell;
-  if (path != nullptr) shell.env["PATH"] = path;
-  const Ran found =
-      run({"sh", "-c", "command -v redis-server || command -v redis-check-rdb"}, shell);
-  if (found.exit.code != 0) {
+  std::string found = find_program("redis-server");
+  if (found.empty()) found = find_program("redis-check-rdb");
+  if (found.empty()) {
     throw std::runtime_error(
         "Redis is not installed. Install the package redis-tools, which starts no service, or "
         "pass --no-redis.");
   }
-  fs::create_symlink(fs::absolute(found.out.substr(0, found.out.find('\n'))),
-                     links / "redis-server");
+  fs::create_symlink(found, links / "redis-server");
   return links / "redis-server";
 }
 
@@ -238,37 +236,48 @@ class Benchmark {
           "the temporary directory is in memory, where a sync does nothing. Set TMPDIR to a "
           "directory on a disk.");
     }
-    const auto needs_redis = [](const Case& row) { return row.comparison.reference == kRedis; };
-    if (options_.redis && std::ranges::any_of(options_.cases, needs_redis)) {
-      redis_ = find_redis(own_);
-    }
+    const auto needs = [&](Side side) {
+      return std::ranges::any_of(options_.cases,
+                                 [&](const Case& row) { return row.comparison.reference == side; });
+    };
+    if (options_.redis && needs(kRedis)) redis_ = find_redis(own_);
+    if (options_.nats && needs(kNats)) nats_ = find_nats();
   }
 
   int run_all() {
     const std::string setup = describe_setup();
     std::vector<Comparison> results;
+    std::map<std::size_t, std::vector<Comparison>> by_nodes;  // each is a table
     bool missed = false;
     for (const Case& row : options_.cases) {
       const auto ratio = ratio_of(results.emplace_back(compare(row)));
       missed = missed || (ratio && !ratio->met);
+      by_nodes[row.workload.nodes].push_back(results.back());
     }
-    const std::string table = render_table(results);
-    std::printf("\n%s\n%s", table.c_str(), setup.c_str());
-    if (options_.write) write_page(cat(table, "\n", setup), render_chart(results));
+    std::string text;
+    for (const auto& [nodes, rows] : by_nodes) text += render_table(rows) + "\n";
+    text += setup;
+    std::printf("\n%s", text.c_str());
+    if (options_.write) write_page(text, render_chart(results));
     return options_.check && missed ? 1 : 0;
   }
 
  private:
-  Sample measure(const Case& row, Side side) {
-    if (interrupted != 0) throw std::runtime_error("interrupted");
-    const std::string directory = scratch_.next_directory();
+  Sample run_side(const Case& row, Side side, const std::string& directory) const {
+    if (side == kRedis) return run_redis(redis_, directory, row.workload, options_.run);
+    if (side == kNats) return run_nats(nats_, directory, row.workload, options_.run);
     NaradServer narad{side == kBaseline ? options_.baseline : options_.binary, {}};
     const char* io_threads = side == kNoIoThreads ? "0" : row.io_threads;
     if (io_threads != nullptr) narad.env["NARAD_HTTP_IO_THREADS"] = io_threads;
+    Workload workload = row.workload;
+    if (side == kSixPartitions) workload.partitions = 6;
+    return run_narad(narad, directory, workload, options_.run);
+  }
+
+  Sample measure(const Case& row, Side side) {
+    if (interrupted != 0) throw std::runtime_error("interrupted");
     try {
-      const Sample sample = side == kRedis
-                                ? run_redis(redis_, directory, row.workload, options_.run)
-                                : run_narad(narad, directory, row.workload, options_.run);
+      const Sample sample = run_side(row, side, scratch_.next_directory());
       scratch_.finish_run();
       return sample;
     } catch (const std::runtime_error& error) {
@@ -281,6 +290,8 @@ class Benchmark {
     std::printf("%s: %s\n", row.name.c_str(), result.label.c_str());
     std::vector<Side> sides{kThisBuild};
     if (result.reference == kRedis && !redis_.empty()) sides.push_back(kRedis);
+    if (result.reference == kNats && !nats_.empty()) sides.push_back(kNats);
+    if (result.reference == kSixPartitions) sides.push_back(kSixPartitions);
     if (result.reference == kNoIoThreads) {
       sides.push_back(kNoIoThreads);
     } else if (!options_.baseline.empty()) {
@@ -290,6 +301,7 @@ class Benchmark {
       for (const Side side : sides) {
         const Sample sample = measure(row, side);
         const double value = result.unit == Unit::p50_ms           ? sample.p50_ms
+                             : result.unit == Unit::failover_ms    ? sample.failover_ms
                              : result.unit == Unit::main_thread_us ? sample.main_thread_us
                                                                    : sample.messages_per_second;
         if (value <= 0)
@@ -303,10 +315,17 @@ class Benchmark {
   }
 
   static void print_run(Side side, const Sample& sample) {
-    std::printf("  %-14s %12s  CPU µs/message: server %.2f, broker's thread %.2f, generator %.2f",
-                kSideNames[side],
+    std::printf("  %-14s ", kSideNames[side]);
+    if (sample.failover_ms > 0) {
+      std::printf("%12s\n", format_value(sample.failover_ms, Unit::failover_ms).c_str());
+      return;
+    }
+    std::printf("%12s  CPU µs/message: server %.2f",
                 format_value(sample.messages_per_second, Unit::messages_per_second).c_str(),
-                sample.server_us, sample.main_thread_us, sample.generator_us);
+                sample.server_us);
+    // The main thread of a Go program has no special role.
+    if (side != kNats) std::printf(", broker's thread %.2f", sample.main_thread_us);
+    std::printf(", generator %.2f", sample.generator_us);
     if (sample.p50_ms > 0) std::printf("  p50 %.3f ms", sample.p50_ms);
     std::printf("\n");
   }
@@ -318,6 +337,7 @@ class Benchmark {
     std::string text = "- Versions: Narad " + version(options_.binary);
     if (!options_.baseline.empty()) text += ", baseline " + version(options_.baseline);
     if (!redis_.empty()) text += ", Redis " + text_after(run({redis_, "--version"}).out, "v=", " ");
+    if (!nats_.empty()) text += ", NATS " + text_after(run({nats_, "--version"}).out, ": v", "\n");
     const std::string file_system = run({"df", "--output=fstype", own_.path()}).out;
     char seconds[32];
     std::snprintf(seconds, sizeof seconds, "%g", options_.run.seconds);
@@ -329,12 +349,13 @@ class Benchmark {
         ").\n- Command: `./dev bench peers", options_.baseline.empty() ? "" : " --baseline PATH",
         " --pairs ", options_.pairs, " --seconds ", seconds,
         options_.cases.size() == all_cases().size() ? "" : " --only " + names_of(options_.cases),
-        options_.redis ? "" : " --no-redis", options_.run.verify ? "" : " --no-verify", "`.\n");
+        options_.redis ? "" : " --no-redis", options_.nats ? "" : " --no-nats",
+        options_.run.verify ? "" : " --no-verify", "`.\n");
   }
 
   static void write_page(const std::string& text, const std::string& chart) {
     const std::string page =
-        replace_section(read_text(kPage), cat("![A bar chart of the table below](",
+        replace_section(read_text(kPage), cat("![A bar chart of the tables below](",
                                               fs::path(kChart).filename().string(), ")\n\n", text))
             .value();
     write_text(kPage, page);
@@ -349,6 +370,7 @@ class Benchmark {
   const TempDir own_;
   Scratch scratch_;
   std::string redis_;  // empty if Redis does not run
+  std::string nats_;   // likewise
 };
 
 }  // namespace

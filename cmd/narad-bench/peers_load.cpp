@@ -31,52 +31,6 @@ void require_status(const HttpResponse& response, int status) {
       cat("Narad responded ", response.status, " instead of ", status, ": ", response.body));
 }
 
-// Sends one prepared request again and again, with new payloads and keys written into it.
-class Producer : public Client {
- public:
-  explicit Producer(Traffic& traffic) : traffic_(traffic) {}
-
-  std::string_view request() override {
-    const std::uint64_t sent = traffic_.ledger.issued();
-    if (sent >= traffic_.sent_max || sent - traffic_.acked >= traffic_.ahead_max) return {};
-    for (std::size_t i = 0; i < payloads_at_.size(); ++i) {
-      const std::uint64_t number = traffic_.ledger.issue();
-      write_payload(number, &request_[payloads_at_[i]]);
-      if (keys_at_.empty()) continue;
-      for (std::size_t digit = 0; digit < kKeyBytes; ++digit) {
-        request_[keys_at_[i] + digit] = static_cast<char>('a' + ((number >> (4 * digit)) & 15));
-      }
-    }
-    if (traffic_.latencies_ms != nullptr) sent_at_ = Clock::now();
-    return request_;
-  }
-
- protected:
-  void append(std::string_view text) { request_ += text; }
-  void append_key() {
-    keys_at_.push_back(request_.size());
-    request_.append(kKeyBytes, ' ');
-  }
-  void append_payload() {
-    payloads_at_.push_back(request_.size());
-    request_.append(kPayloadBytes, ' ');
-  }
-  std::size_t batch() const { return payloads_at_.size(); }
-  void count_accepted() {
-    traffic_.accepted += batch();
-    if (traffic_.latencies_ms != nullptr) {
-      traffic_.latencies_ms->push_back(seconds_since(sent_at_) * 1e3);
-    }
-  }
-
- private:
-  Traffic& traffic_;
-  std::string request_;
-  std::vector<std::size_t> keys_at_;
-  std::vector<std::size_t> payloads_at_;
-  Clock::time_point sent_at_;
-};
-
 class NaradProducer : public Producer {
  public:
   NaradProducer(Traffic& traffic, const NaradCalls& calls, std::size_t count) : Producer(traffic) {
@@ -231,6 +185,38 @@ class RedisReader : public Client {
 
 }  // namespace
 
+std::string_view Producer::request() {
+  const std::uint64_t sent = traffic_.ledger.issued();
+  if (sent >= traffic_.sent_max || sent - traffic_.acked >= traffic_.ahead_max) return {};
+  for (std::size_t i = 0; i < payloads_at_.size(); ++i) {
+    const std::uint64_t number = traffic_.ledger.issue();
+    write_payload(number, &request_[payloads_at_[i]]);
+    if (keys_at_.empty()) continue;
+    for (std::size_t digit = 0; digit < kKeyBytes; ++digit) {
+      request_[keys_at_[i] + digit] = static_cast<char>('a' + ((number >> (4 * digit)) & 15));
+    }
+  }
+  if (traffic_.latencies_ms != nullptr) sent_at_ = Clock::now();
+  return request_;
+}
+
+void Producer::append_key() {
+  keys_at_.push_back(request_.size());
+  request_.append(kKeyBytes, ' ');
+}
+
+void Producer::append_payload() {
+  payloads_at_.push_back(request_.size());
+  request_.append(kPayloadBytes, ' ');
+}
+
+void Producer::count_accepted() {
+  traffic_.accepted += batch();
+  if (traffic_.latencies_ms != nullptr) {
+    traffic_.latencies_ms->push_back(seconds_since(sent_at_) * 1e3);
+  }
+}
+
 std::unique_ptr<Client> narad_producer(Traffic& traffic, const NaradCalls& calls, int batch) {
   return std::make_unique<NaradProducer>(traffic, calls, batch);
 }
@@ -252,17 +238,21 @@ struct Generator::Connection {
   std::size_t filled = 0;
 };
 
-Generator::Generator(std::uint16_t port) : port_(port), epoll_(::epoll_create1(EPOLL_CLOEXEC)) {}
+Generator::Generator(std::uint16_t port) : Generator(std::vector{port}) {}
+
+Generator::Generator(std::vector<std::uint16_t> ports)
+    : ports_(std::move(ports)), epoll_(::epoll_create1(EPOLL_CLOEXEC)) {}
 
 Generator::~Generator() { ::close(epoll_); }
 
 void Generator::add(std::unique_ptr<Client> client) {
-  Connection& connection = *connections_.emplace_back(std::make_unique<Connection>(port_));
+  const std::uint16_t port = ports_[connections_.size() % ports_.size()];
+  Connection& connection = *connections_.emplace_back(std::make_unique<Connection>(port));
   connection.client = std::move(client);
   epoll_event event{EPOLLIN, {&connection}};
   if (!connection.tcp.connect() ||
       ::epoll_ctl(epoll_, EPOLL_CTL_ADD, connection.tcp.socket(), &event) != 0) {
-    throw std::runtime_error(cat("cannot connect to the server on port ", port_));
+    throw std::runtime_error(cat("cannot connect to the server on port ", port));
   }
   paused_.push_back(&connection);
 }

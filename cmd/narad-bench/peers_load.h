@@ -1,8 +1,9 @@
 #pragma once
 // The load generator of the peers benchmark. One thread drives all connections with epoll, for
-// Narad and for Redis alike. It shares the machine with the server, so it reuses each request's
+// every kind of server. It shares the machine with the server, so it reuses each request's
 // buffer and makes one send call for it. Each connection has one request or pipeline in progress.
 // A refused request, a broken connection or a failed check throws std::runtime_error.
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <limits>
@@ -41,6 +42,29 @@ class Client {
   virtual bool response(std::string_view bytes) = 0;
 };
 
+// Sends one prepared request again and again, with new payloads and keys written into it.
+class Producer : public Client {
+ public:
+  explicit Producer(Traffic& traffic) : traffic_(traffic) {}
+  std::string_view request() override;
+
+ protected:
+  // These three build the request.
+  void append(std::string_view text) { request_ += text; }
+  void append_key();
+  void append_payload();
+  std::size_t batch() const { return payloads_at_.size(); }
+  // Records that the server has accepted every message of the request.
+  void count_accepted();
+
+ private:
+  Traffic& traffic_;
+  std::string request_;
+  std::vector<std::size_t> keys_at_;
+  std::vector<std::size_t> payloads_at_;
+  std::chrono::steady_clock::time_point sent_at_;
+};
+
 // How to call a Narad node.
 struct NaradCalls {
   std::string authorization;  // the header's value; empty if security is off
@@ -55,14 +79,15 @@ std::unique_ptr<Client> redis_producer(Traffic& traffic, int batch);
 // Gives the whole stream to the ledger, and then sets `finished`.
 std::unique_ptr<Client> redis_reader(Ledger& ledger, bool& finished);
 
-// Connections to one server on 127.0.0.1.
+// Connections to one server, or to the nodes of one cluster, on 127.0.0.1.
 class Generator {
  public:
   explicit Generator(std::uint16_t port);
+  explicit Generator(std::vector<std::uint16_t> ports);
   Generator(const Generator&) = delete;
   ~Generator();
 
-  // Opens a connection for `client`.
+  // Opens a connection for `client`. The ports take turns, starting with the first.
   void add(std::unique_ptr<Client> client);
   // Runs the clients until `done` returns true. Requests may still be in progress then.
   void run_until(const std::function<bool()>& done);
@@ -72,7 +97,7 @@ class Generator {
   void send_next(Connection& connection);
   void receive(Connection& connection);
 
-  std::uint16_t port_;
+  std::vector<std::uint16_t> ports_;
   int epoll_;
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<Connection*> paused_;

@@ -9,9 +9,10 @@
 namespace narad::e2e::peers {
 namespace {
 
-constexpr std::array<const char*, kSides> kReferenceNames = {"", "Redis", "baseline",
-                                                             "no I/O threads"};
-constexpr std::array<const char*, kSides> kColours = {"#0969da", "#d1600a", "#8c959f", "#8c959f"};
+constexpr std::array<const char*, kSides> kReferenceNames = {
+    "", "Redis", "NATS", "baseline", "no I/O threads", "6 partitions"};
+constexpr std::array<const char*, kSides> kColours = {"#0969da", "#d1600a", "#1a7f37",
+                                                      "#8c959f", "#8c959f", "#8c959f"};
 
 double median(std::vector<double> values) {
   std::sort(values.begin(), values.end());
@@ -23,6 +24,8 @@ std::string fixed(double value, int decimals) {
   std::snprintf(text, sizeof text, "%.*f", decimals, value);
   return text;
 }
+
+std::string format_ratio(double ratio) { return fixed(ratio, ratio < 0.1 ? 4 : 2); }
 
 bool more_is_better(const Comparison& comparison) {
   return comparison.unit == Unit::messages_per_second;
@@ -41,9 +44,13 @@ std::vector<std::string> cells_of(const Comparison& comparison) {
   }
   const auto ratio = ratio_of(comparison);
   cells.push_back(!ratio ? ""
-                         : cat(fixed(ratio->median, 2), " (", fixed(ratio->lowest, 2), " to ",
-                               fixed(ratio->highest, 2), ")"));
-  cells.push_back(cat(more_is_better(comparison) ? "≥ " : "≤ ", fixed(comparison.target, 1), " × ",
+                         : cat(format_ratio(ratio->median), " (", format_ratio(ratio->lowest),
+                               " to ", format_ratio(ratio->highest), ")"));
+  if (!comparison.target) {
+    cells.insert(cells.end(), {"none", ""});
+    return cells;
+  }
+  cells.push_back(cat(more_is_better(comparison) ? "≥ " : "≤ ", fixed(*comparison.target, 1), " × ",
                       kReferenceNames[comparison.reference]));
   cells.emplace_back(!ratio ? "not compared" : ratio->met ? "met" : "**missed**");
   return cells;
@@ -58,9 +65,9 @@ std::optional<Ratio> ratio_of(const Comparison& comparison) {
   for (std::size_t i = 0; i < ratios.size(); ++i) ratios[i] /= reference.at(i);
   const double middle = median(ratios);
   const auto [lowest, highest] = std::minmax_element(ratios.begin(), ratios.end());
-  return Ratio{
-      middle, *lowest, *highest,
-      more_is_better(comparison) ? middle >= comparison.target : middle <= comparison.target};
+  const double target = comparison.target.value_or(middle);
+  return Ratio{middle, *lowest, *highest,
+               more_is_better(comparison) ? middle >= target : middle <= target};
 }
 
 std::string format_value(double value, Unit unit) {
@@ -70,7 +77,9 @@ std::string format_value(double value, Unit unit) {
   for (std::size_t end = std::min(text.find('.'), text.size()); end > 3; end -= 3) {
     text.insert(end - 3, ",");
   }
-  return text + (unit == Unit::messages_per_second ? "/s" : unit == Unit::p50_ms ? " ms" : " µs");
+  return text + (unit == Unit::messages_per_second ? "/s"
+                 : unit == Unit::main_thread_us    ? " µs"
+                                                   : " ms");
 }
 
 std::string render_table(const std::vector<Comparison>& comparisons) {

@@ -9,13 +9,22 @@
 namespace narad::e2e::peers {
 
 // What a run measures. The values index Comparison::runs.
-enum Side : std::size_t { kThisBuild, kRedis, kBaseline, kNoIoThreads, kSides };
-inline constexpr std::array<const char*, kSides> kSideNames = {"This build", "Redis", "Baseline",
-                                                               "No I/O threads"};
+enum Side : std::size_t {
+  kThisBuild,
+  kRedis,
+  kNats,
+  kBaseline,
+  kNoIoThreads,
+  kSixPartitions,
+  kSides
+};
+inline constexpr std::array<const char*, kSides> kSideNames = {
+    "This build", "Redis", "NATS", "Baseline", "No I/O threads", "6 partitions"};
 
 enum class Unit {
   messages_per_second,  // more is better; for the other units, less is better
   p50_ms,
+  failover_ms,
   main_thread_us,
 };
 
@@ -23,15 +32,15 @@ enum class Unit {
 struct Comparison {
   std::string label;
   Unit unit = Unit::messages_per_second;
-  Side reference = kRedis;  // this build is divided by this side
-  double target = 1;        // for that ratio
+  Side reference = kRedis;         // this build is divided by this side
+  std::optional<double> target{};  // for that ratio
   // Each side's value in each pair. Empty if the side did not run.
   std::array<std::vector<double>, kSides> runs{};
 };
 
 struct Ratio {
   double median = 0, lowest = 0, highest = 0;  // of the ratios within each pair
-  bool met = false;
+  bool met = false;                            // true if there is no target
 };
 // Returns nullopt if the reference did not run.
 std::optional<Ratio> ratio_of(const Comparison& comparison);

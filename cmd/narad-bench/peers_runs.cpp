@@ -1,121 +1,44 @@
 #include "cmd/narad-bench/peers_runs.h"
 
-#include <netinet/in.h>
 #include <poll.h>
-#include <sys/socket.h>
-#include <time.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <stdexcept>
 #include <utility>
 
 #include "cmd/narad-bench/figures.h"
+#include "cmd/narad-bench/outage.h"
 #include "cmd/narad-bench/peers_load.h"
+#include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e::peers {
 namespace {
 
-constexpr double kWarmUpSeconds = 0.3;
-constexpr double kStallSecondsMax = 20;
-constexpr int kPartitions = 3;
-constexpr std::uint64_t kFlowAheadMax = 5000;
 constexpr double kBacklogPerSecond = 750'000;  // of measurement
-constexpr int kBulkBatch = 500;                // for filling and reading back, which are not timed
+constexpr int kBulkConsumers = 3;
+constexpr std::uint64_t kFirstMessagesPerPartition = 10;
 constexpr const char* kPassword = "peers-benchmark";
 
-double seconds_on(clockid_t clock) {
-  timespec time{};
-  if (::clock_gettime(clock, &time) != 0) throw std::runtime_error("cannot read a CPU clock");
-  return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
+std::string basic_authorization() {
+  return "Basic " + to_base64(as_bytes(cat("admin:", kPassword)));
 }
 
-// Measures elapsed time and CPU time from its construction.
-class Meter {
- public:
-  explicit Meter(pid_t server) : server_(server), start_(read()) {}
-
-  Sample sample(std::uint64_t messages) const {
-    const Times end = read();
-    if (messages == 0) throw std::runtime_error("no message was completed; raise --seconds");
-    const auto count = static_cast<double>(messages);
-    return {.messages_per_second = count / (end.elapsed - start_.elapsed),
-            .server_us = (end.server - start_.server) / count * 1e6,
-            .main_thread_us = (end.main_thread - start_.main_thread) / count * 1e6,
-            .generator_us = (end.generator - start_.generator) / count * 1e6};
-  }
-
- private:
-  struct Times {
-    double elapsed, server, main_thread, generator;
-  };
-
-  Times read() const {
-    clockid_t server_clock{};
-    if (::clock_getcpuclockid(server_, &server_clock) != 0) {
-      throw std::runtime_error("the server has exited");
-    }
-    const std::string schedstat =
-        read_text(cat("/proc/", server_, "/task/", server_, "/schedstat"));
-    return {seconds_on(CLOCK_MONOTONIC), seconds_on(server_clock),
-            std::atof(schedstat.c_str()) / 1e9, seconds_on(CLOCK_THREAD_CPUTIME_ID)};
-  }
-
-  pid_t server_;
-  Times start_;
-};
-
-void run_for(Generator& generator, double seconds) {
-  const auto start = Clock::now();
-  generator.run_until([&] { return seconds_since(start) >= seconds; });
-}
-
-void stop_producers(Generator& generator, Traffic& traffic) {
-  traffic.sent_max = 0;
-  generator.run_until([&] { return traffic.accepted == traffic.ledger.issued(); });
-}
-
-// Times the generator's producers. The clock starts and stops with no request in progress, after
-// `await_visible` has returned.
-Sample measure_producers(Generator& generator, Traffic& traffic, pid_t server,
-                         const Workload& workload, double seconds,
-                         const std::function<void()>& await_visible) {
-  const auto produce_for = [&](double time) {
-    traffic.sent_max = kUnlimited;
-    run_for(generator, time);
-    stop_producers(generator, traffic);
-    await_visible();
-  };
-  produce_for(kWarmUpSeconds);
-  std::vector<double> latencies_ms;
-  if (workload.kind == Workload::Kind::latency) traffic.latencies_ms = &latencies_ms;
-  const std::uint64_t before = traffic.accepted;
-  const Meter meter(server);
-  produce_for(seconds);
-  Sample sample = meter.sample(traffic.accepted - before);
-  traffic.latencies_ms = nullptr;
-  if (!latencies_ms.empty()) sample.p50_ms = percentile(latencies_ms, 0.5);
-  return sample;
-}
-
+// Runs a workload on nodes that already have the topic.
 class NaradRun {
  public:
-  NaradRun(Broker& broker, const Workload& workload, const RunOptions& options)
+  NaradRun(const std::vector<std::uint16_t>& ports, std::vector<pid_t> pids,
+           const Workload& workload, const RunOptions& options)
       : workload_(workload),
         options_(options),
-        pid_(broker.child().pid()),
-        http_(broker.port()),
-        generator_(broker.port()) {
+        pids_(std::move(pids)),
+        http_(ports.front()),
+        generator_(ports) {
     if (workload.authenticated) {
-      calls_.authorization = "Basic " + to_base64(as_bytes(cat("admin:", kPassword)));
+      calls_.authorization = basic_authorization();
       http_.set_headers({{"Authorization", calls_.authorization}});
-    }
-    const auto created =
-        http_.post("/v1/topics", cat("{\"name\":\"t\",\"partitions\":", kPartitions, "}"));
-    if (!created || created->status != 201) {
-      throw std::runtime_error("cannot create the topic: " + (created ? created->body : ""));
     }
     const auto probe = http_.post(cat(kTopicPath, "/consume"), "{\"ack\":[]}");
     calls_.carries_acks = probe && probe->status != 405;
@@ -167,22 +90,29 @@ class NaradRun {
     }
   }
 
+  // Lets the producers store at least `count` messages.
+  void fill(std::uint64_t count) {
+    traffic_.sent_max = count;
+    generator_.run_until([&] { return traffic_.accepted >= count; });
+    stop_producers(generator_, traffic_);
+    await_visible();
+  }
+
   Sample produce() {
     add_producers(workload_);
-    const Sample sample = measure_producers(generator_, traffic_, pid_, workload_, options_.seconds,
-                                            [this] { await_visible(); });
-    if (options_.verify) add_consumers({.connections = kPartitions, .batch = kBulkBatch});
+    // A partition creates its files with its first message, which the warm-up alone may not send.
+    fill(kFirstMessagesPerPartition * workload_.partitions);
+    const Sample sample = measure_producers(generator_, traffic_, pids_, workload_,
+                                            options_.seconds, [this] { await_visible(); });
+    if (options_.verify) add_consumers({.connections = kBulkConsumers, .batch = kBulkBatch});
     return sample;
   }
 
   Sample consume() {
     const auto backlog =
         static_cast<std::uint64_t>(kBacklogPerSecond * std::max(options_.seconds, 0.5));
-    traffic_.sent_max = backlog;
     add_producers({.connections = 4, .batch = kBulkBatch});
-    generator_.run_until([&] { return traffic_.accepted >= backlog; });
-    stop_producers(generator_, traffic_);
-    await_visible();
+    fill(backlog);
 
     add_consumers(workload_);
     const auto consume_for = [&](double seconds, std::uint64_t acked_max) {
@@ -192,66 +122,37 @@ class NaradRun {
     };
     consume_for(kWarmUpSeconds, backlog / 10);
     const std::uint64_t before = traffic_.acked;
-    const Meter meter(pid_);
+    const Meter meter(pids_);
     // Stops before the backlog ends, because the last consumes wait for messages.
     consume_for(options_.seconds, backlog - backlog / 20);
     return meter.sample(traffic_.acked - before);
   }
 
   Sample flow() {
-    traffic_.ahead_max = kFlowAheadMax;
     add_producers(workload_);
     add_consumers(workload_);
-    run_for(generator_, kWarmUpSeconds);
-    const std::uint64_t accepted = traffic_.accepted;
-    const std::uint64_t acked = traffic_.acked;
-    const Meter meter(pid_);
-    run_for(generator_, options_.seconds);
-    return meter.sample(std::min(traffic_.accepted - accepted, traffic_.acked - acked));
+    return measure_flow(generator_, traffic_, pids_, options_.seconds);
   }
 
-  // Lets the consumers finish, and compares what they received with what was accepted.
   void verify() {
-    stop_producers(generator_, traffic_);
-    std::uint64_t acked = traffic_.acked;
-    auto progress_at = Clock::now();
-    generator_.run_until([&] {
-      if (std::exchange(acked, traffic_.acked) != traffic_.acked) progress_at = Clock::now();
-      return acked == traffic_.accepted || seconds_since(progress_at) > kStallSecondsMax;
-    });
-    traffic_.ledger.require_complete();
+    read_back(generator_, traffic_);
     await_visible();
-    if (acked != traffic_.accepted || total("backlog") != 0) {
+    if (total("backlog") != 0) {
       throw std::runtime_error("the topic still has messages that are not acked");
     }
   }
 
   const Workload workload_;
   const RunOptions options_;
-  const pid_t pid_;
+  const std::vector<pid_t> pids_;
   Http http_;
   NaradCalls calls_;
   Traffic traffic_;
   Generator generator_;
 };
 
-std::uint16_t unused_port() {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  auto* generic = reinterpret_cast<sockaddr*>(&address);
-  const bool found = ::bind(fd, generic, size) == 0 && ::getsockname(fd, generic, &size) == 0;
-  ::close(fd);
-  if (!found) throw std::runtime_error("cannot find a free port on 127.0.0.1");
-  return ntohs(address.sin_port);
-}
-
-}  // namespace
-
-Sample run_narad(const NaradServer& server, const std::string& directory, const Workload& workload,
-                 const RunOptions& options) {
+Sample run_node(const NaradServer& server, const std::string& directory, const Workload& workload,
+                const RunOptions& options) {
   BrokerOptions settings;
   settings.binary = server.binary;
   settings.env = server.env;
@@ -266,15 +167,81 @@ Sample run_narad(const NaradServer& server, const std::string& directory, const 
                              (broker.why().empty() ? "it printed nothing" : broker.why()));
   }
   try {
-    return NaradRun(broker, workload, options).run();
+    Http http(broker.port());
+    if (workload.authenticated) http.set_headers({{"Authorization", basic_authorization()}});
+    const auto created =
+        http.post("/v1/topics", cat("{\"name\":\"t\",\"partitions\":", workload.partitions, "}"));
+    if (!created || created->status != 201) {
+      throw std::runtime_error("cannot create the topic: " + (created ? created->body : ""));
+    }
+    return NaradRun({broker.port()}, {broker.child().pid()}, workload, options).run();
   } catch (const std::runtime_error& error) {
     throw std::runtime_error(cat(error.what(), "\nThe node's log:\n", broker.log()));
   }
 }
 
+void create_replicated_topic(Cluster& cluster, int partitions) {
+  const Result<void> created =
+      create_with_copies(cluster, "t", cluster.size(), cat("\"partitions\":", partitions));
+  if (!created) throw std::runtime_error(created.error().text());
+  if (!soon([&] { return can_lose_a_node(cluster, "t"); }, std::chrono::seconds(60),
+            Duration(50))) {
+    throw std::runtime_error("the copies of the topic are not in sync");
+  }
+}
+
+Sample run_cluster(const NaradServer& server, const std::string& directory,
+                   const Workload& workload, const RunOptions& options) {
+  ClusterOptions settings{
+      .nodes = workload.nodes, .env = server.env, .testing = false, .binary = server.binary};
+  settings.env["NARAD_TOPIC_MAX_PARTITIONS"] = cat(workload.partitions);
+  Cluster cluster(settings);
+  if (!cluster.start()) throw std::runtime_error("the cluster did not start: " + cluster.why());
+  std::vector<std::uint16_t> ports;
+  std::vector<pid_t> pids;
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    ports.push_back(cluster.node(i).port());
+    pids.push_back(cluster.node(i).child().pid());
+  }
+  Sample sample;
+  try {
+    create_replicated_topic(cluster, workload.partitions);
+    sample = NaradRun(ports, pids, workload, options).run();
+  } catch (const std::runtime_error& error) {
+    std::string text = error.what();
+    for (std::size_t i = 0; i < cluster.size(); ++i) {
+      text += cat("\nThe log of ", Cluster::id(i), ":\n", cluster.node(i).log());
+    }
+    throw std::runtime_error(text);
+  }
+  // The caller deletes the files later, when that cannot slow another run.
+  for (std::size_t i = 0; i < cluster.size(); ++i) cluster.node(i).kill9();
+  std::filesystem::rename(cluster.directory(), directory + "/data");
+  return sample;
+}
+
+Sample run_narad_failover(const NaradServer& server, const RunOptions& options) {
+  const Result<Outage> outage = measure_outage({.fault = Fault::kill,
+                                                .of_leader = true,
+                                                .binary = server.binary,
+                                                .count_messages = options.verify});
+  if (!outage) throw std::runtime_error(outage.error().text());
+  return {.failover_ms =
+              1e3 * std::max(outage.value().accepts_again_s, outage.value().delivers_again_s)};
+}
+
+}  // namespace
+
+Sample run_narad(const NaradServer& server, const std::string& directory, const Workload& workload,
+                 const RunOptions& options) {
+  if (workload.kind == Workload::Kind::failover) return run_narad_failover(server, options);
+  return workload.nodes == 1 ? run_node(server, directory, workload, options)
+                             : run_cluster(server, directory, workload, options);
+}
+
 Sample run_redis(const std::string& binary, const std::string& directory, const Workload& workload,
                  const RunOptions& options) {
-  const std::uint16_t port = unused_port();
+  const std::uint16_t port = free_ports(1).front();
   Child redis({binary, "--bind", "127.0.0.1", "--port", cat(port), "--dir", directory,
                "--appendonly", "yes", "--appendfsync", "always", "--save", "",
                "--auto-aof-rewrite-percentage", "0"});
@@ -290,7 +257,7 @@ Sample run_redis(const std::string& binary, const std::string& directory, const 
   }
   // An entry is readable as soon as XADD has replied, so there is nothing to wait for.
   const Sample sample =
-      measure_producers(generator, traffic, redis.pid(), workload, options.seconds, [] {});
+      measure_producers(generator, traffic, {redis.pid()}, workload, options.seconds, [] {});
   if (options.verify) {
     generator.add(redis_reader(traffic.ledger, finished));
     generator.run_until([&] { return finished; });

@@ -1,8 +1,11 @@
-// The parts of the peers benchmark that do no I/O: the checker, the parsers and the report.
+// The parts of the peers benchmark that do no I/O: the checker, the parsers, the NATS clients and
+// the report.
 #include <gtest/gtest.h>
 
 #include <stdexcept>
 
+#include "cmd/narad-bench/nats/clients.h"
+#include "cmd/narad-bench/nats/wire.h"
 #include "cmd/narad-bench/peers_report.h"
 #include "cmd/narad-bench/peers_wire.h"
 #include "cmd/narad/e2e/child.h"
@@ -134,6 +137,105 @@ TEST(PeersParsers, BadResponses_AreRefused) {
   EXPECT_EQ(failure_of_reading(R"({"payload":"aGk="})"), "a payload has the wrong size");
 }
 
+std::string nats_message(std::string_view subjects, std::string_view body) {
+  return cat("MSG ", subjects, " ", body.size(), "\r\n", body, "\r\n");
+}
+
+const std::string kPublishAck = nats_message("in 1", R"({"stream":"t","seq":1})");
+const std::string kPullExpired = "HMSG in 1 32 32\r\nNATS/1.0 408 Request Timeout\r\n\r\n\r\n";
+
+TEST(PeersNatsWire, Frame_IsCompleteOnlyWithItsLastByte) {
+  for (const std::string& bytes :
+       {nats_message("t 1 ack", "a\r\nb"), kPullExpired, cat("PING\r\n")}) {
+    for (std::size_t size = 0; size < bytes.size(); ++size) {
+      EXPECT_FALSE(parse_nats(std::string_view(bytes).substr(0, size))) << bytes << size;
+    }
+    EXPECT_EQ(parse_nats(bytes + "PING\r\n").value().size, bytes.size());
+  }
+}
+
+TEST(PeersNatsWire, Frames_GiveTheirFields) {
+  NatsFrame frame = parse_nats("MSG t 1 ack.7 4\r\na\r\nb\r\n").value();
+  EXPECT_EQ(frame.kind, NatsFrame::Kind::message);
+  EXPECT_EQ(cat(frame.subject, "|", frame.reply, "|", frame.status, "|", frame.body),
+            "t|ack.7|0|a\r\nb");
+  frame = parse_nats("HMSG t 1 ack.8 18 20\r\nNATS/1.0\r\nA: b\r\n\r\nhi\r\n").value();
+  EXPECT_EQ(cat(frame.reply, "|", frame.status, "|", frame.body), "ack.8|0|hi");
+  frame = parse_nats("HMSG in 1  16 16\r\nNATS/1.0 503\r\n\r\n\r\n").value();
+  EXPECT_EQ(cat(frame.subject, "|", frame.reply, "|", frame.status, "|", frame.body), "in||503|");
+  EXPECT_EQ(parse_nats("PING\r\n").value().kind, NatsFrame::Kind::ping);
+  EXPECT_EQ(parse_nats("INFO {\"port\": 1} \r\n").value().kind, NatsFrame::Kind::other);
+}
+
+TEST(PeersNatsWire, BadFrames_AreRefused) {
+  EXPECT_EQ(failure_of([] { parse_nats("-ERR 'Slow Consumer'\r\n"); }),
+            "NATS sent: -ERR 'Slow Consumer'");
+  for (const char* bytes :
+       {"MSG t 1\r\n", "MSG t 1 x\r\n", "MSG t 1 a b 0\r\n\r\n", "MSG t 1 1\r\nab\r\n",
+        "HMSG t 1 3 2\r\nab\r\n", "HMSG t 1 a b c 0 0\r\n\r\n"}) {
+    EXPECT_EQ(failure_of([&] { parse_nats(bytes); }), "a NATS message is malformed") << bytes;
+  }
+}
+
+TEST(PeersNatsClients, Pipeline_IsAcceptedOnlyWithItsLastConfirmation) {
+  Traffic traffic;
+  const auto producer = nats_producer(traffic, "in", 2);
+  const auto publish = [](int number) { return cat("PUB t in 256\r\n", payload(number), "\r\n"); };
+  EXPECT_EQ(producer->request(), cat(nats_greeting("in"), publish(0), publish(1)));
+  const std::string bytes = cat("INFO {}\r\n", kPublishAck, "PING\r\n", kPublishAck);
+  for (std::size_t size = 1; size < bytes.size(); ++size) {
+    ASSERT_FALSE(producer->response(std::string_view(bytes).substr(0, size))) << size;
+  }
+  EXPECT_EQ(traffic.accepted, 0U);
+  EXPECT_TRUE(producer->response(bytes));
+  EXPECT_EQ(traffic.accepted, 2U);
+  EXPECT_EQ(producer->request(), cat("PONG\r\n", publish(2), publish(3)));
+}
+
+TEST(PeersNatsClients, PingAroundAPause_IsNeitherLostNorAResponse) {
+  Traffic traffic;
+  const auto producer = nats_producer(traffic, "in", 1);
+  producer->request();
+  EXPECT_FALSE(producer->response(kPublishAck + "PI"));
+  EXPECT_TRUE(producer->response(kPublishAck + "PING\r\n"));
+  traffic.sent_max = 0;
+  EXPECT_EQ(producer->request(), "");
+  EXPECT_FALSE(producer->response("PING\r\n"));
+  traffic.sent_max = kUnlimited;
+  EXPECT_TRUE(producer->request().starts_with("PONG\r\nPONG\r\nPUB "));
+  EXPECT_TRUE(producer->response("PING\r\n" + kPublishAck));
+  EXPECT_EQ(traffic.accepted, 2U);
+}
+
+TEST(PeersNatsClients, RefusedPublish_IsAnError) {
+  const auto failure_on = [](const std::string& bytes) {
+    Traffic traffic;
+    const auto producer = nats_producer(traffic, "in", 1);
+    producer->request();
+    return failure_of([&] { producer->response(bytes); });
+  };
+  EXPECT_EQ(failure_on(nats_message("in 1", R"({"error":{"code":503},"stream":"t","seq":0})")),
+            R"(NATS refused a message: {"error":{"code":503},"stream":"t","seq":0})");
+  EXPECT_EQ(failure_on("HMSG in 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n"),
+            "NATS refused a message: status 503");
+}
+
+TEST(PeersNatsClients, Consumer_ChecksPayloadsAndAcksWithTheNextPull) {
+  Traffic traffic{.ledger = ledger_of(2)};
+  const auto consumer = nats_consumer(traffic, "in", 2, NatsAcks::each);
+  const std::string pull = nats_pull("in", 2, 500);
+  EXPECT_EQ(consumer->request(), nats_greeting("in") + pull);
+  const std::string first = nats_message("t 1 ack.1", payload(1));
+  EXPECT_FALSE(consumer->response(first));
+  EXPECT_TRUE(consumer->response(first + kPullExpired));
+  EXPECT_EQ(traffic.acked, 0U);
+  EXPECT_EQ(consumer->request(), "PUB ack.1 0\r\n\r\n" + pull);
+  EXPECT_TRUE(consumer->response(kPullExpired));
+  EXPECT_EQ(traffic.acked, 1U);
+  EXPECT_EQ(consumer->request(), pull);
+  EXPECT_EQ(failure_of([&] { consumer->response(first); }), "message 1 came back twice");
+}
+
 std::vector<Comparison> example() {
   return {{"Rate", Unit::messages_per_second, kRedis, 1.3, {{{3e3, 1e3, 8e3}, {1e3, 2e3, 4e3}}}},
           {"Time", Unit::p50_ms, kRedis, 1, {{{0.3}, {0.25}}}},
@@ -150,6 +252,20 @@ TEST(PeersReport, Table_JudgesTheMedianOfThePairsRatios) {
 | Time        | 0.300 ms    | 0.250 ms | 1.20 (1.20 to 1.20) | ≤ 1.0 × Redis    | **missed**   |
 | Alone       | 1,230,000/s |          |                     | ≥ 2.0 × baseline | not compared |
 )");
+}
+
+TEST(PeersReport, RowWithoutATarget_HasARatioAndIsNeverMissed) {
+  Comparison row{"Failover", Unit::failover_ms, kNats};
+  row.runs[kThisBuild] = {12};
+  row.runs[kNats] = {5000};
+  EXPECT_EQ(render_table({row}),
+            R"(| Measurement | This build | NATS     | Ratio (range)             | Target |
+|-------------|------------|----------|---------------------------|--------|
+| Failover    | 12.0 ms    | 5,000 ms | 0.0024 (0.0024 to 0.0024) | none   |
+)");
+  EXPECT_TRUE(ratio_of(row).value().met);
+  std::swap(row.runs[kThisBuild], row.runs[kNats]);
+  EXPECT_TRUE(ratio_of(row).value().met);
 }
 
 TEST(PeersReport, Chart_ScalesTheBarsOfEachRowFromZero) {

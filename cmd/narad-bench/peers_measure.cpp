@@ -1,0 +1,108 @@
+#include "cmd/narad-bench/peers_measure.h"
+
+#include <time.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <stdexcept>
+#include <utility>
+
+#include "cmd/narad-bench/figures.h"
+#include "pkg/base/text.h"
+
+namespace narad::e2e::peers {
+namespace {
+
+constexpr std::uint64_t kFlowAheadMax = 5000;
+
+double seconds_on(clockid_t clock) {
+  timespec time{};
+  if (::clock_gettime(clock, &time) != 0) throw std::runtime_error("cannot read a CPU clock");
+  return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
+}
+
+void run_for(Generator& generator, double seconds) {
+  const auto start = Clock::now();
+  generator.run_until([&] { return seconds_since(start) >= seconds; });
+}
+
+}  // namespace
+
+Meter::Meter(std::vector<pid_t> servers) : servers_(std::move(servers)), start_(read()) {}
+
+Sample Meter::sample(std::uint64_t messages) const {
+  const Times end = read();
+  if (messages == 0) throw std::runtime_error("no message was completed; raise --seconds");
+  const auto count = static_cast<double>(messages);
+  return {.messages_per_second = count / (end.elapsed - start_.elapsed),
+          .server_us = (end.server - start_.server) / count * 1e6,
+          .main_thread_us = (end.main_thread - start_.main_thread) / count * 1e6,
+          .generator_us = (end.generator - start_.generator) / count * 1e6};
+}
+
+Meter::Times Meter::read() const {
+  Times times;
+  for (const pid_t server : servers_) {
+    clockid_t clock{};
+    if (::clock_getcpuclockid(server, &clock) != 0) throw std::runtime_error("a server has exited");
+    times.server += seconds_on(clock);
+    const std::string schedstat = read_text(cat("/proc/", server, "/task/", server, "/schedstat"));
+    times.main_thread += std::atof(schedstat.c_str()) / 1e9;
+  }
+  times.elapsed = seconds_on(CLOCK_MONOTONIC);
+  times.generator = seconds_on(CLOCK_THREAD_CPUTIME_ID);
+  return times;
+}
+
+void stop_producers(Generator& generator, Traffic& traffic) {
+  traffic.sent_max = 0;
+  generator.run_until([&] { return traffic.accepted == traffic.ledger.issued(); });
+}
+
+Sample measure_producers(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
+                         const Workload& workload, double seconds,
+                         const std::function<void()>& await_visible) {
+  const auto produce_for = [&](double time) {
+    traffic.sent_max = kUnlimited;
+    run_for(generator, time);
+    stop_producers(generator, traffic);
+    await_visible();
+  };
+  produce_for(kWarmUpSeconds);
+  std::vector<double> latencies_ms;
+  if (workload.kind == Workload::Kind::latency) traffic.latencies_ms = &latencies_ms;
+  const std::uint64_t before = traffic.accepted;
+  const Meter meter(servers);
+  produce_for(seconds);
+  Sample sample = meter.sample(traffic.accepted - before);
+  traffic.latencies_ms = nullptr;
+  if (!latencies_ms.empty()) sample.p50_ms = percentile(latencies_ms, 0.5);
+  return sample;
+}
+
+Sample measure_flow(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
+                    double seconds) {
+  traffic.ahead_max = kFlowAheadMax;
+  run_for(generator, kWarmUpSeconds);
+  const std::uint64_t accepted = traffic.accepted;
+  const std::uint64_t acked = traffic.acked;
+  const Meter meter(servers);
+  run_for(generator, seconds);
+  return meter.sample(std::min(traffic.accepted - accepted, traffic.acked - acked));
+}
+
+void read_back(Generator& generator, Traffic& traffic) {
+  stop_producers(generator, traffic);
+  std::uint64_t acked = traffic.acked;
+  auto progress_at = Clock::now();
+  generator.run_until([&] {
+    if (std::exchange(acked, traffic.acked) != traffic.acked) progress_at = Clock::now();
+    return acked == traffic.accepted || seconds_since(progress_at) > kStallSecondsMax;
+  });
+  traffic.ledger.require_complete();
+  if (acked != traffic.accepted) {
+    throw std::runtime_error(cat(acked, " of ", traffic.accepted, " messages were acked"));
+  }
+}
+
+}  // namespace narad::e2e::peers

@@ -1,0 +1,82 @@
+#pragma once
+// The workloads of the peers benchmark, and the code that times them in the same way for every
+// kind of server. All calls block, and throw std::runtime_error on any failure.
+#include <sys/types.h>
+
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "cmd/narad-bench/peers_load.h"
+
+namespace narad::e2e::peers {
+
+inline constexpr double kWarmUpSeconds = 0.3;
+inline constexpr double kStallSecondsMax = 20;
+inline constexpr int kBulkBatch = 500;  // for filling and reading back, which are not timed
+
+struct Workload {
+  enum class Kind {
+    produce,
+    latency,   // produces, and times each request
+    consume,   // consumes and acks a stored backlog; Narad only
+    flow,      // produces, consumes and acks at the same time; not for Redis
+    failover,  // kills a node of a cluster under a light load
+  };
+  Kind kind = Kind::produce;
+  int connections = 1;         // a flow has this many producers and as many consumers
+  int batch = 1;               // messages in a request
+  bool authenticated = false;  // only for one node
+  std::size_t nodes = 1;       // each has a copy of every message
+  int partitions = 3;          // of Narad's topic
+};
+
+struct RunOptions {
+  double seconds = 2;  // of measurement
+  bool verify = true;
+};
+
+struct Sample {
+  double messages_per_second = 0;
+  double p50_ms = 0;       // only for Kind::latency
+  double failover_ms = 0;  // for Kind::failover, which sets nothing else
+  // CPU time for each message. The nodes of a cluster are added up.
+  double server_us = 0;
+  double main_thread_us = 0;
+  double generator_us = 0;
+};
+
+// Measures elapsed time and CPU time from its construction.
+class Meter {
+ public:
+  explicit Meter(std::vector<pid_t> servers);
+  Sample sample(std::uint64_t messages) const;
+
+ private:
+  struct Times {
+    double elapsed = 0, server = 0, main_thread = 0, generator = 0;
+  };
+  Times read() const;
+
+  std::vector<pid_t> servers_;
+  Times start_;
+};
+
+// Pauses the producers, and waits for the responses to their requests.
+void stop_producers(Generator& generator, Traffic& traffic);
+
+// Times the generator's producers. The clock starts and stops with no request in progress, after
+// `await_visible` has returned.
+Sample measure_producers(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
+                         const Workload& workload, double seconds,
+                         const std::function<void()>& await_visible);
+
+// Times the generator's producers and consumers together. The slower of the two counts.
+Sample measure_flow(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
+                    double seconds);
+
+// Stops the producers and lets the consumers finish. Throws unless they have received every
+// accepted message exactly once, and acked it.
+void read_back(Generator& generator, Traffic& traffic);
+
+}  // namespace narad::e2e::peers

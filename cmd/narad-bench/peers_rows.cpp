@@ -1,0 +1,50 @@
+#include "cmd/narad-bench/peers_rows.h"
+
+namespace narad::e2e::peers {
+namespace {
+
+Workload on_cluster(Workload workload, int partitions = 6) {
+  workload.nodes = 3;
+  workload.partitions = partitions;
+  return workload;
+}
+
+}  // namespace
+
+std::vector<Case> all_cases() {
+  using enum Workload::Kind;
+  constexpr Unit kRate = Unit::messages_per_second;
+  return {
+      {"produce", {produce, 64, 1}, {"Produce, 64 connections", kRate, kRedis, 1.3}},
+      {"latency", {latency, 1, 1}, {"Produce, 1 connection, p50", Unit::p50_ms, kRedis, 1}},
+      {"batch", {produce, 16, 100}, {"Produce, batches of 100", kRate, kRedis, 3}},
+      {"consume", {consume, 3, 100}, {"Consume and ack, batches of 100", kRate, kBaseline, 2}},
+      {"flow", {flow, 64, 1}, {"Produce, consume and ack, single calls", kRate, kBaseline, 1.5}},
+      {"loop",
+       {produce, 64, 1, true},
+       {"CPU of the broker's thread per produce, 2 I/O threads", Unit::main_thread_us, kNoIoThreads,
+        0.5},
+       "2"},
+      {"threads", {produce, 64, 1}, {"Produce, default I/O threads", kRate, kNoIoThreads, 1}},
+      {"cluster-produce",
+       on_cluster({produce, 64, 1}),
+       {"Three nodes: produce, 64 connections", kRate, kNats, 1.5}},
+      {"cluster-latency",
+       on_cluster({latency, 1, 1}),
+       {"Three nodes: produce, 1 connection, p50", Unit::p50_ms, kNats, 0.5}},
+      {"cluster-batch",
+       on_cluster({produce, 16, 100}),
+       {"Three nodes: produce, batches of 100", kRate, kNats, 3}},
+      {"cluster-flow",
+       on_cluster({flow, 64, 1}),
+       {"Three nodes: produce, consume and ack", kRate, kNats}},
+      {"cluster-failover",
+       on_cluster({failover}),
+       {"Three nodes: failover after SIGKILL", Unit::failover_ms, kNats}},
+      {"cluster-partitions",
+       on_cluster({produce, 64, 1}, 600),
+       {"Three nodes: produce, 600 partitions", kRate, kSixPartitions, 0.8}},
+  };
+}
+
+}  // namespace narad::e2e::peers
