@@ -79,10 +79,11 @@ class NaradRun {
 
   // Waits until the partitions hold exactly the accepted messages.
   void await_visible() {
-    const auto start = Clock::now();
-    std::uint64_t visible = 0;
+    auto progress_at = Clock::now();
+    std::uint64_t visible = 0, earlier = 0;
     while ((visible = total("high_watermark")) != traffic_.accepted) {
-      if (visible > traffic_.accepted || seconds_since(start) > kStallSecondsMax) {
+      if (std::exchange(earlier, visible) != visible) progress_at = Clock::now();
+      if (visible > traffic_.accepted || seconds_since(progress_at) > kStallSecondsMax) {
         throw std::runtime_error(
             cat(traffic_.accepted, " messages were accepted, but the topic has ", visible));
       }
