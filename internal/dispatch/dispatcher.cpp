@@ -135,7 +135,9 @@ Task<void> Dispatcher::State::run() {
       co_await read(*request);
       if (stopping) break;
       act();
+      const Nanos before = env.clock.mono();
       co_await yield(env);  // reading from memory never suspends, so let other tasks run
+      plan->on_loop_turn(env.clock.mono() - before);
       continue;
     }
     act();

@@ -191,7 +191,7 @@ class World final : public Routing {
       m.topic = topic.name;
       m.incarnation = topic.incarnation;
       m.partition = PartitionId(static_cast<std::uint32_t>(rng_.below(topic.partitions.size())));
-      m.payload.assign(rng_.below(60), 'x');
+      m.payload = std::string(rng_.below(60), 'x');
       Record r{origin_, std::make_shared<const Message>(std::move(m)), ++last_id_};
       ids_.emplace(r.message.get(), r.id);
       alive_.push_back(r.message);
@@ -252,6 +252,7 @@ class World final : public Routing {
 
   void dispatch() {
     read();
+    plan_->on_loop_turn(std::chrono::microseconds(rng_.below(20'000)));
     Actions actions = plan_->next_actions(now_, *this);
     for (Send& send : actions.sends) {
       check_send(send);

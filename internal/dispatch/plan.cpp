@@ -55,6 +55,11 @@ bool Plan::full() const {
          stats_.loaded_bytes >= options_.loaded_bytes_max;
 }
 
+bool Plan::half_full() const {
+  return loaded_records_ > options_.loaded_records_max / 2 ||
+         stats_.loaded_bytes > options_.loaded_bytes_max / 2;
+}
+
 void Plan::offer(const WalRange& range) {
   NARAD_ASSERT(range.from <= next_);
   auto record = range.records.begin();
@@ -130,23 +135,19 @@ void Plan::load(const DurableRecord& record, Sequence read_from) {
 // Evicts messages of homes that make no progress until half of the memory is free. The WAL still
 // has them.
 void Plan::evict_messages(Nanos now) {
-  const auto tight = [&] {
-    return loaded_records_ > options_.loaded_records_max / 2 ||
-           stats_.loaded_bytes > options_.loaded_bytes_max / 2;
-  };
   for (const std::size_t kept : {kKeptMessages, std::size_t{0}}) {
     for (auto& [id, slot] : slots_) {
       if (!slot.awaits_retry() && slot.waited(now) < options_.slow_after) continue;
       // A home that waits for a lane keeps one message, or it would lose its turn while reading.
       const std::size_t least = std::max<std::size_t>(kept, slot.awaits_retry() ? 0 : 1);
-      while (slot.queue.size() > least && tight()) evict_last(slot);
+      while (slot.queue.size() > least && half_full()) evict_last(slot);
     }
   }
   for (const auto& [node, share] : shares_) {
     if (now - share.last_progress < options_.slow_after) continue;
     for (const std::uint64_t id : share.waiters) {  // the node is slow, so they will not send soon
       Slot& slot = slots_.at(id);
-      while (!slot.queue.empty() && tight()) evict_last(slot);
+      while (!slot.queue.empty() && half_full()) evict_last(slot);
     }
   }
   if (full()) evict_again_ = now + options_.slow_after;
@@ -195,7 +196,8 @@ void Plan::make_ready(Slot& slot) {
 }
 
 bool Plan::has_much(const Slot& slot) const {
-  return slot.queue.size() + slot.unread >= options_.rest_records_max;
+  return slot.queue.size() + slot.unread >= options_.rest_records_max ||
+         slot.bytes >= options_.rest_bytes_max;
 }
 
 void Plan::note_gathering(Slot& slot) {
@@ -208,15 +210,24 @@ void Plan::rest(Slot& slot, Nanos took, Nanos now) {
   if (has_much(slot)) return;
   const Nanos each = 2 * took;
   Nanos pause = each * static_cast<std::int64_t>(gathering_);
-  for (auto it = in_flight_.rbegin(); it != in_flight_.rend() && pause < options_.rest_max; ++it) {
+  const Nanos longest = longest_rest();
+  for (auto it = in_flight_.rbegin(); it != in_flight_.rend() && pause < longest; ++it) {
     if (now - it->second.sent_at > took + options_.rest_max) break;
     pause += each;
   }
-  pause = std::min(pause, options_.rest_max);
+  pause = std::min(pause, longest);
   if (pause <= Nanos(0)) return;
   slot.resting = true;
   note_gathering(slot);
   set_timer(slot, now + pause);
+}
+
+Nanos Plan::longest_rest() const {
+  // Long rests must not fill the memory, or no new record could be read until they end.
+  if (half_full()) return options_.rest_max;
+  const auto busy = static_cast<std::int64_t>(gathering_ + in_flight_.size());
+  const Nanos paced = loop_turn_ * options_.turns_per_batch * busy;
+  return std::max(options_.rest_max, std::min(paced, options_.busy_rest_max));
 }
 
 void Plan::set_timer(Slot& slot, std::optional<Nanos> at) {

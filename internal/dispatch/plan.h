@@ -72,9 +72,16 @@ struct PlanOptions {
   // After a successful batch a partition "rests" before its next one, for twice that batch's
   // duration per other busy partition, up to rest_max. A batch costs one call and one sync whatever
   // its size, so this makes batches grow as nodes or disks get busy. A partition with at least
-  // rest_records_max waiting records does not rest.
+  // rest_records_max records or rest_bytes_max bytes waiting does not rest.
   Nanos rest_max = std::chrono::milliseconds(50);
-  std::size_t rest_records_max = 64;
+  std::size_t rest_records_max = 1024;
+  std::uint64_t rest_bytes_max = 256u << 10;
+  // With many partitions, those small batches alone can saturate the event loop, and producers then
+  // wait for it. So a rest may exceed rest_max, up to busy_rest_max, until the busy partitions
+  // together send one batch in this many turns of the loop. The turns of an idle loop are so short
+  // that this has no effect.
+  std::int64_t turns_per_batch = 16;
+  Nanos busy_rest_max = std::chrono::seconds(1);
 };
 
 struct Send {
@@ -139,6 +146,8 @@ class Plan {
   // Reports the result of a ConfirmGone. Only `gone` discards records.
   void on_gone(const std::string& topic, Incarnation incarnation, GoneAnswer answer, Nanos now);
   void on_routing_changed();
+  // Reports how long a turn of the event loop has taken.
+  void on_loop_turn(Nanos took) { loop_turn_ += (took - loop_turn_) / 16; }
   // Returns when to call next_actions() again if there is no input before then.
   std::optional<Nanos> wake_at() const;
 
@@ -296,6 +305,7 @@ class Plan {
   };
 
   bool full() const;
+  bool half_full() const;
   Slot& slot_of(const KeyView& key);
   void add(const DurableRecord& record);
   void hold(Slot& slot, const DurableRecord& record);
@@ -309,6 +319,7 @@ class Plan {
   bool has_much(const Slot& slot) const;
   void note_gathering(Slot& slot);
   void rest(Slot& slot, Nanos took, Nanos now);
+  Nanos longest_rest() const;
   void set_timer(Slot& slot, std::optional<Nanos> at);
   bool has_capacity(const Share& share) const;
   static void wait_for_capacity(Slot& slot, Share& share);
@@ -378,6 +389,8 @@ class Plan {
   std::map<BatchId, Batch> in_flight_;
   // The number of slots with `gathers` set. Each lengthens the rest of other slots.
   std::size_t gathering_ = 0;
+  // The moving average of the turns of the event loop.
+  Nanos loop_turn_{0};
   // The sum of Batch::bytes over in_flight_.
   std::uint64_t in_flight_bytes_ = 0;
   // The share of each node, by node id. Entries are never removed, so Batch::share stays valid.

@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <numeric>
+
 #include "pkg/base/text.h"
 
 namespace narad::dispatch {
@@ -166,6 +168,40 @@ TEST_F(PlanTest, SlowBatches_MakeNoRestLongerThanItsLimit) {
   EXPECT_EQ(plan().wake_at(), 1s + options.rest_max);
 }
 
+class ManyPartitions : public PlanTest {
+ protected:
+  // Returns the rest after the first of 101 batches, which takes 10 ms.
+  Nanos rest_with_turns_of(Nanos turn) {
+    routes.partitions = 101;
+    std::vector<std::uint32_t> all(routes.partitions);
+    std::iota(all.begin(), all.end(), 0);
+    offer("t", all);
+    for (int i = 0; i < 1000; ++i) plan().on_loop_turn(turn);
+    const auto sends = act(0ms);
+    act(10ms);
+    done(sends.at(0));
+    return plan().wake_at().value_or(10ms) - 10ms;
+  }
+};
+
+TEST_F(ManyPartitions, OnAnIdleLoop_RestNoLongerThanAFew) {
+  EXPECT_EQ(rest_with_turns_of(20us), options.rest_max);
+}
+
+TEST_F(ManyPartitions, OnABusyLoop_ShareOneBatchInSeveralTurns) {
+  const Nanos wanted = 100 * options.turns_per_batch * 300us;
+  EXPECT_EQ(std::chrono::round<std::chrono::milliseconds>(rest_with_turns_of(300us)), wanted);
+}
+
+TEST_F(ManyPartitions, OnAStalledLoop_StillHaveALimit) {
+  EXPECT_EQ(rest_with_turns_of(1s), options.busy_rest_max);
+}
+
+TEST_F(ManyPartitions, WithLittleMemory_RestNoLongerThanAFew) {
+  options.loaded_records_max = 150;
+  EXPECT_EQ(rest_with_turns_of(1s), options.rest_max);
+}
+
 TEST_F(PlanTest, BatchesThatHang_MakeNoOtherPartitionRest) {
   offer("hangs", {0, 1, 2});
   ASSERT_EQ(act(0ms).size(), 3u);
@@ -198,6 +234,17 @@ TEST_F(PlanTest, PartitionServedAlone_GetsItsNextBatchAtOnce) {
   done(first[0]);
   offer("t", {0});
   EXPECT_EQ(act(2ms).size(), 1u);
+}
+
+TEST_F(PlanTest, LargeRecord_EndsARest) {
+  offer("t", {0, 1});
+  const auto sends = act(0ms);
+  act(10ms);
+  done(sends.at(0));
+  offer("t", {0});
+  EXPECT_THAT(act(10ms), testing::IsEmpty());
+  offer("t", {0}, OriginId(1), options.rest_bytes_max);
+  EXPECT_THAT(sequences(act(10ms).at(0)), ElementsAre(3, 4));
 }
 
 TEST_F(PlanTest, PartitionWithMuchToTake_DoesNotRest) {
