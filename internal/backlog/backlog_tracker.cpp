@@ -139,19 +139,16 @@ void BacklogTracker::follow_assignments() {
   const metastore::ViewPtr view = metastore_.view();
   const std::string& self = partitions_.data().identity().node_id;
   std::map<TopicPartition, Entry> owned;
-  view->topics.for_each([&](const metastore::TopicRowPtr& topic) {
-    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
-      const Assignment& row = topic->assignments[p];
-      if (!row.used || row.owner_node != self) continue;
-      const TopicPartition id{topic->topic.name, PartitionId(p)};
-      auto known = entries_.extract(id);
-      Entry& entry = known ? owned.insert(owned.end(), std::move(known))->second : owned[id];
-      if (entry.row.used && same_ownership(entry.row, row)) continue;
-      Entry fresh;
-      fresh.row = row;
-      fresh.opening = entry.opening;
-      entry = std::move(fresh);
-    }
+  used_.for_each(*view, [&](const auto& topic, PartitionId p, const Assignment& row) {
+    if (row.owner_node != self) return;
+    const TopicPartition id{topic.topic.name, p};
+    auto known = entries_.extract(id);
+    Entry& entry = known ? owned.insert(owned.end(), std::move(known))->second : owned[id];
+    if (entry.row.used && same_ownership(entry.row, row)) return;
+    Entry fresh;
+    fresh.row = row;
+    fresh.opening = entry.opening;
+    entry = std::move(fresh);
   });
   // A partition is opened for the first time before the metadata says that it is used.
   std::erase_if(entries_, [](const auto& item) { return item.second.opening.expired(); });

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "internal/backlog/stored_backlog.h"
+#include "internal/metastore/selection.h"
 #include "internal/storage/partitions.h"
 
 namespace narad::backlog {
@@ -79,6 +80,7 @@ class BacklogTracker {
   Env& env_;
   const metastore::Proposer& metastore_;
   const storage::Partitions& partitions_;
+  metastore::Selection used_{[](const Topic&, const Assignment& a) { return a.used; }};
   // Only refresh() erases entries, so its iterators stay valid while it is suspended.
   std::map<TopicPartition, Entry> entries_;
 };

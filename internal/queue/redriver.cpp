@@ -3,6 +3,7 @@
 #include "internal/api/topics/schemas.h"
 #include "internal/broker/local_broker.h"
 #include "internal/dispatch/target.h"
+#include "internal/metastore/selection.h"
 #include "internal/queue/redrive_rules.h"
 #include "internal/security/rates.h"
 #include "pkg/async/timeout.h"
@@ -60,13 +61,16 @@ Redriver::Redriver(Env& env, std::string node_id, Uses uses)
 Redriver::~Redriver() = default;
 
 Task<void> Redriver::watch() {
+  metastore::Selection running([](const Topic& topic, const Assignment&) {
+    return !topic.redrives.empty() && topic.redrives.back().running();
+  });
   for (std::pair<RaftIndex, RaftIndex> seen;; co_await uses_.metastore.changed().wait()) {
     const metastore::ViewPtr view = uses_.metastore.view();
     const std::pair versions(view->versions.topics, view->versions.assignments);
     if (std::exchange(seen, versions) == versions) continue;
-    view->topics.for_each([this](const metastore::TopicRowPtr& row) {
-      if (redrive_due_on(*row, node_id_) && working_.insert(row->topic.incarnation).second) {
-        tasks_.spawn("redrive", work(row->topic.name, row->topic.incarnation));
+    running.for_each(*view, [this](const metastore::TopicRow& row, PartitionId, const Assignment&) {
+      if (redrive_due_on(row, node_id_) && working_.insert(row.topic.incarnation).second) {
+        tasks_.spawn("redrive", work(row.topic.name, row.topic.incarnation));
       }
     });
   }

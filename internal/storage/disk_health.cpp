@@ -17,12 +17,10 @@ constexpr std::uint64_t kChecksPerWrite = 5;
 
 std::vector<DiskProbe> DiskHealth::probes(bool writes) {
   std::map<const datadir::Disk*, std::vector<std::string>> topics;  // only looked up
-  metastore_.view()->topics.for_each([&](const metastore::TopicRowPtr& row) {
-    for (const Assignment& a : row->assignments) {
-      if (!a.used || a.owner_node != data_.identity().node_id) continue;
-      std::vector<std::string>& names = topics[data_.disk(a.owner_disk)];
-      if (names.empty() || names.back() != row->topic.name) names.push_back(row->topic.name);
-    }
+  used_.for_each(*metastore_.view(), [&](const auto& row, PartitionId, const Assignment& a) {
+    if (a.owner_node != data_.identity().node_id) return;
+    std::vector<std::string>& names = topics[data_.disk(a.owner_disk)];
+    if (names.empty() || names.back() != row.topic.name) names.push_back(row.topic.name);
   });
   std::vector<DiskProbe> out;
   for (const datadir::Disk& disk : data_.disks()) {

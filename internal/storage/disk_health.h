@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "internal/metastore/metastore.h"
+#include "internal/metastore/selection.h"
 #include "internal/storage/disk_probe.h"
 
 namespace narad::storage {
@@ -68,6 +69,7 @@ class DiskHealth {
   const datadir::DataDir& data_;
   metastore::Proposer& metastore_;
   const std::uint32_t max_disk_percent_;
+  metastore::Selection used_{[](const Topic&, const Assignment& a) { return a.used; }};
   std::uint64_t checks_ = 0;
   std::map<std::string, Known> disks_;  // by id
   bool node_failing_ = false;

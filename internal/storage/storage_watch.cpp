@@ -12,7 +12,7 @@ namespace narad::storage {
 
 struct StorageWatch::Probe {
   TopicPartition id;
-  Assignment row;
+  const Assignment& row;  // in the view that check() holds
   std::string disk;       // id
   std::string directory;  // empty: the node does not have that disk
   std::shared_ptr<OpenPartition> open;
@@ -75,37 +75,42 @@ StorageWatch::StorageWatch(Env& env, const datadir::DataDir& data, Partitions& p
                            metastore::Proposer& metastore)
     : env_(env), data_(data), partitions_(partitions), metastore_(metastore) {}
 
-std::vector<StorageWatch::Probe> StorageWatch::probes(bool closed_too) const {
+std::vector<StorageWatch::Probe> StorageWatch::probes(const metastore::State& state,
+                                                      bool closed_too) {
   std::vector<Probe> out;
-  metastore_.view()->topics.for_each([&](const metastore::TopicRowPtr& topic) {
-    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
-      const Assignment& row = topic->assignments[p];
-      const std::string* disk_id = row.disk_on(data_.identity().node_id);
-      if (!row.used || disk_id == nullptr) continue;
-      Probe probe{{topic->topic.name, PartitionId(p)}, row, {}, {}, {}, {}};
-      probe.open = partitions_.find_replica(probe.id);
-      if (probe.open && probe.open->follower()) {
-        disk_id = &probe.open->disk;
-      } else if (row.is_follower(data_.identity().node_id)) {
-        continue;  // its files are checked when the owner next calls it
-      } else if (probe.open && probe.open->by_move != row.owned_by_move) {
-        // Just after a move between two disks, the directory on the old disk may still be open.
-        probe.open = nullptr;
-      }
-      if (!probe.open && !closed_too && !missing_.contains(probe.id)) continue;
-      if (const datadir::Disk* disk = data_.disk(*disk_id);
-          disk != nullptr && disk->missing.empty()) {
-        probe.disk = disk->id;
-        probe.directory = datadir::partition_path(*disk, probe.id);
-      }
-      if (probe.open) {
-        const Offset base = probe.open->log->view()->active.base;
-        probe.active = join_path(probe.open->directory, seglog::segment_name(base));
-      }
-      out.push_back(std::move(probe));
+  used_.for_each(state, [&](const auto& topic, PartitionId p, const Assignment& row) {
+    const std::string* disk_id = row.disk_on(data_.identity().node_id);
+    if (disk_id == nullptr) return;
+    Probe probe{{topic.topic.name, p}, row, {}, {}, {}, {}};
+    probe.open = partitions_.find_replica(probe.id);
+    if (probe.open && probe.open->follower()) {
+      disk_id = &probe.open->disk;
+    } else if (row.is_follower(data_.identity().node_id)) {
+      return;  // its files are checked when the owner next calls it
+    } else if (probe.open && probe.open->by_move != row.owned_by_move) {
+      // Just after a move between two disks, the directory on the old disk may still
+      // be open.
+      probe.open = nullptr;
     }
+    if (!probe.open && !closed_too && !missing_.contains(probe.id)) return;
+    if (const datadir::Disk* disk = data_.disk(*disk_id);
+        disk != nullptr && disk->missing.empty()) {
+      probe.disk = disk->id;
+      probe.directory = datadir::partition_path(*disk, probe.id);
+    }
+    if (probe.open) {
+      const Offset base = probe.open->log->view()->active.base;
+      probe.active = join_path(probe.open->directory, seglog::segment_name(base));
+    }
+    out.push_back(std::move(probe));
   });
   return out;
+}
+
+bool StorageWatch::any_was_reset() {
+  bool any = false;
+  reset_.for_each(*metastore_.view(), [&](const auto&, PartitionId, const auto&) { any = true; });
+  return any;
 }
 
 Task<void> StorageWatch::check(bool wal_open) {
@@ -114,7 +119,8 @@ Task<void> StorageWatch::check(bool wal_open) {
     checks_ = 0;
   }
   const bool full = checks_++ % kChecksPerFullCheck == 0;
-  std::vector<Probe> probed = probes(full && has_caught_up_);
+  const metastore::ViewPtr view = metastore_.view();
+  std::vector<Probe> probed = probes(*view, full && has_caught_up_);
   std::vector<std::pair<std::string, std::string>> paths;  // the job must own no partition
   paths.reserve(probed.size());
   std::vector<bool> read_only;
@@ -154,7 +160,7 @@ Task<void> StorageWatch::check(bool wal_open) {
   Findings found = co_await blocking(env_, "storage watch", std::move(job));
   co_await take(std::move(found), std::move(probed));
   const RaftIndex version = metastore_.view()->versions.assignments;
-  if (!full && version == searched_) co_return;
+  if (!any_was_reset() || (!full && version == searched_)) co_return;
   if (co_await quarantine_old_logs(env_, data_, partitions_, metastore_)) searched_ = version;
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/metastore/selection.h"
 #include "internal/storage/partitions.h"
 
 namespace narad::storage {
@@ -36,7 +37,8 @@ class StorageWatch {
  private:
   struct Findings;
   struct Probe;
-  std::vector<Probe> probes(bool closed_too) const;
+  std::vector<Probe> probes(const metastore::State& state, bool closed_too);
+  bool any_was_reset();
   bool still_owns(const TopicPartition& id, const Assignment& row) const;
   Task<void> close_follower(Probe probe, bool missing);
   Task<void> take(Findings found, std::vector<Probe> probed);
@@ -45,6 +47,8 @@ class StorageWatch {
   const datadir::DataDir& data_;
   Partitions& partitions_;
   metastore::Proposer& metastore_;
+  metastore::Selection used_{[](const Topic&, const Assignment& a) { return a.used; }};
+  metastore::Selection reset_{[](const Topic&, const Assignment& a) { return a.log != LogId(0); }};
   std::vector<FileStat> identities_;  // of the WAL's and the metastore's directories, at the start
   std::uint64_t checks_ = 0;
   // Until the metadata has caught up once, it may be older than the directories: a start replays

@@ -29,6 +29,16 @@ std::optional<Place> Context::here(const TopicPartition& id) const {
   return place && !place->directory.empty() ? place : std::nullopt;
 }
 
+std::vector<TopicPartition> Context::tiered_here() {
+  std::vector<TopicPartition> found;
+  const metastore::ViewPtr view = metastore.view();
+  if (view->store_id == 0) return found;
+  tiered_.for_each(*view, [&](const auto& topic, PartitionId p, const Assignment& row) {
+    if (usable_disk(row, partitions) != nullptr) found.push_back({topic.topic.name, p});
+  });
+  return found;
+}
+
 Task<Result<void>> Context::record(Place place, RemoteLog remote) {
   metastore::Command command = metastore::SetRemoteLog{place.id.topic,
                                                        place.row().incarnation,

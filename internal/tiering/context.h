@@ -4,7 +4,9 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "internal/metastore/selection.h"
 #include "internal/storage/clock_watch.h"
 #include "internal/tiering/catalog.h"
 #include "internal/tiering/fetch_cache.h"
@@ -34,6 +36,9 @@ struct Context {
   // Returns the partition as the metadata shows it now, if that is current and this node has a
   // copy.
   std::optional<Place> here(const TopicPartition& id) const;
+  // Returns the partitions that are or were tiered, and of which this node has a usable copy. They
+  // are sorted.
+  std::vector<TopicPartition> tiered_here();
   // Replaces the place's RemoteLog. Fails with conflict if it or the ownership has changed.
   Task<Result<void>> record(Place place, RemoteLog remote);
   // As storage::Partitions::remove_below(), with the same REQUIRES.
@@ -43,6 +48,9 @@ struct Context {
   void report(const char* work, std::string_view subject, const Result<void>& outcome);
 
  private:
+  metastore::Selection tiered_{[](const Topic& topic, const Assignment& row) {
+    return row.remote.active() || (row.used && topic.tiered());
+  }};
   bool caught_up_ = false;
   std::map<std::string_view, Nanos> quiet_until_;
 };

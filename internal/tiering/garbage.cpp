@@ -7,8 +7,7 @@ namespace narad::tiering {
 Task<void> Garbage::remove_expired() {
   for (;;) {
     co_await sleep_for(context_.env, context_.options.check);
-    const std::vector<TopicPartition> ids =
-        tiered_here(*context_.metastore.view(), context_.partitions);
+    const std::vector<TopicPartition> ids = context_.tiered_here();
     // An upload that was under way may arrive after its records have expired, so listings are
     // repeated.
     std::erase_if(cleaned_, [&](const auto& entry) {

@@ -15,8 +15,7 @@ constexpr std::size_t kRemovalsMax = 64;
 Task<void> Keeper::run() {
   for (;;) {
     co_await sleep_for(context_.env, context_.options.check);
-    const std::vector<TopicPartition> ids =
-        tiered_here(*context_.metastore.view(), context_.partitions);
+    const std::vector<TopicPartition> ids = context_.tiered_here();
     for (const TopicPartition& id : ids) {
       std::optional<Place> place = context_.here(id);
       if (place) {

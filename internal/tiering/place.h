@@ -2,11 +2,13 @@
 // A Place is one partition as one view of the metadata shows it, together with this node's copy.
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "internal/metastore/state.h"
 #include "internal/tiering/format/remote_segment.h"
 
+namespace narad::datadir {
+struct Disk;
+}
 namespace narad::storage {
 class Partitions;
 }
@@ -35,11 +37,10 @@ struct Place {
   }
 };
 
+// Returns the disk of this node's copy, or null if it has none or cannot use the disk.
+const datadir::Disk* usable_disk(const Assignment& row, const storage::Partitions& partitions);
 // Returns nullopt if the view has no such partition.
 std::optional<Place> place_of(const metastore::State& view, const storage::Partitions& partitions,
                               const TopicPartition& id);
-// Returns the partitions that are or were tiered, and of which this node has a usable copy.
-std::vector<TopicPartition> tiered_here(const metastore::State& view,
-                                        const storage::Partitions& partitions);
 
 }  // namespace narad::tiering

@@ -32,8 +32,7 @@ Task<void> Upkeep::run() {
     context_.registry.gauge("narad_tiering_cache_bytes")
         .set(static_cast<double>(context_.cache.bytes()));
 
-    const std::vector<TopicPartition> ids =
-        tiered_here(*context_.metastore.view(), context_.partitions);
+    const std::vector<TopicPartition> ids = context_.tiered_here();
     context_.catalog.keep_only(ids);
     context_.logs.keep_only(ids);
     std::erase_if(states_, [&](const auto& entry) {

@@ -6,6 +6,7 @@
 
 #include "internal/metastore/pass_gate.h"
 #include "internal/metastore/rules/move_budget.h"
+#include "internal/metastore/selection.h"
 #include "internal/moves/destination/promotion_rules.h"
 #include "internal/moves/destination/worker.h"
 #include "pkg/base/text.h"
@@ -40,6 +41,8 @@ struct Runner::Impl {
   std::vector<std::function<void()>> listeners;
   using Seen = std::pair<RaftIndex, RaftIndex>;  // versions of topics and assignments
   metastore::PassGate<Seen> gate{context.timing.full_pass};
+  metastore::Selection with_target{
+      [](const Topic&, const Assignment& a) { return !a.target_node.empty(); }};
   metastore::Receivers receivers;  // from the last read of the assignments
   Nanos next_tick{0};
   std::vector<MoveKey> leftovers;  // moves whose staging directory an earlier process left
@@ -75,30 +78,27 @@ bool Runner::Impl::read_assignments() {
   std::ptrdiff_t free_slots =
       std::ptrdiff_t{context.timing.workers_max} -
       std::count_if(workers.begin(), workers.end(), [](auto& w) { return !w.second->idle(); });
-  view->topics.for_each([&](const metastore::TopicRowPtr& row) {
-    for (std::size_t p = 0; p < row->assignments.size(); ++p) {
-      const Assignment& a = row->assignments[p];
-      receivers.see(a);
-      const bool here = a.move_id.value() != 0 && a.target_node == context.node_id &&
-                        !(a.owner_node == context.node_id && a.owner_disk == a.target_disk);
-      if (!here || a.owner_node.empty() || workers.contains(a.move_id)) continue;
-      const metastore::Member* source = view->members.find(a.owner_node);
-      const bool needs_slot = source != nullptr && source->status != metastore::MemberStatus::dead;
-      if (needs_slot && free_slots <= 0) {
-        all = false;
-        continue;
-      }
-      MoveKey key;
-      key.partition = {row->topic.name, PartitionId(static_cast<std::uint32_t>(p))};
-      key.incarnation = a.incarnation;
-      key.move_id = a.move_id;
-      key.source = a.owner_node;
-      key.self = context.node_id;
-      key.disk = a.target_disk;
-      const bool begun = start_worker(std::move(key));
-      if (begun && needs_slot) --free_slots;
-      all = begun && all;
+  with_target.for_each(*view, [&](const auto& row, PartitionId p, const Assignment& a) {
+    receivers.see(a);
+    const bool here = a.move_id.value() != 0 && a.target_node == context.node_id &&
+                      !(a.owner_node == context.node_id && a.owner_disk == a.target_disk);
+    if (!here || a.owner_node.empty() || workers.contains(a.move_id)) return;
+    const metastore::Member* source = view->members.find(a.owner_node);
+    const bool needs_slot = source != nullptr && source->status != metastore::MemberStatus::dead;
+    if (needs_slot && free_slots <= 0) {
+      all = false;
+      return;
     }
+    MoveKey key;
+    key.partition = {row.topic.name, p};
+    key.incarnation = a.incarnation;
+    key.move_id = a.move_id;
+    key.source = a.owner_node;
+    key.self = context.node_id;
+    key.disk = a.target_disk;
+    const bool begun = start_worker(std::move(key));
+    if (begun && needs_slot) --free_slots;
+    all = begun && all;
   });
   return all;
 }
