@@ -14,13 +14,14 @@ void put_record(State& state, MoveRecord record) {
 // ended.
 void forget_oldest(State& state) {
   if (state.moves.size() <= kMovesKept) return;
-  std::string oldest = state.moves.after("", 1).front()->id;
-  for (const auto& record : state.moves.after("", kMovesKept)) {
-    if (record->outcome == MoveOutcome::running) continue;
-    oldest = record->id;
-    break;
+  // The first record has nearly always ended, so the history is not listed as a whole.
+  const std::shared_ptr<const MoveRecord> first = state.moves.after("", 1).front();
+  std::shared_ptr<const MoveRecord> oldest = first;
+  while (oldest != nullptr && oldest->outcome == MoveOutcome::running) {
+    const auto next = state.moves.after(oldest->id, 1);
+    oldest = next.empty() ? nullptr : next.front();
   }
-  state.moves.erase(oldest);
+  state.moves.erase((oldest != nullptr ? oldest : first)->id);
 }
 
 }  // namespace
