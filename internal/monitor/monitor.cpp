@@ -31,7 +31,7 @@ constexpr Nanos kInterval = std::chrono::seconds(2);
 constexpr Nanos kInventoryInterval = std::chrono::seconds(4);
 // The inventory loop rests this many times as long as its last walk took, up to kInventoryRestMax.
 // That limits its cost on a node with very many files.
-constexpr int kInventoryRestFactor = 50;
+constexpr int kInventoryRestFactor = 500;
 constexpr Nanos kInventoryRestMax = std::chrono::minutes(1);
 // A node without HTTP is not scraped, and simulations run faster if it does less.
 constexpr Nanos kIntervalWithoutHttp = std::chrono::seconds(5);
@@ -224,14 +224,13 @@ void Monitor::polled(const char* loop) {
 Task<void> Monitor::vitals_loop() {
   moves::host::MoveMetrics move_metrics(parts_.registry);
   BalanceMetrics balance(parts_.registry, options_.contract_3);
+  ReplicaMetrics replicas(parts_.registry, data_.identity().node_id);
   CertificateExpiry expiry(env_, parts_.registry);
   for (;;) {
     {
       const metastore::ViewPtr view = parts_.metastore.view();
       parts_.publisher.publish(*view, parts_.partitions, tracker_);
-      if (sources_.replicas != nullptr) {
-        publish_replicas(parts_.registry, *view, data_.identity().node_id, *sources_.replicas);
-      }
+      if (sources_.replicas != nullptr) replicas.publish(*view, *sources_.replicas);
       const moves::Runner* runner = sources_.moves;
       move_metrics.publish(runner ? runner->stats() : moves::RunnerStats{},
                            runner ? runner->reports() : std::vector<wire::MoveReport>{}, view,

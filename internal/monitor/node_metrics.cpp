@@ -71,8 +71,17 @@ constexpr CounterSeries kCounters[] = {
 }  // namespace
 
 metrics::LabelValues NodeMetrics::labels_of(const TopicPartition& id) {
-  if (partitions_.try_emplace(id).second) topics_.try_emplace(id.topic);
+  if (partitions_.try_emplace(id).second) {
+    topics_.try_emplace(id.topic);
+    unchecked_.insert(id.topic);
+  }
   return {id.topic, to_string(id.partition)};
+}
+
+NodeMetrics::TopicCells& NodeMetrics::cells_of(const std::string& topic) {
+  const auto [at, added] = topics_.try_emplace(topic);
+  if (added) unchecked_.insert(topic);
+  return at->second;
 }
 
 void NodeMetrics::closed(const storage::OpenPartition& partition) {
@@ -93,7 +102,7 @@ void NodeMetrics::wal_written(Nanos took) {
 void NodeMetrics::consumed(const std::string& topic, broker::ConsumeEnd end, Nanos took) {
   static constexpr std::array kOutcomes{"hit", "no_wait", "timeout", "cancelled"};
   const auto i = static_cast<std::size_t>(end);
-  TopicCells& cells = topics_[topic];
+  TopicCells& cells = cells_of(topic);
   if (cells.waits[i] == nullptr) {
     cells.waits[i] = &registry_.histogram("narad_consume_wait_seconds", {topic, kOutcomes[i]});
     cells.empty = &registry_.counter("narad_consume_empty_total", {topic});
@@ -163,21 +172,52 @@ void NodeMetrics::publish(const metastore::State& state, const storage::Partitio
                           const backlog::BacklogTracker& backlog) {
   const std::string& self = partitions.data().identity().node_id;
   publish_totals(partitions);
-  remove_departed(state, self);
-  registry_.clear("narad_topic_bytes");
-  state.topics.for_each([&](const metastore::TopicRowPtr& topic) {
-    const std::string& name = topic->topic.name;
-    std::optional<std::uint64_t> bytes;
-    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
-      if (topic->assignments[p].owner_node != self) continue;
-      const TopicPartition id{name, PartitionId(p)};
-      const std::optional<PartitionBacklog> found = backlog.find(id, topic->assignments[p]);
-      publish_gauges(id, found);
-      if (found) bytes = bytes.value_or(0) + found->figures.size_bytes;
-    }
-    if (bytes) registry_.gauge("narad_topic_bytes", {name}).set(d(*bytes));
+  std::vector<const metastore::TopicRow*> changed;
+  published_.diff(state.topics, [&](const auto* before, const auto* now) {
+    unchecked_.emplace((now != nullptr ? now : before)->key());
+    if (now != nullptr) changed.push_back(now);
   });
+  published_ = state.topics;
+  remove_departed(state, self);
+  for (const metastore::TopicRow* topic : changed) publish_unused(*topic, self);
+  publish_used(state, self, backlog);
   registry_.gauge("narad_topics_total").set(d(state.topics.size()));
+}
+
+// The gauges of an unused partition are 0 until its assignment changes.
+void NodeMetrics::publish_unused(const metastore::TopicRow& topic, const std::string& self) {
+  for (std::uint32_t p = 0; p < topic.assignments.size(); ++p) {
+    const Assignment& row = topic.assignments[p];
+    if (row.used || row.owner_node != self) continue;
+    publish_gauges({topic.topic.name, PartitionId(p)}, PartitionBacklog{});
+  }
+  publish_topic_bytes(topic, self, std::nullopt);
+}
+
+void NodeMetrics::publish_used(const metastore::State& state, const std::string& self,
+                               const backlog::BacklogTracker& backlog) {
+  std::vector<std::pair<const metastore::TopicRow*, std::optional<std::uint64_t>>> sums;
+  used_.for_each(state, [&](const auto& topic, PartitionId p, const Assignment& row) {
+    if (row.owner_node != self) return;
+    const TopicPartition id{topic.topic.name, p};
+    const std::optional<PartitionBacklog> found = backlog.find(id, row);
+    publish_gauges(id, found);
+    if (sums.empty() || sums.back().first != &topic) sums.emplace_back(&topic, std::nullopt);
+    std::optional<std::uint64_t>& bytes = sums.back().second;
+    if (found) bytes = bytes.value_or(0) + found->figures.size_bytes;
+  });
+  for (const auto& [topic, bytes] : sums) publish_topic_bytes(*topic, self, bytes);
+}
+
+// The topic has the series if the size of any of its partitions on this node is known.
+void NodeMetrics::publish_topic_bytes(const metastore::TopicRow& topic, const std::string& self,
+                                      std::optional<std::uint64_t> of_used) {
+  const auto is_empty = [&](const Assignment& a) { return !a.used && a.owner_node == self; };
+  if (of_used || std::ranges::any_of(topic.assignments, is_empty)) {
+    registry_.gauge("narad_topic_bytes", {topic.topic.name}).set(d(of_used.value_or(0)));
+  } else {
+    registry_.remove("narad_topic_bytes", {topic.topic.name});
+  }
 }
 
 void NodeMetrics::publish_totals(const storage::Partitions& partitions) {
@@ -201,7 +241,7 @@ void NodeMetrics::add_totals(const storage::OpenPartition& partition) {
     const std::uint64_t last = std::exchange(totals[i], now);
     if (now <= last) continue;
     if (kCounters[i].labels == By::topic) {
-      topics_.try_emplace(partition.id.topic);
+      cells_of(partition.id.topic);
       registry_.counter(kCounters[i].name, {partition.id.topic}).add(d(now - last));
     } else {
       registry_.counter(kCounters[i].name, labels_of(partition.id)).add(d(now - last));
@@ -231,20 +271,23 @@ void NodeMetrics::publish_gauges(const TopicPartition& id,
 }
 
 void NodeMetrics::remove_departed(const metastore::State& state, const std::string& self) {
-  std::erase_if(partitions_, [&](const auto& item) {
-    const TopicPartition& id = item.first;
-    const Assignment* row = state.assignment(id.topic, id.partition);
-    if (row != nullptr && row->owner_node == self) return false;
-    // A count of lost messages stays until its topic is deleted, so that a scrape can find it.
-    registry_.remove_leading({"topic", "partition"}, {id.topic, to_string(id.partition)},
-                             "narad_consumer_corrupt_skipped_total");
-    return true;
-  });
-  std::erase_if(topics_, [&](const auto& item) {
-    if (state.topics.contains(item.first)) return false;
-    registry_.remove_leading({"topic"}, {item.first});
-    return true;
-  });
+  for (const std::string& topic : std::exchange(unchecked_, {})) {
+    auto at = partitions_.lower_bound({topic, PartitionId(0)});
+    while (at != partitions_.end() && at->first.topic == topic) {
+      const Assignment* row = state.assignment(topic, at->first.partition);
+      if (row != nullptr && row->owner_node == self) {
+        ++at;
+        continue;
+      }
+      // A count of lost messages stays until its topic is deleted, so that a scrape can find it.
+      registry_.remove_leading({"topic", "partition"}, {topic, to_string(at->first.partition)},
+                               "narad_consumer_corrupt_skipped_total");
+      at = partitions_.erase(at);
+    }
+    if (state.topics.contains(topic)) continue;
+    topics_.erase(topic);
+    registry_.remove_leading({"topic"}, {topic});
+  }
   // Other parts of the node add series too, even for a topic that lived between two calls.
   if (std::exchange(swept_topics_, state.versions.topics) == state.versions.topics) return;
   registry_.remove_unless("topic", [&](const auto& name) { return state.topics.contains(name); });

@@ -6,9 +6,11 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "internal/broker/broker.h"
+#include "internal/metastore/selection.h"
 #include "internal/storage/partitions.h"
 #include "pkg/metrics/registry.h"
 
@@ -54,19 +56,29 @@ class NodeMetrics {
   using Gauges = std::array<double, 7>;          // a partition's values, one per family
   using Totals = std::array<std::uint64_t, 11>;  // likewise, since it was opened
 
-  // Also notes that the partition has series.
+  // Each also notes that the partition or the topic has series.
   metrics::LabelValues labels_of(const TopicPartition& id);
+  TopicCells& cells_of(const std::string& topic);
   // Each updates only the series whose values have changed.
   void publish_totals(const storage::Partitions& partitions);
   void add_totals(const storage::OpenPartition& partition);
   void publish_gauges(const TopicPartition& id,
                       const std::optional<backlog::PartitionBacklog>& backlog);
+  void publish_unused(const metastore::TopicRow& topic, const std::string& self);
+  void publish_used(const metastore::State& state, const std::string& self,
+                    const backlog::BacklogTracker& backlog);
+  void publish_topic_bytes(const metastore::TopicRow& topic, const std::string& self,
+                           std::optional<std::uint64_t> of_used);
   void remove_departed(const metastore::State& state, const std::string& self);
 
   metrics::Registry& registry_;
   std::map<std::string, TopicCells> topics_;
   // The partitions that have series, with the values of their gauges if they have those.
   std::map<TopicPartition, std::optional<Gauges>> partitions_;
+  // The topics whose rows have changed, or that have gained series, since the last publish().
+  std::set<std::string> unchecked_;
+  metastore::RowMap<metastore::TopicRow> published_;  // the rows at the last publish()
+  metastore::Selection used_{[](const Topic&, const Assignment& a) { return a.used; }};
   std::map<std::uint64_t, Totals> totals_;  // by opening
   RaftIndex swept_topics_{0};               // Versions::topics at the last search for stray series
 };

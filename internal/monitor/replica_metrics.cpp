@@ -1,6 +1,7 @@
 #include "internal/monitor/replica_metrics.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "internal/monitor/gauge_values.h"
 #include "internal/replication/service.h"
@@ -26,29 +27,40 @@ void publish_replication_totals(metrics::Registry& registry, const replication::
 
 }  // namespace
 
-void publish_replicas(metrics::Registry& registry, const metastore::State& state,
-                      const std::string& self, const replication::Service& service) {
-  std::uint64_t followed = 0, under_replicated = 0, waiting = 0, offline = 0;
-  const auto has_disk = [&](const PartitionReplica& replica) { return state.has_disk(replica); };
-  state.topics.for_each([&](const metastore::TopicRowPtr& row) {
-    const Topic& topic = row->topic;
-    for (std::uint32_t p = 0; topic.replicated() && p < row->assignments.size(); ++p) {
-      const Assignment& a = row->assignments[p];
-      if (a.is_follower(self)) ++followed;
-      if (!has_disk(a.owner()) ||
-          state.members.find(a.owner_node)->status == metastore::MemberStatus::dead) {
-        ++offline;
-      }
-      if (a.owner_node != self) continue;
-      if (std::ranges::count_if(a.in_sync, has_disk) < topic.replication_factor) ++under_replicated;
-      if (!service.why_waiting({topic.name, PartitionId(p)}).empty()) ++waiting;
-    }
+void ReplicaMetrics::publish(const metastore::State& state, const replication::Service& service) {
+  if (std::exchange(members_, state.versions.members) != state.versions.members) {
+    counted_ = {};
+    counts_ = {};
+  }
+  counted_.diff(state.topics, [&](const auto* before, const auto* now) {
+    if (before != nullptr) add(state, *before, -1);
+    if (now != nullptr) add(state, *now, 1);
   });
-  registry.gauge("narad_partitions_followed").set(d(followed));
-  registry.gauge("narad_partitions_under_replicated").set(d(under_replicated));
-  registry.gauge("narad_partitions_waiting_for_replicas").set(d(waiting));
-  registry.gauge("narad_partitions_offline").set(d(offline));
-  publish_replication_totals(registry, service.stats());
+  counted_ = state.topics;
+  const auto set = [this](const char* name, auto count) {
+    registry_.gauge(name).set(static_cast<double>(count));
+  };
+  set("narad_partitions_followed", counts_.followed);
+  set("narad_partitions_under_replicated", counts_.under_replicated);
+  set("narad_partitions_waiting_for_replicas", service.count_waiting());
+  set("narad_partitions_offline", counts_.offline);
+  publish_replication_totals(registry_, service.stats());
+}
+
+void ReplicaMetrics::add(const metastore::State& state, const metastore::TopicRow& row, int sign) {
+  if (!row.topic.replicated()) return;
+  const auto has_disk = [&](const PartitionReplica& replica) { return state.has_disk(replica); };
+  for (const Assignment& a : row.assignments) {
+    if (a.is_follower(self_)) counts_.followed += sign;
+    if (!has_disk(a.owner()) ||
+        state.members.find(a.owner_node)->status == metastore::MemberStatus::dead) {
+      counts_.offline += sign;
+    }
+    if (a.owner_node == self_ &&
+        std::ranges::count_if(a.in_sync, has_disk) < row.topic.replication_factor) {
+      counts_.under_replicated += sign;
+    }
+  }
 }
 
 }  // namespace narad::monitor

@@ -128,6 +128,23 @@ TEST_F(Measured, Consumes_AreCountedByHowTheyEndUntilTheTopicGoes) {
   EXPECT_EQ(registry().expose().find("orders"), std::string::npos);
 }
 
+TEST_F(Measured, UnusedPartition_HasZerosUntilItIsUsedOrDeleted) {
+  const auto shows = [this](std::string_view text) {
+    sim.run_for(5s);
+    return registry().expose().find(text) != std::string::npos;
+  };
+  EXPECT_TRUE(shows("narad_topic_bytes{topic=\"orders\"} 0\n"));
+  metastore::TopicPatch patch;
+  patch.partitions = 2;
+  ASSERT_TRUE(run(broker().alter_topic("orders", patch)));
+  EXPECT_TRUE(shows("narad_segments{topic=\"orders\",partition=\"1\"} 0\n"));
+  produce(1);
+  EXPECT_TRUE(shows("narad_segments{topic=\"orders\",partition=\"0\"} 1\n"));
+  EXPECT_FALSE(shows("narad_topic_bytes{topic=\"orders\"} 0\n"));
+  ASSERT_TRUE(run(broker().delete_topic("orders")));
+  EXPECT_FALSE(shows("orders"));
+}
+
 TEST_F(Measured, Storage_IsCountedFromTheWriteToTheDeletion) {
   produce(7);
   sim.run_for(10s);

@@ -29,7 +29,10 @@ Context::Context(Env& env, Options options, metastore::Proposer& metastore,
       sending(env, options.bytes_per_second),
       receiving(env, options.bytes_per_second),
       changed(env),
-      caller_(caller) {}
+      caller_(caller),
+      unsettled_([this](const Topic& topic, const Assignment& row) {
+        return topic.replicated() && row.owner_node == node_id && !is_settled(row);
+      }) {}
 
 Row Context::row(const TopicPartition& id, Incarnation incarnation) const {
   Row found{metastore.view()};
@@ -51,6 +54,12 @@ void Context::for_each_owned(const metastore::State& state, const VisitOwned& vi
       const Assignment& assignment = topic->assignments[p];
       if (assignment.owner_node == node_id) visit(topic->topic.name, PartitionId(p), assignment);
     }
+  });
+}
+
+void Context::for_each_unsettled(const metastore::State& state, const VisitOwned& visit) const {
+  unsettled_.for_each(state, [&](const auto& topic, PartitionId p, const Assignment& row) {
+    visit(topic.topic.name, p, row);
   });
 }
 

@@ -9,6 +9,7 @@
 
 #include "internal/metastore/metastore.h"
 #include "internal/metastore/replica_commands.h"
+#include "internal/metastore/selection.h"
 #include "internal/peer/peers.h"
 #include "internal/replication/divergence.h"
 #include "internal/replication/messages.h"
@@ -68,6 +69,9 @@ class Context {
   // Calls `visit` for each replicated partition that this node owns.
   using VisitOwned = std::function<void(const std::string& topic, PartitionId, const Assignment&)>;
   void for_each_owned(const metastore::State& state, const VisitOwned& visit) const;
+  // The same for those that are moving, have a replica that is out of sync, or prefer another
+  // owner. It does not read the others.
+  void for_each_unsettled(const metastore::State& state, const VisitOwned& visit) const;
 
   // Completes the barrier that must precede this process's first act as an owner or follower.
   Task<void> pass_first_barrier();
@@ -134,6 +138,7 @@ class Context {
   };
 
   peer::Caller& caller_;
+  mutable metastore::Selection unsettled_;
   std::optional<RaftIndex> first_barrier_;
   std::map<TopicPartition, Written> written_;
   std::map<TopicPartition, Nanos> failed_at_;

@@ -1,4 +1,6 @@
 #include "internal/replication/hand_over_rules.h"
+#include <algorithm>
+
 #include "internal/metastore/rules/replica_move_rules.h"
 #include "internal/model/holders.h"
 
@@ -22,6 +24,12 @@ std::vector<PartitionReplica> successors_of(const metastore::State& state, const
     }
   }
   return found;
+}
+
+bool is_settled(const Assignment& row) {
+  const auto in_sync = [&](const PartitionReplica& replica) { return row.is_in_sync(replica); };
+  return !row.moving() && row.replicas.front().node == row.owner_node &&
+         (!row.used || std::ranges::all_of(row.replicas, in_sync));
 }
 
 std::optional<WantedOwner> wanted_owner(const metastore::State& state, const Assignment& row) {

@@ -11,6 +11,11 @@ namespace narad::replication {
 // Returns the in-sync followers that could serve the partition, the best first.
 std::vector<PartitionReplica> successors_of(const metastore::State& state, const Assignment& row);
 
+// Whether the partition needs nothing from its owner, unless that is being decommissioned: it does
+// not move, its preferred replica owns it, and no replica lacks records. REQUIRES: it is
+// replicated.
+bool is_settled(const Assignment& row);
+
 struct WantedOwner {
   PartitionReplica replica;
   bool urgent = false;  // the present owner is being decommissioned

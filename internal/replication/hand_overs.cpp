@@ -42,8 +42,8 @@ Task<void> HandOvers::advance_moves() {
   std::vector<Order> orders, to_open;
   std::size_t open = 0;
   any_move_ = false;
-  context_.for_each_owned(*view, [&](const std::string& topic, PartitionId p,
-                                     const Assignment& row) {
+  context_.for_each_unsettled(*view, [&](const std::string& topic, PartitionId p,
+                                         const Assignment& row) {
     if (!row.moving()) return;
     any_move_ = true;
     const MoveStep step = next_move_step(*view, row, view->topics.find(topic)->topic.min_in_sync);
@@ -70,23 +70,29 @@ std::vector<HandOvers::Order> HandOvers::take_due() {
   const std::map<TopicPartition, Waiting> before = std::exchange(waiting_, {});
   std::vector<Order> due;
   std::size_t open = 0;
-  context_.for_each_owned(
-      *view, [&](const std::string& topic, PartitionId p, const Assignment& row) {
-        const std::optional<WantedOwner> wanted = wanted_owner(*view, row);
-        if (!wanted) return;
-        const Nanos delay = wanted->urgent ? kUrgentDelay : context_.options.return_after;
-        if (delay == Nanos(0)) return;
-        const TopicPartition id{topic, p};
-        const auto known = before.find(id);
-        Waiting& waiting = waiting_[id] = {row.changed_at, now};
-        if (known == before.end() || known->second.version != row.changed_at) return;
-        const bool is_due = now - known->second.since >= delay;
-        if (is_due && (!context_.partitions.find_open(id) || ++open <= kOpenHandOversMax)) {
-          due.push_back({id, row.incarnation, {wanted->replica}});
-        } else {
-          waiting.since = known->second.since;
-        }
-      });
+  const auto look = [&](const std::string& topic, PartitionId p, const Assignment& row) {
+    const std::optional<WantedOwner> wanted = wanted_owner(*view, row);
+    if (!wanted) return;
+    const Nanos delay = wanted->urgent ? kUrgentDelay : context_.options.return_after;
+    if (delay == Nanos(0)) return;
+    const TopicPartition id{topic, p};
+    const auto known = before.find(id);
+    Waiting& waiting = waiting_[id] = {row.changed_at, now};
+    if (known == before.end() || known->second.version != row.changed_at) return;
+    const bool is_due = now - known->second.since >= delay;
+    if (is_due && (!context_.partitions.find_open(id) || ++open <= kOpenHandOversMax)) {
+      due.push_back({id, row.incarnation, {wanted->replica}});
+    } else {
+      waiting.since = known->second.since;
+    }
+  };
+  // A node that drains gives away its settled partitions too.
+  const metastore::Member* self = view->members.find(context_.node_id);
+  if (self != nullptr && self->draining) {
+    context_.for_each_owned(*view, look);
+  } else {
+    context_.for_each_unsettled(*view, look);
+  }
   return due;
 }
 

@@ -121,10 +121,20 @@ std::string Service::why_waiting(const TopicPartition& id) const {
   return owner != nullptr ? owner->why_waiting() : std::string();
 }
 
+std::size_t Service::count_waiting() const {
+  const auto waits = [this](const std::shared_ptr<storage::OpenPartition>& open) {
+    const Owner* owner = owner_of(open);
+    if (owner == nullptr || owner->why_waiting().empty()) return false;
+    const Row row = context_.row(open->id, open->incarnation);
+    return row && row->owner_node == context_.node_id;
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(context_.partitions.open_now(), waits));
+}
+
 std::vector<wire::MoveReport> Service::move_reports() const {
   std::vector<wire::MoveReport> reports;
   const metastore::ViewPtr view = context_.metastore.view();
-  context_.for_each_owned(
+  context_.for_each_unsettled(
       *view, [&](const std::string& topic, PartitionId p, const Assignment& row) {
         if (!row.moving()) return;
         wire::MoveReport& report = reports.emplace_back();
@@ -217,7 +227,7 @@ Task<void> Service::open_lagging() {
 std::map<std::string, std::vector<Service::Lagging>> Service::find_lagging() const {
   std::map<std::string, std::vector<Lagging>> found;
   const metastore::ViewPtr view = context_.metastore.view();
-  context_.for_each_owned(
+  context_.for_each_unsettled(
       *view, [&](const std::string& topic, PartitionId p, const Assignment& row) {
         for (const PartitionReplica& replica : row.replicas) {
           if (!row.used || row.is_in_sync(replica) || !view->has_disk(replica)) continue;

@@ -214,7 +214,13 @@ void Registry::remove_unless(std::string_view label,
                              const std::function<bool(const std::string&)>& keep) {
   for (auto& [name, family] : families_) {
     if (family.labels.empty() || family.labels.front() != label) continue;
-    std::erase_if(family.series, [&](const auto& item) { return !keep(item.first.front()); });
+    auto& series = family.series;
+    for (auto first = series.begin(); first != series.end();) {
+      // One value may have many series. The key is the least one that sorts after all of them.
+      const std::string& value = first->first.front();
+      const auto next = series.lower_bound(LabelValues{value + '\0'});
+      first = keep(value) ? next : series.erase(first, next);
+    }
   }
 }
 

@@ -5,6 +5,23 @@
 namespace narad::metrics {
 namespace {
 
+TEST(Registry, RemoveUnless_AsksOnceForEachValue) {
+  Registry r;
+  r.declare({"g", Type::gauge, "G.", {"topic", "partition"}, {}});
+  for (const char* topic : {"a", "a-", "ab", "b"}) {
+    for (const char* partition : {"0", "1"}) r.gauge("g", {topic, partition}).set(1);
+  }
+  std::string asked;
+  r.remove_unless("topic", [&](const std::string& topic) {
+    asked += topic + " ";
+    return topic == "a-";
+  });
+  EXPECT_EQ(asked, "a a- ab b ");
+  EXPECT_EQ(r.expose(),
+            "# HELP g G.\n# TYPE g gauge\n"
+            "g{topic=\"a-\",partition=\"0\"} 1\ng{topic=\"a-\",partition=\"1\"} 1\n");
+}
+
 TEST(Exposition, FamiliesAndSeries_AreInOrderAndEscaped) {
   Registry r;
   r.declare({"b_total", Type::counter, "B\nhelp \\.", {"who"}, {}});
