@@ -28,6 +28,16 @@ bool planner_is_idle(const metastore::State& state, const Capacities& capacities
   return idle;
 }
 
+// A pass reads every partition. With this pause between passes, they take a constant share of the
+// time while topics are created, however many exist.
+Nanos pause_for_size(const metastore::State& state) {
+  Nanos pause{0};
+  state.topics.for_each([&](const metastore::TopicRowPtr& row) {
+    pause += std::chrono::microseconds(20) * row->topic.partitions;
+  });
+  return pause;
+}
+
 }  // namespace
 
 Balancer::Balancer(Env& env, Consensus& consensus, Leadership& leadership, BalancerOptions options)
@@ -82,18 +92,39 @@ Task<void> Balancer::serve(std::uint64_t term) {
 // Returns when membership, a plan or a pin changes, a move ends, more unused partitions await
 // reassignment, or the next periodic pass is due.
 Task<void> Balancer::wait_for_work(std::uint64_t term) {
-  const Deadline next = Deadline::after(env_, options_.every);
+  Deadline next = Deadline::after(env_, options_.every);
   co_await sleep_for(env_, options_.pause);
-  while (leads(term) && !next.passed(env_)) {
+  while (leads(term)) {
+    if (next.passed(env_)) {
+      if (!is_at_rest()) co_return;
+      next = Deadline::after(env_, options_.every);
+    }
     const metastore::ViewPtr view = consensus_.view();
     const bool changed =
         view->versions.members != seen_members_ || view->versions.plans != seen_plans_;
     if (more_at_once_ || changed || any_move_ended()) co_return;
     // A plan that has changed a replication factor is about to name the replicas. The delay only
     // saves work: if a pass comes first, the plan redirects its moves.
-    if (replicated_topic_changed()) co_return co_await sleep_for(env_, 3 * options_.pause);
+    if (replicated_topic_changed()) {
+      co_return co_await sleep_for(env_, std::max(3 * options_.pause, pause_for_size(*view)));
+    }
     (void)co_await consensus_.changed().wait_for(std::min(next.left(env_), options_.retry));
   }
+}
+
+bool Balancer::is_at_rest() {
+  const metastore::ViewPtr view = consensus_.view();
+  // The report must be that of the present assignments.
+  bool changed = false;
+  seen_topics_.diff(view->topics, [&](const auto*, const auto*) { changed = true; });
+  if (changed || !watched_.empty()) return false;
+  PlannerLimits limits;
+  limits.estimates = survey_.recent(*view);
+  for (const auto& [node, capacity] : leadership_.capacities) {
+    for (const wire::DiskCapacity& d : capacity.disks) limits.capacity[{node, d.disk}] = d.capacity;
+  }
+  return rest_.holds(*view, limits, env_.clock.wall_millis(), env_.clock.mono(),
+                     options_.hold_aborted);
 }
 
 bool Balancer::any_move_ended() const {
@@ -166,6 +197,7 @@ Task<Result<RebalanceOutcome>> Balancer::pass() {
   co_await set_targets(out);
   co_await advance_plans();
   report_blocked_moves();
+  ++report_.passes;
   report_.colocated_child_partitions = colocated_child_partitions(*consensus_.view());
   co_return out;
 }

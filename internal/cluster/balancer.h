@@ -6,10 +6,11 @@
 // flip. Every node has a Balancer on its loop; it is idle unless the node is the leader.
 //
 // The decisions are made in planner.h, targets.h, replica_planner.h and decommission.h, and apply()
-// checks each entry again. A pass runs every ten seconds, on gaining leadership, when membership, a
-// plan, a pin or a replicated topic changes, and when a move ends. Passes run one at a time, each
-// after a read barrier. The lock that serialises them is also held from the final decommission
-// check until its entry is written, so that no pass gives the member a partition in between.
+// checks each entry again. A pass runs every ten seconds (but see rest.h), on gaining leadership,
+// when membership, a plan, a pin or a replicated topic changes, and when a move ends. Passes run
+// one at a time, each after a read barrier. The lock that serialises them is also held from the
+// final decommission check until its entry is written, so that no pass gives the member a partition
+// in between.
 #include <memory>
 #include <set>
 #include <string>
@@ -20,6 +21,7 @@
 #include "internal/cluster/decommission.h"
 #include "internal/cluster/leadership.h"
 #include "internal/cluster/replica_planner.h"
+#include "internal/cluster/rest.h"
 #include "internal/cluster/targets.h"
 #include "internal/model/operations.h"
 #include "pkg/async/task_group.h"
@@ -44,6 +46,7 @@ struct BalancerReport {
   std::vector<MoveInFlight> blocked;
   std::vector<DrainVerdict> drains;              // one per draining member, sorted by id
   std::uint64_t colocated_child_partitions = 0;  // as of the last pass
+  std::uint64_t passes = 0;                      // in this term
 };
 
 class Balancer {
@@ -93,6 +96,7 @@ class Balancer {
                                 metastore::Command entry);
   Task<void> wait_for_work(std::uint64_t term);
   bool leads(std::uint64_t term) const;
+  bool is_at_rest();
   bool any_move_ended() const;
   bool replicated_topic_changed() const;
   void report_blocked_moves();
@@ -107,6 +111,7 @@ class Balancer {
   const BalancerOptions options_;
   AskSize ask_size_;
   SizeSurvey survey_{env_};
+  Rest rest_;
   Mutex placement_;
   BalancerReport report_;
   std::vector<MoveInFlight> watched_;  // moves in flight after the last pass

@@ -150,6 +150,17 @@ TEST_F(Balance, PLN_7_WithoutABarrier_NothingIsPlanned) {
   ASSERT_TRUE(until([&] { return !moves().empty(); }, 15s));
 }
 
+TEST_F(Balance, NothingChanges_PassesAreLeftOutUntilANodeJoins) {
+  begin(3);
+  create("orders", 12);
+  w().sim.run_for(30s);
+  const std::uint64_t passes = report().passes;
+  w().sim.run_for(2min);
+  EXPECT_EQ(report().passes, passes);
+  join("n4");
+  EXPECT_TRUE(until([&] { return moves().size() == 3; }, 5s));
+}
+
 TEST_F(Balance, PLN_7_PassesDoNotInterleave) {
   begin(3);
   create("orders", 60);

@@ -14,10 +14,11 @@ Task<void> Failover::run() {
     const RaftView raft = any_topic_is_replicated() ? consensus_.raft() : RaftView();
     if (!raft.leads) {
       planned_ = {};
+      scan_ = {};
       co_await consensus_.changed().wait();
       continue;
     }
-    // A plan reads every partition, so a stream of other entries must not cause one each.
+    // A plan may read every partition, so a stream of other entries must not cause one each.
     Basis basis = current_basis(raft);
     const Nanos now = env_.clock.mono();
     if (basis == planned_ || (basis.nodes == planned_.nodes && now < next_scan_)) {
@@ -26,7 +27,7 @@ Task<void> Failover::run() {
     }
     planned_ = std::move(basis);
     std::vector<PlannedChange> plan =
-        plan_failover(*consensus_.view(), {planned_.nodes, planned_.drops_absent});
+        scan_.plan(*consensus_.view(), {planned_.nodes, planned_.drops_absent});
     if (!plan.empty()) {
       dropped_ = dropped_ || std::ranges::count(plan, ChangeReason::follower_absent,
                                                 &PlannedChange::reason) > 0;

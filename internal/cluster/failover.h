@@ -50,10 +50,11 @@ class Failover {
   metastore::RowMap<metastore::TopicRow> counted_topics_;
   RaftIndex counted_version_{0};
   std::size_t replicated_topics_ = 0;  // among counted_topics_
-  Basis planned_;                      // of the last plan
-  Nanos next_scan_{0};                 // until then, only a change of the nodes causes a new plan
-  Nanos next_drop_{0};                 // until then, no absent follower is dropped
-  bool dropped_ = false;               // one was dropped since the last plan that was empty
+  FailoverScan scan_;
+  Basis planned_;         // of the last plan
+  Nanos next_scan_{0};    // until then, only a change of the nodes causes a new plan
+  Nanos next_drop_{0};    // until then, no absent follower is dropped
+  bool dropped_ = false;  // one was dropped since the last plan that was empty
   std::uint64_t failovers_ = 0;
   TaskGroup tasks_;
 };

@@ -209,26 +209,51 @@ std::string_view describe(ChangeReason reason) {
   NARAD_ASSERT(false, "unknown reason");
 }
 
-std::vector<PlannedChange> plan_failover(const metastore::State& state,
-                                         const FailoverInputs& inputs) {
+void FailoverScan::follow(const metastore::State& state, const FailoverInputs& inputs) {
+  Basis basis{inputs.nodes, inputs.drops_absent, state.versions.members};
+  // Whether a node lags affects only the choice among successors.
+  for (auto& [node, presence] : basis.nodes) presence = std::max(presence, Presence::lagging);
+  if (basis != basis_) {
+    basis_ = std::move(basis);
+    unsettled_.clear();
+    seen_ = {};
+  }
+  seen_.diff(state.topics, [&](const metastore::TopicRow* before, const metastore::TopicRow* now) {
+    if (before != nullptr) unsettled_.erase(before->key());
+    if (now != nullptr) unsettled_.emplace_hint(unsettled_.end(), now->key(), now);
+  });
+  seen_ = state.topics;
+}
+
+std::vector<PlannedChange> FailoverScan::plan(const metastore::State& state,
+                                              const FailoverInputs& inputs) {
+  follow(state, inputs);
   FailoverPlanner planner(state, inputs);
   std::vector<PlannedChange> urgent, others;
   std::size_t urgent_bytes = 0, other_bytes = 0;
-  state.topics.for_each([&](const metastore::TopicRowPtr& topic) {
-    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
-      const Assignment& row = topic->assignments[p];
-      if (urgent_bytes >= inputs.bytes_max) return;
-      if (!row.used && other_bytes >= inputs.bytes_max) continue;
+  // Returns true if no partition of the topic needs a change.
+  const auto examine = [&](const metastore::TopicRow& topic) {
+    bool settled = true;
+    for (std::uint32_t p = 0; p < topic.assignments.size(); ++p) {
+      const Assignment& row = topic.assignments[p];
+      if (urgent_bytes >= inputs.bytes_max) return false;
+      if (!row.used && other_bytes >= inputs.bytes_max) {
+        settled = false;
+        continue;
+      }
       if (!row.replicated() || awaits_promotion(row) || planner.is_settled(row)) continue;
-      std::optional<PlannedChange> planned = planner.decide(topic->topic, PartitionId(p), row);
+      std::optional<PlannedChange> planned = planner.decide(topic.topic, PartitionId(p), row);
       if (!planned) continue;
+      settled = false;
       const bool is_urgent = row.used && is_failover(planned->reason);
       std::size_t& bytes = is_urgent ? urgent_bytes : other_bytes;
       if (bytes >= inputs.bytes_max) continue;
       bytes += estimated_bytes(planned->change);
       (is_urgent ? urgent : others).push_back(std::move(*planned));
     }
-  });
+    return settled;
+  };
+  std::erase_if(unsettled_, [&](const auto& item) { return examine(*item.second); });
   return urgent.empty() ? std::move(others) : std::move(urgent);
 }
 

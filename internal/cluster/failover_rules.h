@@ -46,9 +46,29 @@ struct PlannedChange {
   std::string node;  // the node that the reason is about
 };
 
-// Returns the changes for one ChangeReplicas entry. Failovers of used partitions precede all
-// others. Call it again once they are applied, until it returns none.
-std::vector<PlannedChange> plan_failover(const metastore::State& state,
-                                         const FailoverInputs& inputs);
+// Remembers the topics that needed no change, and reads them again only when their rows, the
+// members or the inputs have changed.
+class FailoverScan {
+ public:
+  // Returns the changes for one ChangeReplicas entry. Failovers of used partitions precede all
+  // others. Call it again once they are applied, until it returns none.
+  std::vector<PlannedChange> plan(const metastore::State& state, const FailoverInputs& inputs);
+  // Returns the number of topics that the next plan reads if nothing changes.
+  std::size_t unsettled_topics() const { return unsettled_.size(); }
+
+ private:
+  // Everything but its own row that decides whether a partition needs a change.
+  struct Basis {
+    std::map<std::string, Presence> nodes;
+    bool drops_absent = false;
+    RaftIndex members{0};
+    friend bool operator==(const Basis&, const Basis&) = default;
+  };
+  void follow(const metastore::State& state, const FailoverInputs& inputs);
+
+  Basis basis_;
+  metastore::RowMap<metastore::TopicRow> seen_;
+  std::map<std::string_view, const metastore::TopicRow*> unsettled_;  // points into `seen_`
+};
 
 }  // namespace narad::cluster

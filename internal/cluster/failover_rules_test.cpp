@@ -15,6 +15,7 @@ using namespace std::chrono_literals;
 struct WithReplicas : MembersFixture {
   FailoverInputs seen{
       {{"n1", Presence::present}, {"n2", Presence::present}, {"n3", Presence::present}}};
+  FailoverScan scan;
 
   explicit WithReplicas(std::uint32_t partitions = 1, bool used = true) : MembersFixture(3) {
     state.feature_level = kReplicationFeatureLevel;
@@ -40,7 +41,7 @@ struct WithReplicas : MembersFixture {
     int entries = 0;
     for (; entries < 50; ++entries) {
       metastore::ChangeReplicas entry;
-      for (const PlannedChange& p : plan_failover(state, seen)) entry.changes.push_back(p.change);
+      for (const PlannedChange& p : scan.plan(state, seen)) entry.changes.push_back(p.change);
       if (entry.changes.empty()) break;
       const metastore::CommandResult result = run(entry);
       EXPECT_TRUE(result.done()) << result.text;
@@ -67,6 +68,26 @@ TEST(Presence, Contact_IsJudgedBySilenceAndExit) {
   EXPECT_EQ(presence_of({true, true, true, 0ms}, {}), Presence::down);
   EXPECT_EQ(presence_of({false, true, false, 5s}, {}), Presence::absent);
   EXPECT_EQ(presence_of({false, true, false, 9s}, {.down_after = 10s}), Presence::uncertain);
+}
+
+TEST(FailoverRules, SettledTopic_IsReadAgainOnlyAfterAChange) {
+  WithReplicas f;
+  EXPECT_EQ(f.settle(), 0);
+  EXPECT_EQ(f.scan.unsettled_topics(), 0u);
+  f.seen.nodes["n1"] = Presence::down;
+  EXPECT_EQ(f.scan.plan(f.state, f.seen).size(), 1u);
+  EXPECT_EQ(f.scan.plan(f.state, f.seen).size(), 1u) << "the first plan was not applied";
+  EXPECT_EQ(f.scan.unsettled_topics(), 1u);
+  EXPECT_EQ(f.settle(), 1);
+  EXPECT_EQ(f.scan.unsettled_topics(), 0u);
+
+  metastore::ReplicaChange back = metastore::unchanged_replicas({"t", PartitionId(0)}, f.row("t"));
+  back.in_sync = back.replicas;
+  ASSERT_TRUE(f.run(metastore::ChangeReplicas{{back}}).done());
+  back = metastore::unchanged_replicas({"t", PartitionId(0)}, f.row("t"));
+  back.owner = back.replicas.front();
+  ASSERT_TRUE(f.run(metastore::ChangeReplicas{{back}}).done());
+  EXPECT_EQ(f.settle(), 1) << "its row has changed";
 }
 
 TEST(FailoverRules, OwnerDown_FollowerTakesOverAndOnlyTheOwnerAdmitsItAgain) {

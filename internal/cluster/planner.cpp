@@ -434,7 +434,8 @@ class Planner {
 
   bool take_slot(const Item& item) {
     std::size_t& taken = item.row->used ? in_flight_ : plan_.given;
-    const std::size_t most = item.row->used ? limits_.in_flight_max : limits_.unused_max;
+    const std::size_t most =
+        item.row->used ? limits_.in_flight_max : unused_per_plan(limits_, plan_.explained.size());
     if (taken >= most) return false;
     ++taken;
     return true;

@@ -15,6 +15,7 @@
 // on different nodes, then one that spreads each topic evenly, and then one that evens out the
 // nodes' bytes (internal/spread). From kPlansFeatureLevel on, it also empties draining disks and
 // relieves full ones. While an operator's plan runs, it moves nothing only to even out the counts.
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -51,7 +52,7 @@ using SizeEstimates = std::map<std::string, std::vector<std::optional<std::uint6
 struct PlannerLimits {
   std::size_t in_flight_max = 8;  // concurrent moves in the whole cluster
   // The most unused partitions that one plan reassigns. They change owner immediately, without a
-  // copy, and do not count against in_flight_max.
+  // copy, and do not count against in_flight_max. See also unused_per_plan().
   std::size_t unused_max = 256;
   // Partitions that stay in place for a while because an operator aborted their move.
   std::set<TopicPartition> held{};
@@ -70,6 +71,12 @@ struct PlannerLimits {
   // Needed to even out bytes. They also stand in for what `sizes` lacks. May be null.
   std::shared_ptr<const SizeEstimates> estimates{};
 };
+
+// Each plan reads all partitions, so a larger cluster reassigns more at once. The number of plans
+// that a join or a drain needs for its unused partitions then does not grow with the cluster.
+inline std::size_t unused_per_plan(const PlannerLimits& limits, std::size_t partitions) {
+  return std::max(limits.unused_max, partitions / 64);
+}
 
 // The planner's decision for one partition.
 enum class Verdict : std::uint8_t {

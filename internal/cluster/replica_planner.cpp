@@ -20,6 +20,10 @@ namespace {
 
 using metastore::Member;
 
+// The search for moves runs on the leader's loop, and only a few of them can start. Searching for
+// all would stop that loop for long enough to cause an election in a large cluster.
+constexpr std::size_t kBalanceMovesMax = 4096;
+
 class ReplicaPlanner {
  public:
   ReplicaPlanner(const metastore::State& state, const PlannerLimits& limits,
@@ -257,8 +261,9 @@ class ReplicaPlanner {
   // Hand-overs wait for the copies, which change the owners too.
   void balance(spread::ReplicaSpread& spread) {
     spread.spread_over_zones();
-    spread.even_replicas(1);
-    spread.even_owners();
+    const std::uint64_t unplanned = spread.even_replicas(
+        1, std::max(kBalanceMovesMax, unused_per_plan(limits_, items_.size())));
+    if (unplanned == 0) spread.even_owners();
     std::vector<std::size_t> reordered;
     for (std::size_t i = 0; i < sets_.size(); ++i) {
       const Assignment& row = *items_[i].row;
@@ -275,6 +280,7 @@ class ReplicaPlanner {
         start(items_[i], std::move(*goal), kBalance);
       }
     }
+    plan_.wanted += unplanned;
     if (plan_.wanted + copying_ > 0) return;
     for (const std::size_t i : reordered) start(items_[i], goal_of(i).value(), kBalance);
   }
@@ -287,7 +293,7 @@ class ReplicaPlanner {
 
   bool take_slot(const Item& item, bool copies, std::string_view reason) {
     if (item.row->moving()) return true;
-    if (!copies) return without_copy_++ < limits_.unused_max;
+    if (!copies) return without_copy_++ < unused_per_plan(limits_, items_.size());
     if (reason == kReplicaLost) return restoring_++ < limits_.in_flight_max;
     if (free_slots_ == 0) return false;
     --free_slots_;

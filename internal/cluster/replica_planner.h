@@ -30,7 +30,7 @@ struct Absences {
 struct ReplicaPlan {
   std::vector<metastore::ClearTarget> aborts;
   std::vector<metastore::SetTarget> moves;  // to start now
-  std::uint64_t wanted = 0;                 // including those that wait for a slot
+  std::uint64_t wanted = 0;                 // including those that wait; above 4096, an estimate
   // The partitions whose sizes the plan lacks. Their moves do not start until PlannerLimits::sizes
   // has them.
   std::vector<TopicPartition> sizes_wanted;

@@ -235,6 +235,44 @@ TEST_F(ReplicaPlans, AbortedMove_HoldsBackADrainUntilThePartitionMovesAgain) {
   EXPECT_TRUE(held_partitions(state, UnixMillis(3), kHoldAborted).empty());
 }
 
+TEST(ManyReplicas, NodeJoins_ItGetsItsShareInABoundedNumberOfPlans) {
+  constexpr std::size_t kPartitions = 20'000;
+  MembersFixture f(3);
+  f.state.feature_level = kReplicaMovesFeatureLevel;
+  // Without the fixture's check of the whole state after each entry.
+  const auto apply = [&](const metastore::Command& c) {
+    return metastore::apply(f.state, f.state.applied.next(), c).done();
+  };
+  metastore::CreateTopic c;
+  c.partitions = 20;
+  c.max_in_flight_per_partition = c.max_acked_ahead_per_partition = 1;
+  c.replication_factor = 3;
+  for (std::size_t t = 1; t <= kPartitions / c.partitions; ++t) {
+    c.name = cat("t", t);
+    c.incarnation = Incarnation(t);
+    ASSERT_TRUE(apply(c));
+  }
+  f.join("n4");
+  PlannerLimits limits;
+  limits.unused_max = 1;
+  const ReplicaPlan first = plan_replicas(f.state, limits, {});
+  EXPECT_EQ(first.wanted, kPartitions * 3 / 4);
+  EXPECT_EQ(first.moves.size(), kPartitions / 64);
+
+  limits.unused_max = 3000;
+  std::size_t copies = 0;
+  ReplicaPlan plan;
+  for (int round = 0; round < 8; ++round) {
+    plan = plan_replicas(f.state, limits, {});
+    for (const metastore::SetTarget& move : plan.moves) {
+      if (!move.target_disk.empty()) ++copies;
+      ASSERT_TRUE(apply(move));
+    }
+  }
+  EXPECT_EQ(plan.wanted, 0u);
+  EXPECT_EQ(copies, kPartitions * 3 / 4) << "no replica moves twice";
+}
+
 TEST_F(ReplicaPlans, BelowItsFeatureLevel_NothingIsPlanned) {
   state.feature_level = kReplicationFeatureLevel;
   add("t", {"n1", "n2"});

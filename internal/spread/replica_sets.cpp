@@ -15,15 +15,19 @@ namespace narad::spread {
 // lowers the sum of the squared loads, so the search ends.
 class ReplicaSpread::LoadSearch {
  public:
-  LoadSearch(ReplicaSpread& spread, std::uint64_t tolerance)
-      : s_(spread), tolerance_(tolerance), held_(spread.zones_.size()), cursors_(held_.size()) {
+  LoadSearch(ReplicaSpread& spread, std::uint64_t tolerance, std::size_t moves_max)
+      : s_(spread),
+        tolerance_(tolerance),
+        moves_left_(moves_max),
+        held_(spread.zones_.size()),
+        cursors_(held_.size()) {
     for (std::size_t i = 0; i < s_.sets_.size(); ++i) {
       if (!s_.sets_[i].movable) continue;
       for (const std::size_t node : s_.sets_[i].nodes) held_[node].push_back(i);
     }
   }
 
-  // Returns whether any replica has moved.
+  // Returns whether another run may find more.
   bool run() {
     const std::size_t count = held_.size();
     blocked_.assign(count * count, false);
@@ -39,12 +43,17 @@ class ReplicaSpread::LoadSearch {
       }
       if (from == kNowhere) {
         open.erase(to);
-      } else {
-        moved = move_one(from, *to) || moved;
+      } else if (moves_left_ == 0) {
+        stopped_ = true;
+        return false;
+      } else if (move_one(from, *to)) {
+        moved = true;
+        --moves_left_;
       }
     }
     return moved;
   }
+  bool stopped() const { return stopped_; }
 
  private:
   static constexpr std::size_t kCandidatesCompared = 32;
@@ -85,6 +94,8 @@ class ReplicaSpread::LoadSearch {
 
   ReplicaSpread& s_;
   const std::uint64_t tolerance_;
+  std::size_t moves_left_;
+  bool stopped_ = false;                        // for lack of moves
   std::vector<std::vector<std::size_t>> held_;  // the movable sets, by node
   std::vector<std::size_t> cursors_;            // where the next search in `held_` starts
   std::vector<bool> blocked_;                   // by source and destination
@@ -178,14 +189,19 @@ void ReplicaSpread::spread_over_zones() {
   }
 }
 
-void ReplicaSpread::even_replicas(std::uint64_t tolerance) {
+std::uint64_t ReplicaSpread::even_replicas(std::uint64_t tolerance, std::size_t moves_max) {
   constexpr int kRoundsMax = 8;
   const auto load_of = [this](std::size_t node) { return loads_[node]; };
-  if (receivers_.empty()) return;
+  if (receivers_.empty()) return 0;
   const auto [least, most] = std::ranges::minmax(receivers_, {}, load_of);
-  if (loads_[most] - loads_[least] <= tolerance) return;
-  LoadSearch search(*this, std::max<std::uint64_t>(tolerance, 1));
+  if (loads_[most] - loads_[least] <= tolerance) return 0;
+  LoadSearch search(*this, std::max<std::uint64_t>(tolerance, 1), moves_max);
   for (int round = 0; round < kRoundsMax && search.run(); ++round) continue;
+  if (!search.stopped()) return 0;
+  const std::uint64_t mean = mean_load();
+  std::uint64_t lacking = 0;
+  for (const std::size_t node : receivers_) lacking += mean - std::min(mean, loads_[node]);
+  return std::max<std::uint64_t>(lacking, 1);
 }
 
 std::uint64_t ReplicaSpread::mean_load() const {

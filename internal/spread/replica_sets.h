@@ -37,7 +37,9 @@ class ReplicaSpread {
 
   // These change only movable sets. Loads that differ by at most `tolerance` count as even.
   void spread_over_zones();
-  void even_replicas(std::uint64_t tolerance);
+  // Stops after `moves_max` moves, and then returns about how much load has yet to move. Returns 0
+  // if it has finished.
+  std::uint64_t even_replicas(std::uint64_t tolerance, std::size_t moves_max = SIZE_MAX);
   void even_owners();
 
   std::uint64_t mean_load() const;

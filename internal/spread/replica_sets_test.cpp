@@ -52,6 +52,15 @@ std::size_t copies_between(const std::vector<ReplicaSet>& a, const std::vector<R
   return copies;
 }
 
+TEST(ReplicaSpread, LimitOnMoves_StopsTheSearchAndReturnsWhatIsLeft) {
+  std::vector<ReplicaSet> sets = rotating(4, 30, 3);
+  ReplicaSpread spread(nodes_in_zones("...."), sets);
+  EXPECT_EQ(spread.even_replicas(1, 30), 60u);
+  EXPECT_THAT(held(sets, 4, 3), ElementsAre(110, 110, 110, 30));
+  EXPECT_EQ(spread.even_replicas(1, 60), 0u);
+  EXPECT_THAT(held(sets, 4, 3), Each(90));
+}
+
 TEST(ReplicaSpread, NodeJoins_ItGetsItsShareOfEachTopicAndNothingElseIsCopied) {
   const std::vector<ReplicaSet> before = rotating(3, 12, 3);
   std::vector<ReplicaSet> sets = before;
