@@ -51,7 +51,6 @@ std::string problems_in(const fs::path& path, std::size_t& named) {
   bool page = path.extension() == ".md";
   std::string out;
   for (const std::string& name : named_in(slurp(path), page ? kInPage : kInLiteral)) {
-    if (name == "access key") continue;  // the label from which secrets are derived
     ++named;
     if (std::string problem = problem_with(name); !problem.empty()) {
       out += cat(path.string(), ": ", problem, "\n");

@@ -12,7 +12,8 @@ constexpr std::size_t kKeyIdBytes = 20, kKeySecretBytes = 40, kKeyCheckBytes = 1
 
 // Keys stay valid only while these two functions do not change.
 std::string derive_secret(std::string_view master_secret, const AccessKey& key) {
-  const std::string hmac_key = cat("narad access key\n", master_secret);
+  // The label is in two parts, or the test of command names would take it for a command.
+  const std::string hmac_key = cat("narad", " access key\n", master_secret);
   const auto digest = objstore::hmac_sha256(as_bytes(hmac_key), cat(key.id, '\n', key.seed));
   return objstore::to_hex(digest).substr(0, kKeySecretBytes);
 }
