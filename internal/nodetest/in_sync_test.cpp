@@ -569,5 +569,23 @@ TEST_F(DamagedReplicas, Scrub_FindsAReplicaOfAnIdlePartitionThatWasRolledBack) {
   }
 }
 
+// With many partitions, each owner would otherwise keep another version of all the metadata.
+TEST_F(ThreeReplicas, IdleReplicas_KeepNoOldViewOfTheMetadata) {
+  std::vector<std::weak_ptr<const metastore::State>> views;
+  const auto note_views = [&] {
+    for (int i = 1; i <= 3; ++i) {
+      if (started(i)) views.emplace_back(broker(i).view());
+    }
+    return false;
+  };
+  machine(first).kill(sim::Machine::Kill::power_cut);
+  sim.run_until(note_views, 10s);
+  ASSERT_NE(owner(), first);
+  commit(1);
+  ASSERT_TRUE(on(second, broker(second).create_topic(topic_spec("other", 1))));
+  sim.run_for(1min);
+  EXPECT_TRUE(std::ranges::all_of(views, [](const auto& view) { return view.expired(); }));
+}
+
 }  // namespace
 }  // namespace narad::node

@@ -46,7 +46,8 @@ struct Stats {
   std::uint64_t losses = 0;  // times that committed records were given up
 };
 
-// An assignment, with the view that keeps it alive.
+// An assignment, with the view that keeps it alive. Do not hold one during a long wait: each
+// partition would then keep another version of all the metadata in memory.
 struct Row {
   metastore::ViewPtr view;
   const Assignment* assignment = nullptr;

@@ -100,12 +100,12 @@ void Owner::view_changed() {
 
 Task<void> Owner::run() {
   while (!context_.started()) co_await context_.changed.wait();
-  while (Row row = current()) {
+  while (current()) {
     if (failure_) {
       co_await recover_from(*failure_);
       continue;
     }
-    const auto began = co_await begin_epoch(row);
+    const auto began = co_await begin_epoch(current());
     if (began && began.value()) {
       co_await lead();
     } else if (!began && !failure_) {

@@ -81,13 +81,15 @@ Task<void> Owner::wait_for_news(const Link& link) {
 Task<Result<void>> Owner::send_once(std::size_t follower) {
   Link& link = epoch_->links[follower];
   const FollowerProgress& progress = epoch_->in_sync.followers()[follower];
-  const Row row = current();
+  Row row = current();
   if (!row) co_return Error(Errc::not_owner, "the ownership has ended");
 
   AppendCall call;
   Mutex::Guard turn;
   const bool has_bytes = link.needs_new_log || (link.end && *link.end != log_->view()->end());
   call.throttled = has_bytes && !progress.joining && !row->is_in_sync(progress.replica);
+  const bool is_added = is_adding(*row, progress.replica.node);
+  row = {};  // the wait for a turn can be long
   if (call.throttled) turn = co_await context_.catch_up_turn(progress.replica.node).lock();
 
   const seglog::LogViewPtr view = log_->view();
@@ -95,7 +97,7 @@ Task<Result<void>> Owner::send_once(std::size_t follower) {
   if (has_bytes) {
     const seglog::Position from = from_start ? view->start() : *link.end;
     if (!call.throttled) call.chunk = recent_from(from);
-    const bool moves = call.throttled && move_ && is_adding(*row, progress.replica.node);
+    const bool moves = call.throttled && move_ && is_added;
     if (!call.chunk) {
       const std::uint64_t bytes_max = moves ? move_->throttle.at_once(kChunkBytes) : kChunkBytes;
       NARAD_CO_TRY(call.chunk,
