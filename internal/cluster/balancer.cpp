@@ -92,6 +92,10 @@ Task<void> Balancer::serve(std::uint64_t term) {
 // Returns when membership, a plan or a pin changes, a move ends, more unused partitions await
 // reassignment, or the next periodic pass is due.
 Task<void> Balancer::wait_for_work(std::uint64_t term) {
+  const auto members_or_plans_changed = [this] {
+    const metastore::ViewPtr view = consensus_.view();
+    return view->versions.members != seen_members_ || view->versions.plans != seen_plans_;
+  };
   Deadline next = Deadline::after(env_, options_.every);
   co_await sleep_for(env_, options_.pause);
   while (leads(term)) {
@@ -99,14 +103,16 @@ Task<void> Balancer::wait_for_work(std::uint64_t term) {
       if (!is_at_rest()) co_return;
       next = Deadline::after(env_, options_.every);
     }
-    const metastore::ViewPtr view = consensus_.view();
-    const bool changed =
-        view->versions.members != seen_members_ || view->versions.plans != seen_plans_;
-    if (more_at_once_ || changed || any_move_ended()) co_return;
+    if (more_at_once_ || members_or_plans_changed() || any_move_ended()) co_return;
     // A plan that has changed a replication factor is about to name the replicas. The delay only
     // saves work: if a pass comes first, the plan redirects its moves.
     if (replicated_topic_changed()) {
-      co_return co_await sleep_for(env_, std::max(3 * options_.pause, pause_for_size(*view)));
+      next =
+          Deadline::after(env_, std::max(3 * options_.pause, pause_for_size(*consensus_.view())));
+      while (!next.passed(env_) && !members_or_plans_changed()) {
+        (void)co_await consensus_.changed().wait_for(next.left(env_));
+      }
+      co_return;
     }
     (void)co_await consensus_.changed().wait_for(std::min(next.left(env_), options_.retry));
   }

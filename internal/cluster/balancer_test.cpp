@@ -448,6 +448,30 @@ TEST_F(Balance, ABT_5_AbortedMove_IsPlannedAgainOnlyLater) {
   EXPECT_EQ(moves().size(), 3u);
 }
 
+TEST_F(Balance, ManyPartitions_DelayThePassForANewTopicButNotForAMember) {
+  begin(3);
+  w().raft_group.checks = false;                                 // each would read all partitions
+  for (int i = 0; i < 500; ++i) create(cat("t", i), 99, false);  // 20 µs for each: a second
+  state().feature_level = kReplicaMovesFeatureLevel;
+  const auto delay_of_pass = [&](const std::string& topic, const std::function<void()>& then) {
+    const std::uint64_t passes = report().passes;
+    const Nanos began = w().machine("n1").clock().mono();
+    metastore::CreateTopic c;
+    c.name = topic;
+    c.incarnation = Incarnation(100 + state().applied.value());
+    c.partitions = c.replication_factor = 3;
+    c.max_in_flight_per_partition = c.max_acked_ahead_per_partition = 1;
+    EXPECT_TRUE(w().raft_group.apply(c).done());
+    w().sim.run_for(200ms);
+    then();
+    EXPECT_TRUE(until([&] { return report().passes > passes; }));
+    return w().machine("n1").clock().mono() - began;
+  };
+  w().sim.run_for(15s);
+  EXPECT_GE(delay_of_pass("first", [] {}), 900ms);
+  EXPECT_LT(delay_of_pass("second", [&] { drain("n3"); }), 500ms);
+}
+
 TEST_F(Balance, NewLeader_StartsItsReportAfresh) {
   begin(3);
   drain("n3");
