@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <cstdlib>
 #include <filesystem>
 #include <future>
 #include <stdexcept>
@@ -16,6 +15,7 @@
 #include "cmd/narad-bench/move_steps.h"
 #include "cmd/narad-bench/outage.h"
 #include "cmd/narad-bench/peers_load.h"
+#include "cmd/narad-bench/row_command.h"
 #include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
 
@@ -36,12 +36,10 @@ const std::set<std::string> kRows{"kill",   "hang",    "cut",  "stop",    "idle"
                                   "steady", "produce", "copy", "baseline"};
 
 struct Options {
-  std::set<std::string> rows;
   std::size_t rounds = 5;
   std::size_t idle = 10'000;
   std::size_t steady_seconds = 600;
   std::string baseline;
-  bool check = false;
 };
 
 template <typename T>
@@ -229,25 +227,25 @@ void copy_rates(std::size_t pairs) {
   report("  ratio, p50", percentile(ratios, 0.5), "x", 0.9);
 }
 
-void bench(const Options& options) {
-  const auto wanted = [&](const char* row) {
-    return options.rows.empty() || options.rows.contains(row);
-  };
-  if (wanted("kill")) outages(Fault::kill, options.rounds, 0);
-  if (wanted("hang")) outages(Fault::hang, options.rounds, 0);
-  if (wanted("cut")) outages(Fault::cut, options.rounds, 0);
-  if (wanted("stop")) planned_stops(options.rounds);
-  for (const Fault fault : {Fault::kill, Fault::hang, Fault::cut}) {
-    if (wanted("idle")) outages(fault, 1, options.idle);
+void bench(const RowCommand& command, const Options& options) {
+  if (command.names("baseline") && options.baseline.empty()) {
+    throw std::runtime_error("the row baseline needs --baseline PATH");
   }
-  if (wanted("steady")) steady_load(options.steady_seconds);
+  if (command.selects("kill")) outages(Fault::kill, options.rounds, 0);
+  if (command.selects("hang")) outages(Fault::hang, options.rounds, 0);
+  if (command.selects("cut")) outages(Fault::cut, options.rounds, 0);
+  if (command.selects("stop")) planned_stops(options.rounds);
+  for (const Fault fault : {Fault::kill, Fault::hang, Fault::cut}) {
+    if (command.selects("idle")) outages(fault, 1, options.idle);
+  }
+  if (command.selects("steady")) steady_load(options.steady_seconds);
   const Setup one{"one copy"}, three{"three copies", 3}, old{"baseline", 1, options.baseline};
-  if (wanted("produce")) {
+  if (command.selects("produce")) {
     compare(three, one, 1, options.rounds, 0.6);
     compare(three, one, 100, options.rounds, 0.35);
   }
-  if (wanted("copy")) copy_rates(options.rounds);
-  if (!wanted("baseline")) return;
+  if (command.selects("copy")) copy_rates(options.rounds);
+  if (!command.selects("baseline")) return;
   if (options.baseline.empty()) {
     std::printf("the row baseline is left out: it needs --baseline PATH\n");
     return;
@@ -255,46 +253,16 @@ void bench(const Options& options) {
   for (const int batch : {1, 100}) compare(one, old, batch, options.rounds, 0.97);
 }
 
-std::optional<Options> parse(const std::vector<std::string>& words) {
-  Options options;
-  const std::map<std::string, std::size_t*> numbers{{"--rounds", &options.rounds},
-                                                    {"--idle", &options.idle},
-                                                    {"--steady-seconds", &options.steady_seconds}};
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const std::string& word = words[i];
-    const bool has_value = i + 1 < words.size();
-    if (word == "--check") {
-      options.check = true;
-    } else if (kRows.contains(word)) {
-      options.rows.insert(word);
-    } else if (word == "--baseline" && has_value) {
-      options.baseline = words[++i];
-    } else if (numbers.contains(word) && has_value) {
-      *numbers.at(word) = parse_number<std::size_t>(words[++i]).value_or(0);
-      if (*numbers.at(word) == 0) return std::nullopt;
-    } else {
-      return std::nullopt;
-    }
-  }
-  if (options.rows.contains("baseline") && options.baseline.empty()) return std::nullopt;
-  return options;
-}
-
 }  // namespace
 }  // namespace narad::e2e
 
 int main(int argc, char** argv) {
-  ::setenv("NARAD_BUILD_DIR", "build/release", 0);
-  const auto options = narad::e2e::parse({argv + 1, argv + argc});
-  if (!options) {
-    std::fputs(narad::e2e::kUsage, stderr);
-    return 2;
-  }
-  try {
-    narad::e2e::bench(*options);
-  } catch (const std::exception& trouble) {
-    std::printf("%s\n", trouble.what());
-    return 2;
-  }
-  return options->check && !narad::e2e::all_good() ? 1 : 0;
+  using namespace narad::e2e;
+  RowCommand command(kUsage, kRows);
+  Options options;
+  command.option("--rounds", options.rounds);
+  command.option("--idle", options.idle);
+  command.option("--steady-seconds", options.steady_seconds);
+  command.option("--baseline", options.baseline);
+  return command.run(argc, argv, [&] { bench(command, options); });
 }

@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
-#include <cstdlib>
 #include <future>
 #include <stdexcept>
 
 #include "cmd/narad-bench/batches.h"
 #include "cmd/narad-bench/figures.h"
 #include "cmd/narad-bench/move_steps.h"
+#include "cmd/narad-bench/row_command.h"
 #include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
 
@@ -42,14 +42,12 @@ constexpr const char* kPageRequests[] = {
     "/v1/topics?limit=1000",        "/v1/backlog?limit=1000"};
 
 struct Options {
-  std::set<std::string> rows;
   std::vector<std::size_t> sizes;
   std::size_t per_topic = 100;
   std::size_t used = 1000;
   std::size_t idle_seconds = 90;
   std::size_t join_seconds = 600;
   std::string binary;
-  bool check = false;
 };
 
 std::int64_t count_in(const json::value& member, const char* field) {
@@ -273,66 +271,35 @@ class Run {
   std::size_t messages_each_ = 0;
 };
 
-void bench(const Options& options, std::size_t partitions) {
-  const auto wanted = [&](const char* row) {
-    return options.rows.empty() || options.rows.contains(row);
-  };
+void bench(const RowCommand& command, const Options& options, std::size_t partitions) {
   std::printf("%zu partitions in topics of %zu\n", partitions, options.per_topic);
   Run run(options, partitions);
   run.create();
-  if (wanted("idle")) run.idle();
-  if (wanted("metrics")) run.read("/metrics");
+  if (command.selects("idle")) run.idle();
+  if (command.selects("metrics")) run.read("/metrics");
   for (const char* target : kPageRequests) {
-    if (wanted("page")) run.read(target);
+    if (command.selects("page")) run.read(target);
   }
-  if (wanted("restart")) run.restart();
-  if (wanted("failover")) run.failover();
-  if (wanted("join")) run.join();
-}
-
-std::optional<Options> parse(const std::vector<std::string>& words) {
-  Options options;
-  const std::map<std::string, std::size_t*> numbers{{"--per-topic", &options.per_topic},
-                                                    {"--used", &options.used},
-                                                    {"--idle-seconds", &options.idle_seconds},
-                                                    {"--join-seconds", &options.join_seconds}};
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const std::string& word = words[i];
-    const bool has_value = i + 1 < words.size();
-    if (word == "--check") {
-      options.check = true;
-    } else if (kRows.contains(word)) {
-      options.rows.insert(word);
-    } else if (word == "--binary" && has_value) {
-      options.binary = words[++i];
-    } else if ((word == "--partitions" || numbers.contains(word)) && has_value) {
-      std::size_t& number =
-          word == "--partitions" ? options.sizes.emplace_back() : *numbers.at(word);
-      number = parse_number<std::size_t>(words[++i]).value_or(0);
-      if (number == 0) return std::nullopt;
-    } else {
-      return std::nullopt;
-    }
-  }
-  if (options.sizes.empty()) options.sizes = {10'000, 100'000};
-  return options;
+  if (command.selects("restart")) run.restart();
+  if (command.selects("failover")) run.failover();
+  if (command.selects("join")) run.join();
 }
 
 }  // namespace
 }  // namespace narad::e2e
 
 int main(int argc, char** argv) {
-  ::setenv("NARAD_BUILD_DIR", "build/release", 0);
-  const auto options = narad::e2e::parse({argv + 1, argv + argc});
-  if (!options) {
-    std::fputs(narad::e2e::kUsage, stderr);
-    return 2;
-  }
-  try {
-    for (const std::size_t size : options->sizes) narad::e2e::bench(*options, size);
-  } catch (const std::exception& trouble) {
-    std::printf("%s\n", trouble.what());
-    return 2;
-  }
-  return options->check && !narad::e2e::all_good() ? 1 : 0;
+  using namespace narad::e2e;
+  RowCommand command(kUsage, kRows);
+  Options options;
+  command.option("--partitions", options.sizes);
+  command.option("--per-topic", options.per_topic);
+  command.option("--used", options.used);
+  command.option("--idle-seconds", options.idle_seconds);
+  command.option("--join-seconds", options.join_seconds);
+  command.option("--binary", options.binary);
+  return command.run(argc, argv, [&] {
+    if (options.sizes.empty()) options.sizes = {10'000, 100'000};
+    for (const std::size_t size : options.sizes) bench(command, options, size);
+  });
 }
