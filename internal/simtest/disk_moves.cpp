@@ -18,6 +18,9 @@ constexpr const char* kVolume = "/volume";
 constexpr std::int64_t kLoneSeconds = 15;
 // Long enough for a scan that began while the disk was slow.
 constexpr Nanos kReportDeadline = 2min;
+// A call fails if it takes an idle connection to a node that has since lost its power. That closes
+// the connection, and a caller has at most eight of them to a node.
+constexpr int kReportAttempts = 10;
 constexpr int kEio = 5, kEnospc = 28;
 
 Task<Result<wire::DiskReports>> report_of(App& app, std::string node) {
@@ -111,17 +114,21 @@ Task<void> App::disk_operator() {
 bool World::swap_drained_disk(int node, const wire::DiskReports& report) {
   const auto disk = std::ranges::find(report.disks, kVolume, &wire::DiskReport::path);
   if (disk == report.disks.end() || !disk->drained || unmounted_) return false;
-  later(Nanos(0), [this, node] {
+  // An unwritable disk keeps the copies that their new owners have confirmed.
+  const bool must_be_empty = !disk_fault::is_unwritable(disk->fault);
+  later(Nanos(0), [this, node, must_be_empty] {
     sim::SimFs& fs = machine(node).disk();
     if (machine(node).up()) machine(node).kill(sim::Machine::Kill::power_cut);
     for (const std::string& path : fs.all_paths()) {
       const bool kept = path.starts_with(kVolume) && path.find("/.deleted/") == path.npos;
-      if (kept && path.ends_with(seglog::kSegmentSuffix)) {
+      if (must_be_empty && kept && path.ends_with(seglog::kSegmentSuffix)) {
         return oracle_.violation(cat(host_of(node), " calls a disk drained that holds ", path));
       }
     }
     fs.cancel_cut();
     fs.clear_failures();
+    // A segment that is removed in its place would count as expired.
+    (void)fs.rename(cat(kVolume, "/topics"), cat(kVolume, "/swapped"));
     NARAD_ASSERT(remove_tree(fs, kVolume) && fs.sync_dir("/"));
     reach_.hit("disks: drained disk swapped");
   });
@@ -172,8 +179,11 @@ bool World::end_disk_drains() {
   const metastore::ViewPtr state = ownership_.newest();
   state->members.for_each([&](const auto& member) {
     if (member->draining_disks.empty()) return;
-    const auto report =
-        call<wire::DiskReports>([&](App& app) { return report_of(app, member->id); });
+    const auto ask = [&] {
+      return call<wire::DiskReports>([&](App& app) { return report_of(app, member->id); });
+    };
+    auto report = ask();
+    for (int attempt = 1; !report && attempt < kReportAttempts; ++attempt) report = ask();
     if (!report) return oracle_.violation(cat("no report on disks: ", report.error().text()));
     for (const wire::DiskReport& disk : report.value().disks) {
       if (!member->is_draining(disk.id) || disk.quarantined > 0) continue;
