@@ -534,6 +534,26 @@ TEST_F(DamagedReplicas, SameFrameDamagedEverywhere_OnlyItsRecordIsSkipped) {
   EXPECT_EQ(machine(first).log().count("records are damaged, and no other replica has them"), 1u);
 }
 
+TEST_F(DamagedReplicas, SegmentThatRetentionIsRemoving_IsNotDamage) {
+  const auto retain = [&](int node) {
+    return partitions(node).find_replica(id)->log->apply_retention({.obsolete_below = Offset(20)});
+  };
+  for (const int node : {second, third}) ASSERT_TRUE(on(node, retain(node)));
+  sim::SimFs& disk = machine(first).disk();
+  disk.faults.slow = sim::kAlways;
+  disk.faults.slow_max = 200ms;
+  const auto retained = std::make_shared<std::optional<Result<seglog::RetentionOutcome>>>();
+  running(first).tasks.spawn("retention", keep(retain(first), retained));
+  ASSERT_TRUE(sim.run_until([&] { return !disk.seen_bytes(segments[0]); }, 1s));
+  disk.faults.slow = 0;
+  ASSERT_FALSE(retained->has_value());
+  const auto repaired =
+      on(first, partitions(first).find_replica(id)->log->repair_segment(Offset(0)));
+  ASSERT_TRUE(repaired) << repaired.error().text();
+  EXPECT_FALSE(repaired.value());
+  EXPECT_EQ(machine(first).log().count("records are damaged, and no other replica has them"), 0u);
+}
+
 TEST_F(DamagedReplicas, Scrub_RepairsOpenAndClosedFollowersThatNobodyReads) {
   close(third);
   ASSERT_TRUE(machine(second).disk().corrupt_below_cache(segments[0], 1000, std::byte{1}));

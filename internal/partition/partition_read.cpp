@@ -172,8 +172,11 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
     }
     if (closing_) co_return closed_error();
     if (from < view_->oldest()) break;
-    // Retention removed a file during the read. Retry with the newer view, which does not list it.
-    if (read.error().code() == Errc::not_found && view->oldest() != view_->oldest()) continue;
+    if (read.error().code() == Errc::not_found) {
+      // Retention may have removed the file. The view shows that only once its job has ended.
+      NARAD_CO_TRY(const seglog::LogViewPtr settled, co_await quiesced_view());
+      if (view->oldest() != settled->oldest()) continue;
+    }
     ++stats_.read_errors;
     NARAD_LOG_WARN(env_.log, "read failed", {"partition", to_string(name())}, {"from", from},
                    {"error", read.error()});

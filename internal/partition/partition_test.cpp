@@ -82,6 +82,10 @@ class PartitionTest : public ::testing::Test {
     auto result = co_await partition->commit(std::move(b));
     out->emplace(std::move(result));
   }
+  static Task<void> retain_below(std::shared_ptr<Partition> partition, Offset offset) {
+    const auto retained = co_await partition->apply_retention({.obsolete_below = offset});
+    EXPECT_TRUE(retained);
+  }
   ReadBatch read(std::uint64_t from, std::size_t records = 1000, std::size_t bytes = 1 << 20) {
     auto r = run(partition->read(Offset(from), records, bytes));
     if (!r) {
@@ -581,6 +585,24 @@ TEST_F(PartitionTest, Retention_RemovesOldSegmentsAndReadsBelowAreGone) {
   EXPECT_EQ(gone.error().code(), Errc::gone);
   const std::uint64_t oldest = partition->oldest().value();
   expect_records(oldest, 1, oldest + 1, 30 - oldest);
+}
+
+TEST_F(PartitionTest, Read_OfASegmentThatRetentionIsRemoving_IsGone) {
+  options.knobs.segment_bytes = 500;
+  options.tail_records_max = 1;
+  open();
+  for (std::uint64_t s = 1; s <= 30; s += 3) ASSERT_TRUE(commit(batch(1, s, s + 2)));
+  disk.faults.slow = sim::kAlways;
+  disk.faults.slow_max = 1s;
+  asio::co_spawn(env.executor, retain_below(partition, Offset(20)), asio::detached);
+  const std::string oldest = "/data/p00003/" + seglog::segment_name(Offset(0));
+  ASSERT_TRUE(solo.sim.run_until([&] { return !disk.seen_bytes(oldest); }, 10s));
+  disk.faults.slow = 0;
+  ASSERT_EQ(partition->oldest(), Offset(0));
+  const auto gone = run(partition->read(Offset(0), 10, 1000));
+  ASSERT_FALSE(gone);
+  EXPECT_EQ(gone.error().code(), Errc::gone) << gone.error().text();
+  EXPECT_EQ(partition->stats().read_errors, 0u);
 }
 
 TEST_F(PartitionTest, LastUsed_FollowsCommitsAndReads) {

@@ -108,6 +108,9 @@ Task<Result<bool>> Repairer::repair_in_turn(std::shared_ptr<Partition> log, Offs
     }
     if (!checked.damage) continue;
     const LogRange damage = *checked.damage;
+    // Retention may have removed the file. The view shows that only once its job has ended.
+    NARAD_CO_TRY(const seglog::LogViewPtr settled, co_await log->quiesced_view());
+    if (damage.from < settled->start()) break;
     if (last_restored == damage) {
       co_return Error(Errc::unavailable,
                       cat(seglog::segment_name(from.segment),
