@@ -19,7 +19,7 @@ constexpr std::int64_t kLoneSeconds = 15;
 // Long enough for a scan that began while the disk was slow.
 constexpr Nanos kReportDeadline = 2min;
 // A call fails if it takes an idle connection to a node that has since lost its power. That closes
-// the connection, and a caller has at most eight of them to a node.
+// the connection, so a later attempt takes another one.
 constexpr int kReportAttempts = 10;
 constexpr int kEio = 5, kEnospc = 28;
 
