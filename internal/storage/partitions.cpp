@@ -247,34 +247,46 @@ Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, O
                     cat("partition ", to_string(id),
                         " cannot be used for the first time: the metastore has no leader"));
   }
-  const bool has_files = row.used || purpose != OpenFor::read;
-  if (has_files && !open_.contains(id) && !co_await close_idle_to_fit(1)) {
-    co_return Error(Errc::unavailable,
-                    cat("partition ", to_string(id), " cannot be opened: ", open_count(),
-                        " busy partitions use up the file descriptors of this node. Raise the open "
-                        "file limit (ulimit -n)"));
-  }
   Task<Result<Pin>> opening = open_now_or_wait(std::move(id), incarnation, purpose);
   co_return co_await shield_.run("open partition", std::move(opening));
+}
+
+// The limit is checked under the topic's lock, where no other partition of the topic is about to be
+// opened. Room is made without that lock, because closing takes the lock of another topic.
+Task<Result<Mutex::Guard>> Partitions::lock_to_open(std::shared_ptr<TopicSlot> slot,
+                                                    TopicPartition id, Incarnation incarnation,
+                                                    OpenFor purpose) {
+  auto turn = co_await slot->open_turn.lock();
+  for (;;) {
+    auto guard = co_await slot->lock.lock();
+    // Another task may have opened it, or deleted the topic, while we waited.
+    NARAD_CO_TRY(const Assignment row, check(id, incarnation, purpose == OpenFor::follow));
+    if (!row.used && purpose == OpenFor::read) {
+      co_return Error(Errc::not_found, cat("partition ", to_string(id), " was never used"));
+    }
+    if (const auto there = find_open(id); there && there->being_marked && still_here(*there)) {
+      guard.release();
+      turn.release();
+      co_await marked_.wait();
+      turn = co_await slot->open_turn.lock();
+      continue;
+    }
+    if (open_.contains(id) || has_room_for(1)) co_return std::move(guard);
+    guard.release();
+    if (!co_await close_idle_to_fit(1)) {
+      co_return Error(Errc::unavailable,
+                      cat("partition ", to_string(id), " cannot be opened: ", open_count(),
+                          " busy partitions use up the file descriptors of this node. Raise the "
+                          "open file limit (ulimit -n)"));
+    }
+  }
 }
 
 Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation incarnation,
                                                OpenFor purpose) {
   auto slot = topic_slot(id.topic);
-  auto guard = co_await slot->lock.lock();
+  NARAD_CO_TRY(auto guard, co_await lock_to_open(slot, id, incarnation, purpose));
   const bool following = purpose == OpenFor::follow;
-  for (;;) {
-    // Another task may have opened it, or deleted the topic, while we waited.
-    NARAD_CO_TRY(const Assignment row, check(id, incarnation, following));
-    if (!row.used && purpose == OpenFor::read) {
-      co_return Error(Errc::not_found, cat("partition ", to_string(id), " was never used"));
-    }
-    const auto there = find_open(id);
-    if (!there || !there->being_marked || !still_here(*there)) break;
-    guard.release();
-    co_await marked_.wait();
-    guard = co_await slot->lock.lock();
-  }
   co_await close_incarnations(id.topic, [&](Incarnation stored) { return stored != incarnation; });
   std::shared_ptr<Partition> followed;
   if (auto it = open_.find(id); it != open_.end()) {
@@ -713,8 +725,12 @@ Task<std::size_t> Partitions::close_idle() {
   co_return closed;
 }
 
+bool Partitions::has_room_for(std::size_t wanted) const {
+  return !options_.open_max || open_count() + wanted <= options_.open_max();
+}
+
 Task<bool> Partitions::close_idle_to_fit(std::size_t wanted) {
-  while (options_.open_max && !closing_ && open_count() + wanted > options_.open_max()) {
+  while (!closing_ && !has_room_for(wanted)) {
     std::shared_ptr<OpenPartition> oldest;
     for (const auto& [id, partition] : open_) {
       if (oldest && partition->last_used >= oldest->last_used) continue;

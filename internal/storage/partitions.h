@@ -279,11 +279,19 @@ class Partitions {
  private:
   struct TopicSlot {
     TopicSlot(Env& env, delivery::Waiters::Listener listener)
-        : lock(env), waiters(std::make_shared<delivery::Waiters>(std::move(listener))) {}
+        : lock(env),
+          open_turn(env),
+          waiters(std::make_shared<delivery::Waiters>(std::move(listener))) {}
     Mutex lock;
+    Mutex open_turn;  // taken before `lock`, so that one task at a time makes room for the topic
     std::shared_ptr<delivery::Waiters> waiters;
   };
 
+  // Takes the topic's lock at a moment when the partition is open, or the limit on open partitions
+  // leaves room for it. Fails as open() does.
+  Task<Result<Mutex::Guard>> lock_to_open(std::shared_ptr<TopicSlot> slot, TopicPartition id,
+                                          Incarnation incarnation, OpenFor purpose);
+  bool has_room_for(std::size_t wanted) const;
   Task<Result<Pin>> open_now_or_wait(TopicPartition id, Incarnation incarnation, OpenFor purpose);
   Task<Result<void>> remove_whole_topic(std::string topic, Incarnation incarnation);
   Task<Result<std::string>> work_closed(TopicPartition id, Check may, Work work, std::string on);

@@ -85,5 +85,70 @@ TEST_F(FirstUse, WorkOnAnotherDisk_ClosesNothing) {
   EXPECT_EQ(opened(), nullptr);
 }
 
+// Partitions that are used but closed, of which kLimit may be open at once.
+class OpenLimit : public MoveWorld {
+ protected:
+  static constexpr std::uint32_t kPartitions = 12;
+  static constexpr std::size_t kLimit = 3;
+
+  void SetUp() override {
+    begin(kPartitions, 0);
+    for (std::uint32_t p = 0; p < kPartitions; ++p) ASSERT_TRUE(produce(p, 1));
+    run(booted->partitions->close_all());
+    PartitionsOptions options;
+    options.node_id = "here";
+    options.log = knobs;
+    options.open_max = [] { return kLimit; };
+    options.opened = [this](const OpenPartition&) { peak = std::max(peak, ++openings - closings); };
+    options.closed = [this](const OpenPartition&) { ++closings; };
+    limited.emplace(env, std::move(options), *booted->data, *booted->leader_link);
+  }
+  void TearDown() override {
+    if (limited) run(limited->close_all());
+  }
+  Task<Result<Pin>> open(std::uint32_t p) {
+    return limited->open({"orders", PartitionId(p)}, topic.incarnation, OpenFor::read);
+  }
+  Task<bool> open_and_release(std::uint32_t p) { co_return bool(co_await open(p)); }
+
+  std::optional<Partitions> limited;
+  std::size_t openings = 0;
+  std::size_t closings = 0;
+  std::size_t peak = 0;
+};
+
+TEST_F(OpenLimit, BurstOfShortUses_AllSucceedWithinTheLimit) {
+  std::vector<Slot<bool>> uses;
+  uses.reserve(kPartitions);
+  for (std::uint32_t p = 0; p < kPartitions; ++p) uses.push_back(spawn(open_and_release(p)));
+  settle(10s);
+  for (const auto& use : uses) EXPECT_EQ(*use, true);
+  EXPECT_EQ(peak, kLimit);
+}
+
+TEST_F(OpenLimit, BurstOfLongUses_TheSurplusIsRefused) {
+  std::vector<Slot<Result<Pin>>> pins;
+  pins.reserve(kPartitions);
+  for (std::uint32_t p = 0; p < kPartitions; ++p) pins.push_back(spawn(open(p)));
+  settle(10s);
+  for (std::uint32_t p = 0; p < kPartitions; ++p) {
+    ASSERT_TRUE(pins[p]->has_value());
+    const Result<Pin>& pin = **pins[p];
+    ASSERT_EQ(bool(pin), p < kLimit) << p;
+    if (pin) continue;
+    EXPECT_EQ(pin.error().code(), Errc::unavailable);
+    EXPECT_NE(pin.error().text().find("ulimit -n"), std::string::npos);
+  }
+}
+
+TEST_F(OpenLimit, BurstForOnePartition_ClosesOneOther) {
+  for (std::uint32_t p = 0; p < kLimit; ++p) ASSERT_TRUE(run(open_and_release(p)));
+  std::vector<Slot<Result<Pin>>> pins(10);
+  for (auto& pin : pins) pin = spawn(open(kLimit));
+  settle(10s);
+  for (const auto& pin : pins) EXPECT_TRUE(pin->has_value() && **pin);
+  EXPECT_EQ(closings, 1u);
+}
+
 }  // namespace
 }  // namespace narad::storage
