@@ -40,9 +40,9 @@ void walk_records(const FrameHeader& header, ByteView stored) {
 void check_control_payload(ByteView payload) {
   ByteReader in(payload);
   const LogId log(in.u64());
-  auto origins = decode_control_payload(payload, log);
-  if (!origins) return;
   Control control;
+  auto origins = decode_control_payload(payload, log, &control.markers);
+  if (!origins) return;
   control.log = log;
   control.origins = std::move(origins).value();
   Bytes again;
