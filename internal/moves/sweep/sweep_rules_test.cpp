@@ -80,10 +80,11 @@ TEST(SweepRules, SWP_6a_an_owner_without_records_vouches_for_nothing) {
   EXPECT_EQ(verdict(copy(), all_expired), SweepVerdict::quarantine);
   // Also of segments that are about to expire, which an owner with records may lack.
   LocalCopy old = copy();
-  const SweepTerms late{"old", UnixMillis(100 * kHour), kHour, true};
-  for (LocalSegment& s : old.segments) s.mtime = UnixMillis(99 * kHour + 1000);
-  all_expired.marker->source = late.self;
-  EXPECT_EQ(classify_stale_copy(old, all_expired, late).verdict, SweepVerdict::quarantine);
+  for (LocalSegment& s : old.segments) s.mtime = UnixMillis(90 * kHour + 1000);
+  EXPECT_EQ(verdict(old, all_expired), SweepVerdict::quarantine);
+  wire::Listing with_a_record = all_expired;
+  with_a_record.hwm = Offset(51);
+  EXPECT_EQ(verdict(old, with_a_record), SweepVerdict::reclaim);
 }
 
 TEST(SweepRules, SWP_6b_MRK_7_an_owner_without_marker_did_not_get_its_records_here) {
