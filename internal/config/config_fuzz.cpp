@@ -1,6 +1,7 @@
 // Configuration: whatever the bytes of a file, and of variables and flags, a Config or a text that
 // says why not. Up to the first zero byte the input is a file; behind it each line is
-// NARAD_NAME=value or setting.path=value. A Config is within the limits of its settings.
+// NARAD_NAME=value, AWS_NAME=value or setting.path=value. A file that holds a secret contains its
+// own path. A Config is within the limits of its settings.
 #include <cstdlib>
 #include <string>
 
@@ -26,7 +27,7 @@ void check_limits(const narad::Config& c) {
   NARAD_ASSERT(http.max_consume_wait <= http.shutdown_grace);
   NARAD_ASSERT((http.contract == 2 || http.contract == 3) && http.max_header_bytes >= 1024);
   NARAD_ASSERT(http.max_batch_bytes >= 1u << 20 && http.max_batch_bytes <= 1u << 30);
-  NARAD_ASSERT(http.io_threads.value_or(0) <= 16);
+  NARAD_ASSERT(narad::io_threads_for(c, 1024) <= 16);
   NARAD_ASSERT(c.cluster.peers.empty() || c.cluster.peers.size() >= 3);
   NARAD_ASSERT(c.storage.idle_log_eviction_ms == 0 || c.storage.idle_log_eviction_ms >= 60'000);
   NARAD_ASSERT(c.ingress.max_backlog_bytes >= 64u << 20);
@@ -52,6 +53,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   narad::ConfigInput input;
   input.file_text = text;
   input.file_name = "fuzz";
+  input.read_file = [](const std::string& path) { return narad::Result<std::string>(path); };
   while (!lines.empty()) {
     const std::size_t end = std::min(lines.find('\n'), lines.size());
     const std::string line = lines.substr(0, end);
@@ -59,17 +61,22 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
     const std::size_t equals = line.find('=');
     if (equals == std::string::npos) continue;
     const std::string name = line.substr(0, equals);
-    if (name.starts_with("NARAD_")) {
+    if (name.starts_with("NARAD_") || name.starts_with("AWS_")) {
       input.env.emplace(name, line.substr(equals + 1));
     } else if (is_setting(name)) {
       input.flags.emplace_back(name, line.substr(equals + 1));
     }
   }
-  auto r = narad::load_config(input);
+  std::vector<narad::SettingValue> values;
+  auto r = narad::load_config(input, &values);
   if (!r && !r.error().text().starts_with("config: ")) std::abort();
   if (!r) return 0;
   if (narad::compression_level_of(r.value().storage) < 1) std::abort();
   check_limits(r.value());
+  for (const narad::SettingValue& v : values) {
+    NARAD_ASSERT(!v.source.empty(), v.path);
+    if (v.path.ends_with("_SECRET")) NARAD_ASSERT(v.value.empty() || v.value == "(hidden)", v.path);
+  }
   // No number wraps around: seen at a setting that has no limit but its type's.
   if (!input.flags.empty() && input.flags.back().first == "fanout.linger_ms") {
     const auto given = narad::parse_number<std::int64_t>(input.flags.back().second);

@@ -4,6 +4,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
+#include "pkg/sim/sim_fs.h"
 
 namespace {
 
@@ -23,7 +24,11 @@ void check_record(std::string_view file) {
   const auto record = decode_salvage_record(file);
   if (!record) return;
   (void)record->state();
-  NARAD_ASSERT(decode_salvage_record(encode_salvage_record(*record)) == record);
+  (void)record->returned();
+  narad::sim::SimFs fs(1);
+  NARAD_ASSERT(!read_salvage_record(fs, "/").value());
+  NARAD_ASSERT(write_salvage_record(fs, "/", *record).has_value());
+  NARAD_ASSERT(read_salvage_record(fs, "/").value() == record);
 }
 
 }  // namespace

@@ -39,9 +39,20 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (handle.has_value() != is_handle(text)) std::abort();
   if (!handle) {
     if (handle.error().code() != Errc::invalid_argument) std::abort();
+    if (is_already_acked(handle.error())) std::abort();
     return 0;
   }
   const auto again = parse_receipt_handle(to_string(handle.value()));
   if (!again || again.value() != handle.value()) std::abort();
+  // Whatever the record and the lease, the handle that a node gives out parses and names the
+  // record.
+  ReceiptHandle given = handle.value();
+  StoredRecord record;
+  record.offset = given.offset;
+  record.commit_time = UnixMillis(static_cast<std::int64_t>(given.nonce));
+  record.id = record.id_at(Incarnation(given.nonce), given.partition);
+  given.nonce = handle_nonce(record, given.nonce);
+  const auto returned = parse_receipt_handle(to_string(given));
+  if (!returned || !is_handle_of(returned.value(), record)) std::abort();
   return 0;
 }

@@ -21,6 +21,16 @@ void round_trip(std::string_view body, Decode decode) {
   check(narad::wire::encode(second.value()) == written);
 }
 
+void round_trip_error(std::string_view body) {
+  using namespace narad::wire;
+  const narad::Error error = decode_error(body);
+  const std::uint32_t unavailable = decode_unavailable_partitions(body).value_or(0);
+  const std::string written = encode_error(error, unavailable);
+  const narad::Error again = decode_error(written);
+  check(again.code() == error.code() && again.os_errno() == error.os_errno());
+  check(decode_unavailable_partitions(written).value_or(0) == unavailable);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -79,7 +89,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       round_trip(body, decode_purge);
       break;
     default:
-      (void)decode_error(body).text().size();
+      round_trip_error(body);
   }
   return 0;
 }

@@ -38,9 +38,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       check(decode_heartbeat_answer(body), &decode_heartbeat_answer);
       break;
     default: {
-      const MemberRefusal r = decode_refusal(410, body);
-      NARAD_ASSERT(decode_refusal(status_of(r.reason), encode(r)) == r ||
-                   r.reason == Refused::unavailable);
+      for (const int status : {400, 404, 409, 410, 426, 503}) {
+        const MemberRefusal r = decode_refusal(status, body);
+        NARAD_ASSERT(decode_refusal(status_of(r.reason), encode(r)) == r ||
+                     r.reason == Refused::unavailable);
+      }
     }
   }
   return 0;

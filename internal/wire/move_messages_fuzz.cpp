@@ -15,6 +15,19 @@ void check(const narad::Result<T>& read, narad::Result<T> (*decode)(std::string_
   NARAD_ASSERT(again.has_value() && again.value() == read.value());
 }
 
+// A listing that is sent one segment at a time arrives whole.
+void check_pages(std::string_view body) {
+  using namespace narad::wire;
+  const auto whole = decode_listing(body);
+  if (!whole || whole.value().older_left_out) return;
+  Listing joined = page_of(whole.value(), std::nullopt, 1);
+  while (joined.older_left_out) {
+    Listing page = page_of(whole.value(), joined.segments.front().base, 1);
+    NARAD_ASSERT(put_before(joined, std::move(page)).has_value());
+  }
+  NARAD_ASSERT(joined == whole.value());
+}
+
 void check_marker(std::string_view file) {
   const auto read = narad::wire::decode_marker_file(file);
   if (!read) return;
@@ -30,6 +43,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   switch (data[0] % 9) {
     case 0:
       check(decode_listing(body), &decode_listing);
+      check_pages(body);
       break;
     case 1:
       check(decode_freeze_request(body), &decode_freeze_request);

@@ -34,13 +34,20 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const Bytes written = encode(hello.value());
     check(written.size() <= kPreambleHeaderBytes + body.size());
     check(std::equal(written.begin() + kPreambleHeaderBytes, written.end(), body.begin()));
+    // A node's proof cannot be sent back to it.
+    check(!same_proof(prove("secret", ProofRole::caller, written, written),
+                      prove("secret", ProofRole::called, written, written)));
   }
   if (auto proof = decode_proof(body)) {
-    check(same_proof(proof.value(), proof.value()));
+    const Bytes written = encode(proof.value());
+    check(std::equal(written.begin() + kPreambleHeaderBytes, written.end(), body.begin()));
   }
   const Refusal refusal = decode_refusal(body);
   check_printable(refusal.text);
   check(refusal.text.size() <= kRefusalTextMax);
   check(is_utf8(refusal.text));
+  check(!to_string(refusal.code).empty());
+  const Bytes written = encode(refusal);
+  check(decode_refusal(ByteView(written).subspan(kPreambleHeaderBytes)) == refusal);
   return 0;
 }

@@ -97,7 +97,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   require(nj::Document::parse(nj::quote(text), 1).has_value());
   auto document = nj::Document::parse(text, nj::kBodyDepthMax);
   require(document.has_value() == nj::check(text, nj::kBodyDepthMax).has_value());
-  if (!document) return 0;
+  auto body = nj::parse_body(text);
+  require(body.has_value() == document.has_value());
+  if (!body) {
+    require(body.error().text().starts_with("invalid json: "));
+    return 0;
+  }
   boost::json::parse_options options;
   options.max_depth = nj::kBodyDepthMax;
   boost::system::error_code ec;
@@ -106,8 +111,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   same(document.value().root(), theirs);
   const std::string pretty = nj::pretty(text).value();
   require(nj::compact(pretty) == nj::compact(text));
-  auto body = nj::parse_body(text);
-  require(body.has_value());
   require(document.value().text() == text);
   decode(body.value().root());
   point_into(document.value().root(), document.value().root());
