@@ -82,6 +82,10 @@ class Tiering : public FourNodes {
   Result<std::optional<StoredRecord>> replay(Offset offset) {
     return on(1, broker(1).replay({topic.name, topic.incarnation, id.partition, offset}));
   }
+  // Returns an empty string if the partition has no record at that offset.
+  std::string payload_at(Offset offset) {
+    return replay(offset).value().value_or(StoredRecord()).payload;
+  }
   void restart(int node) {
     kill(node);
     start(node);
@@ -110,7 +114,7 @@ TEST_F(Tiering, ExistingRecords_AreUploadedAndThenConsumedAndReplayedFromTheStor
   EXPECT_EQ(row().remote.segments, objects().size());
   restart(2);  // so that nothing is cached
   sim.run_for(5s);
-  EXPECT_THAT(replay(Offset(3)).value()->payload, ::testing::StartsWith("m3x"));
+  EXPECT_THAT(payload_at(Offset(3)), ::testing::StartsWith("m3x"));
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
   EXPECT_GT(running(2).node.metrics().counter("narad_tiering_fetched_bytes_total").value(),
             kCacheBytes);
@@ -334,7 +338,7 @@ TEST_F(Tiering, SixteenThousandSegments_AreListedOnceAndThenOpenWithoutARequest)
   produce(1);
   EXPECT_TRUE(replay(remote.end).value());
   EXPECT_EQ(bucket.requests.total(), requests);
-  EXPECT_THAT(replay(Offset(3)).value()->payload, ::testing::StartsWith("m3x"));
+  EXPECT_THAT(payload_at(Offset(3)), ::testing::StartsWith("m3x"));
 }
 
 TEST_F(Tiering, Move_CopiesOnlyLocalSegmentsAndQuarantinesNothing) {
@@ -422,7 +426,7 @@ TEST_F(Tiering, OwnerIsRestoredFromABackup_ContinuesAfterTheUploadedRecords) {
   start(2);
   produce(1);
   sim.run_for(10s);
-  EXPECT_THAT(replay(uploaded).value()->payload, ::testing::StartsWith("m140x"));
+  EXPECT_THAT(payload_at(uploaded), ::testing::StartsWith("m140x"));
   EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value() + 1));
 }
 
@@ -461,7 +465,7 @@ TEST_F(Tiering, ResetFromTheStore_ContinuesAfterTheUploadedRecords) {
   sim.run_for(5s);
   EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value()));
   produce(60);
-  EXPECT_THAT(replay(uploaded).value()->payload, ::testing::StartsWith("m80x"));
+  EXPECT_THAT(payload_at(uploaded), ::testing::StartsWith("m80x"));
   EXPECT_GT(row().remote.end, uploaded);
   EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(60));
 }
@@ -485,7 +489,7 @@ TEST_F(Tiering, ResetFromTheStore_FindsUnrecordedObjectsBeforeItTakesACommit) {
   }
   bucket.faults.down = false;
   sim.run_for(30s);
-  EXPECT_THAT(replay(unrecorded.end).value()->payload, ::testing::StartsWith("m80x"));
+  EXPECT_THAT(payload_at(unrecorded.end), ::testing::StartsWith("m80x"));
 }
 
 TEST_F(Tiering, ExhaustedRecordInTheStore_IsDeadLettered) {
