@@ -251,8 +251,8 @@ Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, O
   co_return co_await shield_.run("open partition", std::move(opening));
 }
 
-// The limit is checked under the topic's lock, where no other partition of the topic is about to be
-// opened. Room is made without that lock, because closing takes the lock of another topic.
+// The limit is checked under the topic's lock, so that opens that wait for the lock cannot all pass
+// it. Room is made without the lock, because closing a partition takes the lock of its own topic.
 Task<Result<Mutex::Guard>> Partitions::lock_to_open(std::shared_ptr<TopicSlot> slot,
                                                     TopicPartition id, Incarnation incarnation,
                                                     OpenFor purpose) {
