@@ -227,6 +227,10 @@ std::string text_after(const std::string& text, std::string_view opening, const 
   return text.substr(start, text.find_first_of(closing, start) - start);
 }
 
+std::string version_of(const std::string& narad) {
+  return text_after(run({narad, "version"}).out, "narad ", " \n");
+}
+
 class Benchmark {
  public:
   explicit Benchmark(Options options) : options_(std::move(options)) {
@@ -242,6 +246,8 @@ class Benchmark {
     };
     if (options_.redis && needs(kRedis)) redis_ = find_redis(own_);
     if (options_.nats && needs(kNats)) nats_ = find_nats();
+    rivals_ = {.redis = !redis_.empty(), .nats = !nats_.empty()};
+    if (!options_.baseline.empty()) rivals_.baseline_version = version_of(options_.baseline);
   }
 
   int run_all() {
@@ -288,15 +294,7 @@ class Benchmark {
   Comparison compare(const Case& row) {
     Comparison result = row.comparison;
     std::printf("%s: %s\n", row.name.c_str(), result.label.c_str());
-    std::vector<Side> sides{kThisBuild};
-    if (result.reference == kRedis && !redis_.empty()) sides.push_back(kRedis);
-    if (result.reference == kNats && !nats_.empty()) sides.push_back(kNats);
-    if (result.reference == kSixPartitions) sides.push_back(kSixPartitions);
-    if (result.reference == kNoIoThreads) {
-      sides.push_back(kNoIoThreads);
-    } else if (!options_.baseline.empty()) {
-      sides.push_back(kBaseline);
-    }
+    std::vector<Side> sides = sides_of(row, rivals_);
     for (int pair = 0; pair < options_.pairs; ++pair) {
       for (const Side side : sides) {
         const Sample sample = measure(row, side);
@@ -331,11 +329,8 @@ class Benchmark {
   }
 
   std::string describe_setup() const {
-    const auto version = [](const std::string& binary) {
-      return text_after(run({binary, "version"}).out, "narad ", " \n");
-    };
-    std::string text = "- Versions: Narad " + version(options_.binary);
-    if (!options_.baseline.empty()) text += ", baseline " + version(options_.baseline);
+    std::string text = "- Versions: Narad " + version_of(options_.binary);
+    if (rivals_.baseline_version) text += ", baseline " + *rivals_.baseline_version;
     if (!redis_.empty()) text += ", Redis " + text_after(run({redis_, "--version"}).out, "v=", " ");
     if (!nats_.empty()) text += ", NATS " + text_after(run({nats_, "--version"}).out, ": v", "\n");
     const std::string file_system = run({"df", "--output=fstype", own_.path()}).out;
@@ -371,6 +366,7 @@ class Benchmark {
   Scratch scratch_;
   std::string redis_;  // empty if Redis does not run
   std::string nats_;   // likewise
+  Rivals rivals_;
 };
 
 }  // namespace

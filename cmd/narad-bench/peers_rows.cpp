@@ -1,5 +1,7 @@
 #include "cmd/narad-bench/peers_rows.h"
 
+#include "pkg/base/text.h"
+
 namespace narad::e2e::peers {
 namespace {
 
@@ -7,6 +9,13 @@ Workload on_cluster(Workload workload, int partitions = 6) {
   workload.nodes = 3;
   workload.partitions = partitions;
   return workload;
+}
+
+// Replicated topics exist from release 0.8.0.
+bool has_replication(std::string_view version) {
+  if (!version.starts_with("0.")) return true;
+  version.remove_prefix(2);
+  return parse_number<int>(version.substr(0, version.find('.'))).value_or(0) >= 8;
 }
 
 }  // namespace
@@ -45,6 +54,21 @@ std::vector<Case> all_cases() {
        on_cluster({produce, 64, 1}, 600),
        {"Three nodes: produce, 600 partitions", kRate, kSixPartitions, 0.8}},
   };
+}
+
+std::vector<Side> sides_of(const Case& row, const Rivals& rivals) {
+  const Side reference = row.comparison.reference;
+  if (reference == kNoIoThreads) return {kThisBuild, kNoIoThreads};
+  std::vector<Side> sides{kThisBuild};
+  if ((reference == kRedis && rivals.redis) || (reference == kNats && rivals.nats) ||
+      reference == kSixPartitions) {
+    sides.push_back(reference);
+  }
+  if (rivals.baseline_version &&
+      (row.workload.nodes == 1 || has_replication(*rivals.baseline_version))) {
+    sides.push_back(kBaseline);
+  }
+  return sides;
 }
 
 }  // namespace narad::e2e::peers

@@ -1,5 +1,6 @@
 #pragma once
 // The rows of the peers benchmark: what each one runs, and what it is compared with.
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,5 +17,16 @@ struct Case {
 };
 
 std::vector<Case> all_cases();
+
+// The other servers that a run of the benchmark has.
+struct Rivals {
+  bool redis = false;
+  bool nats = false;
+  std::optional<std::string> baseline_version{};  // such as "0.6.0"
+};
+
+// Returns the sides that run in `row`, starting with this build. A baseline from before replication
+// is left out of the rows with several nodes, whose topic has a copy on each.
+std::vector<Side> sides_of(const Case& row, const Rivals& rivals);
 
 }  // namespace narad::e2e::peers

@@ -1,12 +1,14 @@
-// The parts of the peers benchmark that do no I/O: the checker, the parsers, the NATS clients and
-// the report.
+// The parts of the peers benchmark that do no I/O: the checker, the parsers, the NATS clients, the
+// rows and the report.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <stdexcept>
 
 #include "cmd/narad-bench/nats/clients.h"
 #include "cmd/narad-bench/nats/wire.h"
 #include "cmd/narad-bench/peers_report.h"
+#include "cmd/narad-bench/peers_rows.h"
 #include "cmd/narad-bench/peers_wire.h"
 #include "cmd/narad/e2e/child.h"
 #include "pkg/base/text.h"
@@ -234,6 +236,37 @@ TEST(PeersNatsClients, Consumer_ChecksPayloadsAndAcksWithTheNextPull) {
   EXPECT_EQ(traffic.acked, 1U);
   EXPECT_EQ(consumer->request(), pull);
   EXPECT_EQ(failure_of([&] { consumer->response(first); }), "message 1 came back twice");
+}
+
+using Sides = std::vector<Side>;
+
+Sides sides_in(std::string_view row, const Rivals& rivals) {
+  const std::vector<Case> cases = all_cases();
+  return sides_of(cases.at(std::ranges::find(cases, row, &Case::name) - cases.begin()), rivals);
+}
+
+TEST(PeersRows, Row_RunsItsReferenceAndTheBaseline) {
+  const Rivals all{.redis = true, .nats = true, .baseline_version = "0.12.0"};
+  EXPECT_EQ(sides_in("batch", all), (Sides{kThisBuild, kRedis, kBaseline}));
+  EXPECT_EQ(sides_in("flow", all), (Sides{kThisBuild, kBaseline}));
+  EXPECT_EQ(sides_in("loop", all), (Sides{kThisBuild, kNoIoThreads}));
+  EXPECT_EQ(sides_in("cluster-batch", all), (Sides{kThisBuild, kNats, kBaseline}));
+  EXPECT_EQ(sides_in("batch", {}), Sides{kThisBuild});
+  EXPECT_EQ(sides_in("cluster-batch", {}), Sides{kThisBuild});
+  EXPECT_EQ(sides_in("cluster-partitions", {}), (Sides{kThisBuild, kSixPartitions}));
+}
+
+TEST(PeersRows, BaselineWithoutReplication_RunsOnlyOnOneNode) {
+  for (const char* version : {"0.1.0", "0.6.0", "0.7.1"}) {
+    const Rivals rivals{.baseline_version = version};
+    EXPECT_EQ(sides_in("batch", rivals), (Sides{kThisBuild, kBaseline})) << version;
+    EXPECT_EQ(sides_in("cluster-batch", rivals), Sides{kThisBuild}) << version;
+  }
+  for (const char* version : {"0.8.0", "0.10.0", "1.0.0"}) {
+    EXPECT_EQ(sides_in("cluster-batch", {.baseline_version = version}),
+              (Sides{kThisBuild, kBaseline}))
+        << version;
+  }
 }
 
 std::vector<Comparison> example() {
