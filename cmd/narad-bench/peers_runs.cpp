@@ -67,8 +67,16 @@ class NaradRun {
 
   // Returns the sum of a field of the partition statistics.
   std::uint64_t total(std::string_view field) {
-    const auto info = http_.get(kTopicPath);
-    if (!info || info->status != 200) throw std::runtime_error("cannot read the topic");
+    // An owner that is creating hundreds of partitions may respond too late, which gives 503.
+    const auto start = Clock::now();
+    auto info = http_.get(kTopicPath);
+    while (info && info->status == 503 && seconds_since(start) < kStallSecondsMax) {
+      ::poll(nullptr, 0, 100);
+      info = http_.get(kTopicPath);
+    }
+    if (!info || info->status != 200) {
+      throw std::runtime_error("cannot read the topic: " + (info ? info->body : "no response"));
+    }
     const std::string name = cat('"', field, "\":");
     std::uint64_t sum = 0;
     for (std::size_t at = 0; (at = info->body.find(name, at)) != std::string::npos; ++at) {
