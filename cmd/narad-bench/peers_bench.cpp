@@ -29,7 +29,8 @@ namespace fs = std::filesystem;
 constexpr const char* kPage = "docs/benchmarks.md";
 constexpr const char* kChart = "docs/benchmarks.svg";
 constexpr const char* kUsage = R"(usage: ./dev bench peers [OPTION...]
-  --baseline PATH   another narad binary to compare with (default: $NARAD_BASELINE, or none)
+  --baseline PATH   another narad binary to compare with (default: $NARAD_BASELINE, or none);
+                    it runs in the rows cluster-* only if it is release 0.8.0 or later
   --binary PATH     the narad binary to measure (default: this build)
   --only ROW,...    run only these rows: produce, latency, batch, consume, flow, loop, threads,
                     cluster-produce, cluster-latency, cluster-batch, cluster-flow,
@@ -254,15 +255,23 @@ class Benchmark {
     const std::string setup = describe_setup();
     std::vector<Comparison> results;
     std::map<std::size_t, std::vector<Comparison>> by_nodes;  // each is a table
+    const auto tables = [&] {
+      std::string text;
+      for (const auto& [nodes, rows] : by_nodes) text += render_table(rows) + "\n";
+      return text;
+    };
     bool missed = false;
-    for (const Case& row : options_.cases) {
-      const auto ratio = ratio_of(results.emplace_back(compare(row)));
-      missed = missed || (ratio && !ratio->met);
-      by_nodes[row.workload.nodes].push_back(results.back());
+    try {
+      for (const Case& row : options_.cases) {
+        const auto ratio = ratio_of(results.emplace_back(compare(row)));
+        missed = missed || (ratio && !ratio->met);
+        by_nodes[row.workload.nodes].push_back(results.back());
+      }
+    } catch (const std::runtime_error&) {
+      std::printf("\n%s", tables().c_str());  // the rows that have finished
+      throw;
     }
-    std::string text;
-    for (const auto& [nodes, rows] : by_nodes) text += render_table(rows) + "\n";
-    text += setup;
+    const std::string text = tables() + setup;
     std::printf("\n%s", text.c_str());
     if (options_.write) write_page(text, render_chart(results));
     return options_.check && missed ? 1 : 0;

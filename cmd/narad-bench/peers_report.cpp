@@ -144,6 +144,16 @@ std::string render_chart(const std::vector<Comparison>& comparisons) {
              shapes, "</svg>\n");
 }
 
+std::string end_of_log(std::string_view server, std::string_view log) {
+  constexpr int kLines = 10;
+  if (log.ends_with('\n')) log.remove_suffix(1);
+  std::size_t start = log.size();
+  for (int lines = 0; start > 0; --start) {
+    if (log[start - 1] == '\n' && ++lines == kLines) break;
+  }
+  return cat("\nThe end of the log of ", server, ":\n", log.substr(start));
+}
+
 std::optional<std::string> replace_section(const std::string& page, std::string_view text) {
   const std::size_t begin = page.find(kSectionBegin);
   const std::size_t end = page.find(kSectionEnd, begin);

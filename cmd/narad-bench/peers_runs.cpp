@@ -11,6 +11,7 @@
 #include "cmd/narad-bench/figures.h"
 #include "cmd/narad-bench/outage.h"
 #include "cmd/narad-bench/peers_load.h"
+#include "cmd/narad-bench/peers_report.h"
 #include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
 
@@ -20,6 +21,8 @@ namespace {
 constexpr double kBacklogPerSecond = 750'000;  // of measurement
 constexpr int kBulkConsumers = 3;
 constexpr std::uint64_t kFirstMessagesPerPartition = 10;
+// New partitions create their files side by side, so none has a message until most are done.
+constexpr double kFirstMessageSecondsMax = 180;
 constexpr const char* kPassword = "peers-benchmark";
 
 std::string basic_authorization() {
@@ -86,14 +89,20 @@ class NaradRun {
   }
 
   // Waits until the partitions hold exactly the accepted messages.
-  void await_visible() {
+  void await_visible(double stall_seconds = kStallSecondsMax) {
     auto progress_at = Clock::now();
     std::uint64_t visible = 0, earlier = 0;
     while ((visible = total("high_watermark")) != traffic_.accepted) {
       if (std::exchange(earlier, visible) != visible) progress_at = Clock::now();
-      if (visible > traffic_.accepted || seconds_since(progress_at) > kStallSecondsMax) {
+      if (visible > traffic_.accepted) {
         throw std::runtime_error(
             cat(traffic_.accepted, " messages were accepted, but the topic has ", visible));
+      }
+      if (seconds_since(progress_at) > stall_seconds) {
+        throw std::runtime_error(cat(visible, " of ", traffic_.accepted,
+                                     " accepted messages are visible, and no more came in ",
+                                     static_cast<int>(stall_seconds),
+                                     " s. If the machine is busy, run again when it is idle."));
       }
       ::poll(nullptr, 0, 1);  // leaves the CPU to the server
     }
@@ -104,7 +113,7 @@ class NaradRun {
     traffic_.sent_max = count;
     generator_.run_until([&] { return traffic_.accepted >= count; });
     stop_producers(generator_, traffic_);
-    await_visible();
+    await_visible(kFirstMessageSecondsMax);
   }
 
   Sample produce() {
@@ -171,10 +180,7 @@ Sample run_node(const NaradServer& server, const std::string& directory, const W
     settings.env["NARAD_ADMIN_PASSWORD"] = kPassword;
   }
   Broker broker(directory + "/data", settings);
-  if (!broker.start()) {
-    throw std::runtime_error("Narad did not start: " +
-                             (broker.why().empty() ? "it printed nothing" : broker.why()));
-  }
+  if (!broker.start()) throw std::runtime_error("Narad did not start: " + broker.why());
   try {
     Http http(broker.port());
     if (workload.authenticated) http.set_headers({{"Authorization", basic_authorization()}});
@@ -185,7 +191,7 @@ Sample run_node(const NaradServer& server, const std::string& directory, const W
     }
     return NaradRun({broker.port()}, {broker.child().pid()}, workload, options).run();
   } catch (const std::runtime_error& error) {
-    throw std::runtime_error(cat(error.what(), "\nThe node's log:\n", broker.log()));
+    throw std::runtime_error(error.what() + end_of_log("the node", broker.log()));
   }
 }
 
@@ -219,7 +225,7 @@ Sample run_cluster(const NaradServer& server, const std::string& directory,
   } catch (const std::runtime_error& error) {
     std::string text = error.what();
     for (std::size_t i = 0; i < cluster.size(); ++i) {
-      text += cat("\nThe log of ", Cluster::id(i), ":\n", cluster.node(i).log());
+      text += end_of_log(Cluster::id(i), cluster.node(i).log());
     }
     throw std::runtime_error(text);
   }

@@ -238,6 +238,16 @@ TEST(PeersNatsClients, Consumer_ChecksPayloadsAndAcksWithTheNextPull) {
   EXPECT_EQ(failure_of([&] { consumer->response(first); }), "message 1 came back twice");
 }
 
+TEST(PeersNatsClients, PullBeforeTheServerKnowsTheConsumer_IsRepeated) {
+  Traffic traffic;
+  const auto consumer = nats_consumer(traffic, "in", 2, NatsAcks::each);
+  consumer->request();
+  EXPECT_TRUE(consumer->response("HMSG in 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n"));
+  EXPECT_EQ(consumer->request(), nats_pull("in", 2, 500));
+  EXPECT_EQ(failure_of([&] { consumer->response("HMSG in 1 16 16\r\nNATS/1.0 409\r\n\r\n\r\n"); }),
+            "NATS refused a pull: status 409");
+}
+
 using Sides = std::vector<Side>;
 
 Sides sides_in(std::string_view row, const Rivals& rivals) {
@@ -309,6 +319,14 @@ TEST(PeersReport, Chart_ScalesTheBarsOfEachRowFromZero) {
     at = chart.find(part, at);
     ASSERT_NE(at, std::string::npos) << part << " in\n" << chart;
   }
+}
+
+TEST(PeersReport, EndOfLog_HasTheLastTenLines) {
+  const std::string heading = "\nThe end of the log of n0:\n";
+  const std::string ten = "1\n2\n3\n4\n5\n6\n7\n8\n9\n10";
+  EXPECT_EQ(end_of_log("n0", "a\nb\n" + ten + "\n"), heading + ten);
+  EXPECT_EQ(end_of_log("n0", ten), heading + ten);
+  EXPECT_EQ(end_of_log("n0", ""), heading);
 }
 
 TEST(PeersReport, Page_ChangesOnlyBetweenItsMarkers) {

@@ -263,6 +263,6 @@ int main(int argc, char** argv) {
   command.option("--rounds", options.rounds);
   command.option("--idle", options.idle);
   command.option("--steady-seconds", options.steady_seconds);
-  command.option("--baseline", options.baseline);
+  command.program_option("--baseline", options.baseline);
   return command.run(argc, argv, [&] { bench(command, options); });
 }

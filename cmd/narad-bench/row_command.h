@@ -14,7 +14,7 @@ class RowCommand {
   RowCommand(const char* usage, std::set<std::string> rows);
 
   // Declare options that take a value. Numbers must be positive, and a list grows with each use.
-  void option(const std::string& name, std::string& text);
+  void program_option(const std::string& name, std::string& path);
   void option(const std::string& name, std::size_t& number);
   void option(const std::string& name, std::vector<std::size_t>& numbers);
 
@@ -26,13 +26,15 @@ class RowCommand {
   bool selects(const std::string& row) const { return named_.empty() || names(row); }
 
  private:
-  bool parse(const std::vector<std::string>& words);
+  // Throws std::invalid_argument for a bad argument.
+  void parse(const std::vector<std::string>& words);
 
   const char* usage_;
   std::set<std::string> rows_;
   std::set<std::string> named_;
-  std::map<std::string, std::function<bool(const std::string&)>> options_;  // false: a bad value
+  std::map<std::string, std::function<void(const std::string&)>> options_;
   bool check_ = false;
+  bool help_ = false;
 };
 
 }  // namespace narad::e2e

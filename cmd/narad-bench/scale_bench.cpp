@@ -24,11 +24,12 @@ constexpr const char* kUsage = R"(usage: ./dev bench scale [OPTION...] [ROW...]
 rows (default: all): create idle metrics page restart failover join
   --partitions N    partitions with three copies; may be repeated (10000 and 100000)
   --per-topic N     partitions of each topic (100)
-  --used N          partitions that hold data (1000)
-  --idle-seconds N  duration of the row idle (90)
+  --used N          partitions that hold data (1000, or all if there are fewer)
+  --idle-seconds N  how long the row idle measures, after a wait of 25 s (90)
   --join-seconds N  the longest that the row join waits for the moves (600)
   --binary PATH     the narad binary to measure (this build's)
   --check           exit 1 if a target is missed
+The row create always runs. Data goes to $TMPDIR. An error exits with 2.
 )";
 const std::set<std::string> kRows{"create",  "idle",     "metrics", "page",
                                   "restart", "failover", "join"};
@@ -83,8 +84,8 @@ class Run {
            201, "create");
       drain_output(cluster_);
     }
-    state("create the topics, one after the other", seconds_since(begin), "s");
-    state("first message in each used partition", commit_everywhere(0), "s");
+    state("create: the topics, one after the other", seconds_since(begin), "s");
+    state("create: first message in each used partition", commit_everywhere(0), "s");
     await("all replicas in sync", [&] { return total(0, "out_of_sync_partitions") == 0; });
   }
 
@@ -98,12 +99,12 @@ class Run {
     for (std::size_t i = 0; i < after.size(); ++i) {
       cpu_seconds = std::max(cpu_seconds, after[i].cpu_seconds - before[i].cpu_seconds);
     }
-    report("idle CPU of the busiest node", cpu_seconds / seconds_since(begin) * 100, "% core", 2,
+    report("idle: CPU of the busiest node", cpu_seconds / seconds_since(begin) * 100, "% core", 2,
            true);
-    memory("memory of the largest node");
+    memory("idle: memory of the largest node");
   }
 
-  void read(const std::string& target) {
+  void read(const char* row, const std::string& target) {
     Http http(cluster_.node(0).port());
     std::vector<double> took_ms;
     std::size_t bytes = 0;
@@ -120,7 +121,8 @@ class Run {
       } while (!token.empty());
       took_ms.push_back(seconds_since(begin) * 1e3);
     }
-    state(cat(target, ", ", bytes / 1000, " kB"), percentile(took_ms, 0.5), "ms");
+    state(cat(row, ": ", target, ", ", (bytes + 999) / 1000, " kB"), percentile(took_ms, 0.5),
+          "ms");
   }
 
   void restart() {
@@ -272,13 +274,14 @@ class Run {
 };
 
 void bench(const RowCommand& command, const Options& options, std::size_t partitions) {
-  std::printf("%zu partitions in topics of %zu\n", partitions, options.per_topic);
+  std::printf("%zu partitions in topics of %zu, with data in %zu\n", partitions,
+              std::min(options.per_topic, partitions), std::min(options.used, partitions));
   Run run(options, partitions);
   run.create();
   if (command.selects("idle")) run.idle();
-  if (command.selects("metrics")) run.read("/metrics");
+  if (command.selects("metrics")) run.read("metrics", "/metrics");
   for (const char* target : kPageRequests) {
-    if (command.selects("page")) run.read(target);
+    if (command.selects("page")) run.read("page", target);
   }
   if (command.selects("restart")) run.restart();
   if (command.selects("failover")) run.failover();
@@ -297,7 +300,7 @@ int main(int argc, char** argv) {
   command.option("--used", options.used);
   command.option("--idle-seconds", options.idle_seconds);
   command.option("--join-seconds", options.join_seconds);
-  command.option("--binary", options.binary);
+  command.program_option("--binary", options.binary);
   return command.run(argc, argv, [&] {
     if (options.sizes.empty()) options.sizes = {10'000, 100'000};
     for (const std::size_t size : options.sizes) bench(command, options, size);

@@ -98,7 +98,8 @@ class NatsConsumer : public Client {
 
   bool response(std::string_view bytes) override {
     const bool complete = session_.read(bytes, [&](const NatsFrame& message) {
-      if (message.status == 408) return true;
+      // The pull expired, or this server does not know the new consumer yet.
+      if (message.status == 408 || message.status == 503) return true;
       if (message.status != 0)
         throw std::runtime_error("NATS refused a pull: " + describe_refusal(message));
       traffic_.ledger.receive(message.body);

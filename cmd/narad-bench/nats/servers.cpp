@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cmd/narad-bench/nats/connection.h"
+#include "cmd/narad-bench/peers_report.h"
 #include "cmd/narad/e2e/cluster.h"
 #include "pkg/base/text.h"
 
@@ -90,8 +91,8 @@ void NatsServers::kill_leader() {
 std::string NatsServers::logs() {
   std::string text;
   for (const Server& server : servers_) {
-    text += cat("\nThe log of ", server.name, ":\n", server.process->err(),
-                read_text(cat(directory_, "/", server.name, ".log")));
+    text += end_of_log(
+        server.name, server.process->err() + read_text(cat(directory_, "/", server.name, ".log")));
   }
   return text;
 }

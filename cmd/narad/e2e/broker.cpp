@@ -44,6 +44,7 @@ bool Broker::await_ready(Duration limit) {
   if (!line) {
     if (!child_->running()) child_->wait(std::chrono::seconds(5));
     why_ = child_->err() + child_->out();
+    if (why_.empty()) why_ = "the program printed nothing";
     return false;
   }
   const auto event = json::parse(*line).as_object();
