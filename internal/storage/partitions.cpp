@@ -256,18 +256,23 @@ Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, O
 Task<Result<Mutex::Guard>> Partitions::lock_to_open(std::shared_ptr<TopicSlot> slot,
                                                     TopicPartition id, Incarnation incarnation,
                                                     OpenFor purpose) {
+  const bool as_owner = purpose != OpenFor::follow;
+  Mutex::Guard owner_turn;
+  if (as_owner) owner_turn = co_await slot->owner_turn.lock();
   auto turn = co_await slot->open_turn.lock();
   for (;;) {
     auto guard = co_await slot->lock.lock();
     // Another task may have opened it, or deleted the topic, while we waited.
-    NARAD_CO_TRY(const Assignment row, check(id, incarnation, purpose == OpenFor::follow));
+    NARAD_CO_TRY(const Assignment row, check(id, incarnation, !as_owner));
     if (!row.used && purpose == OpenFor::read) {
       co_return Error(Errc::not_found, cat("partition ", to_string(id), " was never used"));
     }
     if (const auto there = find_open(id); there && there->being_marked && still_here(*there)) {
       guard.release();
       turn.release();
+      owner_turn.release();
       co_await marked_.wait();
+      if (as_owner) owner_turn = co_await slot->owner_turn.lock();
       turn = co_await slot->open_turn.lock();
       continue;
     }

@@ -281,9 +281,13 @@ class Partitions {
     TopicSlot(Env& env, delivery::Waiters::Listener listener)
         : lock(env),
           open_turn(env),
+          owner_turn(env),
           waiters(std::make_shared<delivery::Waiters>(std::move(listener))) {}
     Mutex lock;
     Mutex open_turn;  // taken before `lock`, so that one task at a time makes room for the topic
+    // Taken before `open_turn` to open a partition as its owner. A follower thus waits for at most
+    // two such opens, and answers before its owner drops it from the in-sync set.
+    Mutex owner_turn;
     std::shared_ptr<delivery::Waiters> waiters;
   };
 
