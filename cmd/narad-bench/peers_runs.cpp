@@ -21,7 +21,7 @@ namespace {
 constexpr double kBacklogPerSecond = 750'000;  // of measurement
 constexpr int kBulkConsumers = 3;
 constexpr std::uint64_t kFirstMessagesPerPartition = 10;
-// New partitions create their files side by side, so none has a message until most are done.
+// Creating the files of hundreds of partitions is slow on a busy machine.
 constexpr double kFirstMessageSecondsMax = 180;
 constexpr const char* kPassword = "peers-benchmark";
 
