@@ -1,4 +1,4 @@
-// Checks that the OpenAPI document still offers everything that the released one did.
+// Checks that the OpenAPI document still offers everything that the released ones did.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -55,10 +55,13 @@ std::vector<std::string> withdrawn(std::string released, std::string current) {
 }
 
 TEST(ReleasedOpenApi, EveryParameterStatusAndField_IsStillDocumented) {
-  std::ifstream file("testdata/compat/openapi-0.6.0.json");
-  ASSERT_TRUE(file);
-  const std::string released(std::istreambuf_iterator<char>(file), {});
-  EXPECT_THAT(withdrawn(released, std::string(openapi_document())), ::testing::IsEmpty());
+  for (const char* release : {"0.6.0", "0.12.0"}) {
+    SCOPED_TRACE(release);
+    std::ifstream file(cat("testdata/compat/openapi-", release, ".json"));
+    ASSERT_TRUE(file);
+    const std::string released(std::istreambuf_iterator<char>(file), {});
+    EXPECT_THAT(withdrawn(released, std::string(openapi_document())), ::testing::IsEmpty());
+  }
 }
 
 TEST(ReleasedOpenApi, RemovalsAndChangedTypes_AreFoundButAdditionsAreNot) {

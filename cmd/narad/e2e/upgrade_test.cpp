@@ -59,6 +59,7 @@ class Upgrade : public ::testing::Test {
     return features.at("feature_level") == features.at("supported_feature_level");
   }
   bool is_upgraded() { return std::cmp_equal(level(), kSupportedFeatureLevel); }
+  bool adds_a_level() const { return std::cmp_less(old_level, kSupportedFeatureLevel); }
   // Moves a partition from one node to another, and waits until the old copy is deleted.
   void move(std::size_t from, std::size_t to) {
     SCOPED_TRACE(cat("from n", from, " to n", to));
@@ -106,9 +107,11 @@ TEST_F(Upgrade, NodeByNodeUnderLoadWithMovesAndThenThreeCopies_LosesNothing) {
     ASSERT_NO_FATAL_FAILURE(move(i, 2));
     EXPECT_EQ(level(), old_level);
   }
-  const auto refused = cluster.node(0).client().post("/v1/cluster/features/raise");
-  EXPECT_EQ(refused->status, 409);
-  EXPECT_THAT(refused->body, HasSubstr("n2 (version 0."));
+  if (adds_a_level()) {
+    const auto refused = cluster.node(0).client().post("/v1/cluster/features/raise");
+    EXPECT_EQ(refused->status, 409);
+    EXPECT_THAT(refused->body, HasSubstr("n2 (version 0."));
+  }
   // Until the level rises, a node can go back to the old release.
   ASSERT_NO_FATAL_FAILURE(restart(1, old_binary()));
   ASSERT_TRUE(accepted_more(load, 1000));
@@ -117,7 +120,12 @@ TEST_F(Upgrade, NodeByNodeUnderLoadWithMovesAndThenThreeCopies_LosesNothing) {
   ASSERT_NO_FATAL_FAILURE(restart(2, narad_binary()));
   ASSERT_TRUE(soon([&] { return is_upgraded(); }, 60s, 100ms));
   ASSERT_NO_FATAL_FAILURE(move(0, 2));
-  ASSERT_NO_FATAL_FAILURE(expect_old_binary_to_refuse(2));
+  if (adds_a_level()) {
+    ASSERT_NO_FATAL_FAILURE(expect_old_binary_to_refuse(2));
+  } else {
+    // The old release still works, and takes part in replication for the rest of the test.
+    ASSERT_NO_FATAL_FAILURE(restart(2, old_binary()));
+  }
   ASSERT_TRUE(accepted_more(load, 1000));
 
   const auto edited =
@@ -140,6 +148,7 @@ TEST_F(Upgrade, NodeByNodeUnderLoadWithMovesAndThenThreeCopies_LosesNothing) {
 }
 
 TEST_F(Upgrade, LevelIsRaisedPastADeadMember_ItsOldBinaryIsRefusedUntilItIsUpgraded) {
+  if (!adds_a_level()) GTEST_SKIP() << "the old release has the current feature level";
   for (std::size_t i = 0; i < 2; ++i) ASSERT_NO_FATAL_FAILURE(restart(i, narad_binary()));
   cluster.node(2).kill9();
   const auto raised = [&] {
@@ -158,6 +167,7 @@ TEST_F(Upgrade, LevelIsRaisedPastADeadMember_ItsOldBinaryIsRefusedUntilItIsUpgra
 }
 
 TEST_F(Upgrade, OldBinaryJoinsAfterTheRaise_IsRefused) {
+  if (!adds_a_level()) GTEST_SKIP() << "the old release has the current feature level";
   for (std::size_t i = 0; i < 3; ++i) ASSERT_NO_FATAL_FAILURE(restart(i, narad_binary()));
   ASSERT_TRUE(soon([&] { return is_upgraded(); }, 60s, 100ms));
   EXPECT_FALSE(cluster.add());
