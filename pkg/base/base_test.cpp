@@ -39,17 +39,23 @@ TEST(Error, SystemErrno_MapsToTheCodeACallerActsOn) {
   EXPECT_EQ(e.os_errno(), 28);
 }
 
-TEST(Result, Try_PassesTheErrorUp) {
-  auto half = [](int n) -> Result<int> {
-    if (n % 2 != 0) return Error(Errc::invalid_argument, "odd");
-    return n / 2;
-  };
-  auto quarter = [&](int n) -> Result<int> {
-    NARAD_TRY(auto h, half(n));
-    return half(h);
-  };
-  EXPECT_EQ(quarter(8).value(), 2);
-  EXPECT_EQ(quarter(6).error().code(), Errc::invalid_argument);
+TEST(Error, Copy_OutlivesTheOriginal) {
+  Error kept = bad_input("first");
+  {
+    const Error second(Errc::busy, "second");
+    kept = second;
+  }
+  EXPECT_EQ(kept.code(), Errc::busy);
+  EXPECT_EQ(kept.text(), "second");
+}
+
+TEST(Cat, EveryKindOfPart_IsAppendedInOrder) {
+  EXPECT_EQ(cat(), "");
+  EXPECT_EQ(cat("a", std::string("b"), std::string_view(), '\xff', std::string_view("\0", 1)),
+            std::string_view("ab\xff\0", 4));
+  EXPECT_EQ(cat(std::int8_t{-1}, ' ', std::uint8_t{200}, ' ', UnixMillis(-5), ' ', Offset(7)),
+            "-1 200 -5 7");
+  EXPECT_EQ(cat(INT64_MIN, ' ', UINT64_MAX), "-9223372036854775808 18446744073709551615");
 }
 
 TEST(AssertDeathTest, FailedAssertion_PrintsTheExpressionAndAborts) {

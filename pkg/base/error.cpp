@@ -1,5 +1,6 @@
 #include "pkg/base/error.h"
 
+#include <atomic>
 #include <cerrno>
 #include <system_error>
 #include <utility>
@@ -100,10 +101,33 @@ Errc code_of(int os_errno) {
 }
 }  // namespace
 
+struct Error::Detail {
+  const Errc code;
+  const int os_errno;
+  const std::string text;
+  std::atomic<std::size_t> references{1};
+};
+
 Error::Error(Errc code, std::string text, int os_errno)
-    : code_(code),
-      detail_(
-          std::make_shared<const Detail>(Detail{within_error_limit(std::move(text)), os_errno})) {}
+    : detail_(new Detail{code, os_errno, within_error_limit(std::move(text))}) {}
+
+Error::Error(const Error& other) noexcept : detail_(other.detail_) {
+  detail_->references.fetch_add(1, std::memory_order_relaxed);
+}
+
+Error& Error::operator=(const Error& other) noexcept {
+  Error copy(other);
+  std::swap(detail_, copy.detail_);
+  return *this;
+}
+
+Error::~Error() {
+  if (detail_->references.fetch_sub(1, std::memory_order_acq_rel) == 1) delete detail_;
+}
+
+Errc Error::code() const noexcept { return detail_->code; }
+const std::string& Error::text() const noexcept { return detail_->text; }
+int Error::os_errno() const noexcept { return detail_->os_errno; }
 
 Error Error::system(int os_errno, std::string_view what) {
   return Error(code_of(os_errno),
@@ -111,7 +135,9 @@ Error Error::system(int os_errno, std::string_view what) {
 }
 
 Error Error::with_context(std::string_view context) const {
-  return Error(code_, std::string(context) + ": " + detail_->text, detail_->os_errno);
+  return Error(code(), std::string(context) + ": " + text(), os_errno());
 }
+
+Error bad_input(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
 
 }  // namespace narad

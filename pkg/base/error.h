@@ -1,9 +1,8 @@
 #pragma once
 // Error is the error type used throughout Narad. Its code tells the caller what to do next, and its
-// text is for people. An Error is immutable, cheap to copy (one shared pointer) and safe to share
-// between threads.
+// text is for people. An Error is immutable, cheap to copy (one reference-counted pointer) and safe
+// to share between threads.
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 
@@ -38,7 +37,12 @@ std::string_view to_string(Errc code);
 
 class [[nodiscard]] Error {
  public:
-  Error(Errc code, std::string text, int os_errno = 0);
+  [[gnu::cold]] Error(Errc code, std::string text, int os_errno = 0);
+  // These are not inline, because almost every function has several paths that use them. A move
+  // copies, so an Error is never empty.
+  Error(const Error& other) noexcept;
+  Error& operator=(const Error& other) noexcept;
+  ~Error();
 
   // Returns the error for a failed system call. `what` names the operation and its object ("open
   // /x/y"). The code is derived from errno:
@@ -52,24 +56,20 @@ class [[nodiscard]] Error {
   //   internal          any other value
   static Error system(int os_errno, std::string_view what);
 
-  Errc code() const { return code_; }
-  const std::string& text() const { return detail_->text; }
+  Errc code() const noexcept;
+  const std::string& text() const noexcept;
   // Returns the errno that caused the error, or 0.
-  int os_errno() const { return detail_->os_errno; }
+  int os_errno() const noexcept;
 
   // Returns a copy whose text is prefixed with "<context>: ". The code and errno are unchanged.
   Error with_context(std::string_view context) const;
 
  private:
-  struct Detail {
-    std::string text;
-    int os_errno;
-  };
-  Errc code_;
-  std::shared_ptr<const Detail> detail_;
+  struct Detail;
+  Detail* detail_;
 };
 
 // Returns an invalid_argument error.
-inline Error bad_input(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
+[[gnu::cold]] Error bad_input(std::string text);
 
 }  // namespace narad

@@ -29,6 +29,31 @@ int base64_digit(char c) {
 }
 }  // namespace
 
+std::string detail::TextPart::join(std::initializer_list<TextPart> parts) {
+  std::string out;
+  // Numbers count as one digit, so that a short result stays in the string's own buffer.
+  std::size_t size_min = 0;
+  for (const TextPart& part : parts) size_min += part.kind_ == Kind::text ? part.value_ : 1;
+  out.reserve(size_min);
+  for (const TextPart& part : parts) {
+    switch (part.kind_) {
+      case Kind::text:
+        out += std::string_view(part.text_, part.value_);
+        break;
+      case Kind::character:
+        out += static_cast<char>(part.value_);
+        break;
+      case Kind::signed_number:
+        out += std::to_string(static_cast<std::int64_t>(part.value_));
+        break;
+      case Kind::unsigned_number:
+        out += std::to_string(part.value_);
+        break;
+    }
+  }
+  return out;
+}
+
 std::string to_hex16(std::uint64_t value) {
   std::string out(16, '0');
   for (std::size_t i = 16; i-- > 0; value >>= 4) out[i] = kHex[value & 15];

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <chrono>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,25 +17,33 @@
 namespace narad {
 
 namespace detail {
-inline void append_part(std::string& out, std::string_view s) { out += s; }
-inline void append_part(std::string& out, char c) { out += c; }
-template <class T>
-  requires(std::is_integral_v<T> && !std::is_same_v<T, char> && !std::is_same_v<T, bool>)
-void append_part(std::string& out, T n) {
-  out += std::to_string(n);
-}
-template <class Tag, class Rep>
-void append_part(std::string& out, StrongNumber<Tag, Rep> n) {
-  out += std::to_string(n.value());
-}
+// One argument of cat(). The work is done out of line, because thousands of calls would inline it.
+class TextPart {
+ public:
+  explicit TextPart(std::string_view text) : text_(text.data()), value_(text.size()) {}
+  explicit TextPart(char c) : value_(static_cast<unsigned char>(c)), kind_(Kind::character) {}
+  template <class T>
+    requires(std::is_integral_v<T> && !std::is_same_v<T, char> && !std::is_same_v<T, bool>)
+  explicit TextPart(T n)
+      : value_(static_cast<std::uint64_t>(n)),
+        kind_(std::is_signed_v<T> ? Kind::signed_number : Kind::unsigned_number) {}
+  template <class Tag, class Rep>
+  explicit TextPart(StrongNumber<Tag, Rep> n) : TextPart(n.value()) {}
+
+  static std::string join(std::initializer_list<TextPart> parts);
+
+ private:
+  enum class Kind : std::uint8_t { text, character, signed_number, unsigned_number };
+  const char* text_ = nullptr;
+  std::uint64_t value_;  // the length of the text, the character or the number
+  Kind kind_ = Kind::text;
+};
 }  // namespace detail
 
 // Joins strings, characters, integers and strong numbers: cat("p", partition, " at ", offset).
 template <class... Parts>
 std::string cat(const Parts&... parts) {
-  std::string out;
-  (detail::append_part(out, parts), ...);
-  return out;
+  return detail::TextPart::join({detail::TextPart(parts)...});
 }
 
 // Lower-case hex, two digits a byte.

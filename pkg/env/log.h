@@ -25,17 +25,24 @@ struct LogField {
   std::string value;
   bool is_number = false;  // written unquoted in JSON
 
-  LogField(std::string_view k, std::string_view v) : key(k), value(v) {}
-  LogField(std::string_view k, const char* v) : key(k), value(v) {}
-  LogField(std::string_view k, const std::string& v) : key(k), value(v) {}
-  LogField(std::string_view k, const Error& e) : key(k), value(e.text()) {}
-  LogField(std::string_view k, bool v) : key(k), value(v ? "true" : "false"), is_number(true) {}
+  // These are not inline, which saves compile time at every line that logs.
+  LogField(std::string_view k, std::string_view v);
+  LogField(std::string_view k, const char* v);
+  LogField(std::string_view k, const std::string& v);
+  LogField(std::string_view k, const Error& e);
+  LogField(std::string_view k, bool v);
+  LogField(std::string_view k, std::int64_t v);
+  LogField(std::string_view k, std::uint64_t v);
+  LogField(std::string_view k, double v);
   template <class T>
-    requires(std::is_arithmetic_v<T> && !std::is_same_v<T, bool>)
-  LogField(std::string_view k, T v) : key(k), value(std::to_string(v)), is_number(true) {}
+    requires(std::is_integral_v<T>)
+  LogField(std::string_view k, T v)
+      : LogField(k, std::conditional_t<std::is_signed_v<T>, std::int64_t, std::uint64_t>{v}) {}
   template <class Tag, class Rep>
-  LogField(std::string_view k, StrongNumber<Tag, Rep> v)
-      : key(k), value(std::to_string(v.value())), is_number(true) {}
+  LogField(std::string_view k, StrongNumber<Tag, Rep> v) : LogField(k, v.value()) {}
+  LogField(const LogField& other);
+  LogField& operator=(const LogField& other);
+  ~LogField();
 };
 
 struct LogRecord {
@@ -53,10 +60,8 @@ class LogSink {
   virtual void write(const LogRecord& record) = 0;
 };
 
-inline void log_event(LogSink& sink, LogLevel level, std::string_view message,
-                      std::initializer_list<LogField> fields, const char* file, int line) {
-  if (sink.enabled(level)) sink.write(LogRecord{level, message, fields, file, line});
-}
+void log_event(LogSink& sink, LogLevel level, std::string_view message,
+               std::initializer_list<LogField> fields, const char* file, int line);
 
 }  // namespace narad
 
