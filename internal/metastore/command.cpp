@@ -530,7 +530,7 @@ void describe(C& c, F& f) {
 
 // Reads the command if `op` is the one of T. `v` and `op` themselves are fields too.
 template <class T>
-bool decode_as(json::Value object, std::string_view op, Command& out) {
+bool decode_as(json::Value object, std::string_view op, CommandVariant& out) {
   if constexpr (std::is_same_v<T, Unsupported>) {
     return false;
   } else {
@@ -553,6 +553,13 @@ void decode_any(json::Value object, std::string_view op, std::variant<T...>& out
 }
 
 }  // namespace
+
+Command::Command() = default;
+Command::Command(const Command& other) = default;
+Command::Command(Command&& other) noexcept = default;
+Command& Command::operator=(const Command& other) = default;
+Command& Command::operator=(Command&& other) noexcept = default;
+Command::~Command() = default;
 
 std::string encode(const Command& command) {
   json::Writer writer;

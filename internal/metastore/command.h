@@ -455,7 +455,7 @@ struct Unsupported {
   std::int64_t version = 0;
 };
 
-using Command = std::variant<
+using CommandVariant = std::variant<
     BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema, AssignPartition, MarkUsed,
     RegisterMember, Heartbeats, MarkDead, SetDraining, Leaving, RemoveMember, CreateUser,
     SetUserGrants, SetUserPassword, DeleteUser, SetTarget, ArmFreeze, VoidFreeze, CompleteMove,
@@ -466,6 +466,18 @@ using Command = std::variant<
     AdvanceRedrive, CancelRedrive, AddAccessKey, RemoveAccessKey,
     // Unsupported stays last.
     Unsupported>;
+
+// Any one of the commands. Copying, moving and destroying a variant of this size takes thousands of
+// template functions, so command.cpp compiles them once.
+struct Command : CommandVariant {
+  using CommandVariant::CommandVariant;
+  Command();
+  Command(const Command& other);
+  Command(Command&& other) noexcept;
+  Command& operator=(const Command& other);
+  Command& operator=(Command&& other) noexcept;
+  ~Command();
+};
 
 // Limits on the fields of RegisterMember.
 inline constexpr std::size_t kMemberIdBytesMax = 255;
