@@ -121,7 +121,7 @@ include(packaging/cmake/unity-build.cmake)
 include(packaging/cmake/directory.cmake)
 
 # These directories do no work for each message. Release builds optimise them for size, which takes
-# about 30 % less time to compile.
+# less time to compile.
 set(NARAD_CONTROL_PLANE
   cmd/narad cmd/narad-demo cmd/narad-docs internal/admin internal/backlog internal/config internal/monitor internal/moves
   internal/moves/host internal/plans internal/quarantine internal/queue internal/recovery internal/repair internal/restore)

@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base pkg/json pkg/raft internal/model internal/metastore EXT openssl)
+narad_directory(DEPS pkg/base pkg/json pkg/raft internal/model EXT openssl)

@@ -1,5 +1,30 @@
-# Precompiled headers of third-party code: with or without Asio, for each level of optimisation.
+# Precompiled headers, in four layers. Each layer extends the one before it, and is built for each
+# kind of target that needs it: library (-O2), small (-Os) or test (-O0).
+#
+#   base        the standard library, Boost.JSON and pkg/base; for tests, also GoogleTest
+#   asio        Asio, pkg/env and pkg/async; for tests, also the simulator
+#   metastore   the metastore, and the other headers that most of its users include
+#   node        the whole node
+#
+# A change to a header recompiles every user of its layer, so list only what most of them include.
 # The debug preset, which clang-tidy uses, precompiles nothing, so that missing includes are detected.
+set(NARAD_PCH_base <algorithm> <array> <atomic> <charconv> <chrono> <cstdint> <cstdlib> <cstring> <deque>
+  <functional> <list> <map> <memory> <optional> <set> <span> <string> <string_view> <unordered_map> <utility>
+  <variant> <vector> <boost/json.hpp> <pkg/base/assert.h> <pkg/base/text.h>)
+set(NARAD_PCH_base_test <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>)
+set(NARAD_PCH_asio <boost/asio/bind_cancellation_slot.hpp> <boost/asio/bind_executor.hpp> <boost/asio/co_spawn.hpp>
+  <boost/asio/post.hpp> <boost/system/system_error.hpp> <pkg/async/task_group.h> <pkg/async/timeout.h>)
+set(NARAD_PCH_asio_test <pkg/sim/solo.h>)
+set(NARAD_PCH_metastore <internal/metastore/metastore.h> <internal/model/message.h> <internal/model/queue.h>
+  <internal/wire/move_messages.h> <pkg/http/router.h> <pkg/seglog/recovery.h>)
+set(NARAD_PCH_node <internal/node/node.h>)
+set(NARAD_PCH_LAYERS base asio metastore node)
+
+# Test sources are not optimised, which halves the time they take to compile. The libraries that
+# they test are the ones that ship.
+set(NARAD_OPTIONS_test -O0 -fno-sanitize=fuzzer-no-link)
+set(NARAD_OPTIONS_library "")
+set(NARAD_OPTIONS_small -Os)
 
 # Makes TARGET's sources use the precompiled header NAME. Its path is relative to the build
 # directory, because CMake's REUSE_FROM would put the checkout's path in ccache's key.
@@ -12,42 +37,64 @@ function(narad_include_pch target name)
   set_property(SOURCE ${sources} APPEND PROPERTY OBJECT_DEPENDS ${file})
 endfunction()
 
-# narad_add_pch(NAME OPTIONS HEADER...) builds pch/NAME.pch with the compiler options OPTIONS.
-function(narad_add_pch name options)
-  list(JOIN ARGN "\n#include " text)
-  file(CONFIGURE OUTPUT ${name}.cpp CONTENT "#include ${text}\n")
-  add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)
-  target_compile_options(${name} PRIVATE ${options} -fpch-instantiate-templates "SHELL:-Xclang -emit-pch")
-  # The file contains this checkout's path, so it is not cached, and ccache hashes NAME.pch.sum in its
-  # place. ccache also hashes every header in it, because Clang lists those as dependencies of its users.
-  set(file ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${name}.dir/${name}.cpp.o)
-  set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER "" NARAD_PCH_FILE ${file})
-  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/pch/${name}.pch.sum CONTENT "${text}\n")
-  file(CREATE_LINK ${file} ${CMAKE_BINARY_DIR}/pch/${name}.pch SYMBOLIC)
+# Builds pch/pch_LAYER_KIND.pch for every layer.
+function(narad_add_pchs kind)
+  set(parent)
+  foreach(layer ${NARAD_PCH_LAYERS})
+    set(name pch_${layer}_${kind})
+    set(headers ${NARAD_PCH_${layer}} ${NARAD_PCH_${layer}_${kind}})
+    list(TRANSFORM headers REPLACE "(.+)" "#include \\1\n")
+    list(JOIN headers "" text)
+    file(CONFIGURE OUTPUT ${name}.cpp CONTENT "${text}")
+    add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/${name}.cpp)
+    target_compile_options(${name} PRIVATE ${NARAD_OPTIONS_${kind}} -fpch-instantiate-templates "SHELL:-Xclang -emit-pch")
+    if(parent)
+      narad_include_pch(${name} ${parent})
+    endif()
+    # The file contains this checkout's path, so it is not cached, and ccache hashes NAME.pch.sum in its
+    # place. ccache also hashes every header in it, because Clang lists those as dependencies of its users.
+    set(file ${CMAKE_BINARY_DIR}/CMakeFiles/${name}.dir/${name}.cpp.o)
+    set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER "" NARAD_PCH_FILE ${file})
+    file(CONFIGURE OUTPUT pch/${name}.pch.sum CONTENT "${text}")
+    file(CREATE_LINK ${file} ${CMAKE_BINARY_DIR}/pch/${name}.pch SYMBOLIC)
+    set(parent ${name})
+  endforeach()
+endfunction()
 
-  # Clang rejects a precompiled header if the mtime of any of its headers has changed. Package upgrades
-  # install headers with old mtimes, which Ninja does not see as a change, so compare the mtimes here.
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -M ${CMAKE_BINARY_DIR}/${name}.cpp
-    OUTPUT_VARIABLE headers COMMAND_ERROR_IS_FATAL ANY)
-  string(REGEX MATCHALL "/[^ \n]+" headers "${headers}")
-  list(FILTER headers EXCLUDE REGEX "/${name}\\.cpp$")
+# Clang rejects a precompiled header if the mtime of any of its headers has changed. Package upgrades
+# install headers with old mtimes, which Ninja does not see as a change, so compare the mtimes here.
+function(narad_remove_stale_pchs)
+  set(sources ${NARAD_PCH_LAYERS})
+  list(TRANSFORM sources REPLACE "(.+)" "#include \"pch_\\1_test.cpp\"\n")
+  list(JOIN sources "" text)
+  file(CONFIGURE OUTPUT pch_all.cpp CONTENT "${text}")
+  get_directory_property(definitions COMPILE_DEFINITIONS)
+  list(TRANSFORM definitions PREPEND -D)
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 ${definitions} -I${CMAKE_SOURCE_DIR} -M -MG pch_all.cpp
+    WORKING_DIRECTORY ${CMAKE_BINARY_DIR} OUTPUT_VARIABLE headers COMMAND_ERROR_IS_FATAL ANY)
+  string(REPLACE " ${CMAKE_SOURCE_DIR}/" " " headers "${headers}")
+  string(REGEX MATCHALL " /[^ \n]+" headers "${headers}")
+  list(TRANSFORM headers STRIP)
+  list(SORT headers)
   set(times)
   foreach(header ${headers})
     file(TIMESTAMP ${header} time "%s" UTC)
     string(APPEND times " ${time}")
   endforeach()
   string(SHA256 times "${times}")
-  if(NOT times STREQUAL "${NARAD_PCH_STATE_${name}}")
-    file(REMOVE ${file})
-    set(NARAD_PCH_STATE_${name} ${times} CACHE INTERNAL "")
+  if(NOT times STREQUAL "${NARAD_PCH_STATE}")
+    file(GLOB files ${CMAKE_BINARY_DIR}/CMakeFiles/pch_*.dir/*.o)
+    foreach(file ${files})
+      file(REMOVE ${file})
+    endforeach()
+    set(NARAD_PCH_STATE ${times} CACHE INTERNAL "")
   endif()
 endfunction()
 
-# narad_compile_as(TARGET library|small|test) chooses TARGET's optimisation and precompiled header.
-# REQUIRES: the caller's `has_asio` says whether TARGET links Asio, whose headers need its library.
-function(narad_compile_as target kind)
-  set(options ${NARAD_OPTIONS_${kind}})
-  target_compile_options(${target} PRIVATE ${options})
+# narad_compile_as(TARGET library|small|test LAYER) chooses TARGET's optimisation and precompiled header.
+# REQUIRES: unless LAYER is base, TARGET links Asio, whose headers need its library.
+function(narad_compile_as target kind layer)
+  target_compile_options(${target} PRIVATE ${NARAD_OPTIONS_${kind}})
   if(NOT NARAD_PCH)
     return()
   endif()
@@ -57,31 +104,12 @@ function(narad_compile_as target kind)
     set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
     target_compile_options(${target} PRIVATE -fPIC)
   endif()
-  set(pch pch_${kind})
-  if(has_asio)
-    set(pch pch_asio_${kind})
-  endif()
-  narad_include_pch(${target} ${pch})
+  narad_include_pch(${target} pch_${layer}_${kind})
 endfunction()
 
-# Test sources are not optimised, which halves the time they take to compile. The libraries that
-# they test are the ones that ship.
-set(NARAD_OPTIONS_test -O0 -fno-sanitize=fuzzer-no-link)
-set(NARAD_OPTIONS_library "")
-set(NARAD_OPTIONS_small -Os)
 if(NARAD_PCH)
-  set(_common <algorithm> <array> <atomic> <charconv> <chrono> <cstdint> <cstdlib> <cstring> <deque> <functional>
-    <map> <memory> <optional> <set> <span> <string> <string_view> <unordered_map> <utility> <variant> <vector>
-    <boost/outcome/basic_result.hpp> <boost/outcome/policy/terminate.hpp> <boost/outcome/try.hpp>)
-  set(_asio <boost/asio/any_completion_executor.hpp> <boost/asio/any_completion_handler.hpp>
-    <boost/asio/any_io_executor.hpp> <boost/asio/associated_executor.hpp> <boost/asio/awaitable.hpp>
-    <boost/asio/bind_cancellation_slot.hpp> <boost/asio/bind_executor.hpp> <boost/asio/buffer.hpp>
-    <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp> <boost/asio/post.hpp> <boost/asio/this_coro.hpp>
-    <boost/asio/use_awaitable.hpp> <boost/json.hpp> <boost/system/system_error.hpp>)
-  set(_test <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>)
-  narad_add_pch(pch_library "" ${_common})
-  narad_add_pch(pch_asio_library "" ${_common} ${_asio})
-  narad_add_pch(pch_asio_small "${NARAD_OPTIONS_small}" ${_common} ${_asio})
-  narad_add_pch(pch_test "${NARAD_OPTIONS_test}" ${_common} ${_test})
-  narad_add_pch(pch_asio_test "${NARAD_OPTIONS_test}" ${_common} ${_asio} ${_test})
+  foreach(kind library small test)
+    narad_add_pchs(${kind})
+  endforeach()
+  narad_remove_stale_pchs()
 endif()
