@@ -4,12 +4,14 @@
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <boost/json.hpp>
 #include <random>
 
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -31,16 +33,35 @@ bool free_now(std::uint16_t port) {
   return free;
 }
 
+constexpr unsigned kFirstPort = 20'000, kPortBlocks = 120, kPortsPerBlock = 100;
+
+// Returns the first port of a block that no other test process has. The claim is an abstract Unix
+// socket that stays open, so it ends with the process.
+std::uint16_t claim_port_block() {
+  const int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const unsigned start = std::random_device()() % kPortBlocks;
+  for (unsigned i = 0; i < kPortBlocks; ++i) {
+    const unsigned first = kFirstPort + (start + i) % kPortBlocks * kPortsPerBlock;
+    sockaddr_un name{};
+    name.sun_family = AF_UNIX;
+    cat("narad-test-ports-", first).copy(name.sun_path + 1, sizeof name.sun_path - 1);
+    if (::bind(fd, reinterpret_cast<sockaddr*>(&name), sizeof name) == 0) {
+      return static_cast<std::uint16_t>(first);
+    }
+  }
+  NARAD_ASSERT(false, "other tests have claimed all ports");
+}
+
 }  // namespace
 
 std::vector<std::uint16_t> free_ports(std::size_t count) {
-  std::random_device random;
-  std::set<std::uint16_t> ports;
-  while (ports.size() < count) {
-    const auto port = static_cast<std::uint16_t>(20'000 + random() % 12'000);
-    if (free_now(port)) ports.insert(port);
+  static std::uint16_t next = 0;
+  std::vector<std::uint16_t> ports;
+  for (; ports.size() < count; ++next) {
+    if (next % kPortsPerBlock == 0) next = claim_port_block();
+    if (free_now(next)) ports.push_back(next);
   }
-  return {ports.begin(), ports.end()};
+  return ports;
 }
 
 std::vector<std::uint16_t> Cluster::ports(std::size_t count) const {

@@ -18,7 +18,8 @@
 namespace narad::e2e {
 
 // Returns unused ports of 127.0.0.1. They are below the ephemeral range, so an outgoing connection
-// cannot take the port of a node that is down.
+// cannot take the port of a node that is down. Nor can another test, because no port is returned
+// twice, or to two processes that run at the same time. Not thread-safe.
 std::vector<std::uint16_t> free_ports(std::size_t count);
 
 struct ClusterOptions {

@@ -39,8 +39,9 @@ function launch(program, args, env) {
   return child;
 }
 
-// The ports are below the range that the kernel gives to outgoing connections.
-let nextPort = 20000 + Math.floor(Math.random() * 10000);
+// The ports are below the range that the kernel gives to outgoing connections, and below those of
+// .ci/cluster-setup and the end-to-end tests, which run at the same time.
+let nextPort = 5000 + Math.floor(Math.random() * 2000);
 
 async function freePort() {
   for (;;) {
