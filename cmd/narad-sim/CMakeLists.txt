@@ -6,7 +6,7 @@ if(NARAD_STATIC)
 endif()
 set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "cmd/narad-sim: internal/simtest |\n")
 # ./dev test runs the first seeds of each scenario. ./dev ci-extra runs all that .ci/seeds lists, and
-# fails if a required mark was never reached.
+# fails if a required mark was never reached. ./dev long many-seeds adds those in .ci/long-seeds.
 foreach(row Simulation:single-node:20 ClusterSimulation:cluster:10 MembersSimulation:members:5
     RecoverySimulation:recovery:5 FanoutSimulation:fanout:3 RetriesSimulation:retries:3
     ReplicationSimulation:replication:3 TieringSimulation:tiering:3)
@@ -18,4 +18,8 @@ foreach(row Simulation:single-node:20 ClusterSimulation:cluster:10 MembersSimula
   set(test cmd/narad-sim/${suite}.ListedSeeds_HoldAndReachEveryMark)
   add_test(NAME ${test} COMMAND narad-sim --scenario ${scenario} --seed-list ${CMAKE_SOURCE_DIR}/.ci/seeds)
   set_tests_properties(${test} PROPERTIES LABELS extra TIMEOUT 1700 RUN_SERIAL ON)
+  set(test cmd/narad-sim/${suite}.LongListOfSeeds_Holds)
+  add_test(NAME ${test} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
+    COMMAND sh -c "cat .ci/seeds .ci/long-seeds | \"$0\" --scenario ${scenario} --seed-list /dev/stdin" $<TARGET_FILE:narad-sim>)
+  set_tests_properties(${test} PROPERTIES LABELS long TIMEOUT 1700 RUN_SERIAL ON)
 endforeach()
