@@ -123,23 +123,23 @@ include(packaging/cmake/directory.cmake)
 # These directories do no work for each message. Release builds optimise them for size, which takes
 # less time to compile.
 set(NARAD_CONTROL_PLANE
-  cmd/narad cmd/narad-demo cmd/narad-docs internal/admin internal/backlog internal/config internal/monitor internal/moves
-  internal/moves/host internal/plans internal/quarantine internal/queue internal/recovery internal/repair internal/restore)
+  cmd/narad cmd/narad-demo cmd/narad-docs internal/operations/admin internal/messages/backlog internal/core/config internal/operations/monitor internal/placement/moves
+  internal/placement/moves/host internal/placement/plans internal/operations/quarantine internal/messages/queue_admin internal/offline/quorum_recovery internal/offline/repair internal/operations/rollback_watch)
 
 # A directory comes after its dependencies.
 foreach(dir
     pkg/base pkg/json pkg/env pkg/async pkg/env/real pkg/sim pkg/sqlite pkg/seglog pkg/http pkg/jsonschema
     pkg/raft pkg/raft/sim_test pkg/metrics pkg/client pkg/objstore pkg/objstore/sim
-    internal/config internal/metrics internal/loadgen internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
-    internal/wire internal/metastore/sim_test internal/peer internal/spread internal/plans internal/cluster internal/datadir
-    internal/fanout/cursors internal/transfer internal/moves
-    internal/dispatch internal/security internal/ui internal/broker/interface internal/api internal/sqs
-    internal/storage internal/replication internal/replication/repair internal/replication/mirror
-    internal/tiering/format internal/tiering internal/broker internal/moves/host
-    internal/fanout internal/deadletter internal/queue internal/salvage internal/quarantine
-    internal/backlog internal/restore internal/admin internal/monitor internal/node internal/nodetest
-    internal/fsck internal/repair internal/recovery
-    internal/simtest internal/tidy
+    internal/core/config internal/core/metrics cmd/narad/loadgen internal/core/model internal/cluster/raftnode internal/cluster/metastore internal/storage/partition internal/storage/delivery internal/messages/ingress
+    internal/core/wire internal/cluster/metastore/sim_test internal/cluster/peer internal/placement/spread internal/placement/plans internal/cluster/membership internal/storage/datadir
+    internal/storage/fanout_cursors internal/storage/transfer internal/placement/moves
+    internal/messages/dispatch internal/security internal/frontend/ui internal/messages/interface internal/frontend/api internal/frontend/sqs
+    internal/storage/partitions internal/replication/replicas internal/replication/scrub internal/replication/mirror
+    internal/storage/tiering/format internal/storage/tiering internal/messages/broker internal/placement/moves/host
+    internal/messages/fanout internal/messages/deadletter internal/messages/queue_admin internal/offline/salvage internal/operations/quarantine
+    internal/messages/backlog internal/operations/rollback_watch internal/operations/admin internal/operations/monitor internal/node internal/testing/nodetest
+    internal/offline/fsck internal/offline/repair internal/offline/quorum_recovery
+    internal/testing/simtest internal/testing/tidy
     cmd/narad cmd/narad/e2e cmd/narad-bench cmd/narad-demo cmd/narad-docs cmd/narad-sim)
   add_subdirectory(${dir})
 endforeach()

@@ -34,7 +34,7 @@ The row create always runs. Data goes to $TMPDIR. An error exits with 2.
 const std::set<std::string> kRows{"create",  "idle",     "metrics", "page",
                                   "restart", "failover", "join"};
 
-// What the status page reads while no topic is opened (internal/ui/static/sources.js).
+// What the status page reads while no topic is opened (internal/frontend/ui/static/sources.js).
 constexpr const char* kPageRequests[] = {
     "/v1/cluster/moves?detail=1",   "/v1/cluster/members",
     "/v1/cluster/members?detail=1", "/v1/cluster/disks",

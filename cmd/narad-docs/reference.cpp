@@ -4,8 +4,8 @@
 
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/spec.h"
-#include "internal/config/config.h"
-#include "internal/metrics/narad_metrics.h"
+#include "internal/core/config/config.h"
+#include "internal/core/metrics/narad_metrics.h"
 #include "pkg/base/text.h"
 
 namespace narad::docs {

@@ -6,8 +6,8 @@
 #include <sstream>
 
 #include "cmd/narad/spec.h"
-#include "internal/config/config.h"
-#include "internal/metrics/narad_metrics.h"
+#include "internal/core/config/config.h"
+#include "internal/core/metrics/narad_metrics.h"
 #include "pkg/base/text.h"
 
 namespace narad::docs {
@@ -35,7 +35,7 @@ void expect_described(const cli::CommandSpec& command) {
 TEST(Reference, EveryEntry_HasAMeaning) {
   for (const SettingInfo& setting : describe_settings()) {
     EXPECT_FALSE(setting.meaning.empty())
-        << "add " << setting.path << " to internal/config/meanings.cpp";
+        << "add " << setting.path << " to internal/core/config/meanings.cpp";
   }
   for (const metrics::Family& family : metrics::narad_families()) {
     EXPECT_FALSE(family.help.empty()) << family.name;

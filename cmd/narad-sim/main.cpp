@@ -39,7 +39,7 @@
 #include <thread>
 #include <vector>
 
-#include "internal/simtest/world.h"
+#include "internal/testing/simtest/world.h"
 #include "pkg/base/text.h"
 
 namespace {

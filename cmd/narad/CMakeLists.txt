@@ -1,10 +1,10 @@
 narad_directory(
   DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client pkg/objstore
-    internal/config internal/node internal/salvage internal/fsck internal/recovery internal/repair
-    internal/datadir internal/security internal/plans internal/metastore internal/loadgen
-    internal/monitor
+    internal/core/config internal/node internal/offline/salvage internal/offline/fsck internal/offline/quorum_recovery internal/offline/repair
+    internal/storage/datadir internal/security internal/placement/plans internal/cluster/metastore cmd/narad/loadgen
+    internal/operations/monitor
   EXT asio openssl
-  TEST_DEPS internal/api internal/metrics
+  TEST_DEPS internal/frontend/api internal/core/metrics
   ALONE cmd_version.cpp
   EXCLUDE main.cpp)
 narad_embed(cmd_narad ${CMAKE_SOURCE_DIR}/packaging/monitoring/alerts.yml narad::cli::setup alert_rules)

@@ -7,7 +7,7 @@
 #include "cmd/narad/common/terminal.h"
 #include "cmd/narad/parsing/go_flags.h"
 #include "cmd/narad/parsing/parser.h"
-#include "internal/fsck/report.h"
+#include "internal/offline/fsck/report.h"
 #include "pkg/base/text.h"
 
 int main(int argc, char** argv) {

@@ -7,9 +7,9 @@
 
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/spec.h"
-#include "internal/api/routes.h"
-#include "internal/config/config.h"
-#include "internal/metrics/narad_metrics.h"
+#include "internal/core/config/config.h"
+#include "internal/core/metrics/narad_metrics.h"
+#include "internal/frontend/api/routes.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/api/trusted_proxies.h"
+#include "internal/frontend/api/trusted_proxies.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/env/net.h"
 

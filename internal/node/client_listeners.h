@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/readiness_gate.h"
+#include "internal/frontend/api/readiness_gate.h"
 #include "internal/node/sqs_listener.h"
 
 namespace narad::node {

@@ -1,9 +1,9 @@
 #pragma once
-// Derives the options of internal/cluster from a node's configuration. Every interval follows from
-// a few settings, in the same proportions as the defaults. Pure.
-#include "internal/cluster/membership.h"
-#include "internal/cluster/operations.h"
-#include "internal/config/config.h"
+// Derives the options of internal/cluster/membership from a node's configuration. Every interval
+// follows from a few settings, in the same proportions as the defaults. Pure.
+#include "internal/cluster/membership/membership.h"
+#include "internal/cluster/membership/operations.h"
+#include "internal/core/config/config.h"
 
 namespace narad::node {
 

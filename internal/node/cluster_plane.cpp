@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/broker/partition_sizes.h"
-#include "internal/broker/peer_routes.h"
-#include "internal/cluster/addresses.h"
-#include "internal/metastore/rules/disk_rules.h"
+#include "internal/cluster/membership/addresses.h"
+#include "internal/cluster/metastore/rules/disk_rules.h"
+#include "internal/messages/broker/partition_sizes.h"
+#include "internal/messages/broker/peer_routes.h"
 #include "internal/node/cluster_options.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"

@@ -16,22 +16,22 @@
 #include <string>
 #include <vector>
 
-#include "internal/broker/local_broker.h"
-#include "internal/broker/long_poll_notifier.h"
-#include "internal/broker/remote_owners.h"
-#include "internal/cluster/membership.h"
-#include "internal/cluster/operations.h"
-#include "internal/cluster/proposal_forwarder.h"
-#include "internal/cluster/raft_consensus.h"
-#include "internal/config/config.h"
-#include "internal/datadir/data_dir.h"
-#include "internal/metastore/metastore.h"
-#include "internal/monitor/call_metrics.h"
-#include "internal/moves/host/move_routes.h"
-#include "internal/peer/peers.h"
-#include "internal/peer/raft_lane.h"
-#include "internal/peer/server.h"
-#include "internal/raftnode/transport.h"
+#include "internal/cluster/membership/membership.h"
+#include "internal/cluster/membership/operations.h"
+#include "internal/cluster/membership/proposal_forwarder.h"
+#include "internal/cluster/membership/raft_consensus.h"
+#include "internal/cluster/metastore/metastore.h"
+#include "internal/cluster/peer/peers.h"
+#include "internal/cluster/peer/raft_lane.h"
+#include "internal/cluster/peer/server.h"
+#include "internal/cluster/raftnode/transport.h"
+#include "internal/core/config/config.h"
+#include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/long_poll_notifier.h"
+#include "internal/messages/broker/remote_owners.h"
+#include "internal/operations/monitor/call_metrics.h"
+#include "internal/placement/moves/host/move_routes.h"
+#include "internal/storage/datadir/data_dir.h"
 
 namespace narad::node {
 

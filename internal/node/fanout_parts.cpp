@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/wire/broker_messages.h"
 #include "internal/node/cluster_plane.h"
-#include "internal/wire/broker_messages.h"
 
 namespace narad::node {
 namespace {

@@ -1,15 +1,16 @@
 #pragma once
 // Constructs and connects the parts of a node that copy records from parent topics to their
-// children (internal/fanout). It makes no decisions of its own. Owned by Node; runs on its loop.
+// children (internal/messages/fanout). It makes no decisions of its own. Owned by Node; runs on its
+// loop.
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "internal/api/topics/fanout.h"
-#include "internal/config/config.h"
-#include "internal/fanout/queries.h"
+#include "internal/core/config/config.h"
+#include "internal/frontend/api/topics/fanout.h"
+#include "internal/messages/fanout/queries.h"
 
 namespace narad::node {
 

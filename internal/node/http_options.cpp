@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "internal/api/http_metrics.h"
-#include "internal/api/readiness_gate.h"
+#include "internal/frontend/api/http_metrics.h"
+#include "internal/frontend/api/readiness_gate.h"
 #include "internal/node/node.h"
 
 namespace narad::node {

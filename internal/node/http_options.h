@@ -3,8 +3,8 @@
 #include <functional>
 #include <string_view>
 
-#include "internal/api/options.h"
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
+#include "internal/frontend/api/options.h"
 #include "internal/security/security.h"
 #include "pkg/http/server.h"
 #include "pkg/metrics/registry.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "internal/api/readiness_gate.h"
+#include "internal/frontend/api/readiness_gate.h"
 #include "internal/node/http_options.h"
 
 namespace narad::node {

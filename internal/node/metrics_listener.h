@@ -3,8 +3,8 @@
 // without a login, for scrapers and probes, and nothing else.
 #include <memory>
 
-#include "internal/api/api.h"
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
+#include "internal/frontend/api/api.h"
 
 namespace narad::node {
 

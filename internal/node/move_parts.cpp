@@ -2,17 +2,17 @@
 
 #include <utility>
 
-#include "internal/datadir/quarantine.h"
-#include "internal/moves/host/free_space.h"
-#include "internal/moves/host/move_timing.h"
-#include "internal/moves/host/own_source.h"
-#include "internal/moves/host/own_status.h"
-#include "internal/moves/host/partition_installer.h"
-#include "internal/moves/host/promote_calls.h"
-#include "internal/moves/host/remote_source.h"
-#include "internal/moves/host/source_partitions.h"
-#include "internal/moves/host/stale_copies.h"
 #include "internal/node/cluster_plane.h"
+#include "internal/placement/moves/host/free_space.h"
+#include "internal/placement/moves/host/move_timing.h"
+#include "internal/placement/moves/host/own_source.h"
+#include "internal/placement/moves/host/own_status.h"
+#include "internal/placement/moves/host/partition_installer.h"
+#include "internal/placement/moves/host/promote_calls.h"
+#include "internal/placement/moves/host/remote_source.h"
+#include "internal/placement/moves/host/source_partitions.h"
+#include "internal/placement/moves/host/stale_copies.h"
+#include "internal/storage/datadir/quarantine.h"
 #include "pkg/base/assert.h"
 
 namespace narad::node {

@@ -15,15 +15,15 @@
 #include <optional>
 #include <string>
 
-#include "internal/config/config.h"
-#include "internal/datadir/data_dir.h"
-#include "internal/moves/destination/runner.h"
-#include "internal/moves/host/move_hooks.h"
-#include "internal/moves/host/move_routes.h"
-#include "internal/moves/host/sweep_loop.h"
-#include "internal/moves/source/source.h"
-#include "internal/moves/sweep/sweep.h"
-#include "internal/storage/partitions.h"
+#include "internal/core/config/config.h"
+#include "internal/placement/moves/destination/runner.h"
+#include "internal/placement/moves/host/move_hooks.h"
+#include "internal/placement/moves/host/move_routes.h"
+#include "internal/placement/moves/host/sweep_loop.h"
+#include "internal/placement/moves/source/source.h"
+#include "internal/placement/moves/sweep/sweep.h"
+#include "internal/storage/datadir/data_dir.h"
+#include "internal/storage/partitions/partitions.h"
 
 namespace narad::node {
 

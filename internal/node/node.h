@@ -8,18 +8,18 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/broker.h"
-#include "internal/api/cluster/admin.h"
-#include "internal/api/queues/queues.h"
-#include "internal/api/topics/fanout.h"
-#include "internal/config/config.h"
-#include "internal/datadir/disk_reserve.h"
-#include "internal/dispatch/dispatcher.h"
-#include "internal/fanout/hooks.h"
-#include "internal/ingress/ingress.h"
-#include "internal/monitor/certificate_expiry.h"
+#include "internal/core/config/config.h"
+#include "internal/frontend/api/broker.h"
+#include "internal/frontend/api/cluster/admin.h"
+#include "internal/frontend/api/queues/queues.h"
+#include "internal/frontend/api/topics/fanout.h"
+#include "internal/messages/dispatch/dispatcher.h"
+#include "internal/messages/fanout/hooks.h"
+#include "internal/messages/ingress/ingress.h"
 #include "internal/node/move_parts.h"
-#include "internal/storage/partitions.h"
+#include "internal/operations/monitor/certificate_expiry.h"
+#include "internal/storage/datadir/disk_reserve.h"
+#include "internal/storage/partitions/partitions.h"
 #include "pkg/metrics/registry.h"
 
 namespace narad {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "internal/api/trusted_proxies.h"
-#include "internal/sqs/health_checks.h"
+#include "internal/frontend/api/trusted_proxies.h"
+#include "internal/frontend/sqs/health_checks.h"
 #include "pkg/env/net.h"
 
 namespace narad::node {

@@ -4,9 +4,9 @@
 #include <functional>
 #include <string>
 
-#include "internal/api/api.h"
-#include "internal/config/config.h"
-#include "internal/sqs/endpoint.h"
+#include "internal/core/config/config.h"
+#include "internal/frontend/api/api.h"
+#include "internal/frontend/sqs/endpoint.h"
 
 namespace narad::node {
 

@@ -1,6 +1,6 @@
 #include "internal/node/tiering_parts.h"
 
-#include "internal/config/store_settings.h"
+#include "internal/core/config/store_settings.h"
 #include "pkg/objstore/open.h"
 
 namespace narad::node {

@@ -2,10 +2,10 @@
 // Builds a node's tiered storage from its configuration.
 #include <memory>
 
-#include "internal/config/config.h"
-#include "internal/moves/sweep/sweep.h"
+#include "internal/core/config/config.h"
 #include "internal/node/node.h"
-#include "internal/tiering/service.h"
+#include "internal/placement/moves/sweep/sweep.h"
+#include "internal/storage/tiering/service.h"
 
 namespace narad::node {
 

@@ -1,3 +1,3 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json pkg/objstore internal/model internal/metastore
+narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json pkg/objstore internal/core/model internal/cluster/metastore
                 EXT crypt
                 TEST_DEPS pkg/sim)

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "internal/metastore/state.h"
+#include "internal/cluster/metastore/state.h"
 #include "pkg/env/random.h"
 #include "pkg/objstore/sigv4.h"
 

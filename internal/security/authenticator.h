@@ -24,7 +24,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "internal/metastore/metastore.h"
+#include "internal/cluster/metastore/metastore.h"
 #include "internal/security/failures.h"
 #include "internal/security/rights.h"
 #include "pkg/async/task_group.h"

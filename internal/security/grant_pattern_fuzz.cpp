@@ -2,7 +2,7 @@
 // pattern must match exactly the expected names, and authorization must agree with the match.
 #include <algorithm>
 
-#include "internal/model/names.h"
+#include "internal/core/model/names.h"
 #include "internal/security/rights.h"
 #include "pkg/base/assert.h"
 

@@ -5,7 +5,7 @@
 #include <cstring>
 #include <memory>
 
-#include "internal/model/user.h"
+#include "internal/core/model/user.h"
 #include "pkg/base/text.h"
 
 namespace narad::security {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "internal/model/user.h"
+#include "internal/core/model/user.h"
 
 namespace narad::security {
 namespace {

@@ -2,8 +2,8 @@
 // Authorization rules: which actions a caller's grants and topic ownership allow. Pure functions.
 #include <string_view>
 
-#include "internal/metastore/state.h"
-#include "internal/model/topic.h"
+#include "internal/cluster/metastore/state.h"
+#include "internal/core/model/topic.h"
 
 namespace narad::security {
 

@@ -3,8 +3,8 @@
 // refuses them with a given error.
 #include <optional>
 
-#include "internal/metastore/metastore.h"
-#include "internal/metastore/rules/apply.h"
+#include "internal/cluster/metastore/metastore.h"
+#include "internal/cluster/metastore/rules/apply.h"
 
 namespace narad::security {
 

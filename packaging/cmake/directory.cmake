@@ -10,7 +10,7 @@
 #   foo_bench.cpp  is the program <path_with_underscores>_foo_bench, built by the target `benchmarks`
 #
 #   DEPS, TEST_DEPS     directories of this repository ("pkg/base"). They are exported to
-#                       link_graph.txt, against which internal/tidy checks every include.
+#                       link_graph.txt, against which internal/testing/tidy checks every include.
 #   EXT, TEST_EXT       third-party libraries
 #   EXCLUDE             sources that the directory builds in some other way
 #   ALONE               sources to keep out of unity builds, because they have options of their own
@@ -123,9 +123,9 @@ function(narad_pch_layer out)
     set(${out} base PARENT_SCOPE)
   elseif(NOT dir MATCHES "^internal/")
     set(${out} asio PARENT_SCOPE)
-  elseif(internal/node IN_LIST ARGN OR internal/nodetest IN_LIST ARGN)
+  elseif(internal/node IN_LIST ARGN OR internal/testing/nodetest IN_LIST ARGN)
     set(${out} node PARENT_SCOPE)
-  elseif(internal/metastore IN_LIST used)
+  elseif(internal/cluster/metastore IN_LIST used)
     set(${out} metastore PARENT_SCOPE)
   else()
     set(${out} asio PARENT_SCOPE)

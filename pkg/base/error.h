@@ -9,7 +9,7 @@
 namespace narad {
 
 // Codes are chosen by what the caller should do. The HTTP status of each is fixed in one table,
-// internal/api/status.cpp.
+// internal/frontend/api/status.cpp.
 enum class Errc : std::uint8_t {
   invalid_argument = 1,  // the request is wrong: fix the input                         400
   unauthenticated,       // credentials are missing or wrong                            401

@@ -2,7 +2,7 @@
 // Core is one replica of a Raft group, as a pure state machine. It has no clock, disk, network or
 // thread, and throws no exceptions. The same start state and inputs give the same outputs.
 //
-// The owner (internal/raftnode) runs this loop on one executor:
+// The owner (internal/cluster/raftnode) runs this loop on one executor:
 //
 //   input (tick, step, propose, ...)          any number, in any order
 //   Ready r = core.take_ready()               when has_ready()

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/plans/messages.h"
+#include "internal/placement/plans/messages.h"
 #include "pkg/base/result.h"
 
 namespace narad::cli::doctor {

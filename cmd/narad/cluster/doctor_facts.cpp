@@ -3,7 +3,7 @@
 
 #include "cmd/narad/cluster/doctor.h"
 #include "cmd/narad/common/view_parts.h"
-#include "internal/model/disk_fault.h"
+#include "internal/core/model/disk_fault.h"
 
 namespace narad::cli::doctor {
 namespace {

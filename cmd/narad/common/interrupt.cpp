@@ -5,7 +5,7 @@
 
 #include <atomic>
 
-#include "internal/fsck/report.h"
+#include "internal/offline/fsck/report.h"
 
 namespace narad::cli {
 namespace {

@@ -9,8 +9,8 @@
 #include <filesystem>
 
 #include "cmd/narad/common/file.h"
-#include "internal/config/config.h"
-#include "internal/datadir/names.h"
+#include "internal/core/config/config.h"
+#include "internal/storage/datadir/names.h"
 #include "pkg/base/quoting.h"
 
 namespace narad::cli {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/config/store_settings.h"
+#include "internal/core/config/store_settings.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/tls.h"
 #include "pkg/objstore/open.h"

@@ -4,7 +4,7 @@
 #include <memory>
 #include <optional>
 
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
 #include "pkg/env/env.h"
 #include "pkg/objstore/store.h"
 

@@ -7,7 +7,7 @@
 #include <filesystem>
 
 #include "cmd/narad/e2e/cluster.h"
-#include "internal/model/feature_level.h"
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {

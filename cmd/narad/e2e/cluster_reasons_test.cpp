@@ -1,6 +1,6 @@
 // Tests how /readyz, the log and `narad cluster members` explain why a node is not ready or has not
 // joined. A wrong secret and a foreign cluster are tested in cluster_hostile_test.cpp, and removal
-// from the cluster in internal/cluster.
+// from the cluster in internal/cluster/membership.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -26,7 +26,7 @@
 #include "cmd/narad/e2e/network.h"
 #include "cmd/narad/e2e/relay.h"
 #include "cmd/narad/e2e/tmpfs.h"
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {

@@ -6,7 +6,7 @@
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/manual_page_for_test.h"
-#include "internal/model/feature_level.h"
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {

@@ -7,7 +7,7 @@
 
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/consumers_for_test.h"
-#include "internal/model/feature_level.h"
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/test_certificates.h"
 #include "pkg/objstore/minio_for_test.h"

@@ -9,7 +9,7 @@
 #include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/moves_for_test.h"
 #include "cmd/narad/e2e/replicas.h"
-#include "internal/model/feature_level.h"
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {

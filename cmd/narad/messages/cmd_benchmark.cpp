@@ -1,11 +1,11 @@
-// `narad bench`: the flags and reports of the load generator (internal/loadgen).
+// `narad bench`: the flags and reports of the load generator (cmd/narad/loadgen).
 #include <utility>
 
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/loadgen/generator.h"
 #include "cmd/narad/messages/commands.h"
-#include "internal/loadgen/generator.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 

@@ -5,9 +5,9 @@
 #include "cmd/narad/offline/commands.h"
 #include "cmd/narad/offline/salvage_view.h"
 #include "cmd/narad/parsing/parser.h"
-#include "internal/fsck/report.h"
-#include "internal/salvage/dump.h"
-#include "internal/salvage/selection.h"
+#include "internal/offline/fsck/report.h"
+#include "internal/offline/salvage/dump.h"
+#include "internal/offline/salvage/selection.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/real_fs.h"
 

@@ -2,7 +2,7 @@
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/offline/commands.h"
 #include "cmd/narad/offline/offline.h"
-#include "internal/recovery/quorum.h"
+#include "internal/offline/quorum_recovery/quorum.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/real_fs.h"
 #include "pkg/env/real/system.h"

@@ -5,7 +5,7 @@
 
 #include "cmd/narad/common/store_access.h"
 #include "cmd/narad/spec.h"
-#include "internal/fsck/store_check.h"
+#include "internal/offline/fsck/store_check.h"
 #include "pkg/env/real/runtime.h"
 
 namespace narad::cli {

@@ -4,7 +4,7 @@
 
 #include "cmd/narad/common/terminal.h"
 #include "cmd/narad/parsing/parser.h"
-#include "internal/fsck/report.h"
+#include "internal/offline/fsck/report.h"
 
 namespace narad::cli {
 

@@ -7,8 +7,8 @@
 #include <cerrno>
 
 #include "cmd/narad/common/session.h"
-#include "internal/datadir/names.h"
 #include "internal/security/audit.h"
+#include "internal/storage/datadir/names.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/system.h"
 

@@ -5,9 +5,9 @@
 
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/interrupt.h"
-#include "internal/fsck/report.h"
-#include "internal/model/attributes.h"
-#include "internal/salvage/identity.h"
+#include "internal/core/model/attributes.h"
+#include "internal/offline/fsck/report.h"
+#include "internal/offline/salvage/identity.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 

@@ -5,7 +5,7 @@
 
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/offline/salvage_view.h"
-#include "internal/salvage/outbox.h"
+#include "internal/offline/salvage/outbox.h"
 
 namespace narad::cli {
 

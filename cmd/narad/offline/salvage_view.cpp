@@ -1,7 +1,7 @@
 #include "cmd/narad/offline/salvage_view.h"
 
 #include "cmd/narad/common/format.h"
-#include "internal/fsck/report.h"
+#include "internal/offline/fsck/report.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/json/writer.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/salvage/selection.h"
+#include "internal/offline/salvage/selection.h"
 #include "pkg/base/quoting.h"
 
 namespace narad::cli {

@@ -7,7 +7,7 @@
 #include "cmd/narad/parsing/help_parts.h"
 #include "cmd/narad/parsing/parser.h"
 #include "cmd/narad/spec.h"
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 

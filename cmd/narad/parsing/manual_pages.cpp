@@ -10,7 +10,7 @@
 #include "cmd/narad/parsing/commands.h"
 #include "cmd/narad/parsing/help_parts.h"
 #include "cmd/narad/parsing/parser.h"
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
 
 namespace narad::cli {
 namespace {

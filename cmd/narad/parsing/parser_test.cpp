@@ -8,7 +8,7 @@
 #include <set>
 
 #include "cmd/narad/parsing/go_flags.h"
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {

@@ -1,5 +1,6 @@
 // `narad cluster plan`, `pin` and `unpin`. The commands read plan files and relate them to the
-// cluster's layout (internal/plans). The server checks, records and runs the resulting entries.
+// cluster's layout (internal/placement/plans). The server checks, records and runs the resulting
+// entries.
 #include "cmd/narad/plans/cmd_plan.h"
 
 #include <algorithm>
@@ -10,10 +11,10 @@
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/moves/moves_view.h"
 #include "cmd/narad/plans/plan_view.h"
-#include "internal/metastore/state.h"
-#include "internal/plans/file_text.h"
-#include "internal/plans/generate.h"
-#include "internal/plans/status.h"
+#include "internal/cluster/metastore/state.h"
+#include "internal/placement/plans/file_text.h"
+#include "internal/placement/plans/generate.h"
+#include "internal/placement/plans/status.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "internal/plans/cost.h"
-#include "internal/plans/resolve.h"
+#include "internal/placement/plans/cost.h"
+#include "internal/placement/plans/resolve.h"
 
 namespace narad::cli {
 

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/config/config.h"
-#include "internal/monitor/certificate_expiry.h"
+#include "internal/core/config/config.h"
+#include "internal/operations/monitor/certificate_expiry.h"
 #include "pkg/async/task.h"
 #include "pkg/env/env.h"
 #include "pkg/env/real/certificate_check.h"

@@ -11,7 +11,7 @@
 #include "cmd/narad/serve/config_check.h"
 #include "cmd/narad/serve/node_settings.h"
 #include "cmd/narad/setup/commands.h"
-#include "internal/config/names.h"
+#include "internal/core/config/names.h"
 #include "internal/security/security.h"
 #include "pkg/base/quoting.h"
 #include "pkg/env/real/real_net.h"

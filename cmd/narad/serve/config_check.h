@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "cmd/narad/common/terminal.h"
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
 
 namespace narad::cli {
 

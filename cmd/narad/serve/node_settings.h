@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
 
 namespace narad::cli {
 

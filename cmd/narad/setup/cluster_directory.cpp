@@ -7,7 +7,7 @@
 #include <set>
 
 #include "cmd/narad/common/file.h"
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli::setup {

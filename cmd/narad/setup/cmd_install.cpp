@@ -15,7 +15,7 @@
 #include "cmd/narad/setup/commands.h"
 #include "cmd/narad/setup/generated_files.h"
 #include "cmd/narad/setup/install_rules.h"
-#include "internal/datadir/identity_file.h"
+#include "internal/storage/datadir/identity_file.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "internal/config/names.h"
+#include "internal/core/config/names.h"
 #include "pkg/base/ip_address.h"
 #include "pkg/base/text.h"
 #include "pkg/json/fields.h"

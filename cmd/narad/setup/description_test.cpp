@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "cmd/narad/setup/generated_files.h"
-#include "internal/config/config.h"
+#include "internal/core/config/config.h"
 
 namespace narad::cli::setup {
 namespace {

@@ -2,8 +2,8 @@
 // Decides whether a bundle may replace the files of a node. Pure.
 #include <string>
 
-#include "internal/config/config.h"
-#include "internal/datadir/identity.h"
+#include "internal/core/config/config.h"
+#include "internal/storage/datadir/identity.h"
 
 namespace narad::cli::setup {
 

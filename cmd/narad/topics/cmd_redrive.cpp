@@ -8,7 +8,7 @@
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
 #include "cmd/narad/topics/queue_view.h"
-#include "internal/model/redrive.h"
+#include "internal/core/model/redrive.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"

@@ -7,7 +7,7 @@
 #include "cmd/narad/topics/queue_view.h"
 #include "cmd/narad/topics/replication_notes.h"
 #include "cmd/narad/topics/tiering_notes.h"
-#include "internal/model/topic.h"
+#include "internal/core/model/topic.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 #include "pkg/json/text.h"

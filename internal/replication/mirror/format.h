@@ -7,7 +7,7 @@
 //
 //   header   u32 magic "NRDM", u32 version 1, string source node,
 //            u64 XXH3-64 of the preceding bytes, seeded with the origin
-//   record   u64 origin, then a frame of the ingress WAL (internal/ingress/wal_format.h) whose
+//   record   u64 origin, then a frame of the ingress WAL (ingress/wal_format.h) whose
 //            `synced` is 0
 //
 // Every record begins with the origin, so that a reader finds the next one after damage.
@@ -21,8 +21,8 @@
 #include <string>
 #include <string_view>
 
-#include "internal/ingress/claim.h"
-#include "internal/ingress/wal_format.h"
+#include "internal/messages/ingress/claim.h"
+#include "internal/messages/ingress/wal_format.h"
 
 namespace narad::mirror {
 

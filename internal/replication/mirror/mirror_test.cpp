@@ -1,4 +1,5 @@
-// The formats, the rules and the store. internal/nodetest/mirror_test.cpp tests whole nodes.
+// The formats, the rules and the store. internal/testing/nodetest/mirror_test.cpp tests whole
+// nodes.
 #include <gtest/gtest.h>
 
 #include <algorithm>

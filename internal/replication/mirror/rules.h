@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "internal/ingress/claim.h"
-#include "internal/ingress/wal_format.h"
+#include "internal/messages/ingress/claim.h"
+#include "internal/messages/ingress/wal_format.h"
 
 namespace narad::mirror {
 

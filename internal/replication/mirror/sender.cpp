@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
+#include "internal/core/wire/broker_messages.h"
 #include "internal/replication/mirror/format.h"
 #include "internal/replication/mirror/rules.h"
-#include "internal/wire/broker_messages.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "internal/ingress/mirroring.h"
-#include "internal/metastore/metastore.h"
-#include "internal/peer/peers.h"
+#include "internal/cluster/metastore/metastore.h"
+#include "internal/cluster/peer/peers.h"
+#include "internal/messages/ingress/mirroring.h"
 #include "pkg/async/task_group.h"
 #include "pkg/metrics/registry.h"
 

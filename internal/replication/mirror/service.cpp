@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/wire/broker_messages.h"
+#include "internal/core/wire/status.h"
 #include "internal/replication/mirror/format.h"
-#include "internal/wire/broker_messages.h"
-#include "internal/wire/status.h"
 #include "pkg/base/text.h"
 
 namespace narad::mirror {

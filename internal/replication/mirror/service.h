@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "internal/ingress/ingress.h"
-#include "internal/peer/server.h"
+#include "internal/cluster/peer/server.h"
+#include "internal/messages/ingress/ingress.h"
 #include "internal/replication/mirror/sender.h"
 #include "internal/replication/mirror/takeover.h"
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-#include "internal/dispatch/dispatcher.h"
+#include "internal/messages/dispatch/dispatcher.h"
 #include "internal/replication/mirror/store.h"
 
 namespace narad::mirror {

@@ -1,1 +1,0 @@
-narad_directory(DEPS pkg/async internal/model internal/metastore)

@@ -1,0 +1,44 @@
+#include "internal/cluster/membership/member_clocks.h"
+
+#include <gtest/gtest.h>
+
+namespace narad::cluster {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::int64_t kYear = 31'536'000'000;
+
+// What a leader says at 100 s, in milliseconds of the true time; the clocks of n1, n2, ... were off
+// by that much when it heard them at 40 s. Nothing: a member that it has not heard.
+std::optional<std::int64_t> off_by(const std::vector<std::optional<std::int64_t>>& clocks) {
+  MemberClocks heard;
+  std::vector<raft::Member> members;
+  for (const auto& clock : clocks) {
+    const std::string name = cat("n", members.size() + 1);
+    members.push_back({raft::ReplicaId(members.size() + 1), name, raft::MemberRole::voter});
+    if (clock) heard.heard(name, 40s, UnixMillis(40'000 + kYear + *clock));
+  }
+  heard.heard("gone", 40s, UnixMillis(50 * kYear));
+  const auto time = heard.reached(members, 100s);
+  if (!time) return std::nullopt;
+  return time->value() - 100'000 - kYear;
+}
+
+TEST(MemberClocks, TimeIs_WhatAMajorityHasReached) {
+  const std::optional<std::int64_t> silent, none;
+  EXPECT_EQ(off_by({}), none);
+  EXPECT_EQ(off_by({0}), none) << "a clock does not vouch for itself";
+  EXPECT_EQ(off_by({0, silent}), none);
+  EXPECT_EQ(off_by({0, kYear}), 0) << "of two, the one that is behind";
+  EXPECT_EQ(off_by({0, silent, silent}), none);
+  EXPECT_EQ(off_by({kYear, 0, silent}), 0);
+  EXPECT_EQ(off_by({kYear, 7, 0}), 7);
+  EXPECT_EQ(off_by({-kYear, 7, 0}), 0);
+  EXPECT_EQ(off_by({kYear, kYear, 0, 0}), 0);
+  EXPECT_EQ(off_by({kYear, kYear, 0, silent, silent}), 0) << "two of five";
+  EXPECT_EQ(off_by({kYear, kYear, 0}), kYear) << "against most of them nobody can tell";
+}
+
+}  // namespace
+}  // namespace narad::cluster

@@ -1,0 +1,2 @@
+narad_directory(DEPS pkg/base pkg/env pkg/async pkg/http pkg/raft internal/core/wire EXT asio
+  TEST_DEPS pkg/sim pkg/env/real TEST_TIMEOUT 300)

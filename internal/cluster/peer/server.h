@@ -1,0 +1,98 @@
+#pragma once
+// The server on the cluster port. It authenticates each connection and then routes its calls
+// (HTTP/1.1, or frames on the multiplexed lanes) to handlers. Each route belongs to specific lanes.
+// Runs on one loop. The protocol is in docs/internals/peer-protocol.md.
+//
+//   Server server(env, options, self);
+//   server.route("POST /peer/v1/commit/{topic}", Lane::data, handler, {.body_bytes_max = …});
+//   server.listen(endpoint);
+//
+// The server itself responds with:
+// - 400 for an unknown route (this is how an older release declines a newer call), or a route
+//   called on the wrong lane;
+// - 403 if the caller is a stranger (either node has no cluster yet, or the caller's replica id is
+//   not the configured one) and the route is not open to strangers;
+// - 503 once the caller's deadline has passed. The handler is cancelled (its co_await throws
+//   operation_aborted), unless the route sets runs_to_its_end.
+#include <functional>
+#include <initializer_list>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "internal/cluster/peer/party.h"
+#include "pkg/async/task.h"
+#include "pkg/http/message.h"
+
+namespace narad::peer {
+
+using Handler = std::function<Task<http::Response>(Sender, http::Request)>;
+
+struct RouteOptions {
+  std::uint64_t body_bytes_max = std::uint64_t{1} << 20;
+  bool open_to_strangers = false;  // control lane only
+  // The handler is cancelled when the caller hangs up (long polls).
+  bool cancel_when_gone = false;
+  // The handler is not cancelled at the caller's deadline (its steps must not end half-way).
+  bool runs_to_its_end = false;
+};
+
+struct ServerOptions {
+  std::string secret;
+  std::string previous_secret;  // also accepted; empty: none
+  bool insecure = false;        // security.enabled = false: an empty secret is accepted
+  Nanos handshake_timeout = std::chrono::seconds(5);
+  std::size_t handshakes_max = 256;     // unauthenticated; beyond this the oldest is closed
+  std::size_t connections_max = 4'096;  // authenticated; beyond this new ones are refused
+  Nanos read_timeout = std::chrono::seconds(30);
+  Nanos write_timeout = std::chrono::seconds(30);
+  Nanos idle_timeout = std::chrono::seconds(60);
+  std::size_t buffered_bytes_max = 512u << 20;  // request bodies, all connections
+  Nanos deadline_max = std::chrono::minutes(10);
+};
+
+struct ServerStats {
+  std::size_t connections = 0;      // authenticated, open now
+  std::size_t handshakes = 0;       // unauthenticated, open now
+  std::uint64_t accepted = 0;       // connections since start
+  std::uint64_t refused = 0;        // during the handshake
+  std::uint64_t timed_out = 0;      // during the handshake, or slow or idle after it
+  std::uint64_t crowded_out = 0;    // unauthenticated connections closed to admit newer ones
+  std::uint64_t served = 0;         // responses from handlers
+  std::uint64_t declined = 0;       // unknown route, wrong lane, stranger
+  std::uint64_t late = 0;           // deadline passed
+  std::uint64_t accept_errors = 0;  // for example, out of file descriptors
+  std::size_t requests = 0;         // in a handler now
+};
+
+class Server {
+ public:
+  // `self` outlives this.
+  Server(Env& env, ServerOptions options, const Self& self);
+  Server(const Server&) = delete;
+  ~Server();  // REQUIRES: stop() has ended, or the node was killed
+
+  // Pattern as in pkg/http/router.h. Parameters are in request.match. REQUIRES: before listen().
+  void route(std::string_view pattern, Lane lane, Handler handler, RouteOptions options = {});
+  // The same on any of these lanes.
+  void route(std::string_view pattern, std::initializer_list<Lane> lanes, Handler handler,
+             RouteOptions options = {});
+
+  // May be called for several addresses. Returns invalid_argument if there is no secret, unless
+  // `insecure` is set.
+  Result<void> listen(const Endpoint& at);
+  std::vector<Endpoint> local() const;
+
+  // Stops accepting; requests in progress may finish within `grace`, then are cancelled.
+  // Idempotent.
+  Task<void> stop(Nanos grace);
+
+  ServerStats stats() const;
+
+ private:
+  struct State;
+  std::shared_ptr<State> state_;
+};
+
+}  // namespace narad::peer

@@ -1,1 +1,0 @@
-narad_directory(DEPS pkg/base pkg/json pkg/objstore internal/model)

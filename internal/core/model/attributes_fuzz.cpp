@@ -1,0 +1,19 @@
+// Any bytes as a message's attributes and as the text of an id. What is understood is written and
+// read back the same.
+#include "internal/core/model/attributes.h"
+#include "internal/core/model/message_id.h"
+#include "pkg/base/assert.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace narad;
+  const std::string_view bytes(reinterpret_cast<const char*>(data), size);
+  const MessageAttributes attributes = decode_attributes(bytes);
+  const std::string encoded = encode_attributes(attributes);
+  NARAD_ASSERT(decode_attributes(encoded) == attributes);
+  NARAD_ASSERT(is_returned(encoded) == attributes.returned);
+  NARAD_ASSERT(due_time(encoded, UnixMillis(0)).has_value() == attributes.delay.has_value());
+  NARAD_ASSERT(due_time(bytes, UnixMillis(0)) <= UnixMillis(kMessageDelayMax.count()));
+  (void)check_headers(attributes.headers);
+  if (const auto id = parse_message_id(bytes)) NARAD_ASSERT(parse_message_id(to_string(*id)) == id);
+  return 0;
+}

@@ -1,0 +1,62 @@
+#pragma once
+// Values that describe a partition as a work queue: the states of its messages, and the limits on
+// waiting messages and on deliveries. Pure.
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "internal/core/model/message.h"
+
+namespace narad {
+
+// A produce with a delay is refused while this many messages of its partition wait.
+inline constexpr std::uint64_t kDelayedMessagesMax = 1'000'000;
+// While this many wait, a partition delivers no message for the first time. The difference covers
+// retries, and the messages that were accepted before their node learned of the count.
+inline constexpr std::uint64_t kWaitingMessagesMax = 1'250'000;
+
+// A limit that keeps a partition from delivering a message that is ready. Each is one bit of
+// DeliveryLimits.
+enum class DeliveryLimit : std::uint8_t { in_flight = 1, acked_ahead = 2, waiting = 4, order = 8 };
+using DeliveryLimits = std::uint8_t;
+inline constexpr std::array kDeliveryLimits{DeliveryLimit::in_flight, DeliveryLimit::acked_ahead,
+                                            DeliveryLimit::waiting, DeliveryLimit::order};
+constexpr std::string_view to_string(DeliveryLimit limit) {
+  if (limit == DeliveryLimit::in_flight) return "max_in_flight_per_partition";
+  if (limit == DeliveryLimit::acked_ahead) return "max_acked_ahead_per_partition";
+  return limit == DeliveryLimit::waiting ? "waiting_messages" : "ordered_backoff";
+}
+
+// The state of an unsettled message. An exhausted one waits for its dead-letter topic.
+enum class MessageState : std::uint8_t { ready, leased, delayed, exhausted };
+inline constexpr std::array kMessageStates{MessageState::ready, MessageState::leased,
+                                           MessageState::delayed, MessageState::exhausted};
+constexpr std::string_view to_string(MessageState state) {
+  constexpr std::array<std::string_view, 4> kNames{"ready", "leased", "delayed", "exhausted"};
+  return kNames[static_cast<std::size_t>(state)];
+}
+
+// Selects unsettled records of one partition, from an offset on.
+struct PeekRange {
+  Offset from{0};
+  std::uint32_t records_max = 1;
+  std::uint64_t bytes_max = 4 << 20;  // one record may exceed it
+  std::optional<MessageState> state = {};
+};
+
+struct PeekedRecord {
+  StoredRecord record;
+  MessageState state = MessageState::ready;
+  std::uint32_t deliveries = 0;  // so far, including a live lease
+  std::uint64_t wait_ms = 0;     // until its lease or its delay ends
+};
+
+// A page may be empty and still have a successor.
+struct PeekPage {
+  std::vector<PeekedRecord> records;
+  std::optional<Offset> next;  // unset at the end of the partition
+};
+
+}  // namespace narad

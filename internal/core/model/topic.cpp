@@ -1,0 +1,36 @@
+#include "internal/core/model/topic.h"
+
+#include "pkg/base/assert.h"
+
+#include <algorithm>
+
+namespace narad {
+
+std::string_view to_string(TopicRole role) {
+  switch (role) {
+    case TopicRole::standalone:
+      return "standalone";
+    case TopicRole::parent:
+      return "parent";
+    case TopicRole::child:
+      return "child";
+  }
+  NARAD_ASSERT(false, "unknown topic role");
+}
+
+const PartitionReplica* Assignment::replica_on(std::string_view node) const {
+  const auto found = std::ranges::find(replicas, node, &PartitionReplica::node);
+  return found == replicas.end() ? nullptr : &*found;
+}
+
+bool Assignment::is_in_sync(const PartitionReplica& replica) const {
+  return std::ranges::find(in_sync, replica) != in_sync.end();
+}
+
+const std::string* Assignment::disk_on(std::string_view node) const {
+  if (!node.empty() && node == owner_node) return &owner_disk;
+  const PartitionReplica* replica = replica_on(node);
+  return replica == nullptr ? nullptr : &replica->disk;
+}
+
+}  // namespace narad

@@ -1,0 +1,81 @@
+#pragma once
+// An operator's request to promote the incomplete copy of a move whose source is dead, and its
+// outcome. Any node accepts the request and passes it to the move's destination as JSON. Pure.
+//
+// Decoders ignore unknown fields. Any other problem returns invalid_argument naming the field.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "internal/core/model/feature_level.h"
+#include "internal/core/model/names.h"
+#include "pkg/base/ids.h"
+#include "pkg/base/result.h"
+
+namespace narad::wire {
+
+// The feature level from which nodes serve the call and read the marker of such a copy.
+inline constexpr std::uint64_t kPromoteFeatureLevel = kRecoveryFeatureLevel;
+inline constexpr std::size_t kMissingRangesMax = 1000;
+
+struct PromoteRequest {
+  TopicPartition partition;
+  bool accept_loss = false;  // false: only report what would be lost
+  std::string by = {};       // the operator's name, for the move history
+  // Values from an earlier report. If one that is set no longer holds, the request is refused.
+  std::optional<RaftIndex> move_id = {};
+  std::optional<RaftIndex> dead_mark = {};
+  std::optional<std::uint64_t> records = {};  // the copy must hold at least this many
+  friend bool operator==(const PromoteRequest&, const PromoteRequest&) = default;
+};
+
+// The offsets [from, to).
+struct OffsetRange {
+  Offset from{0};
+  Offset to{0};
+  friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
+};
+
+// What a staged copy holds and lacks, compared with the source's last listing.
+struct CopyContents {
+  Offset first{0};            // the base of its first segment
+  Offset end{0};              // after its last intact record; new records start here
+  std::uint64_t records = 0;  // intact
+  Offset source_hwm{0};       // the highest high watermark that the source reported
+  Offset acked_below{0};      // the source's consumer position in its last listing
+  std::uint64_t missing_records = 0;
+  std::vector<OffsetRange> missing = {};  // ascending; only the first kMissingRangesMax
+  friend bool operator==(const CopyContents&, const CopyContents&) = default;
+};
+
+enum class PromoteOutcome : std::uint8_t {
+  refused,
+  planned,    // nothing was changed, because the request did not accept the loss
+  promoting,  // the loss was accepted, and the destination does not own the partition yet
+  promoted,
+};
+std::string_view to_string(PromoteOutcome outcome);
+
+struct Promotion {
+  PromoteOutcome outcome = PromoteOutcome::refused;
+  // If refused: no_move, move_changed, source_alive, target_dead, paused, not_started, reading,
+  // installed, nothing_staged, copy_changed or too_early; and a sentence that says what to do.
+  std::string rule = {};
+  std::string detail = {};
+  std::string source = {};
+  std::string target = {};
+  RaftIndex move_id{0};
+  RaftIndex dead_mark{0};
+  std::uint64_t wait_ms = 0;  // until the source has been dead for long enough
+  CopyContents copy = {};
+  friend bool operator==(const Promotion&, const Promotion&) = default;
+};
+
+std::string encode(const PromoteRequest& m);
+std::string encode(const Promotion& m);
+Result<PromoteRequest> decode_promote_request(std::string_view body);
+Result<Promotion> decode_promotion(std::string_view body);
+
+}  // namespace narad::wire

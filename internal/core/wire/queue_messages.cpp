@@ -1,0 +1,134 @@
+#include "internal/core/wire/queue_messages.h"
+
+#include "internal/core/wire/binary_body.h"
+
+namespace narad::wire {
+namespace {
+
+template <class Call>
+binary::Out begin_partition_call(const Call& call) {
+  binary::Out out;
+  out.string(call.partition.topic);
+  out.number(call.partition.partition.value());
+  out.u64(call.incarnation.value());
+  return out;
+}
+
+template <class Call>
+Call take_partition_call(binary::In& in) {
+  Call call;
+  call.partition.topic = in.topic();
+  call.partition.partition = in.partition();
+  call.incarnation = Incarnation(in.u64());
+  return call;
+}
+
+MessageState take_message_state(binary::In& in) {
+  const std::uint8_t state = in.u8();
+  if (state >= kMessageStates.size()) in.fail();
+  return in.ok() ? kMessageStates[state] : MessageState::ready;
+}
+
+}  // namespace
+
+std::string encode(const PeekCall& call) {
+  binary::Out out = begin_partition_call(call);
+  out.number(call.range.from.value());
+  out.number(call.range.records_max);
+  out.number(call.range.bytes_max);
+  out.u8(call.range.state ? 1 : 0);
+  if (call.range.state) out.u8(static_cast<std::uint8_t>(*call.range.state));
+  return out.take();
+}
+
+Result<PeekCall> decode_peek(std::string_view body) {
+  binary::In in("peek", body);
+  auto call = take_partition_call<PeekCall>(in);
+  call.range.from = Offset(in.number());
+  call.range.records_max = in.u32();
+  call.range.bytes_max = in.number();
+  if (in.flag()) call.range.state = take_message_state(in);
+  if (call.range.records_max > kPeekRecordsMax || call.range.bytes_max > PeekRange().bytes_max) {
+    in.fail();
+  }
+  NARAD_TRY(in.finish());
+  return call;
+}
+
+std::string encode(const PeekPage& page) {
+  binary::Out out;
+  out.u8(page.next ? 1 : 0);
+  if (page.next) out.number(page.next->value());
+  out.number(page.records.size());
+  for (const PeekedRecord& peeked : page.records) {
+    put(out, peeked.record);
+    put_id_and_attributes(out, peeked.record);
+    out.u8(static_cast<std::uint8_t>(peeked.state));
+    out.number(peeked.deliveries);
+    out.number(peeked.wait_ms);
+  }
+  return out.take();
+}
+
+Result<PeekPage> decode_peek_page(std::string_view body) {
+  binary::In in("peeked records", body);
+  PeekPage page;
+  if (in.flag()) page.next = Offset(in.number());
+  for (std::size_t left = in.count(binary::kRecordBytesMin); left > 0 && in.ok(); --left) {
+    PeekedRecord& peeked = page.records.emplace_back();
+    peeked.record = take_record(in);
+    take_id_and_attributes(in, peeked.record);
+    peeked.state = take_message_state(in);
+    peeked.deliveries = in.u32();
+    peeked.wait_ms = in.number();
+  }
+  NARAD_TRY(in.finish());
+  return page;
+}
+
+std::string encode(const WalWaitCall& call) {
+  binary::Out out;
+  out.string(call.topic);
+  out.u64(call.incarnation.value());
+  out.number(call.wait_ms);
+  return out.take();
+}
+
+Result<WalWaitCall> decode_wal_wait(std::string_view body) {
+  binary::In in("wait for the WAL", body);
+  WalWaitCall call{in.topic(), Incarnation(in.u64()), in.u32()};
+  NARAD_TRY(in.finish());
+  return call;
+}
+
+std::string encode(const PurgeCall& call) {
+  binary::Out out = begin_partition_call(call);
+  out.number(call.ownership.value());
+  out.u8(call.end ? 1 : 0);
+  if (call.end) out.number(call.end->value());
+  return out.take();
+}
+
+Result<PurgeCall> decode_purge(std::string_view body) {
+  binary::In in("purge", body);
+  auto call = take_partition_call<PurgeCall>(in);
+  call.ownership = RaftIndex(in.number());
+  if (in.flag()) call.end = Offset(in.number());
+  NARAD_TRY(in.finish());
+  return call;
+}
+
+std::string encode_count(std::uint64_t count) {
+  binary::Out out;
+  out.number(count);
+  return out.take();
+}
+
+Result<std::uint64_t> decode_count(std::string_view body) {
+  binary::In in("count", body);
+  const std::uint64_t count = in.number();
+  NARAD_TRY(in.finish());
+  return count;
+}
+
+}  // namespace narad::wire

@@ -1,0 +1,49 @@
+#pragma once
+// Binary bodies of the calls with which a node lists or purges the messages of a topic on other
+// nodes, in the style of broker_messages.h. They need feature level 10. Pure.
+#include <string>
+#include <string_view>
+
+#include "internal/core/model/queue.h"
+#include "pkg/base/result.h"
+
+namespace narad::wire {
+
+inline constexpr std::uint32_t kPeekRecordsMax = 1000;
+
+struct PeekCall {
+  TopicPartition partition;
+  Incarnation incarnation{0};
+  PeekRange range;
+};
+std::string encode(const PeekCall& call);
+Result<PeekCall> decode_peek(std::string_view body);
+std::string encode(const PeekPage& page);
+Result<PeekPage> decode_peek_page(std::string_view body);
+
+// Waits up to `wait_ms` until the receiver has dispatched the messages of the topic that it had
+// accepted before the call. The answer counts those that are left.
+struct WalWaitCall {
+  std::string topic;
+  Incarnation incarnation{0};
+  std::uint32_t wait_ms = 0;
+};
+std::string encode(const WalWaitCall& call);
+Result<WalWaitCall> decode_wal_wait(std::string_view body);
+
+// Settles the records below `end`, so a call that arrives late cannot reach newer ones. The answer
+// counts the records that were not settled. A call without `end` changes nothing, and its answer
+// is the high watermark, once that covers every committed record.
+struct PurgeCall {
+  TopicPartition partition;
+  Incarnation incarnation{0};
+  RaftIndex ownership{0};  // Assignment::owned_by_move when `end` was read
+  std::optional<Offset> end = {};
+};
+std::string encode(const PurgeCall& call);
+Result<PurgeCall> decode_purge(std::string_view body);
+
+std::string encode_count(std::uint64_t count);
+Result<std::uint64_t> decode_count(std::string_view body);
+
+}  // namespace narad::wire

@@ -1,2 +1,0 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/metrics internal/model internal/metastore
-    internal/dispatch internal/broker)

@@ -1,1 +1,0 @@
-narad_directory(DEPS pkg/base pkg/env internal/model internal/metastore internal/wire)

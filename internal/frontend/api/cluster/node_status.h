@@ -1,0 +1,28 @@
+#pragma once
+// The JSON objects that describe what a node is doing: the `node_status` of a member, and the
+// `worker` of a move. Pure functions.
+#include <string>
+
+#include "internal/cluster/metastore/state.h"
+#include "internal/frontend/api/cluster/admin.h"
+
+namespace narad::json {
+class Writer;
+}
+
+namespace narad::api {
+
+// A node's status lists at most this many of its quarantined copies, and counts all of them.
+inline constexpr std::size_t kQuarantinedInStatus = 100;
+
+// Writes the object for the worker that carries out a move on node `target`.
+void write_worker(json::Writer& w, const metastore::State& state, const std::string& target,
+                  const wire::MoveReport& report);
+
+// Adds `node_status` to the open object of a member, or `status_error` if the member's reports are
+// missing or incomplete.
+void write_node_status(json::Writer& w, const metastore::State& state,
+                       const metastore::Member& member, const ReportsByNode& reports,
+                       const QuarantineByNode& quarantined);
+
+}  // namespace narad::api

@@ -1,0 +1,61 @@
+#include "internal/frontend/api/cluster/replica_json.h"
+
+#include "internal/core/model/replica_moves.h"
+#include "internal/frontend/api/cluster/replica_verdicts.h"
+
+namespace narad::api {
+
+bool shown_in_sync(const metastore::State& state, const Assignment& row,
+                   const PartitionReplica& replica) {
+  return row.is_in_sync(replica) && state.has_disk(replica);
+}
+
+void write_nodes(json::Writer& w, std::string_view name, const std::vector<std::string>& nodes) {
+  w.key(name).begin_array();
+  for (const std::string& node : nodes) w.value(node);
+  w.end_array();
+}
+
+void write_replica_fields(json::Writer& w, const metastore::State& state, const Assignment& row) {
+  if (!row.replicated()) return;
+  write_nodes(w, "replica_nodes", nodes_in(row.replicas));
+  w.key("in_sync_nodes").begin_array();
+  for (const PartitionReplica& replica : row.replicas) {
+    if (shown_in_sync(state, row, replica)) w.value(replica.node);
+  }
+  w.end_array().member("owner_epoch", row.owner_epoch);
+  if (!row.moving()) return;
+  write_nodes(w, "adding_nodes", adding_nodes(row));
+  write_nodes(w, "removing_nodes", removing_nodes(row));
+}
+
+void write_replica_logs(json::Writer& w, const metastore::State& state, const Assignment& row,
+                        const ReplicaSurvey& survey) {
+  w.key("replicas").begin_array();
+  for (const PartitionReplica& replica : row.replicas) {
+    w.begin_object().member("node", replica.node).member("disk", replica.disk);
+    w.member("in_sync", shown_in_sync(state, row, replica));
+    if (const ReplicaLog* log = survey.log_on(replica.node)) {
+      w.member("last_epoch", log->last_epoch).member("next_offset", log->end);
+      w.member("high_watermark", log->committed);
+      if (log->failing) w.member("failing", true);
+    } else if (const auto at = survey.logs.find(replica.node); at != survey.logs.end()) {
+      w.member("error", at->second.error().text());
+    }
+    w.end_object();
+  }
+  w.end_array();
+}
+
+void write_replication(json::Writer& w, const metastore::State& state, const TopicPartition& id,
+                       const ReplicaSurvey& survey) {
+  const Assignment& row = *state.assignment(id.topic, id.partition);
+  const std::uint32_t min_in_sync = state.topics.find(id.topic)->topic.min_in_sync;
+  write_replica_fields(w, state, row);
+  w.member("min_in_sync", min_in_sync);
+  const std::string why = why_commits_wait(row, min_in_sync, survey);
+  if (!why.empty()) w.member("commits_wait", why);
+  write_replica_logs(w, state, row, survey);
+}
+
+}  // namespace narad::api

@@ -1,0 +1,235 @@
+#include "internal/frontend/api/messages/batch.h"
+
+#include <utility>
+#include "internal/frontend/api/options.h"
+#include "pkg/base/bytes.h"
+#include "pkg/base/shorten.h"
+#include "pkg/base/text.h"
+#include "pkg/http/ascii.h"
+#include "pkg/json/document.h"
+#include "pkg/json/fields.h"
+#include "pkg/json/text.h"
+
+namespace narad::api {
+namespace {
+
+constexpr std::string_view kMagic = "NRB1";
+constexpr std::string_view kMagicWithHeaders = "NRB2";
+constexpr std::size_t kRecordBytesMin = 4 + 4 + 1;
+constexpr std::string_view kLineSpace = " \t\r";
+
+Error message_too_large() {
+  return Error(Errc::too_large, cat("message over ", kMessageBytesMax, " bytes"));
+}
+
+// The rules that hold for a record however it was written.
+Result<void> check_record(std::string_view key, KeyRule rule, std::string_view value) {
+  if (key.size() > kKeyBytesMax) return bad_input(cat("key over ", kKeyBytesMax, " bytes"));
+  if (rule == KeyRule::text && !is_utf8(key)) return bad_input("key is not valid UTF-8");
+  if (value.empty()) return bad_input("message required");
+  if (value.size() > kMessageBytesMax) return message_too_large();
+  return ok();
+}
+
+Error too_many() { return bad_input(cat("a batch has at most ", kBatchRecordsMax, " records")); }
+Error none() { return bad_input("a batch has at least one record"); }
+
+// Rejects a line that is too large to hold a valid record before it is parsed, because the parse
+// tree can take forty times the size of the text. Whitespace is not counted, and one byte of a
+// string may be written as a six-byte escape.
+Result<void> check_line_size(std::string_view line) {
+  constexpr std::size_t kEnvelopeBytes = 256 + 16 * kHeadersMax;
+  if (line.size() <= kMessageBytesMax) return ok();
+  std::size_t structure = 0, text = 0;
+  bool in_string = false, escaped = false;
+  for (const char c : line) {
+    if (in_string && (escaped || c != '"')) {
+      escaped = !escaped && c == '\\';
+      ++text;
+    } else if (c != ' ' && c != '\t' && c != '\r') {
+      in_string = in_string != (c == '"');
+      ++structure;
+    }
+  }
+  const bool fits =
+      structure <= kMessageBytesMax + kEnvelopeBytes &&
+      text <= 6 * (kMessageBytesMax + kKeyBytesMax + kHeadersBytesMax) + kEnvelopeBytes;
+  return fits ? ok() : Result<void>(message_too_large());
+}
+
+Result<std::string> base64_field(std::string_view name, json::Value value) {
+  std::optional<Bytes> bytes;
+  if (value.is(json::Kind::string)) bytes = parse_base64(value.as_string());
+  if (!bytes) return bad_input(cat(name, " is not a string of padded base64"));
+  return to_text(*bytes);
+}
+
+Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
+  NARAD_TRY(check_line_size(line));
+  auto document = json::Document::parse(std::string(line), json::kPayloadDepthMax);
+  if (!document) return bad_input(cat("invalid json: ", document.error().text()));
+  const json::Value object = document.value().root();
+  if (!object.is(json::Kind::object)) return bad_input("invalid json: expected an object");
+  std::optional<json::Value> key, key_base64, value, value_base64, headers, delay_ms, id;
+  for (std::size_t i = 0; i < object.size(); ++i) {
+    const json::Member m = object.member(i);
+    const auto is = [&m](std::string_view name) { return http::equal_ignoring_case(m.name, name); };
+    std::optional<json::Value>* const field = is("key")            ? &key
+                                              : is("value")        ? &value
+                                              : is("key_base64")   ? &key_base64
+                                              : is("value_base64") ? &value_base64
+                                              : is("headers")      ? &headers
+                                              : is("delay_ms")     ? &delay_ms
+                                              : is("id")           ? &id
+                                                                   : nullptr;
+    if (field == nullptr) return unknown_field(m.name);
+    if (*field && (*field)->raw() != m.value.raw()) return repeated_field(m.name);
+    *field = m.value;
+  }
+  BatchRecord record;
+  record.key_rule = key_base64 ? KeyRule::exact : rule;
+  if (key && key_base64) return bad_input("give key or key_base64, not both");
+  if (key_base64) {
+    NARAD_TRY(record.key, base64_field("key_base64", *key_base64));
+  } else if (key && !key->is(json::Kind::null)) {
+    if (!key->is(json::Kind::string)) return bad_input("key is not a string");
+    record.key = key->as_string();
+  }
+  if (value.has_value() == value_base64.has_value())
+    return bad_input("give either value or value_base64");
+  if (value) {
+    record.value = value->is(json::Kind::string) ? value->as_string() : value->raw();
+  } else {
+    NARAD_TRY(record.value, base64_field("value_base64", *value_base64));
+  }
+  NARAD_TRY(check_record(record.key, record.key_rule, record.value));
+  if (headers) {
+    NARAD_TRY(read_extra_field(ExtraField::headers, *headers, record));
+  }
+  if (delay_ms) {
+    NARAD_TRY(read_extra_field(ExtraField::delay_ms, *delay_ms, record));
+  }
+  if (id) {
+    NARAD_TRY(read_extra_field(ExtraField::id, *id, record));
+  }
+  return record;
+}
+
+Result<std::chrono::milliseconds> checked_delay(std::optional<std::uint64_t> ms) {
+  if (ms && std::cmp_less_equal(*ms, kMessageDelayMax.count()))
+    return std::chrono::milliseconds(*ms);
+  return bad_input(
+      cat("delay_ms must be an integer from 0 to ", kMessageDelayMax.count(), " (7 days)"));
+}
+
+Result<BatchRecord> take_binary_record(ByteReader& reader, KeyRule rule, bool with_headers) {
+  const std::uint32_t key_bytes = reader.u32();
+  const std::uint32_t value_bytes = reader.u32();
+  const std::uint32_t headers_bytes = with_headers ? reader.u32() : 0;
+  const std::uint32_t id_bytes = with_headers ? reader.u32() : 0;
+  const std::uint32_t delay_ms = with_headers ? reader.u32() : 0;
+  const std::string_view key = as_chars(reader.bytes(key_bytes));
+  const std::string_view value = as_chars(reader.bytes(value_bytes));
+  const std::string_view headers = with_headers ? as_chars(reader.bytes(headers_bytes)) : "";
+  const std::string_view id = with_headers ? as_chars(reader.bytes(id_bytes)) : "";
+  if (!reader.ok()) return bad_input("the record is truncated");
+  NARAD_TRY(check_record(key, rule, value));
+  BatchRecord record{std::string(key), std::string(value), rule};
+  if (!with_headers) return record;
+  NARAD_TRY(record.headers, parse_binary_headers(headers));
+  if (delay_ms != 0) {
+    NARAD_TRY(record.delay, checked_delay(delay_ms));
+  }
+  record.id = MessageId::from_bytes(id);
+  if (record.id.empty() && !id.empty())
+    return bad_input("an id has 16 bytes, not all of them zero");
+  return record;
+}
+
+Error array_instead_of_lines() {
+  return bad_input(
+      "the body is a JSON array, but NDJSON has one object on each line, without brackets or "
+      "commas between them; jq -c '.[]' converts it");
+}
+
+}  // namespace
+
+Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& record) {
+  if (value.is(json::Kind::null)) return ok();
+  if (field == ExtraField::headers) {
+    NARAD_TRY(record.headers, parse_json_headers(value));
+  } else if (field == ExtraField::delay_ms) {
+    NARAD_TRY(record.delay, checked_delay(json::as<std::uint64_t>(value)));
+  } else {
+    const auto id = parse_message_id(json::as<std::string_view>(value).value_or(""));
+    if (!id)
+      return bad_input("id must be a UUID other than all zeros; leave it out to get a new one");
+    record.id = *id;
+  }
+  return ok();
+}
+
+Error unknown_field(std::string_view name) {
+  constexpr std::size_t kNameBytesShown = 100;
+  return bad_input(cat("invalid json: unknown field ",
+                       json::quote(shortened(name, kNameBytesShown, "...")),
+                       name == "delay" ? "; write delay_ms" : ""));
+}
+
+Error repeated_field(std::string_view name) {
+  return bad_input(cat("invalid json: field ", json::quote(name), " is given more than once"));
+}
+
+std::string record_name(BatchFormat format, std::size_t index, std::uint32_t line) {
+  if (format == BatchFormat::json) return cat("message ", index);
+  if (format == BatchFormat::ndjson) return cat("record ", index + 1, ": line ", line);
+  return cat("record ", index + 1);
+}
+
+Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body, KeyRule rule) {
+  const bool with_headers = body.starts_with(kMagicWithHeaders);
+  if (!with_headers && !body.starts_with(kMagic)) {
+    return bad_input("not a batch: it must begin with NRB1 or NRB2");
+  }
+  ByteReader reader(as_bytes(body.substr(kMagic.size())));
+  const std::uint32_t count = reader.u32();
+  if (!reader.ok()) return bad_input("not a batch: the record count is missing");
+  if (count == 0) return none();
+  if (count > kBatchRecordsMax) return too_many();
+  std::vector<BatchRecord> records;
+  // Never more than the bytes at hand can hold.
+  records.reserve(std::min<std::size_t>(count, reader.remaining() / kRecordBytesMin));
+  for (std::size_t i = 0; i < count; ++i) {
+    auto record = take_binary_record(reader, rule, with_headers);
+    if (!record) return record.error().with_context(record_name(BatchFormat::binary, i));
+    records.push_back(std::move(record.value()));
+  }
+  if (reader.remaining() != 0) {
+    return bad_input(cat(reader.remaining(), " bytes follow the last record"));
+  }
+  return records;
+}
+
+Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body, KeyRule rule) {
+  std::vector<BatchRecord> records;
+  for (std::uint32_t number = 1; !body.empty(); ++number) {
+    const std::size_t end = std::min(body.find('\n'), body.size());
+    const std::string_view line = body.substr(0, end);
+    body.remove_prefix(std::min(end + 1, body.size()));
+    const std::size_t first = line.find_first_not_of(kLineSpace);
+    if (first == std::string_view::npos) continue;
+    if (records.size() == kBatchRecordsMax) return too_many();
+    auto record = records.empty() && line[first] == '['
+                      ? Result<BatchRecord>(array_instead_of_lines())
+                      : parse_line(line, rule);
+    if (!record) {
+      return record.error().with_context(record_name(BatchFormat::ndjson, records.size(), number));
+    }
+    record.value().line = number;
+    records.push_back(std::move(record.value()));
+  }
+  if (records.empty()) return none();
+  return records;
+}
+
+}  // namespace narad::api

@@ -1,0 +1,79 @@
+#pragma once
+// Parsers for the request bodies of the two batch produce routes. They are pure functions that
+// accept arbitrary bytes and return either the records or an error that names the first invalid
+// record. There are three formats:
+//
+// binary (`produce:batch`, application/vnd.narad.batch): "NRB1", a u32 record count, and then for
+// each record a u32 key length, a u32 value length, the key and the value. Integers are
+// little-endian. No bytes may follow the last record. After "NRB2", a record has a u32 key length,
+// a u32 value length, a u32 headers length, a u32 id length (0 or 16) and a u32 delay in
+// milliseconds, and then the key, the value, the headers (header_formats.h) and the id.
+//
+// ndjson (`produce:batch`, application/x-ndjson): one object per line, with `value` or
+// `value_base64`, and optionally `key` or `key_base64`. For a string value, the message is the
+// string's content. For any other JSON value, the message is its JSON text, byte for byte. Blank
+// lines are skipped.
+//
+// json (`produce/batch`): {"messages":[…]}. Each element has `payload`, and optionally
+// `payload_encoding`, `key`, `key_encoding` and `partition`. Without an encoding, the message is
+// the payload's JSON text, byte for byte, so a string keeps its quotes.
+//
+// Both JSON formats also take `headers`, `delay_ms` and `id`.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "internal/core/model/message_id.h"
+#include "internal/frontend/api/messages/header_formats.h"
+#include "pkg/base/result.h"
+
+namespace narad::api {
+
+enum class BatchFormat : std::uint8_t { binary, ndjson, json };
+
+inline constexpr std::size_t kJsonBatchMessagesMax = 1'000;
+
+// How the server treats a key.
+enum class KeyRule : std::uint8_t {
+  text,   // it must be UTF-8, and an empty one is replaced by a generated key
+  exact,  // it may be any bytes, and an empty one means that the message has no key
+};
+
+struct BatchRecord {
+  std::string key;
+  std::string value;  // 1 to kMessageBytesMax bytes
+  KeyRule key_rule = KeyRule::text;
+  std::uint32_t line = 0;                    // ndjson only; counted from 1
+  std::optional<std::uint64_t> partition{};  // json only; not yet checked against the topic
+  MessageHeaders headers = {};
+  std::optional<std::chrono::milliseconds> delay = {};
+  MessageId id = {};  // empty: the node makes one
+
+  bool is_delayed() const { return delay && delay->count() > 0; }
+  bool needs_queue_level() const { return !headers.empty() || is_delayed() || !id.empty(); }
+};
+
+// Returns the start of an error text about the record at `index`, which counts from 0: "record 1"
+// (binary), "record 1: line 3" (ndjson) or "message 0" (json). Clients parse these texts.
+std::string record_name(BatchFormat format, std::size_t index, std::uint32_t line = 0);
+
+// Errors: invalid_argument (malformed, an empty batch or value, a key that is over kKeyBytesMax or
+// breaks its rule, too many records) or too_large (a value over kMessageBytesMax).
+// `key_base64` and all keys of the json format follow KeyRule::exact.
+Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body,
+                                                    KeyRule rule = KeyRule::text);
+Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body,
+                                                    KeyRule rule = KeyRule::text);
+Result<std::vector<BatchRecord>> parse_json_batch(std::string_view body);
+
+// Reads the field `headers`, `delay_ms` or `id` of either JSON format. Null leaves it out.
+enum class ExtraField : std::uint8_t { headers, delay_ms, id };
+Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& record);
+
+// The errors of both JSON formats for a field that is not known, and for one with two values.
+Error unknown_field(std::string_view name);
+Error repeated_field(std::string_view name);
+
+}  // namespace narad::api

@@ -1,0 +1,116 @@
+#include "internal/frontend/api/messages/destination.h"
+
+#include <array>
+#include <charconv>
+#include <set>
+
+#include "internal/frontend/api/queues/queues.h"
+#include "pkg/base/text.h"
+
+namespace narad::api {
+namespace {
+
+// Generates a key for a message without one: "key-1", "key-2", … "key-a", from a per-process
+// counter in base 36.
+std::string next_key(Context& context) {
+  std::array<char, 20> key{'k', 'e', 'y', '-'};
+  auto [end, ec] =
+      std::to_chars(key.data() + 4, key.data() + key.size(), ++context.generated_keys, 36);
+  return {key.data(), end};
+}
+
+// Returns the topic's partitions in turn. The first is chosen at random, so that nodes do not all
+// begin with the same one.
+PartitionId next_partition(Context& context, const Destination& to) {
+  const Topic& topic = to.row->topic;
+  auto& turns = context.keyless_turns;
+  auto turn = turns.find(topic.incarnation);
+  if (turn == turns.end()) {
+    // Forget the counters once most of them belong to deleted topics.
+    if (turns.size() > 2 * context.broker.view()->topics.size()) turns.clear();
+    turn = turns.emplace(topic.incarnation, context.env.random.next() % topic.partitions).first;
+  }
+  return PartitionId(
+      static_cast<std::uint32_t>(turn->second++ / to.keyless_run % topic.partitions));
+}
+
+}  // namespace
+
+Result<Destination> find_destination(Context& context, const std::string& name) {
+  const metastore::ViewPtr view = context.broker.view();
+  Destination to;
+  to.row = view->topics.get(name);
+  if (to.row == nullptr) return Error(Errc::not_found, "topic not found");
+  if (to.row->topic.role == TopicRole::child && to.row->topic.fanout_delay_ms > 0) {
+    context.http_metrics.rejected(name, "delayed_child");
+    return Error(Errc::conflict, "direct produce to a delayed child topic is not allowed");
+  }
+  to.exact_keys = view->feature_level >= kClientsFeatureLevel;
+  to.stores_ids = view->feature_level >= kQueueFeatureLevel;
+  return to;
+}
+
+Task<Result<std::optional<InvalidPayload>>> check_schema(Context& context, const Destination& to,
+                                                         std::span<const BatchRecord> records,
+                                                         std::shared_ptr<const void> owner) {
+  std::vector<std::string_view> payloads;
+  payloads.reserve(records.size());
+  for (const BatchRecord& record : records) payloads.push_back(record.value);
+  auto invalid = co_await context.validator.validate(to.row, std::move(payloads), std::move(owner));
+  if (invalid && invalid.value()) context.http_metrics.rejected(to.row->topic.name, "schema");
+  co_return invalid;
+}
+
+Result<void> check_delay(const Context& context, const Destination& to, const BatchRecord& record) {
+  if (!record.is_delayed()) return ok();
+  const auto check = [delay = *record.delay](const Topic& topic) -> Result<void> {
+    const std::int64_t retained_ms = topic.retention_ms + topic.fanout_delay_ms;
+    if (topic.retention_ms == 0 || delay.count() < retained_ms) return ok();
+    return bad_input(cat("the delay of ", format_duration(delay),
+                         " is not shorter than the retention of ", topic.name, " (",
+                         format_duration(std::chrono::milliseconds(topic.retention_ms)),
+                         "), so the message would be deleted undelivered: shorten the delay, or "
+                         "raise retention_ms"));
+  };
+  NARAD_TRY(check(to.row->topic));
+  const metastore::ViewPtr view = context.broker.view();
+  for (const std::string& name : to.row->topic.children) {
+    if (const metastore::TopicRow* child = view->topics.find(name)) {
+      NARAD_TRY(check(child->topic));
+    }
+  }
+  return ok();
+}
+
+void place(Context& context, const Destination& to, BatchRecord& record, UnixMillis now) {
+  const Topic& topic = to.row->topic;
+  if (to.stores_ids && record.id.empty()) {
+    if (!context.ids)
+      context.ids = MessageIdSource{context.env.random.next(), context.env.random.next()};
+    record.id = context.ids->next(now);
+  }
+  const bool may_lack_key = record.key_rule == KeyRule::exact && to.exact_keys;
+  if (record.key.empty() && !may_lack_key) record.key = next_key(context);
+  if (record.partition) return;
+  const PartitionId partition = record.key.empty() ? next_partition(context, to)
+                                                   : partition_of_key(record.key, topic.partitions);
+  record.partition = partition.value();
+}
+
+Task<Result<void>> admit_delayed(Context& context, const Destination& to,
+                                 std::span<const BatchRecord> records) {
+  std::set<std::uint64_t> checked;
+  for (const BatchRecord& record : records) {
+    if (!context.options.queues || !record.is_delayed() ||
+        !checked.insert(*record.partition).second)
+      continue;
+    const PartitionId partition(static_cast<std::uint32_t>(*record.partition));
+    const auto admitted = co_await context.options.queues->admit_delayed(to.row, partition);
+    if (admitted) continue;
+    context.http_metrics.rejected(to.row->topic.name, "waiting_limit");
+    co_return admitted;
+  }
+  co_return ok();
+}
+
+}  // namespace narad::api

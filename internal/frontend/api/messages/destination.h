@@ -1,0 +1,40 @@
+#pragma once
+// The steps of a produce that depend on its topic. The produce routes and the SQS endpoint share
+// them. They run on the node's event loop, and their arguments outlive their tasks.
+#include <span>
+
+#include "internal/frontend/api/context.h"
+#include "internal/frontend/api/messages/batch.h"
+
+namespace narad::api {
+
+// The topic's row, looked up once per request.
+struct Destination {
+  metastore::TopicRowPtr row;
+  // Whether all members support KeyRule::exact. An older owner refuses to commit a message without
+  // a key, and an older node gives consumers U+FFFD for the bytes of a key that are not UTF-8.
+  bool exact_keys = false;
+  bool stores_ids = false;        // and headers and delays
+  std::uint32_t keyless_run = 1;  // this many messages without a key go to one partition in a row
+};
+
+// Errors: not_found, and conflict for a delay child. The API reports them before any other error
+// that depends on the topic.
+Result<Destination> find_destination(Context& context, const std::string& name);
+
+// Returns the first record that the topic's schema rejects. `owner` owns the records. REQUIRES: the
+// topic has a schema.
+Task<Result<std::optional<InvalidPayload>>> check_schema(Context& context, const Destination& to,
+                                                         std::span<const BatchRecord> records,
+                                                         std::shared_ptr<const void> owner);
+// Refuses a delay that retention would outrun, in the topic or in a child that gets a copy.
+Result<void> check_delay(const Context& context, const Destination& to, const BatchRecord& record);
+
+// Gives the record its final id, key and partition. REQUIRES: its partition, if it has one, exists.
+void place(Context& context, const Destination& to, BatchRecord& record, UnixMillis now);
+// Refuses delayed records while too many messages wait in their partitions. REQUIRES: the records
+// have been placed.
+Task<Result<void>> admit_delayed(Context& context, const Destination& to,
+                                 std::span<const BatchRecord> records);
+
+}  // namespace narad::api

@@ -1,0 +1,250 @@
+// Handlers for produce, singly and in batches.
+#include <algorithm>
+#include <span>
+
+#include "internal/frontend/api/messages/batch.h"
+#include "internal/frontend/api/messages/destination.h"
+#include "internal/frontend/api/messages/new_messages.h"
+#include "internal/frontend/api/query_fields.h"
+#include "internal/frontend/api/routes.h"
+#include "internal/frontend/api/status.h"
+#include "pkg/base/text.h"
+
+namespace narad::api {
+namespace {
+
+using Records = std::vector<BatchRecord>;
+
+// A batch larger than this is parsed in a blocking job instead of on the loop.
+constexpr std::size_t kParseInlineBytesMax = 1 << 20;
+
+KeyRule key_rule_of(const Context& context, const http::Request& request) {
+  return uses_contract_3(context, request) ? KeyRule::exact : KeyRule::text;
+}
+
+bool has_binary_key(const BatchRecord& record) { return !is_utf8(record.key); }
+
+Result<void> check_partition(const Destination& to, std::optional<std::uint64_t> partition) {
+  if (partition) {
+    NARAD_TRY(partition_in(to.row->topic, *partition));
+  }
+  return ok();
+}
+
+// Returns the feature level that the records need, if the cluster is not known to have it.
+std::optional<std::uint64_t> level_lacking(const Destination& to,
+                                           std::span<const BatchRecord> records) {
+  if (!to.stores_ids && std::ranges::any_of(records, &BatchRecord::needs_queue_level)) {
+    return kQueueFeatureLevel;
+  }
+  if (!to.exact_keys && std::ranges::any_of(records, has_binary_key)) return kClientsFeatureLevel;
+  return std::nullopt;
+}
+
+// Returns a 409 response, or notes in `to` that the cluster has reached the level.
+Task<std::optional<http::Response>> require_level(Context& context, Destination& to,
+                                                  std::uint64_t level) {
+  auto refusal = co_await refuse_below_level(context, level);
+  to.exact_keys = true;
+  to.stores_ids = level >= kQueueFeatureLevel;
+  co_return refusal;
+}
+
+std::string accepted_body(const Destination& to, const Records& records) {
+  std::string body = cat(R"({"accepted":)", records.size());
+  if (!to.stores_ids) return body + "}\n";
+  body.reserve(body.size() + 16 + 39 * records.size());
+  body += R"(,"ids":[")";
+  for (const BatchRecord& record : records) {
+    if (&record != records.data()) body += R"(",")";
+    append_message_id(body, record.id);
+  }
+  body += "\"]}\n";
+  return body;
+}
+
+// What the route, the query and the headers of a batch request say.
+struct BatchHead {
+  BatchFormat format = BatchFormat::json;
+  KeyRule key_rule = KeyRule::exact;
+  std::optional<std::uint64_t> partition;  // for all records
+};
+
+Result<Records> parse_batch(const BatchHead& head, std::string_view body) {
+  if (head.format == BatchFormat::binary) return parse_binary_batch(body, head.key_rule);
+  if (head.format == BatchFormat::ndjson) return parse_ndjson_batch(body, head.key_rule);
+  return parse_json_batch(body);
+}
+
+// Returns the error of the first record that violates the schema, names a partition that does
+// not exist, or has too long a delay. Within one record the schema comes first, as for a single
+// message.
+Task<Result<void>> check_records(Context& context, const Destination& to, BatchHead head,
+                                 std::shared_ptr<const Records> records) {
+  const auto about = [&](std::size_t index, const Error& error) {
+    return error.with_context(record_name(head.format, index, (*records)[index].line));
+  };
+  Result<void> in_range = ok();
+  std::size_t count = 0;
+  while (count < records->size() && in_range) {
+    const BatchRecord& record = (*records)[count++];
+    in_range = check_partition(to, record.partition);
+    if (in_range && record.delay) in_range = check_delay(context, to, record);
+  }
+  if (to.row->schema() != nullptr) {
+    NARAD_CO_TRY(const auto invalid,
+                 co_await check_schema(context, to, std::span(*records).first(count), records));
+    if (invalid) co_return about(invalid->index, invalid->error);
+  }
+  if (!in_range) co_return about(count - 1, in_range.error());
+  co_return check_partition(to, head.partition);
+}
+
+// The part that both batch routes share. REQUIRES: `request` outlives the task.
+Task<http::Response> accept_batch(Context& context, http::Request& request, BatchHead head) {
+  LogSink& log = context.env.log;
+  const auto delay = parse_produce_delay(http::Query(request.query()));
+  if (!delay) co_return fail(log, "produce", delay.error());
+  if (const auto fields = parse_header_fields(request.headers);
+      !fields || !fields.value().empty()) {
+    co_return http::error_response(
+        400, "a batch takes no X-Narad-Header fields: set headers on each message");
+  }
+  if (request.body_too_large) co_return too_large();
+  if (is_encoded(request)) {
+    auto refusal = co_await decode_body(context, request, context.options.max_batch_bytes);
+    if (refusal) co_return std::move(*refusal);
+  }
+  Result<Records> parsed = Records();
+  if (request.body.size() <= kParseInlineBytesMax) {
+    parsed = parse_batch(head, request.body);
+    std::string().swap(request.body);
+  } else {
+    const Mutex::Guard turn = co_await context.batch_parsing.take();
+    auto job = [head, body = std::exchange(request.body, {})] { return parse_batch(head, body); };
+    parsed = co_await blocking(context.env, "parse a batch", std::move(job));
+  }
+  if (!parsed) co_return fail(log, "produce", parsed.error());
+  const auto records = std::make_shared<Records>(std::move(parsed.value()));
+  for (BatchRecord& record : *records) {
+    if (delay.value().count() > 0 && !record.delay) record.delay = delay.value();
+  }
+  auto to = find_destination(context, std::string(request.match.param("topic")));
+  if (!to) co_return fail(log, "produce", to.error());
+  const InFlightLimit::Permit permit(context.produces, request, records->size());
+  if (!permit.granted()) co_return context.produces.refusal();
+  const auto valid = co_await check_records(context, to.value(), head, records);
+  if (!valid) co_return fail(log, "produce", valid.error());
+  if (const auto level = level_lacking(to.value(), *records)) {
+    if (auto refusal = co_await require_level(context, to.value(), *level))
+      co_return std::move(*refusal);
+  }
+
+  const UnixMillis now = context.env.clock.wall_millis();
+  for (BatchRecord& record : *records) {
+    if (head.partition) record.partition = head.partition;
+    place(context, to.value(), record, now);
+  }
+  if (std::ranges::any_of(*records, &BatchRecord::is_delayed)) {
+    const auto admitted = co_await admit_delayed(context, to.value(), *records);
+    if (!admitted) co_return fail(log, "produce", admitted.error());
+  }
+  auto messages = make_messages(to.value().row->topic, *records, now);
+  auto accepted = co_await context.broker.produce_batch(std::move(messages));
+  if (!accepted) co_return fail(log, "produce", accepted.error());
+  co_return http::json_response(202, accepted_body(to.value(), *records));
+}
+
+// Returns the message of a single produce, without its payload.
+Result<BatchRecord> describe_single(const Context& context, const http::Request& request) {
+  NARAD_TRY(ProduceQuery query, parse_produce_query(http::Query(request.query())));
+  BatchRecord record;
+  record.key = std::move(query.key);
+  record.key_rule = key_rule_of(context, request);
+  record.partition = query.partition;
+  record.delay = query.delay;
+  if (record.key_rule == KeyRule::text && has_binary_key(record)) {
+    return bad_input("key is not valid UTF-8");
+  }
+  NARAD_TRY(record.headers, parse_header_fields(request.headers));
+  return record;
+}
+
+}  // namespace
+
+Task<http::Response> produce(Context& context, http::Request request) {
+  LogSink& log = context.env.log;
+  auto described = describe_single(context, request);
+  if (!described) co_return fail(log, "produce", described.error());
+  BatchRecord& record = described.value();
+  if (request.body_too_large) co_return too_large();
+  // Contract 2 stores a compressed body as it was sent.
+  if (record.key_rule == KeyRule::exact && is_encoded(request)) {
+    auto refusal = co_await decode_body(context, request, kMessageBytesMax);
+    if (refusal) co_return std::move(*refusal);
+  }
+  if (request.body.empty()) co_return http::error_response(400, "message required");
+  record.value = std::move(request.body);
+  const std::string name(request.match.param("topic"));
+  auto to = find_destination(context, name);
+  if (!to) co_return fail(log, "produce", to.error());
+  const InFlightLimit::Permit permit(context.produces, request, 1);
+  if (!permit.granted()) co_return context.produces.refusal();
+  if (to.value().row->schema() != nullptr) {
+    const auto shared = std::make_shared<Records>(1);
+    std::swap(shared->front().value, record.value);
+    const auto checked = co_await check_schema(context, to.value(), *shared, shared);
+    if (!checked) co_return fail(log, "produce", checked.error());
+    if (const auto& invalid = checked.value()) co_return fail(log, "produce", invalid->error);
+    std::swap(shared->front().value, record.value);
+  }
+  if (const auto in_range = check_partition(to.value(), record.partition); !in_range) {
+    co_return fail(log, "produce", in_range.error());
+  }
+  if (const auto in_time = check_delay(context, to.value(), record); !in_time) {
+    co_return fail(log, "produce", in_time.error());
+  }
+  if (const auto level = level_lacking(to.value(), {&record, 1})) {
+    if (auto refusal = co_await require_level(context, to.value(), *level))
+      co_return std::move(*refusal);
+  }
+  if (to.value().stores_ids) add_trace_header(request.headers, record.headers);
+
+  const UnixMillis now = context.env.clock.wall_millis();
+  place(context, to.value(), record, now);
+  if (record.is_delayed()) {
+    const auto admitted = co_await admit_delayed(context, to.value(), {&record, 1});
+    if (!admitted) co_return fail(log, "produce", admitted.error());
+  }
+  MessagePtr message = make_message(to.value().row->topic, record, now);
+  const PartitionId partition = message->partition;
+  auto accepted = co_await context.broker.produce(std::move(message));
+  if (!accepted) co_return fail(log, "produce", accepted.error());
+  http::Response response = http::empty_response(202);
+  response.headers.add("X-Narad-Partition", std::to_string(partition.value()));
+  if (!record.id.empty()) response.headers.add("X-Narad-Message-Id", to_string(record.id));
+  co_return response;
+}
+
+Task<http::Response> produce_batch(Context& context, http::Request request) {
+  const auto partition = parse_batch_query(http::Query(request.query()));
+  if (!partition) co_return fail(context.env.log, "produce", partition.error());
+  const std::string type = media_type(request.headers.get("Content-Type").value_or(""));
+  const bool binary = type == "application/vnd.narad.batch";
+  if (!binary && type != "application/x-ndjson") {
+    co_return http::error_response(
+        415, "Content-Type must be application/vnd.narad.batch or application/x-ndjson");
+  }
+  const BatchHead head{binary ? BatchFormat::binary : BatchFormat::ndjson,
+                       key_rule_of(context, request), partition.value()};
+  co_return co_await accept_batch(context, request, head);
+}
+
+Task<http::Response> produce_json_batch(Context& context, http::Request request) {
+  const auto allowed = check_json_batch_query(http::Query(request.query()));
+  if (!allowed) co_return fail(context.env.log, "produce", allowed.error());
+  const BatchHead head;
+  co_return co_await accept_batch(context, request, head);
+}
+
+}  // namespace narad::api

@@ -1,0 +1,171 @@
+// Ids, headers, delays and the options of leases in requests and responses.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "internal/frontend/api/api_for_test.h"
+#include "internal/frontend/api/messages/header_formats.h"
+#include "pkg/json/fields.h"
+
+namespace narad::api {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+
+constexpr std::string_view kGivenId = "0190abcd-0000-7000-8000-000000000001";
+
+struct QueueFixture : Fixture {
+  explicit QueueFixture(std::uint64_t level = kQueueFeatureLevel) {
+    broker.apply(metastore::RaiseFeatureLevel{level, broker.view()->versions.members});
+    topic("jobs", R"(,"retention_ms":3600000)");
+  }
+  MessageAttributes attributes(std::size_t index) const {
+    return decode_attributes(broker.produced.at(index)->attributes);
+  }
+  http::Response produce(const std::string& rest, std::string body = "m") {
+    return post("/v1/topics/jobs/produce" + rest, std::move(body));
+  }
+};
+
+TEST(QueueFields, SingleProduce_KeepsHeadersAndTheDelayAndReturnsTheId) {
+  QueueFixture f;
+  f.headers = {{"X-Narad-Header-Tenant", "a"},
+               {"x-narad-binary-header-Sum", "/w=="},
+               {"Traceparent", "00-1"}};
+  const http::Response response = f.produce("?delay=30s");
+  ASSERT_EQ(response.status, 202);
+  EXPECT_EQ(response.headers.get("X-Narad-Message-Id"), to_string(f.broker.produced.at(0)->id));
+  EXPECT_EQ(f.attributes(0).headers,
+            (MessageHeaders{{"tenant", "a"}, {"sum", "\xff", true}, {"traceparent", "00-1"}}));
+  EXPECT_EQ(f.attributes(0).delay->length, 30s);
+  EXPECT_GT(f.attributes(0).delay->due, f.broker.produced[0]->accepted_at.plus(30'000));
+}
+
+TEST(QueueFields, AllBatchFormats_CarryHeadersDelaysAndIds) {
+  QueueFixture f;
+  const std::string fields =
+      cat(R"("headers":{"A":"1","b":{"base64":"/w=="}},"delay_ms":5,"id":")", kGivenId, "\"}");
+  const MessageHeaders headers{{"A", "1"}, {"b", "\xff", true}};
+  const std::string block = binary_headers(headers);
+  Bytes binary = to_bytes("NRB2");
+  for (const std::size_t n : {std::size_t{1}, std::size_t{0}, std::size_t{1}, block.size(),
+                              MessageId::kBytes, std::size_t{5}}) {
+    ByteWriter(binary).u32(static_cast<std::uint32_t>(n));
+  }
+  const std::string accepted = cat(R"({"accepted":1,"ids":[")", kGivenId, "\"]}\n");
+  EXPECT_EQ(f.produce("/batch", R"({"messages":[{"payload":1,)" + fields + "]}").body, accepted);
+  f.headers["Content-Type"] = "application/x-ndjson";
+  EXPECT_EQ(f.produce(":batch", R"({"value":1,)" + fields).body, accepted);
+  f.headers["Content-Type"] = "application/vnd.narad.batch";
+  EXPECT_EQ(
+      f.produce(":batch", cat(as_chars(binary), "1", block, parse_message_id(kGivenId)->view()))
+          .body,
+      accepted);
+  for (std::size_t i = 0; i < 3; ++i) {
+    EXPECT_EQ(f.attributes(i).headers, headers);
+    EXPECT_EQ(f.attributes(i).delay->length, 5ms);
+  }
+}
+
+TEST(QueueFields, BadHeadersAndDelays_RefuseTheWholeRequest) {
+  QueueFixture f;
+  EXPECT_THAT(f.error(f.produce("?delay=1h")), HasSubstr("not shorter than the retention of jobs"));
+  EXPECT_EQ(f.error(f.produce("?delay=169h")), "delay must be between 0s and 7 days");
+  for (const char* field : {R"("delay_ms":-1)", R"("delay_ms":3600000)", R"("headers":{"a":1})",
+                            R"("headers":[])", R"("id":"x")"}) {
+    const auto response =
+        f.produce("/batch", cat(R"({"messages":[{"payload":1},{"payload":1,)", field, "}]}"));
+    EXPECT_THAT(f.error(response), ::testing::StartsWith("message 1: ")) << field;
+  }
+  f.headers["X-Narad-Header-A"] = std::string(kHeadersBytesMax, 'x');
+  EXPECT_EQ(f.produce("").status, 400);
+  EXPECT_EQ(f.produce("/batch", R"({"messages":[{"payload":1}]})").status, 400);
+  EXPECT_TRUE(f.broker.produced.empty());
+}
+
+TEST(QueueFields, BelowTheFeatureLevel_NothingNewIsStoredOrIgnored) {
+  QueueFixture f(kQueueFeatureLevel - 1);
+  f.headers["traceparent"] = "00-1";
+  EXPECT_FALSE(f.produce("").headers.get("X-Narad-Message-Id"));
+  EXPECT_TRUE(f.broker.produced.at(0)->id.empty() && f.broker.produced[0]->attributes.empty());
+  EXPECT_EQ(f.produce("?delay=1s").status, 409);
+  EXPECT_EQ(f.get("/v1/topics/jobs/consume?visibility=1s").status, 409);
+  EXPECT_EQ(f.post("/v1/topics/jobs/ack?receipt_handle=0:0:1&late=true").status, 409);
+  EXPECT_EQ(f.post("/v1/topics/jobs/purge").status, 409);
+}
+
+TEST(QueueFields, Consume_ShowsHeadersAndTheOriginInJsonAndInVersion2) {
+  QueueFixture f;
+  LeasedMessage message = leased(0, 1, 2, "", "1");
+  message.record.id = *parse_message_id(kGivenId);
+  message.record.attributes = encode_attributes(
+      {{{"a", "\"<"}},
+       {},
+       {{"src", Incarnation(1), PartitionId(2), Offset(3), true, "why", 4, UnixMillis(5)}}});
+  message.lease_ends = UnixMillis(77);
+  f.broker.queue.assign(2, message);
+  const std::string origin =
+      R"({"topic":"src","partition":2,"offset":3,"reason":"rejected","detail":"why","deliveries":4,"produced_at_ms":5})";
+  const std::string body = f.get("/v1/topics/jobs/consume?visibility=90s").body;
+  EXPECT_THAT(body, HasSubstr(cat(R"("lease_expires_at_ms":77,"id":")", kGivenId,
+                                  R"(","headers":{"a":"\")")));
+  EXPECT_THAT(body, HasSubstr(R"("dead_letter":)" + origin));
+  EXPECT_EQ(f.broker.consumes.at(0).visibility, 90s);
+  f.headers["Accept"] = "application/vnd.narad.batch;version=2";
+  const std::string binary = f.get("/v1/topics/jobs/consume?max=1").body;
+  EXPECT_TRUE(binary.starts_with("NRC2"));
+  EXPECT_EQ(binary.substr(8 + 56),
+            cat(message.record.id.view(), "1", binary_headers({{"a", "\"<"}}), origin));
+}
+
+TEST(QueueFields, SettleOptions_AreRefusedWithTheWrongMode) {
+  QueueFixture f;
+  const std::string base = "/v1/topics/jobs/ack?receipt_handle=0:0:1&";
+  for (const char* query :
+       {"mode=release&delay=1s", "visibility=1s", "mode=nack&late=true", "mode=reject&extend=0",
+        "mode=extend&visibility=13h", "mode=extend&visibility=0s", "mode=drop", "reason=failed"}) {
+    EXPECT_EQ(f.post(base + query).status, 400) << query;
+  }
+  EXPECT_TRUE(f.broker.settled.empty());
+  EXPECT_EQ(f.post(base + "mode=reject&reason=failed").status, 204);
+  EXPECT_EQ(f.broker.settled.at(0).second, SettleMode::reject);
+  const UnixMillis now = f.solo.env().clock.wall_millis();
+  EXPECT_EQ(f.post(base + "extend=true&visibility=2h&late=true")
+                .headers.get("X-Narad-Lease-Expires-At-Ms"),
+            cat(now.plus(7'200'000)));
+}
+
+TEST(QueueFields, AckWithTheConsumedMessageAsItsBody_IsStillAnAck) {
+  QueueFixture f;
+  LeasedMessage message = leased(0, 1, 2, "k", "1");
+  message.record.attributes =
+      encode_attributes({{{"retry", "1"}, {"mode", "nack"}}, {}, {DeadLetterOrigin()}});
+  f.broker.queue.push_back(message);
+  const std::string body = f.get("/v1/topics/jobs/consume").body;
+  const http::Response acked = f.post("/v1/topics/jobs/ack?receipt_handle=0:1:2", body);
+  EXPECT_EQ(acked.status, 204) << acked.body;
+  EXPECT_EQ(f.post("/v1/topics/jobs/ack?receipt_handle=0:1:2&extend=0", R"({"reason":"x"})").status,
+            204);
+}
+
+TEST(QueueFields, GrowingBackoff_IsShownWithAWarningIfRetentionOutrunsIt) {
+  QueueFixture f;
+  f.topic("dead");
+  const auto change = [&f](std::string_view fields) {
+    return f.patch("/v1/topics/jobs", cat("{", fields, "}"));
+  };
+  EXPECT_EQ(change(R"("redelivery_backoff_multiplier":2)").status, 400);
+  const std::string fits =
+      change(
+          R"("redelivery_backoff_ms":60000,"redelivery_backoff_multiplier":2.5,"max_deliveries":5,"dead_letter_topic":"dead")")
+          .body;
+  EXPECT_THAT(fits, HasSubstr(R"("redelivery_backoff_multiplier":2.5,"max_deliveries")"));
+  EXPECT_THAT(change(R"("max_deliveries":6)").body,
+              HasSubstr(R"("warnings":["a failing message can wait 1h4m)"));
+  EXPECT_EQ(change(R"("redelivery_backoff_max_ms":59999)").status, 400);
+  EXPECT_EQ(change(R"("redelivery_backoff_multiplier":0.5)").status, 400);
+  EXPECT_THAT(change(R"("redelivery_backoff_ms":0)").body, ::testing::Not(HasSubstr("backoff")));
+}
+
+}  // namespace
+}  // namespace narad::api

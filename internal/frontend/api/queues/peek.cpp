@@ -1,0 +1,62 @@
+// GET /v1/topics/{topic}/messages: the unsettled messages of a topic, without leasing them.
+#include "internal/frontend/api/messages/message_json.h"
+#include "internal/frontend/api/query_fields.h"
+#include "internal/frontend/api/queues/queue_routes.h"
+#include "internal/frontend/api/status.h"
+#include "pkg/json/writer.h"
+
+namespace narad::api {
+namespace {
+
+std::string peeked_body(const Topic& topic, const PeekedMessages& found, MessageFormat format,
+                        UnixMillis now) {
+  json::Writer w;
+  w.begin_object().key("messages").begin_array();
+  for (const auto& [partition, peeked] : found.messages) {
+    std::string text;
+    append_message(text, topic, partition, peeked.record, nullptr, format);
+    text.pop_back();
+    text +=
+        cat(R"(,"state":")", to_string(peeked.state), R"(","delivery_count":)", peeked.deliveries);
+    const UnixMillis until = now.plus(static_cast<std::int64_t>(peeked.wait_ms));
+    if (peeked.state == MessageState::leased) text += cat(R"(,"lease_expires_at_ms":)", until);
+    if (peeked.state == MessageState::delayed) text += cat(R"(,"ready_at_ms":)", until);
+    w.raw(text + '}');
+  }
+  w.end_array();
+  w.member("next_page_token",
+           found.next ? cat(found.next->partition, ':', found.next->offset) : "");
+  w.key("unavailable_partitions").begin_array();
+  for (const auto& [partition, error] : found.unavailable) {
+    w.begin_object().member("partition", partition).member("error", error).end_object();
+  }
+  return w.end_array().end_object().take() + '\n';
+}
+
+}  // namespace
+
+Task<http::Response> peek(Context& context, http::Request request) {
+  LogSink& log = context.env.log;
+  const auto parsed = parse_peek_query(http::Query(request.query()));
+  if (!parsed) co_return fail(log, "peek", parsed.error());
+  const PeekQuery& query = parsed.value();
+  const auto row = find_queue(context, request);
+  if (!row) co_return fail(log, "peek", row.error());
+  const Topic& topic = row.value()->topic;
+  const auto partition = partition_in(topic, query.partition);
+  if (!partition) co_return fail(log, "peek", partition.error());
+
+  const InFlightLimit::Permit permit(context.consumes, request, query.limit);
+  if (!permit.granted()) co_return context.consumes.refusal();
+  const PeekRequest wanted{
+      {partition.value(), query.offset}, query.one_partition, query.limit, query.state};
+  const auto found = co_await context.options.queues->peek(row.value(), wanted);
+  if (!found) co_return fail(log, "peek", found.error());
+  const UnixMillis now = context.env.clock.wall_millis();
+  http::Response response =
+      http::json_response(200, peeked_body(topic, found.value(), {.base64 = query.base64}, now));
+  response.no_store = true;
+  co_return response;
+}
+
+}  // namespace narad::api

@@ -1,0 +1,20 @@
+#pragma once
+// What the handlers in this directory share.
+#include "internal/frontend/api/queues/queues.h"
+#include "internal/frontend/api/routes.h"
+
+namespace narad::api {
+
+// Returns the topic in the request's path. Errors: not_found, and unavailable if the request
+// `needs_queues` and this listener has none.
+inline Result<metastore::TopicRowPtr> find_queue(Context& context, const http::Request& request,
+                                                 bool needs_queues = true) {
+  metastore::TopicRowPtr row = context.broker.view()->topics.get(request.match.param("topic"));
+  if (row == nullptr) return Error(Errc::not_found, "topic not found");
+  if (needs_queues && context.options.queues == nullptr) {
+    return Error(Errc::unavailable, "this node does not serve peeks, purges and redrives");
+  }
+  return row;
+}
+
+}  // namespace narad::api

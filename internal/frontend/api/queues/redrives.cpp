@@ -1,0 +1,142 @@
+// Handlers that start, show and cancel the redrives of a dead-letter topic.
+#include <utility>
+
+#include "internal/core/model/names.h"
+#include "internal/frontend/api/queues/queue_routes.h"
+#include "internal/frontend/api/status.h"
+#include "pkg/json/decode.h"
+#include "pkg/json/writer.h"
+
+namespace narad::api {
+namespace {
+
+Result<RedriveRequest> parse_redrive_request(std::string body) {
+  RedriveRequest out;
+  if (body.empty()) return out;
+  std::optional<std::int64_t> count, rate;
+  NARAD_TRY(const auto document, json::parse_body(std::move(body)));
+  json::Decoder d(document.root());
+  d.field("to", out.to).field("count", count).field("rate", rate);
+  NARAD_TRY(d.finish());
+  if (const auto valid = validate_topic_name(out.to); !out.to.empty() && !valid) {
+    return valid.error().with_context("to");
+  }
+  if (count && *count < 1) return bad_input("count must be at least 1; leave it out to move all");
+  if (rate && (*rate < 1 || std::cmp_greater(*rate, kRedriveRateMax))) {
+    return bad_input(cat("rate must be 1 to ", kRedriveRateMax,
+                         " messages per second; leave it out for no limit"));
+  }
+  out.count = static_cast<std::uint64_t>(count.value_or(0));
+  out.rate = static_cast<std::uint64_t>(rate.value_or(0));
+  return out;
+}
+
+// Only the partition's owner reports problems, so one that is down cannot say so itself.
+std::string problem_of(const metastore::State& state, const std::string& topic, const Redrive& r) {
+  const Assignment* row = r.running() ? state.assignment(topic, PartitionId(r.partition)) : nullptr;
+  const metastore::Member* owner = row != nullptr ? state.members.find(row->owner_node) : nullptr;
+  if (owner != nullptr && owner->status == metastore::MemberStatus::dead) {
+    return cat("node ", owner->id, ", which owns partition ", r.partition, ", is down");
+  }
+  return r.running() || r.state == RedriveState::failed ? r.problem : "";
+}
+
+void write_redrive(json::Writer& w, const metastore::State& state, const std::string& topic,
+                   const Redrive& r) {
+  w.begin_object().member("id", r.id).member("topic", topic).member("state", to_string(r.state));
+  if (!r.order.to.empty()) w.member("to", r.order.to);
+  if (r.order.count != 0) w.member("count", r.order.count);
+  if (r.order.rate != 0) w.member("rate", r.order.rate);
+  if (!r.order.user.empty()) w.member("user", r.order.user);
+  w.member("started_at_ms", r.order.started_at).member("total", r.order.total);
+  w.member("moved", r.tally.moved)
+      .member("refused", r.tally.refused)
+      .member("skipped", r.tally.skipped);
+  w.key("refusals").begin_array();
+  for (const std::string& refusal : r.tally.refusals) w.value(refusal);
+  w.end_array().key("unavailable_partitions").begin_array();
+  for (const std::uint32_t partition : r.order.unavailable) w.value(partition);
+  w.end_array();
+  if (const std::string problem = problem_of(state, topic, r); !problem.empty()) {
+    w.member("problem", problem);
+  }
+  w.end_object();
+}
+
+http::Response redrive_response(Context& context, int status, const std::string& topic,
+                                const Redrive& redrive) {
+  json::Writer w;
+  write_redrive(w, *context.broker.view(), topic, redrive);
+  return http::json_response(status, w.take() + '\n');
+}
+
+Result<RaftIndex> redrive_id_of(const http::Request& request) {
+  const auto id = parse_number<std::int64_t>(request.match.param("id"));
+  if (!id || *id < 1) return bad_input("the id of a redrive is a positive integer");
+  return RaftIndex(static_cast<std::uint64_t>(*id));
+}
+
+}  // namespace
+
+Task<http::Response> start_redrive(Context& context, http::Request request) {
+  LogSink& log = context.env.log;
+  auto wanted = parse_redrive_request(std::move(request.body));
+  if (!wanted) co_return fail(log, "redrive", wanted.error());
+  const auto row = find_queue(context, request);
+  if (!row) co_return fail(log, "redrive", row.error());
+  const std::string& name = row.value()->topic.name;
+  const Call& call = call_of(request);
+  if (const std::string& to = wanted.value().to; !to.empty()) {
+    call.target = cat(name, " to ", to);
+    if (!security::may(call.caller, GrantAction::produce, to)) {
+      co_return forbidden(
+          cat("user ", security::name_of(call.caller), " has no produce grant that matches ", to));
+    }
+  }
+  wanted.value().user = security::name_of(call.caller);
+  const auto started = co_await context.options.queues->start_redrive(row.value(), wanted.value());
+  if (!started) co_return fail_operation(context, call, "redrive", started.error());
+  co_return redrive_response(context, 202, name, started.value());
+}
+
+Task<http::Response> list_redrives(Context& context, http::Request request) {
+  (void)co_await context.broker.catch_up();  // without a leader, the local state is shown
+  const auto row = find_queue(context, request, false);
+  if (!row) co_return fail(context.env.log, "list redrives", row.error());
+  const Topic& topic = row.value()->topic;
+  json::Writer w;
+  w.begin_object().key("redrives").begin_array();
+  for (auto redrive = topic.redrives.rbegin(); redrive != topic.redrives.rend(); ++redrive) {
+    write_redrive(w, *context.broker.view(), topic.name, *redrive);
+  }
+  co_return http::json_response(200, w.end_array().end_object().take() + '\n');
+}
+
+Task<http::Response> get_redrive(Context& context, http::Request request) {
+  LogSink& log = context.env.log;
+  const auto id = redrive_id_of(request);
+  if (!id) co_return fail(log, "get redrive", id.error());
+  if (context.broker.view()->applied < id.value()) {
+    const auto current = co_await context.broker.catch_up();
+    if (!current) co_return fail(log, "get redrive", current.error());
+  }
+  const auto row = find_queue(context, request, false);
+  if (!row) co_return fail(log, "get redrive", row.error());
+  const Topic& topic = row.value()->topic;
+  const auto found = std::ranges::find(topic.redrives, id.value(), &Redrive::id);
+  if (found == topic.redrives.end()) co_return http::error_response(404, "redrive not found");
+  co_return redrive_response(context, 200, topic.name, *found);
+}
+
+Task<http::Response> cancel_redrive(Context& context, http::Request request) {
+  LogSink& log = context.env.log;
+  const auto id = redrive_id_of(request);
+  if (!id) co_return fail(log, "cancel redrive", id.error());
+  const auto row = find_queue(context, request);
+  if (!row) co_return fail(log, "cancel redrive", row.error());
+  const auto ended = co_await context.options.queues->cancel_redrive(row.value(), id.value());
+  if (!ended) co_return fail_operation(context, call_of(request), "cancel redrive", ended.error());
+  co_return redrive_response(context, 200, row.value()->topic.name, ended.value());
+}
+
+}  // namespace narad::api

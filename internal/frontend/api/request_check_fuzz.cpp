@@ -1,0 +1,43 @@
+// Fuzzes the check of requests. The input is "METHOD TARGET BODY". The errors and the header must
+// stay small, and the fast path must pass only what the full check passes.
+#include <algorithm>
+
+#include "internal/frontend/api/request_check.h"
+#include "internal/frontend/api/routes.h"
+#include "pkg/base/assert.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace narad;
+  static const std::vector<api::RouteSpec> routes = api::route_table({});
+  static const http::Router router = [] {
+    http::Router all;
+    for (std::size_t i = 0; i < routes.size(); ++i) {
+      all.add(routes[i].pattern, static_cast<int>(i), routes[i].options);
+    }
+    return all;
+  }();
+  std::string_view rest(reinterpret_cast<const char*>(data), size);
+  const auto next_word = [&rest] {
+    const std::string_view word = rest.substr(0, rest.find(' '));
+    rest.remove_prefix(std::min(word.size() + 1, rest.size()));
+    return word;
+  };
+  http::Request request;
+  request.method = http::parse_method(next_word());
+  request.target = next_word();
+  request.body = rest;
+  if (!request.target.starts_with('/')) return 0;
+  request.match = router.match(request.method, request.path());
+  if (request.match.route == nullptr) return 0;
+  const api::RouteSpec& route = routes[static_cast<std::size_t>(request.match.route->id)];
+  const api::RequestCheck check(route.pattern, !route.audit.empty());
+  const Result<std::string> ignored = check.run(request);
+  if (check.is_plain(request)) NARAD_ASSERT(ignored.has_value() && ignored.value().empty());
+  if (!ignored) {
+    NARAD_ASSERT(ignored.error().text().size() < 500);
+    return 0;
+  }
+  NARAD_ASSERT(ignored.value().size() < 2100);
+  NARAD_ASSERT(std::ranges::all_of(ignored.value(), [](char c) { return c >= ' ' && c < 0x7f; }));
+  return 0;
+}

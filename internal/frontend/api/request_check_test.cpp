@@ -1,0 +1,270 @@
+#include "internal/frontend/api/request_check.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "internal/frontend/api/api_for_test.h"
+#include "internal/frontend/api/routes.h"
+#include "internal/frontend/api/spelling.h"
+
+namespace narad::api {
+namespace {
+
+// Sends requests that are written as "METHOD TARGET BODY".
+struct CheckedFixture : Fixture {
+  CheckedFixture() {
+    topic("t");
+    broker.apply(
+        metastore::RaiseFeatureLevel{kClientsFeatureLevel, broker.view()->versions.members});
+    broker.calls.clear();
+  }
+  http::Response send(std::string_view line) {
+    const std::size_t method_end = line.find(' ');
+    const std::size_t target_end = std::min(line.find(' ', method_end + 1), line.size());
+    return call(http::parse_method(line.substr(0, method_end)),
+                std::string(line.substr(method_end + 1, target_end - method_end - 1)),
+                std::string(line.substr(std::min(target_end + 1, line.size()))));
+  }
+  void expect_refused(std::string_view line, std::string_view reason = "") {
+    const metastore::ViewPtr before = broker.view();
+    const http::Response response = send(line);
+    EXPECT_EQ(response.status, 400) << line.substr(0, 200);
+    EXPECT_THAT(response.body, ::testing::HasSubstr(reason)) << line.substr(0, 200);
+    EXPECT_TRUE(broker.view() == before && broker.calls.empty() && broker.settled.empty() &&
+                broker.produced.empty() && broker.consumes.empty())
+        << line.substr(0, 200);
+  }
+};
+
+constexpr std::string_view kAckOfOne = "POST /v1/topics/t/ack?receipt_handle=0:0:1";
+
+std::string example_request(std::string_view pattern) {
+  std::string line(pattern);
+  for (std::size_t at = 0; (at = line.find('{')) != line.npos;) {
+    line.replace(at, line.find('}') - at + 1, "t");
+  }
+  return line;
+}
+
+TEST(Spelling, Variants_ResembleTheName) {
+  for (const char* name : {"dryRun", "DRY-RUN", "dry_rnu", "dry_ru", "dry_runn", "amp;dry_run",
+                           "x-dry-run", "dry_run[]", "is_dry_run"}) {
+    EXPECT_TRUE(Spelling(name).resembles("dry_run")) << name;
+  }
+  for (const char* name : {"nodes", "node_id", "nod"})
+    EXPECT_TRUE(Spelling(name).resembles("node"));
+  EXPECT_TRUE(Spelling("hold").resembles("hold_ms"));
+}
+
+TEST(Spelling, OtherWords_DoNotResembleIt) {
+  EXPECT_FALSE(Spelling("note").resembles("node"));
+  EXPECT_FALSE(Spelling("request_id").resembles("id"));
+  EXPECT_FALSE(Spelling("api_key").resembles("key"));
+  EXPECT_FALSE(Spelling("t").resembles("to"));
+  EXPECT_FALSE(Spelling("").resembles("to"));
+}
+
+TEST(RequestCheck, NackOrDelayThatWouldBeIgnored_SettlesNothing) {
+  CheckedFixture f;
+  for (const char* more :
+       {" extend=0",
+        " nack",
+        " {extend:0}",
+        R"( {"Mode":"nack"})",
+        R"( {"action":"nack"})",
+        R"( {"options":{"requeue":true}})",
+        R"( {"receipt_handles":["0:1:1"]})",
+        R"( ["nack"])",
+        " --b\r\nContent-Disposition: form-data; name=\"extend\"\r\n\r\n0\r\n--b--",
+        "&mode=nack&extend=false",
+        "&action=NACK",
+        "&Extend=0",
+        "&extnd=0",
+        "&amp;extend=0",
+        "&extend",
+        "&extend=%zz",
+        "&extend=false&extend=0",
+        "&receipt_handle=0:1:1",
+        "&ack=false",
+        "&dry_run=1",
+        "&topic=u",
+        R"(&extend=0 {"delay":"30s"})",
+        "&extend=0 delay=30s",
+        "&extend=0&delay_ms=500",
+        "&extend=0&retry_after=5",
+        "&extend=0&requeue=false",
+        "&extend=0&mode=ack",
+        "&extend=1&visibility_timeout_ms=9000"}) {
+    f.expect_refused(cat(kAckOfOne, more));
+  }
+  f.expect_refused(cat(kAckOfOne, R"( {"extend":0,"pad":")", std::string(70'000, 'x'), "\"}"));
+  for (const char* query : {"nack=1", "handles=0:1:1"}) {
+    f.expect_refused(cat("POST /v1/topics/t/ack?", query, R"( {"receipt_handles":["0:0:1"]})"));
+  }
+  for (const char* query :
+       {"extend=0", "extend=true", "mode=nack", "nack", "receipt_handle=0:1:1"}) {
+    f.expect_refused(
+        cat("POST /v1/topics/t/ack:batch?", query, R"( {"mode":"ack","handles":["0:0:1"]})"));
+  }
+  f.headers["Content-Encoding"] = "gzip";
+  f.expect_refused(cat(kAckOfOne, " compressed"), "must not have a body");
+}
+
+TEST(RequestCheck, RedundantOrHarmlessPartsOfAnAck_AreAccepted) {
+  CheckedFixture f;
+  for (const char* more :
+       {"&mode=ack", "&topic=t&partition=0&offset=0", "&worker=w1&request_id=7", " {}", " null",
+        "&receipt_handle=0:0:1", "&extend=0&mode=nack", "&extend=0&reason=failed",
+        R"(&extend=0&delay=1s {"delay":"1s"})",
+        R"( {"topic":"t","offset":0,"payload":{"mode":"nack"},"receipt_handle":"0:0:1"})"}) {
+    EXPECT_EQ(f.send(cat(kAckOfOne, more)).status, 204) << more;
+  }
+  EXPECT_EQ(
+      f.send(R"(POST /v1/topics/t/ack:batch?extend=0 {"mode":"nack","handles":["0:0:1"]})").status,
+      200);
+}
+
+TEST(RequestCheck, ProduceOrConsumeThatWouldDoSomethingElse_IsRefused) {
+  CheckedFixture f;
+  for (const char* line :
+       {"POST /v1/topics/t/produce?Key=a x", "POST /v1/topics/t/produce?partiton=1 x",
+        "POST /v1/topics/t/produce?dry_run=true x",
+        "POST /v1/topics/t/produce?encoding=base64 eA==",
+        R"(POST /v1/topics/t/produce:batch?Key=a {"value":1})",
+        "GET /v1/topics/t/consume?partition=0&ofset=1", "GET /v1/topics/t/consume?peek=1",
+        "GET /v1/topics/t/consume?partition=0&from=0",
+        "GET /v1/topics/t/consume?partition=0&partition=1",
+        "GET /v1/topics/t/consume?partition=%zz", "GET /v1/topics/t/consume?local_only=yes",
+        "GET /v1/topics/t/consume partition=1"}) {
+    f.expect_refused(line);
+  }
+}
+
+TEST(RequestCheck, ChangeWhoseScopeOrConditionWouldBeIgnored_ChangesNothing) {
+  CheckedFixture f;
+  for (const char* line : {"DELETE /v1/topics/t?partition=1",
+                           "DELETE /v1/topics/t?if_empty=true",
+                           "DELETE /v1/topics/t?force=false",
+                           "DELETE /v1/topics/t?dry_rnu=1",
+                           R"(DELETE /v1/topics/t {"only_if_unread":true})",
+                           R"(POST /v1/topics?partitions=9 {"name":"u"})",
+                           R"(PATCH /v1/topics/t?retention=7 {"partitions":9})",
+                           R"(POST /v1/cluster/moves/pause {"node":"n2"})",
+                           "POST /v1/cluster/moves/pause n2",
+                           "POST /v1/cluster/moves/pause?node_id=n2",
+                           "POST /v1/cluster/moves/resume?topic=t",
+                           "POST /v1/cluster/rebalance?preview=1",
+                           "POST /v1/cluster/pins/remove?topic=t {}",
+                           "POST /v1/cluster/members/n2/decommission?cancel=1",
+                           "POST /v1/cluster/members/n2/decommission?wal_lost",
+                           "POST /v1/cluster/members/n2/decommission wal_lost=1",
+                           "POST /v1/cluster/moves/t/0/abort?to=n2",
+                           "POST /v1/cluster/moves/t/0/abort?target=",
+                           "POST /v1/cluster/partitions/t/0/reset?accept_loss=1&to=",
+                           "GET /v1/cluster/members/n2/safe-to-stop?hold_ms=60000",
+                           "GET /v1/topics limit=1"}) {
+    f.expect_refused(line);
+  }
+  f.headers = {{"If-Match", "\"7\""}};
+  f.expect_refused("DELETE /v1/topics/t", "If-Match");
+  f.headers = {{"X-HTTP-Method-Override", "DELETE"}};
+  f.expect_refused("POST /v1/cluster/members/n2/decommission", "Override");
+}
+
+TEST(RequestCheck, HarmlessParameterGivenTwice_KeepsItsFirstValueAndIsReported) {
+  CheckedFixture f;
+  const http::Response consumed = f.send("GET /v1/topics/t/consume?max=2&max=9");
+  EXPECT_EQ(consumed.headers.get(kIgnoredParametersHeader), "max");
+  ASSERT_EQ(f.broker.consumes.size(), 1u);
+  EXPECT_EQ(f.broker.consumes[0].max, 2u);
+  const http::Response listed = f.send("GET /v1/topics?limit=5&limit=bad");
+  EXPECT_EQ(listed.status, 200);
+  EXPECT_EQ(listed.headers.get(kIgnoredParametersHeader), "limit");
+}
+
+TEST(RequestCheck, EveryParameterOfEveryRoute_IsRefusedWhenAmbiguousOrInTheBody) {
+  CheckedFixture f;
+  std::size_t parameters = 0;
+  for (const RouteSpec& route : route_table({})) {
+    const RouteInputs& inputs = inputs_of(route.pattern);
+    const std::string line = example_request(route.pattern);
+    for (const RouteInputs::Parameter& p : inputs.query) {
+      ++parameters;
+      const bool consumes = line.ends_with("/consume");
+      if (consumes ? p.name == "partition" || p.name == "offset" : !line.starts_with("GET ")) {
+        f.expect_refused(cat(line, '?', p.name, "=1&", p.name, "=0"), "more than once");
+      }
+      f.expect_refused(cat(line, '?', p.name, "=%z"), "bad percent escape");
+      if (inputs.reads_body) continue;
+      f.expect_refused(cat(line, ' ', p.name, "=1"), "belongs in the query");
+      f.expect_refused(cat(line, " {\"", p.name, "\":1}"), "belongs in the query");
+    }
+    for (const std::string& field : inputs.body_fields) {
+      f.expect_refused(cat(line, '?', field, "=7 {}"), "nothing was changed");
+    }
+  }
+  EXPECT_GT(parameters, 50u);
+}
+
+TEST(RequestCheck, HarmlessParameter_IsNamedByEveryRoute) {
+  for (const RouteSpec& route : route_table({})) {
+    CheckedFixture f;
+    const std::string line = example_request(route.pattern);
+    const std::string limit = line == "GET /v1/backlog" ? "&limit=0" : "";  // it has no source
+    const auto response = f.send(cat(line, "?trace_id=1&_=2&trace_id=3", limit));
+    EXPECT_EQ(response.headers.get(kIgnoredParametersHeader), "trace_id, _") << line;
+  }
+}
+
+TEST(RequestCheck, IgnoredNames_AreEscapedAndBounded) {
+  CheckedFixture f;
+  const auto named = [&f](const std::string& query) {
+    const auto response = f.post("/v1/topics/t/produce?" + query, "x");
+    EXPECT_EQ(response.status, 202);
+    return std::string(response.headers.get(kIgnoredParametersHeader).value_or("none"));
+  };
+  EXPECT_EQ(named("key=a&partition=0"), "none");
+  EXPECT_EQ(named("ttl=30s"), "ttl");
+  EXPECT_EQ(named("a%0D%0Ab,%FF=1"), "a%0D%0Ab%2C%FF");
+  EXPECT_EQ(named(std::string(5000, 'n')), std::string(64, 'n') + "...");
+  EXPECT_EQ(named("a&b&c&d&e&f&g&h&i&j&k&l"), "a, b, c, d, e, f, g, h, i, j, ...");
+  std::string many;
+  for (int i = 0; i < 257; ++i) many += "a&";
+  EXPECT_EQ(f.error(f.get("/v1/topics?" + many)), "a query may have at most 256 parameters");
+}
+
+TEST(RequestCheck, JsonFieldWithTwoValues_IsRefused) {
+  CheckedFixture f;
+  for (
+      const char* line :
+      {R"(POST /v1/topics/t/ack:batch {"mode":"nack","handles":["0:0:1"],"Mode":"ack"})",
+       R"(POST /v1/topics/t/produce/batch {"messages":[{"payload":1}],"messages":[{"payload":2}]})",
+       R"(POST /v1/topics/t/produce/batch {"messages":[{"payload":1,"payload":2}]})",
+       R"(POST /v1/cluster/pins/remove {"topic":"t","topic":""})"}) {
+    f.expect_refused(line, "more than once");
+  }
+  f.headers["Content-Type"] = "application/x-ndjson";
+  f.expect_refused(R"(POST /v1/topics/t/produce:batch {"value":1,"value":2})", "more than once");
+}
+
+TEST(ErrorSize, LargeInput_IsNotRepeated) {
+  CheckedFixture f;
+  const std::string large(60'000, 'a');
+  const auto expect_small = [&f](const std::string& line) {
+    const auto response = f.send(line);
+    EXPECT_THAT(response.body, ::testing::HasSubstr("aaa")) << line.substr(0, 60);
+    EXPECT_LT(response.body.size(), 2200u) << line.substr(0, 60);
+  };
+  expect_small(cat("POST /v1/topics {\"", large, "\":1}"));
+  expect_small(cat(R"(POST /v1/users {"username":"u","password":"p","grants":[{"action":")", large,
+                   "\"}]}"));
+  expect_small(cat(R"(POST /v1/topics/t/ack:batch {"mode":"ack","handles":[")", large, "\"]}"));
+  expect_small(cat("GET /v1/topics/t/consume?wait=", large));
+  expect_small(cat("GET /v1/cluster/disks?node=", large));
+  expect_small(cat("DELETE /v1/topics/t/children/", large));
+  f.headers["Content-Type"] = "application/x-ndjson";
+  expect_small(cat("POST /v1/topics/t/produce:batch {\"", large, "\":1}"));
+}
+
+}  // namespace
+}  // namespace narad::api

@@ -1,0 +1,71 @@
+#include "internal/frontend/api/topics/backlog.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "internal/frontend/api/api_for_test.h"
+
+namespace narad::api {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+struct FakeBacklogs final : Backlogs {
+  Task<BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override {
+    BacklogSummary summary;
+    asked.clear();
+    for (const metastore::TopicRowPtr& row : topics) {
+      asked.push_back(row->topic.name);
+      summary.topics.push_back({1, 500, 2, 4096, 12'900});
+    }
+    summary.unavailable_nodes["n3"] = "the node is dead";
+    co_return summary;
+  }
+  Options options() {
+    Options how;
+    how.backlogs = this;
+    return how;
+  }
+  std::vector<std::string> asked;
+};
+
+TEST(Backlog, Topics_ArePagedWithTheirTotalsAndTheSilentNodes) {
+  FakeBacklogs backlogs;
+  Fixture f(backlogs.options());
+  for (const char* name : {"a", "b", "c"}) f.topic(name);
+  EXPECT_THAT(f.get("/v1/backlog?limit=2").body, StartsWith(R"({"next_page_token":"b",)"));
+  EXPECT_THAT(backlogs.asked, ElementsAre("a", "b"));
+  const std::string id = to_hex16(f.broker.view()->topics.get("c")->topic.incarnation.value());
+  EXPECT_EQ(f.get("/v1/backlog?limit=2&page_token=b").body,
+            cat(R"({"next_page_token":"","topics":[{"name":"c","id":")", id,
+                R"(","partitions":3,"partitions_unavailable":1,"backlog":500,"in_flight":2,)"
+                R"("size_bytes":4096,"oldest_age_seconds":12,"ready":498,"delayed":0,)"
+                R"("exhausted":0,"complete":false}],)"
+                R"("unavailable_nodes":[{"node":"n3","error":"the node is dead"}]})",
+                "\n"));
+  EXPECT_EQ(f.get("/v1/backlog?limit=0").status, 400);
+}
+
+TEST(Backlog, Contract3_ShowsOnlyTopicsThatTheCallerMayRead) {
+  FakeBacklogs backlogs;
+  Options options = backlogs.options();
+  options.contract_3 = true;
+  Fixture f(options, security::Options{});
+  const UnixMillis now(1);
+  ASSERT_TRUE(f.broker.apply(metastore::CreateUser{"admin", kHashOfPw, {}, true, now}).done());
+  ASSERT_TRUE(f.broker
+                  .apply(metastore::CreateUser{
+                      "worker", kHashOfPw, {{GrantAction::consume, {"orders"}}}, false, now})
+                  .done());
+  f.headers["Content-Type"] = "application/json";
+  f.headers["Authorization"] = security::basic_header("admin", "pw");
+  for (const char* name : {"audit", "orders"}) f.topic(name);
+  f.headers["Authorization"] = security::basic_header("worker", "pw");
+  EXPECT_THAT(f.get("/v1/backlog").body, HasSubstr(R"("topics":[{"name":"orders",)"));
+  EXPECT_THAT(backlogs.asked, ElementsAre("orders"));
+}
+
+}  // namespace
+}  // namespace narad::api

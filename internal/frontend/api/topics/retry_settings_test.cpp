@@ -1,0 +1,89 @@
+// Tests of the retry settings in the topic routes.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "internal/frontend/api/api_for_test.h"
+
+namespace narad::api {
+namespace {
+
+using testing::AllOf;
+using testing::HasSubstr;
+using testing::Not;
+using testing::StartsWith;
+
+// A cluster at the given feature level, with the topic "dead".
+struct Retries : SecuredFixture {
+  explicit Retries(std::uint64_t level = kClientsFeatureLevel) {
+    as("admin");
+    broker.apply(metastore::RaiseFeatureLevel{level, broker.view()->versions.members});
+    topic("dead");
+  }
+  static std::string text(const http::Response& r) { return cat(r.status, " ", r.body); }
+  std::string create(std::string_view fields) {
+    return text(post("/v1/topics", cat(R"({"name":"jobs",)", fields, "}")));
+  }
+  std::string change(std::string_view fields, std::string_view name = "jobs") {
+    return text(patch(cat("/v1/topics/", name), cat("{", fields, "}")));
+  }
+};
+
+constexpr std::string_view kLimit = R"("max_deliveries":3,"dead_letter_topic":"dead")";
+
+auto answers(int status, std::string_view part) {
+  return AllOf(StartsWith(cat(status, " ")), HasSubstr(std::string(part)));
+}
+
+TEST(RetrySettings, CreateChangeAndTurnOff_ShowInTheTopic) {
+  Retries f;
+  const std::string all = cat(R"("redelivery_backoff_ms":500,)", kLimit);
+  EXPECT_THAT(f.create(all), answers(201, all));
+  EXPECT_THAT(f.change(R"("max_deliveries":9)"), answers(200, R"(:9,"dead_letter_topic":"dead")"));
+  EXPECT_THAT(f.change(R"("max_deliveries":0,"redelivery_backoff_ms":0)"),
+              AllOf(StartsWith("200 "), Not(HasSubstr("deliver")), Not(HasSubstr("dead"))));
+}
+
+TEST(RetrySettings, DeletedTarget_ShowsUntilANewOneIsSet) {
+  Retries f;
+  ASSERT_THAT(f.create(kLimit), StartsWith("201 "));
+  ASSERT_EQ(f.remove("/v1/topics/dead").status, 204);
+  f.topic("dead");
+  EXPECT_THAT(f.get("/v1/topics/jobs").body, HasSubstr(R"("dead_letter_topic_deleted":true)"));
+  EXPECT_THAT(f.change(R"("dead_letter_topic":"dead")"),
+              AllOf(StartsWith("200 "), Not(HasSubstr("deleted"))));
+}
+
+TEST(RetrySettings, BadValues_AreRefusedWithTheirLimits) {
+  Retries f;
+  EXPECT_THAT(f.create(R"("max_deliveries":4294967299)"), answers(400, "and 1000"));
+  EXPECT_THAT(f.create(R"("max_deliveries":-1)"), answers(400, "and 1000"));
+  EXPECT_THAT(f.create(R"("redelivery_backoff_ms":43200001)"), answers(400, "12 hours"));
+  EXPECT_THAT(f.create(R"("dead_letter_topic":"a/b")"), answers(400, "dead_letter_topic: "));
+  EXPECT_THAT(f.create(R"("max_deliveries":3)"), answers(400, "needs a dead_letter_topic"));
+  ASSERT_THAT(f.create(kLimit), StartsWith("201 "));
+  EXPECT_THAT(f.change(R"("max_deliveries":1,"dead_letter_topic":"jobs")", "dead"),
+              answers(409, "cycle"));
+}
+
+TEST(RetrySettings, NamingATarget_NeedsAProduceGrantOnIt) {
+  Retries f;
+  f.add("ann", {{GrantAction::create, {"*"}}, {GrantAction::produce, {"dead"}}});
+  f.add("bob", {{GrantAction::create, {"*"}}});
+  f.topic("other");
+  f.as("bob");
+  EXPECT_THAT(f.create(kLimit), answers(403, "no produce grant on dead"));
+  f.as("ann");
+  EXPECT_THAT(f.create(kLimit), StartsWith("201 "));
+  EXPECT_THAT(f.change(R"("dead_letter_topic":"other")"),
+              answers(403, "no produce grant on other"));
+}
+
+TEST(RetrySettings, BelowFeatureLevel5_CannotBeTurnedOn) {
+  Retries f(4);
+  EXPECT_THAT(f.create(kLimit), answers(409, "feature level 5"));
+  EXPECT_THAT(f.create(R"("max_deliveries":0,"dead_letter_topic":"")"), StartsWith("201 "));
+  EXPECT_THAT(f.change(R"("redelivery_backoff_ms":1)"), answers(409, "feature level 5"));
+}
+
+}  // namespace
+}  // namespace narad::api

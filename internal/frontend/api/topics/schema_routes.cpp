@@ -1,0 +1,173 @@
+#include "internal/frontend/api/topics/schema_routes.h"
+
+#include "internal/cluster/metastore/rules/fanout_rules.h"
+#include "internal/frontend/api/status.h"
+#include "pkg/base/text.h"
+#include "pkg/json/text.h"
+#include "pkg/json/writer.h"
+#include "pkg/jsonschema/schema.h"
+
+namespace narad::api {
+namespace {
+
+using EarlyResponse = std::optional<http::Response>;
+
+constexpr int kSchemaTries = 3;
+
+Error topic_not_found() { return Error(Errc::not_found, "topic not found"); }
+
+// Below feature level 5, some nodes may be unable to read or compile such a version.
+bool must_wait_for_level(const Context& context, const NewSchema& schema) {
+  return context.broker.view()->feature_level < kClientsFeatureLevel &&
+         (schema.strict || schema.extended);
+}
+
+Result<void> check_base_version(const metastore::TopicRow& row, const NewSchema& schema) {
+  const std::size_t current = row.schemas.size();
+  if (!schema.base_version || std::cmp_equal(*schema.base_version, current)) return ok();
+  return Error(
+      Errc::conflict,
+      cat("schema_base_version is ", *schema.base_version, ", but the schema of ", row.topic.name,
+          " is at version ", current, ": read the current schema and apply the change to it"));
+}
+
+// Returns whether `schema` differs from the topic's latest version, or an error if it may not
+// follow it. `previous` is that version's compiled form, or null. Pure. REQUIRES: the topic has a
+// schema.
+Result<bool> is_compatible_change(const metastore::TopicRow& row, SchemaPtr previous,
+                                  const NewSchema& schema) {
+  const metastore::SchemaVersion& latest = *row.schema();
+  if (previous == nullptr) {
+    NARAD_TRY(previous, compile_stored(row.topic.name, latest));
+  }
+  SchemaPtr next = schema.compiled.lock();
+  if (next == nullptr) {
+    const metastore::SchemaVersion version{latest.version + 1, schema.text, {}, schema.strict};
+    NARAD_TRY(next, compile_stored(row.topic.name, version));
+  }
+  if (jsonschema::same_but_for_annotations(*previous, *next)) return false;
+  if (!schema.strict) {
+    NARAD_TRY(jsonschema::check_evolution(latest.text, schema.text));
+  } else if (auto widened = jsonschema::check_widening(*previous, *next); !widened) {
+    return widened.error();
+  }
+  return true;
+}
+
+std::string history_body(const metastore::TopicRow& row) {
+  json::Writer w;
+  w.begin_object().member("topic", row.topic.name).member("version", row.schemas.size());
+  w.key("versions").begin_array();
+  for (const auto& version : row.schemas) {
+    w.begin_object().member("version", version->version);
+    // A version may have been stored with its white space.
+    w.key("schema").raw(json::compact(version->text).value_or("null"));
+    if (version->strict) w.member("strict", true);
+    w.end_object();
+  }
+  w.end_array().end_object();
+  return w.take() + '\n';
+}
+
+}  // namespace
+
+Task<Result<NewSchema>> read_schema(Context& context, const http::Request& request,
+                                    const std::string& topic, const std::string& text,
+                                    std::optional<std::int64_t> base_version) {
+  if (base_version.value_or(0) < 0) {
+    co_return Error(Errc::invalid_argument, "schema_base_version must not be negative");
+  }
+  const std::string asked = http::Query(request.query()).first("strict_schema").value_or("false");
+  if (asked != "true" && asked != "false")
+    co_return Error(Errc::invalid_argument, "strict_schema must be true or false");
+  const bool strict = asked == "true" || uses_contract_3(context, request);
+  std::string compacted = json::compact(text).value_or(text);
+  const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
+  const bool is_stored = row != nullptr && row->schema() != nullptr &&
+                         json::compact(row->schema()->text).value_or("") == compacted;
+  NARAD_CO_TRY(const SchemaPtr compiled,
+               co_await context.schemas.compile_new(compacted, strict, is_stored));
+  co_return NewSchema{std::move(compacted), strict, compiled->uses_extended_syntax(), compiled,
+                      base_version};
+}
+
+Task<EarlyResponse> prepare_first_schema(Context& context, const http::Request& request,
+                                         metastore::TopicSpec& spec) {
+  constexpr std::string_view kOp = "create topic";
+  if (!spec.schema) co_return std::nullopt;
+  auto schema = co_await read_schema(context, request, spec.name, *spec.schema);
+  if (!schema) co_return fail(context.env.log, kOp, schema.error());
+  if (must_wait_for_level(context, schema.value())) {
+    EarlyResponse refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
+    if (refusal) co_return refusal;
+  }
+  const metastore::ViewPtr view = context.broker.view();
+  if (!view->topics.contains(spec.name)) {
+    const auto fits = metastore::check_schema_room(*view, nullptr, schema.value().text.size());
+    if (!fits) co_return fail(context.env.log, kOp, fits.error());
+  }
+  spec.schema = std::move(schema.value().text);
+  spec.strict_schema = schema.value().strict;
+  co_return std::nullopt;
+}
+
+Task<EarlyResponse> check_schema_preconditions(Context& context, const Call& call,
+                                               const std::string& topic, const NewSchema& schema) {
+  constexpr std::string_view kOp = "alter topic";
+  if (must_wait_for_level(context, schema)) {
+    EarlyResponse refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
+    if (refusal) co_return refusal;
+  }
+  // A stale view could take a changed schema for the current one, and answer without a write.
+  const Result<void> current = co_await context.broker.catch_up();
+  if (!current) co_return fail_write(context, call, kOp, current.error());
+  const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
+  const Result<void> based = row != nullptr ? check_base_version(*row, schema) : topic_not_found();
+  if (!based) co_return fail(context.env.log, kOp, based.error());
+  co_return std::nullopt;
+}
+
+Task<Result<void>> add_schema(Context& context, std::string topic, NewSchema schema) {
+  for (int attempt = 1;; ++attempt) {
+    const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
+    if (row == nullptr) co_return topic_not_found();
+    if (row->topic.role == TopicRole::child) {
+      co_return Error(Errc::conflict,
+                      "cannot change the schema of a child topic: it uses its parent's schema");
+    }
+    NARAD_CO_TRY(check_base_version(*row, schema));
+    if (row->schema() != nullptr) {
+      if (row->schema()->text == schema.text) co_return ok();
+      const Mutex::Guard turn = co_await context.schemas.take_registration_turn();
+      auto job = [row, previous = context.schemas.find(*row), schema] {
+        return is_compatible_change(*row, previous, schema);
+      };
+      NARAD_CO_TRY(const bool changed,
+                   co_await blocking(context.env, "schema comparison", std::move(job)));
+      if (!changed) co_return ok();
+    }
+    NARAD_CO_TRY(
+        metastore::check_schema_room(*context.broker.view(), row.get(), schema.text.size()));
+    metastore::PutSchema next{topic, row->topic.incarnation,
+                              static_cast<std::uint32_t>(row->schemas.size() + 1), schema.text,
+                              schema.strict};
+    Result<void> added = co_await context.broker.put_schema(std::move(next));
+    if (added || added.error().code() != Errc::conflict || attempt == kSchemaTries) {
+      co_return added;
+    }
+  }
+}
+
+Task<http::Response> get_schema(Context& context, http::Request request) {
+  const std::string name(request.match.param("topic"));
+  // The topic may have just been created through another node.
+  if (!context.broker.view()->topics.contains(name)) (void)co_await context.broker.catch_up();
+  const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
+  if (row == nullptr) co_return http::error_response(404, "topic not found");
+  if (auto denied = check_read(context.options, call_of(request).caller, row->topic)) {
+    co_return std::move(*denied);
+  }
+  co_return http::json_response(200, history_body(*row));
+}
+
+}  // namespace narad::api

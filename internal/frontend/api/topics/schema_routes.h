@@ -1,0 +1,44 @@
+#pragma once
+// The schema steps of the topic routes: checking a schema that a request brings, and adding it as a
+// version. Private to this directory. References must outlive the tasks.
+#include <optional>
+#include <string>
+
+#include "internal/frontend/api/routes.h"
+
+namespace narad::api {
+
+// A schema of a request that is valid by itself.
+struct NewSchema {
+  std::string text;       // compacted
+  bool strict = false;    // the request uses contract 3
+  bool extended = false;  // Schema::uses_extended_syntax()
+  // Weak, because many requests may wait at once and a compiled schema can be large.
+  std::weak_ptr<const jsonschema::Schema> compiled;
+  std::optional<std::int64_t> base_version;  // the request's schema_base_version
+};
+
+// Compiles the schema that a request has for `topic`. Returns invalid_argument ("invalid schema:
+// …").
+Task<Result<NewSchema>> read_schema(Context& context, const http::Request& request,
+                                    const std::string& topic, const std::string& text,
+                                    std::optional<std::int64_t> base_version = {});
+
+// Checks the schema in `spec`, if there is one, and puts it into the form in which it is stored.
+// Returns the response if it is refused.
+Task<std::optional<http::Response>> prepare_first_schema(Context& context,
+                                                         const http::Request& request,
+                                                         metastore::TopicSpec& spec);
+
+// Checks the cluster's feature level and `base_version`, so that a PATCH that fails either of them
+// changes nothing. Returns the response if the request is refused.
+Task<std::optional<http::Response>> check_schema_preconditions(Context& context, const Call& call,
+                                                               const std::string& topic,
+                                                               const NewSchema& schema);
+
+// Adds the schema as the topic's next version, unless it differs from the current one only in
+// annotations. If another request adds a version first, the schema is checked against that one.
+// Errors: not_found, invalid_argument (not compatible), conflict, and those of a metadata write.
+Task<Result<void>> add_schema(Context& context, std::string topic, NewSchema schema);
+
+}  // namespace narad::api

@@ -1,0 +1,81 @@
+#pragma once
+// JSON request and response bodies of the topic routes. Pure functions. Every *_body() result ends
+// with a newline.
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/frontend/api/broker.h"
+#include "internal/frontend/api/options.h"
+#include "internal/frontend/api/topics/fanout.h"
+#include "internal/frontend/api/topics/retry_settings.h"
+
+namespace narad::api {
+
+// The longest name of a new topic under contract 3.
+inline constexpr std::size_t kNewNameBytesMax = 200;
+
+// Returns the topic object, `{"name":…}`.
+std::string topic_body(const Topic& topic);
+// Returns the topic object with its schema and `partition_stats` added, and with `partial` if an
+// owner did not report. If the topic has replicas or is one, each partition also lists its copies,
+// with their lag from `lags` where that is known.
+std::string topic_body(const metastore::State& state, const metastore::TopicRow& row,
+                       const std::vector<PartitionStat>& stats, const std::vector<ChildLag>& lags);
+// Returns {"parent":…,"children":[…]}. A child that `lags` lacks has an incomplete lag of 0.
+std::string children_body(const metastore::State& state, const metastore::TopicRow& parent,
+                          const std::vector<ChildLag>& lags);
+// Returns {"next_page_token":…,"topics":[…]}.
+std::string topic_list_body(const std::vector<metastore::TopicRowPtr>& rows,
+                            std::string_view next_page_token);
+
+// A create request as the client sent it. Permissions are checked on it before its values are
+// validated.
+struct NewTopic {
+  std::string name;
+  std::int64_t partitions = 0, visibility_timeout_ms = 0;
+  std::optional<std::int64_t> retention_ms;  // not set: the default
+  std::int64_t max_in_flight_per_partition = 0, max_acked_ahead_per_partition = 0;
+  std::optional<std::string> schema;
+  std::string parent;
+  std::optional<std::int64_t> fanout_delay_ms;
+  std::optional<std::string> from;
+  bool replica = false;
+  RetryFields retries;
+  std::int64_t replication_factor = 0, min_in_sync = 0;
+  std::optional<std::int64_t> local_retention_ms;  // not set: none, or the parent's for a replica
+};
+// A `retention_ms` of 0 selects the default under contract 2, and means for ever under contract 3.
+Result<NewTopic> read_create(std::string body, bool contract_3);
+// Validates the request and fills in the defaults. Does not compile the schema. Returns
+// invalid_argument for the first problem, checking in this order: name, parent, fan-out delay,
+// partitions, retention, visibility timeout, per-partition limits, retries, replication. The
+// result's link names no parent if the request named none.
+Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options, bool contract_3);
+
+struct Attachment {
+  std::string child;
+  metastore::LinkSpec link;
+};
+// Parses and validates a request to attach a child to `parent`. Errors: invalid_argument.
+Result<Attachment> parse_attach(std::string parent, std::string body);
+
+// A topic change, split into the three steps in which it is applied. A step that was not requested
+// is empty.
+struct TopicChange {
+  metastore::TopicPatch settings;  // retention, visibility, caps, retries, replication
+  metastore::TopicPatch growth;    // partitions
+  std::optional<std::string> schema;
+  std::optional<std::int64_t> schema_base_version;
+  bool has_settings() const;
+};
+// Parses and validates a change request. Returns invalid_argument if a value is invalid or the
+// request changes nothing.
+Result<TopicChange> parse_change(std::string body, const Options& options, bool contract_3);
+
+// Returns the topics that hold a copy of the row's partitions, itself included: a parent and then
+// its replicas. Returns none if the topic has no replica and is not one.
+std::vector<const metastore::TopicRow*> copies_of(const metastore::State& state,
+                                                  const metastore::TopicRow& row);
+
+}  // namespace narad::api

@@ -1,0 +1,272 @@
+// Handlers that create, list, get, change and delete topics.
+#include <algorithm>
+
+#include "internal/cluster/metastore/rules/fanout_rules.h"
+#include "internal/cluster/metastore/rules/topic_rules.h"
+#include "internal/frontend/api/query_fields.h"
+#include "internal/frontend/api/routes.h"
+#include "internal/frontend/api/status.h"
+#include "internal/frontend/api/topics/schema_routes.h"
+#include "internal/frontend/api/topics/topic_json.h"
+#include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/text.h"
+
+namespace narad::api {
+namespace {
+
+http::Response topic_not_found_response() { return http::error_response(404, "topic not found"); }
+
+// Adds to the error of a topic change which of its earlier steps have been applied.
+http::Response with_applied_steps(http::Response failure, bool settings, bool growth) {
+  if ((!settings && !growth) || !failure.body.ends_with("\"}\n")) return failure;
+  failure.body.insert(failure.body.size() - 2,
+                      cat(R"(,"hint":"the new )", settings ? "settings" : "",
+                          settings && growth ? " and " : "", growth ? "partitions" : "",
+                          R"( in this request were applied before that, and stay in effect")"));
+  return failure;
+}
+
+// Checks a new topic against the rest of the cluster. A name that is already taken passes, so that
+// the client is told that the topic exists.
+//
+// From feature level 5 on, the entry that creates the topic checks the letter case, which holds
+// under a race. Below that level it is checked here, after catching up with the leader.
+Task<std::optional<http::Response>> refuse_new_topic(Context& context, const Call& call,
+                                                     metastore::TopicSpec& spec, bool contract_3) {
+  spec.check_letter_case =
+      contract_3 && context.broker.view()->feature_level >= kClientsFeatureLevel;
+  const bool check_here = contract_3 && !spec.check_letter_case;
+  if (check_here) {
+    const Result<void> current = co_await context.broker.catch_up();
+    if (!current) co_return fail_write(context, call, "create topic", current.error());
+  }
+  const metastore::ViewPtr view = context.broker.view();
+  if (view->topics.contains(spec.name)) co_return std::nullopt;
+  Result<void> allowed = check_here ? metastore::check_letter_case(*view, spec.name) : ok();
+  if (allowed) allowed = metastore::check_a_member_stays(*view);
+  if (!allowed) co_return fail(context.env.log, "create topic", allowed.error());
+  co_return std::nullopt;
+}
+
+// The settings that a new replica takes from its parent, because the request has none.
+struct Inherited {
+  bool retention = false;
+  bool local_retention = false;
+
+  void copy(const Topic& parent, metastore::TopicSpec& spec) const {
+    if (retention) spec.retention_ms = parent.retention_ms;
+    if (!local_retention) return;
+    spec.local_retention_ms = spec.retention_ms == 0
+                                  ? parent.local_retention_ms
+                                  : std::min(parent.local_retention_ms, spec.retention_ms);
+  }
+};
+
+// Returns the feature level that the change of the tiering or the replication needs, or 0.
+std::uint64_t level_for_change(const metastore::TopicPatch& patch, const Topic& old) {
+  if (patch.local_retention_ms > 0) return kTieringFeatureLevel;
+  const bool moves_replicas =
+      patch.replication_factor && (*patch.replication_factor > 1 || old.replicated());
+  return moves_replicas ? kReplicaMovesFeatureLevel : 0;
+}
+
+// Returns a JSON body, where fail() would return plain text for an owner that is down.
+http::Response stats_failed(Context& context, const Error& error) {
+  if (error.code() != Errc::owner_down) return fail(context.env.log, "get topic", error);
+  const std::string text =
+      cat(error.text(), "; send an X-Narad-Client header to get the other partitions");
+  return fail(context.env.log, "get topic", Error(Errc::unavailable, text));
+}
+
+}  // namespace
+
+http::Response fail_write(Context& context, const Call& call, std::string_view op,
+                          const Error& error) {
+  if (error.code() == Errc::unknown_outcome) call.outcome_unknown = true;
+  const bool control_plane =
+      error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome;
+  return fail(context.env.log, op,
+              control_plane ? error.with_context("control plane temporarily unavailable") : error);
+}
+
+http::Response fail_operation(Context& context, const Call& call, std::string_view op,
+                              const Error& error) {
+  if (error.code() != Errc::unknown_outcome) return fail_write(context, call, op, error);
+  call.outcome_unknown = true;
+  return fail(context.env.log, op, error);
+}
+
+Task<http::Response> create_topic(Context& context, http::Request request) {
+  const Call& call = call_of(request);
+  const bool contract_3 = uses_contract_3(context, request);
+  auto body = read_create(std::move(request.body), contract_3);
+  if (!body) co_return fail(context.env.log, "create topic", body.error());
+  call.target = body.value().name;
+  if (auto denied = check_create(call.caller, body.value().name)) co_return std::move(*denied);
+  if (!body.value().parent.empty()) {
+    auto denied = check_manage(call.caller, *context.broker.view(), body.value().parent);
+    if (denied) co_return std::move(*denied);
+  }
+  const Inherited inherited{body.value().replica && !body.value().retention_ms,
+                            body.value().replica && !body.value().local_retention_ms};
+  auto spec = resolve_create(std::move(body.value()), context.options, contract_3);
+  if (!spec) co_return fail(context.env.log, "create topic", spec.error());
+  metastore::TopicSpec& settings = spec.value().topic;
+  settings.owner = security::name_of(call.caller);
+  if (auto refusal = co_await prepare_first_schema(context, request, settings)) {
+    co_return std::move(*refusal);
+  }
+  if (auto refusal = co_await refuse_retries(context, call, settings.retries)) {
+    co_return std::move(*refusal);
+  }
+  if (const bool tiered = settings.local_retention_ms > 0;
+      tiered || settings.replication_factor > 1) {
+    const std::uint64_t level = tiered ? kTieringFeatureLevel : kReplicationFeatureLevel;
+    auto refusal = co_await refuse_below_level(context, level);
+    if (refusal) co_return std::move(*refusal);
+  }
+  if (auto refusal = co_await refuse_new_topic(context, call, settings, contract_3)) {
+    co_return std::move(*refusal);
+  }
+  if (inherited.retention || inherited.local_retention) {
+    if (auto current = co_await context.broker.catch_up(); !current) {
+      co_return fail_write(context, call, "create topic", current.error());
+    }
+    const auto parent = context.broker.view()->topics.get(spec.value().link.parent);
+    if (parent != nullptr) inherited.copy(parent->topic, settings);
+  }
+  if (!spec.value().link.parent.empty()) {
+    co_return co_await create_child(context, call, std::move(spec.value()));
+  }
+  auto topic = co_await context.broker.create_topic(std::move(settings));
+  if (!topic) co_return fail_write(context, call, "create topic", topic.error());
+  co_return http::json_response(201, topic_body(topic.value()));
+}
+
+Task<http::Response> list_topics(Context& context, http::Request request) {
+  auto query = parse_list_query(http::Query(request.query()));
+  if (!query) co_return fail(context.env.log, "list topics", query.error());
+  const metastore::ViewPtr view = context.broker.view();
+  // Fetch one extra row to find out whether there is another page.
+  auto rows = view->topics.after(query.value().page_token, query.value().limit + 1);
+  std::string next;
+  if (rows.size() > query.value().limit) {
+    rows.pop_back();
+    next = rows.back()->topic.name;
+  }
+  const security::Caller& caller = call_of(request).caller;
+  std::erase_if(rows, [&](const metastore::TopicRowPtr& row) {
+    return !may_read(context.options, caller, row->topic);
+  });
+  co_return http::json_response(200, topic_list_body(rows, next));
+}
+
+Task<http::Response> get_topic(Context& context, http::Request request) {
+  auto wanted = parse_stats_query(http::Query(request.query()));
+  if (!wanted) co_return fail(context.env.log, "get topic", wanted.error());
+  const std::string name(request.match.param("topic"));
+  // The topic may have just been created through another node.
+  if (!context.broker.view()->topics.contains(name)) (void)co_await context.broker.catch_up();
+  const metastore::ViewPtr view = context.broker.view();
+  const metastore::TopicRowPtr row = view->topics.get(name);
+  if (row == nullptr) co_return topic_not_found_response();
+  if (auto denied = check_read(context.options, call_of(request).caller, row->topic)) {
+    co_return std::move(*denied);
+  }
+  std::optional<PartitionId> partition;
+  if (wanted.value()) {
+    auto in_topic = partition_in(row->topic, *wanted.value());
+    if (!in_topic) co_return fail(context.env.log, "get topic", in_topic.error());
+    partition = in_topic.value();
+  }
+  // Both queries may have to wait for the same node, so they run at the same time.
+  ConcurrentTasks queries(context.env);
+  const auto stats = queries.add(uses_contract_3(context, request)
+                                     ? context.broker.partial_partition_stats(name, partition)
+                                     : context.broker.partition_stats(name, partition));
+  auto lags = std::make_shared<std::optional<std::vector<ChildLag>>>(std::in_place);
+  if (row->topic.replica || !metastore::replicas_of(*view, *row).empty()) {
+    lags =
+        queries.add(lag_of_children(context, view, row->topic.replica ? row->topic.parent : name));
+  }
+  co_await queries.run();
+  if (!stats->value()) co_return stats_failed(context, stats->value().error());
+  co_return http::json_response(200,
+                                topic_body(*view, *row, stats->value().value(), lags->value()));
+}
+
+Task<http::Response> change_topic(Context& context, http::Request request) {
+  const Call& call = call_of(request);
+  const std::string name(request.match.param("topic"));
+  const bool contract_3 = uses_contract_3(context, request);
+  auto parsed = parse_change(std::move(request.body), context.options, contract_3);
+  if (!parsed) co_return fail(context.env.log, "alter topic", parsed.error());
+  const TopicChange change = std::move(parsed.value());
+  std::optional<NewSchema> schema;
+  if (change.schema) {
+    // Only a caller who may change the topic may make the node compile a schema.
+    auto denied = check_manage(call.caller, *context.broker.view(), name);
+    if (denied) co_return std::move(*denied);
+    auto read =
+        co_await read_schema(context, request, name, *change.schema, change.schema_base_version);
+    if (!read) co_return fail(context.env.log, "alter topic", read.error());
+    schema = std::move(read.value());
+  }
+  const metastore::ViewPtr before = context.broker.view();
+  if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
+  const metastore::TopicRow* old = before->topics.find(name);
+  if (old == nullptr) co_return topic_not_found_response();
+  const std::uint32_t factor =
+      change.settings.replication_factor.value_or(old->topic.replication_factor);
+  if (change.settings.min_in_sync > factor) {
+    co_return http::error_response(
+        400, cat("min_in_sync must not exceed replication_factor, which is ", factor));
+  }
+  if (const std::uint64_t level = level_for_change(change.settings, old->topic); level != 0) {
+    auto refusal = co_await refuse_below_level(context, level);
+    if (refusal) co_return std::move(*refusal);
+  }
+  if (change.growth.partitions > old->topic.partitions) {
+    const Result<void> allowed = metastore::check_a_member_stays(*before);
+    if (!allowed) co_return fail(context.env.log, "alter topic", allowed.error());
+  }
+  if (auto refusal = co_await refuse_retries(context, call, change.settings.retries)) {
+    co_return std::move(*refusal);
+  }
+  if (schema) {
+    auto refusal = co_await check_schema_preconditions(context, call, name, *schema);
+    if (refusal) co_return std::move(*refusal);
+  }
+  // The steps are applied in order. If one is refused, the earlier ones stay applied.
+  if (change.has_settings()) {
+    auto altered = co_await context.broker.alter_topic(name, change.settings);
+    if (!altered) co_return fail_write(context, call, "alter topic", altered.error());
+  }
+  if (change.growth.partitions) {
+    auto altered = co_await context.broker.alter_topic(name, change.growth);
+    if (!altered) {
+      co_return with_applied_steps(fail_write(context, call, "alter topic", altered.error()),
+                                   change.has_settings(), false);
+    }
+  }
+  if (schema) {
+    auto added = co_await add_schema(context, name, std::move(*schema));
+    if (!added) {
+      co_return with_applied_steps(fail_write(context, call, "alter topic", added.error()),
+                                   change.has_settings(), change.growth.partitions.has_value());
+    }
+  }
+  const metastore::ViewPtr view = context.broker.view();
+  const metastore::TopicRow* row = view->topics.find(name);
+  if (row == nullptr) co_return topic_not_found_response();
+  co_return http::json_response(200, topic_body(row->topic));
+}
+
+Task<http::Response> delete_topic(Context& context, http::Request request) {
+  const std::string name(request.match.param("topic"));
+  auto deleted = co_await context.broker.delete_topic(name);
+  if (!deleted) co_return fail_write(context, call_of(request), "delete topic", deleted.error());
+  co_return http::empty_response(204);
+}
+
+}  // namespace narad::api

@@ -1,0 +1,247 @@
+// The actions that create, list, describe, change, purge and delete queues.
+#include <algorithm>
+
+#include "internal/cluster/metastore/rules/topic_rules.h"
+#include "internal/frontend/api/topics/topic_json.h"
+#include "internal/frontend/sqs/actions/actions.h"
+#include "internal/frontend/sqs/limits.h"
+#include "internal/frontend/sqs/names.h"
+#include "internal/frontend/sqs/policies.h"
+#include "internal/frontend/sqs/queue_attributes.h"
+
+namespace narad::sqs {
+namespace {
+
+constexpr std::int64_t kQueuesListedMax = 1000;
+constexpr std::array<std::string_view, 3> kCountAttributes{"ApproximateNumberOfMessages",
+                                                           "ApproximateNumberOfMessagesNotVisible",
+                                                           "ApproximateNumberOfMessagesDelayed"};
+
+std::string url_of(const Call& call, std::string_view name) {
+  if (!call.shared.public_url.empty()) return queue_url(call.shared.public_url, name);
+  const std::string_view host = call.request.headers.get("Host").value_or("localhost");
+  return queue_url(cat(call.shared.tls ? "https://" : "http://", host), name);
+}
+
+Reply url_reply(const Call& call, std::string_view name) {
+  return json::Writer().begin_object().member("QueueUrl", url_of(call, name)).end_object().take();
+}
+
+// Returns a page of the queues that `selects` accepts and that the caller may see. The token of a
+// page is the last name on the page before. A list of `ListQueues` is left out if it is empty.
+Reply list_reply(const Call& call, std::string_view member,
+                 const std::function<bool(const Topic&)>& selects) {
+  NARAD_TRY(const auto wanted, call.parameters.number("MaxResults", {1, kQueuesListedMax}));
+  NARAD_TRY(const std::string_view token, call.parameters.text("NextToken"));
+  const std::optional<Bytes> after = parse_base64(token);
+  if (!after) return invalid_parameter("NextToken", token, "An earlier page did not return it");
+  const auto most = static_cast<std::size_t>(wanted.value_or(kQueuesListedMax));
+  const metastore::ViewPtr view = call.context.broker.view();
+  std::vector<std::string_view> names;
+  view->topics.for_each([&](const metastore::TopicRowPtr& row) {
+    const Topic& topic = row->topic;
+    if (names.size() > most || topic.name <= as_chars(*after) || !selects(topic)) return;
+    if (api::may_read(call.context.options, call.caller(), topic)) names.push_back(topic.name);
+  });
+  json::Writer w;
+  w.begin_object();
+  if (wanted && names.size() > most) w.member("NextToken", to_base64(as_bytes(names[most - 1])));
+  if (names.size() > most) names.pop_back();
+  if (names.empty() && member == "QueueUrls") return w.end_object().take();
+  w.key(member).begin_array();
+  for (const std::string_view name : names) w.value(url_of(call, name));
+  return w.end_array().end_object().take();
+}
+
+// Checks the dead-letter queue that `retries` gives to the queue `source`, if any.
+Result<void> check_dead_letter_queue(const Call& call, std::string_view source,
+                                     const metastore::RetryPatch& retries) {
+  const std::string name = retries.dead_letter_topic.value_or("");
+  if (name.empty()) return ok();
+  NARAD_TRY(require_grant(call, GrantAction::produce, name));
+  const metastore::TopicRowPtr target = call.context.broker.view()->topics.get(name);
+  if (target == nullptr) {
+    return invalid_parameter("RedrivePolicy", name, "Dead letter target does not exist");
+  }
+  const std::string_view policy = stored_attribute(target->topic, "RedriveAllowPolicy");
+  if (policy.empty()) return ok();
+  NARAD_TRY(const bool allowed, allows_source(policy, source));
+  if (allowed) return ok();
+  return invalid_parameter("RedrivePolicy", name,
+                           "The RedriveAllowPolicy of that queue does not allow this source");
+}
+
+Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view name,
+                                           metastore::TopicPatch patch) {
+  if (!is_plain_name(name)) {
+    return invalid_parameter("QueueName", name,
+                             "Can only include alphanumeric characters, hyphens, or underscores. "
+                             "1 to 80 in length");
+  }
+  const api::Options& options = call.context.options;
+  api::NewTopic defaults;
+  defaults.name = name;
+  NARAD_TRY(metastore::ChildSpec resolved,
+            api::resolve_create(std::move(defaults), options, false));
+  metastore::TopicSpec spec = std::move(resolved.topic);
+  spec.owner = security::name_of(call.caller());
+  spec.check_letter_case = options.contract_3;
+  spec.retention_ms = patch.retention_ms.value_or(spec.retention_ms);
+  spec.visibility_timeout_ms = patch.visibility_timeout_ms.value_or(spec.visibility_timeout_ms);
+  raise_delivery_limits(spec);
+  if (patch.retries.max_deliveries > 0u) spec.retries = std::move(patch.retries);
+  NARAD_TRY(const TextMap tags, call.parameters.text_map("tags"));
+  NARAD_TRY(spec.annotations, tag_annotations(tags, {}));
+  std::ranges::move(patch.annotations.set, std::back_inserter(spec.annotations));
+  NARAD_TRY(check_dead_letter_queue(call, name, spec.retries));
+  NARAD_TRY(metastore::check_a_member_stays(*call.context.broker.view()));
+  return spec;
+}
+
+// A RedrivePolicy names its target, but a topic is bound to one incarnation. So a queue that is
+// made again takes the place of the deleted one, in each policy that the caller could have set.
+Task<Result<void>> adopt_sources(Call& call, const Topic& target) {
+  std::vector<metastore::TopicRowPtr> sources;
+  call.context.broker.view()->topics.for_each([&](const metastore::TopicRowPtr& row) {
+    const Topic& source = row->topic;
+    if (source.dead_letter_topic == target.name &&
+        source.dead_letter_incarnation != target.incarnation &&
+        security::may_manage(call.caller(), &source)) {
+      sources.push_back(row);
+    }
+  });
+  metastore::TopicPatch patch;
+  patch.retries.dead_letter_topic = target.name;
+  for (const metastore::TopicRowPtr& source : sources) {
+    if (!check_dead_letter_queue(call, source->topic.name, patch.retries)) continue;
+    const auto changed = co_await call.context.broker.alter_topic(source->topic.name, patch);
+    // The SDK repeats CreateQueue, and with it this step, only if the node is at fault.
+    if (!changed && !fault_of(changed.error()).by_sender()) co_return changed.error();
+  }
+  co_return ok();
+}
+
+// A partition whose owner does not respond is left out. No consumer can get its messages either.
+Task<Result<void>> add_counts(Call& call, TextMap& attributes) {
+  co_await await_recent_sends(call);
+  NARAD_CO_TRY(const auto stats,
+               co_await call.context.broker.partial_partition_stats(call.topic().name, {}));
+  std::uint64_t all = 0, hidden = 0, delayed = 0;
+  for (const broker::PartitionStat& stat : stats) {
+    const ConsumerProgress progress = stat.consumers.value_or(ConsumerProgress());
+    all += progress.backlog;
+    hidden += progress.in_flight + progress.exhausted;
+    delayed += progress.delayed;
+  }
+  attributes.emplace(kCountAttributes[0], cat(all - std::min(all, hidden + delayed)));
+  attributes.emplace(kCountAttributes[1], cat(hidden));
+  attributes.emplace(kCountAttributes[2], cat(delayed));
+  co_return ok();
+}
+
+// Marks a queue as being purged for the lifetime of this object.
+class PurgeMark {
+ public:
+  explicit PurgeMark(const Call& call)
+      : purging_(call.shared.purging), entry_(purging_->insert(call.topic().incarnation).first) {}
+  PurgeMark(const PurgeMark&) = delete;
+  ~PurgeMark() { purging_->erase(entry_); }
+
+ private:
+  const std::shared_ptr<std::set<Incarnation>> purging_;
+  const std::set<Incarnation>::iterator entry_;
+};
+
+}  // namespace
+
+Task<Reply> create_queue(Call& call) {
+  broker::Interface& broker = call.context.broker;
+  NARAD_CO_TRY(const std::string_view name, call.parameters.required_text("QueueName"));
+  call.audit_as(std::string(name));
+  NARAD_CO_TRY(require_grant(call, GrantAction::create, name));
+  NARAD_CO_TRY(const TextMap attributes, call.parameters.text_map("Attributes"));
+  NARAD_CO_TRY(refuse_fifo(name, attributes));
+  NARAD_CO_TRY(auto patch, patch_for_attributes(attributes, call.context.env.clock.wall_millis()));
+  (void)co_await broker.catch_up();  // without a leader, an existing queue is still found
+  if (!broker.view()->topics.contains(name)) {
+    NARAD_CO_TRY(metastore::TopicSpec spec, spec_of_queue(call, name, std::move(patch)));
+    const auto created = co_await broker.create_topic(std::move(spec));
+    if (created) {
+      NARAD_CO_TRY(co_await adopt_sources(call, created.value()));
+      co_return url_reply(call, name);
+    }
+    if (created.error().code() != Errc::exists) co_return created.error();
+    NARAD_CO_TRY(co_await broker.catch_up());
+  }
+  NARAD_CO_TRY(const metastore::TopicRowPtr row, known_queue(call, name, Access::own));
+  if (const auto differs = first_difference(row->topic, attributes)) {
+    co_return fault(Fault::queue_name_exists,
+                    cat("A queue already exists with the same name and a different value for "
+                        "attribute ",
+                        *differs));
+  }
+  NARAD_CO_TRY(co_await adopt_sources(call, row->topic));
+  co_return url_reply(call, name);
+}
+
+Task<Reply> delete_queue(Call& call) {
+  NARAD_CO_TRY(co_await call.context.broker.delete_topic(call.topic().name));
+  co_return empty_reply();
+}
+
+Task<Reply> get_queue_url(Call& call) {
+  NARAD_CO_TRY(const std::string_view name, call.parameters.required_text("QueueName"));
+  NARAD_CO_TRY(co_await current_queue(call, name, Access::read));
+  co_return url_reply(call, name);
+}
+
+Task<Reply> list_queues(Call& call) {
+  NARAD_CO_TRY(const std::string_view prefix, call.parameters.text("QueueNamePrefix"));
+  (void)co_await call.context.broker.catch_up();  // without a leader, the local state is shown
+  co_return list_reply(call, "QueueUrls",
+                       [prefix](const Topic& topic) { return topic.name.starts_with(prefix); });
+}
+
+Task<Reply> list_dead_letter_source_queues(Call& call) {
+  co_return list_reply(call, "queueUrls", [&target = call.topic()](const Topic& topic) {
+    return topic.dead_letter_incarnation == target.incarnation;
+  });
+}
+
+Task<Reply> get_queue_attributes(Call& call) {
+  NARAD_CO_TRY(const auto listed, call.parameters.texts("AttributeNames"));
+  const std::set<std::string_view> names(listed.begin(), listed.end());
+  const auto is_asked = [&names](std::string_view name) {
+    return names.contains("All") || names.contains(name);
+  };
+  TextMap attributes = attributes_of(call.topic(), call.region);
+  if (std::ranges::any_of(kCountAttributes, is_asked)) {
+    NARAD_CO_TRY(co_await add_counts(call, attributes));
+  }
+  for (const std::string_view name : names) {
+    if (name == "All" || attributes.contains(name) || is_attribute_name(name)) continue;
+    co_return fault(Fault::invalid_attribute_name, cat("Unknown Attribute ", name, '.'));
+  }
+  std::erase_if(attributes, [&](const auto& entry) { return !is_asked(entry.first); });
+  co_return text_map_reply("Attributes", attributes);
+}
+
+Task<Reply> set_queue_attributes(Call& call) {
+  NARAD_CO_TRY(const TextMap attributes, call.parameters.text_map("Attributes"));
+  if (attributes.empty()) co_return missing_parameter("Attributes");
+  NARAD_CO_TRY(auto patch, patch_for_attributes(attributes, call.context.env.clock.wall_millis()));
+  NARAD_CO_TRY(check_dead_letter_queue(call, call.topic().name, patch.retries));
+  co_return co_await change_queue(call, std::move(patch));
+}
+
+Task<Reply> purge_queue(Call& call) {
+  if (call.shared.purging->contains(call.topic().incarnation)) {
+    co_return fault(Fault::purge_queue_in_progress,
+                    cat("A purge of ", call.topic().name, " is still in progress."));
+  }
+  const PurgeMark mark(call);
+  NARAD_CO_TRY(co_await call.context.options.queues->purge(call.queue, {}));
+  co_return empty_reply();
+}
+
+}  // namespace narad::sqs

@@ -1,0 +1,121 @@
+// SendMessage and SendMessageBatch. They succeed exactly when a native produce would respond 202.
+#include "internal/frontend/api/messages/destination.h"
+#include "internal/frontend/api/messages/new_messages.h"
+#include "internal/frontend/sqs/actions/actions.h"
+#include "internal/frontend/sqs/message_format.h"
+#include "internal/frontend/sqs/queue_attributes.h"
+
+namespace narad::sqs {
+namespace {
+
+// SQS promises no order, but many clients expect that of a quiet queue.
+constexpr std::uint32_t kKeylessRun = 100;
+
+Result<api::Destination> destination_of(Call& call) {
+  NARAD_TRY(api::Destination to, api::find_destination(call.context, call.topic().name));
+  to.keyless_run = kKeylessRun;
+  return to;
+}
+
+// Applies the queue's attributes, and gives the message its id and its partition.
+Result<void> prepare_message(Call& call, const api::Destination& to, SentMessage& message,
+                             UnixMillis now) {
+  const std::int64_t bytes_max = stored_number(call.topic(), "MaximumMessageSize");
+  if (std::cmp_greater(message.bytes, bytes_max)) {
+    return bad_input(
+        cat("One or more parameters are invalid. Reason: Message must be shorter than ", bytes_max,
+            " bytes."));
+  }
+  api::BatchRecord& record = message.record;
+  if (!record.delay)
+    record.delay = std::chrono::seconds(stored_number(call.topic(), "DelaySeconds"));
+  NARAD_TRY(api::check_delay(call.context, to, record));
+  api::place(call.context, to, record, now);
+  return ok();
+}
+
+bool needs_admission(const api::Destination& to, const api::BatchRecord& record) {
+  return to.row->schema() != nullptr || record.is_delayed();
+}
+
+// Checks the topic's schema and its limit on waiting messages.
+Task<Result<void>> admit_message(Call& call, const api::Destination& to,
+                                 const api::BatchRecord& record) {
+  if (to.row->schema() != nullptr) {
+    // The validation may outlive this task, so it gets a copy.
+    const auto copy = std::make_shared<const api::BatchRecord>(record);
+    NARAD_CO_TRY(const auto invalid,
+                 co_await api::check_schema(call.context, to, {copy.get(), 1}, copy));
+    if (invalid) co_return invalid->error;
+  }
+  co_return co_await api::admit_delayed(call.context, to, {&record, 1});
+}
+
+void note_send(Call& call) {
+  call.shared.sends.expect(call.topic().incarnation, call.context.env.clock.mono());
+}
+
+}  // namespace
+
+Task<Reply> send_message(Call& call) {
+  api::Context& context = call.context;
+  NARAD_CO_TRY(SentMessage message, read_sent_message(call.parameters));
+  NARAD_CO_TRY(const api::Destination to, destination_of(call));
+  const api::InFlightLimit::Permit permit(context.produces, call.request, 1);
+  if (!permit.granted()) co_return too_many_in_flight(context.produces);
+  const UnixMillis now = context.env.clock.wall_millis();
+  NARAD_CO_TRY(prepare_message(call, to, message, now));
+  if (needs_admission(to, message.record)) {
+    NARAD_CO_TRY(co_await admit_message(call, to, message.record));
+  }
+  MessagePtr made = api::make_message(to.row->topic, message.record, now);
+  NARAD_CO_TRY(co_await context.broker.produce(std::move(made)));
+  note_send(call);
+  json::Writer w;
+  write_sent_message(w.begin_object(), message);
+  co_return w.end_object().take();
+}
+
+Task<Reply> send_message_batch(Call& call) {
+  api::Context& context = call.context;
+  NARAD_CO_TRY(const auto entries, call.parameters.entries("SendMessageBatchRequestEntry"));
+  std::vector<SentMessage> messages(entries.size());
+  std::vector<Result<void>> results(entries.size(), ok());
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    auto read = read_sent_message(entries[i].parameters);
+    if (read) {
+      messages[i] = std::move(read.value());
+      bytes += messages[i].bytes;
+    } else {
+      results[i] = read.error();
+    }
+  }
+  if (std::cmp_greater(bytes, kMessageBytes.most)) {
+    co_return fault(Fault::batch_request_too_long,
+                    cat("Batch requests cannot be longer than ", kMessageBytes.most,
+                        " bytes. You have sent ", bytes, " bytes."));
+  }
+  NARAD_CO_TRY(const api::Destination to, destination_of(call));
+  const api::InFlightLimit::Permit permit(context.produces, call.request, entries.size());
+  if (!permit.granted()) co_return too_many_in_flight(context.produces);
+
+  const UnixMillis now = context.env.clock.wall_millis();
+  std::vector<MessagePtr> accepted;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    api::BatchRecord& record = messages[i].record;
+    if (results[i]) results[i] = prepare_message(call, to, messages[i], now);
+    if (results[i] && needs_admission(to, record))
+      results[i] = co_await admit_message(call, to, record);
+    if (results[i]) accepted.push_back(api::make_message(to.row->topic, record, now));
+  }
+  if (!accepted.empty()) {
+    NARAD_CO_TRY(co_await context.broker.produce_batch(std::move(accepted)));
+    note_send(call);
+  }
+  co_return batch_reply(entries, results, [&messages](json::Writer& w, std::size_t i) {
+    write_sent_message(w, messages[i]);
+  });
+}
+
+}  // namespace narad::sqs

@@ -1,0 +1,34 @@
+#pragma once
+// What the tests and fuzz targets of this directory share.
+#include "internal/frontend/sqs/faults.h"
+#include "internal/frontend/sqs/parameters.h"
+#include "internal/frontend/sqs/queue_attributes.h"
+
+namespace narad::sqs {
+
+// Parameters together with their document.
+struct Body {
+  explicit Body(std::string text)
+      : document(std::move(parse_request_body(std::move(text)).value())) {}
+  json::Document document;
+  Parameters parameters{document.root()};
+};
+
+// Returns the code that an SDK would show, or "ok".
+template <class T>
+std::string_view code_of(const Result<T>& result) {
+  return result ? "ok" : fault_of(result.error()).code;
+}
+
+// Returns the topic after SetQueueAttributes.
+inline Result<Topic> with_attributes(Topic topic, const TextMap& attributes) {
+  NARAD_TRY(const metastore::TopicPatch patch, patch_for_attributes(attributes, UnixMillis(0)));
+  topic.retention_ms = patch.retention_ms.value_or(topic.retention_ms);
+  topic.visibility_timeout_ms = patch.visibility_timeout_ms.value_or(topic.visibility_timeout_ms);
+  topic.max_deliveries = patch.retries.max_deliveries.value_or(topic.max_deliveries);
+  topic.dead_letter_topic = patch.retries.dead_letter_topic.value_or(topic.dead_letter_topic);
+  NARAD_TRY(topic.annotations, patched(topic.annotations, patch.annotations));
+  return topic;
+}
+
+}  // namespace narad::sqs

@@ -1,0 +1,165 @@
+#include "internal/messages/backlog/backlog_queries.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "internal/core/model/feature_level.h"
+#include "internal/core/wire/broker_messages.h"
+#include "pkg/async/timeout.h"
+#include "pkg/base/text.h"
+
+namespace narad::backlog {
+namespace {
+
+constexpr Nanos kDeadline = std::chrono::milliseconds(1500);
+
+using Reports = std::map<std::string, Result<wire::BacklogReport>>;  // by node id
+
+// Returns what the owner reported about the partition, or null. A report of any other node is
+// ignored, so a partition that is moving counts once.
+const wire::PartitionBacklog* find_reported(const Reports& reports, const metastore::TopicRow& row,
+                                            PartitionId partition) {
+  const auto owner = reports.find(row.assignments[partition.value()].owner_node);
+  if (owner == reports.end() || !owner->second) return nullptr;
+  const auto& topics = owner->second.value().topics;
+  const auto topic =
+      std::ranges::lower_bound(topics, row.topic.name, {}, &wire::TopicBacklog::topic);
+  if (topic == topics.end() || topic->topic != row.topic.name ||
+      topic->incarnation != row.topic.incarnation) {
+    return nullptr;
+  }
+  const auto found =
+      std::ranges::find(topic->partitions, partition, &wire::PartitionBacklog::partition);
+  return found == topic->partitions.end() ? nullptr : &*found;
+}
+
+api::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row) {
+  api::TopicBacklog total;
+  for (std::uint32_t p = 0; p < row.assignments.size(); ++p) {
+    if (!row.assignments[p].used) continue;  // known to be empty, whoever owns it
+    const wire::PartitionBacklog* reported = find_reported(reports, row, PartitionId(p));
+    if (reported == nullptr) {
+      ++total.partitions_unavailable;
+      continue;
+    }
+    total.messages += reported->messages;
+    total.in_flight += reported->in_flight;
+    total.delayed += reported->delayed;
+    total.exhausted += reported->exhausted;
+    total.size_bytes += reported->size_bytes;
+    total.oldest_age_ms = std::max(total.oldest_age_ms, reported->oldest_age_ms);
+  }
+  return total;
+}
+
+}  // namespace
+
+struct BacklogQueries::Round {
+  Round(Env& env, wire::BacklogQuery q) : query(std::move(q)), changed(env) {}
+  const wire::BacklogQuery query;
+  Reports reports;
+  Event changed;
+};
+
+BacklogQueries::BacklogQueries(Env& env, std::string node_id, const metastore::Proposer& metastore,
+                               const BacklogTracker& tracker, peer::Caller* peers)
+    : env_(env),
+      node_id_(std::move(node_id)),
+      metastore_(metastore),
+      tracker_(tracker),
+      peers_(peers),
+      tasks_(env) {}
+
+// ---- asking ------------------------------------------------------------------------------------
+
+Task<api::BacklogSummary> BacklogQueries::summarize(std::vector<metastore::TopicRowPtr> topics) {
+  api::BacklogSummary summary;
+  if (topics.empty()) co_return summary;
+  std::set<std::string> owners;
+  for (const metastore::TopicRowPtr& topic : topics) {
+    for (const Assignment& row : topic->assignments) {
+      if (row.used) owners.insert(row.owner_node);
+    }
+  }
+  auto round = std::make_shared<Round>(
+      env_, wire::BacklogQuery{topics.front()->topic.name, topics.back()->topic.name});
+  for (const std::string& node : owners) tasks_.spawn("backlog query", ask(node, round));
+  const Deadline end = Deadline::after(env_, kDeadline);
+  while (round->reports.size() < owners.size() && !end.passed(env_)) {
+    (void)co_await round->changed.wait_for(end.left(env_));
+  }
+  for (const std::string& node : owners) {
+    const auto report = round->reports.find(node);
+    if (report == round->reports.end()) {
+      summary.unavailable_nodes[node] = cat("no response within ", format_duration(kDeadline));
+    } else if (!report->second) {
+      summary.unavailable_nodes[node] = report->second.error().text();
+    }
+  }
+  for (const auto& topic : topics) summary.topics.push_back(add_up(round->reports, *topic));
+  co_return summary;
+}
+
+Task<void> BacklogQueries::ask(std::string node, std::shared_ptr<Round> round) {
+  auto report = co_await call(node, round->query);
+  round->reports.insert_or_assign(std::move(node), std::move(report));
+  round->changed.notify_all();
+}
+
+Task<Result<wire::BacklogReport>> BacklogQueries::call(std::string node, wire::BacklogQuery query) {
+  if (node == node_id_) co_return report(query);
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::Member* member = view->members.find(node);
+  if (peers_ == nullptr || member == nullptr || member->status != metastore::MemberStatus::alive) {
+    co_return Error(Errc::unavailable, "the node is dead");
+  }
+  if (std::max(view->feature_level, member->feature_level) < kClientsFeatureLevel) {
+    co_return Error(Errc::unavailable, "the node runs a release that does not report its backlog");
+  }
+  peer::Call request(http::Method::post, "/peer/v1/backlog", wire::encode(query));
+  NARAD_CO_TRY(
+      const http::Response response,
+      co_await peers_->call(std::move(node), peer::Lane::control, std::move(request), kDeadline));
+  if (response.status != 200) co_return wire::decode_error(response.body);
+  co_return wire::decode_backlog_report(response.body);
+}
+
+// ---- responding --------------------------------------------------------------------------------
+
+void BacklogQueries::add_route(peer::Server& server) {
+  server.route("POST /peer/v1/backlog", peer::Lane::control,
+               [this](peer::Sender, http::Request r) { return serve(std::move(r)); });
+}
+
+Task<http::Response> BacklogQueries::serve(http::Request request) const {
+  const auto query = wire::decode_backlog_query(request.body);
+  if (!query) co_return http::json_response(400, wire::encode_error(query.error()));
+  co_return http::json_response(200, wire::encode(report(query.value())));
+}
+
+wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) const {
+  const metastore::ViewPtr view = metastore_.view();
+  auto topics = view->topics.after(query.first, wire::kBacklogTopicsMax - 1);
+  if (auto first = view->topics.get(query.first)) topics.insert(topics.begin(), std::move(first));
+  wire::BacklogReport report;
+  for (const metastore::TopicRowPtr& topic : topics) {
+    const std::string& name = topic->topic.name;
+    if (name > query.last) break;
+    wire::TopicBacklog own{name, topic->topic.incarnation, {}};
+    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
+      const Assignment& row = topic->assignments[p];
+      if (!row.used || row.owner_node != node_id_) continue;
+      const auto found = tracker_.find({name, PartitionId(p)}, row);
+      if (!found) continue;
+      const BacklogFigures& figures = found->figures;
+      own.partitions.push_back({PartitionId(p), figures.backlog, figures.in_flight,
+                                figures.size_bytes, found->oldest_age_ms, figures.delayed,
+                                figures.exhausted});
+    }
+    if (!own.partitions.empty()) report.topics.push_back(std::move(own));
+  }
+  return report;
+}
+
+}  // namespace narad::backlog

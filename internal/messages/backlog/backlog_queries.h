@@ -1,0 +1,43 @@
+#pragma once
+// BacklogQueries implements api::Backlogs: it asks each owner for the backlog of its partitions and
+// adds the figures up by topic. It also responds to that query from other nodes. Owned by Monitor;
+// runs on the node's loop.
+#include <string>
+#include <vector>
+
+#include "internal/cluster/peer/peers.h"
+#include "internal/cluster/peer/server.h"
+#include "internal/core/wire/backlog_messages.h"
+#include "internal/frontend/api/topics/backlog.h"
+#include "internal/messages/backlog/backlog_tracker.h"
+#include "pkg/async/task_group.h"
+
+namespace narad::backlog {
+
+class BacklogQueries final : public api::Backlogs {
+ public:
+  // The references must outlive this object. `peers` is null on a node without peers.
+  BacklogQueries(Env& env, std::string node_id, const metastore::Proposer& metastore,
+                 const BacklogTracker& tracker, peer::Caller* peers);
+
+  void add_route(peer::Server& server);
+  Task<api::BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override;
+  // Cancels the calls to other nodes that are in flight.
+  Task<void> stop() { return tasks_.stop(); }
+
+ private:
+  struct Round;
+  wire::BacklogReport report(const wire::BacklogQuery& query) const;
+  Task<http::Response> serve(http::Request request) const;
+  Task<Result<wire::BacklogReport>> call(std::string node, wire::BacklogQuery query);
+  Task<void> ask(std::string node, std::shared_ptr<Round> round);
+
+  Env& env_;
+  const std::string node_id_;
+  const metastore::Proposer& metastore_;
+  const BacklogTracker& tracker_;
+  peer::Caller* const peers_;
+  TaskGroup tasks_;
+};
+
+}  // namespace narad::backlog

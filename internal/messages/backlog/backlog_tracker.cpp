@@ -1,0 +1,304 @@
+#include "internal/messages/backlog/backlog_tracker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "pkg/async/timeout.h"
+
+namespace narad::backlog {
+namespace {
+
+constexpr std::size_t kReadsPerJob = 64;
+constexpr Nanos kScanTimeMax = std::chrono::seconds(1);
+constexpr Nanos kRetryDelay = std::chrono::seconds(10);
+
+bool same_ownership(const Assignment& a, const Assignment& b) {
+  return a.incarnation == b.incarnation && a.owned_by_move == b.owned_by_move &&
+         a.owner_disk == b.owner_disk && a.log == b.log;
+}
+
+BacklogFigures figures_of(const storage::OpenPartition& partition) {
+  const seglog::LogStats log = partition.log->stats().log;
+  const delivery::DeliveryStats consumers = partition.delivery->stats();
+  BacklogFigures figures;
+  figures.size_bytes = log.bytes;
+  figures.segments = log.segments;
+  figures.lag = consumers.lag;
+  figures.acked_ahead = consumers.acked_ahead;
+  figures.dropped = consumers.dropped;
+  figures.backlog = consumers.backlog();
+  figures.in_flight = consumers.in_flight;
+  figures.delayed = consumers.delayed;
+  figures.exhausted = consumers.exhausted;
+  figures.first_unacked = std::max(consumers.frontier, partition.log->oldest());
+  return figures;
+}
+
+// Returns the commit time of the first readable record at or above `from`, or nullopt if unknown.
+Task<std::optional<UnixMillis>> committed_at(std::shared_ptr<Partition> log, Offset from) {
+  constexpr int kLostRangesMax = 8;
+  for (int i = 0; i < kLostRangesMax; ++i) {
+    const auto read = co_await log->read(from, 1, 1);
+    if (!read) break;
+    if (!read.value().records.empty()) co_return read.value().records.front().commit_time;
+    from = read.value().next;
+  }
+  co_return std::nullopt;
+}
+
+// The same for a record that has been uploaded. A read of it could wait for the object store, even
+// if its segment is still local, because a damaged frame is then fetched.
+std::optional<UnixMillis> uploaded_commit_time(Partition& log, RemoteRecords& remote,
+                                               Offset offset) {
+  const auto cached = log.read_cached(offset, 1, 1);
+  if (cached && !cached->records.empty()) return cached->records.front().commit_time;
+  return remote.committed_at(offset);
+}
+
+}  // namespace
+
+// One read of a closed partition's files.
+struct BacklogTracker::Read {
+  TopicPartition id;
+  Assignment row;
+  std::string directory;
+  std::optional<Offset> start;  // Entry::start
+  std::uint64_t changes = 0;    // Entry::changes before the read
+  bool closing = false;         // the partition may still have been writing its final state
+
+  std::optional<StoredBacklog> stored = {};  // unset if the read failed
+  bool scanned = false;
+  std::optional<UnixMillis> committed = {};  // of the first unacked record, if the scan found it
+
+  void run(FileSystem& fs, Tail tail, UnixMillis now) {
+    const auto backlog = read_stored_backlog(fs, directory, row, start, tail, now);
+    if (!backlog) return;
+    stored = backlog.value();
+    if (tail == Tail::skip || stored->figures.backlog == 0 || stored->first_is_remote) return;
+    const auto time = read_commit_time(fs, directory, stored->figures.first_unacked);
+    scanned = time.has_value();
+    if (scanned) committed = time.value();
+  }
+};
+
+std::shared_ptr<storage::OpenPartition> BacklogTracker::find_open(const TopicPartition& id,
+                                                                  const Assignment& row) const {
+  auto open = partitions_.find_open(id);
+  const bool same = open && open->incarnation == row.incarnation &&
+                    open->by_move == row.owned_by_move && open->disk == row.owner_disk;
+  return same ? open : nullptr;
+}
+
+std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
+                                                     const Assignment& row) const {
+  PartitionBacklog found;
+  if (!row.used) return found;
+  const auto at = entries_.find(id);
+  const Entry* entry =
+      at != entries_.end() && same_ownership(at->second.row, row) ? &at->second : nullptr;
+  if (const auto open = find_open(id, row)) {
+    found.figures = figures_of(*open);
+  } else if (entry != nullptr && entry->figures) {
+    found.figures = *entry->figures;
+    found.figures.in_flight = 0;
+  } else {
+    return std::nullopt;
+  }
+  if (found.figures.backlog > 0 && entry != nullptr && entry->oldest) {
+    const UnixMillis now = env_.clock.wall_millis();
+    found.oldest_age_ms =
+        static_cast<std::uint64_t>(now.minus(std::min(now, entry->oldest->committed)));
+  }
+  return found;
+}
+
+void BacklogTracker::opened(const storage::OpenPartition& partition) {
+  entries_[partition.id].opening = partition.delivery;
+  files_changed(partition.id);
+}
+
+void BacklogTracker::files_changed(const TopicPartition& id) {
+  const auto at = entries_.find(id);
+  if (at == entries_.end()) return;
+  ++at->second.changes;
+  at->second.current = false;
+  at->second.retry_at = Nanos(0);
+}
+
+Task<void> BacklogTracker::refresh() {
+  follow_assignments();
+  follow_log_starts();
+  co_await read_closed();
+  date_remote_records();
+  co_await read_open();
+  co_await scan_closed();
+}
+
+// Leaves one entry for each used partition of this node.
+void BacklogTracker::follow_assignments() {
+  const metastore::ViewPtr view = metastore_.view();
+  const std::string& self = partitions_.data().identity().node_id;
+  std::map<TopicPartition, Entry> owned;
+  used_.for_each(*view, [&](const auto& topic, PartitionId p, const Assignment& row) {
+    if (row.owner_node != self) return;
+    const TopicPartition id{topic.topic.name, p};
+    auto known = entries_.extract(id);
+    Entry& entry = known ? owned.insert(owned.end(), std::move(known))->second : owned[id];
+    if (entry.row.used && same_ownership(entry.row, row)) return;
+    Entry fresh;
+    fresh.row = row;
+    fresh.opening = entry.opening;
+    entry = std::move(fresh);
+  });
+  // A partition is opened for the first time before the metadata says that it is used.
+  std::erase_if(entries_, [](const auto& item) { return item.second.opening.expired(); });
+  for (auto& [id, entry] : entries_) entry.row.used = false;
+  entries_.merge(owned);
+}
+
+// The records of a tiered partition expire without a change to its files.
+void BacklogTracker::follow_log_starts() {
+  for (auto& [id, entry] : entries_) {
+    const auto remote = partitions_.remote_records(id);
+    const std::optional<RemoteRange> range = remote ? remote->range() : std::nullopt;
+    const std::optional<Offset> start = range ? std::optional(range->start) : std::nullopt;
+    if (std::exchange(entry.start, start) != start) files_changed(id);
+  }
+}
+
+// Returns nullopt if the partition's files cannot or must not be read now.
+std::optional<BacklogTracker::Read> BacklogTracker::prepare_read(const TopicPartition& id,
+                                                                 Entry& entry) {
+  if (!entry.row.used || find_open(id, entry.row) || env_.clock.mono() < entry.retry_at) {
+    return std::nullopt;
+  }
+  const datadir::Disk* disk = partitions_.data().disk(entry.row.owner_disk);
+  if (disk == nullptr || !partitions_.why_unusable(*disk).empty()) {
+    entry.figures.reset();
+    return std::nullopt;
+  }
+  // After a failover, the partition may still be open as a follower, with acks yet to be stored.
+  const bool closing = !entry.opening.expired() || partitions_.find_replica(id) != nullptr;
+  return Read{id,          entry.row,     datadir::partition_path(*disk, id),
+              entry.start, entry.changes, closing};
+}
+
+Task<void> BacklogTracker::read(std::vector<Read> reads, Tail tail) {
+  auto job = [&fs = env_.fs, reads = std::move(reads), tail, now = env_.clock.wall_millis()] {
+    std::vector<Read> done = reads;
+    for (Read& one : done) one.run(fs, tail, now);
+    return done;
+  };
+  const std::vector<Read> done =
+      co_await blocking(env_, "backlog of closed partitions", std::move(job));
+  for (const Read& one : done) {
+    store(one);
+    // Do not repeat a scan that failed, or whose result was not final, in every refresh.
+    Entry& entry = entries_.at(one.id);
+    const bool unfinished = !entry.current || entry.age_needs_scan();
+    if (tail == Tail::scan && unfinished) entry.retry_at = env_.clock.mono() + kRetryDelay;
+  }
+}
+
+void BacklogTracker::store(const Read& read) {
+  Entry& entry = entries_.at(read.id);
+  if (entry.changes != read.changes) return;
+  if (!read.stored) {
+    entry.figures.reset();
+    entry.current = false;
+    entry.retry_at = env_.clock.mono() + kRetryDelay;
+    return;
+  }
+  const BacklogFigures& figures = read.stored->figures;
+  entry.figures = figures;
+  entry.complete = read.stored->complete;
+  entry.next_due = read.stored->next_due;
+  entry.current = !read.closing;
+  if (figures.backlog == 0) {
+    entry.oldest.reset();
+  } else if (read.scanned || !entry.oldest || entry.oldest->offset != figures.first_unacked) {
+    entry.oldest = OldestUnacked{
+        figures.first_unacked, read.committed.value_or(read.stored->segment_written), read.scanned};
+  }
+  if (entry.oldest) entry.oldest->remote = read.stored->first_is_remote;
+}
+
+// Reads the small files of the closed partitions that have changed.
+Task<void> BacklogTracker::read_closed() {
+  std::vector<Read> batch;
+  for (auto& [id, entry] : entries_) {
+    if (entry.next_due && *entry.next_due <= env_.clock.wall_millis()) entry.current = false;
+    if (entry.current) continue;
+    if (auto one = prepare_read(id, entry)) batch.push_back(std::move(*one));
+    if (batch.size() < kReadsPerJob) continue;
+    std::vector<Read> full = std::exchange(batch, {});
+    co_await read(std::move(full), Tail::skip);
+  }
+  if (!batch.empty()) co_await read(std::move(batch), Tail::skip);
+}
+
+// Reads the oldest unacked record of each open partition, if it has changed.
+Task<void> BacklogTracker::read_open() {
+  for (auto& [id, entry] : entries_) {
+    std::shared_ptr<Partition> log;
+    std::string directory;
+    if (const auto open = find_open(id, entry.row)) {
+      entry.figures = figures_of(*open);
+      log = open->log;
+      directory = open->directory;
+    }
+    if (!log) continue;
+    if (entry.figures->backlog == 0) {
+      entry.oldest.reset();
+      continue;
+    }
+    const Offset first = entry.figures->first_unacked;
+    if (entry.oldest && entry.oldest->exact && entry.oldest->offset == first) continue;
+    // Keep the last value if the read fails: a bad disk must not clear an alert.
+    std::optional<UnixMillis> committed;
+    const auto remote = partitions_.remote_records(id);
+    if (remote && first < remote->range().value_or(RemoteRange{}).end) {
+      committed = uploaded_commit_time(*log, *remote, first);
+      if (!committed && !entry.oldest) {
+        // The time of a local file is an upper bound until this node knows the segment.
+        auto job = [&fs = env_.fs, directory, row = entry.row, start = entry.start] {
+          return read_stored_backlog(fs, directory, row, start, Tail::skip);
+        };
+        const auto stored =
+            co_await blocking(env_, "backlog of a tiered partition", std::move(job));
+        if (stored) entry.oldest = OldestUnacked{first, stored.value().segment_written, false};
+      }
+    } else {
+      committed = co_await committed_at(std::move(log), first);
+    }
+    if (committed) entry.oldest = OldestUnacked{first, *committed, true};
+  }
+}
+
+// Replaces the upper bounds for records that are only in the object store, once this node knows
+// their segments.
+void BacklogTracker::date_remote_records() {
+  for (auto& [id, entry] : entries_) {
+    if (!entry.oldest || entry.oldest->exact || !entry.oldest->remote) continue;
+    const auto remote = partitions_.remote_records(id);
+    const auto committed = remote ? remote->committed_at(entry.oldest->offset) : std::nullopt;
+    if (!committed) continue;
+    entry.oldest->committed = *committed;
+    entry.oldest->exact = true;
+  }
+}
+
+// Replaces the estimates for closed partitions with figures from their segments.
+Task<void> BacklogTracker::scan_closed() {
+  const Deadline end = Deadline::after(env_, kScanTimeMax);
+  for (auto& [id, entry] : entries_) {
+    const bool exact = entry.complete && !entry.age_needs_scan();
+    if (!entry.current || exact) continue;
+    std::vector<Read> one;
+    if (auto prepared = prepare_read(id, entry)) one.push_back(std::move(*prepared));
+    if (!one.empty()) co_await read(std::move(one), Tail::scan);
+    if (end.passed(env_)) break;
+  }
+}
+
+}  // namespace narad::backlog

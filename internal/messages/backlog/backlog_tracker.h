@@ -1,0 +1,88 @@
+#pragma once
+// BacklogTracker knows the backlog of every partition that this node owns, and never opens one to
+// find out. An open partition reports its own figures. The files of a closed one are read once, and
+// again only after it was open, lost records to retention or changed its owner. Nothing is stored,
+// and no request is made to the object store.
+// Owned by Monitor; runs on the node's loop.
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/cluster/metastore/selection.h"
+#include "internal/messages/backlog/stored_backlog.h"
+#include "internal/storage/partitions/partitions.h"
+
+namespace narad::backlog {
+
+struct PartitionBacklog {
+  BacklogFigures figures;
+  std::uint64_t oldest_age_ms = 0;  // of the oldest unacked message; 0 if there is none
+};
+
+class BacklogTracker {
+ public:
+  // The references must outlive this object.
+  BacklogTracker(Env& env, const metastore::Proposer& metastore,
+                 const storage::Partitions& partitions)
+      : env_(env), metastore_(metastore), partitions_(partitions) {}
+
+  // Returns the backlog without any I/O. Returns nullopt for a closed partition whose files have
+  // not been read yet or cannot be read. REQUIRES: `row` is the partition's assignment to this
+  // node.
+  std::optional<PartitionBacklog> find(const TopicPartition& id, const Assignment& row) const;
+
+  // Reads what find() needs and does not have yet. Scans of closed segments that do not fit into
+  // about a second are left to the next call. One call at a time.
+  Task<void> refresh();
+
+  // Call these when a partition has been opened, and when its files have changed or vanished.
+  void opened(const storage::OpenPartition& partition);
+  void files_changed(const TopicPartition& id);
+
+ private:
+  struct OldestUnacked {
+    Offset offset{0};
+    UnixMillis committed{0};
+    bool exact = false;   // false: `committed` is only an upper bound
+    bool remote = false;  // the record is only in the object store, so no scan can find it
+  };
+  struct Entry {
+    Assignment row;                         // the ownership that the rest describes
+    std::optional<BacklogFigures> figures;  // as last seen, open or closed
+    std::optional<OldestUnacked> oldest;
+    std::optional<Offset> start;  // RemoteRange::start, if the log does not begin with its files
+    bool current = false;         // `figures` were read from files that have not changed since
+    bool complete = false;        // StoredBacklog::complete
+    std::uint64_t changes = 0;    // counts the events that outdate a read in progress
+    Nanos retry_at{0};            // after a failed read
+    std::optional<UnixMillis> next_due;  // StoredBacklog::next_due, which outdates `figures`
+    // Expires once the last opening of the partition has written its final state.
+    std::weak_ptr<delivery::Delivery> opening;
+
+    bool age_needs_scan() const { return oldest && !oldest->exact && !oldest->remote; }
+  };
+  struct Read;
+
+  std::shared_ptr<storage::OpenPartition> find_open(const TopicPartition& id,
+                                                    const Assignment& row) const;
+  void follow_assignments();
+  void follow_log_starts();
+  std::optional<Read> prepare_read(const TopicPartition& id, Entry& entry);
+  Task<void> read(std::vector<Read> reads, Tail tail);
+  void store(const Read& read);
+  Task<void> read_closed();
+  Task<void> read_open();
+  Task<void> scan_closed();
+  void date_remote_records();
+
+  Env& env_;
+  const metastore::Proposer& metastore_;
+  const storage::Partitions& partitions_;
+  metastore::Selection used_{[](const Topic&, const Assignment& a) { return a.used; }};
+  // Only refresh() erases entries, so its iterators stay valid while it is suspended.
+  std::map<TopicPartition, Entry> entries_;
+};
+
+}  // namespace narad::backlog

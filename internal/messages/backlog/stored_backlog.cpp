@@ -1,0 +1,161 @@
+#include "internal/messages/backlog/stored_backlog.h"
+
+#include <algorithm>
+#include <functional>
+#include <vector>
+
+#include "internal/storage/delivery/consumer_files.h"
+#include "pkg/base/text.h"
+#include "pkg/seglog/file_source.h"
+#include "pkg/seglog/hwm.h"
+#include "pkg/seglog/names.h"
+
+namespace narad::backlog {
+namespace {
+
+constexpr std::size_t kScanWindowBytes = 256u << 10;
+
+struct Segment {
+  Offset base{0};
+  std::string path;
+  FileStat stat;
+};
+
+// Returns the segments in order of their offsets. Fails if there are none.
+Result<std::vector<Segment>> list_segments(FileSystem& fs, const std::string& directory) {
+  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
+  std::vector<Segment> segments;
+  for (const std::string& name : names) {
+    const auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix);
+    if (!base) continue;
+    std::string path = join_path(directory, name);
+    NARAD_TRY(const FileStat stat, fs.stat(path));
+    segments.push_back({*base, std::move(path), stat});
+  }
+  if (segments.empty()) return Error(Errc::data_loss, cat(directory, " has no segment"));
+  return segments;
+}
+
+// Returns the last segment that starts at or below `offset`, or else the first.
+const Segment& segment_of(const std::vector<Segment>& segments, Offset offset) {
+  const auto after = std::ranges::upper_bound(segments, offset, {}, &Segment::base);
+  return after == segments.begin() ? segments.front() : *(after - 1);
+}
+
+// Passes the segment's frames and damaged ranges to `visit` until it returns false. Payloads are
+// read only from the offset `verify_from` on. Visits nothing if the control frame is damaged.
+Result<void> scan(FileSystem& fs, const Segment& segment, Offset verify_from,
+                  const std::function<bool(const seglog::ScanItem&)>& visit) {
+  NARAD_TRY(const seglog::ControlCheck control, seglog::read_control(fs, segment.path));
+  if (control.status != seglog::HeaderStatus::good) return ok();
+  seglog::ScanOptions options;
+  options.log = control.control.log;
+  options.expected = segment.base;
+  options.bytes = segment.stat.size;
+  options.verify_from = verify_from;
+  options.name = segment.path;
+  NARAD_TRY(auto file, fs.open(segment.path, OpenMode::read));
+  seglog::FileSource source(*file, kScanWindowBytes, segment.stat.size);
+  seglog::SegmentScanner scanner(source, options);
+  for (;;) {
+    NARAD_TRY(const bool more, scanner.next());
+    if (!more || !visit(scanner.item())) return ok();
+  }
+}
+
+// Returns the end of the intact frames that follow the stored high watermark without a gap.
+Result<Offset> scan_tail(FileSystem& fs, const Segment& active, Offset stored) {
+  Offset end = stored;
+  NARAD_TRY(scan(fs, active, stored, [&](const seglog::ScanItem& item) {
+    if (item.kind == seglog::ScanItem::Kind::damage) return item.from < stored;
+    end = std::max(end, item.to);
+    return true;
+  }));
+  return end;
+}
+
+Result<std::optional<seglog::HwmValue>> read_hwm(FileSystem& fs, const std::string& directory) {
+  const auto file = read_file(fs, join_path(directory, seglog::kHwmName), two_slot::kFileBytes);
+  if (file) return seglog::decode_hwm_file(file.value()).value;
+  const Errc code = file.error().code();
+  if (code != Errc::not_found && code != Errc::too_large) return file.error();
+  return std::optional<seglog::HwmValue>();
+}
+
+BacklogFigures count_unacked(const delivery::ConsumerPositions& acks, delivery::OffsetRun log) {
+  const auto acked_below = [&](Offset end) {
+    std::uint64_t count = 0;
+    for (const delivery::OffsetRun& run : acks.acked_ahead) {
+      if (run.begin < end) count += std::min(run.end, end).minus(run.begin);
+    }
+    return count;
+  };
+  const Offset frontier = std::min(acks.frontier, log.end);
+  BacklogFigures figures;
+  figures.first_unacked = std::max(frontier, log.begin);
+  figures.lag = log.end.minus(frontier);
+  figures.acked_ahead = acked_below(log.end);
+  figures.dropped = figures.first_unacked.minus(frontier) - acked_below(figures.first_unacked);
+  figures.backlog = figures.lag - figures.acked_ahead - figures.dropped;
+  return figures;
+}
+
+// Without a usable file, every record counts as ready.
+void count_delayed(FileSystem& fs, const std::string& directory, Incarnation topic, UnixMillis now,
+                   StoredBacklog& stored) {
+  if (stored.figures.backlog == 0) return;
+  const auto file = read_file(fs, join_path(directory, delivery::kHistoryFileName),
+                              delivery::kHistoryFileBytesMax);
+  if (!file) return;
+  const delivery::DecodedHistory decoded = delivery::decode_history(file.value());
+  if (decoded.identity != topic.value()) return;
+  for (const delivery::DeliveryCount& count : decoded.history.counts) {
+    const UnixMillis due = std::min(decoded.written_at, now).plus(count.wait_ms);
+    if (due <= now || count.offset < stored.figures.first_unacked) continue;
+    stored.figures.delayed = std::min(stored.figures.delayed + 1, stored.figures.backlog);
+    stored.next_due = std::min(due, stored.next_due.value_or(due));
+  }
+}
+
+}  // namespace
+
+Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,
+                                          const Assignment& row, std::optional<Offset> start,
+                                          Tail tail, UnixMillis now) {
+  NARAD_TRY(const std::vector<Segment> segments, list_segments(fs, directory));
+  NARAD_TRY(const auto hwm, read_hwm(fs, directory));
+  if (hwm && row.log != LogId(0) && hwm->log != row.log) {
+    return Error(Errc::data_loss, cat(directory, " holds another log than the metadata names"));
+  }
+  StoredBacklog stored;
+  stored.complete = hwm && hwm->clean;
+  Offset end = std::max(hwm ? hwm->hwm : Offset(0), segments.back().base);
+  if (!stored.complete && tail == Tail::scan) {
+    NARAD_TRY(end, scan_tail(fs, segments.back(), end));
+    stored.complete = true;
+  }
+  delivery::ConsumerStateReport ignored;  // the next opening reports damaged files
+  NARAD_TRY(const delivery::ConsumerPositions acks,
+            delivery::stored_positions(fs, directory, row.incarnation.value(), ignored));
+  stored.figures = count_unacked(acks, {std::min(start.value_or(segments.front().base), end), end});
+  count_delayed(fs, directory, row.incarnation, now, stored);
+  stored.first_is_remote = stored.figures.first_unacked < segments.front().base;
+  stored.figures.segments = segments.size();
+  for (const Segment& segment : segments) stored.figures.size_bytes += segment.stat.size;
+  stored.segment_written = segment_of(segments, stored.figures.first_unacked).stat.mtime;
+  return stored;
+}
+
+Result<std::optional<UnixMillis>> read_commit_time(FileSystem& fs, const std::string& directory,
+                                                   Offset offset) {
+  NARAD_TRY(const std::vector<Segment> segments, list_segments(fs, directory));
+  std::optional<UnixMillis> time;
+  const auto visit = [&](const seglog::ScanItem& item) {
+    if (item.has_header && item.to > offset) time = item.header.commit_time;
+    return !time;
+  };
+  NARAD_TRY(scan(fs, segment_of(segments, offset), seglog::kNoOffset, visit));
+  return time;
+}
+
+}  // namespace narad::backlog

@@ -1,0 +1,56 @@
+#pragma once
+// Reads the backlog of a closed partition from its files, without opening its log and without
+// changing anything. The functions block. If the partition is opened or closed meanwhile, they may
+// fail or return outdated figures.
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "internal/core/model/topic.h"
+#include "pkg/env/fs.h"
+
+namespace narad::backlog {
+
+struct BacklogFigures {
+  std::uint64_t size_bytes = 0;
+  std::uint64_t segments = 0;
+  std::uint64_t lag = 0;          // from the lowest unacked offset to the high watermark
+  std::uint64_t acked_ahead = 0;  // the part of the lag that is acked
+  std::uint64_t dropped = 0;      // the part of the lag that retention deleted before an ack
+  std::uint64_t backlog = 0;      // the rest of the lag
+  std::uint64_t in_flight = 0;
+  Offset first_unacked{0};  // not below the oldest retained record
+  std::uint64_t delayed = 0;
+  std::uint64_t exhausted = 0;  // 0 for a closed partition, which the dead-letter service opens
+};
+
+struct StoredBacklog {
+  BacklogFigures figures;
+  // False if the log was not closed cleanly and its tail was not scanned. The figures may then lack
+  // the last commits.
+  bool complete = false;
+  // When the segment that holds the first unacked record was last written. That record was
+  // committed no later.
+  UnixMillis segment_written{0};
+  bool first_is_remote = false;        // that record precedes the oldest file
+  std::optional<UnixMillis> next_due;  // when the first of the delayed records becomes ready
+};
+
+enum class Tail : std::uint8_t {
+  skip,  // reads only the directory and four files of consumer state and metadata
+  scan,  // also reads the active segment if the log was not closed cleanly
+};
+
+// `start` is where a tiered log begins. Without it, the log begins with its oldest file.
+// Errors: those of the file system; data_loss if the directory has no log, or another than `row`
+// names.
+Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,
+                                          const Assignment& row, std::optional<Offset> start,
+                                          Tail tail, UnixMillis now = UnixMillis(0));
+
+// Returns the commit time of the first readable record at or above `offset` in the segment that
+// holds it, or nullopt if there is none. Reads that segment's frame headers up to the record.
+Result<std::optional<UnixMillis>> read_commit_time(FileSystem& fs, const std::string& directory,
+                                                   Offset offset);
+
+}  // namespace narad::backlog

@@ -1,0 +1,181 @@
+#pragma once
+// Routes requests to the node that owns a partition. It implements Interface for the HTTP
+// handlers and dispatch::CommitTarget for the dispatcher. It looks up the owner in the applied
+// metastore state, then calls LocalBroker or RemoteOwners. Owned by the node; runs on its event
+// loop. It has no durable state.
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "internal/cluster/membership/read_index_batcher.h"
+#include "internal/cluster/metastore/metastore.h"
+#include "internal/messages/broker/drain.h"
+#include "internal/messages/broker/failover_watch.h"
+#include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/long_poll_notifier.h"
+#include "internal/messages/broker/remote_owners.h"
+#include "internal/messages/dispatch/target.h"
+#include "internal/messages/ingress/ingress.h"
+#include "internal/messages/interface/interface.h"
+#include "internal/storage/partitions/partitions.h"
+#include "pkg/async/task_group.h"
+#include "pkg/async/timeout.h"
+
+namespace narad::broker {
+
+// How a consume request ended: with messages, without any and no wait asked for, after its whole
+// wait, or early because the client left or the node is stopping.
+enum class ConsumeEnd : std::uint8_t { hit, no_wait, timeout, cancelled };
+using ConsumeObserver = std::function<void(const std::string& topic, ConsumeEnd end, Nanos took)>;
+
+class Broker final : public Interface, public dispatch::CommitTarget {
+ public:
+  // All of these must outlive the broker. `remote` and `notifier` are null on a node without peers.
+  struct Parts {
+    metastore::Proposer& metastore;
+    ingress::Ingress& ingress;
+    storage::Partitions& partitions;
+    LocalBroker& local;
+    RemoteOwners* remote = nullptr;
+    LongPollNotifier* notifier = nullptr;
+    Drain* drain = nullptr;  // null: never refuses
+    // Called with the outcome and duration of each consume request. May be empty.
+    ConsumeObserver on_consume_end = {};
+    // Returns why this node must not accept messages, such as a lost data directory; empty if it
+    // may.
+    std::function<std::string()> unfit = {};
+    // Asks the owners of a parent where a new child begins.
+    metastore::RangeReader read_ranges = {};
+    // Makes the cluster ready for a tiered topic, or says why it cannot have one. May be empty.
+    std::function<Task<Result<void>>()> prepare_tiering = {};
+  };
+  Broker(Env& env, std::string node_id, Parts parts, std::function<Readiness()> readiness);
+
+  // ---- Interface
+  metastore::ViewPtr view() const override;
+  Task<Result<void>> catch_up() override;
+  Task<Result<Topic>> create_topic(metastore::TopicSpec spec) override;
+  Task<Result<Topic>> alter_topic(std::string name, metastore::TopicPatch patch) override;
+  Task<Result<void>> delete_topic(std::string name) override;
+  Task<Result<void>> put_schema(metastore::PutSchema version) override;
+  Task<Result<Topic>> create_child(metastore::ChildSpec spec) override;
+  Task<Result<Topic>> attach_child(std::string child, Incarnation incarnation,
+                                   metastore::LinkSpec link) override;
+  Task<Result<void>> detach_child(std::string parent, std::string child) override;
+  Task<Result<std::vector<PartitionStat>>> partition_stats(
+      std::string topic, std::optional<PartitionId> partition) override;
+  Task<Result<std::vector<PartitionStat>>> partial_partition_stats(
+      std::string topic, std::optional<PartitionId> partition) override;
+  Task<Result<void>> produce(MessagePtr message) override;
+  Task<Result<void>> produce_batch(std::vector<MessagePtr> messages) override;
+  Task<Result<std::vector<LeasedMessage>>> consume(ConsumeRequest request) override;
+  Task<Result<std::optional<StoredRecord>>> replay(ReplayRequest request) override;
+  Task<Result<void>> settle(std::string topic, Incarnation incarnation, ReceiptHandle handle,
+                            Settlement how) override;
+  Task<std::vector<Result<void>>> settle_batch(std::string topic, Incarnation incarnation,
+                                               std::vector<ReceiptHandle> handles,
+                                               Settlement how) override;
+  Readiness readiness() const override;
+
+  // Ends all current and future long polls at once. Called when the node is stopping.
+  void end_waits();
+  // Call after the last request. Idempotent.
+  Task<void> stop();
+
+  // ---- dispatch::CommitTarget
+  dispatch::Route route(const TopicPartition& partition, Incarnation incarnation) const override;
+  Task<Result<CommitOutcome>> commit(TopicPartition partition, CommitBatch batch) override;
+  Task<Result<bool>> confirm_gone(std::string topic, Incarnation incarnation) override;
+  Event& routing_changed() override;
+
+ private:
+  using Messages = std::vector<LeasedMessage>;
+  // Returns the row of that incarnation of the topic, or not_found.
+  Result<metastore::TopicRowPtr> row(const std::string& topic, Incarnation incarnation) const;
+  // Returns the id of the partition's owner, which may be this node. Errors: not_found (no such
+  // partition), not_owner (it has no owner, or this node has no peers), owner_down (the owner is
+  // dead).
+  Result<std::string> owner_of(const metastore::TopicRow& row, PartitionId partition) const;
+  bool is_alive(const std::string& node) const;
+  // Fails with unavailable if this node must not accept messages.
+  Result<Drain::Admitted> admit();
+  // Returns the other live nodes that own partitions of the topic.
+  std::vector<std::string> owners_elsewhere(const metastore::TopicRow& row) const;
+
+  // A result, and whether it only means that the node that was asked is not the owner. Nodes learn
+  // of a new owner at different times, so such a request is retried for a while.
+  template <class T>
+  struct Routed {
+    Result<T> result;
+    bool elsewhere = false;
+  };
+  // Waits briefly before the next attempt. Returns false if the deadline has passed.
+  Task<bool> wait_to_retry(Deadline retry_deadline);
+  Deadline retry_deadline() const;
+
+  // The number of partitions that one poll of an unpinned consume could not read, and one reason.
+  struct Unavailable {
+    std::uint32_t partitions = 0;
+    std::string why;
+    std::optional<Error> store;  // set if the object store is a cause
+    // Counts an owner's error, unless it only means that partitions have changed their owner.
+    void add(std::uint32_t count, const Error& error);
+  };
+  Task<Result<Messages>> poll(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
+                              Unavailable& unavailable);
+  // Like poll(), but polls again while records are on their way from the object store. Messages
+  // that need no store are returned as soon as a poll finds them.
+  Task<Result<Messages>> poll_until_fetched(const ConsumeRequest& request,
+                                            delivery::Waiters::Ticket& ticket,
+                                            Unavailable& unavailable);
+  void set_lease_ends(const ConsumeRequest& request, UnixMillis began, Messages& found) const;
+  Task<Result<void>> prepare_for(std::int64_t local_retention_ms);
+  // Fails with unavailable if every partition that the request may read is unavailable.
+  Result<void> check_available(const ConsumeRequest& request, Unavailable& unavailable) const;
+  Task<Result<Messages>> poll_pinned(const ConsumeRequest& request);
+  Task<Routed<Messages>> poll_owner(const ConsumeRequest& request);
+  Task<Messages> poll_remote_owners(const ConsumeRequest& request, std::string first,
+                                    bool& all_answered, Unavailable& unavailable);
+  Task<void> probe_owner(std::string owner);
+  // What to do before waiting.
+  enum class Next : std::uint8_t { wait, wait_briefly, poll_again, give_up };
+  Task<Next> prepare_to_wait(const ConsumeRequest& request);
+  using PartitionStats = std::vector<PartitionStat>;
+  // These are in topic_stats.cpp. They return one entry for each partition, and wait for `timeout`
+  // for the other nodes.
+  Task<Result<PartitionStats>> gather_stats(std::string topic, std::optional<PartitionId> only,
+                                            Nanos timeout);
+  Task<Result<PartitionStats>> stats_at(std::string owner, wire::StatsCall call, Nanos timeout);
+  Task<Routed<std::optional<StoredRecord>>> replay_at_owner(ReplayRequest request);
+  // One outcome per handle.
+  Task<std::vector<Routed<void>>> settle_some(std::string topic, Incarnation incarnation,
+                                              std::vector<ReceiptHandle> handles, Settlement how);
+  Task<std::vector<Result<void>>> settle_at(std::string owner, std::string topic,
+                                            Incarnation incarnation,
+                                            std::vector<ReceiptHandle> handles, Settlement how);
+
+  Env& env_;
+  std::string node_id_;
+  metastore::Proposer& metastore_;
+  ingress::Ingress& ingress_;
+  storage::Partitions& partitions_;
+  LocalBroker& local_;
+  RemoteOwners* remote_;
+  LongPollNotifier* notifier_;
+  Drain* drain_;
+  const ConsumeObserver on_consume_end_;
+  std::function<Readiness()> readiness_;
+  const std::function<std::string()> unfit_;
+  const metastore::RangeReader read_ranges_;
+  const std::function<Task<Result<void>>()> prepare_tiering_;
+  cluster::ReadIndexBatcher barriers_;  // of catch_up()
+  FailoverWatch failovers_;
+  bool waits_ended_ = false;
+  Rotation rotation_;  // which owner an unpinned consume polls first
+  // Owners that were slow to fail an unpinned consume. They are skipped until they respond again.
+  std::set<std::string> unresponsive_;
+  TaskGroup tasks_;
+};
+
+}  // namespace narad::broker

@@ -1,0 +1,457 @@
+#include "internal/messages/broker/local_broker.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "internal/core/model/attributes.h"
+#include "internal/core/wire/store_errors.h"
+#include "internal/storage/partitions/upload_lag.h"
+#include "pkg/async/timeout.h"
+#include "pkg/base/text.h"
+
+namespace narad::broker {
+namespace {
+
+// How long a consume that has found messages keeps filling its response from other partitions.
+constexpr Nanos kFillTime = std::chrono::milliseconds(10);
+// The limit on keys and payloads in one response, across partitions. One record may exceed it. A
+// response between nodes has space for two records of the largest size.
+constexpr std::uint64_t kAnswerBytes = 16u << 20;
+// The same limit for take_exhausted(), whose records must fit one commit call.
+constexpr std::uint64_t kExhaustedBytes = 4u << 20;
+// How often it looks for records that are on their way from the object store.
+constexpr Nanos kExhaustedPoll = std::chrono::milliseconds(10);
+
+// Whether a flip has ended the ownership that `row` shows. After a move between two disks, this
+// node is still the owner, but the partition that was open on the old disk is closed.
+bool has_flipped(const metastore::State& now, const metastore::TopicRow& row, PartitionId p) {
+  const Assignment* a = now.assignment(row.topic.name, p);
+  return a != nullptr && a->incarnation == row.topic.incarnation &&
+         a->owned_by_move != row.assignments[p.value()].owned_by_move;
+}
+
+constexpr std::string_view kBeingRebuilt =
+    "the partition is being rebuilt from its objects; if this lasts, the owner's log says why";
+
+// Whether the partition was reset from the object store, and its log, which ends at `end`, does not
+// include the records there yet. It must not look empty meanwhile.
+bool is_being_rebuilt(const Assignment& row, Offset end = Offset(0)) {
+  return row.remote.active() && end == Offset(0) &&
+         (row.remote.version < row.reset_id || row.remote.end > end);
+}
+
+PartitionStat with_records_in_store(PartitionStat stat, const RemoteLog& remote) {
+  stat.oldest_offset = remote.start;
+  stat.next_offset = stat.high_watermark = remote.end;
+  stat.consumers = ConsumerProgress{remote.start, remote.end.minus(remote.start), 0};
+  stat.commits_wait = kBeingRebuilt;
+  return stat;
+}
+
+delivery::RetryRules retry_rules_of(const Topic& topic) {
+  return {topic.max_deliveries, topic.backoff()};
+}
+
+delivery::LeaseCaps caps_of(const Topic& topic) {
+  delivery::LeaseCaps caps;
+  caps.in_flight_max = static_cast<std::uint64_t>(topic.max_in_flight_per_partition);
+  caps.acked_ahead_max = static_cast<std::uint64_t>(topic.max_acked_ahead_per_partition);
+  return caps;
+}
+
+Result<void> outcome_of(delivery::SettleStatus status, const delivery::Delivery& consumers,
+                        Offset offset) {
+  if (status == delivery::SettleStatus::done) return ok();
+  if (status == delivery::SettleStatus::stale) {
+    return consumers.was_acked(offset) ? already_acked() : lease_lost();
+  }
+  return Error(Errc::unavailable,
+               cat(delivery::kRejectionsMax,
+                   " rejected messages of this partition wait for the "
+                   "dead-letter topic; the lease is unchanged, so try again or nack it"));
+}
+
+}  // namespace
+
+LocalBroker::LocalBroker(Env& env, std::string node_id, metastore::Proposer& metastore,
+                         storage::Partitions& partitions, moves::Source* moves)
+    : env_(env),
+      node_id_(std::move(node_id)),
+      metastore_(metastore),
+      partitions_(partitions),
+      moves_(moves) {}
+
+Result<metastore::TopicRowPtr> LocalBroker::row(const std::string& topic,
+                                                Incarnation incarnation) const {
+  auto found = metastore_.view()->topics.get(topic);
+  if (!found || found->topic.incarnation != incarnation) {
+    return Error(Errc::not_found, "topic not found");
+  }
+  return found;
+}
+
+Result<void> LocalBroker::may_lease(const TopicPartition& id, Incarnation incarnation) const {
+  if (moves_ == nullptr) return ok();
+  return moves_->may_lease(id, incarnation);
+}
+
+Result<void> LocalBroker::may_settle(const TopicPartition& id, Incarnation incarnation) const {
+  if (moves_ == nullptr) return ok();
+  return moves_->may_settle(id, incarnation);
+}
+
+// ---- reading ---------------------------------------------------------------------------------
+
+Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
+    std::string name, Incarnation incarnation, std::optional<PartitionId> pinned, std::uint32_t max,
+    std::uint32_t* unavailable, LeaseTerms terms) {
+  NARAD_CO_TRY(auto topic, row(name, incarnation));
+  const auto count = static_cast<std::uint32_t>(topic->assignments.size());
+  std::uint32_t begin = 0, to_poll = count;
+  if (pinned) {
+    begin = pinned->value();
+    to_poll = 1;
+    if (begin >= count) co_return Error(Errc::not_found, "no such partition");
+    const std::string& owner = topic->assignments[begin].owner_node;
+    if (owner.empty()) co_return Error(Errc::not_owner, "the partition has no owner yet");
+    if (owner != node_id_) {
+      co_return Error(Errc::not_owner, cat("the partition is owned by node ", owner));
+    }
+  } else {
+    begin = count == 0 ? 0 : rotation_.next(*metastore_.view(), incarnation) % count;
+  }
+  std::optional<Error> trouble;
+  std::uint32_t failed = 0;
+  std::vector<LeasedMessage> messages;
+  Nanos first_lease{0};
+  std::uint64_t bytes = 0;
+  const std::uint64_t bytes_max =
+      terms.bytes_max == 0 ? kAnswerBytes : std::min(terms.bytes_max, kAnswerBytes);
+  for (std::uint32_t i = 0; i < to_poll; ++i) {
+    // The leases taken so far are already running. A slow disk must not use up their time.
+    if (!messages.empty() && env_.clock.mono() - first_lease > kFillTime) break;
+    const std::uint32_t p = (begin + i) % count;
+    const Assignment& assignment = topic->assignments[p];
+    if (assignment.owner_node != node_id_ || (!assignment.used && !is_being_rebuilt(assignment)))
+      continue;
+    if (bytes >= bytes_max) break;
+    delivery::ConsumeOptions options;
+    options.records_max = max - messages.size();
+    options.bytes_max = bytes_max - bytes;
+    options.visibility = lease_length(topic->topic, terms.visibility);
+    auto part = co_await consume_from(TopicPartition{name, PartitionId(p)}, topic,
+                                      std::move(options), terms.limits);
+    if (!part) {
+      // A failing partition does not block the others. One that has just moved is not a failure.
+      if (!pinned && part.error().code() == Errc::not_owner) continue;
+      // A caller polls again for records that are on their way.
+      if (!trouble || !wire::is_store_fetching(*trouble)) trouble = part.error();
+      ++failed;
+      continue;
+    }
+    if (messages.empty()) first_lease = env_.clock.mono();
+    for (const auto& m : part.value()) bytes += m.record.bytes();
+    std::move(part.value().begin(), part.value().end(), std::back_inserter(messages));
+    if (messages.size() >= max) break;
+  }
+  if (!messages.empty() || !trouble) co_return messages;
+  if (unavailable != nullptr) *unavailable = failed;
+  co_return *trouble;
+}
+
+Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartition id,
+                                                                   metastore::TopicRowPtr row,
+                                                                   delivery::ConsumeOptions options,
+                                                                   DeliveryLimits* limits) {
+  const Incarnation incarnation = row->topic.incarnation;
+  std::vector<LeasedMessage> messages;
+  const Assignment& assignment = row->assignments[id.partition.value()];
+  if (!assignment.used && is_being_rebuilt(assignment))
+    co_return wire::store_failure(kBeingRebuilt);
+  if (auto may = may_lease(id, incarnation); !may) {
+    if (may.error().code() == Errc::not_owner) co_return may.error();
+    // Not a freeze: the node has not heard from a leader since it started, which may take long.
+    if (!metastore_.caught_up() && !may_settle(id, incarnation)) co_return may.error();
+    co_return messages;  // waiting consumers are woken when leasing resumes
+  }
+  // A partition that was closed because it has just moved is not unavailable.
+  const auto unless_moved = [&](const Error& error) -> Result<std::vector<LeasedMessage>> {
+    const auto may = may_lease(id, incarnation);
+    if (!may && may.error().code() == Errc::not_owner) return may.error();
+    if (has_flipped(*metastore_.view(), *row, id.partition)) return messages;
+    return error;
+  };
+  auto opened = co_await partitions_.open(id, incarnation, storage::OpenFor::read);
+  if (!opened) co_return unless_moved(opened.error());
+  const storage::Pin& pin = opened.value();
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
+    co_return wire::store_failure(kBeingRebuilt);
+  const auto handing_over = [&pin] { return pin->role && !pin->role->grants_leases(); };
+  // A consume that leases nothing would wake the waiting consumers again, without end.
+  if (handing_over()) co_return messages;
+  pin->delivery->set_retry_rules(retry_rules_of(row->topic));
+  options.caps = caps_of(row->topic);
+  // Checked when leases are taken, so that a freeze that began meanwhile counts.
+  if (moves_ != nullptr) {
+    options.may_lease = [this, &id, &pin, &handing_over] {
+      if (!may_lease(id, pin->incarnation) || handing_over()) return false;
+      const metastore::ViewPtr view = metastore_.view();
+      return view->assignment(id.topic, id.partition)->owned_by_move == pin->by_move;
+    };
+  }
+  auto result = co_await pin->delivery->consume(std::move(options));
+  if (!result) co_return unless_moved(result.error());
+  if (limits != nullptr) *limits |= result.value().limits;
+  messages.reserve(result.value().records.size());
+  for (auto& leased : result.value().records) {
+    LeasedMessage message;
+    message.handle = ReceiptHandle{id.partition, leased.record.offset,
+                                   handle_nonce(leased.record, leased.nonce.value())};
+    message.rejection = std::move(leased.rejection);
+    message.record = std::move(leased.record);
+    message.delivery_count = leased.deliveries;
+    messages.push_back(std::move(message));
+  }
+  co_return messages;
+}
+
+Task<Result<std::optional<StoredRecord>>> LocalBroker::replay(TopicPartition id,
+                                                              Incarnation incarnation,
+                                                              Offset offset) {
+  NARAD_CO_TRY(auto topic, row(id.topic, incarnation));
+  if (id.partition.value() >= topic->assignments.size()) {
+    co_return Error(Errc::not_found, "no such partition");
+  }
+  const std::optional<StoredRecord> nothing;
+  const Assignment& assignment = topic->assignments[id.partition.value()];
+  if (!assignment.used && is_being_rebuilt(assignment))
+    co_return wire::store_failure(kBeingRebuilt);
+  if (!assignment.used) co_return nothing;
+  NARAD_CO_TRY(storage::Pin pin,
+               co_await partitions_.open(id, incarnation, storage::OpenFor::read));
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
+    co_return wire::store_failure(kBeingRebuilt);
+  if (offset >= pin->log->hwm()) co_return nothing;
+  auto batch = co_await pin->log->read(offset, 1, 0);
+  if (!batch) {
+    // The partition may have been closed during the read because it moved.
+    auto may = may_settle(id, incarnation);
+    if (!may && may.error().code() == Errc::not_owner) co_return may.error();
+    if (!has_flipped(*metastore_.view(), *topic, id.partition)) co_return batch.error();
+    co_return co_await replay(std::move(id), incarnation, offset);
+  }
+  for (auto& record : batch.value().records) {
+    if (record.offset == offset) co_return std::optional<StoredRecord>(std::move(record));
+  }
+  co_return Error(Errc::gone, cat("the record at offset ", offset, " is unreadable"));
+}
+
+Task<Result<std::vector<PartitionStat>>> LocalBroker::stats(std::string name,
+                                                            Incarnation incarnation,
+                                                            std::vector<PartitionId> partitions) {
+  NARAD_CO_TRY(auto topic, row(name, incarnation));
+  std::vector<PartitionStat> stats;
+  for (const PartitionId p : partitions) {
+    if (p.value() >= topic->assignments.size()) {
+      co_return Error(Errc::not_found, "no such partition");
+    }
+    NARAD_CO_TRY(auto one, co_await stat(TopicPartition{name, p}, topic));
+    stats.push_back(std::move(one));
+  }
+  co_return stats;
+}
+
+Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::TopicRowPtr row) {
+  const Assignment& assignment = row->assignments[id.partition.value()];
+  PartitionStat stat;
+  stat.index = id.partition;
+  stat.owner_node = assignment.owner_node;
+  stat.segments = 1;  // the API reports one segment even for an unused partition
+  stat.consumers.emplace();
+  if (!assignment.used && is_being_rebuilt(assignment))
+    co_return with_records_in_store(stat, assignment.remote);
+  if (!assignment.used) co_return stat;
+  NARAD_CO_TRY(storage::Pin pin,
+               co_await partitions_.open(id, row->topic.incarnation, storage::OpenFor::read));
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
+    co_return with_records_in_store(stat, assignment.remote);
+  const seglog::LogStats log = pin->log->stats().log;
+  stat.segments = log.segments;
+  stat.oldest_offset = log.oldest;
+  stat.next_offset = pin->log->log_end();
+  stat.high_watermark = pin->log->hwm();
+  stat.size_bytes = log.bytes;
+  if (pin->role) stat.commits_wait = pin->role->why_waiting();
+  const delivery::DeliveryStats consumers = pin->delivery->stats();
+  stat.consumers = ConsumerProgress{consumers.frontier, consumers.backlog(), consumers.in_flight,
+                                    consumers.delayed, consumers.exhausted};
+  // A lone segment was last modified by the last commit.
+  UnixMillis oldest = log.segments > 1 ? log.oldest_mtime : log.last_commit;
+  const seglog::LogViewPtr local = pin->log->view();
+  if (log.oldest < local->oldest()) {
+    const auto remote = partitions_.remote_records(id);
+    oldest = remote ? remote->committed_at(log.oldest).value_or(UnixMillis(0)) : UnixMillis(0);
+  }
+  stat.oldest_segment_at_s = oldest.value() / 1000;
+  const storage::UploadLag lag =
+      storage::upload_lag(row->topic, assignment.remote, *local, env_.clock.wall_millis());
+  stat.upload_lag_bytes = lag.bytes;
+  stat.upload_lag_ms = lag.ms;
+  co_return stat;
+}
+
+// ---- settling --------------------------------------------------------------------------------
+
+Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnation incarnation,
+                                                    std::vector<ReceiptHandle> handles,
+                                                    Settlement how) {
+  // A partition that was never used has no leases.
+  std::vector<Result<void>> results(handles.size(), Result<void>(lease_lost()));
+  auto found = row(topic, incarnation);
+  if (!found) {
+    results.assign(handles.size(), Result<void>(found.error()));
+    co_return results;
+  }
+  if (how.mode == SettleMode::reject && found.value()->topic.max_deliveries == 0) {
+    const Error error(Errc::conflict,
+                      cat("topic ", topic,
+                          " has no dead-letter topic to take a rejected message: set "
+                          "max_deliveries and dead_letter_topic, or ack the message to drop it"));
+    results.assign(handles.size(), Result<void>(error));
+    co_return results;
+  }
+  std::map<PartitionId, std::vector<std::size_t>> by_partition;
+  for (std::size_t i = 0; i < handles.size(); ++i) by_partition[handles[i].partition].push_back(i);
+  for (const auto& [partition, indices] : by_partition) {
+    const auto& assignments = found.value()->assignments;
+    if (partition.value() >= assignments.size() || !assignments[partition.value()].used) continue;
+    co_await settle_in(found.value()->topic, handles, indices, how, results);
+  }
+  co_return results;
+}
+
+Task<void> LocalBroker::settle_in(const Topic& topic, const std::vector<ReceiptHandle>& handles,
+                                  const std::vector<std::size_t>& indices, const Settlement& how,
+                                  std::vector<Result<void>>& results) {
+  const TopicPartition id{topic.name, handles[indices.front()].partition};
+  auto pin = co_await partitions_.open(id, topic.incarnation, storage::OpenFor::read);
+  const Result<void> may = pin ? may_settle(id, topic.incarnation) : pin.error();
+  if (!may) {
+    for (std::size_t i : indices) results[i] = may.error();
+    co_return;
+  }
+  std::vector<delivery::Lease> leases;
+  leases.reserve(indices.size());
+  for (std::size_t i : indices) {
+    leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
+  }
+  delivery::Delivery& consumers = *pin.value()->delivery;
+  consumers.set_retry_rules(retry_rules_of(topic));
+  const Nanos visibility = lease_length(topic, how.visibility);
+  const auto statuses = consumers.settle_many(how, leases, visibility);
+  for (std::size_t k = 0; k < indices.size(); ++k) {
+    Result<void>& result = results[indices[k]];
+    result = outcome_of(statuses[k], consumers, leases[k].offset);
+    if (result || !how.late || is_already_acked(result.error())) continue;
+    result = co_await settle_late(pin.value(), handles[indices[k]], how.mode, visibility);
+  }
+}
+
+Task<Result<void>> LocalBroker::settle_late(const storage::Pin& pin, ReceiptHandle handle,
+                                            SettleMode mode, Nanos visibility) {
+  const auto read = co_await pin->log->read(handle.offset, 1, 0);
+  if (!read && read.error().code() == Errc::gone) co_return lease_lost();
+  NARAD_CO_TRY(may_settle(pin->id, pin->incarnation));
+  if (!read) co_return read.error();
+  // Proof for an ack without a lease: the handle was made for the record that has its offset now.
+  const std::vector<StoredRecord>& records = read.value().records;
+  if (records.empty() || !is_handle_of(handle, records.front())) co_return lease_lost();
+  const delivery::Lease lease{handle.offset, delivery::LeaseNonce(handle.nonce)};
+  const delivery::SettleStatus status = pin->delivery->settle_late(mode, lease, visibility);
+  co_return outcome_of(status, *pin->delivery, handle.offset);
+}
+
+// ---- dead letters ----------------------------------------------------------------------------
+
+std::vector<LocalBroker::Exhausted> LocalBroker::exhausted() {
+  std::vector<Exhausted> found;
+  for (const auto& open : partitions_.open_now()) {
+    const auto topic = row(open->id.topic, open->incarnation);
+    if (!topic) continue;
+    open->delivery->set_retry_rules(retry_rules_of(topic.value()->topic));
+    if (topic.value()->topic.max_deliveries == 0) continue;
+    const std::uint64_t records = open->delivery->stats().exhausted;
+    if (records > 0) found.push_back({open->id, open->incarnation, records});
+  }
+  return found;
+}
+
+Task<Result<std::vector<LeasedMessage>>> LocalBroker::take_exhausted(TopicPartition id,
+                                                                     Incarnation incarnation,
+                                                                     std::uint32_t max,
+                                                                     Nanos hold) {
+  NARAD_CO_TRY(auto topic, row(id.topic, incarnation));
+  if (id.partition.value() >= topic->assignments.size()) {
+    co_return Error(Errc::not_found, "no such partition");
+  }
+  delivery::ConsumeOptions options;
+  options.exhausted = true;
+  options.records_max = max;
+  options.bytes_max = kExhaustedBytes;
+  options.visibility = hold;
+  for (const Deadline until = Deadline::after(env_, kStoreWaitMax);;
+       co_await sleep_for(env_, kExhaustedPoll)) {
+    auto taken = co_await consume_from(id, topic, options);
+    if (taken || !wire::is_store_fetching(taken.error()) || until.passed(env_)) co_return taken;
+  }
+}
+
+// ---- dispatch --------------------------------------------------------------------------------
+
+Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch batch) {
+  if (metastore_.view()->applied < batch.assignment_index) {
+    co_return Error(Errc::unavailable, "this node has not applied the sender's assignment yet");
+  }
+  NARAD_CO_TRY(storage::Pin pin,
+               co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
+  // By their distance from the end of the batch, because duplicates are left out at its start.
+  std::vector<std::pair<std::size_t, UnixMillis>> delayed;
+  for (std::size_t i = 0; i < batch.records.size(); ++i) {
+    const std::string& attributes = batch.records[i].message->attributes;
+    if (attributes.empty()) continue;
+    const auto due = due_time(attributes, env_.clock.wall_millis());
+    if (due) delayed.emplace_back(batch.records.size() - i, *due);
+  }
+  NARAD_CO_TRY(const CommitOutcome outcome, co_await pin->log->commit(std::move(batch)));
+  for (const auto& [from_end, due] : delayed) {
+    if (from_end > outcome.appended) continue;
+    pin->delivery->note_due_time(outcome.first.plus(outcome.appended - from_end), due);
+  }
+  co_return outcome;
+}
+
+// ---- the partition as a queue ------------------------------------------------------------------
+
+Task<Result<std::optional<storage::Pin>>> LocalBroker::open_queue(TopicPartition id,
+                                                                  Incarnation incarnation) {
+  NARAD_CO_TRY(auto topic, row(id.topic, incarnation));
+  if (id.partition.value() >= topic->assignments.size()) {
+    co_return Error(Errc::not_found, "no such partition");
+  }
+  const Assignment& assignment = topic->assignments[id.partition.value()];
+  if (assignment.owner_node != node_id_) {
+    co_return Error(Errc::not_owner, cat("the partition is owned by node ", assignment.owner_node));
+  }
+  if (!assignment.used && is_being_rebuilt(assignment))
+    co_return wire::store_failure(kBeingRebuilt);
+  if (!assignment.used) co_return std::optional<storage::Pin>();
+  NARAD_CO_TRY(storage::Pin pin,
+               co_await partitions_.open(id, incarnation, storage::OpenFor::read));
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
+    co_return wire::store_failure(kBeingRebuilt);
+  pin->delivery->set_retry_rules(retry_rules_of(topic->topic));
+  co_return std::optional(std::move(pin));
+}
+
+}  // namespace narad::broker

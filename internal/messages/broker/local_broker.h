@@ -1,0 +1,119 @@
+#pragma once
+// Serves consume, settle, replay, statistics and commit requests from the partitions that this node
+// owns. Its callers are this node's Broker and, through peer_routes.h, other nodes. It never waits
+// for messages or forwards a request. Owned by the node; runs on its event loop.
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/cluster/metastore/metastore.h"
+#include "internal/core/wire/queue_messages.h"
+#include "internal/messages/broker/rotation.h"
+#include "internal/messages/interface/interface.h"
+#include "internal/placement/moves/source/source.h"
+#include "internal/storage/partitions/partitions.h"
+
+namespace narad::broker {
+
+// These are as in ConsumeRequest.
+struct LeaseTerms {
+  std::uint64_t bytes_max = 0;
+  std::optional<std::chrono::milliseconds> visibility = {};
+  DeliveryLimits* limits = nullptr;
+};
+
+class LocalBroker {
+ public:
+  // The referenced objects must outlive the broker. `moves` decides whether leasing and settling
+  // are allowed while a partition is moved. If it is null, they always are.
+  LocalBroker(Env& env, std::string node_id, metastore::Proposer& metastore,
+              storage::Partitions& partitions, moves::Source* moves = nullptr);
+
+  // Leases up to `max` records from `partition`, or from any local partitions, starting at a
+  // rotating position. A partition that is frozen for a move returns no records. Errors: not_found,
+  // not_owner (pinned only), unavailable, data_loss. If nothing was found and some partitions could
+  // not be read, the error is that of one of them, and `unavailable` (which may be null) receives
+  // their number.
+  Task<Result<std::vector<LeasedMessage>>> consume(std::string topic, Incarnation incarnation,
+                                                   std::optional<PartitionId> partition,
+                                                   std::uint32_t max,
+                                                   std::uint32_t* unavailable = nullptr,
+                                                   LeaseTerms terms = {});
+  // See Interface::replay().
+  Task<Result<std::optional<StoredRecord>>> replay(TopicPartition id, Incarnation incarnation,
+                                                   Offset offset);
+  // Returns one outcome per handle, in order. Errors: those of Interface::settle(), and
+  // not_owner.
+  Task<std::vector<Result<void>>> settle(std::string topic, Incarnation incarnation,
+                                         std::vector<ReceiptHandle> handles, Settlement how);
+  // Returns statistics in the order of `partitions`. Errors: not_found, not_owner, unavailable.
+  Task<Result<std::vector<PartitionStat>>> stats(std::string topic, Incarnation incarnation,
+                                                 std::vector<PartitionId> partitions);
+  // See dispatch::CommitTarget::commit(). Fails with not_owner if another node owns the partition.
+  Task<Result<CommitOutcome>> commit(TopicPartition id, CommitBatch batch);
+  std::uint64_t feature_level() const { return metastore_.view()->feature_level; }
+
+  // ---- The partition as a queue (local_queue.cpp). Errors: not_found, not_owner, unavailable.
+
+  // Lists unsettled records. With `to_settle`, it fails while a move would not let the caller
+  // settle them afterwards.
+  Task<Result<PeekPage>> peek(TopicPartition id, Incarnation incarnation, PeekRange range,
+                              bool to_settle = false);
+  // See wire::PurgeCall. The result is stored before this returns.
+  Task<Result<std::uint64_t>> purge(wire::PurgeCall call);
+  // Returns once the acks so far are on disk. Waits a few seconds for the followers to have them.
+  Task<Result<void>> store_acks(TopicPartition id, Incarnation incarnation);
+
+  // ---- Dead letters. A record is "exhausted" once its topic has max_deliveries, the record has
+  // been delivered that often, and its last lease was nacked or has expired. Consumers no longer
+  // get it, and it stays unacked. Raising or removing max_deliveries makes it deliverable again,
+  // and retention deletes it like any other unacked record.
+
+  struct Exhausted {
+    TopicPartition id;
+    Incarnation incarnation{0};
+    std::uint64_t records = 0;  // including those that take_exhausted() has leased
+  };
+  // Returns the open partitions that have exhausted records under the topics' current settings.
+  // Such a partition is not closed as idle.
+  std::vector<Exhausted> exhausted();
+  // Notified when a partition gains exhausted records, but not when they are only given back.
+  Event& exhausted_added() { return partitions_.exhausted_added(); }
+  // Leases up to `max` exhausted records (about 4 MiB), lowest offset first, for the time `hold`.
+  // Opens the partition if necessary. The leases are not deliveries and ignore the topic's caps.
+  // Pass their handles to settle(): `ack` once the records are committed to the dead-letter topic,
+  // `release` if that failed. If the hold ends, or the partition closes or moves, before the ack,
+  // the ack fails and the records are offered again. A frozen partition returns no records.
+  // Errors: as for consume().
+  Task<Result<std::vector<LeasedMessage>>> take_exhausted(TopicPartition id,
+                                                          Incarnation incarnation,
+                                                          std::uint32_t max, Nanos hold);
+
+ private:
+  // Returns the row of that incarnation of the topic, or not_found.
+  Result<metastore::TopicRowPtr> row(const std::string& topic, Incarnation incarnation) const;
+  Result<void> may_lease(const TopicPartition& id, Incarnation incarnation) const;
+  Result<void> may_settle(const TopicPartition& id, Incarnation incarnation) const;
+  Task<Result<std::vector<LeasedMessage>>> consume_from(TopicPartition id,
+                                                        metastore::TopicRowPtr row,
+                                                        delivery::ConsumeOptions options,
+                                                        DeliveryLimits* limits = nullptr);
+  // Settles handles of one partition, whose positions in `results` are `indices`.
+  Task<void> settle_in(const Topic& topic, const std::vector<ReceiptHandle>& handles,
+                       const std::vector<std::size_t>& indices, const Settlement& how,
+                       std::vector<Result<void>>& results);
+  Task<Result<void>> settle_late(const storage::Pin& pin, ReceiptHandle handle, SettleMode mode,
+                                 Nanos visibility);
+  // Opens a partition that this node owns. Returns nullopt if it has never been used.
+  Task<Result<std::optional<storage::Pin>>> open_queue(TopicPartition id, Incarnation incarnation);
+  Task<Result<PartitionStat>> stat(TopicPartition id, metastore::TopicRowPtr row);
+
+  Env& env_;
+  std::string node_id_;
+  metastore::Proposer& metastore_;
+  storage::Partitions& partitions_;
+  moves::Source* const moves_;
+  Rotation rotation_;  // where the next unpinned consume begins
+};
+
+}  // namespace narad::broker

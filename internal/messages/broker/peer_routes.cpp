@@ -1,0 +1,168 @@
+#include "internal/messages/broker/peer_routes.h"
+
+#include <utility>
+
+#include "internal/core/model/feature_level.h"
+#include "internal/core/wire/broker_messages.h"
+#include "internal/core/wire/status.h"
+
+namespace narad::broker {
+namespace {
+
+http::Response answer(std::string body) {
+  http::Response response;
+  response.body = std::move(body);
+  response.content_type = "application/octet-stream";
+  return response;
+}
+http::Response refuse(const Error& error, std::uint32_t unavailable_partitions = 0) {
+  return http::json_response(wire::status_of(error.code()),
+                             wire::encode_error(error, unavailable_partitions));
+}
+
+Task<http::Response> commit(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_commit(request.body);
+  if (!call) co_return refuse(call.error());
+  std::string().swap(request.body);  // decoded: a large batch is not held twice
+  auto outcome =
+      co_await local->commit(std::move(call.value().partition), std::move(call.value().batch));
+  if (!outcome) co_return refuse(outcome.error());
+  co_return answer(wire::encode(outcome.value()));
+}
+
+Task<http::Response> consume(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_consume(request.body);
+  if (!call) co_return refuse(call.error());
+  wire::ConsumeCall& c = call.value();
+  std::uint32_t unavailable = 0;
+  DeliveryLimits limits = 0;
+  const LeaseTerms terms{c.bytes_max, c.visibility, &limits};
+  auto found = co_await local->consume(std::move(c.topic), c.incarnation, c.partition, c.max,
+                                       &unavailable, terms);
+  if (!found) co_return refuse(found.error(), unavailable);
+  std::vector<wire::LeasedRecord> records;
+  records.reserve(found.value().size());
+  const bool with_counts = local->feature_level() >= kClientsFeatureLevel;
+  for (auto& m : found.value()) {
+    records.push_back({m.handle, std::move(m.record), with_counts ? m.delivery_count : 0});
+  }
+  co_return answer(wire::encode(records, limits));
+}
+
+Task<http::Response> settle(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_settle(request.body);
+  if (!call) co_return refuse(call.error());
+  wire::SettleCall& c = call.value();
+
+  auto outcomes = co_await local->settle(std::move(c.topic), c.incarnation, std::move(c.handles),
+                                         std::move(c.how));
+  if (local->feature_level() < kClientsFeatureLevel) {
+    for (Result<void>& outcome : outcomes) {
+      if (!outcome && is_already_acked(outcome.error())) outcome = lease_lost();
+    }
+  }
+  co_return answer(wire::encode(outcomes));
+}
+
+Task<http::Response> replay(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_replay(request.body);
+  if (!call) co_return refuse(call.error());
+  wire::ReplayCall& c = call.value();
+  auto record = co_await local->replay(std::move(c.partition), c.incarnation, c.offset);
+  if (!record) co_return refuse(record.error());
+  co_return answer(wire::encode(record.value()));
+}
+
+Task<http::Response> stats(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_stats(request.body);
+  if (!call) co_return refuse(call.error());
+  wire::StatsCall& c = call.value();
+  auto found = co_await local->stats(std::move(c.topic), c.incarnation, std::move(c.partitions));
+  if (!found) co_return refuse(found.error());
+  std::vector<wire::PartitionStat> out;
+  out.reserve(found.value().size());
+  for (const auto& s : found.value()) {
+    out.push_back({s.index, s.segments, s.oldest_offset, s.next_offset, s.high_watermark,
+                   s.size_bytes, s.oldest_segment_at_s});
+    if (c.with_consumers) out.back().consumers = s.consumers;
+    out.back().commits_wait = s.commits_wait;
+    out.back().upload_lag_bytes = s.upload_lag_bytes;
+    out.back().upload_lag_ms = s.upload_lag_ms;
+  }
+  co_return answer(wire::encode(out));
+}
+
+Task<http::Response> peek(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_peek(request.body);
+  if (!call) co_return refuse(call.error());
+  wire::PeekCall& c = call.value();
+  const auto page = co_await local->peek(std::move(c.partition), c.incarnation, c.range);
+  co_return page ? answer(wire::encode(page.value())) : refuse(page.error());
+}
+
+Task<http::Response> purge(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_purge(request.body);
+  if (!call) co_return refuse(call.error());
+  const auto purged = co_await local->purge(std::move(call.value()));
+  co_return purged ? answer(wire::encode_count(purged.value())) : refuse(purged.error());
+}
+
+Task<http::Response> interest(LongPollNotifier* notifier, peer::Sender sender,
+                              http::Request request) {
+  auto call = wire::decode_interest(request.body);
+  if (!call) co_return refuse(call.error());
+  notifier->interested(sender.node_id, call.value());
+  co_return answer({});
+}
+
+Task<http::Response> wake(LongPollNotifier* notifier, peer::Sender sender, http::Request request) {
+  auto call = wire::decode_wake(request.body);
+  if (!call) co_return refuse(call.error());
+  notifier->woken(sender.node_id, call.value());
+  co_return answer({});
+}
+
+}  // namespace
+
+void add_broker_routes(peer::Server& server, LocalBroker& local, LongPollNotifier& notifier) {
+  using peer::Lane;
+  using peer::Sender;
+  using Answer = Task<http::Response> (*)(LocalBroker*, http::Request);
+  const auto add = [&](std::string_view pattern, Answer handler, peer::RouteOptions options = {}) {
+    server.route(
+        pattern, {Lane::data, Lane::quick},
+        [&local, handler](Sender, http::Request r) { return handler(&local, std::move(r)); },
+        options);
+  };
+  peer::RouteOptions commits;
+  commits.body_bytes_max = 32u << 20;  // 4 MiB of records raw, one larger record, and their frame
+  // A commit runs to completion even if its sender gives up: stopping half-way would gain nothing.
+  commits.runs_to_its_end = true;
+  add("POST /peer/v1/commit", commit, commits);
+  add("POST /peer/v1/consume", consume);
+  // Settling waits at most for a partition to open, so it needs no deadline.
+  peer::RouteOptions settlements;
+  settlements.runs_to_its_end = true;
+  add("POST /peer/v1/settle", settle, settlements);
+  add("POST /peer/v1/replay", replay);
+  add("POST /peer/v1/stats", stats);
+  add("POST /peer/v1/peek", peek);
+  add("POST /peer/v1/purge", purge);
+  // Neither waits for anything: no deadline to watch.
+  peer::RouteOptions notes;
+  notes.runs_to_its_end = true;
+  server.route(
+      "POST /peer/v1/interest", Lane::control,
+      [&notifier](Sender s, http::Request r) {
+        return interest(&notifier, std::move(s), std::move(r));
+      },
+      notes);
+  server.route(
+      "POST /peer/v1/wake", {Lane::control, Lane::quick, Lane::data},
+      [&notifier](Sender s, http::Request r) {
+        return wake(&notifier, std::move(s), std::move(r));
+      },
+      notes);
+}
+
+}  // namespace narad::broker

@@ -1,0 +1,145 @@
+#include "internal/messages/broker/remote_owners.h"
+
+#include <utility>
+
+#include "pkg/base/text.h"
+
+namespace narad::broker {
+namespace {
+
+using namespace std::chrono_literals;
+
+// The dispatcher accepts the response to a commit only for a limited time after sending it.
+constexpr Nanos kCommitDeadline = 10s;
+constexpr Nanos kReadDeadline = 5s;
+constexpr Nanos kWakeDeadline = 2s;
+// Larger bodies travel on a connection of their own: the small ones would wait behind them.
+constexpr std::size_t kQuickBytes = 64 * 1024;
+constexpr std::uint32_t kQuickRecords = 16;  // limits a consume, whose response size is unknown
+
+// An error from the peer server itself has no error code, so derive one from the status.
+Error refusal(const http::Response& response) {
+  Error error = wire::decode_error(response.body);
+  if (error.code() != Errc::internal || response.status == 500) return error;
+  const Errc code = response.status == 503   ? Errc::unavailable
+                    : response.status == 403 ? Errc::forbidden
+                    : response.status == 400 ? Errc::invalid_argument
+                                             : Errc::internal;
+  return Error(code, error.text());
+}
+
+}  // namespace
+
+Task<Result<std::string>> RemoteOwners::ask(std::string node, peer::Lane lane, std::string target,
+                                            std::string body, Nanos deadline,
+                                            std::uint32_t* unavailable) {
+  if (lane == peer::Lane::quick && body.size() > kQuickBytes) lane = peer::Lane::data;
+  peer::Call call(http::Method::post, std::move(target), std::move(body));
+  if (call.target == "/peer/v1/wake") call.otherwise = peer::Lane::control;
+  auto answer = co_await caller_.call(node, lane, std::move(call), deadline);
+  if (!answer) {
+    const bool not_sent = answer.error().code() == Errc::unavailable;
+    co_return Error(Errc::unreachable,
+                    cat("node ", node, " did not answer: ", answer.error().text()),
+                    not_sent ? kNotSentErrno : 0);
+  }
+  if (answer.value().status == 200) co_return std::move(answer.value().body);
+  if (unavailable != nullptr) {
+    *unavailable = wire::decode_unavailable_partitions(answer.value().body).value_or(*unavailable);
+  }
+  co_return refusal(answer.value());
+}
+
+Task<Result<CommitOutcome>> RemoteOwners::commit(std::string node, wire::CommitCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::quick, "/peer/v1/commit",
+                                       wire::encode(call), kCommitDeadline));
+  co_return wire::decode_commit_outcome(body);
+}
+
+Task<Result<std::vector<LeasedMessage>>> RemoteOwners::consume(std::string node,
+                                                               wire::ConsumeCall call,
+                                                               Nanos deadline,
+                                                               std::uint32_t* unavailable,
+                                                               DeliveryLimits* limits) {
+  const auto lane = call.max <= kQuickRecords ? peer::Lane::quick : peer::Lane::data;
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), lane, "/peer/v1/consume",
+                                       wire::encode(call), deadline, unavailable));
+  NARAD_CO_TRY(auto records, wire::decode_leased(body, limits));
+  std::vector<LeasedMessage> messages;
+  messages.reserve(records.size());
+  for (auto& r : records) messages.push_back({std::move(r.record), r.handle, r.delivery_count});
+  co_return messages;
+}
+
+Task<Result<std::vector<Result<void>>>> RemoteOwners::settle(std::string node,
+                                                             wire::SettleCall call) {
+  const std::size_t count = call.handles.size();
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::quick, "/peer/v1/settle",
+                                       wire::encode(call), kReadDeadline));
+  NARAD_CO_TRY(auto outcomes, wire::decode_settled(body));
+  if (outcomes.size() != count) {
+    co_return Error(Errc::internal, cat("the settle request had ", count,
+                                        " handles, but the number of outcomes in the response is ",
+                                        outcomes.size()));
+  }
+  co_return outcomes;
+}
+
+Task<Result<std::optional<StoredRecord>>> RemoteOwners::replay(std::string node,
+                                                               wire::ReplayCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/replay",
+                                       wire::encode(call), kReadDeadline));
+  co_return wire::decode_replayed(body);
+}
+
+Task<Result<std::vector<PartitionStat>>> RemoteOwners::stats(std::string node,
+                                                             wire::StatsCall call) {
+  const std::string owner = node;
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/stats",
+                                       wire::encode(call), kReadDeadline));
+  NARAD_CO_TRY(auto answer, wire::decode_stats_answer(body));
+  std::vector<PartitionStat> stats;
+  stats.reserve(answer.size());
+  for (const wire::PartitionStat& s : answer) {
+    stats.push_back({s.index, s.segments, s.oldest_offset, s.next_offset, s.high_watermark,
+                     s.size_bytes, s.oldest_segment_at_s, owner});
+    stats.back().consumers = s.consumers;
+    stats.back().commits_wait = s.commits_wait;
+    stats.back().upload_lag_bytes = s.upload_lag_bytes;
+    stats.back().upload_lag_ms = s.upload_lag_ms;
+  }
+  co_return stats;
+}
+
+Task<Result<PeekPage>> RemoteOwners::peek(std::string node, wire::PeekCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/peek",
+                                       wire::encode(call), kReadDeadline));
+  co_return wire::decode_peek_page(body);
+}
+
+Task<Result<std::uint64_t>> RemoteOwners::wait_for_wal(std::string node, wire::WalWaitCall call) {
+  const Nanos deadline = kReadDeadline + std::chrono::milliseconds(call.wait_ms);
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/wal-wait",
+                                       wire::encode(call), deadline));
+  co_return wire::decode_count(body);
+}
+
+Task<Result<std::uint64_t>> RemoteOwners::purge(std::string node, wire::PurgeCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/purge",
+                                       wire::encode(call), kCommitDeadline));
+  co_return wire::decode_count(body);
+}
+
+Task<Result<void>> RemoteOwners::interest(std::string node, wire::InterestCall call) {
+  NARAD_CO_TRY(co_await ask(std::move(node), peer::Lane::control, "/peer/v1/interest",
+                            wire::encode(call), kWakeDeadline));
+  co_return ok();
+}
+
+Task<Result<void>> RemoteOwners::wake(std::string node, wire::WakeCall call) {
+  NARAD_CO_TRY(co_await ask(std::move(node), peer::Lane::quick, "/peer/v1/wake", wire::encode(call),
+                            kWakeDeadline));
+  co_return ok();
+}
+
+}  // namespace narad::broker

@@ -1,0 +1,2 @@
+narad_directory(DEPS pkg/base pkg/env pkg/async pkg/metrics internal/core/model internal/cluster/metastore
+    internal/messages/dispatch internal/messages/broker)

@@ -1,0 +1,65 @@
+#include "internal/messages/deadletter/routing.h"
+
+#include <map>
+#include <utility>
+
+#include "pkg/base/quoting.h"
+#include "pkg/base/text.h"
+
+namespace narad::deadletter {
+
+Result<Target> target_of(const metastore::State& state, const std::string& source,
+                         Incarnation incarnation) {
+  const metastore::TopicRow* row = state.topics.find(source);
+  if (row == nullptr || row->topic.incarnation != incarnation || row->topic.max_deliveries == 0) {
+    return Error(Errc::not_found, cat(source, " has no dead-letter topic"));
+  }
+  const std::string& name = row->topic.dead_letter_topic;
+  const metastore::TopicRow* target = state.topics.find(name);
+  if (target == nullptr || target->topic.incarnation != row->topic.dead_letter_incarnation) {
+    return Error(Errc::gone,
+                 cat("the dead-letter topic ", name, " was deleted: set a new one with ",
+                     shell_command("narad topic edit", {source}, "--dead-letter-topic NAME")));
+  }
+  return Target{name, target->topic.incarnation, target->topic.partitions};
+}
+
+void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin) {
+  MessageAttributes attributes = decode_attributes(record.attributes);
+  std::vector<DeadLetterOrigin>& origins = attributes.origins;
+  record.id = record.id_at(origin.incarnation, origin.partition);
+  origin.offset = record.offset;
+  origin.produced_at =
+      origins.empty() ? record.id.time().value_or(record.commit_time) : origins.front().produced_at;
+  if (origins.size() >= kOriginsOfMessageMax) origins.erase(origins.begin());
+  origins.push_back(std::move(origin));
+  attributes.delay.reset();
+  attributes.returned = false;
+  record.attributes = encode_attributes(attributes);
+}
+
+std::vector<Part> split(std::vector<StoredRecord> records, const Target& target, UnixMillis now) {
+  std::map<PartitionId, Part> by_partition;
+  for (StoredRecord& record : records) {
+    const PartitionId to =
+        record.key.empty()
+            ? PartitionId(static_cast<std::uint32_t>(record.offset.value() % target.partitions))
+            : partition_of_key(record.key, target.partitions);
+    Part& part = by_partition[to];
+    part.offsets.push_back(record.offset);
+    auto message = std::make_shared<const Message>(
+        Message{target.incarnation, target.topic, to, std::move(record.key), now,
+                std::move(record.payload), record.id, std::move(record.attributes)});
+    // The sequence only has to ascend: the owner ignores it for origin 0.
+    part.commit.records.push_back({Sequence(part.offsets.size()), std::move(message)});
+  }
+  std::vector<Part> parts;
+  for (auto& [partition, part] : by_partition) {
+    part.to = {target.topic, partition};
+    part.commit.incarnation = target.incarnation;
+    parts.push_back(std::move(part));
+  }
+  return parts;
+}
+
+}  // namespace narad::deadletter

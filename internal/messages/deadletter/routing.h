@@ -1,0 +1,42 @@
+#pragma once
+// Decides where the exhausted messages of a topic go, and groups them into commits. Pure.
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "internal/cluster/metastore/state.h"
+#include "internal/core/model/attributes.h"
+#include "internal/core/model/message.h"
+#include "pkg/base/result.h"
+
+namespace narad::deadletter {
+
+// One incarnation of a dead-letter topic.
+struct Target {
+  std::string topic;
+  Incarnation incarnation{0};
+  std::uint32_t partitions = 0;
+};
+
+// Returns the dead-letter topic of that incarnation of `source`. Errors: not_found if the source
+// does not exist or has no dead-letter topic, and gone if its dead-letter topic was deleted.
+Result<Target> target_of(const metastore::State& state, const std::string& source,
+                         Incarnation incarnation);
+
+// Turns the record into its dead letter, which keeps its id and headers and says where it is from.
+// `origin` needs no offset and no time. Needs feature level 10.
+void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin);
+
+// The records that go to one partition of the target, in their original order.
+struct Part {
+  TopicPartition to;
+  std::vector<Offset> offsets;  // in the source partition
+  CommitBatch commit;
+};
+
+// Groups records by the target's partition. A record with a key goes where a produce with that key
+// would go, and one without a key goes round robin by its offset. The commits have origin 0, so the
+// target does not deduplicate them: after a force-promote, an offset may name another record.
+std::vector<Part> split(std::vector<StoredRecord> records, const Target& target, UnixMillis now);
+
+}  // namespace narad::deadletter

@@ -1,0 +1,222 @@
+#include "internal/messages/deadletter/service.h"
+
+#include <algorithm>
+
+#include "internal/messages/broker/local_broker.h"
+#include "internal/messages/deadletter/routing.h"
+#include "pkg/async/timeout.h"
+#include "pkg/base/text.h"
+#include "pkg/metrics/registry.h"
+
+namespace narad::deadletter {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint32_t kBatchRecordsMax = 1000;
+constexpr Nanos kCommitTimeout = 10s;
+// The lease on a batch outlasts its commits, so that a slow commit can still be acked.
+constexpr Nanos kHold = 3 * kCommitTimeout;
+constexpr Nanos kPassInterval = 1s;  // also how soon a change of the metadata is noticed
+constexpr Nanos kPassPause = 10ms;   // after a pass, so that a burst of nacks costs few passes
+constexpr Nanos kStopGrace = 1s;
+
+}  // namespace
+
+// The commits of one batch, which run concurrently.
+struct Service::Commits {
+  Commits(Env& env, Source s) : source(std::move(s)), finished(env) {}
+  const Source source;
+  std::map<Offset, ReceiptHandle> handles;
+  std::size_t left = 0;
+  Result<void> outcome = ok();  // the latest error
+  Event finished;
+};
+
+Service::Service(Env& env, std::string node_id, Uses uses, const TargetWrapper& wrap_target)
+    : env_(env),
+      node_id_(std::move(node_id)),
+      metastore_(uses.metastore),
+      local_(uses.local),
+      registry_(uses.registry),
+      wrapped_target_(wrap_target ? wrap_target(uses.target) : nullptr),
+      target_(wrapped_target_ ? *wrapped_target_ : uses.target),
+      followed_(RaftIndex(0), RaftIndex(0)),
+      wake_(env),
+      tasks_(env) {
+  tasks_.spawn("dead letters: watch", watch_partitions());
+  tasks_.spawn("dead letters: schedule", schedule_loop());
+}
+
+Task<void> Service::stop() {
+  stopping_ = true;
+  const Deadline end = Deadline::after(env_, kStopGrace);
+  while (attempts_ > 0 && !end.passed(env_)) (void)co_await wake_.wait_for(end.left(env_));
+  co_await tasks_.stop();
+  attempts_ = 0;
+}
+
+// ---- scheduling --------------------------------------------------------------------------------
+
+void Service::wake() {
+  woken_ = true;
+  wake_.notify_all();
+}
+
+Task<void> Service::watch_partitions() {
+  for (;;) {
+    co_await local_.exhausted_added().wait();
+    wake();
+  }
+}
+
+Task<void> Service::schedule_loop() {
+  while (!stopping_) {
+    woken_ = false;
+    refresh_schedule();
+    for (Source& source : schedule_.start(env_.clock.mono())) {
+      ++attempts_;
+      tasks_.spawn("dead letters: attempt", attempt(std::move(source)));
+    }
+    publish_blocked();
+    if (!schedule_.empty()) co_await sleep_for(env_, kPassPause);
+    const Nanos now = env_.clock.mono();
+    const Nanos wait = std::min(schedule_.next_start().value_or(Nanos::max()) - now, kPassInterval);
+    if (!woken_ && wait > 0ns) (void)co_await wake_.wait_for(wait);
+  }
+}
+
+void Service::refresh_schedule() {
+  const metastore::ViewPtr view = metastore_.view();
+  const std::pair versions(view->versions.topics, view->versions.assignments);
+  // The state of a node that has just started may name partitions that have moved or were deleted.
+  if (followed_ != versions && metastore_.caught_up()) {
+    followed_ = versions;
+    schedule_.follow(*view, node_id_);
+  }
+  if (schedule_.empty()) return;
+  std::map<Source, std::uint64_t> waiting;
+  for (const auto& partition : local_.exhausted()) {
+    waiting.emplace(Source{partition.id, partition.incarnation}, partition.records);
+  }
+  schedule_.set_waiting(waiting);
+}
+
+void Service::publish_blocked() {
+  std::map<std::string, std::uint64_t> blocked = schedule_.blocked();
+  if (blocked == published_) return;
+  registry_.clear("narad_dead_letter_blocked_messages");
+  for (const auto& [topic, messages] : blocked) {
+    registry_.gauge("narad_dead_letter_blocked_messages", {topic})
+        .set(static_cast<double>(messages));
+    // The counters exist from now on, so that their first increase shows in a rate.
+    registry_.counter("narad_dead_letter_messages_total", {topic}).add(0);
+    registry_.counter("narad_dead_letter_failures_total", {topic}).add(0);
+  }
+  published_ = std::move(blocked);
+}
+
+// ---- one attempt -------------------------------------------------------------------------------
+
+Task<void> Service::attempt(Source source) {
+  const Result<bool> moved = co_await move_batch(source);
+  --attempts_;
+  wake();
+  if (moved) co_return schedule_.succeeded(source, moved.value(), env_.clock.mono());
+  refresh_schedule();  // the failure may be due to a move, a deletion or new settings
+  const Schedule::Report report = schedule_.failed(source, env_.clock.mono());
+  if (report == Schedule::Report::nothing) co_return;
+  registry_.counter("narad_dead_letter_failures_total", {source.id.topic}).add(1);
+  if (report != Schedule::Report::warn) co_return;
+  NARAD_LOG_WARN(env_.log, "cannot move messages to the dead-letter topic; they are kept",
+                 {"partition", to_string(source.id)}, {"error", moved.error()});
+}
+
+Result<Target> Service::current_target(const Source& source) const {
+  // Without a leader, this node would not learn that the dead-letter topic was deleted.
+  if (!metastore_.caught_up()) {
+    return Error(Errc::unavailable, "this node has no contact with the cluster's leader");
+  }
+  return target_of(*metastore_.view(), source.id.topic, source.incarnation);
+}
+
+Task<Result<bool>> Service::move_batch(Source source) {
+  // Without a target, one record is taken all the same. That opens the partition, so that its
+  // exhausted messages are counted as blocked.
+  const std::uint32_t wanted = current_target(source) ? kBatchRecordsMax : 1;
+  NARAD_CO_TRY(std::vector<broker::LeasedMessage> taken,
+               co_await local_.take_exhausted(source.id, source.incarnation, wanted, kHold));
+  // A node that is not caught up may refuse to lease, so finding nothing proves nothing there.
+  if (taken.empty() && metastore_.caught_up()) co_return false;
+  const Result<Target> target = current_target(source);
+  if (!target) {
+    std::vector<ReceiptHandle> handles;
+    for (const broker::LeasedMessage& message : taken) handles.push_back(message.handle);
+    (void)co_await local_.settle(source.id.topic, source.incarnation, std::move(handles),
+                                 SettleMode::release);
+    co_return target.error();
+  }
+
+  auto commits = std::make_shared<Commits>(env_, std::move(source));
+  std::vector<StoredRecord> records;
+  for (broker::LeasedMessage& message : taken) {
+    commits->handles.emplace(message.record.offset, message.handle);
+    if (local_.feature_level() >= kQueueFeatureLevel) {
+      const Source& from = commits->source;
+      make_dead_letter(message.record, {.topic = from.id.topic,
+                                        .incarnation = from.incarnation,
+                                        .partition = from.id.partition,
+                                        .rejected = message.rejection.has_value(),
+                                        .detail = message.rejection.value_or(""),
+                                        .deliveries = message.delivery_count});
+    }
+    records.push_back(std::move(message.record));
+  }
+  for (Part& part : split(std::move(records), target.value(), env_.clock.wall_millis())) {
+    ++commits->left;
+    tasks_.spawn("dead letters: commit", move_part(std::move(part), commits));
+  }
+  while (commits->left > 0) co_await commits->finished.wait();
+  if (!commits->outcome) co_return commits->outcome.error();
+  co_return true;
+}
+
+Task<void> Service::move_part(Part part, std::shared_ptr<Commits> commits) {
+  const Source& source = commits->source;
+  const Result<void> committed = co_await commit(part.to, std::move(part.commit));
+  if (committed) {
+    registry_.counter("narad_dead_letter_messages_total", {source.id.topic})
+        .add(static_cast<double>(part.offsets.size()));
+  } else {
+    commits->outcome = committed.error().with_context(cat("committing to ", to_string(part.to)));
+  }
+  std::vector<ReceiptHandle> handles;
+  for (const Offset offset : part.offsets) handles.push_back(commits->handles.at(offset));
+  // Proof for the ack, after which no consumer gets these messages from the source: the dead-letter
+  // topic has committed them. If the ack fails, they are offered again and become duplicates.
+  const SettleMode mode = committed ? SettleMode::ack : SettleMode::release;
+  (void)co_await local_.settle(source.id.topic, source.incarnation, std::move(handles), mode);
+  if (--commits->left == 0) commits->finished.notify_all();
+}
+
+// Succeeds only if the records are durable in a topic that still exists.
+Task<Result<void>> Service::commit(TopicPartition to, CommitBatch batch) {
+  const Incarnation incarnation = batch.incarnation;
+  const dispatch::Route route = target_.route(to, incarnation);
+  if (route.owner == dispatch::OwnerState::dead) {
+    co_return Error(Errc::unavailable, cat("its owner ", route.node, " is down"));
+  }
+  batch.assignment_index = route.assignment_index;
+  auto sending = target_.commit(to, std::move(batch));
+  const auto outcome = co_await with_timeout(env_, kCommitTimeout, std::move(sending));
+  if (!outcome) {
+    co_return Error(Errc::unavailable, cat("no answer within ", format_duration(kCommitTimeout)));
+  }
+  if (!*outcome) co_return outcome->error();
+  if (!target_.route(to, incarnation).topic_known) {
+    co_return Error(Errc::gone, "the topic was deleted during the commit");
+  }
+  co_return ok();
+}
+
+}  // namespace narad::deadletter

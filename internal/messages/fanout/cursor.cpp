@@ -1,0 +1,390 @@
+#include "internal/messages/fanout/cursor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/core/wire/store_errors.h"
+#include "internal/messages/fanout/files.h"
+#include "internal/storage/fanout_cursors/link_files.h"
+#include "pkg/base/text.h"
+
+namespace narad::fanout {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Nanos kBarrierDeadline = 5s;
+constexpr Nanos kBackoffMin = 50ms;
+constexpr Nanos kBackoffMax = 1s;
+constexpr Nanos kWarnAfter = 10s;
+constexpr Nanos kFetchPoll = 10ms;
+// A delay cursor sleeps this long past a due time, so that it copies many records with one sync.
+constexpr std::chrono::milliseconds kDueLinger = 100ms;
+// A delay cursor reads the wall clock at least this often, because the clock may step.
+constexpr std::chrono::milliseconds kSleepMax = 30s;
+// A delay cursor reads this many records first, and doubles the number while all of them are due.
+// So it never reads much more of a pending window than it copies.
+constexpr std::size_t kFirstDelayedRead = 16;
+constexpr std::size_t kCommitsMax = 16;  // in flight for one batch
+constexpr std::uint64_t kFileJobsMax = 4;
+
+Error ended() { return Error(Errc::gone, "the cursor has ended"); }
+
+}  // namespace
+
+Shared::Shared(Env& e, Options o, metastore::Proposer& m, storage::Partitions& p,
+               metrics::Registry& registry)
+    : env(e),
+      options(std::move(o)),
+      metastore(m),
+      partitions(p),
+      metrics(registry),
+      sending(e, options.memory_bytes - options.memory_bytes / 4),
+      retrying(e, options.memory_bytes / 4),
+      file_jobs(e, kFileJobsMax),
+      barriers(
+          e, [&m](Nanos deadline) { return m.barrier(deadline); }, kBarrierDeadline),
+      tasks(e) {}
+
+Cursor::Cursor(Shared& shared, CursorSpec spec, std::shared_ptr<ParentLog> parent)
+    : shared_(shared),
+      env_(shared.env),
+      spec_(std::move(spec)),
+      parent_(std::move(parent)),
+      wake_(shared.env) {}
+
+void Cursor::stop() {
+  if (std::exchange(stopped_, true)) return;
+  wake_.notify_all();
+  parent_->changed().notify_all();
+}
+
+bool Cursor::over() const {
+  return stopped_ || parent_->retired() || !is_current(*shared_.metastore.view(), spec_);
+}
+
+std::optional<std::uint64_t> Cursor::lag() const {
+  if (!progress_) return std::nullopt;
+  return std::max(parent_->hwm(), progress_->next()).minus(progress_->next());
+}
+
+std::chrono::milliseconds Cursor::overdue() const {
+  if (!head_due_) return 0ms;
+  const std::chrono::milliseconds since(env_.clock.wall_millis().value() - head_due_->value());
+  return std::max(since, 0ms);
+}
+
+Task<void> Cursor::run() {
+  while (!over()) {
+    Task<Result<void>> next = progress_ ? step() : begin();
+    const Result<void> done = co_await std::move(next);
+    if (over()) break;
+    if (done) {
+      recovered();
+    } else {
+      keep_for_retry();
+      co_await back_off(done.error());
+    }
+  }
+}
+
+// ---- starting ----------------------------------------------------------------------------------
+
+Task<Result<void>> Cursor::begin() {
+  if (!start_) {
+    NARAD_CO_TRY(start_, co_await find_start());
+  }
+  if (!sequence_) {
+    // The file may be that of a later attachment, which this node has not applied yet.
+    NARAD_CO_TRY(co_await shared_.barriers.confirmed());
+    NARAD_CO_TRY(co_await store(*start_));
+  }
+  progress_.emplace(*start_);
+  // The counters exist from now on, so that their first increase shows in a rate.
+  shared_.metrics.committed(spec_, 0);
+  shared_.metrics.dropped(spec_, 0);
+  co_return ok();
+}
+
+// Also sets sequence_ if the file already holds the result.
+Task<Result<Offset>> Cursor::find_start() {
+  const auto loaded = co_await parent_->load();
+  if (!loaded) co_return loaded.error();
+  NARAD_CO_TRY(const std::string directory, directory_of(shared_.partitions, spec_.parent));
+  path_ = join_path(directory, cursor_file_name(spec_.child));
+  auto job = [&fs = env_.fs, directory, parent = spec_.parent.ownership.incarnation,
+              child = spec_.child] { return read_link(fs, directory, parent, child); };
+  auto turn = co_await shared_.file_jobs.take(1);
+  NARAD_CO_TRY(const LinkRecords records,
+               co_await blocking(env_, "fan-out: read a cursor", std::move(job)));
+  turn.shrink_to(0);
+  if (over()) co_return ended();
+
+  const Topic child = shared_.metastore.view()->topics.find(spec_.child)->topic;
+  const PartitionLink link = partition_link(child, spec_.parent.id.partition);
+  const FanoutCursor* stored = cursor_of(records, link.id);
+  // A position from an earlier process or owner cannot exceed the watermark that the log was opened
+  // with, unless the log has lost records. Commits since then must not make it look valid.
+  Offset limit = parent_->first_hwm();
+  const auto reported = shared_.reported.find(spec_.parent.id);
+  if (stored == nullptr && reported != shared_.reported.end()) {
+    limit = std::max(limit, std::min(reported->second, parent_->hwm()));
+  }
+  const Offset start = cursor_start(records, link, loaded.value().oldest, limit).next;
+  if (stored != nullptr && stored->next == start) sequence_ = stored->sequence;
+  co_return start;
+}
+
+// ---- one batch ---------------------------------------------------------------------------------
+
+Task<Result<void>> Cursor::step() {
+  if (!batch_) {
+    co_await wait_for_records();
+    if (over()) co_return ended();
+    NARAD_CO_TRY(may_copy(*shared_.metastore.view(), spec_, shared_.metastore.caught_up()));
+    NARAD_CO_TRY(co_await read_batch());
+    if (!batch_) co_return ok();
+  }
+  NARAD_CO_TRY(co_await commit_batch());
+  // The child has every record of the batch durably, so the position may pass them.
+  NARAD_CO_TRY(co_await store(batch_->end()));
+  finish_batch();
+  co_return ok();
+}
+
+// Returns when there may be a record to copy, and the time to collect more has passed.
+Task<void> Cursor::wait_for_records() {
+  while (!over() && parent_->hwm() <= progress_->next()) {
+    co_await parent_->changed().wait();
+    tail_at_ = env_.clock.mono();
+  }
+  while (!over() && head_due_) {
+    const std::chrono::milliseconds left(head_due_->value() - env_.clock.wall_millis().value());
+    if (left + kDueLinger <= 0ms) co_return;
+    (void)co_await wake_.wait_for(std::min(left + kDueLinger, kSleepMax));
+  }
+  // Records that arrived while the last batch was being committed have already waited that long.
+  const BatchLimits& limits = shared_.options.batch;
+  while (!over() && tail_at_ && *lag() < limits.records &&
+         parent_->committed_bytes() - tail_bytes_ < limits.bytes) {
+    const Nanos left = *tail_at_ + shared_.options.linger - env_.clock.mono();
+    if (left <= 0ns) co_return;
+    (void)co_await parent_->changed().wait_for(left);
+  }
+}
+
+// Sets batch_, unless no record is due.
+Task<Result<void>> Cursor::read_batch() {
+  if (blocked_on_) {
+    const TopicPartition id{spec_.child, *blocked_on_};
+    if (shared_.target->route(id, spec_.child_incarnation).owner != dispatch::OwnerState::alive) {
+      co_return Error(Errc::unavailable, cat("partition ", to_string(id), " has no live owner"));
+    }
+  }
+  NARAD_CO_TRY(const storage::Pin pin,
+               co_await shared_.partitions.open(spec_.parent.id, spec_.parent.ownership.incarnation,
+                                                storage::OpenFor::read));
+  // Other cursors need the memory, so none is held while the object store is slow.
+  if (const auto fetched = pin->log->prefetch(progress_->next()); !fetched) {
+    if (!wire::is_store_fetching(fetched.error())) co_return fetched;
+    co_await sleep_for(env_, kFetchPoll);
+    co_return ok();
+  }
+  const BatchLimits& limits = shared_.options.batch;
+  Budget::Share memory =
+      co_await shared_.sending.take(limits.bytes + limits.records * kRecordOverheadBytes);
+  if (over()) co_return ended();
+  Batch batch(progress_->next(), shared_.metastore.view()->feature_level >= kQueueFeatureLevel);
+  const Offset hwm = pin->log->hwm();
+  const Nanos began = env_.clock.mono();
+  tail_bytes_ = parent_->committed_bytes();
+  NARAD_CO_TRY(co_await fill(pin->log, batch));
+  tail_at_ = batch.end() >= hwm ? std::optional(began) : std::nullopt;
+  head_due_ = batch.first_due();
+  if (batch.empty()) co_return ok();
+  memory.shrink_to(batch.memory_bytes());
+  memory_ = std::move(memory);
+  retrying_ = false;
+  batch_.emplace(std::move(batch));
+  co_return ok();
+}
+
+Task<Result<void>> Cursor::fill(std::shared_ptr<Partition> log, Batch& batch) {
+  if (batch.from() < log->oldest()) {
+    batch.skip_to(log->oldest());
+    co_return ok();
+  }
+  const BatchLimits& limits = shared_.options.batch;
+  const Offset hwm = log->hwm();
+  std::size_t wanted = spec_.delay_ms > 0 ? kFirstDelayedRead : limits.records;
+  while (batch.end() < hwm && batch.records() < limits.records && batch.bytes() < limits.bytes) {
+    if (!batch.empty() && !log->prefetch(batch.end())) break;
+    const std::size_t records = std::min(wanted, limits.records - batch.records());
+    NARAD_CO_TRY(ReadBatch read,
+                 co_await log->read(batch.end(), records, limits.bytes - batch.bytes()));
+    const Offset readable = read.records.empty() ? read.next : read.records.front().offset;
+    if (readable > batch.end()) {
+      if (batch.empty()) batch.skip_to(readable);
+      break;
+    }
+    const UnixMillis now = env_.clock.wall_millis();
+    for (StoredRecord& record : read.records) {
+      if (!batch.add(std::move(record), spec_, limits, now)) co_return ok();
+    }
+    wanted = 2 * records;
+  }
+  co_return ok();
+}
+
+// The commits of one attempt at a batch. Several tasks take parts from it.
+struct Cursor::Commits {
+  explicit Commits(Env& env) : finished(env) {}
+  std::string child;
+  std::vector<Part> parts;
+  std::vector<Result<void>> outcomes;  // by part
+  std::size_t taken = 0;
+  std::size_t left = 0;
+  Event finished;
+};
+
+Task<void> Cursor::commit_parts(Shared& shared, std::shared_ptr<Commits> commits) {
+  while (commits->taken < commits->parts.size()) {
+    const std::size_t i = commits->taken++;
+    TopicPartition to{commits->child, commits->parts[i].partition};
+    CommitBatch batch = std::move(commits->parts[i].commit);
+    batch.assignment_index = shared.target->route(to, batch.incarnation).assignment_index;
+    const auto outcome = co_await shared.target->commit(std::move(to), std::move(batch));
+    if (!outcome) commits->outcomes[i] = outcome.error();
+    if (--commits->left == 0) commits->finished.notify_all();
+  }
+}
+
+// Succeeds once the child has every record of the batch. No later record is sent before that, so
+// the first copies of a key's records arrive in order, even if a commit that timed out lands later.
+Task<Result<void>> Cursor::commit_batch() {
+  if (over()) co_return ended();
+  auto commits = std::make_shared<Commits>(env_);
+  {
+    const metastore::ViewPtr view = shared_.metastore.view();
+    NARAD_CO_TRY(may_copy(*view, spec_, shared_.metastore.caught_up()));
+    const PartitionCounts counts{view->topics.find(spec_.parent.id.topic)->topic.partitions,
+                                 view->topics.find(spec_.child)->topic.partitions};
+    batch_->pass_returned(*progress_);
+    commits->parts = batch_->parts(*progress_, spec_, counts);
+  }
+  commits->child = spec_.child;
+  commits->left = commits->parts.size();
+  commits->outcomes.assign(commits->left, ok());
+  for (std::size_t i = 1; i < std::min(commits->parts.size(), kCommitsMax); ++i) {
+    shared_.tasks.spawn("fan-out: commit", commit_parts(shared_, commits));
+  }
+  co_await commit_parts(shared_, commits);
+  while (commits->left > 0) co_await commits->finished.wait();
+
+  Result<void> all = ok();
+  blocked_on_.reset();
+  for (std::size_t i = 0; i < commits->parts.size(); ++i) {
+    const Part& part = commits->parts[i];
+    if (const Result<void>& outcome = commits->outcomes[i]; !outcome) {
+      blocked_on_ = part.partition;
+      all = outcome.error().with_context(cat("committing to ", spec_.child, "/", part.partition));
+      continue;
+    }
+    for (const Offset offset : part.offsets) progress_->mark_copied(offset);
+    shared_.metrics.committed(spec_, part.offsets.size());
+  }
+  co_return all;
+}
+
+void Cursor::finish_batch() {
+  const Batch batch = std::move(*batch_);
+  batch_.reset();
+  memory_.shrink_to(0);
+  head_due_ = tail_at_ ? std::nullopt : batch.last_due();
+  if (batch.records() > 0) shared_.metrics.finished(batch);
+  const std::uint64_t dropped = progress_->advance(batch.end());
+  if (dropped == 0) return;
+  shared_.metrics.dropped(spec_, dropped);
+  NARAD_LOG_WARN(env_.log, "fan-out skipped records that had expired or were unreadable",
+                 {"partition", to_string(spec_.parent.id)}, {"child", spec_.child},
+                 {"from", batch.from()}, {"to", batch.end()});
+  if (const auto& hook = shared_.options.hooks.dropped) {
+    hook(spec_.parent.id, spec_.child, batch.from(), batch.end());
+  }
+}
+
+// ---- the cursor file ---------------------------------------------------------------------------
+
+// A move or a reset can put another directory at the same path, but only after this node has
+// applied the end of the ownership. So each write opens its file in one job, checks the ownership
+// on the loop, and changes the cursor in a second job.
+Result<void> Cursor::check_file_is_ours() const {
+  if (!is_current(*shared_.metastore.view(), spec_)) return ended();
+  return ok();
+}
+
+// The position is durable when this succeeds.
+Task<Result<void>> Cursor::store(Offset next) {
+  const auto turn = co_await shared_.file_jobs.take(1);
+  NARAD_CO_TRY(check_file_is_ours());
+  const std::optional<std::uint64_t> newest = std::exchange(sequence_, std::nullopt);
+  const FanoutCursor cursor{newest.value_or(0) + 1, spec_.epoch, next, spec_.child};
+  const Incarnation parent = spec_.parent.ownership.incarnation;
+  if (newest) {
+    auto open = [&fs = env_.fs, path = path_] { return fs.open(path, OpenMode::read_write); };
+    NARAD_CO_TRY(std::shared_ptr<File> file,
+                 co_await blocking(env_, "fan-out: open a cursor", std::move(open)));
+    NARAD_CO_TRY(check_file_is_ours());
+    auto write = [file = std::move(file), cursor, parent] {
+      return write_cursor_slot(*file, cursor, parent);
+    };
+    NARAD_CO_TRY(co_await blocking(env_, "fan-out: store a cursor", std::move(write)));
+  } else {
+    auto write = [&fs = env_.fs, path = path_, cursor, parent] {
+      return write_temporary_cursor(fs, path, cursor, parent);
+    };
+    NARAD_CO_TRY(co_await blocking(env_, "fan-out: write a cursor", std::move(write)));
+    NARAD_CO_TRY(check_file_is_ours());
+    auto install = [&fs = env_.fs, path = path_] { return install_temporary_cursor(fs, path); };
+    NARAD_CO_TRY(co_await blocking(env_, "fan-out: install a cursor", std::move(install)));
+  }
+  sequence_ = cursor.sequence;
+  if (const auto open = shared_.partitions.find_open(spec_.parent.id)) {
+    open->delivery->note_cursor_stored();
+  }
+  co_return ok();
+}
+
+// ---- failures ----------------------------------------------------------------------------------
+
+// Keeps the batch in memory if the budget for retries has room. Otherwise it is read again.
+void Cursor::keep_for_retry() {
+  if (!batch_ || retrying_) return;
+  std::optional<Budget::Share> kept = shared_.retrying.try_take(batch_->memory_bytes());
+  retrying_ = kept.has_value();
+  memory_ = kept ? std::move(*kept) : Budget::Share();
+  if (!kept) batch_.reset();
+}
+
+Task<void> Cursor::back_off(Error why) {
+  const Nanos now = env_.clock.mono();
+  if (!failing_since_) failing_since_ = now;
+  if (now - *failing_since_ >= kWarnAfter && !std::exchange(warned_, true)) {
+    NARAD_LOG_WARN(env_.log, "fan-out is stalled; retrying",
+                   {"partition", to_string(spec_.parent.id)}, {"child", spec_.child},
+                   {"error", why});
+  }
+  backoff_ = std::clamp(2 * backoff_, kBackoffMin, kBackoffMax);
+  (void)co_await wake_.wait_for(backoff_);
+}
+
+void Cursor::recovered() {
+  if (std::exchange(warned_, false)) {
+    NARAD_LOG_INFO(env_.log, "fan-out has resumed", {"partition", to_string(spec_.parent.id)},
+                   {"child", spec_.child});
+  }
+  failing_since_.reset();
+  backoff_ = 0ns;
+}
+
+}  // namespace narad::fanout

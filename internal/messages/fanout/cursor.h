@@ -1,0 +1,114 @@
+#pragma once
+// Cursor copies the records of one partition of a parent to one child. It reads a batch, commits it
+// to the child's partitions, and then stores its new position in its file beside the parent's log.
+// After a crash or a move it resumes from that file, so it may repeat a batch but never skips one.
+// The engine and the cursor's task share it; it runs on the node's loop.
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "internal/cluster/membership/read_index_batcher.h"
+#include "internal/messages/fanout/batch.h"
+#include "internal/messages/fanout/budget.h"
+#include "internal/messages/fanout/hooks.h"
+#include "internal/messages/fanout/metrics.h"
+#include "internal/messages/fanout/parent_log.h"
+
+namespace narad::fanout {
+
+struct Options {
+  BatchLimits batch;
+  Nanos linger = std::chrono::milliseconds(25);  // how long a batch waits for more records
+  std::uint64_t memory_bytes = 64u << 20;        // for the batches of all cursors together
+  Hooks hooks;
+};
+
+// What the cursors of a node share. It outlives them.
+struct Shared {
+  Shared(Env& env, Options options, metastore::Proposer& metastore, storage::Partitions& partitions,
+         metrics::Registry& registry);
+
+  Env& env;
+  const Options options;
+  metastore::Proposer& metastore;
+  storage::Partitions& partitions;
+  dispatch::CommitTarget* target = nullptr;  // set before the first cursor starts
+  Metrics metrics;
+  // Memory for batches on their first attempt, and for batches that wait for a retry. The budgets
+  // are separate so that cursors that wait for a dead owner cannot stop the others.
+  Budget sending, retrying;
+  Budget file_jobs;  // limits the threads and file descriptors that cursor files take
+  // The latest watermark of each partition that this process has reported for an attach.
+  std::map<TopicPartition, Offset> reported;
+  cluster::ReadIndexBatcher barriers;
+  TaskGroup tasks;
+};
+
+class Cursor {
+ public:
+  Cursor(Shared& shared, CursorSpec spec, std::shared_ptr<ParentLog> parent);
+
+  // Copies until stop() is called, or the ownership or the attachment ends. Errors are retried.
+  Task<void> run();
+  // Makes run() return soon. A batch that is being committed is finished and stored first.
+  void stop();
+
+  const CursorSpec& spec() const { return spec_; }
+  // Returns the parent's high watermark minus the position, once the position is known.
+  std::optional<std::uint64_t> lag() const;
+  // Returns how long the next record of a delay child has been due, or 0.
+  std::chrono::milliseconds overdue() const;
+
+ private:
+  struct Commits;
+
+  // Whether the cursor has to end. Check it after every suspension, before sending anything.
+  bool over() const;
+  Task<Result<void>> begin();
+  Task<Result<Offset>> find_start();
+  Task<Result<void>> step();
+  Task<void> wait_for_records();
+  Task<Result<void>> read_batch();
+  Task<Result<void>> fill(std::shared_ptr<Partition> log, Batch& batch);
+  Task<Result<void>> commit_batch();
+  static Task<void> commit_parts(Shared& shared, std::shared_ptr<Commits> commits);
+  Task<Result<void>> store(Offset next);
+  // Fails unless a file that was opened before the call is certain to be this cursor's own.
+  Result<void> check_file_is_ours() const;
+  void finish_batch();
+  void keep_for_retry();
+  Task<void> back_off(Error why);
+  void recovered();
+
+  Shared& shared_;
+  Env& env_;
+  const CursorSpec spec_;
+  const std::shared_ptr<ParentLog> parent_;
+  bool stopped_ = false;
+  Event wake_;  // ends a sleep
+
+  std::string path_;  // of the cursor file
+  // The sequence of the file's newest slot. Empty if the file must be replaced as a whole, because
+  // it is not this cursor's yet or a write to it has failed.
+  std::optional<std::uint64_t> sequence_;
+  std::optional<Offset> start_;       // empty until it is known
+  std::optional<Progress> progress_;  // empty until the start is stored
+
+  std::optional<Batch> batch_;
+  Budget::Share memory_;                   // of batch_
+  bool retrying_ = false;                  // memory_ comes from Shared::retrying
+  std::optional<PartitionId> blocked_on_;  // a partition of the child whose last commit failed
+
+  // When the last read reached the end of the log, and ParentLog::committed_bytes() at that time.
+  // `tail_at_` is empty if the last read left records behind.
+  std::optional<Nanos> tail_at_;
+  std::uint64_t tail_bytes_ = 0;
+  std::optional<UnixMillis> head_due_;  // no record from the position on is due before this time
+
+  std::optional<Nanos> failing_since_;
+  Nanos backoff_{0};
+  bool warned_ = false;
+};
+
+}  // namespace narad::fanout

@@ -1,0 +1,52 @@
+#include "internal/messages/fanout/files.h"
+
+#include <algorithm>
+
+#include "pkg/base/text.h"
+#include "pkg/seglog/hwm.h"
+#include "pkg/seglog/names.h"
+
+namespace narad::fanout {
+
+std::optional<metastore::OffsetRange> read_closed_range(FileSystem& fs,
+                                                        const std::string& directory,
+                                                        LogId expected) {
+  const auto file = read_file(fs, join_path(directory, seglog::kHwmName), two_slot::kFileBytes);
+  if (!file) return std::nullopt;
+  const auto value = seglog::decode_hwm_file(file.value()).value;
+  if (!value || !value->clean) return std::nullopt;
+  if (expected != LogId(0) && value->log != expected) return std::nullopt;
+  const auto names = fs.list(directory);
+  if (!names) return std::nullopt;
+  // Segment names sort by base offset.
+  for (const std::string& name : names.value()) {
+    if (const auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix)) {
+      return metastore::OffsetRange{std::min(*base, value->hwm), value->hwm};
+    }
+  }
+  return std::nullopt;
+}
+
+Result<void> write_cursor_slot(File& file, const FanoutCursor& cursor, Incarnation parent) {
+  const Bytes whole = encode_cursor_file(cursor, parent);
+  const std::uint64_t at = two_slot::slot_offset(cursor.sequence);
+  NARAD_TRY(write_all(file, ByteView(whole).subspan(at, two_slot::kSlotBytes), at));
+  return file.datasync();
+}
+
+Result<void> write_temporary_cursor(FileSystem& fs, const std::string& path,
+                                    const FanoutCursor& cursor, Incarnation parent) {
+  const std::string temporary = cat(path, kCursorTemporarySuffix);
+  // Proof: a temporary file that was left behind was never renamed, so nothing relies on it.
+  if (auto r = fs.remove(temporary); !r && r.error().code() != Errc::not_found) return r;
+  NARAD_TRY(auto file, fs.open(temporary, OpenMode::create_new));
+  NARAD_TRY(write_all(*file, encode_cursor_file(cursor, parent), 0));
+  return file->sync();
+}
+
+Result<void> install_temporary_cursor(FileSystem& fs, const std::string& path) {
+  NARAD_TRY(fs.rename(cat(path, kCursorTemporarySuffix), path));
+  return fs.sync_dir(parent_path(path));
+}
+
+}  // namespace narad::fanout

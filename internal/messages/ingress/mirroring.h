@@ -1,0 +1,32 @@
+#pragma once
+// The interface through which the ingress WAL uses its mirrors (internal/replication/mirror). Used
+// on the node's loop.
+#include <memory>
+#include <span>
+
+#include "internal/core/model/message.h"
+#include "pkg/async/task.h"
+#include "pkg/base/result.h"
+
+namespace narad::ingress {
+
+// The copies of one group of records, on their way to other nodes.
+class GroupCopies {
+ public:
+  virtual ~GroupCopies() = default;
+  // Returns whether any of the records was sent. REQUIRES: they belong to the group.
+  virtual bool any_sent(Sequence first, std::size_t count) const = 0;
+  // Waits until enough mirrors have synced each of the records. Fails with unknown_outcome.
+  virtual Task<Result<void>> confirmed(Sequence first, std::size_t count) = 0;
+};
+
+class Mirrors {
+ public:
+  virtual ~Mirrors() = default;
+  // Begins to copy those messages that need it. They have consecutive sequences. Returns null if
+  // none does. Called as the group's own write begins.
+  virtual std::shared_ptr<GroupCopies> send(OriginId origin, Sequence first,
+                                            std::span<const MessagePtr> messages) = 0;
+};
+
+}  // namespace narad::ingress

@@ -1,0 +1,1 @@
+narad_directory(DEPS pkg/async internal/core/model internal/cluster/metastore)

@@ -1,0 +1,147 @@
+// The part of Service that purges a topic. It relies on no clock. Every WAL first dispatches what
+// it had accepted, and then each owner settles its partition up to a high watermark read after
+// that.
+#include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/remote_owners.h"
+#include "internal/messages/queue_admin/service.h"
+#include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/words.h"
+
+namespace narad::queue {
+namespace {
+
+constexpr std::chrono::milliseconds kWalWait = std::chrono::seconds(10);
+// A dry run waits only for the messages that are on their way.
+constexpr std::chrono::milliseconds kDryRunWalWait = std::chrono::seconds(1);
+constexpr Nanos kPurgeRetryTimeout = std::chrono::seconds(10);
+constexpr std::size_t kObstaclesShownMax = 5;
+
+void add_report(api::PurgeReport& report, api::PurgeReport more) {
+  report.messages += more.messages;
+  std::ranges::move(more.obstacles, std::back_inserter(report.obstacles));
+}
+
+Error incomplete_purge(const std::vector<std::string>& obstacles, std::string_view outcome) {
+  std::string text;
+  for (std::size_t i = 0; i < std::min(obstacles.size(), kObstaclesShownMax); ++i) {
+    text += cat(obstacles[i], "; ");
+  }
+  if (obstacles.size() > kObstaclesShownMax) text += "and more; ";
+  return Error(Errc::unavailable,
+               cat(text, outcome, ": try again later, or ask for a partial purge of the rest"));
+}
+
+}  // namespace
+
+Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWaitCall call) {
+  NARAD_CO_TRY(check_reachable(node));
+  if (node == node_id_) co_return co_await uses_.wal.wait(std::move(call));
+  co_return co_await uses_.remote->wait_for_wal(std::move(node), std::move(call));
+}
+
+Task<api::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono::milliseconds wait) {
+  std::map<std::string, ConcurrentTasks::Slot<Result<std::uint64_t>>> answers{{node_id_, nullptr}};
+  uses_.metastore.view()->members.for_each([&](const auto& member) { answers[member->id]; });
+  const wire::WalWaitCall call{topic.name, topic.incarnation,
+                               static_cast<std::uint32_t>(wait.count())};
+  ConcurrentTasks calls(env_);
+  for (auto& [node, answer] : answers) answer = calls.add(wait_for_wal(node, call));
+  co_await calls.run();
+  api::PurgeReport report;
+  for (const auto& [node, answer] : answers) {
+    const Result<std::uint64_t>& left = answer->value();
+    if (!left) {
+      report.obstacles.push_back(
+          cat("the ingress WAL of node ", node, " may hold messages (", left.error().text(), ")"));
+    } else if (left.value() > 0) {
+      report.messages += left.value();
+      report.obstacles.push_back(cat("the ingress WAL of node ", node, " still holds ",
+                                     counted(left.value(), "message"),
+                                     " for partitions that take no commits"));
+    }
+  }
+  co_return report;
+}
+
+Task<api::PurgeReport> Service::count_backlog(const Topic& topic) {
+  api::PurgeReport report;
+  const auto stats = co_await uses_.broker.partial_partition_stats(topic.name, std::nullopt);
+  if (!stats) co_return api::PurgeReport{0, {stats.error().text()}};
+  for (const broker::PartitionStat& stat : stats.value()) {
+    const Result<Assignment> row = assignment(topic, stat.index);
+    if (stat.consumers) {
+      report.messages += stat.consumers->backlog;
+    } else if (row && row.value().used) {
+      report.obstacles.push_back(cat("partition ", stat.index, ": its owner ", stat.owner_node,
+                                     " is ", stat.owner_liveness));
+    }
+  }
+  co_return report;
+}
+
+Task<Result<std::uint64_t>> Service::purge_at_owner(const Topic& topic, PartitionId partition) {
+  NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
+  if (!row.used && !row.remote.active()) co_return std::uint64_t{0};
+  NARAD_CO_TRY(check_reachable(row.owner_node));
+  const auto ask = [&](wire::PurgeCall call) {
+    return row.owner_node == node_id_ ? uses_.local.purge(std::move(call))
+                                      : uses_.remote->purge(row.owner_node, std::move(call));
+  };
+  wire::PurgeCall call{{topic.name, partition}, topic.incarnation, row.owned_by_move};
+  NARAD_CO_TRY(const std::uint64_t end, co_await ask(call));
+  call.end = Offset(end);
+  co_return co_await ask(call);
+}
+
+Task<Result<std::uint64_t>> Service::purge_partition(const Topic& topic, PartitionId partition) {
+  for (const Deadline until = Deadline::after(env_, kPurgeRetryTimeout);;) {
+    Result<std::uint64_t> purged = co_await purge_at_owner(topic, partition);
+    if (purged || !co_await may_retry(purged.error(), until)) co_return purged;
+  }
+}
+
+Task<Result<api::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
+                                              api::PurgeRequest request) {
+  const Topic& topic = row->topic;
+  // This node must know every member, and afterwards every partition that has got a message.
+  NARAD_CO_TRY(co_await uses_.broker.catch_up());
+  api::PurgeReport report = co_await count_backlog(topic);
+  const bool refuses = !request.dry_run && !request.partial;
+  if (refuses && !report.obstacles.empty())
+    co_return incomplete_purge(report.obstacles, "nothing was purged");
+  report = co_await empty_wals(topic, request.dry_run ? kDryRunWalWait : kWalWait);
+  if (refuses && !report.obstacles.empty())
+    co_return incomplete_purge(report.obstacles, "nothing was purged");
+  NARAD_CO_TRY(co_await uses_.broker.catch_up());
+  const metastore::TopicRowPtr now = uses_.metastore.view()->topics.get(topic.name);
+  if (!now || now->topic.incarnation != topic.incarnation) {
+    co_return Error(Errc::not_found, "topic not found");
+  }
+  if (request.dry_run) {
+    add_report(report, co_await count_backlog(topic));
+    co_return report;
+  }
+
+  ConcurrentTasks calls(env_);
+  std::vector<ConcurrentTasks::Slot<Result<std::uint64_t>>> answers;
+  answers.reserve(now->topic.partitions);
+  for (std::uint32_t p = 0; p < now->topic.partitions; ++p) {
+    answers.push_back(calls.add(purge_partition(topic, PartitionId(p))));
+  }
+  co_await calls.run();
+  report.messages = 0;
+  for (std::size_t p = 0; p < answers.size(); ++p) {
+    const Result<std::uint64_t>& purged = answers[p]->value();
+    if (purged) {
+      report.messages += purged.value();
+    } else {
+      report.obstacles.push_back(cat("partition ", p, ": ", purged.error().text()));
+    }
+  }
+  if (request.partial || report.obstacles.empty()) co_return report;
+  co_return incomplete_purge(
+      report.obstacles,
+      cat("at least ", counted(report.messages, "message was", "messages were"), " purged"));
+}
+
+}  // namespace narad::queue

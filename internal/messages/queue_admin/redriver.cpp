@@ -1,0 +1,238 @@
+#include "internal/messages/queue_admin/redriver.h"
+
+#include "internal/cluster/metastore/selection.h"
+#include "internal/frontend/api/topics/schemas.h"
+#include "internal/messages/broker/local_broker.h"
+#include "internal/messages/dispatch/target.h"
+#include "internal/messages/queue_admin/redrive_rules.h"
+#include "internal/security/rates.h"
+#include "pkg/async/timeout.h"
+#include "pkg/base/shorten.h"
+#include "pkg/metrics/registry.h"
+
+namespace narad::queue {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Nanos kRedriveCommitTimeout = 10s;
+constexpr Nanos kRedrivePauseMin = 50ms, kRedrivePauseMax = 2s;
+// A user who is over a rate limit cannot even ask for the progress, so the debts are kept small.
+constexpr std::uint64_t kRateLimitedBatchBytes = 32 << 10;
+constexpr int kSettleAttemptsMax = 10;
+
+std::string stored_text(std::string_view text) { return abridged(text, kRedriveTextBytesMax); }
+
+}  // namespace
+
+struct Redriver::Schemas {
+  Schemas(Env& env, metrics::Registry& registry) : cache(env), validator(env, registry, cache) {}
+  api::SchemaCache cache;
+  api::PayloadValidator validator;
+};
+
+// One batch of one partition.
+struct Redriver::Step {
+  // The messages for one partition of a target, and the handles that settle their originals.
+  struct Part {
+    CommitBatch commit;
+    std::vector<ReceiptHandle> handles;
+  };
+
+  const metastore::TopicRowPtr row;
+  const Redrive& redrive;  // in `row`
+  metastore::AdvanceRedrive report;
+  std::map<TopicPartition, Part> parts = {};
+  std::uint64_t bytes = 0;  // of the parts
+  RedriveTally staying = {};
+
+  TopicPartition source() const { return {row->topic.name, PartitionId(redrive.partition)}; }
+};
+
+Redriver::Redriver(Env& env, std::string node_id, Uses uses)
+    : env_(env),
+      node_id_(std::move(node_id)),
+      uses_(uses),
+      schemas_(std::make_unique<Schemas>(env, uses.registry)),
+      tasks_(env) {
+  tasks_.spawn("redrives: watch", watch());
+}
+
+Redriver::~Redriver() = default;
+
+Task<void> Redriver::watch() {
+  metastore::Selection running([](const Topic& topic, const Assignment&) {
+    return !topic.redrives.empty() && topic.redrives.back().running();
+  });
+  for (std::pair<RaftIndex, RaftIndex> seen;; co_await uses_.metastore.changed().wait()) {
+    const metastore::ViewPtr view = uses_.metastore.view();
+    const std::pair versions(view->versions.topics, view->versions.assignments);
+    if (std::exchange(seen, versions) == versions) continue;
+    running.for_each(*view, [this](const metastore::TopicRow& row, PartitionId, const Assignment&) {
+      if (redrive_due_on(row, node_id_) && working_.insert(row.topic.incarnation).second) {
+        tasks_.spawn("redrive", work(row.topic.name, row.topic.incarnation));
+      }
+    });
+  }
+}
+
+Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
+  for (Nanos pause = kRedrivePauseMin;;) {
+    const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(topic);
+    const bool same_topic = row && row->topic.incarnation == incarnation;
+    const Redrive* redrive = same_topic ? redrive_due_on(*row, node_id_) : nullptr;
+    if (redrive == nullptr) break;
+    // Without a leader, this node would not learn of a cancel or of a deleted target.
+    if (!uses_.metastore.caught_up()) {
+      co_await sleep_for(env_, kRedrivePauseMax / 10);
+      continue;
+    }
+    const Nanos began = env_.clock.mono();
+    Step step{row, *redrive, {topic, incarnation, redrive->id, redrive->steps, redrive->next}};
+    const Result<void> taken = co_await take_step(step);
+    const std::uint64_t moved = step.report.tally.moved;
+    if (!taken) step.report.problem = stored_text(taken.error().text());
+    if (taken || moved > 0 || step.report.failed || step.report.problem != redrive->problem) {
+      co_await report(std::move(step.report));
+    }
+    pause = taken ? kRedrivePauseMin : std::min(2 * pause, kRedrivePauseMax);
+    const std::uint64_t rate = redrive->order.rate;
+    const Nanos paced = rate == 0 ? 0ns : Nanos(1s) * std::int64_t(moved) / std::int64_t(rate);
+    const Nanos rest = std::max(began + paced - env_.clock.mono(), taken ? 0ns : pause);
+    if (rest > 0ns) co_await sleep_for(env_, rest);
+  }
+  working_.erase(incarnation);
+}
+
+Task<Result<void>> Redriver::take_step(Step& step) {
+  const Redrive& redrive = step.redrive;
+  const Topic& from = step.row->topic;
+  if (auto may = check_redrive(*uses_.metastore.view(), from, redrive.order); !may) {
+    step.report.failed = true;
+    co_return may;
+  }
+
+  const bool rate_limited = uses_.rates && uses_.rates->limited() && !redrive.order.user.empty();
+  PeekRange range{redrive.next, redrive_batch_size(redrive)};
+  if (rate_limited) {
+    co_await wait_for_rate_limits(step);
+    range.bytes_max = kRateLimitedBatchBytes;
+  }
+  NARAD_CO_TRY(PeekPage page,
+               co_await uses_.local.peek(step.source(), from.incarnation, range, true));
+  const Offset end = redrive.order.ends[redrive.partition];
+  std::erase_if(page.records, [end](const PeekedRecord& r) { return r.record.offset >= end; });
+  NARAD_CO_TRY(co_await sort_out(step, std::move(page.records)));
+  if (rate_limited) uses_.rates->charge(redrive.order.user, step.bytes, env_.clock.mono());
+
+  Result<void> outcome = ok();
+  for (const auto& [to, part] : step.parts) {
+    if (auto done = co_await commit_and_settle(step, to); !done) outcome = std::move(done);
+  }
+  if (step.report.tally.moved > 0) {
+    // If this fails, a crash brings the messages back, and the next redrive sends duplicates.
+    const auto stored = co_await uses_.local.store_acks(step.source(), from.incarnation);
+    if (outcome) outcome = stored;
+  }
+  NARAD_CO_TRY(outcome);
+  step.staying.moved = step.report.tally.moved;
+  step.report.tally = std::move(step.staying);
+  step.report.next = page.next.value_or(end);
+  co_return ok();
+}
+
+Task<void> Redriver::wait_for_rate_limits(const Step& step) {
+  const std::string& user = step.redrive.order.user;
+
+  // Waiting twice as long leaves the user's own requests a chance.
+  while (const auto wait = uses_.rates->admit(user, env_.clock.mono())) {
+    co_await sleep_for(env_, 2 * *wait);
+  }
+}
+
+// Puts each record into a part, or counts it as staying.
+Task<Result<void>> Redriver::sort_out(Step& step, std::vector<PeekedRecord> records) {
+  const metastore::ViewPtr view = uses_.metastore.view();
+  NARAD_CO_TRY(check_redrive(*view, step.row->topic, step.redrive.order));
+  const PartitionId partition = step.source().partition;
+  for (PeekedRecord& peeked : records) {
+    if (peeked.state != MessageState::ready) {
+      ++step.staying.skipped;
+      continue;
+    }
+    const ReceiptHandle handle{partition, peeked.record.offset, handle_nonce(peeked.record, 0)};
+    auto made = redriven_message(*view, step.row->topic, partition, step.redrive.order,
+                                 std::move(peeked.record));
+    const MessagePtr message =
+        made ? std::make_shared<const Message>(std::move(made.value())) : nullptr;
+    Result<void> accepted = made ? ok() : Result<void>(made.error());
+    if (message) accepted = co_await check_schema(view->topics.get(message->topic), message);
+    if (!accepted) {
+      if (step.staying.refused++ >= kRedriveRefusalsKeptMax) continue;
+      step.staying.refusals.push_back(stored_text(
+          cat("partition ", partition, ", offset ", handle.offset, ": ", accepted.error().text())));
+      continue;
+    }
+    Step::Part& part = step.parts[{message->topic, message->partition}];
+    part.handles.push_back(handle);
+    part.commit.incarnation = message->incarnation;
+    // The sequence only has to ascend: the owner ignores it for origin 0.
+    part.commit.records.push_back({Sequence(part.handles.size()), message});
+    step.bytes += message->bytes();
+  }
+  co_return ok();
+}
+
+Task<Result<void>> Redriver::check_schema(metastore::TopicRowPtr topic, MessagePtr message) {
+  if (topic->schema() == nullptr) co_return ok();
+  std::vector<std::string_view> payloads{message->payload};
+  NARAD_CO_TRY(const auto invalid,
+               co_await schemas_->validator.validate(topic, std::move(payloads), message));
+  if (invalid) co_return invalid->error.with_context(topic->topic.name);
+  co_return ok();
+}
+
+Task<Result<void>> Redriver::commit_and_settle(Step& step, TopicPartition to) {
+  Step::Part& part = step.parts.at(to);
+  const Incarnation target = part.commit.incarnation;
+  const std::string context = cat("committing to ", to_string(to));
+  part.commit.assignment_index = uses_.target.route(to, target).assignment_index;
+  auto sending = uses_.target.commit(to, std::move(part.commit));
+  const auto committed = co_await with_timeout(env_, kRedriveCommitTimeout, std::move(sending));
+  if (!committed) co_return Error(Errc::unavailable, cat(context, ": no answer"));
+  if (!*committed) co_return committed->error().with_context(context);
+  if (!uses_.target.route(to, target).topic_known) {
+    co_return Error(Errc::gone, cat(context, ": the topic was deleted"));
+  }
+
+  // Proof for the ack, after which nobody gets these messages from the dead-letter topic: their
+  // target has committed them. A late ack also works at the partition's next owner.
+  const Topic& from = step.row->topic;
+  Settlement ack;
+  ack.late = true;
+  for (int attempt = 1;; ++attempt) {
+    const auto results =
+        co_await uses_.broker.settle_batch(from.name, from.incarnation, part.handles, ack);
+    const auto failed = std::ranges::find_if(
+        results, [](const Result<void>& r) { return !r && r.error().code() != Errc::gone; });
+    if (failed == results.end()) break;
+    if (attempt == kSettleAttemptsMax)
+      co_return failed->error().with_context("settling the moved messages");
+    co_await sleep_for(env_, attempt * kRedrivePauseMin);
+  }
+  step.report.tally.moved += part.handles.size();
+  uses_.registry.counter("narad_redriven_messages_total", {from.name})
+      .add(static_cast<double>(part.handles.size()));
+  co_return ok();
+}
+
+// Repeats the report until it is applied or refused. Its step number makes that harmless.
+Task<void> Redriver::report(metastore::AdvanceRedrive command) {
+  for (Nanos pause = kRedrivePauseMin;; pause = std::min(2 * pause, kRedrivePauseMax)) {
+    metastore::Command entry = command;
+    if (co_await uses_.metastore.propose(std::move(entry))) co_return;
+    co_await sleep_for(env_, pause);
+  }
+}
+
+}  // namespace narad::queue

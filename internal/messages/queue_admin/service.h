@@ -1,0 +1,70 @@
+#pragma once
+// Service implements api::Queues by calling the owners of a topic's partitions. Owned by the node;
+// runs on its loop. It stores nothing itself.
+#include <string>
+
+#include "internal/cluster/metastore/metastore.h"
+#include "internal/frontend/api/queues/queues.h"
+#include "internal/messages/queue_admin/delay_limit.h"
+#include "internal/messages/queue_admin/wal_wait.h"
+#include "pkg/async/timeout.h"
+
+namespace narad::broker {
+class LocalBroker;
+class RemoteOwners;
+}  // namespace narad::broker
+
+namespace narad::queue {
+
+class Service final : public api::Queues {
+ public:
+  // All of these must outlive the service. `remote` is null on a node without peers.
+  struct Uses {
+    metastore::Proposer& metastore;
+    broker::Interface& broker;
+    broker::LocalBroker& local;
+    broker::RemoteOwners* remote;
+    WalWait& wal;
+  };
+  Service(Env& env, std::string node_id, Uses uses, std::uint64_t delayed_max);
+
+  Task<Result<api::PeekedMessages>> peek(metastore::TopicRowPtr topic,
+                                         api::PeekRequest request) override;
+  Task<Result<api::PurgeReport>> purge(metastore::TopicRowPtr topic,
+                                       api::PurgeRequest request) override;
+  Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
+                                      api::RedriveRequest request) override;
+  Task<Result<Redrive>> cancel_redrive(metastore::TopicRowPtr topic, RaftIndex id) override;
+  Task<bool> await_own_messages(metastore::TopicRowPtr topic,
+                                std::chrono::milliseconds timeout) override;
+  Task<Result<void>> admit_delayed(metastore::TopicRowPtr topic, PartitionId partition) override {
+    return delay_limit_.admit(std::move(topic), partition);
+  }
+
+  Task<void> stop() { return delay_limit_.stop(); }
+
+ private:
+  // Returns the partition's current row. Errors: not_found.
+  Result<Assignment> assignment(const Topic& topic, PartitionId partition) const;
+  // Fails with owner_down unless `node` is this one, or alive and can be called.
+  Result<void> check_reachable(const std::string& node) const;
+  // Waits briefly if the error only means that the partition is changing its owner.
+  Task<bool> may_retry(const Error& error, Deadline until);
+  Task<Result<PeekPage>> peek_partition(const Topic& topic, PartitionId partition, PeekRange range);
+
+  // These are in purge.cpp.
+  Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
+  // Counts the messages that the WALs still hold after `wait`, and notes the nodes that hold any.
+  Task<api::PurgeReport> empty_wals(const Topic& topic, std::chrono::milliseconds wait);
+  // Counts the backlog of the partitions, and notes those whose owners do not report.
+  Task<api::PurgeReport> count_backlog(const Topic& topic);
+  Task<Result<std::uint64_t>> purge_partition(const Topic& topic, PartitionId partition);
+  Task<Result<std::uint64_t>> purge_at_owner(const Topic& topic, PartitionId partition);
+
+  Env& env_;
+  const std::string node_id_;
+  const Uses uses_;
+  DelayLimit delay_limit_;
+};
+
+}  // namespace narad::queue

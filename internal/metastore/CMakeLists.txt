@@ -1,1 +1,0 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json pkg/jsonschema pkg/sqlite pkg/raft internal/model internal/raftnode TEST_DEPS pkg/sim pkg/env/real)

@@ -1,8 +1,0 @@
-narad_directory(DEPS pkg/base pkg/metrics)
-
-# This test exists only if promtool is found. .ci/get-promtool downloads it.
-find_program(PROMTOOL promtool HINTS ${CMAKE_SOURCE_DIR}/build/servers/usr/bin)
-if(PROMTOOL)
-  add_test(NAME internal/metrics/promtool
-    COMMAND ${CMAKE_SOURCE_DIR}/.ci/promtool-check ${PROMTOOL} $<TARGET_FILE:internal_metrics_test>)
-endif()

@@ -1,0 +1,41 @@
+#pragma once
+// Runs the comparison of compare.h on copies that are on a disk. Blocking and read-only. Only the
+// logs are compared: a detached record never shows that a copy holds something.
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "internal/offline/salvage/compare.h"
+#include "internal/offline/salvage/copy.h"
+
+namespace narad::salvage {
+
+Extent extent_of(const Copy& copy);
+
+// Computes the fingerprints of a copy's log. Consecutive pages are read in one pass. It may be kept
+// between blocking jobs and used by one job at a time. `fs` must outlive it.
+class FingerprintReader {
+ public:
+  FingerprintReader(FileSystem& fs, Copy copy);
+
+  // Returns a page that begins at `from` and covers at least that offset. It has at most
+  // kPageRecordsMax records, and ends early after about 16 MiB of them.
+  FingerprintPage page(Offset from);
+  // Returns whether the copy holds the record, and reads a page if necessary.
+  bool holds(const Record& record);
+
+ private:
+  FileSystem& fs_;
+  const Copy copy_;
+  std::unique_ptr<Reader> reader_;
+  Offset reader_at_{0};
+  FingerprintPage cached_;  // for holds()
+};
+
+// Passes each range to `visit` in ascending order. `stop`, if set, is asked before each page.
+// Returns false if it ended the comparison early.
+bool compare_copies(FileSystem& fs, const Copy& a, const Copy& b,
+                    const std::function<void(const ComparedRange&)>& visit,
+                    const std::function<bool()>& stop = {});
+
+}  // namespace narad::salvage

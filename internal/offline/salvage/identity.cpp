@@ -1,0 +1,28 @@
+#include "internal/offline/salvage/identity.h"
+
+#include <algorithm>
+
+#include "internal/core/model/attributes.h"
+#include "internal/offline/salvage/selection.h"
+
+namespace narad::salvage {
+
+RecordIds::RecordIds(const Source& source) {
+  if (!source.copy) return;
+  incarnation_ = source.copy->incarnation;
+  partition_ = source.copy->partition;
+}
+
+MessageId RecordIds::of(const Record& record) const {
+  if (!record.id.empty() || !incarnation_ || !partition_) return record.id;
+  return derived_id(*incarnation_, *partition_, Offset(record.number), record.time);
+}
+
+std::chrono::milliseconds delay_left(const Record& record, UnixMillis now) {
+  const std::optional<UnixMillis> due = due_time(record.attributes, record.time);
+  const UnixMillis from = std::max(now, record.time);
+  if (!due || *due <= from) return std::chrono::milliseconds(0);
+  return std::min(std::chrono::milliseconds(due->minus(from)), kMessageDelayMax);
+}
+
+}  // namespace narad::salvage

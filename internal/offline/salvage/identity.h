@@ -1,0 +1,31 @@
+#pragma once
+// The id and the remaining delay of a record, which a salvage keeps and a dump shows. Pure.
+#include <chrono>
+#include <optional>
+
+#include "internal/offline/salvage/record.h"
+
+namespace narad::salvage {
+
+struct Source;
+
+// Gives the records of one source the ids under which consumers get them.
+class RecordIds {
+ public:
+  RecordIds() = default;
+  explicit RecordIds(const Source& source);
+
+  // Returns the stored id, or else the one that is derived from the record's place. That place is
+  // unknown in a WAL, and in a copy that does not reveal its partition and the topic's incarnation.
+  // The id is empty then.
+  MessageId of(const Record& record) const;
+
+ private:
+  std::optional<Incarnation> incarnation_;
+  std::optional<PartitionId> partition_;
+};
+
+// Returns how much longer the record has to wait, which is never more than its whole delay.
+std::chrono::milliseconds delay_left(const Record& record, UnixMillis now);
+
+}  // namespace narad::salvage

@@ -1,0 +1,31 @@
+#pragma once
+// Publishes gauges of the moves and decommissions that are blocked, and of child partitions that
+// share a node with their parent's, as the leader sees them. Every call sets every gauge, so one
+// returns to 0 when the block ends or this node stops leading.
+#include <set>
+#include <string>
+#include <utility>
+
+#include "internal/cluster/membership/balancer.h"
+#include "pkg/metrics/registry.h"
+
+namespace narad::monitor {
+
+class BalanceMetrics {
+ public:
+  // With `contract_3`, the reasons of a blocked decommission are named by their codes.
+  explicit BalanceMetrics(metrics::Registry& registry, bool contract_3 = false)
+      : registry_(registry), contract_3_(contract_3) {}
+  // Pass an empty report if this node is not the leader.
+  void publish(const cluster::BalancerReport& report);
+
+ private:
+  void publish_moves(const cluster::BalancerReport& report);
+  void publish_drains(const cluster::BalancerReport& report);
+
+  metrics::Registry& registry_;
+  const bool contract_3_;
+  std::set<std::pair<std::string, std::string>> drains_;  // node and reason of each series
+};
+
+}  // namespace narad::monitor

@@ -1,0 +1,323 @@
+#include "internal/operations/quarantine/part_scan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/core/wire/data_missing.h"
+#include "internal/offline/salvage/copy_reader.h"
+#include "internal/operations/quarantine/copy_files.h"
+#include "pkg/base/quoting.h"
+#include "pkg/base/shorten.h"
+#include "pkg/base/text.h"
+#include "pkg/seglog/sums.h"
+
+namespace narad::quarantine {
+namespace {
+
+constexpr std::size_t kBatchBytesMax = 4u << 20;
+constexpr std::size_t kBatchRecordsMax = 16'384;
+// The sequence of a record outside the log. A record of the log has its offset plus one.
+constexpr Sequence kNoSequence{0};
+
+struct Frame {
+  std::uint64_t at = 0;  // byte position in its segment
+  seglog::FrameHeader header;
+};
+
+// Returns whether the owner responded but could not read that segment, which then proves nothing.
+bool is_about_segment(const Error& error) {
+  return !wire::is_data_missing(error) && error.code() != Errc::unreachable &&
+         error.code() != Errc::not_owner && error.code() != Errc::gone;
+}
+
+}  // namespace
+
+// Consecutive items of the copy. The records of the log among them are from one segment.
+struct PartScan::Batch {
+  std::vector<salvage::Record> records;
+  std::vector<Frame> frames;  // that hold the records of the log, in order
+  std::vector<salvage::Gap> gaps;
+  salvage::Position next;
+  bool last = false;
+};
+
+struct PartScan::Files {
+  salvage::Copy copy;
+  std::unique_ptr<salvage::Reader> reader;  // null, or positioned at the next record
+  Frame frame;                              // the one that the reader is in
+
+  // Reads up to the batch limits, and in the log up to the offset `segment_end`. Blocking.
+  Batch read(FileSystem& fs, salvage::Position from, Offset segment_end) {
+    if (!reader) {
+      salvage::CopyReadOptions options;
+      options.from = from;
+      options.on_frame = [this](const std::string&, std::uint64_t at,
+                                const seglog::FrameHeader& header) { frame = {at, header}; };
+      reader = salvage::read_copy(fs, copy, std::move(options));
+    }
+    Batch batch;
+    batch.next = from;
+    std::size_t bytes = 0;
+    while (bytes < kBatchBytesMax && batch.records.size() < kBatchRecordsMax) {
+      std::optional<salvage::Item> item = reader->next();
+      batch.last = !item;
+      if (!item) break;
+      if (auto* gap = std::get_if<salvage::Gap>(&*item)) {
+        const bool in_log = batch.next.part == 0 && gap->numbers.from == batch.next.index &&
+                            gap->numbers.count() > 0 && gap->numbers.to <= copy.end.value();
+        if (in_log) batch.next.index = gap->numbers.to;
+        if (gap->may_hide_records()) batch.gaps.push_back(std::move(*gap));
+        // A batch can end only at a position, and other gaps have none.
+        if (in_log) break;
+        continue;
+      }
+      auto& record = std::get<salvage::Record>(*item);
+      const bool in_log = !record.detached;
+      if (in_log && (batch.frames.empty() || batch.frames.back().at != frame.at)) {
+        batch.frames.push_back(frame);
+      }
+      bytes += record.key.size() + record.payload.size() + record.attributes.size();
+      batch.next = record.position.next();
+      batch.records.push_back(std::move(record));
+      if (in_log && batch.next.index >= segment_end.value()) break;
+    }
+    return batch;
+  }
+};
+
+PartScan::PartScan(Env& env, moves::SourceCalls& owners, ScanOrder order,
+                   datadir::PartProgress& progress)
+    : env_(env),
+      owners_(owners),
+      order_(std::move(order)),
+      progress_(progress),
+      stored_(env, order_.remote) {}
+
+wire::MoveRef PartScan::outside_of_moves() const {
+  return {order_.to.partition, order_.to.incarnation, RaftIndex(0)};
+}
+
+Error PartScan::owner_failed(const Error& error) const {
+  const TopicPartition& partition = order_.to.partition;
+  if (!wire::is_data_missing(error)) {
+    return as_unavailable(error).with_context(
+        cat("node ", order_.to.owner, ", the owner of ", to_string(partition)));
+  }
+  return Error(Errc::conflict,
+               cat("node ", order_.to.owner, " cannot find the files of ", to_string(partition),
+                   ": restore its disk, or give the partition up with ",
+                   shell_command("narad cluster reset-partition",
+                                 {partition.topic, cat(partition.partition)})));
+}
+
+Result<void> PartScan::do_without_owner(const Error& why) {
+  if (!order_.owner_optional) return why;
+  progress_.report.unconfirmed = shortened(why.text(), wire::kCopyTextBytesMax);
+  listing_ = {};
+  return ok();
+}
+
+Task<Result<void>> PartScan::open() {
+  progress_.report.owner = order_.to.owner;
+  if (!order_.to.obstacle.empty()) {
+    NARAD_CO_TRY(do_without_owner(Error(Errc::conflict, order_.to.obstacle)));
+  } else if (progress_.report.unconfirmed.empty()) {
+    wire::MoveRef partition = outside_of_moves();
+    auto listing = co_await owners_.listing(order_.to.owner, std::move(partition));
+    if (listing) {
+      listing_ = std::move(listing.value());
+    } else {
+      NARAD_CO_TRY(do_without_owner(owner_failed(listing.error())));
+    }
+  }
+  auto describe = [&fs = env_.fs, directory = order_.directory, hint = listing_.log] {
+    return salvage::describe_copy(fs, directory, hint);
+  };
+  auto copy = co_await blocking(env_, "describe a quarantined copy", std::move(describe));
+  if (!copy && copy.error().code() != Errc::invalid_argument) {
+    co_return as_unavailable(copy.error());
+  }
+  if (!copy) {
+    progress_.done = true;  // it has no file that could hold a record
+    co_return ok();
+  }
+  files_ = std::make_shared<Files>();
+  files_->copy = std::move(copy.value());
+  if (progress_.next_part == 0) {
+    progress_.next_index = std::max(progress_.next_index, files_->copy.first.value());
+  }
+  co_return ok();
+}
+
+std::optional<SegmentExtent> PartScan::current_segment() const {
+  const salvage::Copy& copy = files_->copy;
+  const Offset next(progress_.next_index);
+  if (progress_.next_part != 0 || next >= copy.end) return std::nullopt;
+  const auto after = std::ranges::upper_bound(copy.segments, next, {}, &salvage::Segment::base);
+  if (after == copy.segments.begin()) return std::nullopt;
+  const salvage::Segment& segment = *std::prev(after);
+  return SegmentExtent{segment.base, after == copy.segments.end() ? copy.end : after->base,
+                       segment.bytes};
+}
+
+// The owner drops the segment from its page cache to compute the digests. They are requested even
+// if the sizes differ, so that the bytes that are fetched next come from its device too.
+Task<Result<bool>> PartScan::owner_holds_all(SegmentExtent here, SegmentExtent there) {
+  wire::MoveRef partition = outside_of_moves();
+  const auto theirs = co_await owners_.digests(order_.to.owner, std::move(partition), here.base);
+  if (!theirs && !is_about_segment(theirs.error())) {
+    NARAD_CO_TRY(do_without_owner(owner_failed(theirs.error())));
+  }
+  if (!theirs || theirs.value().segment_bytes != here.bytes) co_return false;
+  auto digest = [&fs = env_.fs, directory = order_.directory, log = files_->copy.log, here] {
+    seglog::SegmentInfo segment;
+    segment.base = here.base;
+    segment.end = here.end;
+    segment.bytes = here.bytes;
+    return seglog::block_digests(fs, directory, log, segment);
+  };
+  const auto ours = co_await blocking(env_, "digest a quarantined segment", std::move(digest));
+  co_return ours&& holds_segment(there, theirs.value(), here, ours.value());
+}
+
+Task<Result<std::string>> PartScan::fetch(const Batch& batch, SegmentExtent there) {
+  const std::uint64_t from = batch.frames.front().at;
+  const Frame& last = batch.frames.back();
+  const std::uint64_t to = std::min(there.bytes, last.at + last.header.frame_bytes());
+  std::string bytes;
+  while (from + bytes.size() < to) {
+    const std::uint64_t at = from + bytes.size();
+    wire::MoveRef partition = outside_of_moves();
+    const auto chunk = co_await owners_.chunk(order_.to.owner, std::move(partition), there.base, at,
+                                              std::min(to - at, wire::kChunkBytesMax));
+    if (!chunk && !is_about_segment(chunk.error())) {
+      NARAD_CO_TRY(do_without_owner(owner_failed(chunk.error())));
+    }
+    if (!chunk || chunk.value().empty()) break;
+    bytes += chunk.value();
+  }
+  co_return bytes;
+}
+
+Task<Result<std::vector<seglog::FrameHeader>>> PartScan::held_frames(
+    const Batch& batch, std::optional<SegmentExtent> there) {
+  const LogId log = files_->copy.log;
+  std::string bytes_there;
+  if (there && !batch.frames.empty()) {
+    NARAD_CO_TRY(bytes_there, co_await fetch(batch, *there));
+  }
+  std::vector<seglog::FrameHeader> held;
+  for (const Frame& frame : batch.frames) {
+    const std::uint64_t skip = frame.at - batch.frames.front().at;
+    if (there && skip < bytes_there.size() &&
+        holds_frame(*there, std::string_view(bytes_there).substr(skip), log, frame.header)) {
+      held.push_back(frame.header);
+    } else if (progress_.report.unconfirmed.empty()) {
+      const Result<bool> stored = co_await stored_.holds(log, frame.header);
+      if (stored && stored.value()) held.push_back(frame.header);
+      if (stored) continue;
+      NARAD_CO_TRY(do_without_owner(
+          as_unavailable(stored.error())
+              .with_context(cat("cannot compare the copy with the uploaded records of ",
+                                to_string(order_.to.partition)))));
+    }
+  }
+  co_return held;
+}
+
+std::vector<CommitRecord> PartScan::classify(Batch& batch,
+                                             const std::vector<seglog::FrameHeader>& held,
+                                             wire::PartReport& report) const {
+  const salvage::Copy& copy = files_->copy;
+  const auto is_held = [&held](Offset offset) {
+    const auto after = std::ranges::upper_bound(held, offset, {}, &seglog::FrameHeader::base);
+    return after != held.begin() && offset < std::prev(after)->end();
+  };
+  std::vector<CommitRecord> stranded;
+  for (salvage::Record& record : batch.records) {
+    const auto offset = record.detached ? std::nullopt : std::optional(Offset(record.number));
+    if (offset && is_held(*offset)) {
+      ++report.at_owner;
+    } else if (offset && copy.acks && copy.acks->contains(*offset)) {
+      ++report.acked;
+    } else {
+      count_stranded(report, offset, record.key.size() + record.payload.size());
+      const TopicPartition& home = order_.to.partition;
+      if (record.id.empty() && order_.stores_ids) {
+        record.id =
+            derived_id(order_.to.incarnation, home.partition, Offset(record.number), record.time);
+      }
+      stranded.push_back(
+          {offset ? Sequence(record.number + 1) : kNoSequence,
+           std::make_shared<const Message>(Message{
+               order_.to.incarnation, home.topic, home.partition, std::move(record.key),
+               record.time, std::move(record.payload), record.id, std::move(record.attributes)})});
+    }
+  }
+  for (const salvage::Gap& gap : batch.gaps) {
+    const std::string file = gap.path.substr(gap.path.rfind('/') + 1);
+    count_unreadable(report, cat(file, ": ", salvage::describe(gap, "offset")),
+                     gap.numbers.count());
+  }
+  return stranded;
+}
+
+// The records of the log come first, and only they can be recognised when they are sent again.
+Task<Result<void>> PartScan::commit(std::vector<CommitRecord> records) {
+  const auto detached = std::ranges::find(records, kNoSequence, &CommitRecord::sequence);
+  std::vector<CommitBatch> batches(2);
+  batches[0].origin = progress_.origin;
+  batches[0].records.assign(records.begin(), detached);
+  batches[1].records.assign(detached, records.end());
+  // A commit to another node needs rising sequences. Without an origin, they identify nothing.
+  Sequence number{0};
+  for (CommitRecord& record : batches[1].records) record.sequence = number = number.next();
+  for (CommitBatch& batch : batches) {
+    if (batch.records.empty()) continue;
+    batch.incarnation = order_.to.incarnation;
+    batch.assignment_index = order_.to.assignment_index;
+    const auto outcome = co_await order_.target->commit(order_.to.partition, std::move(batch));
+    if (!outcome) co_return owner_failed(outcome.error());
+  }
+  co_return ok();
+}
+
+Task<Result<std::uint64_t>> PartScan::step() {
+  constexpr std::uint64_t kNoneSent = 0;
+  if (!files_) {
+    NARAD_CO_TRY(co_await open());
+    if (progress_.done) co_return kNoneSent;
+  }
+  const std::optional<SegmentExtent> here = current_segment();
+  const auto at_owner = [&] {
+    return here ? segment_at_owner(listing_, files_->copy.log, here->base) : std::nullopt;
+  };
+  if (const auto there = at_owner(); there && here->base == Offset(progress_.next_index)) {
+    NARAD_CO_TRY(const bool holds_all, co_await owner_holds_all(*here, *there));
+    if (holds_all) {
+      progress_.report.at_owner += here->end.minus(here->base);
+      progress_.next_index = here->end.value();
+      files_->reader.reset();
+      co_return kNoneSent;
+    }
+  }
+  auto read = [&fs = env_.fs, files = files_, end = here ? here->end : files_->copy.end,
+               from = salvage::Position{progress_.next_part, progress_.next_index}] {
+    return files->read(fs, from, end);
+  };
+  Batch batch = co_await blocking(env_, "read a quarantined copy", std::move(read));
+  NARAD_CO_TRY(const auto held, co_await held_frames(batch, at_owner()));
+  wire::PartReport report = progress_.report;
+  std::vector<CommitRecord> stranded = classify(batch, held, report);
+  const std::uint64_t sent = order_.target != nullptr ? stranded.size() : kNoneSent;
+  if (sent > 0) {
+    NARAD_CO_TRY(co_await commit(std::move(stranded)));
+  }
+  progress_.report = std::move(report);
+  progress_.next_part = batch.next.part;
+  progress_.next_index = batch.next.index;
+  progress_.done = batch.last;
+  co_return sent;
+}
+
+}  // namespace narad::quarantine

@@ -1,2 +1,0 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/http pkg/raft internal/wire EXT asio
-  TEST_DEPS pkg/sim pkg/env/real TEST_TIMEOUT 300)

@@ -1,0 +1,136 @@
+#include "internal/placement/moves/destination/install.h"
+
+#include <algorithm>
+
+#include "internal/placement/moves/destination/copy_rules.h"
+#include "internal/storage/delivery/consumer_state.h"
+#include "internal/storage/fanout_cursors/cursor_rules.h"
+#include "pkg/base/assert.h"
+
+namespace narad::moves {
+namespace {
+
+using SideFiles = std::vector<transfer::Staging::SideFile>;
+
+void add_consumer_state(const transfer::Staging& staging, UnixMillis now, Offset hwm,
+                        SideFiles& files, Finished& out) {
+  const wire::Listing& listing = staging.newest().listing;
+  const CopiedPositions copied = copied_positions(listing, hwm);
+  out.frontier_capped = copied.capped;
+  out.frontier_listed = listing.frontier;
+  const delivery::SnapshotId id{staging.owner().incarnation.value(), 1};
+  files.push_back({delivery::kSnapshotFileName, delivery::encode_snapshot(id, copied.positions)});
+  // Counts that do not verify are left out. Delays continue on this node's clock.
+  delivery::DecodedHistory deliveries = delivery::decode_history(as_bytes(listing.deliveries));
+  if (deliveries.readability == delivery::Readability::intact &&
+      deliveries.identity == id.identity) {
+    (void)delivery::clamp_history(deliveries.history, hwm);
+    files.push_back({delivery::kHistoryFileName,
+                     delivery::encode_history(id.identity, now, deliveries.history)});
+  }
+}
+
+// Adds the listed cursors. Drops those that do not verify, and lowers those past the high
+// watermark.
+void add_cursors(const transfer::Staging& staging, Offset hwm, SideFiles& files, Finished& out) {
+  const Incarnation parent = staging.owner().incarnation;
+  for (const wire::Sidecar& sidecar : staging.newest().listing.cursors) {
+    auto cursor = fanout::decode_cursor_file(as_bytes(sidecar.bytes), parent);
+    if (!cursor || cursor->child != sidecar.child) {
+      ++out.cursors_dropped;
+      continue;
+    }
+    cursor->next = std::min(cursor->next, hwm);
+    files.push_back(
+        {fanout::cursor_file_name(sidecar.child), fanout::encode_cursor_file(*cursor, parent)});
+  }
+}
+
+wire::Receipt make_receipt(const transfer::Staging& staging, const FinishPlan& plan) {
+  wire::Receipt r = plan.receipt;
+  const wire::Listing& listing = staging.newest().listing;
+  r.first = listing.segments.empty() ? Offset(0) : listing.segments.front().base;
+  r.end = listing.hwm;
+  r.records = r.end > r.first ? r.end.minus(r.first) : 0;
+  if (plan.partial) {
+    r.first = plan.partial->first;
+    r.end = plan.partial->end;
+    r.records = plan.partial->records;
+  }
+  r.bytes = staging.bytes();
+  r.damaged_blocks = staging.damaged_blocks();
+  r.digest = staging.digest();
+  return r;
+}
+
+wire::MoveMarker make_marker(const transfer::Staging& staging, const FinishPlan& plan, Offset hwm) {
+  wire::MoveMarker marker;
+  marker.move_id = staging.owner().move_id;
+  marker.epoch = plan.epoch;
+  marker.source = staging.owner().source;
+  marker.self = plan.self;
+  marker.incarnation = staging.owner().incarnation;
+  marker.promoted_hwm = hwm;
+  marker.force_promoted = plan.epoch == 0;
+  marker.installed_at = plan.now;
+  marker.durable_at = plan.now;  // true once end_finish() has returned; before that it is not there
+  marker.links = fanout::joined_links(staging.newest().listing.links, plan.links);
+  marker.receipt = make_receipt(staging, plan);
+  marker.accepted_loss = plan.accepted_loss;
+  return marker;
+}
+
+}  // namespace
+
+Result<Finished> begin_finish(transfer::Staging& staging, const FinishPlan& plan) {
+  NARAD_ASSERT(staging.reached_source());
+  transfer::Staging::FinishPlan log{plan.fresh_log, plan.now};
+  if (plan.partial) log.partial_end = plan.partial->end;
+  const Offset hwm = log.partial_end.value_or(staging.newest().listing.hwm);
+  Finished out;
+  add_consumer_state(staging, plan.now, hwm, log.side_files, out);
+  add_cursors(staging, hwm, log.side_files, out);
+  out.marker = make_marker(staging, plan, hwm);
+  log.side_files.push_back(
+      {wire::kMoveMarkerFileName, to_bytes(wire::encode_marker_file(out.marker))});
+  NARAD_TRY(out.to_sync, staging.begin_finish(log));
+  return out;
+}
+
+// Cursors that the source no longer lists are removed. A link without a cursor restarts at its
+// attach offset, whereas a stale cursor might skip records.
+Result<void> end_finish(transfer::Staging& staging, const std::vector<Result<void>>& synced) {
+  return staging.end_finish(synced, fanout::is_cursor_file_name);
+}
+
+Result<Finished> finish(FileSystem& fs, transfer::Staging& staging, const FinishPlan& plan) {
+  NARAD_TRY(Finished finished, begin_finish(staging, plan));
+  std::vector<Result<void>> synced;
+  for (const std::string& path : finished.to_sync) synced.push_back(transfer::sync_file(fs, path));
+  NARAD_TRY(end_finish(staging, synced));
+  return finished;
+}
+
+Result<std::optional<wire::MoveMarker>> read_marker(FileSystem& fs, const std::string& directory) {
+  auto file =
+      read_file(fs, join_path(directory, wire::kMoveMarkerFileName), wire::kMarkerFileBytesMax);
+  if (file) return wire::decode_marker_file(as_chars(file.value()));
+  if (file.error().code() == Errc::not_found || file.error().code() == Errc::too_large) {
+    return std::optional<wire::MoveMarker>();
+  }
+  return file.error();
+}
+
+Result<void> sync_install(FileSystem& fs, const std::string& directory, const std::string& staged) {
+  NARAD_TRY(fs.sync_dir(parent_path(directory)));
+  return fs.sync_dir(parent_path(staged));
+}
+
+Result<void> tidy_install(FileSystem& fs, const std::string& directory) {
+  // Proof: the flip was applied, and nothing reads the file after that.
+  auto removed = fs.remove(join_path(directory, transfer::kStagingRecordName));
+  if (!removed && removed.error().code() != Errc::not_found) return removed.error();
+  return ok();
+}
+
+}  // namespace narad::moves

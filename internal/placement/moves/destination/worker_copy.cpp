@@ -1,0 +1,165 @@
+// Worker: the move's decisions around a pass of the Copier, before the freeze or under it.
+#include <cerrno>
+
+#include "internal/core/wire/data_missing.h"
+#include "internal/placement/moves/destination/worker.h"
+#include "pkg/base/text.h"
+
+namespace narad::moves {
+
+// Opens the staging directory, first disposing of one that another move left behind.
+Task<Result<void>> Worker::open_staging() {
+  if (std::exchange(rescan_staging_, false) && copier_.is_open()) {
+    auto rescan = [](transfer::Staging& staging) { return staging.rescan(); };
+    auto rescanned = co_await copier_.job("look at staging", std::move(rescan));
+    // not_found: the directory was installed and has not been renamed back.
+    if (!rescanned && rescanned.error().code() != Errc::not_found) co_return rescanned.error();
+    if (!rescanned) copier_.close();
+  }
+  if (!copier_.is_open()) {
+    auto opened = co_await copier_.open(staged_path());
+    if (!opened && opened.error().code() == Errc::conflict) {
+      NARAD_CO_TRY(co_await dispose_of(key_.source, key_.move_id, false));
+      opened = co_await copier_.open(staged_path());
+    }
+    if (!opened) co_return opened.error();
+  }
+  if (auto read = co_await copier_.read_back(); !read && read.error().code() != Errc::cancelled) {
+    co_return read;
+  }
+  copier_.update_figures();
+  co_return ok();
+}
+
+bool Worker::report_mismatch() {
+  std::string why = staging().mismatch();
+  if (why.empty()) return false;
+  machine_.on_copy_damaged(now(), jitter(), std::move(why));
+  return true;
+}
+
+Task<Result<wire::Listing>> Worker::take_listing(Step step) {
+  if (step.frozen && frozen_listing_) {
+    wire::Listing listing = std::move(*frozen_listing_);
+    frozen_listing_.reset();
+    co_return listing;
+  }
+  co_return co_await copier_.list();
+}
+
+// Called when a freeze has ended without a flip and traffic no longer waits. Persists the high
+// watermark reported under the freeze, so that no shorter copy is force-promoted after a restart. A
+// disk error is ignored here; the next pass retries and reports it.
+Task<void> Worker::record_drain() {
+  drain_unrecorded_ = false;
+  std::optional<wire::Listing> unused = std::exchange(frozen_listing_, std::nullopt);
+  if (!copier_.is_open()) co_return;
+  if (unused) (void)co_await copier_.record_hwm(std::move(*unused));
+  (void)co_await copier_.sync();
+}
+
+void Worker::end_pass(const Error& error) {
+  if (copier_.diverged()) {
+    machine_.on_went_back(now(), jitter(), copier_.take_divergence());
+  } else if (wire::is_data_missing(error) && staging().reached_source()) {
+    machine_.on_went_back(now(), jitter(), error.text());
+  } else if (copier_.take_overtaken()) {
+    machine_.on_overtaken(now(), copier_.figures().missing());
+  } else if (error.code() == Errc::cancelled && !machine_.ended()) {
+    machine_.on_interrupted(now());
+  } else {
+    fail_pass(error);
+  }
+}
+
+void Worker::fail_pass(const Error& error) {
+  if (is_disk_full(error)) {
+    machine_.on_disk_full(now(), jitter(), error.text());
+  } else {
+    fail(error);
+  }
+}
+
+// Reserves space for the listed bytes that are not staged yet. The disk must also hold the other
+// workers' reservations and a reserve for client writes.
+Task<Result<void>> Worker::reserve_space() {
+  const std::uint64_t lacks = copier_.figures().missing();
+  context_.reserved[key_.move_id] = {key_.disk, lacks};
+  const std::string disk = staged_path();
+  auto ask = [&fs = env_.fs, disk] { return fs.space(disk); };
+  NARAD_CO_TRY(const DiskSpace space, co_await blocking(env_, "room for a move", std::move(ask)));
+  std::uint64_t promised = 0;
+  for (const auto& [id, other] : context_.reserved) {
+    if (id != key_.move_id && other.disk == key_.disk) promised += other.bytes;
+  }
+  const bool begins = copier_.figures().staged == 0 && lacks > 0;
+  const std::uint64_t spare = begins ? spare_at_admission(space, context_.timing.max_disk_percent)
+                                     : transfer::spare_of(space);
+  if (space.available >= lacks + promised + spare) co_return ok();
+  co_return Error(
+      Errc::unavailable,
+      cat(disk, " has ", space.available, " bytes left; ", lacks, " remain to be copied, ",
+          promised, " are reserved for other moves, and ", spare, " are kept free",
+          spare > transfer::spare_of(space) ? " (moves.max_disk_percent)" : ""),
+      ENOSPC);
+}
+
+Task<void> Worker::pass(Step step) {
+  if (auto opened = co_await open_staging(); !opened) {
+    fail_pass(opened.error());
+    co_return;
+  }
+  auto listing = co_await take_listing(step);
+  if (!listing) {
+    // A restart keeps only recorded bytes, and the source may never send the others again. A disk
+    // error is ignored here, as in record_drain().
+    if (!machine_.draining() && !machine_.ended()) (void)co_await copier_.sync();
+    end_pass(listing.error());
+    co_return;
+  }
+  if (listing.value().incarnation != key_.incarnation) {
+    fail(Error(Errc::gone, "the source has a different incarnation of the topic"));
+    co_return;
+  }
+  if (machine_.draining() && staging().opened_anew(listing.value())) {
+    // Comparing histories takes time in proportion to the log's size, so not under a freeze.
+    frozen_listing_ = std::move(listing.value());  // for record_drain()
+    fail(Error(Errc::unavailable, "the source reopened its log during the freeze"));
+    co_return;
+  }
+  const auto accepted = co_await copier_.accept(std::move(listing.value()));
+  if (!accepted) {
+    end_pass(accepted.error());
+    co_return;
+  }
+  // No space is reserved under a freeze; each chunk still checks the disk's reserve.
+  Result<void> ready = ok();
+  if (!machine_.draining()) {
+    ready = co_await reserve_space();
+  } else if (copier_.figures().missing() > context_.timing.lag_bytes) {
+    ready = co_await copier_.sync();  // a long drain: one more sync costs little
+  }
+  auto copied = ready ? co_await copier_.fetch_missing() : Result<std::uint64_t>(ready.error());
+  copier_.update_figures();
+  if (!copier_.diverged() && report_mismatch()) {
+    (void)copier_.take_overtaken();
+    co_return;
+  }
+  if (!copied) {
+    end_pass(copied.error());
+    co_return;
+  }
+  machine_.on_pass(now(), copied.value(), staging().newest().listing.hwm);
+}
+
+// Only the bulk pass slows down, and only if no rate is configured. Later passes must outrun the
+// partition's own traffic.
+transfer::Pace Worker::pace() const {
+  const metastore::ViewPtr view = context_.metastore.view();
+  const bool rate_given = copier_.throttle().rate() != 0 || context_.throttle.rate() != 0 ||
+                          view->move_rate.has_value();  // "off" too
+  if (!machine_.bulk() || rate_given || interrupted()) return transfer::Pace::full;
+  return view->moves_gentle ? transfer::Pace::gentle : transfer::Pace::by_latency;
+}
+
+}  // namespace narad::moves

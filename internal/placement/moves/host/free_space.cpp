@@ -1,0 +1,46 @@
+#include "internal/placement/moves/host/free_space.h"
+
+#include <algorithm>
+
+namespace narad::moves::host {
+
+wire::MemberCapacity capacity_of(const std::vector<datadir::FreeDisk>& disks,
+                                 const std::vector<Promise>& promises,
+                                 std::uint32_t max_disk_percent) {
+  wire::MemberCapacity capacity;
+  for (const datadir::FreeDisk& disk : disks) {
+    std::uint64_t taken = spare_at_admission(disk.space, max_disk_percent);
+    for (const Promise& p : promises) {
+      if (p.disk == disk.id) taken += p.bytes;
+    }
+    const std::uint64_t free = disk.space.available;
+    capacity.disks.push_back({disk.id, disk.space.total, free > taken ? free - taken : 0});
+  }
+  for (const Promise& p : promises) capacity.moves.push_back(p.move_id);
+  return capacity;
+}
+
+void withhold_faulty(wire::MemberCapacity& capacity, const storage::Partitions& partitions) {
+  for (const datadir::Disk& disk : partitions.data().disks()) {
+    if (!disk.missing.empty() || !disk_fault::refuses(partitions.health().fault(disk.id))) continue;
+    const auto at = std::ranges::find(capacity.disks, disk.id, &wire::DiskCapacity::disk);
+    if (at == capacity.disks.end()) {
+      capacity.disks.push_back({disk.id, 0, 0});
+    } else {
+      at->capacity = 0;
+    }
+  }
+}
+
+Task<void> capacity_loop(Env& env, const Config& config, const datadir::DataDir& data,
+                         const Runner& runner, wire::MemberCapacity& capacity) {
+  for (;;) {
+    auto job = [&fs = env.fs, disks = data.disks()] { return datadir::free_space(fs, disks); };
+    const std::vector<datadir::FreeDisk> disks =
+        co_await blocking(env, "room on disks", std::move(job));
+    capacity = capacity_of(disks, runner.promises(), config.moves.max_disk_percent);
+    co_await sleep_for(env, config.timing.heartbeat);
+  }
+}
+
+}  // namespace narad::moves::host

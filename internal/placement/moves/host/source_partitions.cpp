@@ -1,0 +1,164 @@
+#include "internal/placement/moves/host/source_partitions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/storage/fanout_cursors/link_files.h"
+#include "internal/storage/transfer/serve.h"
+#include "pkg/async/timeout.h"
+
+namespace narad::moves::host {
+namespace {
+
+// Sets the frontier and the acked-ahead runs, cut off at the high watermark.
+void set_positions(wire::Listing& listing, const delivery::ConsumerPositions& positions,
+                   std::size_t most) {
+  listing.frontier = std::min(positions.frontier, listing.hwm);
+  for (const delivery::OffsetRun& run : positions.acked_ahead) {
+    if (run.begin >= listing.hwm || listing.acked_ahead.size() == most) break;
+    listing.acked_ahead.push_back({run.begin, std::min(run.end, listing.hwm)});
+  }
+}
+
+static_assert(delivery::kHistoryFileBytesMax <= wire::kDeliveriesBytesMax);
+
+// A full history can be large, so only the listing under the freeze has it.
+void set_deliveries(wire::Listing& listing, const delivery::Delivery& consumers, bool frozen,
+                    UnixMillis now) {
+  const delivery::DeliveryHistory history =
+      consumers.history(frozen ? delivery::HistoryScope::full : delivery::HistoryScope::basic);
+  if (history == delivery::DeliveryHistory{}) return;
+  listing.deliveries = to_text(delivery::encode_history(listing.incarnation.value(), now, history));
+}
+
+// A segment last written while the clock was behind is younger than its time says, and only this
+// node knows that. If the listing has no time, the copy keeps its own write time.
+void leave_out_misdated(wire::Listing& listing, const storage::TrustedClock::Misdated& misdated) {
+  if (misdated.by == Nanos(0)) return;
+  for (wire::ListedSegment& segment : listing.segments) {
+    if (segment.mtime && std::chrono::milliseconds(segment.mtime->value()) <= misdated.until) {
+      segment.mtime.reset();
+    }
+  }
+}
+
+// The files that a listing needs, read in a single job because traffic waits for each job under a
+// freeze.
+struct OnDisk {
+  fanout::LinkFiles beside;
+  Result<FileStat> active;
+};
+
+}  // namespace
+
+Task<Result<storage::Pin>> SourcePartitions::open(wire::MoveRef move) {
+  co_return co_await partitions_.open(std::move(move.partition), move.incarnation,
+                                      storage::OpenFor::read);
+}
+
+Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quiesced) {
+  wire::Listing listing;
+  listing.move_id = move.move_id;
+  listing.incarnation = move.incarnation;
+  const auto view = metastore_.view();
+  const Assignment* row = view->assignment(move.partition.topic, move.partition.partition);
+  if (row != nullptr && row->incarnation == move.incarnation && !row->used) {
+    listing.listed_at = env_.clock.wall_millis();
+    co_return listing;
+  }
+  NARAD_CO_TRY(storage::Pin pin, co_await open(move));
+  if (quiesced) {
+    NARAD_CO_TRY(co_await pin->log->quiesced_view());
+  }
+  const auto now = metastore_.view();
+  listing.links = fanout::links_of(*now, move.partition.topic);
+  const seglog::LogViewPtr earlier = pin->log->view();
+  auto beside = [&fs = env_.fs, directory = pin->directory, incarnation = move.incarnation,
+                 path = transfer::active_path(pin->directory, *earlier)]() -> Result<OnDisk> {
+    NARAD_TRY(auto files, fanout::read_link_files(fs, directory, incarnation));
+    return OnDisk{std::move(files), fs.stat(path)};
+  };
+  auto read = co_await blocking(env_, "move: what lies beside the log", std::move(beside));
+  if (!read) co_return transfer::as_unavailable(read.error());
+  fanout::LinkFiles found = std::move(read.value().beside);
+  listing.cursors = std::move(found.cursors);
+  listing.marker = std::move(found.marker);
+
+  // From memory, without suspending: positions, then the high watermark, then segments.
+  const delivery::ConsumerPositions positions = pin->delivery->positions();
+  const seglog::LogViewPtr log = pin->log->view();
+  listing.hwm = log->hwm;
+  listing.opening = std::max<std::uint64_t>(first_opening_ + pin->opening, 1);
+  const Assignment* moving = now->assignment(move.partition.topic, move.partition.partition);
+  const bool frozen = moving != nullptr && moving->freeze_armed;
+  set_positions(listing, positions, frozen ? SIZE_MAX : wire::kAckedRunsMax);
+  transfer::list_segments(listing, *log);
+  listing.bytes_per_second = pin->log->stats().bytes_per_second;
+  if (move.move_id != RaftIndex(0)) {
+    listing.cursors = fanout::with_anchors(std::move(listing.cursors), found.records,
+                                           fanout::partition_links(*now, move.partition),
+                                           move.incarnation, log->oldest(), log->hwm);
+    if (now->feature_level >= kClientsFeatureLevel) {
+      set_deliveries(listing, *pin->delivery, frozen, env_.clock.wall_millis());
+    }
+  }
+
+  const UnixMillis listed_at = env_.clock.wall_millis();
+  listing.listed_at = listed_at;
+  if (listing.marker) {
+    const std::int64_t age = listed_at.value() - listing.marker->installed_at.value();
+    listing.marker_age_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(age, 0));
+  }
+  Result<FileStat> active = std::move(read.value().active);
+  if (log != earlier) {  // its age is to be that of its last listed record
+    auto stat = [&fs = env_.fs, path = transfer::active_path(pin->directory, *log)] {
+      return fs.stat(path);
+    };
+    active = co_await blocking(env_, "move: age of the active segment", std::move(stat));
+  }
+  if (!active) co_return transfer::as_unavailable(active.error());
+  listing.segments.back().mtime = active.value().mtime;
+  if (misdated_) leave_out_misdated(listing, misdated_());
+  co_return listing;
+}
+
+Task<Result<Offset>> SourcePartitions::quiesced_hwm(wire::MoveRef move) {
+  NARAD_CO_TRY(storage::Pin pin, co_await open(std::move(move)));
+  NARAD_CO_TRY(auto view, co_await pin->log->quiesced_view());
+  co_return view->hwm;
+}
+
+Task<Result<std::string>> SourcePartitions::read(wire::MoveRef move, Offset base,
+                                                 std::uint64_t from, std::uint64_t length) {
+  NARAD_CO_TRY(storage::Pin pin, co_await open(move));
+  const transfer::ServedLog log{move.partition, *pin->log, pin->directory};
+  co_return co_await transfer::serve_chunk(env_, log, base, from, length);
+}
+
+Task<Result<wire::SegmentDigests>> SourcePartitions::digests(wire::MoveRef move, Offset base) {
+  NARAD_CO_TRY(storage::Pin pin, co_await open(move));
+  const transfer::ServedLog log{move.partition, *pin->log, pin->directory};
+  // Outside of a move the caller is about to delete its own copy, so only the device counts.
+  const bool reread = move.move_id == RaftIndex(0);
+  co_return co_await transfer::serve_digests(env_, log, base, reread);
+}
+
+wire::SourceStatus SourcePartitions::status(const TopicPartition& partition) {
+  wire::SourceStatus status;
+  const auto open = partitions_.find_open(partition);
+  if (!open) return status;
+  const seglog::LogViewPtr view = open->log->view();
+  status.bytes = view->active.bytes;
+  for (const seglog::SegmentInfo& segment : *view->sealed) status.bytes += segment.bytes;
+  status.write_bytes_per_second = open->log->stats().bytes_per_second;
+  return status;
+}
+
+Task<void> SourcePartitions::wait_for_leases(TopicPartition partition, Nanos at_most) {
+  const auto open = partitions_.find_open(partition);
+  if (!open) co_return;
+  const auto delivery = open->delivery;
+  (void)co_await delivery->wait_for_leases(Deadline::after(env_, at_most));
+}
+
+}  // namespace narad::moves::host

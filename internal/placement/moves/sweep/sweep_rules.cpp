@@ -1,0 +1,157 @@
+#include "internal/placement/moves/sweep/sweep_rules.h"
+
+#include <algorithm>
+
+#include "pkg/base/text.h"
+#include "pkg/seglog/format.h"
+#include "pkg/seglog/segment_age.h"
+
+namespace narad::moves {
+namespace {
+
+// A marker without the durable stamp comes from an older destination, whose copy may be in its page
+// cache only.
+constexpr std::uint64_t kUndurableGraceMs = 5 * 60 * 1000;
+// A segment this close to expiry may already have been deleted at the owner.
+constexpr std::int64_t kNearExpiryMs = 5 * 60 * 1000;
+// Two headers: the control frame, and a frame behind it.
+constexpr std::uint64_t kBytesBeforeARecord = 2 * seglog::kHeaderBytes;
+
+Offset end_of(const LocalCopy& copy, std::size_t i) {
+  return i + 1 < copy.segments.size() ? copy.segments[i + 1].base : copy.end;
+}
+
+bool expired(const LocalCopy& copy, std::size_t i, const SweepTerms& t, std::int64_t ahead_ms) {
+  // Without the log id, the end of the last segment is unknown.
+  if (t.remote.active() && copy.log && end_of(copy, i) <= t.remote.start) return true;
+  const LocalSegment& s = copy.segments[i];
+  const UnixMillis written = seglog::written_at({s.mtime, s.last_commit}, t.now);
+  if (t.retention_ms <= 0 || !t.clock_trusted || written > t.now) return false;
+  return t.now.value() - written.value() > t.retention_ms - ahead_ms;
+}
+
+bool has_records(const LocalCopy& copy, std::size_t i) {
+  // Frame checksums depend on the log id. If that id is unknown, finding no valid frame does not
+  // prove that the segment is empty.
+  if (!copy.log && copy.segments[i].bytes > kBytesBeforeARecord) return true;
+  return copy.segments[i].sealed || copy.end > copy.segments[i].base;
+}
+
+bool owner_has_records(const wire::Listing& owner) {
+  return !owner.segments.empty() && owner.hwm > owner.segments.front().base;
+}
+
+const wire::ListedSegment* listed(const wire::Listing& owner, Offset base) {
+  const auto at =
+      std::lower_bound(owner.segments.begin(), owner.segments.end(), base,
+                       [](const wire::ListedSegment& s, Offset wanted) { return s.base < wanted; });
+  return at != owner.segments.end() && at->base == base ? &*at : nullptr;
+}
+
+Classification quarantine_because(std::string why) {
+  return {SweepVerdict::quarantine, std::move(why)};
+}
+
+// Returns why the owner's log cannot be shown to have come from this copy, or an empty string.
+std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
+                          const SweepTerms& terms) {
+  if (!owner_has_records(owner) && terms.remote.empty()) return "the owner holds no records";
+  if (terms.replicated) {
+    if (terms.cuts_matter && copy.has_cut_files)
+      return "its .cut files hold records that the owner's log lacks";
+  } else if (!owner.marker) {
+    return "the owner's records did not come from a move";
+  } else if (owner.marker->incarnation != owner.incarnation) {
+    return "the owner's move marker is from a different incarnation of the topic";
+  } else if (owner.marker->source != terms.self) {
+    return cat("the owner got its records from node ", owner.marker->source);
+  }
+  if (!copy.log) return "no file of this copy has a readable log id";
+  if (owner.log != LogId(0) && owner.log != *copy.log) {
+    return cat("the owner serves log ", to_hex16(owner.log.value()), ", this copy is of log ",
+               to_hex16(copy.log->value()));
+  }
+  return {};
+}
+
+bool is_uploaded(const LocalCopy& copy, std::size_t i, const wire::Listing& owner,
+                 const SweepTerms& terms) {
+  return end_of(copy, i) <= terms.remote.end && listed(owner, copy.segments[i].base) == nullptr;
+}
+
+// Describes a segment below `vouched` that is missing or shorter at the owner, if there is one.
+std::string missing_there(const LocalCopy& copy, const wire::Listing& owner, Offset vouched,
+                          const SweepTerms& terms) {
+  for (std::size_t i = 0; i < copy.segments.size(); ++i) {
+    const LocalSegment& s = copy.segments[i];
+    if (s.base >= vouched || !has_records(copy, i) || expired(copy, i, terms, kNearExpiryMs))
+      continue;
+    if (is_uploaded(copy, i, owner, terms)) continue;
+    const wire::ListedSegment* there = listed(owner, s.base);
+    if (there == nullptr) return cat("the owner lacks the segment at offset ", s.base);
+    if ((s.sealed || there->sealed) && there->bytes < s.bytes) {
+      return cat("the segment at offset ", s.base, " is shorter at the owner (", there->bytes,
+                 " of ", s.bytes, " bytes)");
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms) {
+  for (std::size_t i = 0; i < copy.segments.size(); ++i) {
+    if (has_records(copy, i) && !expired(copy, i, terms, 0)) return true;
+  }
+  return false;
+}
+
+Classification classify_unused_copy(const LocalCopy& copy) {
+  for (std::size_t i = 0; i < copy.segments.size(); ++i) {
+    if (has_records(copy, i)) {
+      return quarantine_because("it holds records, though its partition was never used");
+    }
+  }
+  return {SweepVerdict::reclaim, "its partition was never used, and it holds no record"};
+}
+
+Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& owner,
+                                   const SweepTerms& terms) {
+  if (copy.segments.empty()) {
+    if (copy.empty_directory) return {SweepVerdict::reclaim, "it holds no file"};
+    return quarantine_because("it holds files, but no segment");
+  }
+  if (!holds_wanted_records(copy, terms) && !(terms.cuts_matter && copy.has_cut_files)) {
+    return {SweepVerdict::reclaim, "it holds no record that retention keeps"};
+  }
+  if (owner.marker && !owner.marker->durable_at &&
+      owner.marker_age_ms.value_or(0) < kUndurableGraceMs) {
+    return {SweepVerdict::defer, "the owner's copy may not be on its disk yet"};
+  }
+  if (auto why = not_from_here(copy, owner, terms); !why.empty())
+    return quarantine_because(std::move(why));
+  const Offset vouched =
+      terms.replicated ? owner.hwm : std::min(owner.hwm, owner.marker->promoted_hwm);
+  std::string missing = missing_there(copy, owner, vouched, terms);
+  if (copy.end > vouched) {
+    return quarantine_because(cat("it extends to offset ", copy.end,
+                                  ", but the owner confirms only up to ", vouched,
+                                  "; records stranded above that: ", copy.end.minus(vouched),
+                                  missing.empty() ? "" : "; and ", missing));
+  }
+  if (!missing.empty()) return quarantine_because(std::move(missing));
+  return {SweepVerdict::reclaim, cat("the owner has all of it, up to offset ", vouched)};
+}
+
+std::vector<UploadedSegment> only_in_store(const LocalCopy& copy, const wire::Listing& owner,
+                                           const SweepTerms& terms) {
+  std::vector<UploadedSegment> found;
+  for (std::size_t i = 0; i < copy.segments.size(); ++i) {
+    if (has_records(copy, i) && !expired(copy, i, terms, 0) && is_uploaded(copy, i, owner, terms)) {
+      found.push_back({copy.segments[i].base, end_of(copy, i)});
+    }
+  }
+  return found;
+}
+
+}  // namespace narad::moves

@@ -1,1 +1,0 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json internal/model internal/metastore internal/spread)

@@ -1,1 +1,0 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/raft pkg/sqlite internal/model TEST_DEPS pkg/sim)

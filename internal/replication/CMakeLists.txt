@@ -1,5 +1,0 @@
-narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/seglog pkg/http internal/model internal/metastore
-    internal/partition internal/delivery internal/datadir internal/wire internal/peer
-    internal/fanout/cursors internal/transfer internal/storage
-  TEST_DEPS pkg/sim)

@@ -1,0 +1,69 @@
+#include "internal/replication/replicas/consumer_codec.h"
+
+#include <utility>
+
+#include "internal/core/wire/move_messages.h"
+#include "pkg/base/text.h"
+
+namespace narad::replication {
+namespace {
+
+Error bad_consumer_copy(std::string_view part) {
+  return Error(Errc::invalid_argument, cat("the copy of the consumer state has unusable ", part));
+}
+
+}  // namespace
+
+std::string encode_consumer_copy(const ConsumerCopy& copy, Incarnation incarnation) {
+  Bytes bytes;
+  ByteWriter out(bytes);
+  const auto add_part = [&out](const Bytes& part) {
+    out.varint(part.size());
+    out.bytes(part);
+  };
+  add_part(delivery::encode_snapshot({incarnation.value(), 1}, copy.positions));
+  add_part(delivery::encode_history(incarnation.value(), copy.taken_at, copy.history));
+  for (const fanout::FanoutCursor& cursor : copy.cursors) {
+    Bytes part;
+    ByteWriter fields(part);
+    fields.u64(cursor.epoch);
+    fields.u64(cursor.next.value());
+    fields.bytes(as_bytes(cursor.child));
+    add_part(part);
+  }
+  return to_text(bytes);
+}
+
+Result<ConsumerCopy> decode_consumer_copy(std::string_view bytes, Incarnation incarnation) {
+  ByteReader in(as_bytes(bytes));
+  const auto next_part = [&in] { return in.bytes(in.varint()); };
+  delivery::DecodedSnapshot snapshot = delivery::decode_snapshot(next_part());
+  if (snapshot.readability != delivery::Readability::intact ||
+      snapshot.id.identity != incarnation.value()) {
+    return bad_consumer_copy("positions");
+  }
+  delivery::DecodedHistory history = delivery::decode_history(next_part());
+  if (history.readability != delivery::Readability::intact ||
+      history.identity != incarnation.value()) {
+    return bad_consumer_copy("delivery counts");
+  }
+  ConsumerCopy copy{
+      std::move(snapshot.positions), std::move(history.history), history.written_at, {}};
+  while (in.remaining() > 0) {
+    ByteReader fields(next_part());
+    fanout::FanoutCursor cursor;
+    cursor.sequence = 1;
+    cursor.epoch = fields.u64();
+    cursor.next = Offset(fields.u64());
+    cursor.child = to_text(fields.bytes(fields.remaining()));
+    // The child's name becomes part of a path.
+    if (!fields.ok() || !validate_topic_name(cursor.child) ||
+        copy.cursors.size() == wire::kSidecarsMax) {
+      return bad_consumer_copy("fan-out cursors");
+    }
+    copy.cursors.push_back(std::move(cursor));
+  }
+  return copy;
+}
+
+}  // namespace narad::replication

@@ -1,0 +1,59 @@
+#pragma once
+// The copy of a partition's consumer state that the owner sends to its followers: the position, the
+// delivery counts and delays, and the fan-out cursors. A follower stores it in the files that an
+// owner uses, so a new owner opens it like its own. A copy refers only to committed records, and an
+// outdated or missing one only causes records to be delivered again.
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "internal/replication/replicas/consumer_codec.h"
+#include "internal/storage/delivery/lease_types.h"
+#include "internal/storage/partitions/partitions.h"
+
+namespace narad::replication {
+
+// A copy holds at most this many runs of acks above the frontier. The lowest are kept.
+inline constexpr std::size_t kCopiedAckRunsMax = delivery::kHistoryCountsMax;
+
+// Takes copies from an owned partition. Runs on the node's loop, one call at a time.
+class ConsumerCapture {
+ public:
+  // Does not keep the partition alive. REQUIRES: it is not a follower.
+  ConsumerCapture(Env& env, const std::shared_ptr<storage::OpenPartition>& opened);
+
+  // Returns once the state may differ from that of the last successful capture().
+  Task<void> changed();
+  // Whether the state is still that of the last successful capture().
+  bool is_current() const;
+  // Whether the last successful capture() includes these changes.
+  bool includes(const delivery::StateChanges& changes) const {
+    return captured_ && captured_->consumers >= changes.consumers;
+  }
+  // Returns the changes so far.
+  delivery::StateChanges changes() const;
+  // Returns the encoded copy, or an empty string if there is no state yet. Errors: a disk error
+  // from reading the cursors; unavailable if the partition has been closed.
+  Task<Result<std::string>> capture();
+
+ private:
+  Env& env_;
+  const std::weak_ptr<storage::OpenPartition> opened_;
+  std::optional<delivery::StateChanges> captured_;
+  std::vector<fanout::FanoutCursor> cursors_;  // as of `captured_`
+};
+
+// Durably stores a copy in a follower's directory, and rewrites only the files that differ. Cursors
+// that the copy lacks are kept. Blocking. REQUIRES: the log holds every record that was committed
+// when the copy was taken.
+Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,
+                                 Incarnation incarnation, std::string_view bytes, UnixMillis now);
+
+// Durably removes from the stored state everything about offsets at or above `from`. Call it before
+// those offsets can be given to other records. Blocking.
+Result<void> forget_consumers_from(FileSystem& fs, const std::string& directory,
+                                   Incarnation incarnation, Offset from);
+
+}  // namespace narad::replication

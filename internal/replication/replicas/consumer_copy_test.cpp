@@ -1,0 +1,96 @@
+#include "internal/replication/replicas/consumer_copy.h"
+
+#include <gtest/gtest.h>
+
+#include "internal/storage/delivery/history_file.h"
+#include "internal/storage/fanout_cursors/link_files.h"
+#include "pkg/sim/sim_fs.h"
+
+namespace narad::replication {
+namespace {
+
+class CopiedConsumers : public testing::Test {
+ protected:
+  void SetUp() override { ASSERT_TRUE(make_directories(fs, directory)); }
+  Result<void> store(UnixMillis now = UnixMillis(1000)) {
+    return store_consumer_copy(fs, directory, topic, encode_consumer_copy(copy, topic), now);
+  }
+  // Returns what an owner finds after a power cut.
+  ConsumerCopy stored(UnixMillis now = UnixMillis(1000)) {
+    fs.power_cycle();
+    const Offset hwm(1000);
+    return {delivery::ConsumerFiles::open(fs, directory, topic.value(), hwm).value().positions,
+            delivery::load_history(fs, directory, topic.value(), hwm, now).value().history, now,
+            fanout::read_link_files(fs, directory, topic).value().records.cursors};
+  }
+
+  sim::SimFs fs{1};
+  const std::string directory = "/data/p";
+  const Incarnation topic{7};
+  ConsumerCopy copy{{Offset(5), {{Offset(8), Offset(12)}}},
+                    {{{Offset(6), 2, 500}, {Offset(13), 1, 0}}, {{Offset(8), Offset(12)}}},
+                    UnixMillis(1000),
+                    {{1, 0xab, Offset(20), "audit"}, {1, 0xcd, Offset(3), "late"}}};
+};
+
+TEST_F(CopiedConsumers, Stored_IsDurableAndReplacesTheEarlierState) {
+  ASSERT_TRUE(store());
+  EXPECT_EQ(stored(), copy);
+  copy.positions = {Offset(30), {}};
+  copy.history = {};
+  copy.cursors[0].next = Offset(30);
+  ASSERT_TRUE(store());
+  EXPECT_EQ(stored(), copy);
+}
+
+TEST_F(CopiedConsumers, SameStateAgain_WritesNothing) {
+  ASSERT_TRUE(store());
+  fs.fail_call(sim::FsCall::pwrite, 1, true, EIO, "");
+  EXPECT_TRUE(store());
+}
+
+TEST_F(CopiedConsumers, OldCopy_DelaysCountFromWhenItWasTaken) {
+  ASSERT_TRUE(store(UnixMillis(1300)));
+  EXPECT_EQ(stored(UnixMillis(1400)).history.counts[0].wait_ms, 100u);
+}
+
+TEST_F(CopiedConsumers, DamagedForeignOrWithAPathAsChild_IsRefused) {
+  const std::string bytes = encode_consumer_copy(copy, topic);
+  const auto code = [](std::string_view text, Incarnation of) {
+    return decode_consumer_copy(text, of).error().code();
+  };
+  EXPECT_EQ(code(bytes, Incarnation(8)), Errc::invalid_argument);
+  for (const std::size_t size : {std::size_t{0}, std::size_t{70}, bytes.size() - 1}) {
+    EXPECT_EQ(code(bytes.substr(0, size), topic), Errc::invalid_argument);
+  }
+  copy.cursors[0].child = "../other";
+  EXPECT_EQ(store().error().code(), Errc::invalid_argument);
+  EXPECT_EQ(stored().positions, delivery::ConsumerPositions{});
+}
+
+TEST_F(CopiedConsumers, Forget_SucceedsOnlyOnceNothingDurableRefersToTheOffsets) {
+  for (std::uint64_t failing = 1;; ++failing) {
+    ASSERT_TRUE(store());
+    fs.fail_call(sim::FsCall::pwrite, failing, true, EIO, "");
+    const bool forgotten = forget_consumers_from(fs, directory, topic, Offset(10)).has_value();
+    fs.clear_failures();
+    if (forgotten) break;
+  }
+  const ConsumerCopy left = stored();
+  const std::vector<delivery::OffsetRun> acked{{Offset(8), Offset(10)}};
+  EXPECT_EQ(left.positions, (delivery::ConsumerPositions{Offset(5), acked}));
+  EXPECT_EQ(left.history, (delivery::DeliveryHistory{{{Offset(6), 2, 0}}, acked}));
+  copy.cursors[0].next = Offset(10);
+  EXPECT_EQ(left.cursors, copy.cursors);
+}
+
+TEST_F(CopiedConsumers, ForgetWhileACursorCannotBeRead_ThatCursorCountsAsLost) {
+  ASSERT_TRUE(store());
+  fs.fail_call(sim::FsCall::pread, 1, true, EIO, "fanout-audit");
+  ASSERT_TRUE(forget_consumers_from(fs, directory, topic, Offset(10)));
+  fs.clear_failures();
+  EXPECT_EQ(stored().cursors, std::vector{copy.cursors[1]});
+}
+
+}  // namespace
+}  // namespace narad::replication

@@ -1,0 +1,152 @@
+#pragma once
+// What the owners and followers of one node share: the node's parts, the calls to other replicas,
+// and the epochs in which this process has written. The Service owns it. Runs on the node's loop.
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/cluster/metastore/metastore.h"
+#include "internal/cluster/metastore/replica_commands.h"
+#include "internal/cluster/metastore/selection.h"
+#include "internal/cluster/peer/peers.h"
+#include "internal/replication/replicas/divergence.h"
+#include "internal/replication/replicas/messages.h"
+#include "internal/storage/partitions/partitions.h"
+#include "internal/storage/transfer/throttle.h"
+#include "pkg/async/event.h"
+
+namespace narad::replication {
+
+inline constexpr std::string_view kStatePath = "/peer/v1/replica/state";
+inline constexpr std::string_view kAppendPath = "/peer/v1/replica/append";
+
+struct Options {
+  // How long a follower may take to answer before the owner proposes to drop it. The owner's other
+  // limits are multiples of this.
+  Nanos silence = std::chrono::milliseconds(1500);
+  // Of catching up, in each direction, unless the cluster has a move throttle. 0: no limit.
+  std::uint64_t bytes_per_second = 0;
+  // How long the preferred replica must be in sync before it gets its partition back. 0: never.
+  Nanos return_after = std::chrono::minutes(1);
+};
+
+// Totals since the process started.
+struct Stats {
+  std::uint64_t epochs_begun = 0;
+  std::uint64_t hand_overs =
+      0;  // planned, to a replica that was further ahead, or after a disk failed
+  std::uint64_t followers_dropped = 0;
+  std::uint64_t followers_admitted = 0;
+  std::uint64_t bytes_sent = 0;           // of logs, to all followers
+  std::uint64_t catch_up_bytes_sent = 0;  // the part that went to followers out of sync
+  std::uint64_t logs_cut = 0;
+  std::uint64_t logs_replaced = 0;
+  std::uint64_t losses = 0;  // times that committed records were given up
+};
+
+// An assignment, with the view that keeps it alive. Do not hold one during a long wait: each
+// partition would then keep another version of all the metadata in memory.
+struct Row {
+  metastore::ViewPtr view;
+  const Assignment* assignment = nullptr;
+  std::uint32_t min_in_sync = 1;
+
+  explicit operator bool() const { return assignment != nullptr; }
+  const Assignment& operator*() const { return *assignment; }
+  const Assignment* operator->() const { return assignment; }
+};
+
+class Context {
+ public:
+  // The references must outlive the context.
+  Context(Env& env, Options options, metastore::Proposer& metastore,
+          storage::Partitions& partitions, peer::Caller& caller);
+
+  // Returns an empty row unless the applied state has that partition, with replicas.
+  Row row(const TopicPartition& id, Incarnation incarnation) const;
+
+  // Calls `visit` for each replicated partition that this node owns.
+  using VisitOwned = std::function<void(const std::string& topic, PartitionId, const Assignment&)>;
+  void for_each_owned(const metastore::State& state, const VisitOwned& visit) const;
+  // The same for those that are moving, have a replica that is out of sync, or prefer another
+  // owner. It does not read the others.
+  void for_each_unsettled(const metastore::State& state, const VisitOwned& visit) const;
+
+  // Completes the barrier that must precede this process's first act as an owner or follower.
+  Task<void> pass_first_barrier();
+  bool started() const { return first_barrier_.has_value(); }
+
+  // ---- epochs
+  // Whether the owner may append the marker of this epoch: no process has ever written in it.
+  bool is_unwritten(const TopicPartition& id, RaftIndex epoch) const;
+  // Call before the first write in an epoch.
+  void begin_writing(const TopicPartition& id, RaftIndex epoch) { written_[id] = {epoch}; }
+  // Records that the partition was closed in good order, so that its epoch can continue.
+  void pause_writing(const TopicPartition& id, const ReplicaState& log) {
+    written_[id].paused_at = log;
+  }
+  // Returns true, once, if the epoch was paused with the log as it is now. That includes the high
+  // watermark: with a lower one, the owner would admit a follower that lacks committed records.
+  bool resume_writing(const TopicPartition& id, RaftIndex epoch, const ReplicaState& log);
+
+  // Remembers for some seconds that the partition's log could not be written on this node.
+  void note_write_failure(const TopicPartition& id) { failed_at_[id] = env.clock.mono(); }
+  bool failed_recently(const TopicPartition& id) const;
+  // Forgets partitions that no longer need to be remembered.
+  void prune();
+
+  // ---- calls
+  Task<Result<ReplicaState>> call(std::string node, peer::Lane lane, std::string_view path,
+                                  std::string body, Nanos deadline);
+  // Asks the other members of the in-sync set for their states, in the row's epoch.
+  Task<std::vector<MemberAnswer>> ask_in_sync(TopicPartition id, Row row);
+  Task<Result<void>> propose(metastore::ReplicaChange change);
+  Task<Result<void>> propose_all(metastore::ChangeReplicas changes);
+  // Makes `successor` the owner. If `leave` is set, this node leaves the in-sync set where
+  // min_in_sync allows it.
+  Task<Result<void>> hand_over(TopicPartition id, Row row, PartitionReplica successor, bool leave,
+                               std::string why);
+  // Hands the partition over to the healthy member that is furthest ahead. Fails if there is none.
+  Task<Result<void>> resign(TopicPartition id, Row row, std::string why);
+
+  // ---- catching up
+  // Returns the lock that lets one partition at a time send older bytes to the node.
+  Mutex& catch_up_turn(const std::string& node) {
+    return turns_.try_emplace(node, env).first->second;
+  }
+  // Applies the cluster's current throttle.
+  void update_rate();
+
+  Env& env;
+  const Options options;
+  const std::string node_id;
+  metastore::Proposer& metastore;
+  storage::Partitions& partitions;
+  transfer::Throttle sending;
+  transfer::Throttle receiving;
+  Event changed;  // notified when the first barrier has completed, and after each new view
+  Stats stats;
+  // Called by hand_over() before its proposal.
+  std::function<void(const TopicPartition&, Incarnation)> handing_over = [](const TopicPartition&,
+                                                                            Incarnation) {};
+
+ private:
+  struct Written {
+    RaftIndex epoch{0};
+    std::optional<ReplicaState> paused_at = {};
+  };
+
+  peer::Caller& caller_;
+  mutable metastore::Selection unsettled_;
+  std::optional<RaftIndex> first_barrier_;
+  std::map<TopicPartition, Written> written_;
+  std::map<TopicPartition, Nanos> failed_at_;
+  std::map<std::string, Mutex> turns_;
+};
+
+// Returns "n2, n3".
+std::string nodes_of(const std::vector<PartitionReplica>& replicas);
+
+}  // namespace narad::replication

@@ -1,0 +1,47 @@
+#pragma once
+// DiskCopy is the copy of an owner's replica on another disk of its node, while a move takes the
+// replica there. It is written in the partition's final directory on that disk, which no assignment
+// uses until the owner has proposed the change. After a crash, the next copy continues from it.
+// Runs on the node's loop, one call at a time. Every call fails once the move no longer names the
+// disk.
+#include <memory>
+#include <optional>
+
+#include "internal/replication/replicas/context.h"
+#include "pkg/seglog/log.h"
+
+namespace narad::replication {
+
+class DiskCopy {
+ public:
+  DiskCopy(Context& context, TopicPartition id, Incarnation incarnation, datadir::Disk disk)
+      : context_(context), id_(std::move(id)), incarnation_(incarnation), disk_(std::move(disk)) {}
+
+  const std::string& disk() const { return disk_.id; }
+
+  // Keeps what the directory has in common with `source`, which must have a marker.
+  Task<Result<void>> open(seglog::LogViewPtr source);
+  // Returns nullopt if the copy has to begin again, at the source's oldest segment.
+  std::optional<seglog::Position> end(const seglog::LogView& source) const;
+  // `chunk` continues at end(source).
+  Task<Result<void>> append(seglog::LogViewPtr source, seglog::Chunk chunk);
+  // Stores the high watermark and the consumer state (consumer_copy.h), and closes the copy.
+  Task<Result<void>> close(Offset committed, std::string consumers);
+
+ private:
+  // Shared with the blocking jobs, which outlive a cancelled call.
+  struct Files {
+    std::unique_ptr<seglog::SegmentedLog> log;
+    bool disposable = false;  // for a new beginning: retention has expired all that is there
+  };
+
+  Task<Result<void>> run(storage::Partitions::Work work);
+
+  Context& context_;
+  const TopicPartition id_;
+  const Incarnation incarnation_;
+  const datadir::Disk disk_;
+  const std::shared_ptr<Files> files_ = std::make_shared<Files>();
+};
+
+}  // namespace narad::replication

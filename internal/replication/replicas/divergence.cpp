@@ -1,0 +1,75 @@
+#include "internal/replication/replicas/divergence.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "pkg/base/assert.h"
+
+namespace narad::replication {
+
+ReplicaState state_of(const seglog::LogView& log, Offset committed) {
+  const RaftIndex last_epoch = log.markers->empty() ? RaftIndex(0) : log.markers->back().epoch;
+  return {log.log, last_epoch, log.end(), committed};
+}
+
+bool is_ahead(const ReplicaState& a, const ReplicaState& b) {
+  if (a.last_epoch == RaftIndex(0)) return false;
+  return std::tie(a.last_epoch, a.end) > std::tie(b.last_epoch, b.end);
+}
+
+Reconciliation reconcile(const seglog::LogView& own, const AppendCall& call) {
+  using Step = Reconciliation::Step;
+  NARAD_ASSERT(!call.markers.empty());
+  if (own.log != call.log) return {Step::replace};
+  const seglog::Markers& ours = *own.markers;
+  for (std::size_t i = ours.size(); i-- > 0;) {
+    auto theirs = std::ranges::lower_bound(call.markers, ours[i].epoch, {}, &seglog::Marker::epoch);
+    if (theirs == call.markers.end() || *theirs != ours[i]) continue;
+    // The logs are equal until this epoch ends in one of them.
+    seglog::Position equal_to = i + 1 < ours.size() ? ours[i + 1].at : own.end();
+    if (++theirs != call.markers.end()) equal_to = std::min(equal_to, theirs->at);
+    // The owner's oldest segment continues a log that has every record below it.
+    if (equal_to.segment < call.oldest && equal_to.offset < call.oldest) {
+      return {equal_to == own.end() ? Step::replace_expired : Step::replace};
+    }
+    if (equal_to.segment < own.oldest()) return {Step::replace};
+    return {equal_to == own.end() ? Step::keep : Step::cut, equal_to};
+  }
+  return {Step::replace};
+}
+
+Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const ReplicaState& own,
+                         bool suspect, const std::vector<MemberAnswer>& others,
+                         std::size_t spares) {
+  using Step = Takeover::Step;
+  const MemberAnswer* furthest = nullptr;
+  Offset committed = own.committed;
+  std::size_t available = 1 + spares;
+  for (const MemberAnswer& other : others) {
+    if (!other.state) continue;
+    ++available;
+    committed = std::max(committed, other.state->committed);
+    if (is_ahead(*other.state, furthest != nullptr ? *furthest->state : own)) furthest = &other;
+  }
+  if (furthest != nullptr) return {Step::hand_over, {furthest->replica}};
+
+  // An owner that is known to lack something passes over no member that may still have it, unless
+  // an operator has accepted the loss.
+  const bool short_log = committed > own.end.offset;
+  const bool loss_accepted = row.promoted_epoch > own.last_epoch;
+  const bool incomplete =
+      (short_log || suspect || own.last_epoch == RaftIndex(0)) && !loss_accepted;
+  // The owner may have lost records without knowing it. Passing over a dead member is worth that
+  // risk only if the partition can then commit.
+  const bool passes_dead = !incomplete && (available >= min_in_sync || loss_accepted);
+  std::vector<PartitionReplica> silent;
+  for (const MemberAnswer& other : others) {
+    if (other.state || other.lost || (other.dead && passes_dead)) continue;
+    silent.push_back(other.replica);
+  }
+  if (silent.empty()) return {Step::write, {}, short_log ? committed : Offset(0)};
+  if (incomplete || row.in_sync.size() < min_in_sync + silent.size()) return {Step::wait, silent};
+  return {Step::drop, silent};
+}
+
+}  // namespace narad::replication

@@ -1,0 +1,282 @@
+#include "internal/replication/replicas/follower.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/core/wire/data_missing.h"
+#include "internal/replication/replicas/consumer_copy.h"
+#include "internal/replication/replicas/replica_files.h"
+#include "pkg/async/timeout.h"
+#include "pkg/base/text.h"
+
+namespace narad::replication {
+namespace {
+
+constexpr Nanos kConsumerStoreDelay = std::chrono::seconds(1);
+
+// Returns null once the partition is closing.
+FollowerRole* role_of(const storage::Pin& followed) {
+  return dynamic_cast<FollowerRole*>(followed->role.get());
+}
+
+}  // namespace
+
+FollowerRole::FollowerRole(Env& env, const storage::OpenPartition& opened)
+    : env_(env), incarnation_(opened.incarnation), log_(opened.log), storing_(env), tasks_(env) {}
+
+void FollowerRole::keep(std::string consumers) {
+  consumers_ = std::move(consumers);
+  if (!std::exchange(scheduled_, true)) tasks_.spawn("follower: consumer state", store_later());
+}
+
+Task<void> FollowerRole::store_later() {
+  while (!consumers_.empty()) {
+    co_await sleep_for(env_, kConsumerStoreDelay);
+    co_await store();
+  }
+  scheduled_ = false;
+}
+
+Task<void> FollowerRole::store() {
+  const auto turn = co_await storing_.lock();
+  if (consumers_.empty()) co_return;
+  auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_,
+              copy = std::exchange(consumers_, {}), now = env_.clock.wall_millis()] {
+    return store_consumer_copy(fs, directory, incarnation, copy, now);
+  };
+  if (const auto stored = co_await blocking(env_, "follower consumer state", std::move(job));
+      !stored) {
+    NARAD_LOG_WARN(
+        env_.log,
+        "a follower cannot store consumer state; a failover would deliver acked messages again",
+        {"partition", to_string(log_->name())}, {"error", stored.error()});
+  }
+}
+
+Task<void> FollowerRole::stop() {
+  // A cancelled write would go on beside the next user of the files, so this waits for it first.
+  co_await store();
+  co_await tasks_.stop();
+  // An append that was admitted in the last epoch ends before this node acts as the owner.
+  (void)co_await log_->quiesced_view();
+}
+
+// ---- admitting calls ---------------------------------------------------------------------------
+
+Task<Result<std::shared_ptr<Mutex>>> Followers::admit(const std::string& caller,
+                                                      const ReplicaRef& ref) {
+  const Deadline deadline = Deadline::after(context_.env, context_.options.silence);
+  while (!context_.started() || context_.metastore.view()->applied < ref.epoch) {
+    if (deadline.passed(context_.env))
+      co_return Error(Errc::unavailable, "this node has not caught up with the metadata");
+    (void)co_await context_.changed.wait_for(deadline.left(context_.env));
+  }
+  NARAD_CO_TRY(check(caller, ref));
+  if (locks_.size() >= forget_at_) {
+    std::erase_if(locks_, [](const auto& item) { return item.second.use_count() == 1; });
+    forget_at_ = std::max(forget_at_, 2 * locks_.size());
+  }
+  std::shared_ptr<Mutex>& lock = locks_[ref.id];
+  if (!lock) lock = std::make_shared<Mutex>(context_.env);
+  co_return lock;
+}
+
+Result<Row> Followers::check(const std::string& caller, const ReplicaRef& ref) const {
+  Row row = context_.row(ref.id, ref.incarnation);
+  const PartitionReplica* own = row ? row->replica_on(context_.node_id) : nullptr;
+  if (own == nullptr || own->disk != ref.disk) {
+    return Error(Errc::conflict, cat("node ", context_.node_id, " has no replica of ",
+                                     to_string(ref.id), " on disk ", ref.disk));
+  }
+  if (ref.epoch != RaftIndex(0) && (row->owner_epoch != ref.epoch || row->owner_node != caller)) {
+    return Error(Errc::conflict, cat("partition ", to_string(ref.id), " is in epoch ",
+                                     row->owner_epoch, ", and node ", row->owner_node, " owns it"));
+  }
+  return row;
+}
+
+Task<Result<std::optional<storage::Pin>>> Followers::open(const ReplicaRef& ref) {
+  const Row row = context_.row(ref.id, ref.incarnation);
+  const bool owned = row && row->owner_node == context_.node_id && ref.epoch == RaftIndex(0);
+  auto pin = co_await context_.partitions.open(
+      ref.id, ref.incarnation, owned ? storage::OpenFor::read : storage::OpenFor::follow);
+  if (pin) co_return std::optional(std::move(pin).value());
+  const bool unused = owned && !row->used;
+  if (!unused && !wire::is_data_missing(pin.error())) co_return pin.error();
+  NARAD_CO_TRY(usable_disk(context_, ref.disk));
+  co_return std::optional<storage::Pin>();
+}
+
+ReplicaState Followers::state_now(const storage::OpenPartition& replica) const {
+  ReplicaState state = state_of(*replica.log->view(), replica.log->known_committed());
+  state.failing = replica.log->latched() || context_.failed_recently(replica.id);
+  return state;
+}
+
+Task<Result<ReplicaState>> Followers::state(std::string caller, ReplicaRef ref) {
+  NARAD_CO_TRY(const auto lock, co_await admit(caller, ref));
+  const auto guard = co_await lock->lock();
+  NARAD_CO_TRY(const auto pin, co_await open(ref));
+  NARAD_CO_TRY(check(caller, ref));
+  if (pin) co_return state_now(*pin->shared());
+  co_return ReplicaState{.end = {}, .failing = context_.failed_recently(ref.id)};
+}
+
+// ---- appending ---------------------------------------------------------------------------------
+
+Task<Result<ReplicaState>> Followers::append(std::string caller, AppendCall call) {
+  NARAD_CO_TRY(const auto lock, co_await admit(caller, call.to));
+  auto guard = co_await lock->lock();
+  const std::size_t bytes = call.chunk ? call.chunk->bytes.size() : 0;
+  NARAD_CO_TRY(auto pin, co_await match(caller, call));
+  if (!pin) co_return ReplicaState{.end = {}, .failing = context_.failed_recently(call.to.id)};
+  NARAD_CO_TRY(const ReplicaState state, co_await apply(caller, call, std::move(*pin)));
+  guard.release();
+  // Each owner sends its next chunk only after this response.
+  if (call.throttled) co_await context_.receiving.take(bytes);
+  co_return state;
+}
+
+Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& caller,
+                                                           const AppendCall& call) {
+  using Step = Reconciliation::Step;
+  NARAD_CO_TRY(auto pin, co_await open(call.to));
+  NARAD_CO_TRY(check(caller, call.to));
+  const seglog::LogViewPtr view = pin ? (*pin)->log->view() : nullptr;
+  const ReplicaState own = pin ? state_now(*pin->shared()) : ReplicaState{};
+  if (own.last_epoch > call.to.epoch) {
+    co_return Error(Errc::conflict, cat("this replica's log already has epoch ", own.last_epoch));
+  }
+  if (call.markers.empty()) {
+    if (own.last_epoch != call.to.epoch || own.log != call.log) pin.reset();
+    co_return pin;
+  }
+  const Reconciliation needed = view ? reconcile(*view, call) : Reconciliation{Step::replace};
+  if (needed.step == Step::keep) co_return pin;
+  const FollowerRole* role = pin ? role_of(*pin) : nullptr;
+  if (role != nullptr && role->copied_in == call.to.epoch && own.end.segment >= call.oldest)
+    co_return pin;
+  pin.reset();
+
+  if (needed.step == Step::cut) {
+    if (needed.at.offset < std::min(own.committed, own.end.offset) && !view->may_lack_markers) {
+      ++context_.stats.losses;
+      NARAD_LOG_ERROR(context_.env.log,
+                      "the owner lacks committed records of this replica; they move to a .cut file",
+                      {"partition", to_string(call.to.id)}, {"from", needed.at.offset},
+                      {"to", own.end.offset});
+    }
+    NARAD_CO_TRY(co_await cut(caller, call.to, needed.at));
+  } else if (call.chunk && call.chunk->from == seglog::Position{call.oldest, 0, call.oldest}) {
+    const bool disposable = needed.step == Step::replace_expired ||
+                            (view && view->hwm == Offset(0) && own.committed == Offset(0));
+    NARAD_CO_TRY(co_await replace(caller, call, disposable));
+  } else {
+    co_return pin;
+  }
+  NARAD_CO_TRY(pin, co_await open(call.to));
+  FollowerRole* const reopened = pin ? role_of(*pin) : nullptr;
+  if (reopened != nullptr && needed.step != Step::cut) {
+    reopened->copied_in = call.to.epoch;
+  } else if (reopened == nullptr || reconcile(*(*pin)->log->view(), call).step != Step::keep) {
+    co_return Error(Errc::unavailable, "this replica's log changed while it was being compared");
+  }
+  co_return pin;
+}
+
+Task<Result<void>> Followers::cut(const std::string& caller, const ReplicaRef& ref,
+                                  seglog::Position at) {
+  NARAD_CO_TRY(const datadir::Disk disk, usable_disk(context_, ref.disk));
+  auto may = [this, caller, ref]() -> Result<void> {
+    NARAD_TRY(check(caller, ref));
+    return ok();
+  };
+  auto work = [directory = datadir::partition_path(disk, ref.id), incarnation = ref.incarnation,
+               at](FileSystem& fs) -> Result<std::string> {
+    NARAD_TRY(cut_replica(fs, directory, incarnation, at));
+    return std::string();
+  };
+  NARAD_CO_TRY(co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(work)));
+  ++context_.stats.logs_cut;
+  NARAD_LOG_INFO(context_.env.log, "cut a replica's log where it differs from the owner's",
+                 {"partition", to_string(ref.id)}, {"offset", at.offset});
+  co_return ok();
+}
+
+Task<Result<void>> Followers::replace(const std::string& caller, const AppendCall& call,
+                                      bool disposable) {
+  const ReplicaRef& ref = call.to;
+  NARAD_CO_TRY(const datadir::Disk disk, usable_disk(context_, ref.disk));
+  NARAD_CO_TRY(context_.partitions.health().check_mounted_for_replica(disk));
+  NARAD_CO_TRY(const Row row, check(caller, ref));
+  auto may = [this, caller, ref]() -> Result<void> {
+    NARAD_TRY(check(caller, ref));
+    return ok();
+  };
+  auto work = beginning_of(
+      context_, row, {ref.id, disk, call.log, call.chunk.value_or(seglog::Chunk{}), disposable});
+  const auto replaced =
+      co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(work));
+  if (!replaced) {
+    if (replaced.error().os_errno() != 0) context_.note_write_failure(ref.id);
+    co_return replaced.error();
+  }
+  if (row->used) ++context_.stats.logs_replaced;
+  co_return ok();
+}
+
+// REQUIRES: the log is a prefix of the caller's.
+Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCall& call,
+                                            storage::Pin pin) {
+  const std::shared_ptr<Partition> log = pin->log;
+  NARAD_CO_TRY(check(caller, call.to));
+  if (log->known_committed() > std::max(call.end, log->view()->hwm)) {
+    // The owner has given up records that this replica knew of, and will use their offsets again.
+    const Offset end = log->view()->hwm;
+    Partition::LogJob forget = [&fs = context_.env.fs, incarnation = call.to.incarnation,
+                                end](seglog::SegmentedLog& files) {
+      return forget_consumers_from(fs, files.directory(), incarnation, end);
+    };
+    NARAD_CO_TRY(co_await log->with_log("follower consumer state", std::move(forget)));
+    NARAD_CO_TRY(co_await log->give_up_from(end));
+    NARAD_CO_TRY(check(caller, call.to));
+  }
+  log->commit_up_to(call.committed);
+
+  const seglog::Position end = log->view()->end();
+  if (call.chunk && (call.chunk->from == end ||
+                     (call.chunk->from.byte == 0 && call.chunk->from > end &&
+                      (call.chunk->damaged || call.chunk->from.offset == end.offset)))) {
+    const auto must_reopen = std::make_shared<bool>(false);
+    Partition::LogJob append = [chunk =
+                                    std::make_shared<const seglog::Chunk>(std::move(*call.chunk)),
+                                must_reopen](seglog::SegmentedLog& files) {
+      *must_reopen = files.must_reopen();
+      return files.append_chunk(*chunk);
+    };
+    if (const auto appended = co_await log->with_log("follower append", std::move(append));
+        !appended) {
+      if (!log->closed()) context_.note_write_failure(call.to.id);
+      if (*must_reopen) co_await context_.partitions.close_vanished(pin.shared());
+      co_return appended.error();
+    }
+  }
+
+  ReplicaState state = state_now(*pin.shared());
+  state.matched = true;
+  // The consumer state refers to records up to the caller's high watermark.
+  if (!call.consumers.empty() && state.end.offset >= call.committed && role_of(pin) != nullptr) {
+    role_of(pin)->keep(std::move(call.consumers));
+    state.took_consumers = true;
+  }
+  if (const auto& sealed = *log->view()->sealed;
+      !sealed.empty() && sealed.front().end <= call.oldest) {
+    seglog::RetentionRule rule;
+    rule.records_start = true;
+    rule.obsolete_below = call.oldest;
+    (void)co_await log->apply_retention(rule);  // the next call tries again
+  }
+  co_return state;
+}
+
+}  // namespace narad::replication

@@ -1,0 +1,75 @@
+#pragma once
+// Followers answers the calls of owners for all partitions that this node follows. It confirms only
+// what it has synced, and only to the owner of the current epoch. Runs on the node's loop. See
+// docs/internals/replication.md.
+#include <map>
+#include <memory>
+#include <string>
+
+#include "internal/replication/replicas/context.h"
+#include "pkg/async/task_group.h"
+
+namespace narad::replication {
+
+// Keeps the latest consumer state of one followed partition. It is written a second later, and at
+// the latest when the partition closes or this node becomes its owner.
+class FollowerRole final : public storage::ReplicaRole {
+ public:
+  FollowerRole(Env& env, const storage::OpenPartition& opened);
+
+  void keep(std::string consumers);
+  Task<Result<void>> wait_until_shared() override { co_return ok(); }
+  bool busy() const override { return false; }
+  Task<void> stop() override;
+
+  // The epoch whose owner supplied this log from its beginning, or 0. Such a log needs no marker to
+  // prove that it is a prefix of that owner's.
+  RaftIndex copied_in{0};
+
+ private:
+  Task<void> store_later();
+  Task<void> store();
+
+  Env& env_;
+  const Incarnation incarnation_;
+  const std::shared_ptr<Partition> log_;
+  std::string consumers_;  // empty if nothing is waiting
+  bool scheduled_ = false;
+  Mutex storing_;
+  TaskGroup tasks_;
+};
+
+class Followers {
+ public:
+  explicit Followers(Context& context) : context_(context) {}
+
+  // `caller` is the authenticated node. Both calls must run to their end. Errors: conflict (the
+  // epoch is over, or this is not the replica), unavailable, and the disk's.
+  Task<Result<ReplicaState>> state(std::string caller, ReplicaRef ref);
+  Task<Result<ReplicaState>> append(std::string caller, AppendCall call);
+
+ private:
+  // Waits for the metadata of the caller's epoch, and returns the lock that orders the calls for
+  // the partition.
+  Task<Result<std::shared_ptr<Mutex>>> admit(const std::string& caller, const ReplicaRef& ref);
+  // Fails unless the caller is the owner in the current epoch. What follows a successful check must
+  // reach the log without a co_await in between.
+  Result<Row> check(const std::string& caller, const ReplicaRef& ref) const;
+  // Returns nullopt if the disk works and has no usable log.
+  Task<Result<std::optional<storage::Pin>>> open(const ReplicaRef& ref);
+  ReplicaState state_now(const storage::OpenPartition& replica) const;
+
+  // Makes the log a prefix of the caller's. Returns nullopt if that needs a new log, and the call
+  // does not carry its beginning.
+  Task<Result<std::optional<storage::Pin>>> match(const std::string& caller,
+                                                  const AppendCall& call);
+  Task<Result<void>> cut(const std::string& caller, const ReplicaRef& ref, seglog::Position at);
+  Task<Result<void>> replace(const std::string& caller, const AppendCall& call, bool disposable);
+  Task<Result<ReplicaState>> apply(const std::string& caller, AppendCall& call, storage::Pin pin);
+
+  Context& context_;
+  std::map<TopicPartition, std::shared_ptr<Mutex>> locks_;
+  std::size_t forget_at_ = 1024;
+};
+
+}  // namespace narad::replication

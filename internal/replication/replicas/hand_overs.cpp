@@ -1,0 +1,154 @@
+#include "internal/replication/replicas/hand_overs.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/replication/replicas/hand_over_rules.h"
+#include "internal/replication/replicas/owner.h"
+#include "pkg/async/timeout.h"
+
+namespace narad::replication {
+namespace {
+
+constexpr Nanos kHandOverLook = std::chrono::milliseconds(500);
+constexpr Nanos kMoveLook = std::chrono::milliseconds(100);
+constexpr Nanos kUrgentDelay = std::chrono::seconds(1);
+// Limits the partitions that pause at one time, unless the node stops.
+constexpr std::size_t kOpenHandOversMax = 32;
+constexpr std::size_t kChangesPerEntry = 500;
+// A hand-over fails if the assignment changes meanwhile, so a stop tries more than once.
+constexpr int kStopRounds = 3;
+
+}  // namespace
+
+Task<void> HandOvers::run() {
+  while (!context_.started()) co_await context_.changed.wait();
+  while (!stopping_) {
+    const metastore::Versions versions = context_.metastore.view()->versions;
+    co_await carry_out(take_due(), "another replica is preferred");
+    co_await advance_moves();
+    while (waiting_.empty() && !step_due_ && context_.metastore.view()->versions == versions &&
+           !context_.metastore.view()->moves_paused) {
+      co_await context_.changed.wait();
+    }
+    co_await sleep_for(context_.env, any_move_ ? kMoveLook : kHandOverLook);
+  }
+}
+
+// An open partition fills its new replicas and its new disk by itself. The Service opens one whose
+// followers are out of sync.
+Task<void> HandOvers::advance_moves() {
+  const metastore::ViewPtr view = context_.metastore.view();
+  std::vector<Order> orders, to_open;
+  std::size_t open = 0;
+  any_move_ = false;
+  context_.for_each_unsettled(*view, [&](const std::string& topic, PartitionId p,
+                                         const Assignment& row) {
+    if (!row.moving()) return;
+    any_move_ = true;
+    const MoveStep step = next_move_step(*view, row, view->topics.find(topic)->topic.min_in_sync);
+    if (step.kind == MoveStep::Kind::wait) return;
+    const Order order{{topic, p}, row.incarnation, {step.replica}};
+    if (step.kind == MoveStep::Kind::copy) {
+      to_open.push_back(order);
+    } else if (!context_.partitions.find_open(order.id) || ++open <= kOpenHandOversMax) {
+      orders.push_back(order);
+    }
+  });
+  // Whether a move has a step to take depends only on the metadata. A step may fail, though.
+  step_due_ = !orders.empty() || !to_open.empty();
+  if (!stopping_) co_await carry_out(std::move(orders), "their replicas move");
+  for (const Order& order : to_open) {
+    // After a failure, the next look tries again.
+    (void)co_await context_.partitions.open(order.id, order.incarnation, storage::OpenFor::read);
+  }
+}
+
+std::vector<HandOvers::Order> HandOvers::take_due() {
+  const metastore::ViewPtr view = context_.metastore.view();
+  const Nanos now = context_.env.clock.mono();
+  const std::map<TopicPartition, Waiting> before = std::exchange(waiting_, {});
+  std::vector<Order> due;
+  std::size_t open = 0;
+  const auto look = [&](const std::string& topic, PartitionId p, const Assignment& row) {
+    const std::optional<WantedOwner> wanted = wanted_owner(*view, row);
+    if (!wanted) return;
+    const Nanos delay = wanted->urgent ? kUrgentDelay : context_.options.return_after;
+    if (delay == Nanos(0)) return;
+    const TopicPartition id{topic, p};
+    const auto known = before.find(id);
+    Waiting& waiting = waiting_[id] = {row.changed_at, now};
+    if (known == before.end() || known->second.version != row.changed_at) return;
+    const bool is_due = now - known->second.since >= delay;
+    if (is_due && (!context_.partitions.find_open(id) || ++open <= kOpenHandOversMax)) {
+      due.push_back({id, row.incarnation, {wanted->replica}});
+    } else {
+      waiting.since = known->second.since;
+    }
+  };
+  // A node that drains gives away its settled partitions too.
+  const metastore::Member* self = view->members.find(context_.node_id);
+  if (self != nullptr && self->draining) {
+    context_.for_each_owned(*view, look);
+  } else {
+    context_.for_each_unsettled(*view, look);
+  }
+  return due;
+}
+
+Task<void> HandOvers::before_stop() {
+  stopping_ = true;
+  if (!context_.started() || context_.metastore.leader().node.empty()) co_return;
+  (void)co_await finishes_within(context_.env, 2 * context_.options.silence, give_all_away());
+}
+
+Task<void> HandOvers::give_all_away() {
+  for (int round = 0; round < kStopRounds; ++round) {
+    const metastore::ViewPtr view = context_.metastore.view();
+    std::vector<Order> orders;
+    context_.for_each_owned(
+        *view, [&](const std::string& topic, PartitionId p, const Assignment& row) {
+          std::vector<PartitionReplica> successors = successors_of(*view, row);
+          if (!successors.empty())
+            orders.push_back({{topic, p}, row.incarnation, std::move(successors)});
+        });
+    co_await carry_out(std::move(orders), "this node is stopping");
+  }
+}
+
+// A closed partition has no lease and no write in progress, so it needs only the entry. So does one
+// that keeps its owner.
+Task<void> HandOvers::carry_out(std::vector<Order> orders, std::string_view why) {
+  std::vector<std::shared_ptr<Owner>> owners;
+  std::vector<metastore::ChangeReplicas> entries;
+  for (const Order& order : orders) {
+    const auto open = context_.partitions.find_open(order.id);
+    if (open && order.successors.front().node != context_.node_id) {
+      const auto owner = std::dynamic_pointer_cast<Owner>(open->role);
+      if (!owner) continue;
+      owner->begin_hand_over(order.successors, stopping_);
+      owners.push_back(owner);
+      continue;
+    }
+    if (entries.empty() || entries.back().changes.size() == kChangesPerEntry)
+      entries.emplace_back();
+    entries.back().changes.push_back(planned_hand_over(*context_.metastore.view(), order.id,
+                                                       order.successors.front(), stopping_));
+  }
+  for (metastore::ChangeReplicas& entry : entries) {
+    (void)co_await context_.propose_all(
+        std::move(entry));  // the next look repeats what was refused
+  }
+  for (const std::shared_ptr<Owner>& owner : owners) co_await owner->hand_over_ended();
+
+  std::erase_if(orders, [this](const Order& order) {
+    const Row row = context_.row(order.id, order.incarnation);
+    return !row || row->owner_node == context_.node_id;
+  });
+  if (orders.empty()) co_return;
+  context_.stats.hand_overs += orders.size();
+  NARAD_LOG_INFO(context_.env.log, "partitions handed over to other replicas", {"why", why},
+                 {"partitions", orders.size()}, {"first", to_string(orders.front().id)});
+}
+
+}  // namespace narad::replication

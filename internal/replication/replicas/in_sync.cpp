@@ -1,0 +1,87 @@
+#include "internal/replication/replicas/in_sync.h"
+
+#include <algorithm>
+
+namespace narad::replication {
+
+InSync::InSync(const Assignment& row, std::uint32_t min_in_sync) : min_in_sync_(min_in_sync) {
+  for (const PartitionReplica& replica : row.replicas) {
+    if (replica.node != row.owner_node) followers_.push_back({replica});
+  }
+}
+
+// Returns null for the owner, and for a member whose disk has been replaced.
+const FollowerProgress* InSync::find(const PartitionReplica& replica) const {
+  const auto found = std::ranges::find(followers_, replica, &FollowerProgress::replica);
+  return found == followers_.end() ? nullptr : &*found;
+}
+
+std::optional<Offset> InSync::high_watermark(const Assignment& row, Offset own_end) const {
+  std::optional<Offset> lowest = own_end;
+  const auto wait_for = [&](const PartitionReplica& member) {
+    if (member.node == row.owner_node && member.disk == row.owner_disk) return;
+    const FollowerProgress* follower = find(member);
+    if (follower == nullptr || !follower->has_marker || !follower->confirmed) lowest.reset();
+    if (lowest) lowest = std::min(*lowest, *follower->confirmed);
+  };
+  std::ranges::for_each(row.in_sync, wait_for);
+  if (admission_pending(row)) std::ranges::for_each(proposed_, wait_for);
+  for (const FollowerProgress& follower : followers_) {
+    if (follower.joining && !follower.failing) wait_for(follower.replica);
+  }
+  return lowest;
+}
+
+std::vector<PartitionReplica> InSync::wanted(const Assignment& row, Offset committed) const {
+  std::vector<PartitionReplica> members = row.in_sync;
+  for (const FollowerProgress& follower : followers_) {
+    const bool level = follower.has_marker && follower.confirmed >= committed;
+    if (level && !follower.failing && !row.is_in_sync(follower.replica)) {
+      members.push_back(follower.replica);
+    }
+  }
+  const auto drop = [&](const PartitionReplica& member) {
+    if (members.size() > min_in_sync_) std::erase(members, member);
+  };
+  for (const PartitionReplica& member : row.in_sync) {
+    if (std::ranges::find(row.replicas, member) == row.replicas.end()) drop(member);
+  }
+  for (const FollowerProgress& follower : followers_) {
+    // A member that is behind the high watermark has lost records.
+    if (follower.failing || (follower.confirmed && *follower.confirmed < committed)) {
+      drop(follower.replica);
+    }
+  }
+  return members;
+}
+
+std::optional<std::vector<PartitionReplica>> InSync::proposal(const Assignment& row,
+                                                              Offset committed) const {
+  std::vector<PartitionReplica> members = wanted(row, committed);
+  if (members == row.in_sync && !admission_pending(row)) return std::nullopt;
+  return members;
+}
+
+void InSync::proposing(const Assignment& row, const std::vector<PartitionReplica>& in_sync) {
+  if (proposed_at_ != row.changed_at) proposed_.clear();
+  proposed_at_ = row.changed_at;
+  for (const PartitionReplica& member : in_sync) {
+    if (row.is_in_sync(member) || std::ranges::find(proposed_, member) != proposed_.end()) continue;
+    proposed_.push_back(member);
+  }
+}
+
+bool InSync::admission_pending(const Assignment& row) const {
+  return !proposed_.empty() && proposed_at_ == row.changed_at;
+}
+
+std::vector<PartitionReplica> InSync::blockers(const Assignment& row, Offset committed) const {
+  std::vector<PartitionReplica> members = wanted(row, committed);
+  std::erase_if(members, [&](const PartitionReplica& member) {
+    const FollowerProgress* follower = find(member);
+    return follower != nullptr ? !follower->failing : member == row.owner();
+  });
+  return members;
+}
+
+}  // namespace narad::replication

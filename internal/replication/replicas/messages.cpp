@@ -1,0 +1,130 @@
+#include "internal/replication/replicas/messages.h"
+
+#include "pkg/base/bytes.h"
+#include "pkg/seglog/control.h"
+
+namespace narad::replication {
+namespace {
+
+constexpr std::uint8_t kBodyVersion = 1;
+
+void write_text(ByteWriter& out, std::string_view text) {
+  out.varint(text.size());
+  out.bytes(as_bytes(text));
+}
+
+std::string read_text(ByteReader& in) { return to_text(in.bytes(in.varint())); }
+
+void write_position(ByteWriter& out, const seglog::Position& at) {
+  out.varint(at.segment.value());
+  out.varint(at.byte);
+  out.varint(at.offset.value());
+}
+
+seglog::Position read_position(ByteReader& in) {
+  return {Offset(in.varint()), in.varint(), Offset(in.varint())};
+}
+
+void write_ref(ByteWriter& out, const ReplicaRef& ref) {
+  out.u8(kBodyVersion);
+  write_text(out, ref.id.topic);
+  out.u32(ref.id.partition.value());
+  out.u64(ref.incarnation.value());
+  write_text(out, ref.disk);
+  out.varint(ref.epoch.value());
+}
+
+ReplicaRef read_ref(ByteReader& in) {
+  if (in.u8() != kBodyVersion) in.fail();
+  return {{read_text(in), PartitionId(in.u32())},
+          Incarnation(in.u64()),
+          read_text(in),
+          RaftIndex(in.varint())};
+}
+
+template <class T>
+Result<T> if_well_formed(const ByteReader& in, T value) {
+  if (in.ok()) return value;
+  return Error(Errc::invalid_argument, "a message between replicas is malformed");
+}
+
+}  // namespace
+
+std::string encode(const ReplicaRef& ref) {
+  Bytes bytes;
+  ByteWriter out(bytes);
+  write_ref(out, ref);
+  return to_text(bytes);
+}
+
+Result<ReplicaRef> decode_ref(std::string_view body) {
+  ByteReader in(as_bytes(body));
+  ReplicaRef ref = read_ref(in);
+  return if_well_formed(in, std::move(ref));
+}
+
+std::string encode(const ReplicaState& state) {
+  Bytes bytes;
+  ByteWriter out(bytes);
+  out.u8(kBodyVersion);
+  out.u64(state.log.value());
+  out.varint(state.last_epoch.value());
+  write_position(out, state.end);
+  out.varint(state.committed.value());
+  for (const bool flag : {state.failing, state.matched, state.took_consumers}) out.u8(flag ? 1 : 0);
+  return to_text(bytes);
+}
+
+Result<ReplicaState> decode_state(std::string_view body) {
+  ByteReader in(as_bytes(body));
+  if (in.u8() != kBodyVersion) in.fail();
+  const ReplicaState state{LogId(in.u64()),     RaftIndex(in.varint()), read_position(in),
+                           Offset(in.varint()), in.u8() != 0,           in.u8() != 0,
+                           in.u8() != 0};
+  return if_well_formed(in, state);
+}
+
+std::string encode(const AppendCall& call) {
+  Bytes bytes;
+  ByteWriter out(bytes);
+  write_ref(out, call.to);
+  out.u64(call.log.value());
+  for (const Offset offset : {call.oldest, call.committed, call.end}) out.varint(offset.value());
+  seglog::write_markers(out, call.markers);
+  out.u8(call.throttled ? 1 : 0);
+  write_text(out, call.consumers);
+  out.u8(call.chunk ? 1 : 0);
+  if (!call.chunk) return to_text(bytes);
+  write_position(out, call.chunk->from);
+  out.varint(call.chunk->end.value());
+  out.u8(call.chunk->damaged ? 1 : 0);
+  out.varint(call.chunk->bytes.size());
+  std::string body;
+  body.reserve(bytes.size() + call.chunk->bytes.size());
+  body.append(as_chars(bytes)).append(as_chars(call.chunk->bytes));
+  return body;
+}
+
+Result<AppendCall> decode_append(std::string_view body) {
+  ByteReader in(as_bytes(body));
+  AppendCall call;
+  call.to = read_ref(in);
+  call.log = LogId(in.u64());
+  for (Offset* offset : {&call.oldest, &call.committed, &call.end}) *offset = Offset(in.varint());
+  call.markers = seglog::read_markers(in);
+  call.throttled = in.u8() != 0;
+  call.consumers = read_text(in);
+  if (in.u8() != 0) {
+    seglog::Chunk& chunk = call.chunk.emplace();
+    chunk.from = read_position(in);
+    chunk.end = Offset(in.varint());
+    chunk.damaged = in.u8() != 0;
+    const ByteView frames = in.bytes(in.varint());
+    chunk.bytes.assign(frames.begin(), frames.end());
+  }
+  const bool own_epoch_last = call.markers.empty() || call.markers.back().epoch == call.to.epoch;
+  if (call.to.epoch == RaftIndex(0) || call.log == LogId(0) || !own_epoch_last) in.fail();
+  return if_well_formed(in, std::move(call));
+}
+
+}  // namespace narad::replication

@@ -1,0 +1,59 @@
+#pragma once
+// The calls from a partition's owner to its followers, and their binary encoding. Each body begins
+// with a version byte. Decoders check every length, and fail with invalid_argument. Pure.
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "internal/core/model/names.h"
+#include "pkg/base/result.h"
+#include "pkg/seglog/chunk.h"
+#include "pkg/seglog/view.h"
+
+namespace narad::replication {
+
+// Names a replica, and is the body of `POST /peer/v1/replica/state`.
+struct ReplicaRef {
+  TopicPartition id;
+  Incarnation incarnation{0};
+  std::string disk;
+  RaftIndex epoch{0};  // the caller's; 0 in a state call from anyone but the owner
+  friend bool operator==(const ReplicaRef&, const ReplicaRef&) = default;
+};
+
+// What a replica holds. It is the response to both calls.
+struct ReplicaState {
+  LogId log{0};             // 0 if the replica has no usable log
+  RaftIndex last_epoch{0};  // of its last marker
+  seglog::Position end;     // everything before it is synced
+  Offset committed{0};      // the highest high watermark that it knows of; may lie beyond `end`
+  bool failing = false;     // a write to its log has failed recently
+  // Only in the response to an append: its log is a prefix of the caller's, and it took the call's
+  // consumer state.
+  bool matched = false;
+  bool took_consumers = false;
+  friend bool operator==(const ReplicaState&, const ReplicaState&) = default;
+};
+
+// The body of `POST /peer/v1/replica/append`. Repeating or delaying it is harmless.
+struct AppendCall {
+  ReplicaRef to;
+  // The owner's log: its id, its oldest offset, its high watermark and its end.
+  LogId log{0};
+  Offset oldest{0};
+  Offset committed{0};
+  Offset end{0};
+  seglog::Markers markers;  // the owner's; left out once the follower has the last of them
+  std::optional<seglog::Chunk> chunk;
+  bool throttled = false;
+  std::string consumers;  // a copy of the consumer state (consumer_copy.h), or empty
+};
+
+std::string encode(const ReplicaRef& ref);
+std::string encode(const ReplicaState& state);
+std::string encode(const AppendCall& call);
+Result<ReplicaRef> decode_ref(std::string_view body);
+Result<ReplicaState> decode_state(std::string_view body);
+Result<AppendCall> decode_append(std::string_view body);
+
+}  // namespace narad::replication

@@ -1,0 +1,168 @@
+#pragma once
+// Owner runs one open, replicated partition on the node that owns it. It begins each epoch, sends
+// the log and the consumer state to the followers, advances the high watermark, and proposes
+// changes of the in-sync set. The decisions are made in divergence.h and in_sync.h. It stores
+// nothing but the markers. Runs on the node's loop. See docs/internals/replication.md.
+//
+// owner.cpp has the epochs and the proposals, owner_sending.cpp the calls to the followers,
+// owner_hand_over.cpp the planned change of owner, and owner_move.cpp its part in a move.
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "internal/core/wire/move_messages.h"
+#include "internal/replication/replicas/consumer_copy.h"
+#include "internal/replication/replicas/context.h"
+#include "internal/replication/replicas/disk_copy.h"
+#include "internal/replication/replicas/in_sync.h"
+#include "internal/replication/replicas/move_progress.h"
+#include "pkg/async/task_group.h"
+
+namespace narad::replication {
+
+class Owner final : public storage::ReplicaRole, private WriteObserver {
+ public:
+  // `reopen` has the partition closed, which ends this object. It must not wait for that.
+  Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& opened,
+        std::function<void()> reopen);
+
+  Task<Result<void>> wait_until_shared() override;
+  Task<void> share_consumers(Nanos timeout) override;
+  std::string why_waiting() const override { return refusal_; }
+  bool grants_leases() const override { return handing_ == Handing::no; }
+  void call_followers() override;
+  bool busy() const override;
+  Task<void> stop() override;
+
+  // Call after each new view.
+  void view_changed();
+
+  // Begins to give the partition to the first of the successors that responds. If that fails, this
+  // node goes on serving it. With `leave`, this node also leaves the in-sync set if it can.
+  void begin_hand_over(std::vector<PartitionReplica> successors, bool leave);
+  // Returns once no hand-over is running.
+  Task<void> hand_over_ended();
+
+  // Fills in how far the partition's move has got with its copies.
+  void report_move(wire::MoveReport& report) const;
+
+ private:
+  // The end of a write that adds no record notifies nobody, so a hand-over looks this often.
+  static constexpr Nanos kLevelPoll = std::chrono::milliseconds(10);
+
+  enum class Handing : std::uint8_t {
+    no,
+    settling,  // no new lease is granted
+    flushing,  // commits are held too
+  };
+  // The calls to one follower.
+  struct Link {
+    std::optional<seglog::Position> end;  // of its log; nullopt until it has answered
+    bool needs_new_log = false;
+    bool call_due = false;           // even without news
+    Offset committed{0};             // as last sent
+    std::uint64_t consumers = 0;     // the version of the copy that it has taken
+    std::optional<Nanos> called_at;  // while a call that is not throttled is in flight
+  };
+  // The state of the epoch in which this node is writing.
+  struct Epoch {
+    Epoch(Env& env, const Row& row);
+    const RaftIndex number;
+    InSync in_sync;
+    std::vector<Link> links;  // in the order of InSync::followers()
+    // A change of the owner's disk was proposed. It may apply until the version changes, so nothing
+    // more is committed in this epoch.
+    bool fenced = false;
+    TaskGroup senders;
+  };
+
+  void batch_queued() override;
+  void written(seglog::Chunk frames) override;
+  void write_failed(const Error& why) override;
+
+  // Returns an empty row once this ownership has ended.
+  Row current() const;
+  ReplicaState own_state() const { return state_of(*log_->view(), log_->known_committed()); }
+
+  Task<void> run();
+  // Returns true if this node now writes in the row's epoch, and false if it should look again.
+  Task<Result<bool>> begin_epoch(Row row);
+  Task<Result<bool>> compare_logs(Row row);
+  Task<void> lead();
+  Task<void> change_in_sync(Row row, std::vector<PartitionReplica> members);
+  Task<void> recover_from(Error failure);
+  // Applies what has become known: commits records, and lets new ones in or not.
+  void update();
+  void refuse(std::string why);
+  // Returns the code with which commits are refused. `not_owner` makes their senders look again.
+  Errc refusal_code() const { return current() ? Errc::unavailable : Errc::not_owner; }
+  // Notices calls, writes and commits that take too long.
+  Task<void> watch();
+  bool check_delays(Nanos awake_since);
+  Task<void> resign_while_hung();
+
+  Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
+  // Lets consumers settle their leases, and then holds commits, until resume_serving().
+  Task<void> pause_serving();
+  void resume_serving();
+  // Whether no write is running in the row's epoch, and the last acks have been captured.
+  bool is_quiet(const Assignment& row) const;
+  // Returns an index into the epoch's followers.
+  std::optional<std::size_t> first_responsive(
+      const std::vector<PartitionReplica>& successors) const;
+  bool has_everything(const Assignment& row, std::size_t follower) const;
+
+  void follow_move();
+  // Returns the disk to which the move takes this replica, or an empty string.
+  std::string wanted_disk() const;
+  Task<void> change_disks();
+  Task<Result<void>> change_disk(std::string disk);
+  Task<Result<void>> copy_log(DiskCopy& copy, bool throttled);
+  Task<Result<void>> switch_to(DiskCopy& copy);
+  // Waits while the move that adds this follower is paused, or ahead of its own rate limit.
+  Task<void> pace_move(std::size_t follower);
+
+  Task<void> send_to(std::size_t follower);
+  Task<void> wait_for_news(const Link& link);
+  Task<Result<void>> send_once(std::size_t follower);
+  Task<Result<seglog::Chunk>> read_older(seglog::Position from, std::uint64_t bytes_max);
+  std::optional<seglog::Chunk> recent_from(seglog::Position from) const;
+  Result<void> take_answer(std::size_t follower, const ReplicaState& state,
+                           seglog::Position own_end);
+  Task<void> capture_consumers();
+
+  Context& context_;
+  const TopicPartition id_;
+  const Incarnation incarnation_;
+  const RaftIndex ownership_;  // Assignment::owned_by_move
+  const std::shared_ptr<Partition> log_;
+  const std::shared_ptr<delivery::Delivery> delivery_;
+  const std::function<void()> reopen_;
+
+  std::unique_ptr<Epoch> epoch_;  // null between epochs
+  std::optional<Error> failure_;  // ends the epoch
+  std::string refusal_;
+  RaftIndex seen_version_{0};
+  std::optional<Nanos> waiting_since_;  // for the epoch to begin, or the high watermark to advance
+  std::optional<Nanos> silent_since_;   // since when a comparison has found silent members
+  Handing handing_ = Handing::no;
+  bool resigning_ = false;
+  bool changing_disks_ = false;
+  std::unique_ptr<MoveProgress> move_;  // null until the partition first moves
+  bool stopped_ = false;
+  std::deque<seglog::Chunk> recent_;  // the writes that are not committed yet
+
+  ConsumerCapture capture_;
+  std::string consumers_;
+  std::uint64_t consumers_version_ = 0;
+
+  Event decide_;       // wakes run()
+  Event news_;         // wakes the senders
+  Event activity_;     // wakes watch()
+  Event progress_;     // wakes wait_until_shared() and a hand-over
+  Event capture_due_;  // wakes capture_consumers()
+  TaskGroup tasks_;
+};
+
+}  // namespace narad::replication

@@ -1,0 +1,164 @@
+// The owner's part in a move of replicas: the pace at which new replicas are filled, and the change
+// of its own replica to another disk. A node has only one open replica of a partition, so only an
+// owner can change its disk: it can hold commits while the copy is completed.
+#include <algorithm>
+#include <utility>
+
+#include "internal/core/model/replica_moves.h"
+#include "internal/replication/replicas/hand_over_rules.h"
+#include "internal/replication/replicas/owner.h"
+#include "internal/replication/replicas/replica_files.h"
+#include "pkg/async/timeout.h"
+
+namespace narad::replication {
+namespace {
+
+constexpr std::uint64_t kDiskChunkBytes = 4u << 20;
+constexpr Nanos kDiskCopyRetry = std::chrono::seconds(1);
+
+// Returns the size of the log before a position.
+std::uint64_t bytes_before(const seglog::LogView& log, seglog::Position at) {
+  std::uint64_t bytes = at.segment < log.oldest() ? 0 : at.byte;
+  for (const seglog::SegmentInfo& segment : *log.sealed) {
+    if (segment.base < at.segment) bytes += segment.bytes;
+  }
+  return bytes;
+}
+
+}  // namespace
+
+void Owner::follow_move() {
+  const Row row = current();
+  if (stopped_ || !row || (!row->moving() && !move_)) return;
+  if (!move_) move_ = std::make_unique<MoveProgress>(context_.env);
+  move_->throttle.set_rate(row->move_rate);
+  const PartitionReplica* own = entry_on(row->goal, context_.node_id);
+  if (own == nullptr || own->disk.empty() || std::exchange(changing_disks_, true)) return;
+  tasks_.spawn("replica owner: change disks", change_disks());
+}
+
+Task<void> Owner::pace_move(std::size_t follower) {
+  const FollowerProgress& progress = epoch_->in_sync.followers()[follower];
+  const auto is_filled = [&](const Row& row) {
+    return row && is_adding(*row, progress.replica.node) && !progress.joining &&
+           !row->is_in_sync(progress.replica);
+  };
+  const auto is_paused = [&](const Row& row) { return is_filled(row) && row.view->paused(*row); };
+  if (!is_filled(current())) co_return;
+  follow_move();
+  co_await move_->throttle.take(0);
+  while (is_paused(current())) co_await context_.changed.wait();
+}
+
+void Owner::report_move(wire::MoveReport& report) const {
+  const Row row = current();
+  if (!row || !move_) return;
+  const seglog::LogViewPtr view = log_->view();
+  const auto add_copy = [&](const std::optional<seglog::Position>& end) {
+    report.bytes_total += bytes_before(*view, view->end());
+    if (end) report.bytes_done += bytes_before(*view, *end);
+  };
+  for (std::size_t i = 0; epoch_ && i < epoch_->links.size(); ++i) {
+    const PartitionReplica& replica = epoch_->in_sync.followers()[i].replica;
+    if (is_adding(*row, replica.node))
+      add_copy(row->is_in_sync(replica) ? view->end() : epoch_->links[i].end);
+  }
+  if (changing_disks_) add_copy(move_->disk_end);
+  report.bytes_per_second = move_->bytes_per_second();
+  report.write_bytes_per_second = log_->stats().bytes_per_second;
+  report.moved_ms_ago = static_cast<std::uint64_t>(move_->idle() / std::chrono::milliseconds(1));
+  report.last_error = move_->last_error;
+}
+
+// ---- the owner's own disk ---------------------------------------------------------------------
+
+std::string Owner::wanted_disk() const {
+  const Row row = current();
+  const PartitionReplica* own = row ? entry_on(row->goal, context_.node_id) : nullptr;
+  return own != nullptr ? own->disk : std::string();
+}
+
+Task<void> Owner::change_disks() {
+  for (std::string disk = wanted_disk(); !disk.empty(); disk = wanted_disk()) {
+    if (!epoch_) {  // the log may have no marker yet
+      (void)co_await progress_.wait_for(kDiskCopyRetry);
+      continue;
+    }
+    const Result<void> changed = co_await change_disk(disk);
+    move_->disk_end.reset();
+    if (disk != wanted_disk()) continue;
+    if (!changed &&
+        std::exchange(move_->last_error, changed.error().text()) != changed.error().text()) {
+      NARAD_LOG_WARN(context_.env.log, "cannot move a replica to another disk; trying again",
+                     {"partition", to_string(id_)}, {"disk", disk}, {"error", changed.error()});
+    }
+    co_await sleep_for(context_.env, kDiskCopyRetry);
+  }
+  changing_disks_ = false;
+}
+
+Task<Result<void>> Owner::change_disk(std::string disk) {
+  NARAD_CO_TRY(datadir::Disk usable, usable_disk(context_, disk));
+  DiskCopy copy(context_, id_, incarnation_, std::move(usable));
+  NARAD_CO_TRY(co_await copy.open(log_->view()));
+  NARAD_CO_TRY(co_await copy_log(copy, true));
+  if (handing_ != Handing::no || !refusal_.empty()) {
+    co_return Error(Errc::unavailable, "the partition takes no commits at the moment");
+  }
+  handing_ = Handing::settling;
+  co_await pause_serving();
+  const Result<void> switched = co_await switch_to(copy);
+  resume_serving();
+  co_return switched;
+}
+
+// Returns once one chunk has reached what was the end of the log when it was read.
+Task<Result<void>> Owner::copy_log(DiskCopy& copy, bool throttled) {
+  const auto is_paused = [](const Row& row) { return row && row.view->paused(*row); };
+  for (;;) {
+    if (throttled) co_await move_->throttle.take(0);
+    while (throttled && is_paused(current())) co_await context_.changed.wait();
+    const seglog::LogViewPtr view = log_->view();
+    move_->disk_end = copy.end(*view);
+    if (move_->disk_end == view->end()) co_return ok();
+    const std::uint64_t bytes_max =
+        throttled ? move_->throttle.at_once(context_.receiving.at_once(kDiskChunkBytes))
+                  : kDiskChunkBytes;
+    NARAD_CO_TRY(seglog::Chunk chunk,
+                 co_await read_older(move_->disk_end.value_or(view->start()), bytes_max));
+    const bool last = chunk.to() >= view->end();
+    if (throttled) co_await context_.receiving.take(chunk.bytes.size());
+    move_->copied(chunk.bytes.size());
+    NARAD_CO_TRY(co_await copy.append(view, std::move(chunk)));
+    if (last) co_return ok();
+  }
+}
+
+// REQUIRES: commits are held.
+Task<Result<void>> Owner::switch_to(DiskCopy& copy) {
+  const auto all_committed = [this](const Row& row) {
+    return row && is_quiet(*row) && log_->hwm() == log_->view()->hwm;
+  };
+  const Deadline deadline = Deadline::after(context_.env, context_.options.silence);
+  while (!all_committed(current())) {
+    if (deadline.passed(context_.env))
+      co_return Error(Errc::unavailable, "its last records are not committed yet");
+    (void)co_await progress_.wait_for(kLevelPoll);
+  }
+  NARAD_CO_TRY(co_await copy_log(copy, false));
+  const std::optional<seglog::Position> copied = copy.end(*log_->view());
+  if (!copied) co_return Error(Errc::gone, "retention has removed the segment");
+  NARAD_CO_TRY(co_await copy.close(std::min(log_->hwm(), copied->offset), consumers_));
+  const Row row = current();
+  if (wanted_disk() != copy.disk() || !epoch_ || row->owner_epoch != epoch_->number ||
+      log_->writing_since() || copied != log_->view()->end()) {
+    co_return Error(Errc::conflict, "the partition changed while its copy was being completed");
+  }
+  epoch_->fenced = true;
+  auto proposal = context_.propose(moved_to_disk(id_, *row, copy.disk()));
+  const auto result =
+      co_await with_timeout(context_.env, context_.options.silence, std::move(proposal));
+  co_return result.value_or(Error(Errc::unknown_outcome, "the metastore did not respond in time"));
+}
+
+}  // namespace narad::replication

@@ -1,0 +1,27 @@
+#pragma once
+// Begins and cuts the files of a replica that is closed. The work blocks, and runs within
+// storage::Partitions::with_closed().
+#include "internal/replication/replicas/context.h"
+#include "pkg/seglog/replica.h"
+
+namespace narad::replication {
+
+// Returns the disk, or unavailable if this node cannot use it.
+Result<datadir::Disk> usable_disk(const Context& context, const std::string& id);
+
+struct NewReplica {
+  TopicPartition id;
+  datadir::Disk disk;
+  LogId log{0};
+  seglog::Chunk first;  // the beginning of the owner's oldest segment
+  // Whether files that are in the way hold no record that retention keeps. If not, they are
+  // quarantined.
+  bool disposable = false;
+};
+storage::Partitions::Work beginning_of(const Context& context, const Row& row, NewReplica replica);
+
+// Removes the log from `at` on, and the consumer state that refers to it. Blocking.
+Result<void> cut_replica(FileSystem& fs, const std::string& directory, Incarnation incarnation,
+                         seglog::Position at);
+
+}  // namespace narad::replication

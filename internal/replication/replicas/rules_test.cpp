@@ -1,0 +1,224 @@
+// Tests of the pure parts: InSync, the comparison of logs, and the messages.
+#include <gtest/gtest.h>
+
+#include "internal/replication/replicas/divergence.h"
+#include "internal/replication/replicas/in_sync.h"
+
+namespace narad::replication {
+namespace {
+
+using Members = std::vector<PartitionReplica>;
+
+// Each letter is a node. The first of `in_sync` is the owner, and the replicas are a, b and c.
+Members members(std::string_view letters) {
+  Members out;
+  for (const char letter : letters) out.push_back({std::string(1, letter), "disk"});
+  return out;
+}
+
+Assignment row_with(std::string_view in_sync) {
+  Assignment row;
+  row.replicas = members("abc");
+  row.in_sync = members(in_sync);
+  row.owner_node = row.in_sync.front().node;
+  row.owner_disk = "disk";
+  row.changed_at = RaftIndex(10);
+  return row;
+}
+
+void confirm(InSync& in_sync, std::size_t follower, std::uint64_t end, bool has_marker = true) {
+  in_sync.followers()[follower].confirmed = Offset(end);
+  in_sync.followers()[follower].has_marker = has_marker;
+}
+
+TEST(InSync, HighWatermark_IsTheLowestEndOfTheSet) {
+  const Assignment row = row_with("abc");
+  InSync in_sync(row, 2);
+  confirm(in_sync, 0, 7);
+  EXPECT_EQ(in_sync.high_watermark(row, Offset(9)), std::nullopt);
+  confirm(in_sync, 1, 5);
+  EXPECT_EQ(in_sync.high_watermark(row, Offset(9)), Offset(5));
+}
+
+TEST(InSync, MemberWithoutTheMarker_CommitsNothing) {
+  const Assignment row = row_with("ab");
+  InSync in_sync(row, 2);
+  confirm(in_sync, 0, 7, false);
+  EXPECT_EQ(in_sync.high_watermark(row, Offset(7)), std::nullopt);
+}
+
+TEST(InSync, ProposedAdmission_CountsUntilTheVersionChanges) {
+  Assignment row = row_with("ab");
+  InSync in_sync(row, 2);
+  confirm(in_sync, 0, 5);
+  confirm(in_sync, 1, 5);
+  ASSERT_EQ(in_sync.proposal(row, Offset(5)), members("abc"));
+  in_sync.proposing(row, members("abc"));
+  in_sync.followers()[1].failing = true;
+  confirm(in_sync, 0, 8);
+  ASSERT_EQ(in_sync.proposal(row, Offset(5)), members("ab"));  // the withdrawal
+  in_sync.proposing(row, members("ab"));
+  EXPECT_EQ(in_sync.high_watermark(row, Offset(8)), Offset(5));
+  row.changed_at = RaftIndex(11);
+  EXPECT_EQ(in_sync.high_watermark(row, Offset(8)), Offset(8));
+  EXPECT_EQ(in_sync.proposal(row, Offset(8)), std::nullopt);
+}
+
+TEST(InSync, FailingMember_IsAwaitedUntilItIsDropped) {
+  const Assignment row = row_with("abc");
+  InSync in_sync(row, 2);
+  confirm(in_sync, 0, 8);
+  confirm(in_sync, 1, 5);
+  in_sync.followers()[1].failing = true;
+  EXPECT_EQ(in_sync.proposal(row, Offset(5)), members("ab"));
+  EXPECT_EQ(in_sync.high_watermark(row, Offset(8)), Offset(5));
+  EXPECT_TRUE(in_sync.blockers(row, Offset(5)).empty());
+}
+
+TEST(InSync, TwoFailingMembers_OneStaysAndBlocksCommits) {
+  const Assignment row = row_with("abc");
+  InSync in_sync(row, 2);
+  for (FollowerProgress& follower : in_sync.followers()) follower.failing = true;
+  EXPECT_EQ(in_sync.proposal(row, Offset(0)), members("ac"));
+  EXPECT_EQ(in_sync.blockers(row, Offset(0)), members("c"));
+}
+
+TEST(InSync, Admission_NeedsTheWatermarkAndTheMarker) {
+  const Assignment row = row_with("ab");
+  InSync in_sync(row, 2);
+  confirm(in_sync, 1, 5, false);
+  EXPECT_EQ(in_sync.proposal(row, Offset(5)), std::nullopt);
+  confirm(in_sync, 1, 4);
+  EXPECT_EQ(in_sync.proposal(row, Offset(5)), std::nullopt);
+}
+
+TEST(InSync, MemberThatLostRecords_IsDropped) {
+  const Assignment row = row_with("abc");
+  InSync in_sync(row, 2);
+  confirm(in_sync, 0, 4);
+  EXPECT_EQ(in_sync.proposal(row, Offset(5)), members("ac"));
+}
+
+TEST(InSync, EmptiedDisk_IsANewReplicaThatTakesTheOldOnesPlace) {
+  Assignment row = row_with("ab");
+  row.replicas[1].disk = "new";
+  InSync in_sync(row, 2);
+  EXPECT_EQ(in_sync.blockers(row, Offset(5)), members("b"));
+  confirm(in_sync, 0, 5);
+  EXPECT_EQ(in_sync.high_watermark(row, Offset(6)), std::nullopt);
+  EXPECT_EQ(in_sync.proposal(row, Offset(5)), (Members{{"a", "disk"}, {"b", "new"}}));
+}
+
+seglog::Position at(std::uint64_t offset, std::uint64_t segment = 0) {
+  return {Offset(segment), 100 + offset, Offset(offset)};
+}
+
+seglog::Marker marker(std::uint64_t epoch, std::uint64_t offset) {
+  return {RaftIndex(epoch), at(offset)};
+}
+
+Reconciliation reconciled(seglog::Markers own, std::uint64_t end, seglog::Markers owners,
+                          std::uint64_t oldest = 0) {
+  seglog::LogView view{LogId(1),
+                       std::make_shared<const std::vector<seglog::SegmentInfo>>(),
+                       {Offset(0), Offset(end), at(end).byte},
+                       Offset(end)};
+  view.markers = std::make_shared<const seglog::Markers>(std::move(own));
+  AppendCall call;
+  call.log = LogId(1);
+  call.oldest = Offset(oldest);
+  call.markers = std::move(owners);
+  return reconcile(view, call);
+}
+
+TEST(Reconcile, DivergedLog_IsCutAtTheEarlierEndOfTheLastCommonEpoch) {
+  const Reconciliation longer = reconciled({marker(1, 0)}, 9, {marker(1, 0), marker(3, 6)});
+  EXPECT_EQ(longer.step, Reconciliation::Step::cut);
+  EXPECT_EQ(longer.at, at(6));
+  EXPECT_EQ(reconciled({marker(1, 0), marker(2, 4)}, 5, {marker(1, 0), marker(3, 6)}).at, at(4));
+}
+
+TEST(Reconcile, PrefixOrLogWithTheCallersMarker_IsKept) {
+  EXPECT_EQ(reconciled({marker(1, 0)}, 6, {marker(1, 0), marker(3, 6)}).step,
+            Reconciliation::Step::keep);
+  EXPECT_EQ(reconciled({marker(3, 6)}, 99, {marker(3, 6)}).step, Reconciliation::Step::keep);
+}
+
+TEST(Reconcile, LogThatCannotBeContinued_IsReplaced) {
+  using Step = Reconciliation::Step;
+  EXPECT_EQ(reconciled({marker(1, 0)}, 5, {marker(2, 0)}).step, Step::replace);
+  EXPECT_EQ(reconciled({marker(1, 0)}, 5, {marker(1, 0)}, 50).step, Step::replace_expired);
+  EXPECT_EQ(reconciled({marker(1, 0)}, 9, {marker(1, 0), marker(3, 6)}, 50).step, Step::replace);
+}
+
+TEST(Reconcile, LogThatEndsWhereTheOwnersBegins_IsContinued) {
+  using Step = Reconciliation::Step;
+  EXPECT_EQ(reconciled({marker(1, 0)}, 6, {marker(1, 0)}, 6).step, Step::keep);
+  EXPECT_EQ(reconciled({marker(1, 0)}, 9, {marker(1, 0), marker(3, 6)}, 6).step, Step::cut);
+}
+
+ReplicaState log_with(std::uint64_t epoch, std::uint64_t end, std::uint64_t committed = 0) {
+  return {LogId(1), RaftIndex(epoch), at(end), Offset(committed)};
+}
+
+TEST(Takeover, MemberThatIsFurthestAhead_GetsThePartition) {
+  const Takeover takeover =
+      decide_takeover(row_with("abc"), 2, log_with(1, 5), false,
+                      {{members("b")[0], log_with(1, 9)}, {members("c")[0], log_with(2, 4)}}, 1);
+  EXPECT_EQ(takeover.step, Takeover::Step::hand_over);
+  EXPECT_EQ(takeover.members, members("c"));
+}
+
+TEST(Takeover, SilentMember_IsPassedOverOnlyIfDroppedDeadOrLost) {
+  const auto step = [](std::uint32_t min_in_sync, bool dead, bool lost) {
+    return decide_takeover(row_with("ab"), min_in_sync, log_with(1, 5), false,
+                           {{members("b")[0], std::nullopt, dead, lost}}, 1)
+        .step;
+  };
+  EXPECT_EQ(step(2, false, false), Takeover::Step::wait);
+  EXPECT_EQ(step(1, false, false), Takeover::Step::drop);
+  EXPECT_EQ(step(2, true, false), Takeover::Step::write);
+  EXPECT_EQ(step(2, false, true), Takeover::Step::write);
+}
+
+TEST(Takeover, DeadMember_IsAwaitedIfNoOtherReplicaCanTakeItsPlace) {
+  const std::vector<MemberAnswer> dead{{members("b")[0], std::nullopt, true}};
+  const auto step = [&](std::size_t spares) {
+    return decide_takeover(row_with("ab"), 2, log_with(1, 5), false, dead, spares).step;
+  };
+  EXPECT_EQ(step(0), Takeover::Step::wait);
+  EXPECT_EQ(step(1), Takeover::Step::write);
+}
+
+TEST(Takeover, OwnerThatLacksCommittedRecords_WaitsForADeadMemberUntilItIsPromoted) {
+  Assignment row = row_with("ab");
+  const std::vector<MemberAnswer> dead{{members("b")[0], std::nullopt, true}};
+  EXPECT_EQ(decide_takeover(row, 1, log_with(1, 5, 8), false, dead, 1).step, Takeover::Step::wait);
+  EXPECT_EQ(decide_takeover(row, 1, log_with(1, 5), true, dead, 1).step, Takeover::Step::wait);
+  row.promoted_epoch = RaftIndex(2);
+  const Takeover promoted = decide_takeover(row, 1, log_with(1, 5, 8), false, dead, 1);
+  EXPECT_EQ(promoted.step, Takeover::Step::write);
+  EXPECT_EQ(promoted.lost_up_to, Offset(8));
+}
+
+TEST(ReplicaMessages, Append_SurvivesEncodingAndNoPrefixDecodes) {
+  const AppendCall call{{{"orders", PartitionId(2)}, Incarnation(3), "disk", RaftIndex(4)},
+                        LogId(5),
+                        Offset(6),
+                        Offset(7),
+                        Offset(8),
+                        {marker(1, 0), marker(4, 6)},
+                        seglog::Chunk{at(7), Offset(8), true, to_bytes("frames")},
+                        true,
+                        "acks"};
+  const std::string body = encode(call);
+  const AppendCall read = decode_append(body).value();
+  EXPECT_EQ(read.to, call.to);
+  EXPECT_EQ(read.markers, call.markers);
+  EXPECT_EQ(encode(read), body);
+  for (std::size_t size = 0; size < body.size(); ++size)
+    EXPECT_FALSE(decode_append(body.substr(0, size))) << size;
+}
+
+}  // namespace
+}  // namespace narad::replication

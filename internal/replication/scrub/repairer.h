@@ -1,0 +1,75 @@
+#pragma once
+// Repairer restores the damaged frames of this node's replicas from other replicas, and answers
+// their calls for frames. Owned by the node; runs on its loop. A crash during a repair leaves
+// damage, which the next repair finds. See docs/internals/replica-repair.md.
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "internal/cluster/metastore/metastore.h"
+#include "internal/cluster/peer/peers.h"
+#include "internal/cluster/peer/server.h"
+#include "internal/replication/scrub/fetch.h"
+#include "internal/storage/partitions/partitions.h"
+#include "pkg/async/event.h"
+
+namespace narad::replica_repair {
+
+class Repairer {
+ public:
+  // The references must outlive the repairer, and it must outlive Partitions::close_all().
+  Repairer(Env& env, metastore::Proposer& metastore, storage::Partitions& partitions,
+           peer::Caller& caller)
+      : env_(env), metastore_(metastore), partitions_(partitions), caller_(caller) {}
+
+  void add_route(peer::Server& server);
+
+  // Opens this node's replica, as the owner or as a follower.
+  Task<Result<storage::Pin>> open(TopicPartition id, Incarnation incarnation);
+  // Implements SegmentRepair (internal/storage/partition/partition.h) for an open replica.
+  Task<Result<bool>> repair(TopicPartition id, Offset segment);
+  // Opens the replica if necessary, and repairs the segments that hold these offsets. If the log
+  // ends too early or is unusable, it makes the owner open the partition, which then sends what is
+  // missing.
+  Task<Result<void>> open_and_repair(TopicPartition id, Incarnation incarnation,
+                                     seglog::LostRange offsets);
+  // Tells the owner this follower's stored high watermark. If its own is another, the owner calls
+  // its followers, which it would not do while the partition is idle. Does nothing on the owner.
+  Task<Result<void>> report_watermark(TopicPartition id, Incarnation incarnation, Offset watermark);
+
+ private:
+  // The repairs of one partition, which run one at a time.
+  struct Turn {
+    explicit Turn(Env& env) : lock(env) {}
+    Mutex lock;
+    // The last failure. Repairs of that segment repeat it for a moment, without reading the file.
+    std::optional<Error> failure;
+    Offset failed_segment{0};
+    Nanos retry_at{0};
+  };
+  // The nodes that failed to answer during one repair, and why. They are not asked again.
+  using Failures = std::map<std::string, Error>;
+
+  const std::string& node_id() const { return partitions_.data().identity().node_id; }
+  Task<Result<bool>> repair_in_turn(std::shared_ptr<Partition> log, Offset segment);
+  // Restores some frames of the range. Returns false if no replica that answers has any.
+  Task<Result<bool>> restore_some(std::shared_ptr<Partition> log, LogRange damage,
+                                  Failures& failures);
+  Task<Result<Fetched>> fetch(std::string node, std::string_view path, FetchCall call);
+  void report_lost(const TopicPartition& id, const LogRange& damage);
+  static Task<http::Response> respond(Task<Result<Fetched>> finding);
+  Task<Result<Fetched>> find_frames(std::string caller, std::string body);
+  Task<Result<Fetched>> compare_watermark(std::string body);
+
+  Env& env_;
+  metastore::Proposer& metastore_;
+  storage::Partitions& partitions_;
+  peer::Caller& caller_;
+  std::map<TopicPartition, std::shared_ptr<Turn>> turns_;
+  std::set<std::pair<TopicPartition, Offset>> reported_;  // damage that no replica can repair
+};
+
+}  // namespace narad::replica_repair

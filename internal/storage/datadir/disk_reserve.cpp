@@ -1,0 +1,185 @@
+#include "internal/storage/datadir/disk_reserve.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "internal/storage/datadir/names.h"
+#include "internal/storage/datadir/work_directories.h"
+#include "pkg/base/text.h"
+#include "pkg/seglog/names.h"
+
+namespace narad::datadir {
+namespace {
+
+// The reserve is released one piece at a time, so a program that keeps filling the disk can take
+// only the rest of one piece.
+constexpr std::uint64_t kPieces = 32;
+constexpr std::uint64_t kShareOfVolume = 32;
+
+// The probe of a disk counts too: it must fail where message data would.
+bool holds_messages(std::string_view path) {
+  const std::string_view name = path.substr(path.rfind('/') + 1);
+  return name.ends_with(seglog::kSegmentSuffix) || name.find(".wal") != name.npos ||
+         name == kProbeName || path.find("/.moves/") != path.npos ||
+         path.find("/@moves/") != path.npos;
+}
+
+// Returns every directory in which the disk has a reserve or may need one.
+Result<std::vector<std::string>> reserve_places(FileSystem& fs, const std::string& disk) {
+  NARAD_TRY(auto places, work_directories(fs, disk, WorkKind::reserve));
+  // `topics/` may be a volume of its own that has no reserve yet.
+  NARAD_TRY(std::string beside_topics,
+            work_directory(fs, disk, WorkKind::reserve, join_path(disk, kTopicsName)));
+  if (std::ranges::find(places, beside_topics) == places.end()) {
+    places.push_back(std::move(beside_topics));
+  }
+  return places;
+}
+
+}  // namespace
+
+template <class F>
+auto DiskReserve::with_reserve(const std::string& path, F call) -> decltype(call()) {
+  for (;;) {
+    auto result = call();
+    if (result || !is_disk_full(result.error()) || !release_for(path)) return result;
+  }
+}
+
+class DiskReserve::ReservedFile final : public File {
+ public:
+  ReservedFile(DiskReserve& reserve, std::string path, std::unique_ptr<File> file)
+      : reserve_(reserve), path_(std::move(path)), file_(std::move(file)) {}
+
+  Result<std::size_t> pwrite(ByteView bytes, std::uint64_t offset) override {
+    return reserve_.with_reserve(path_, [&] { return file_->pwrite(bytes, offset); });
+  }
+  Result<std::size_t> pwritev(std::span<const ByteView> parts, std::uint64_t offset) override {
+    return reserve_.with_reserve(path_, [&] { return file_->pwritev(parts, offset); });
+  }
+  Result<void> truncate(std::uint64_t size) override {
+    return reserve_.with_reserve(path_, [&] { return file_->truncate(size); });
+  }
+  Result<void> allocate(std::uint64_t size) override {
+    return reserve_.with_reserve(path_, [&] { return file_->allocate(size); });
+  }
+
+  // A failed sync is never retried: a later success would not prove that the data is durable.
+  Result<void> sync() override { return file_->sync(); }
+  Result<void> datasync() override { return file_->datasync(); }
+  Result<void> write_back() override { return file_->write_back(); }
+  Result<std::size_t> pread(std::span<std::byte> buffer, std::uint64_t offset) override {
+    return file_->pread(buffer, offset);
+  }
+  Result<std::uint64_t> size() override { return file_->size(); }
+  Result<bool> try_lock() override { return file_->try_lock(); }
+  Result<bool> try_lock_range(std::uint64_t offset, std::uint64_t bytes) override {
+    return file_->try_lock_range(offset, bytes);
+  }
+  void drop_cache() override { file_->drop_cache(); }
+
+ private:
+  DiskReserve& reserve_;
+  const std::string path_;
+  const std::unique_ptr<File> file_;
+};
+
+DiskReserve::DiskReserve(FileSystem& inner, std::vector<std::string> disks, std::uint64_t bytes)
+    : inner_(inner), disks_(std::move(disks)), bytes_(bytes) {}
+
+Result<std::unique_ptr<File>> DiskReserve::open(const std::string& path, OpenMode mode) {
+  if (mode == OpenMode::read || holds_messages(path)) return inner_.open(path, mode);
+  NARAD_TRY(auto file, with_reserve(path, [&] { return inner_.open(path, mode); }));
+  return std::unique_ptr<File>(std::make_unique<ReservedFile>(*this, path, std::move(file)));
+}
+
+Result<void> DiskReserve::rename(const std::string& from, const std::string& to) {
+  return with_reserve(to, [&] { return inner_.rename(from, to); });
+}
+
+Result<void> DiskReserve::mkdir(const std::string& path) {
+  if (holds_messages(path)) return inner_.mkdir(path);
+  return with_reserve(path, [&] { return inner_.mkdir(path); });
+}
+
+bool DiskReserve::release_for(const std::string& path) {
+  const auto full = inner_.stat(parent_path(path));
+  if (!full) return false;
+  for (const std::string& disk : disks_) {
+    const auto places = work_directories(inner_, disk, WorkKind::reserve);
+    if (!places) continue;
+    for (const std::string& place : places.value()) {
+      const auto there = inner_.stat(place);
+      if (!there || there.value().volume != full.value().volume) continue;
+      const auto names = inner_.list(place);
+      if (!names || names.value().empty()) continue;
+      // Proof: refill_directory() made it, and it holds nothing. Another job may be faster.
+      const auto removed = inner_.remove(join_path(place, names.value().back()));
+      if (removed || removed.error().code() == Errc::not_found) return true;
+    }
+  }
+  return false;
+}
+
+DiskReserve::Level DiskReserve::refill(const std::vector<std::string>& disks) {
+  Level sum;
+  std::set<std::uint64_t> volumes;
+  for (const std::string& disk : disks) {
+    const auto places = reserve_places(inner_, disk);
+    if (!places) continue;
+    for (const std::string& place : places.value()) {
+      const auto parent = inner_.stat(parent_path(place));
+      if (!parent) continue;
+      if (volumes.contains(parent.value().volume)) {
+        // Proof: refill_directory() made it, and it holds nothing.
+        if (inner_.stat(place)) (void)remove_tree(inner_, place);
+      } else if (const auto level = refill_directory(place)) {
+        volumes.insert(parent.value().volume);
+        sum.held += level.value().held;
+        sum.wanted += level.value().wanted;
+      }
+    }
+  }
+  return sum;
+}
+
+Result<std::uint64_t> DiskReserve::held(const std::string& disk) {
+  NARAD_TRY(const auto places, work_directories(inner_, disk, WorkKind::reserve));
+  std::uint64_t sum = 0;
+  for (const std::string& place : places) {
+    const auto bytes = tree_bytes(inner_, place);
+    if (!bytes && bytes.error().code() != Errc::not_found) return bytes.error();
+    if (bytes) sum += bytes.value();
+  }
+  return sum;
+}
+
+Result<DiskReserve::Level> DiskReserve::refill_directory(const std::string& directory) {
+  NARAD_TRY(DiskSpace space, inner_.space(parent_path(directory)));
+  const std::uint64_t piece = std::min(bytes_, space.total / kShareOfVolume) / kPieces;
+  Level level{0, piece * kPieces};
+  NARAD_TRY(const bool there, exists(inner_, directory));
+  if (!there && (piece == 0 || space.available <= level.wanted)) return level;
+  if (!there) {
+    NARAD_TRY(inner_.mkdir(directory));
+  }
+  // No sync is needed: the next refill restores pieces that a crash lost or truncated.
+  for (std::uint64_t n = 0; n < kPieces; ++n) {
+    const std::string path = join_path(directory, cat(n / 10, n % 10));
+    const auto stat = inner_.stat(path);
+    if (!stat && stat.error().code() != Errc::not_found) return stat.error();
+    std::uint64_t size = stat ? stat.value().size : 0;
+    const bool grows = size < piece && space.available >= piece + level.wanted;
+    if (grows || size > piece) {
+      NARAD_TRY(auto file, inner_.open(path, OpenMode::create));
+      NARAD_TRY(grows ? file->allocate(piece) : file->truncate(piece));
+      if (grows) space.available -= piece;
+      size = piece;
+    }
+    level.held += size;
+  }
+  return level;
+}
+
+}  // namespace narad::datadir

@@ -1,0 +1,351 @@
+#include "internal/storage/delivery/consumer_state.h"
+
+#include <array>
+#include <optional>
+#include <utility>
+
+#include "internal/core/model/attributes.h"
+#include "internal/core/model/receipt.h"
+#include "pkg/base/assert.h"
+#include "pkg/base/checksum.h"
+#include "pkg/base/text.h"
+
+namespace narad::delivery {
+namespace {
+
+constexpr std::size_t kHeaderChecksumAt = 24;
+constexpr std::size_t kEntryChecksumAt = 8;
+// Offsets fit a signed 64-bit integer everywhere (receipt handles, JSON).
+constexpr std::uint64_t kOffsetEndMax = 0x7fff'ffff'ffff'ffff;
+
+void put_header(Bytes& out, std::uint32_t magic, SnapshotId id,
+                std::uint32_t version = kConsumerStateVersion) {
+  ByteWriter to(out);
+  to.u32(magic);
+  to.u32(version);
+  to.u64(id.identity);
+  to.u64(id.sequence);
+  to.u64(xxh3(ByteView(out).first(kHeaderChecksumAt), 0));
+}
+
+struct Header {
+  Readability readability = Readability::damaged;
+  std::string problem;
+  std::uint32_t version = 0;
+  SnapshotId id;
+};
+
+Header take_header(ByteView file, std::uint32_t magic) {
+  Header out;
+  if (file.size() < kConsumerHeaderBytes) {
+    out.problem = cat("is ", file.size(), " bytes long, shorter than its header");
+    return out;
+  }
+  ByteReader in(file);
+  if (in.u32() != magic) {
+    out.problem = "does not begin with its magic number";
+    return out;
+  }
+  const std::uint32_t version = in.u32();
+  const SnapshotId id{in.u64(), in.u64()};
+  if (in.u64() != xxh3(file.first(kHeaderChecksumAt), 0)) {
+    out.problem = "has a header whose checksum does not match";
+    return out;
+  }
+  out.version = version;
+  out.id = id;
+  const bool is_history = magic == kHistoryMagic;
+  if (version != kConsumerStateVersion && !(is_history && version == kFullHistoryVersion)) {
+    out.readability = Readability::unknown_version;
+    out.problem = cat("has version ", version, ", and this release knows ",
+                      is_history ? "versions 1 and 2" : "version 1", " only");
+    return out;
+  }
+  out.readability = Readability::intact;
+  return out;
+}
+
+void put_runs(Bytes& out, const std::vector<OffsetRun>& runs, Offset base) {
+  ByteWriter to(out);
+  to.varint(runs.size());
+  for (const OffsetRun& run : runs) {
+    NARAD_ASSERT(base <= run.begin);
+    NARAD_ASSERT(run.begin < run.end);
+    to.varint(run.begin.minus(base));
+    to.varint(run.count());
+    base = run.end;
+  }
+}
+
+// Decodes the rest of `in` as runs. Returns nullopt unless it is valid output of put_runs().
+// `touching` allows the first run to begin at `base`.
+std::optional<std::vector<OffsetRun>> take_runs(ByteReader& in, Offset base, bool touching) {
+  const std::uint64_t count = in.varint();
+  if (!in.ok() || count > in.remaining() / 2) return std::nullopt;
+  std::vector<OffsetRun> runs;
+  runs.reserve(count);
+  for (std::uint64_t n = 0; n < count; ++n) {
+    const std::uint64_t gap = in.varint();
+    const std::uint64_t length = in.varint();
+    if (!in.ok() || length == 0 || (gap == 0 && !touching)) return std::nullopt;
+    if (gap > kOffsetEndMax - base.value()) return std::nullopt;
+    const Offset begin = base.plus(gap);
+    if (length > kOffsetEndMax - begin.value()) return std::nullopt;
+    runs.push_back({begin, begin.plus(length)});
+    base = runs.back().end;
+    touching = false;
+  }
+  if (in.remaining() != 0) return std::nullopt;
+  return runs;
+}
+
+// Checksum of an entry, its checksum field counted as zero.
+std::uint64_t entry_checksum(ByteView entry, std::uint64_t identity) {
+  std::array<std::byte, kJournalEntryHeaderBytes> header;
+  std::copy_n(entry.begin(), header.size(), header.begin());
+  store_le(header.data() + kEntryChecksumAt, std::uint64_t{0});
+  return xxh3(entry.subspan(header.size()), xxh3(header, identity));
+}
+
+}  // namespace
+
+Bytes encode_snapshot(SnapshotId id, const ConsumerPositions& positions) {
+  NARAD_ASSERT(positions.acked_ahead.empty() ||
+               positions.acked_ahead.front().begin > positions.frontier);
+  Bytes out;
+  put_header(out, kSnapshotMagic, id);
+  ByteWriter(out).u64(positions.frontier.value());
+  put_runs(out, positions.acked_ahead, positions.frontier);
+  const std::uint64_t checksum = xxh3(out, id.identity);
+  ByteWriter(out).u64(checksum);
+  return out;
+}
+
+Bytes encode_journal_header(std::uint64_t identity) {
+  Bytes out;
+  put_header(out, kJournalMagic, SnapshotId{identity, 0});
+  return out;
+}
+
+Bytes encode_journal_entry(SnapshotId id, const std::vector<OffsetRun>& runs) {
+  NARAD_ASSERT(!runs.empty());
+  Bytes out(kJournalEntryHeaderBytes);
+  put_runs(out, runs, Offset(0));
+  store_le(out.data(), static_cast<std::uint32_t>(out.size() - kJournalEntryHeaderBytes));
+  store_le(out.data() + 16, id.sequence);
+  store_le(out.data() + kEntryChecksumAt, entry_checksum(out, id.identity));
+  return out;
+}
+
+DecodedSnapshot decode_snapshot(ByteView file) {
+  DecodedSnapshot out;
+  Header header = take_header(file, kSnapshotMagic);
+  out.problem = std::move(header.problem);
+  out.version = header.version;
+  out.id = header.id;
+  if (header.readability != Readability::intact) {
+    out.readability = header.readability;
+    return out;
+  }
+  out.problem = "has content that does not match its checksum";
+  constexpr std::size_t kTail = 8;
+  if (file.size() < kConsumerHeaderBytes + 8 + 1 + kTail) return out;
+  const ByteView content = file.first(file.size() - kTail);
+  if (load_le<std::uint64_t>(content.data() + content.size()) !=
+      xxh3(content, header.id.identity)) {
+    return out;
+  }
+  ByteReader in(content.subspan(kConsumerHeaderBytes));
+  const Offset frontier(in.u64());
+  if (frontier.value() > kOffsetEndMax) return out;
+  auto runs = take_runs(in, frontier, false);
+  if (!runs) return out;
+  out.readability = Readability::intact;
+  out.problem.clear();
+  out.positions = {frontier, std::move(*runs)};
+  return out;
+}
+
+namespace {
+
+// The size of the entry at the start of `bytes` if its checksum is right.
+std::optional<std::size_t> verified_entry(ByteView bytes, std::uint64_t identity) {
+  if (bytes.size() < kJournalEntryHeaderBytes) return std::nullopt;
+  ByteReader fields(bytes);
+  const std::uint32_t length = fields.u32();
+  if (fields.u32() != 0 || length > bytes.size() - kJournalEntryHeaderBytes) return std::nullopt;
+  const ByteView entry = bytes.first(kJournalEntryHeaderBytes + length);
+  if (fields.u64() != entry_checksum(entry, identity)) return std::nullopt;
+  return entry.size();
+}
+
+}  // namespace
+
+DecodedJournal decode_journal(ByteView file) {
+  DecodedJournal out;
+  Header header = take_header(file, kJournalMagic);
+  out.readability = header.readability;
+  out.problem = std::move(header.problem);
+  out.version = header.version;
+  out.identity = header.id.identity;
+  if (out.readability != Readability::intact) return out;
+  std::uint64_t at = kConsumerHeaderBytes;
+  for (; at < file.size(); at = out.end) {
+    out.end = at;
+    const ByteView rest = file.subspan(at);
+    out.problem = cat("has an entry at byte ", at, " that does not verify");
+    const auto size = verified_entry(rest, out.identity);
+    if (!size) return out;
+    const auto sequence = load_le<std::uint64_t>(rest.data() + 16);
+    ByteReader in(rest.first(*size).subspan(kJournalEntryHeaderBytes));
+    auto runs = take_runs(in, Offset(0), true);
+    if (!runs || runs->empty()) return out;
+    out.entries.push_back({at, sequence, std::move(*runs)});
+    out.end = at + *size;
+    out.problem.clear();
+  }
+  out.end = at;
+  return out;
+}
+
+std::optional<std::uint64_t> find_journal_entry(ByteView file, std::uint64_t from,
+                                                std::uint64_t identity) {
+  for (std::uint64_t at = from; at + kJournalEntryHeaderBytes < file.size(); ++at) {
+    if (verified_entry(file.subspan(at), identity)) return at;
+  }
+  return std::nullopt;
+}
+
+namespace {
+
+// What a file holds besides its counts: a header, runs and rejections of the largest size.
+constexpr std::uint64_t kHistoryRestBytesMax =
+    1024 + kHistoryRunsMax * 20 + kRejectionsMax * (kRejectReasonBytesMax + 12);
+
+bool is_basic(const DeliveryHistory& history) {
+  const auto fits = [](const DeliveryCount& count) {
+    return count.deliveries > 0 && std::cmp_less_equal(count.wait_ms, kRedeliveryDelayMax.count());
+  };
+  return history.rejections.empty() && history.counts.size() <= kBasicHistoryCountsMax &&
+         std::ranges::all_of(history.counts, fits);
+}
+
+void put_counts(Bytes& out, const std::vector<DeliveryCount>& counts) {
+  Bytes entries;
+  ByteWriter to(entries);
+  std::size_t written = 0;
+  for (Offset base{0}; written < counts.size(); base = counts[written++].offset.next()) {
+    if (entries.size() >= kHistoryFileBytesMax - kHistoryRestBytesMax) break;
+    const DeliveryCount& count = counts[written];
+    NARAD_ASSERT(base <= count.offset);
+    to.varint(count.offset.minus(base));
+    to.varint(count.deliveries);
+    to.varint(count.wait_ms);
+  }
+  ByteWriter(out).varint(written);
+  ByteWriter(out).bytes(entries);
+}
+
+// Reads an offset as its distance from `next`, and moves `next` past it.
+Offset take_offset(ByteReader& in, Offset& next) {
+  const std::uint64_t distance = in.varint();
+  if (distance >= kOffsetEndMax - next.value()) in.fail();
+  const Offset offset = next.plus(in.ok() ? distance : 0);
+  next = offset.next();
+  return offset;
+}
+
+std::optional<DeliveryHistory> take_history(ByteReader& in, std::uint32_t version) {
+  DeliveryHistory out;
+  const std::uint64_t counts = in.varint();
+  if (counts > kHistoryCountsMax || counts > in.remaining() / 3) return std::nullopt;
+  out.counts.reserve(counts);
+  for (Offset next{0}; out.counts.size() < counts;) {
+    const Offset offset = take_offset(in, next);
+    const std::uint64_t deliveries = in.varint();
+    const std::uint64_t wait_ms = in.varint();
+    if (!in.ok() || deliveries > UINT32_MAX ||
+        std::cmp_greater(wait_ms, kMessageDelayMax.count())) {
+      return std::nullopt;
+    }
+    out.counts.push_back(
+        {offset, static_cast<std::uint32_t>(deliveries), static_cast<std::uint32_t>(wait_ms)});
+  }
+  const std::uint64_t rejections = version == kFullHistoryVersion ? in.varint() : 0;
+  if (rejections > kRejectionsMax) return std::nullopt;
+  for (Offset next{0}; out.rejections.size() < rejections;) {
+    const Offset offset = take_offset(in, next);
+    const ByteView reason = in.bytes(in.varint());
+    if (!in.ok() || reason.size() > kRejectReasonBytesMax) return std::nullopt;
+    out.rejections.push_back({offset, to_text(reason)});
+  }
+  auto acked = take_runs(in, Offset(0), true);
+  if (!acked || acked->size() > kHistoryRunsMax) return std::nullopt;
+  out.acked = std::move(*acked);
+  if (version != kFullHistoryVersion && !is_basic(out)) return std::nullopt;
+  return out;
+}
+
+}  // namespace
+
+Bytes encode_history(std::uint64_t identity, UnixMillis written_at,
+                     const DeliveryHistory& history) {
+  const bool basic = is_basic(history);
+  Bytes out;
+  put_header(out, kHistoryMagic, {identity, static_cast<std::uint64_t>(written_at.value())},
+             basic ? kConsumerStateVersion : kFullHistoryVersion);
+  put_counts(out, history.counts);
+  ByteWriter to(out);
+  if (!basic) to.varint(history.rejections.size());
+  Offset base{0};
+  for (const Rejection& rejection : history.rejections) {
+    to.varint(rejection.offset.minus(base));
+    to.varint(rejection.reason.size());
+    to.bytes(as_bytes(rejection.reason));
+    base = rejection.offset.next();
+  }
+  put_runs(out, history.acked, Offset(0));
+  to.u64(xxh3(out, identity));
+  return out;
+}
+
+DecodedHistory decode_history(ByteView file) {
+  DecodedHistory out;
+  Header header = take_header(file, kHistoryMagic);
+  out.identity = header.id.identity;
+  if (header.readability != Readability::intact) {
+    out.readability = header.readability;
+    out.problem = std::move(header.problem);
+    return out;
+  }
+  std::optional<DeliveryHistory> history;
+  if (file.size() >= kConsumerHeaderBytes + sizeof(std::uint64_t)) {
+    const ByteView body = file.first(file.size() - sizeof(std::uint64_t));
+    ByteReader in(body.subspan(kConsumerHeaderBytes));
+    if (load_le<std::uint64_t>(body.data() + body.size()) == xxh3(body, out.identity)) {
+      history = take_history(in, header.version);
+    }
+  }
+  if (!history) {
+    out.problem = "has content that does not verify";
+    return out;
+  }
+  out.readability = Readability::intact;
+  out.written_at = UnixMillis(static_cast<std::int64_t>(header.id.sequence));
+  out.history = std::move(*history);
+  return out;
+}
+
+bool clamp_history(DeliveryHistory& history, Offset hwm) {
+  const auto is_above = [hwm](const auto& entry) { return entry.offset >= hwm; };
+  bool clamped =
+      std::erase_if(history.counts, is_above) + std::erase_if(history.rejections, is_above) > 0;
+  if (!history.acked.empty() && history.acked.back().end > hwm) {
+    clamped = true;
+    std::erase_if(history.acked, [hwm](const OffsetRun& run) { return run.begin >= hwm; });
+    if (!history.acked.empty()) history.acked.back().end = std::min(history.acked.back().end, hwm);
+  }
+  return clamped;
+}
+
+}  // namespace narad::delivery

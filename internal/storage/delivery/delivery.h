@@ -1,0 +1,197 @@
+#pragma once
+// Delivery leases the records of one owned partition to consumers and durably records their acks.
+// It is an actor on the node's loop, and every member function must be called there. The node opens
+// it on the first consume or settle (ack, nack or extend) of a partition, and closes it before the
+// partition's log.
+//
+// An ack returns as soon as it is applied in memory. It is written within the journal tick, with
+// one write and one sync for all acks of that tick, and is durable at the latest when close() or
+// flush() succeeds. A crash forgets all leases. It redelivers only the records that were leased or
+// were acked within the last tick: an ack whose journal sync completed is never redelivered.
+//
+// While journal writes fail, consume and ack continue in memory, and a crash would redeliver the
+// records acked in that time. The failure is counted and logged, and the state is rewritten as soon
+// as the disk accepts writes.
+//
+// Delivery counts and delays are written by a separate task, kHistoryInterval after they change,
+// and by close(). A crash lowers them to the last write (history_file.h).
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "internal/core/model/receipt.h"
+#include "internal/storage/delivery/consumer_files.h"
+#include "internal/storage/delivery/lease_types.h"
+#include "internal/storage/delivery/read_ahead.h"
+#include "internal/storage/delivery/record_source.h"
+#include "internal/storage/delivery/waiters.h"
+#include "pkg/async/event.h"
+#include "pkg/async/task_group.h"
+
+namespace narad::delivery {
+
+inline constexpr Nanos kJournalTick = std::chrono::milliseconds(100);
+// Delay before a failed write is retried.
+inline constexpr Nanos kJournalRetry = std::chrono::seconds(1);
+// Minimum time between snapshots, unless the journal has grown to kJournalBytesMax.
+inline constexpr Nanos kSnapshotInterval = std::chrono::seconds(30);
+// Time from a nack or an expiry to the write of the delivery counts. The file is written as a
+// whole, so each kHistoryEntriesPerInterval waiting records add another interval.
+inline constexpr Nanos kHistoryInterval = std::chrono::seconds(1);
+inline constexpr std::uint64_t kHistoryEntriesPerInterval = 250'000;
+
+struct DeliveryConfig {
+  TopicPartition partition;
+  std::string directory;       // the partition's directory; must exist
+  std::uint64_t identity = 0;  // the topic's incarnation, which stored state must match
+  // Long-polls that wait for any partition of the topic. They are woken like this partition's own
+  // waiters. May be null.
+  std::shared_ptr<Waiters> topic_waiters;
+  std::shared_ptr<ReadAheadBudget> read_ahead;  // null disables read-ahead
+  Nanos journal_tick = kJournalTick;            // from an ack to the start of its write
+  // Returns whether `consumer.deliveries` may be created. Empty: it may not.
+  std::function<bool()> may_store_history;
+  // Returns whether a history may be a full one (HistoryScope). Empty: it may not.
+  std::function<bool()> may_use_full_history;
+  // Called when records have become exhausted. Must not call the Delivery. May be empty.
+  std::function<void()> on_exhausted;
+};
+
+struct ConsumeOptions {
+  std::size_t records_max = 1;                 // at least 1
+  std::uint64_t bytes_max = 16 * 1024 * 1024;  // of keys and payloads; one record may exceed it
+  Nanos visibility = std::chrono::seconds(30);
+  LeaseCaps caps;
+  // If set, called before each attempt to take leases. When it returns false, consume() takes none
+  // and returns no records.
+  std::function<bool()> may_lease;
+  // Lease exhausted records for `visibility` instead (LeaseTable::reserve_exhausted).
+  bool exhausted = false;
+};
+
+struct LeasedRecord {
+  StoredRecord record;
+  LeaseNonce nonce{0};
+  std::uint32_t deliveries = 1;               // so far, including this one
+  std::optional<std::string> rejection = {};  // of an exhausted record: the consumer's reason
+};
+
+struct ConsumeResult {
+  std::vector<LeasedRecord> records;                      // ascending; empty unless `leased`
+  ReserveOutcome outcome = ReserveOutcome::all_reserved;  // why there are none
+  DeliveryLimits limits = 0;  // without records: what holds back one that is ready
+};
+
+struct DeliveryStats {
+  std::uint64_t in_flight = 0;    // live leases
+  std::uint64_t acked_ahead = 0;  // acked records above the frontier
+  std::uint64_t delayed = 0;      // waiting for the end of a delay or the backoff
+  std::uint64_t exhausted = 0;    // waiting to be dead-lettered
+  Offset frontier{0};             // everything below it is settled
+  std::uint64_t lag = 0;          // HWM - frontier
+  std::uint64_t dropped = 0;      // deleted by retention before an ack; not skipped yet
+  // Returns the number of retained records that are not acked.
+  std::uint64_t backlog() const {
+    return lag > acked_ahead + dropped ? lag - acked_ahead - dropped : 0;
+  }
+  // Since opening:
+  std::uint64_t dropped_total = 0;  // deleted by retention before an ack, and skipped
+  std::uint64_t delivered_total = 0;
+  std::uint64_t delivered_bytes_total = 0;  // payloads
+  std::uint64_t acked_total = 0;
+  std::uint64_t extended_total = 0;
+  std::uint64_t nacked_total = 0;
+  std::uint64_t dead_lettered_total = 0;     // not included in acked_total
+  std::uint64_t corrupt_skipped_total = 0;   // unreadable records skipped (data loss)
+  std::uint64_t state_unreadable_total = 0;  // stored files that did not verify
+  std::uint64_t write_failures_total = 0;    // journal or snapshot
+  std::uint64_t unsaved_acks = 0;            // settled in memory, not on disk yet
+};
+
+// Counters that grow when state changes that the partition's followers keep a copy of.
+struct StateChanges {
+  std::uint64_t consumers = 0;  // positions() or history()
+  std::uint64_t cursors = 0;    // the fan-out cursors in the same directory
+  friend bool operator==(const StateChanges&, const StateChanges&) = default;
+};
+
+class Delivery : public std::enable_shared_from_this<Delivery> {
+ public:
+  // Loads the stored state and clamps it to the high watermark (see ConsumerFiles::open). Fails
+  // with unavailable or the file system's error, leaving nothing open.
+  static Task<Result<std::shared_ptr<Delivery>>> open(Env& env, DeliveryConfig config,
+                                                      std::shared_ptr<RecordSource> source);
+  // REQUIRES: close() has returned.
+  ~Delivery();
+  Delivery(const Delivery&) = delete;
+
+  // Leases and reads up to `records_max` records, lowest offset first, without waiting for new
+  // messages. Unreadable records are skipped and counted. If the source fails, the unread records'
+  // leases are released, and the call returns the records already read or, if there are none, the
+  // error. Fails with unavailable when closing, and with busy while the next record is being
+  // fetched from the object store. Cancellation releases all leases that the call took. The caller
+  // must hold a reference until it returns.
+  Task<Result<ConsumeResult>> consume(ConsumeOptions options);
+  // Returns true as soon as consume() would find a record, or false if the deadline passes or the
+  // delivery closes first.
+  Task<bool> wait_for_messages(LeaseCaps caps, Deadline deadline);
+  // Returns true once no lease is live, or false if the deadline passes or the delivery closes
+  // first.
+  Task<bool> wait_for_leases(Deadline deadline);
+  // Returns this partition's long-poll queue, for callers that wait for several things at once.
+  const std::shared_ptr<Waiters>& waiters() const { return waiters_; }
+  // Wakes all waiters so that they poll again, for example after caps or routing changed.
+  void wake_all();
+
+  // These calls settle a lease in memory and return immediately; the top of this file covers
+  // durability. After close() every handle is stale.
+  SettleStatus ack(Lease lease);
+  SettleStatus extend(Lease lease, Nanos visibility);
+  SettleStatus nack(Lease lease);
+  // Returns one status per lease, in the same order.
+  std::vector<SettleStatus> settle_many(Settlement how, const std::vector<Lease>& leases,
+                                        Nanos visibility);
+  // Acks or extends without a live lease (LeaseTable::ack_late). REQUIRES: the caller has checked
+  // that the lease was one of the record that now has its offset.
+  SettleStatus settle_late(SettleMode mode, Lease lease, Nanos visibility);
+  // Settles every record below `end` in memory, and returns how many were not settled. Fails with
+  // unavailable when closing.
+  Result<std::uint64_t> purge(Offset end);
+  // Lists unsettled records without leasing them. Errors: those of the source.
+  Task<Result<PeekPage>> peek(PeekRange range);
+  // Call for a committed record that has a due time, so that it counts as delayed before a consumer
+  // reaches it. Without this call it is still not delivered early.
+  void note_due_time(Offset offset, UnixMillis due);
+  // Returns true if a consumer is known to have acked the record.
+  bool was_acked(Offset offset) const;
+  // Call with the topic's current settings before consuming or settling. Cheap if they are the
+  // same.
+  void set_retry_rules(RetryRules rules);
+
+  // On success, every ack so far is on disk.
+  Task<Result<void>> flush();
+  // Returns the current frontier and acked-ahead set, for moves and statistics.
+  ConsumerPositions positions() const;
+  // Is a basic one below feature level 10, whatever the `scope`.
+  DeliveryHistory history(HistoryScope scope) const;
+  DeliveryStats stats();
+  StateChanges changes() const;
+  // Notified when changes() grows.
+  Event& state_changed();
+  // Call after a fan-out cursor of this partition has been stored.
+  void note_cursor_stored();
+
+  // Refuses new calls, waits for running ones, and writes a final snapshot. Idempotent. Returns the
+  // result of the last write. The delivery is closed even if that failed, and records whose acks
+  // were not stored are redelivered.
+  Task<Result<void>> close();
+
+ private:
+  struct Impl;
+  explicit Delivery(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+  std::shared_ptr<Waiters> waiters_;
+};
+
+}  // namespace narad::delivery

@@ -1,0 +1,61 @@
+// The part of Delivery that lists records without leasing them.
+#include "internal/core/model/attributes.h"
+#include "internal/storage/delivery/delivery_state.h"
+
+namespace narad::delivery {
+namespace {
+
+// A peek returns once it has examined this many records, so that it does not hold up the loop.
+constexpr int kPeekStepsMax = 100'000;
+
+// Returns the records that the range selects, without their content.
+PeekPage select_records(const LeaseTable& table, Nanos now, const PeekRange& range, Offset end) {
+  PeekPage page;
+  // The table knows of no other state beyond its positions.
+  if (range.state && range.state != MessageState::ready) end = std::min(end, table.position_end());
+  Offset at = table.next_unsettled(range.from);
+  for (int step = 0; at < end && page.records.size() < range.records_max && step < kPeekStepsMax;
+       ++step, at = table.next_unsettled(at.next())) {
+    PeekedRecord found = table.describe(now, at);
+    if (found.state == range.state.value_or(found.state)) page.records.push_back(std::move(found));
+  }
+  if (at < end) page.next = at;
+  return page;
+}
+
+}  // namespace
+
+Task<Result<PeekPage>> Delivery::peek(PeekRange range) {
+  auto self = shared_from_this();
+  Impl& me = *impl_;
+  const Nanos began = me.now();
+  me.table.expire(began);
+  range.from = std::max(range.from, me.source->bounds().oldest);
+  PeekPage selected = select_records(me.table, began, range, me.source->bounds().hwm);
+
+  PeekPage page{{}, selected.next};
+  std::uint64_t bytes = 0;
+  for (PeekedRecord& found : selected.records) {
+    const Offset offset = found.record.offset;
+    if (bytes >= range.bytes_max) {
+      page.next = offset;
+      break;
+    }
+    auto read = co_await me.source->read(offset, 1, 0);
+    if (!read && read.error().code() == Errc::gone) continue;
+    if (!read) co_return read.error().with_context(cat("reading ", to_string(me.config.partition)));
+    std::vector<StoredRecord>& records = read.value().records;
+    if (records.empty() || records.front().offset != offset) continue;  // unreadable
+    found.record = std::move(records.front());
+    bytes += found.record.bytes();
+    const auto due = me.wait_until(due_time(found.record.attributes, found.record.commit_time));
+    if (due && found.state == MessageState::ready) {
+      found.state = MessageState::delayed;
+      found.wait_ms = static_cast<std::uint64_t>((*due - me.now()) / std::chrono::milliseconds(1));
+    }
+    if (found.state == range.state.value_or(found.state)) page.records.push_back(std::move(found));
+  }
+  co_return page;
+}
+
+}  // namespace narad::delivery

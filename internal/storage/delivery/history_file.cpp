@@ -1,0 +1,66 @@
+#include "internal/storage/delivery/history_file.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "pkg/base/text.h"
+
+namespace narad::delivery {
+namespace {
+
+// Subtracts the time since the file was written. A clock that went back never lengthens a wait.
+void shorten_waits(DeliveryHistory& history, UnixMillis written_at, UnixMillis now) {
+  if (now <= written_at) return;
+  const std::uint64_t passed_ms =
+      static_cast<std::uint64_t>(now.value()) - static_cast<std::uint64_t>(written_at.value());
+  for (DeliveryCount& count : history.counts) {
+    count.wait_ms -= static_cast<std::uint32_t>(std::min<std::uint64_t>(count.wait_ms, passed_ms));
+  }
+}
+
+}  // namespace
+
+Result<LoadedHistory> load_history(FileSystem& fs, const std::string& directory,
+                                   std::uint64_t identity, Offset hwm, UnixMillis now) {
+  const std::string path = join_path(directory, kHistoryFileName);
+  LoadedHistory out;
+  // Proof: a temporary file was never renamed, so nothing relies on it.
+  (void)fs.remove(path + ".tmp");
+  const auto bytes = read_file(fs, path, kHistoryFileBytesMax);
+  if (!bytes && bytes.error().code() == Errc::not_found) return out;
+  if (!bytes) {
+    out.problem = bytes.error().text();
+    return out;
+  }
+  out.file_exists = true;
+  DecodedHistory decoded = decode_history(bytes.value());
+  if (decoded.readability == Readability::unknown_version) {
+    return Error(Errc::unavailable,
+                 cat(path, " ", decoded.problem,
+                     "; the file was not changed: run the release that wrote it, or move the file "
+                     "away to reset the delivery counts"));
+  }
+  if (decoded.readability == Readability::damaged) {
+    out.problem = cat(path, " ", decoded.problem);
+    return out;
+  }
+  if (decoded.identity != identity) {
+    out.problem = cat(path, " belongs to a different incarnation of this topic");
+    return out;
+  }
+  out.history = std::move(decoded.history);
+  shorten_waits(out.history, decoded.written_at, now);
+  if (clamp_history(out.history, hwm)) {
+    const auto stored = store_history(fs, directory, identity, out.history, now);
+    if (!stored) out.problem = stored.error().text();
+  }
+  return out;
+}
+
+Result<void> store_history(FileSystem& fs, const std::string& directory, std::uint64_t identity,
+                           const DeliveryHistory& history, UnixMillis now) {
+  return replace_file(fs, join_path(directory, kHistoryFileName),
+                      encode_history(identity, now, history));
+}
+
+}  // namespace narad::delivery

@@ -1,0 +1,32 @@
+#pragma once
+// Reads and writes `consumer.deliveries` (format in consumer_state.h). The calls block, so Delivery
+// makes them from blocking jobs, one at a time.
+//
+// The file is replaced as a whole and is independent of the acks. Everything in it stays true when
+// it is out of date: counts only grow, and a message that was acked once was acked. A missing, old
+// or damaged file therefore lowers counts and shortens delays, and affects no message and no ack.
+#include <string>
+
+#include "internal/storage/delivery/consumer_state.h"
+#include "pkg/base/result.h"
+#include "pkg/env/fs.h"
+
+namespace narad::delivery {
+
+struct LoadedHistory {
+  DeliveryHistory history;  // its waits count from `now`
+  bool file_exists = false;
+  std::string problem;  // why the file must be rewritten; empty if it need not be
+};
+
+// Loads the history stored for `identity` in `directory`. Offsets at or above `hwm` are also
+// removed from the file, because other records will reuse them. Fails only for a file with an
+// unknown version, with unavailable.
+Result<LoadedHistory> load_history(FileSystem& fs, const std::string& directory,
+                                   std::uint64_t identity, Offset hwm, UnixMillis now);
+
+// Durably replaces the file.
+Result<void> store_history(FileSystem& fs, const std::string& directory, std::uint64_t identity,
+                           const DeliveryHistory& history, UnixMillis now);
+
+}  // namespace narad::delivery

@@ -1,0 +1,590 @@
+#include "internal/storage/delivery/leases.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "pkg/base/assert.h"
+
+namespace narad::delivery {
+namespace {
+constexpr std::size_t kNotAckedRunsMax = 1024;
+}  // namespace
+
+std::string_view to_string(ReserveOutcome outcome) {
+  switch (outcome) {
+    case ReserveOutcome::leased:
+      return "leased";
+    case ReserveOutcome::empty:
+      return "empty";
+    case ReserveOutcome::cap:
+      return "cap";
+    case ReserveOutcome::ahead_full:
+      return "ahead_full";
+    case ReserveOutcome::all_reserved:
+      return "all_reserved";
+    case ReserveOutcome::too_many_wait:
+      return "too_many_wait";
+    case ReserveOutcome::keeping_order:
+      return "keeping_order";
+  }
+  return "unknown";
+}
+
+LeaseNonce first_nonce(std::uint64_t random) {
+  return LeaseNonce((random & ((std::uint64_t{1} << 62) - 1)) + 1);
+}
+
+LeaseTable::LeaseTable(const ConsumerPositions& start, LeaseNonce first_nonce)
+    : frontier_(start.frontier), next_nonce_(first_nonce) {
+  NARAD_ASSERT(first_nonce.value() >= 1);
+  for (const OffsetRun& run : start.acked_ahead) {
+    const OffsetRun ahead{std::max(run.begin, frontier_), run.end};
+    if (ahead.begin < ahead.end) acked_.insert(ahead);
+  }
+  fresh_ = frontier_;
+  absorb();
+  if (frontier_ > Offset(0)) not_acked_.insert({Offset(0), frontier_});
+  for (const OffsetRun& run : acked_.runs()) note_not_acked(run);
+  restored_acks_ = acked_.size();
+}
+
+// ---- rules --------------------------------------------------------------------------------
+
+void LeaseTable::set_rules(RetryRules rules) {
+  const bool same_limit = rules.deliveries_max == rules_.deliveries_max;
+  rules_ = rules;
+  if (same_limit) return;
+  std::vector<std::pair<Offset, std::uint32_t>> changed;
+  retries_.for_each(kAllOffsets, [&](Offset offset, RetryIndex::Entry entry) {
+    // A record that is being dead-lettered is judged when that lease ends.
+    if (is_exhausted(offset, entry.deliveries) != exhausted_.contains(offset) &&
+        !leases_.contains(offset)) {
+      changed.emplace_back(offset, entry.deliveries);
+    }
+  });
+  for (const auto& [offset, deliveries] : changed) {
+    withdraw({offset, offset.next()});
+    put_back(offset, deliveries, std::nullopt);
+    if (is_exhausted(offset, deliveries)) ++exhausted_total_;
+    ++history_version_;
+  }
+}
+
+void LeaseTable::note_not_acked(OffsetRun range) {
+  not_acked_.insert(range);
+  limit_not_acked();
+}
+
+void LeaseTable::limit_not_acked() {
+  // Joining the two lowest runs forgets the oldest acks, and never claims one.
+  while (not_acked_.run_count() > kNotAckedRunsMax) {
+    const Offset gap = not_acked_.first_run().end;
+    not_acked_.insert({gap, *not_acked_.next_begin(gap)});
+  }
+}
+
+// ---- handing out --------------------------------------------------------------------------
+
+ReserveOutcome LeaseTable::reserve(Nanos now, LogBounds bounds, LeaseCaps caps, Nanos visibility,
+                                   std::size_t count, std::vector<Lease>& out) {
+  NARAD_ASSERT(count > 0);
+  follow(now, bounds);
+  std::uint64_t limit = 0;
+  const ReserveOutcome outcome = check_caps(bounds, caps, limit);
+  if (outcome != ReserveOutcome::leased) return outcome;
+  limit = std::min<std::uint64_t>(limit, count);
+  const Nanos expiry = now + visibility;
+  for (std::uint64_t n = 0; n < limit; ++n) {
+    const std::optional<Offset> offset = lowest_free(bounds.hwm);
+    if (!offset || too_many_wait(*offset)) break;
+    lease(*offset, expiry, out);
+  }
+  return ReserveOutcome::leased;
+}
+
+ReserveOutcome LeaseTable::reserve_exhausted(Nanos now, LogBounds bounds, Nanos hold_time,
+                                             std::size_t count, std::vector<Lease>& out) {
+  follow(now, bounds);
+  std::size_t taken = 0;
+  for (auto begin = exhausted_.next_begin(Offset(0)); begin && taken < count;
+       begin = exhausted_.next_begin(begin->next())) {
+    const Offset end = std::min(exhausted_.run_end(*begin), bounds.hwm);
+    for (Offset at = *begin; at < end && taken < count; at = at.next()) {
+      if (leases_.contains(at)) continue;
+      hold(at, now + hold_time, 0, out);
+      out.back().deliveries = stored_deliveries(at);
+      ++exhausted_leases_;
+      ++taken;
+    }
+  }
+  return taken > 0 ? ReserveOutcome::leased : ReserveOutcome::all_reserved;
+}
+
+std::uint64_t LeaseTable::ready(Nanos now, LogBounds bounds, LeaseCaps caps) {
+  follow(now, bounds);
+  std::uint64_t limit = 0;
+  if (check_caps(bounds, caps, limit) != ReserveOutcome::leased) return 0;
+  const std::uint64_t fresh = bounds.hwm > fresh_ ? bounds.hwm.minus(fresh_) : 0;
+  return std::min(limit, returned_.size() + fresh);
+}
+
+std::optional<Offset> LeaseTable::next_to_lease(Nanos now, LogBounds bounds, LeaseCaps caps) {
+  return ready(now, bounds, caps) > 0 ? lowest_free(bounds.hwm) : std::nullopt;
+}
+
+void LeaseTable::follow(Nanos now, LogBounds bounds) {
+  expire(now);
+  advance_to(std::min(bounds.oldest, bounds.hwm));
+}
+
+ReserveOutcome LeaseTable::check_caps(LogBounds bounds, LeaseCaps caps, std::uint64_t& limit) {
+  if (in_flight() >= caps.in_flight_max) return ReserveOutcome::cap;
+  if (frontier_ >= bounds.hwm) return ReserveOutcome::empty;
+  if (caps.in_flight_max == 1 && retries_.backing_off() > 0) return ReserveOutcome::keeping_order;
+  limit = caps.in_flight_max - in_flight();
+  const std::optional<Offset> lowest = lowest_free(bounds.hwm);
+  if (ahead_full(caps)) {
+    // Only the record at the frontier may be delivered. Live leases can still be acked, so the set
+    // exceeds the cap by at most their number and that of the exhausted records.
+    if (lowest != frontier_) return ReserveOutcome::ahead_full;
+    limit = 1;
+  }
+  if (!lowest) return ReserveOutcome::all_reserved;
+  return too_many_wait(*lowest) ? ReserveOutcome::too_many_wait : ReserveOutcome::leased;
+}
+
+bool LeaseTable::too_many_wait(Offset offset) const {
+  return retries_.delayed() + exhausted_.size() >= kWaitingMessagesMax && offset >= fresh_ &&
+         offset != frontier_ && !retries_.find(offset);
+}
+
+std::optional<Offset> LeaseTable::lowest_free(Offset hwm) {
+  // All returned offsets are below fresh_.
+  if (!returned_.empty()) {
+    const Offset lowest = returned_.first();
+    return lowest < hwm ? std::optional(lowest) : std::nullopt;
+  }
+  for (;;) {
+    Offset past = lost_.run_end(acked_.run_end(fresh_));
+    if (!retries_.empty()) past = exhausted_.run_end(retries_.delayed_end(past));
+    if (past == fresh_) break;
+    fresh_ = past;
+  }
+  return fresh_ < hwm ? std::optional(fresh_) : std::nullopt;
+}
+
+void LeaseTable::lease(Offset offset, Nanos expiry, std::vector<Lease>& out) {
+  if (offset == fresh_) {
+    fresh_ = fresh_.next();
+  } else {
+    const std::uint64_t taken = returned_.erase(offset);
+    NARAD_ASSERT(taken == 1);
+  }
+  std::uint32_t deliveries = 1;
+  if (offset < retries_.end()) {
+    deliveries = std::min(stored_deliveries(offset) + 1, RetryIndex::kDeliveriesMax);
+    forget({offset, offset.next()});
+  }
+  hold(offset, expiry, deliveries, out);
+}
+
+void LeaseTable::hold(Offset offset, Nanos expiry, std::uint32_t deliveries,
+                      std::vector<Lease>& out) {
+  const LeaseNonce nonce = next_nonce_;
+  next_nonce_ = next_nonce_.next();
+  const bool fresh = leases_.emplace(offset, Held{nonce, expiry, deliveries}).second;
+  NARAD_ASSERT(fresh);
+  push_slot(Slot{expiry, offset, nonce});
+  out.push_back(Lease{offset, nonce, deliveries});
+}
+
+// ---- settling -----------------------------------------------------------------------------
+
+LeaseTable::Leases::iterator LeaseTable::find_live(Nanos now, Lease lease) {
+  expire(now);
+  auto it = leases_.find(lease.offset);
+  return it != leases_.end() && Lease{lease.offset, it->second.nonce} == lease ? it : leases_.end();
+}
+
+SettleStatus LeaseTable::ack(Nanos now, Lease lease) {
+  auto it = find_live(now, lease);
+  if (it == leases_.end()) return SettleStatus::stale;
+  const bool dead_letter = it->second.deliveries == 0;
+  erase_lease(it);
+  note_acked(lease.offset);
+  if (dead_letter) {
+    note_not_acked({lease.offset, lease.offset.next()});
+    rejected_.erase(lease.offset);
+    ++dead_lettered_total_;
+  }
+  return SettleStatus::done;
+}
+
+void LeaseTable::note_acked(Offset offset) {
+  if (!not_acked_.empty() && offset <= not_acked_.last()) {
+    not_acked_.erase(offset);
+    limit_not_acked();
+  }
+  if (offset >= excused_end_) ++counted_acks_;
+  if (offset == frontier_) {
+    frontier_ = frontier_.next();
+    absorb();
+  } else {
+    acked_.insert(offset);
+  }
+  compact_slots();
+}
+
+SettleStatus LeaseTable::ack_late(Nanos now, Offset offset) {
+  expire(now);
+  if (is_settled(offset)) return SettleStatus::stale;
+  if (const auto it = leases_.find(offset); it != leases_.end()) erase_lease(it);
+  if (retries_.find(offset)) ++history_version_;
+  forget({offset, offset.next()});
+  note_acked(offset);
+  return SettleStatus::done;
+}
+
+SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
+  expire(now);
+  const Offset offset = lease.offset;
+  const RetryIndex::Entry last = retries_.find(offset).value_or(RetryIndex::Entry());
+  if (is_settled(offset) || leases_.contains(offset) || (is_waiting(offset) && !last.ran_out)) {
+    return SettleStatus::stale;
+  }
+  return_fresh(offset.next());
+  // A lease that ran out was counted as a failure, and now continues.
+  const std::uint32_t deliveries = last.deliveries + (last.ran_out ? 0 : 1);
+  forget({offset, offset.next()});
+  leases_.emplace(offset, Held{lease.nonce, now + visibility, deliveries});
+  push_slot(Slot{now + visibility, offset, lease.nonce});
+  ++history_version_;
+  return SettleStatus::done;
+}
+
+void LeaseTable::return_fresh(Offset end) {
+  if (end <= fresh_) return;
+  for (const OffsetRun& unacked : acked_.gaps_in({fresh_, end})) {
+    for (const OffsetRun& run : lost_.gaps_in(unacked)) returned_.insert(run);
+  }
+  retries_.for_each({fresh_, end}, [this](Offset offset, RetryIndex::Entry entry) {
+    if (entry.due || exhausted_.contains(offset)) returned_.erase(offset);
+  });
+  fresh_ = end;
+}
+
+SettleStatus LeaseTable::extend(Nanos now, Lease lease, Nanos visibility) {
+  auto it = find_live(now, lease);
+  if (it == leases_.end()) return SettleStatus::stale;
+  const Nanos expiry = now + visibility;
+  if (expiry == it->second.expiry) return SettleStatus::done;
+  it->second.expiry = expiry;
+  push_slot(Slot{expiry, lease.offset, it->second.nonce});
+  return SettleStatus::done;
+}
+
+SettleStatus LeaseTable::nack(Nanos now, Lease lease, std::optional<Nanos> delay) {
+  auto it = find_live(now, lease);
+  if (it == leases_.end()) return SettleStatus::stale;
+  give_back(it, now, delay);
+  compact_slots();
+  return SettleStatus::done;
+}
+
+SettleStatus LeaseTable::release(Nanos now, Lease lease) {
+  auto it = find_live(now, lease);
+  if (it == leases_.end()) return SettleStatus::stale;
+  take_back(it, std::nullopt);
+  return SettleStatus::done;
+}
+
+SettleStatus LeaseTable::postpone(Nanos now, Lease lease, Nanos due) {
+  auto it = find_live(now, lease);
+  if (it == leases_.end()) return SettleStatus::stale;
+  take_back(it, due);
+  ++history_version_;
+  return SettleStatus::done;
+}
+
+void LeaseTable::take_back(Leases::iterator it, std::optional<Nanos> due) {
+  const Offset offset = it->first;
+  const std::uint32_t held = it->second.deliveries;
+  const std::uint32_t deliveries = held == 0 ? stored_deliveries(offset) : held - 1;
+  erase_lease(it);
+  put_back(offset, deliveries, due);
+  compact_slots();
+}
+
+void LeaseTable::delay(Offset offset, Nanos due) {
+  if (offset < fresh_ || is_settled(offset) || retries_.find(offset)) return;
+  if (retries_.delayed() + exhausted_.size() >= kWaitingMessagesMax) return;
+  retries_.put(offset, {0, due});
+  ++history_version_;
+}
+
+SettleStatus LeaseTable::reject(Nanos now, Lease lease, std::string_view reason) {
+  auto it = find_live(now, lease);
+  if (it == leases_.end()) return SettleStatus::stale;
+  if (rejected_.size() >= kRejectionsMax) return SettleStatus::refused;
+  rejected_.emplace(lease.offset, reason);
+  give_back(it, now, Nanos(0));
+  compact_slots();
+  return SettleStatus::done;
+}
+
+const std::string* LeaseTable::rejection(Offset offset) const {
+  const auto it = rejected_.find(offset);
+  return it == rejected_.end() ? nullptr : &it->second;
+}
+
+void LeaseTable::discount(Lease lease) {
+  const auto held = leases_.find(lease.offset);
+  if (held != leases_.end() && held->second.deliveries > 0) {
+    held->second.deliveries = std::max(held->second.deliveries, 2u) - 1;
+    ++history_version_;
+    return;
+  }
+  const std::uint32_t deliveries = stored_deliveries(lease.offset);
+  // It was settled meanwhile, or another consumer has had it and rejected it.
+  if (deliveries == 0 || rejected_.contains(lease.offset)) return;
+  if (held != leases_.end()) erase_lease(held);
+  withdraw({lease.offset, lease.offset.next()});
+  put_back(lease.offset, deliveries - 1, std::nullopt);
+  ++history_version_;
+  compact_slots();
+}
+
+void LeaseTable::erase_lease(Leases::iterator it) {
+  if (it->second.deliveries == 0) {
+    withdraw({it->first, it->first.next()});
+    --exhausted_leases_;
+  }
+  leases_.erase(it);
+}
+
+void LeaseTable::give_back(Leases::iterator it, Nanos at, std::optional<Nanos> delay,
+                           bool ran_out) {
+  const Offset offset = it->first;
+  const bool consumer = it->second.deliveries > 0;
+  const std::uint32_t deliveries = consumer ? it->second.deliveries : stored_deliveries(offset);
+  const Nanos wait = delay.value_or(std::chrono::milliseconds(rules_.backoff.after(deliveries)));
+  erase_lease(it);
+  put_back(offset, deliveries,
+           consumer && wait > Nanos(0) ? std::optional(at + wait) : std::nullopt,
+           consumer && ran_out);
+  if (!consumer) return;
+  ++history_version_;
+  if (is_exhausted(offset, deliveries)) ++exhausted_total_;
+}
+
+void LeaseTable::put_back(Offset offset, std::uint32_t deliveries, std::optional<Nanos> due,
+                          bool ran_out) {
+  if (is_exhausted(offset, deliveries)) {
+    exhausted_.insert(offset);
+    due.reset();
+  } else if (!due && offset < fresh_) {
+    returned_.insert(offset);
+  }
+  retries_.put(offset, {deliveries, due, ran_out});
+}
+
+void LeaseTable::withdraw(OffsetRun range) {
+  returned_.erase(range);
+  exhausted_.erase(range);
+  retries_.erase(range);
+}
+
+void LeaseTable::forget(OffsetRun range) {
+  withdraw(range);
+  rejected_.erase(rejected_.lower_bound(range.begin), rejected_.lower_bound(range.end));
+}
+
+void LeaseTable::absorb() {
+  for (;;) {
+    const Offset past = lost_.run_end(acked_.run_end(frontier_));
+    if (past == frontier_) break;
+    frontier_ = past;
+  }
+  acked_.erase({Offset(0), frontier_});
+  lost_.erase({Offset(0), frontier_});
+  fresh_ = std::max(fresh_, frontier_);
+}
+
+bool LeaseTable::ahead_full(LeaseCaps caps) {
+  const std::uint64_t restored = std::exchange(restored_acks_, 0);
+  // A run of lost records counts once: the cap bounds what the set costs, and a damaged stretch of
+  // a million records must not hold back the acks of those around it.
+  if (acked_.size() + lost_.run_count() < caps.acked_ahead_max) return false;
+  // Only a waiting record lets the acks exceed both limits. Its wait may have ended since.
+  const bool waited_before =
+      restored > caps.acked_ahead_max && restored - caps.acked_ahead_max > caps.in_flight_max;
+  if (waited_before || is_waiting(frontier_)) {
+    excused_end_ = acked_.empty() ? fresh_ : std::max(fresh_, acked_.last().next());
+    counted_acks_ = 0;
+  }
+  return frontier_ >= excused_end_ || counted_acks_ >= caps.acked_ahead_max;
+}
+
+Offset LeaseTable::next_unsettled(Offset at) const {
+  for (at = std::max(at, frontier_);;) {
+    const Offset past = lost_.run_end(acked_.run_end(at));
+    if (past == at) return at;
+    at = past;
+  }
+}
+
+bool LeaseTable::lose(Nanos now, Lease lease) {
+  auto it = find_live(now, lease);
+  if (it == leases_.end()) return false;
+  erase_lease(it);
+  rejected_.erase(lease.offset);
+  lost_.insert(lease.offset);
+  note_not_acked({lease.offset, lease.offset.next()});
+  absorb();
+  compact_slots();
+  return true;
+}
+
+std::uint64_t LeaseTable::mark_lost(OffsetRun range, Offset hwm) {
+  range.begin = std::max(range.begin, frontier_);
+  range.end = std::min(range.end, hwm);
+  if (range.begin >= range.end) return 0;
+  std::uint64_t newly = 0;
+  const auto mark = [&](Offset begin, Offset end) {
+    while (begin < end) {  // around what is acked
+      const Offset acked_end = acked_.run_end(begin);
+      if (acked_end > begin) {
+        begin = acked_end;
+        continue;
+      }
+      const Offset stop = std::min(end, acked_.next_begin(begin).value_or(end));
+      forget({begin, stop});
+      note_not_acked({begin, stop});
+      newly += lost_.insert({begin, stop});
+      begin = stop;
+    }
+  };
+  Offset from = range.begin;
+  for (Offset leased : leased_in(range)) {
+    mark(from, leased);
+    from = leased.next();
+  }
+  mark(from, range.end);
+  absorb();
+  return newly;
+}
+
+// ---- time and the log's bounds ------------------------------------------------------------
+
+std::uint64_t LeaseTable::expire(Nanos now) {
+  std::uint64_t expired = 0;
+  while (!slots_.empty() && slots_.front().expiry <= now) {
+    std::pop_heap(slots_.begin(), slots_.end(), Later{});
+    const Slot slot = slots_.back();
+    slots_.pop_back();
+    if (!slot_is_live(slot)) continue;
+    give_back(leases_.find(slot.offset), slot.expiry, std::nullopt, true);
+    ++expired;
+  }
+  if (expired > 0) compact_slots();
+  while (const std::optional<Offset> due = retries_.pop_due(now)) {
+    if (*due < fresh_) returned_.insert(*due);
+  }
+  return expired;
+}
+
+std::optional<Nanos> LeaseTable::next_expiry() {
+  const std::optional<Nanos> due = retries_.next_due();
+  while (!slots_.empty()) {
+    if (slot_is_live(slots_.front())) {
+      return std::min(slots_.front().expiry, due.value_or(Nanos::max()));
+    }
+    std::pop_heap(slots_.begin(), slots_.end(), Later{});
+    slots_.pop_back();
+  }
+  return due;
+}
+
+std::uint64_t LeaseTable::dropped_below(Offset oldest) const {
+  if (oldest <= frontier_) return 0;
+  const OffsetRun range{frontier_, oldest};
+  return range.count() - acked_.count_in(range) - lost_.count_in(range);
+}
+
+std::uint64_t LeaseTable::advance_to(Offset oldest) {
+  if (oldest <= frontier_) return 0;
+  const std::uint64_t dropped = purge(oldest);
+  dropped_total_ += dropped;
+  return dropped;
+}
+
+std::uint64_t LeaseTable::purge(Offset end) {
+  if (end <= frontier_) return 0;
+  const std::uint64_t unsettled = dropped_below(end);
+  const OffsetRun range{frontier_, end};
+  const std::size_t entries = retries_.size();
+  for (Offset leased : leased_in(range)) erase_lease(leases_.find(leased));
+  forget(range);
+  if (retries_.size() != entries) ++history_version_;
+  for (const OffsetRun& run : acked_.gaps_in(range)) note_not_acked(run);
+  frontier_ = end;
+  absorb();
+  compact_slots();
+  return unsettled;
+}
+
+bool LeaseTable::clamp(Offset hwm) {
+  const OffsetRun beyond{hwm, Offset(~std::uint64_t{0})};
+  bool forgot = frontier_ > hwm;
+  frontier_ = std::min(frontier_, hwm);
+  fresh_ = std::min(fresh_, hwm);
+  excused_end_ = std::min(excused_end_, hwm);
+  if (acked_.erase(beyond) > 0) forgot = true;
+  lost_.erase(beyond);
+  for (Offset leased : leased_in(beyond)) erase_lease(leases_.find(leased));
+  forget(beyond);
+  not_acked_.erase(beyond);
+  ++history_version_;
+  compact_slots();
+  return forgot;
+}
+
+// ---- slots --------------------------------------------------------------------------------
+
+bool LeaseTable::slot_is_live(const Slot& slot) const {
+  auto it = leases_.find(slot.offset);
+  return it != leases_.end() && it->second.nonce == slot.nonce && it->second.expiry == slot.expiry;
+}
+
+void LeaseTable::push_slot(Slot slot) {
+  slots_.push_back(slot);
+  std::push_heap(slots_.begin(), slots_.end(), Later{});
+  compact_slots();
+}
+
+// Slots of ended leases are dropped once they outnumber the live ones, so the heap stays within
+// twice the leases at a constant price per operation.
+void LeaseTable::compact_slots() {
+  if (slots_.size() <= 2 * leases_.size() + kSpareSlots) return;
+  slots_.clear();
+  for (const auto& [offset, held] : leases_) slots_.push_back({held.expiry, offset, held.nonce});
+  std::make_heap(slots_.begin(), slots_.end(), Later{});
+}
+
+std::vector<Offset> LeaseTable::leased_in(OffsetRun range) const {
+  std::vector<Offset> out;
+  if (range.begin >= range.end || leases_.empty()) return out;
+  if (range.count() <= leases_.size()) {
+    for (Offset at = range.begin; at < range.end; at = at.next()) {
+      if (leases_.contains(at)) out.push_back(at);
+    }
+    return out;
+  }
+  for (const auto& [offset, held] : leases_) {
+    if (range.begin <= offset && offset < range.end) out.push_back(offset);
+  }
+  std::sort(out.begin(), out.end());
+  return out;
+}
+
+}  // namespace narad::delivery

@@ -1,0 +1,256 @@
+#pragma once
+// LeaseTable tracks which records of one partition are acked, which are leased to a consumer, and
+// which to deliver next. It does no I/O: the caller passes in the monotonic time and the log's
+// bounds. Delivery (delivery.h) owns it and makes acks and delivery counts durable. Leases are
+// never stored, so after a restart every unacked record is delivered again.
+//
+// Every offset at or above the frontier is in exactly one state: acked ahead, lost (unreadable),
+// leased, returned (expired or nacked), delayed (not due yet), exhausted (it has used up its
+// deliveries, or was rejected), or fresh (not delivered since the table was created). The lowest
+// returned or fresh offset is delivered first. Delayed and exhausted records are "waiting".
+#include <algorithm>
+#include <map>
+#include <optional>
+
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "internal/storage/delivery/offset_set.h"
+#include "internal/storage/delivery/retry_index.h"
+#include "pkg/base/text.h"
+
+namespace narad::delivery {
+
+class LeaseTable {
+ public:
+  // Nonces count up from `first_nonce` (see first_nonce()). `start` is normalised: runs below or
+  // adjacent to the frontier are merged into it.
+  LeaseTable(const ConsumerPositions& start, LeaseNonce first_nonce);
+  // Adopts a stored history, and ignores its counts of settled records. REQUIRES: nothing was
+  // leased yet; its offsets are below the HWM.
+  void restore(Nanos now, const DeliveryHistory& history);
+  // A live lease is not counted: if it is lost with the table, its consumer has not failed.
+  DeliveryHistory history(Nanos now, HistoryScope scope) const;
+
+  // Applies to leases that end from now on. A new `deliveries_max` also decides anew which records
+  // are exhausted. Running delays keep their end.
+  void set_rules(RetryRules rules);
+  const RetryRules& rules() const { return rules_; }
+
+  // Leases up to `count` records, lowest first, until `now + visibility`, and appends them to
+  // `out`. First expires overdue leases and skips records that retention deleted (dropped_total).
+  // Never leases an offset at or above the HWM. REQUIRES: count > 0.
+  ReserveOutcome reserve(Nanos now, LogBounds bounds, LeaseCaps caps, Nanos visibility,
+                         std::size_t count, std::vector<Lease>& out);
+  // Returns an upper bound on the records that reserve() could lease at this time (the count may
+  // include settled ones), or 0 if there are none.
+  std::uint64_t ready(Nanos now, LogBounds bounds, LeaseCaps caps);
+
+  // Returns the first record that reserve() would lease at this time, if any.
+  std::optional<Offset> next_to_lease(Nanos now, LogBounds bounds, LeaseCaps caps);
+
+  // Like reserve(), but leases exhausted records so that they can be dead-lettered. Such a lease is
+  // not a delivery and counts against no cap. Its record stays exhausted until it is acked.
+  ReserveOutcome reserve_exhausted(Nanos now, LogBounds bounds, Nanos hold, std::size_t count,
+                                   std::vector<Lease>& out);
+
+  // Settles the record, and advances the frontier over consecutive settled records.
+  SettleStatus ack(Nanos now, Lease lease);
+  // Moves the lease's expiry to `now + visibility`. The nonce stays the same.
+  SettleStatus extend(Nanos now, Lease lease, Nanos visibility);
+  // Ends the lease. Unless the record is exhausted, it can be delivered again after `delay`, or
+  // after the backoff if there is none.
+  SettleStatus nack(Nanos now, Lease lease, std::optional<Nanos> delay = {});
+  // Ends a lease that no consumer has seen. It does not count as a delivery and causes no delay.
+  SettleStatus release(Nanos now, Lease lease);
+  // Like release(), for a record that proved not to be due before `due`.
+  SettleStatus postpone(Nanos now, Lease lease, Nanos due);
+  // Delays a fresh record until `due`. Does nothing for any other, or if too many records wait.
+  void delay(Offset offset, Nanos due);
+  // Ends the lease, and makes the record exhausted. REQUIRES: the rules limit the deliveries.
+  SettleStatus reject(Nanos now, Lease lease, std::string_view reason);
+  // Returns the consumer's reason if the record was rejected, and otherwise null.
+  const std::string* rejection(Offset offset) const;
+
+  // These need no live lease. REQUIRES: the record is below the HWM, and `lease` was one of its.
+  //
+  // Settles the record unless it is settled. That ends anyone's lease of it.
+  SettleStatus ack_late(Nanos now, Offset offset);
+  // Resumes the lease, unless the record is settled or leased, or waits for any other reason than
+  // that its last lease ran out.
+  SettleStatus extend_late(Nanos now, Lease lease, Nanos visibility);
+
+  // Takes back the delivery and the backoff of a lease that expired before any consumer saw it.
+  // REQUIRES: `lease` came from reserve(), is no longer live, and is passed only once.
+  void discount(Lease lease);
+  // Returns true if a consumer is known to have acked the record.
+  bool was_acked(Offset offset) const {
+    return (offset < frontier_ || acked_.contains(offset)) && !not_acked_.contains(offset);
+  }
+
+  // Ends a live lease whose record proved unreadable, and marks the record lost. Returns false if
+  // the lease no longer exists.
+  bool lose(Nanos now, Lease lease);
+  // Marks the records of `range` below `hwm` as unreadable, so that they are not delivered again.
+  // Settled records stay settled, and records with a live lease stay leased because they were
+  // delivered. Returns the number of newly lost records.
+  std::uint64_t mark_lost(OffsetRun range, Offset hwm);
+
+  // Ends the expired leases and delays, and returns the number of those leases.
+  std::uint64_t expire(Nanos now);
+  // Returns the earliest end of a live lease or a delay, or nullopt if there is none.
+  std::optional<Nanos> next_expiry();
+
+  // Call when retention has deleted everything below `oldest`. Advances the frontier there and ends
+  // the leases below it. Returns how many of the deleted records were not settled.
+  std::uint64_t advance_to(Offset oldest);
+  // Settles every record below `end` and ends its lease. Returns how many were not settled.
+  std::uint64_t purge(Offset end);
+  // Forgets all state at or above `hwm`, so that records that later reuse those offsets are
+  // delivered. Returns true if a settled position was forgotten; the stored state must then be
+  // rewritten before the HWM rises.
+  bool clamp(Offset hwm);
+
+  Offset frontier() const { return frontier_; }
+  // Returns the exclusive end of all tracked offsets. If the HWM is below it, call clamp().
+  Offset position_end() const {
+    const Offset end = acked_.empty() ? fresh_ : std::max(fresh_, acked_.last().next());
+    return std::max(end, retries_.end());
+  }
+  ConsumerPositions positions() const { return {frontier_, acked_.runs()}; }
+  // Returns the number of consumers' leases. has_leases() includes those of reserve_exhausted().
+  std::uint64_t in_flight() const { return leases_.size() - exhausted_leases_; }
+  bool has_leases() const { return !leases_.empty(); }
+  std::uint64_t delayed() const { return retries_.delayed(); }
+  std::uint64_t exhausted() const { return exhausted_.size(); }
+  // These grow whenever a count or a delay changes, a record becomes exhausted, and an exhausted
+  // record is acked.
+  std::uint64_t history_version() const { return history_version_; }
+  std::uint64_t exhausted_total() const { return exhausted_total_; }
+  std::uint64_t dead_lettered_total() const { return dead_lettered_total_; }
+  std::uint64_t acked_ahead() const { return acked_.size(); }
+  std::uint64_t lost_ahead() const { return lost_.size(); }
+  // Returns the number of unsettled records in [frontier, oldest), which retention deleted before
+  // they were acked.
+  std::uint64_t dropped_below(Offset oldest) const;
+  std::uint64_t dropped_total() const { return dropped_total_; }
+  bool is_live(Nanos now, Lease lease) { return find_live(now, lease) != leases_.end(); }
+  // Returns the offset from which no record has been delivered yet.
+  Offset fresh() const { return fresh_; }
+
+  // Whether some record would be delivered if no limit applied.
+  bool has_free(Offset hwm) { return lowest_free(hwm).has_value(); }
+
+  // Returns the first offset from `at` on that is not settled.
+  Offset next_unsettled(Offset at) const;
+  // Describes a record without its content. REQUIRES: it is not settled; expire(now) was called.
+  PeekedRecord describe(Nanos now, Offset offset) const;
+
+  // Checks the whole table and aborts, naming the violated invariant. Visits every entry.
+  void check_invariants() const;
+
+ private:
+  static constexpr std::size_t kSpareSlots = 16;
+  static constexpr OffsetRun kAllOffsets{Offset(0), Offset(~std::uint64_t{0})};
+
+  struct Held {
+    LeaseNonce nonce;
+    Nanos expiry;
+    std::uint32_t deliveries;  // including this one; 0 for a lease of reserve_exhausted()
+  };
+  // An entry of the expiry heap. Extending or settling a lease leaves its old slot in the heap, so
+  // a slot is valid only if its nonce and expiry match the lease.
+  struct Slot {
+    Nanos expiry;
+    Offset offset;
+    LeaseNonce nonce;
+  };
+  struct Later {
+    bool operator()(const Slot& a, const Slot& b) const {
+      return a.expiry != b.expiry ? a.expiry > b.expiry : a.offset > b.offset;
+    }
+  };
+  using Leases = std::unordered_map<Offset, Held>;
+
+  // Returns why reserve() would lease nothing, or `leased` with `limit` set to the most that the
+  // caps allow.
+  ReserveOutcome check_caps(LogBounds bounds, LeaseCaps caps, std::uint64_t& limit);
+  void follow(Nanos now, LogBounds bounds);
+  // Returns the lowest deliverable offset below `hwm`. Advances fresh_ over settled records.
+  std::optional<Offset> lowest_free(Offset hwm);
+  // Returns true if leasing this free record could let the waiting records grow without bound.
+  bool too_many_wait(Offset offset) const;
+  bool is_settled(Offset offset) const { return next_unsettled(offset) != offset; }
+  bool is_waiting(Offset offset) const {
+    return exhausted_.contains(offset) || retries_.find(offset).value_or(RetryIndex::Entry()).due;
+  }
+  std::uint32_t stored_deliveries(Offset offset) const {
+    return retries_.find(offset).value_or(RetryIndex::Entry()).deliveries;
+  }
+  // Adds a record that is in no state to the acked ones.
+  void note_acked(Offset offset);
+  // Makes the fresh records below `end` returned ones.
+  void return_fresh(Offset end);
+  // Ends a lease without counting it.
+  void take_back(Leases::iterator it, std::optional<Nanos> due);
+  void lease(Offset offset, Nanos expiry, std::vector<Lease>& out);
+  void hold(Offset offset, Nanos expiry, std::uint32_t deliveries, std::vector<Lease>& out);
+  Leases::iterator find_live(Nanos now, Lease lease);
+  // Removes the lease, and leaves its record in no state.
+  void erase_lease(Leases::iterator it);
+  // Ends a lease without an ack, at time `at`. Without a `delay`, the backoff applies.
+  void give_back(Leases::iterator it, Nanos at, std::optional<Nanos> delay, bool ran_out = false);
+  // Makes a record that is in no state exhausted, delayed until `due`, or free.
+  void put_back(Offset offset, std::uint32_t deliveries, std::optional<Nanos> due,
+                bool ran_out = false);
+  bool is_exhausted(Offset offset, std::uint32_t deliveries) const {
+    return rules_.deliveries_max != 0 &&
+           (deliveries >= rules_.deliveries_max || rejected_.contains(offset));
+  }
+  // Removes the records of `range` from the returned, delayed and exhausted ones, with their
+  // counts. Only forget() also removes their rejections.
+  void withdraw(OffsetRun range);
+  void forget(OffsetRun range);
+  // Records that `range` is settled without a consumer's ack.
+  void note_not_acked(OffsetRun range);
+  void limit_not_acked();
+  // Advances the frontier over settled runs that begin at it.
+  void absorb();
+  bool ahead_full(LeaseCaps caps);
+  bool slot_is_live(const Slot& slot) const;
+  void push_slot(Slot slot);
+  void compact_slots();
+  std::vector<Offset> leased_in(OffsetRun range) const;
+
+  Offset frontier_{0};
+  Offset fresh_{0};  // no offset at or above it is returned or held by a consumer
+  OffsetSet acked_;
+  OffsetSet lost_;
+  OffsetSet returned_;
+  OffsetSet exhausted_;
+  RetryIndex retries_;
+  std::map<Offset, std::string> rejected_;  // with their reasons
+  // Acks that piled up behind a waiting record do not count against the acked-ahead limit. Until
+  // the frontier reaches `excused_end_`, only the `counted_acks_` from there on do.
+  Offset excused_end_{0};
+  std::uint64_t counted_acks_ = 0;
+  std::uint64_t restored_acks_ = 0;  // ahead of the frontier at the start; 0 after the first check
+  // Covers every settled offset that no consumer is known to have acked. It may cover more.
+  OffsetSet not_acked_;
+  RetryRules rules_;
+  Leases leases_;
+  std::uint64_t exhausted_leases_ = 0;
+  std::vector<Slot> slots_;  // heap, earliest expiry first
+  LeaseNonce next_nonce_;
+  std::uint64_t dropped_total_ = 0;
+  std::uint64_t history_version_ = 0;
+  std::uint64_t exhausted_total_ = 0;
+  std::uint64_t dead_lettered_total_ = 0;
+};
+
+// Derives a table's first nonce from 64 random bits. A random start keeps receipt handles from
+// before a reopening from matching new leases. The result is at least 1.
+LeaseNonce first_nonce(std::uint64_t random);
+
+}  // namespace narad::delivery

@@ -1,0 +1,130 @@
+// The parts of LeaseTable that describe its state, restore it from a description, and check it.
+#include <algorithm>
+
+#include "internal/core/model/attributes.h"
+#include "internal/core/model/receipt.h"
+#include "internal/storage/delivery/leases.h"
+#include "pkg/base/assert.h"
+
+namespace narad::delivery {
+
+void LeaseTable::restore(Nanos now, const DeliveryHistory& history) {
+  NARAD_ASSERT(leases_.empty() && retries_.empty());
+  for (const OffsetRun& run : history.acked) not_acked_.erase(run);
+  for (const DeliveryCount& count : history.counts) {
+    if (is_settled(count.offset)) continue;
+    const auto& all = history.rejections;
+    const auto rejection = std::ranges::lower_bound(all, count.offset, {}, &Rejection::offset);
+    if (rejection != all.end() && rejection->offset == count.offset && count.deliveries > 0) {
+      rejected_.emplace(count.offset, rejection->reason);
+    }
+    const Nanos due = now + std::chrono::milliseconds(count.wait_ms);
+    put_back(count.offset, count.deliveries, due > now ? std::optional(due) : std::nullopt);
+  }
+}
+
+DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {
+  const bool full = scope == HistoryScope::full;
+  const std::chrono::milliseconds wait_max = full ? kMessageDelayMax : kRedeliveryDelayMax;
+  std::vector<DeliveryCount> leased;  // descending
+  for (const auto& [offset, held] : leases_) {
+    if (held.deliveries > 1) leased.push_back({offset, held.deliveries - 1, 0});
+  }
+  std::ranges::sort(leased, std::greater(), &DeliveryCount::offset);
+  DeliveryHistory out;
+  out.counts.reserve(retries_.size() + leased.size());
+  retries_.for_each(kAllOffsets, [&](Offset offset, RetryIndex::Entry entry) {
+    for (; !leased.empty() && leased.back().offset < offset; leased.pop_back()) {
+      out.counts.push_back(leased.back());
+    }
+    if (entry.deliveries == 0 && !full) return;
+    const Nanos wait = std::clamp<Nanos>(entry.due.value_or(now) - now, Nanos(0), wait_max);
+    const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(wait).count();
+    out.counts.push_back({offset, entry.deliveries, static_cast<std::uint32_t>(wait_ms)});
+  });
+  out.counts.insert(out.counts.end(), leased.rbegin(), leased.rend());
+  out.counts.resize(std::min(out.counts.size(), full ? kHistoryCountsMax : kBasicHistoryCountsMax));
+  for (const auto& [offset, reason] : rejected_) {
+    if (full) out.rejections.push_back({offset, reason});
+  }
+
+  OffsetSet acked;
+  for (const OffsetRun& run : acked_.runs(kHistoryRunsMax)) acked.insert(run);
+  if (frontier_ > Offset(0)) acked.insert({Offset(0), frontier_});
+  for (const OffsetRun& run : not_acked_.runs()) acked.erase(run);
+  out.acked = acked.runs(kHistoryRunsMax);
+  return out;
+}
+
+PeekedRecord LeaseTable::describe(Nanos now, Offset offset) const {
+  PeekedRecord out;
+  out.record.offset = offset;
+  const RetryIndex::Entry entry = retries_.find(offset).value_or(RetryIndex::Entry());
+  out.deliveries = entry.deliveries;
+  Nanos until = now;
+  if (exhausted_.contains(offset)) {
+    out.state = MessageState::exhausted;
+  } else if (const auto held = leases_.find(offset); held != leases_.end()) {
+    out.state = MessageState::leased;
+    out.deliveries = held->second.deliveries;
+    until = held->second.expiry;
+  } else if (entry.due) {
+    out.state = MessageState::delayed;
+    until = *entry.due;
+  }
+  const auto wait = std::chrono::ceil<std::chrono::milliseconds>(until - now);
+  out.wait_ms = static_cast<std::uint64_t>(wait.count());
+  return out;
+}
+
+void LeaseTable::check_invariants() const {
+  NARAD_ASSERT(acked_.invariants_hold());
+  NARAD_ASSERT(lost_.invariants_hold());
+  NARAD_ASSERT(returned_.invariants_hold());
+  NARAD_ASSERT(frontier_ <= fresh_);
+  NARAD_ASSERT(!acked_.contains(frontier_), "the frontier is settled");
+  NARAD_ASSERT(!lost_.contains(frontier_), "the frontier is settled");
+  NARAD_ASSERT(acked_.empty() || acked_.first() > frontier_);
+  NARAD_ASSERT(lost_.empty() || lost_.first() > frontier_);
+  NARAD_ASSERT(returned_.empty() || returned_.first() >= frontier_);
+  NARAD_ASSERT(returned_.empty() || returned_.last() < fresh_);
+  for (const OffsetRun& run : acked_.runs()) NARAD_ASSERT(lost_.count_in(run) == 0);
+  for (const OffsetRun& run : returned_.runs()) {
+    NARAD_ASSERT(acked_.count_in(run) == 0);
+    NARAD_ASSERT(lost_.count_in(run) == 0);
+  }
+  std::size_t live_slots = 0;
+  for (const Slot& slot : slots_) live_slots += slot_is_live(slot) ? 1 : 0;
+  NARAD_ASSERT(live_slots >= leases_.size(), "a lease has no slot and would never expire");
+  NARAD_ASSERT(slots_.size() <= 2 * leases_.size() + kSpareSlots);
+  for (const auto& [offset, held] : leases_) {
+    NARAD_ASSERT(frontier_ <= offset);
+    const bool consumer = held.deliveries > 0;
+    NARAD_ASSERT(consumer ? offset < fresh_ && !retries_.find(offset)
+                          : exhausted_.contains(offset));
+    NARAD_ASSERT(!acked_.contains(offset));
+    NARAD_ASSERT(!lost_.contains(offset));
+    NARAD_ASSERT(!returned_.contains(offset));
+  }
+  retries_.check_invariants();
+  std::uint64_t exhausted_seen = 0, delayed_known = 0;
+  retries_.for_each(kAllOffsets, [&](Offset offset, RetryIndex::Entry entry) {
+    const bool exhausted = exhausted_.contains(offset);
+    NARAD_ASSERT(!is_settled(offset) && !(entry.due && exhausted));
+    NARAD_ASSERT(exhausted == is_exhausted(offset, entry.deliveries) || leases_.contains(offset));
+    NARAD_ASSERT(returned_.contains(offset) == (offset < fresh_ && !entry.due && !exhausted));
+    exhausted_seen += exhausted ? 1 : 0;
+    delayed_known += entry.due && offset < fresh_ ? 1 : 0;
+  });
+  NARAD_ASSERT(exhausted_seen == exhausted_.size());
+  for (const auto& [offset, reason] : rejected_) NARAD_ASSERT(stored_deliveries(offset) > 0);
+  // Below fresh_ every offset is in exactly one place.
+  if (frontier_ < fresh_) {
+    const OffsetRun known{frontier_, fresh_};
+    NARAD_ASSERT(acked_.count_in(known) + lost_.count_in(known) + returned_.size() + delayed_known +
+                     exhausted_.count_in(known) + in_flight() ==
+                 known.count());
+  }
+}
+
+}  // namespace narad::delivery

@@ -1,0 +1,210 @@
+// LeaseTable: waiting records, late settlements, rejects and purges.
+#include <array>
+
+#include "internal/storage/delivery/consumer_state.h"
+#include "internal/storage/delivery/table_for_test.h"
+#include "pkg/sim/rng.h"
+
+namespace narad::delivery {
+namespace {
+
+using namespace std::chrono_literals;
+
+void reopen_table(Bench& b) {
+  const Bytes file = encode_history(1, UnixMillis(0), b.table.history(b.now, HistoryScope::full));
+  const RetryRules rules = b.table.rules();
+  b.table = LeaseTable(b.table.positions(), LeaseNonce(50'000));
+  b.table.restore(b.now, decode_history(file).history);
+  b.table.set_rules(rules);
+  b.table.check_invariants();
+}
+
+void ack_records(Bench& b, int count) {
+  for (int n = 0; n < count; ++n) ASSERT_EQ(b.ack(b.one()), SettleStatus::done);
+}
+
+TEST(LeaseTable, WaitingRecord_NeverStopsThoseBehindIt) {
+  Bench b(100);
+  b.caps = {4, 4};
+  (void)b.table.nack(b.now, b.one(), 60s);
+  ack_records(b, 50);
+  b.now = 60s;
+  EXPECT_EQ(b.one().offset, Offset(0));
+  // Once it is leased again, the limit counts the acks from there on.
+  int acked = 0;
+  for (; b.table.ready(b.now, b.bounds, b.caps) > 0; ++acked) ack_records(b, 1);
+  EXPECT_EQ(acked, 3) << "and the last of the 50";
+}
+
+TEST(LeaseTable, AcksBehindAWaitThatEndedWhileClosed_DoNotStopThePartition) {
+  Bench b(100, {Offset(0), {{Offset(2), Offset(50)}}});
+  b.caps = {4, 4};
+  EXPECT_EQ(b.offsets(4), (Offsets{0, 1, 50, 51}));
+}
+
+TEST(LeaseTable, OneLease_KeepsOrderThroughABackoffButNotBehindADelay) {
+  Bench b(3);
+  b.caps.in_flight_max = 1;
+  b.table.set_rules({0, {1000}});
+  b.table.delay(Offset(0), 60s);
+  (void)b.table.nack(b.now, b.one());
+  EXPECT_TRUE(b.take(1).empty());
+  EXPECT_EQ(b.last, ReserveOutcome::keeping_order);
+  b.now = 1s;
+  EXPECT_EQ(b.offsets(1), Offsets{1});
+}
+
+TEST(LeaseTable, Backoff_GrowsUpToItsMaximum) {
+  Bench b(1);
+  b.table.set_rules({0, {1000, 250, 10'000}});
+  for (const Nanos wait : {1000ms, 2500ms, 6250ms, 10'000ms, 10'000ms}) {
+    (void)b.table.nack(b.now, b.one());
+    ASSERT_EQ(b.table.next_expiry(), b.now + wait);
+    b.now += wait;
+  }
+}
+
+TEST(LeaseTable, LateExtend_NeedsAFreeRecordAndLateAckDoesNot) {
+  Bench b(1);
+  const Lease first = b.one();
+  b.now += kVisibility;
+  ASSERT_EQ(b.table.extend_late(b.now, first, 5s), SettleStatus::done);
+  EXPECT_TRUE(b.take(1).empty());
+  b.now += 5s;
+  const Lease second = b.one();
+  EXPECT_EQ(second.deliveries, 2u);
+  EXPECT_EQ(b.table.extend_late(b.now, first, 5s), SettleStatus::stale);
+  EXPECT_EQ(b.table.ack_late(b.now, first.offset), SettleStatus::done);
+  EXPECT_EQ(b.ack(second), SettleStatus::stale);
+  EXPECT_EQ(b.table.ack_late(b.now, first.offset), SettleStatus::stale);
+  EXPECT_TRUE(b.table.was_acked(first.offset));
+}
+
+TEST(LeaseTable, LateExtend_UndoesAnExpiryButNeverANack) {
+  Bench b(1);
+  b.table.set_rules({2, {60'000}});
+  const Lease lease = b.one();
+  b.now += kVisibility;
+  ASSERT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::done) << "during its backoff";
+  ASSERT_EQ(b.table.nack(b.now, lease), SettleStatus::done);
+  EXPECT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::stale);
+  b.now += 60s;
+  ASSERT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::done);
+  ASSERT_EQ(b.table.nack(b.now, lease), SettleStatus::done);
+  EXPECT_EQ(b.table.exhausted(), 1u);
+  EXPECT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::stale);
+}
+
+TEST(LeaseTable, Rejects_AreLimitedAndEndWithTheDeadLetterTopic) {
+  Bench b(kRejectionsMax + 1);
+  b.caps.in_flight_max = kRejectionsMax + 1;
+  b.table.set_rules({5});
+  const std::vector<Lease> leases = b.take(kRejectionsMax + 1);
+  for (const Lease& lease : leases) {
+    ASSERT_EQ(b.table.reject(b.now, lease, "bad"),
+              lease == leases.back() ? SettleStatus::refused : SettleStatus::done);
+  }
+  EXPECT_EQ(b.ack(leases.back()), SettleStatus::done);
+  EXPECT_EQ(b.table.extend_late(b.now, leases[0], 1s), SettleStatus::stale);
+  b.table.set_rules({});
+  EXPECT_EQ(b.one().deliveries, 2u);
+  EXPECT_EQ(b.table.rejection(Offset(0)), nullptr);
+}
+
+TEST(LeaseTable, TooManyWait_StopsFirstDeliveriesUntilOneIsDue) {
+  Bench b(kWaitingMessagesMax + 5);
+  for (std::uint64_t at = 0; at <= kWaitingMessagesMax; ++at) {
+    b.table.delay(Offset(at), at == 7 ? 1s : 1h);
+  }
+  EXPECT_EQ(b.table.delayed(), kWaitingMessagesMax);
+  std::vector<Lease> out;
+  EXPECT_EQ(b.table.reserve(b.now, b.bounds, b.caps, 1s, 1, out), ReserveOutcome::too_many_wait);
+  EXPECT_EQ(b.table.reserve(1s, b.bounds, b.caps, 1s, 2, out), ReserveOutcome::leased);
+  EXPECT_EQ(out.size(), 2u);
+}
+
+// Every operation, against one cell for each record.
+class QueueModel {
+ public:
+  explicit QueueModel(std::uint64_t seed) : random_(seed) { b_.table.set_rules({1000}); }
+
+  void step() {
+    b_.now += std::chrono::milliseconds(random_.below(400));
+    const Offset at(random_.below(cells_.size()));
+    Cell& cell = cells_[at.value()];
+    const bool live = b_.now < cell.leased_until;
+    const std::uint64_t dice = random_.below(100);
+    if (dice < 30) {
+      take();
+    } else if (dice < 45) {
+      ASSERT_EQ(b_.table.nack(b_.now, cell.lease, 3s) == SettleStatus::done, live);
+      if (live) cell.leased_until = 0s, cell.due = b_.now + 3s;
+    } else if (dice < 55) {
+      ASSERT_EQ(b_.table.reject(b_.now, cell.lease, "") == SettleStatus::done, live);
+      if (live) cell.leased_until = 0s, cell.rejected = true;
+    } else if (dice < 62) {
+      ASSERT_EQ(b_.table.ack_late(b_.now, at) == SettleStatus::done, !cell.settled);
+      cell = {.settled = true};
+    } else if (dice < 90) {
+      const bool may = !cell.settled && !live && !cell.rejected && cell.due <= b_.now;
+      const Lease lease{at, LeaseNonce(++late_nonces_)};
+      ASSERT_EQ(b_.table.extend_late(b_.now, lease, 2s) == SettleStatus::done, may);
+      if (may) cell = {lease, b_.now + 2s};
+    } else if (dice < 98) {
+      b_.table.expire(b_.now);
+      reopen_table(b_);
+      for (Cell& each : cells_) each.leased_until = 0s;
+    } else {
+      purge(Offset(at.value() / 4));
+    }
+    b_.table.check_invariants();
+  }
+
+ private:
+  struct Cell {
+    Lease lease{Offset(1000)};
+    Nanos leased_until{0};
+    Nanos due{0};
+    bool rejected = false;
+    bool settled = false;
+  };
+
+  void take() {
+    Offsets expected;
+    for (std::uint64_t at = 0; at < cells_.size() && expected.size() < 3; ++at) {
+      const Cell& cell = cells_[at];
+      const bool free =
+          !cell.settled && !cell.rejected && std::max(cell.leased_until, cell.due) <= b_.now;
+      if (free) expected.push_back(at);
+    }
+    Offsets taken;
+    for (const Lease& lease : b_.take(3, 2s)) {
+      taken.push_back(lease.offset.value());
+      cells_[taken.back()] = {lease, b_.now + 2s};
+    }
+    ASSERT_EQ(taken, expected);
+  }
+
+  void purge(Offset end) {
+    std::uint64_t unsettled = 0;
+    for (std::uint64_t at = 0; at < end.value(); ++at) {
+      unsettled += std::exchange(cells_[at], {.settled = true}).settled ? 0 : 1;
+    }
+    ASSERT_EQ(b_.table.purge(end), unsettled);
+  }
+
+  sim::Rng random_;
+  std::array<Cell, 40> cells_{};
+  Bench b_{40};
+  std::uint64_t late_nonces_ = 0;
+};
+
+TEST(LeaseTable, RandomQueueOperations_AgreeWithAModel) {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    QueueModel model(seed);
+    for (int step = 0; step < 300; ++step) ASSERT_NO_FATAL_FAILURE(model.step()) << "seed " << seed;
+  }
+}
+
+}  // namespace
+}  // namespace narad::delivery

@@ -1,0 +1,46 @@
+#pragma once
+// RecordSource is the interface through which a Delivery reads a partition's log.
+// internal/storage/partitions implements it over internal/storage/partition. It is used on the
+// Delivery's loop.
+#include <cstdint>
+#include <vector>
+
+#include "internal/core/model/message.h"
+#include "internal/storage/delivery/lease_types.h"
+#include "pkg/async/task.h"
+
+namespace narad {
+class Event;
+}
+
+namespace narad::delivery {
+
+// The result of a read. Every offset of [from, next) is in either `records` or `lost`. Both are
+// ascending.
+struct ReadBatch {
+  std::vector<StoredRecord> records;
+  std::vector<OffsetRun> lost;  // permanently unreadable: damaged or missing
+  Offset next{0};
+};
+
+class RecordSource {
+ public:
+  virtual ~RecordSource() = default;
+  // Returns the offsets that exist, [oldest, hwm), which may be an empty range. The HWM never
+  // decreases while a Delivery is open on the source.
+  virtual LogBounds bounds() const = 0;
+  // Reads from `from`, which must be below the HWM. Returns at least one offset, and at most about
+  // `records_max` records or `bytes_max` bytes of keys and payloads (one record may exceed that).
+  // Permanently unreadable offsets are part of the result. An error is transient, and the same read
+  // may succeed later, except for `gone`: `from` is below the oldest record.
+  virtual Task<Result<ReadBatch>> read(Offset from, std::uint32_t records_max,
+                                       std::uint64_t bytes_max) = 0;
+  // Succeeds if read() from this offset would not wait for the object store. Otherwise it begins to
+  // fetch the record, and fails with busy, or with unavailable if the store has failed.
+  virtual Result<void> prefetch(Offset offset) { return ok(); }
+
+  // Notified whenever the HWM rises. Lives as long as the source.
+  virtual Event& committed() = 0;
+};
+
+}  // namespace narad::delivery

@@ -1,0 +1,606 @@
+#include "internal/storage/partition/partition.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "internal/storage/partition/errors.h"
+#include "pkg/base/assert.h"
+#include "pkg/base/text.h"
+
+namespace narad {
+namespace {
+
+constexpr std::size_t kRecordOverhead = 64;  // counted per queued record
+
+seglog::AppendBatch to_append_batch(const CommitBatch& batch) {
+  seglog::AppendBatch out;
+  out.origin = batch.origin;
+  out.rerouted = batch.rerouted;
+  out.keeps_mark = batch.keeps_mark;
+  out.records.reserve(batch.records.size());
+  for (const CommitRecord& r : batch.records) {
+    const Message& m = *r.message;
+    const std::string_view id = m.id.empty() ? std::string_view() : m.id.view();
+    out.records.push_back({r.sequence, {m.key, m.payload, id, id.empty() ? id : m.attributes}});
+  }
+  return out;
+}
+
+std::size_t size_of(const CommitBatch& batch) {
+  std::size_t bytes = 0;
+  for (const CommitRecord& r : batch.records) {
+    bytes += kRecordOverhead + r.message->bytes();
+  }
+  return bytes;
+}
+
+// Returns whether the report shows that committed records are lost.
+bool log_open_report(Env& env, const PartitionOptions& options, const seglog::SegmentedLog& log) {
+  const seglog::OpenReport& report = log.open_report();
+  const std::string name = to_string(options.name);
+  if (report.created) {
+    NARAD_LOG_INFO(env.log, "partition created", {"partition", name},
+                   {"directory", options.directory});
+  }
+  if (report.hwm_missing) {
+    NARAD_LOG_WARN(env.log, "partition has no readable high watermark file; it was rebuilt",
+                   {"partition", name}, {"hwm", log.hwm()});
+  }
+  if (options.replicated) {
+    if (report.cut_bytes > 0 || !report.lost.empty() || log.committed() > log.hwm()) {
+      NARAD_LOG_WARN(
+          env.log,
+          "a replica's log is damaged or incomplete; other replicas will supply what it lacks",
+          {"partition", name}, {"end", log.hwm()}, {"committed", log.committed()},
+          {"cut_bytes", report.cut_bytes}, {"damaged_ranges", report.lost.size()});
+    }
+    return false;
+  }
+  bool dispatched = false;
+  if (report.cut_bytes > 0) {
+    for (const seglog::OriginMark& mark : report.cut_origins) {
+      dispatched |= options.dispatched && options.dispatched(mark.origin, mark.last);
+    }
+    if (dispatched) {
+      NARAD_LOG_ERROR(
+          env.log,
+          "recovery truncated damaged records that the ingress WAL had already dispatched; they "
+          "are lost unless they went to another partition (bytes kept in the .cut file)",
+          {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
+          {"offset", report.cut_from}, {"directory", options.directory});
+    } else {
+      NARAD_LOG_WARN(
+          env.log,
+          "recovery truncated a commit whose sync never completed (bytes kept in the .cut file)",
+          {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
+          {"offset", report.cut_from});
+    }
+  }
+  for (const std::string& stray : report.strays) {
+    NARAD_LOG_ERROR(env.log,
+                    "quarantined a file that is named like a segment but is not one; it would have "
+                    "hidden the records from the offset in its name onwards",
+                    {"partition", name}, {"file", stray});
+  }
+  if (report.ended_below) {
+    NARAD_LOG_ERROR(env.log,
+                    "the log ends before records that consumers have acked: they were committed, "
+                    "and the disk has lost them; their offsets will not be reused",
+                    {"partition", name}, {"acked_below", *report.ended_below},
+                    {"directory", options.directory});
+  }
+  for (const seglog::LostRange& lost : report.lost) {
+    NARAD_LOG_ERROR(env.log, "records are lost: their bytes are damaged or missing",
+                    {"partition", name}, {"from", lost.from}, {"to", lost.to},
+                    {"directory", options.directory});
+  }
+  return dispatched || report.ended_below || !report.lost.empty();
+}
+
+}  // namespace
+
+struct Partition::Request {
+  Request(Env& env, CommitBatch b)
+      : batch(std::make_shared<const CommitBatch>(std::move(b))), done(env) {}
+  std::shared_ptr<const CommitBatch> batch;
+  seglog::AppendBatch append;  // views into the messages of `batch`
+  std::size_t bytes = 0;
+  std::optional<Result<CommitOutcome>> result;
+  Event done;
+};
+
+// An operation on the log other than a commit. Commands run in order, each while no job is running.
+struct Partition::Command {
+  enum class Kind : std::uint8_t { close, inspect, job };
+  Command(Env& env, Kind k) : kind(k), done(env) {}
+  const Kind kind;
+  ActiveDigests inspected;  // of inspect
+  bool with_digests = false;
+  const char* name = "";  // of job
+  LogJob job;
+  std::optional<Result<void>> result;
+  Event done;
+};
+
+// ---- opening and closing -----------------------------------------------------------------------
+
+Task<Result<std::shared_ptr<Partition>>> Partition::open(Env& env, PartitionOptions options) {
+  seglog::SegmentedLog::OpenOptions log_options;
+  log_options.directory = options.directory;
+  log_options.knobs = options.knobs;
+  log_options.create_if_missing = options.create_if_missing;
+  log_options.durable_below = options.durable_below;
+  log_options.clock = &env.clock;
+  log_options.replicated = options.replicated;
+  const std::uint64_t drawn = env.random.next();
+  log_options.fresh_id = options.fresh_id;
+  if (log_options.fresh_id == LogId(0)) log_options.fresh_id = LogId(drawn == 0 ? 1 : drawn);
+  auto job = [fs = &env.fs, log_options]() -> Result<std::unique_ptr<seglog::SegmentedLog>> {
+    if (log_options.create_if_missing) {
+      NARAD_TRY(make_directories(*fs, log_options.directory));
+    }
+    return seglog::SegmentedLog::open(*fs, log_options);
+  };
+  auto log = co_await blocking(env, "partition.open", std::move(job));
+  if (!log) {
+    const std::string context = cat("opening partition ", to_string(options.name));
+    co_return log.error().with_context(context);
+  }
+  const bool lost = log_open_report(env, options, *log.value());
+  std::shared_ptr<Partition> partition(
+      new Partition(env, std::move(options), std::move(log.value())));
+  partition->stats_.lost_at_open = lost;
+  // A log that was opened on a full disk refuses commits, so no commit would start its repair.
+  if (partition->latched()) partition->wake_worker();
+  co_return partition;
+}
+
+Partition::Partition(Env& env, PartitionOptions options, std::unique_ptr<seglog::SegmentedLog> log)
+    : env_(env),
+      options_(std::move(options)),
+      log_(std::move(log)),
+      committed_(env),
+      wake_(env),
+      log_closed_event_(env),
+      committed_below_(options_.replicated ? log_->committed() : seglog::kNoOffset),
+      accepting_(!options_.replicated),
+      cache_(
+          options_.cache ? options_.cache : std::make_shared<CacheBudget>(options_.tail_bytes_max),
+          {options_.tail_bytes_max, options_.tail_records_max, options_.knobs.index_bytes_max}),
+      tasks_(env) {
+  last_used_ = env_.clock.mono();
+  take_log_state();
+}
+
+Partition::~Partition() = default;
+
+LogId Partition::id() const { return view_->log; }
+
+void Partition::take_log_state() {
+  log_->set_committed(committed_below_);
+  view_ = log_->view();
+  log_stats_ = log_->stats();
+  if (!hwm_due_ && !log_->hwm_persisted()) hwm_due_ = env_.clock.mono() + options_.hwm_interval;
+  const bool was_latched = latched();
+  latched_text_ = log_->latched() ? log_->latched()->text() : std::string();
+  if (latched() && !was_latched) {
+    repair_due_ = env_.clock.mono();  // the first attempt is made at once
+    NARAD_LOG_ERROR(env_.log, "partition takes no commits", {"partition", to_string(name())},
+                    {"reason", latched_text_});
+  }
+}
+
+Task<void> Partition::close() {
+  last_used_ = env_.clock.mono();
+  if (!closing_) {
+    closing_ = true;
+    if (replicated()) refuse_commits(closed_error());
+    commands_.push_back(std::make_shared<Command>(env_, Command::Kind::close));
+    wake_worker();
+  }
+  while (!log_closed_) co_await log_closed_event_.wait();
+  co_await tasks_.stop();
+}
+
+// ---- commits -----------------------------------------------------------------------------------
+
+Task<Result<CommitOutcome>> Partition::commit(CommitBatch batch) {
+  last_used_ = env_.clock.mono();
+  if (closing_) co_return closed_error();
+  if (batch.incarnation != options_.incarnation) {
+    co_return Error(
+        Errc::conflict,
+        cat("partition ", to_string(name()), " on this node belongs to topic incarnation ",
+            to_hex16(options_.incarnation.value()), ", but the batch is for incarnation ",
+            to_hex16(batch.incarnation.value())));
+  }
+  if (latched()) co_return Error(Errc::unavailable, latched_text_);
+  if (refusal_) co_return *refusal_;
+  auto request = std::make_shared<Request>(env_, std::move(batch));
+  request->append = to_append_batch(*request->batch);
+  request->bytes = size_of(*request->batch);
+  NARAD_CO_TRY(seglog::validate(request->append));
+  if (queued_bytes_ > 0 && queued_bytes_ + request->bytes > options_.queue_bytes_max) {
+    co_return Error(Errc::busy, cat("partition ", to_string(name()), " has ",
+                                    format_bytes(queued_bytes_), " waiting to be written"));
+  }
+  queued_bytes_ += request->bytes;
+  queue_.push_back(request);
+  if (observer_ != nullptr) observer_->batch_queued();
+  wake_worker();
+  while (!request->result) co_await request->done.wait();
+  co_return *request->result;
+}
+
+void Partition::wake_worker() {
+  if (working_) {
+    wake_.notify_all();
+    return;
+  }
+  working_ = true;
+  tasks_.spawn("partition", work());
+}
+
+Task<void> Partition::work() {
+  while (!log_closed_) {
+    log_->set_committed(committed_below_);
+    const auto when = due();
+    if (when && *when <= env_.clock.mono()) {
+      co_await maintain();
+    } else if (has_runnable_command()) {
+      co_await run_command();
+    } else if (!queue_.empty() && accepting_) {
+      co_await commit_group();
+    } else if (when) {
+      const Nanos delay = *when - env_.clock.mono();
+      co_await wake_.wait_for(delay);
+    } else {
+      break;
+    }
+  }
+  working_ = false;
+}
+
+// A close waits until the queue is empty.
+bool Partition::has_runnable_command() const {
+  if (commands_.empty()) return false;
+  return queue_.empty() || commands_.front()->kind != Command::Kind::close;
+}
+
+std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
+  std::vector<std::shared_ptr<Request>> group;
+  std::size_t bytes = 0;
+  while (!queue_.empty()) {
+    std::shared_ptr<Request> request = queue_.front();
+    if (!group.empty() && bytes + request->bytes > options_.group_bytes_max) break;
+    queue_.pop_front();
+    // The gate is checked while no write is running, so an admitted batch is in the very next job.
+    Result<void> may = ok();
+    if (options_.gate) may = options_.gate->before_append(*request->batch);
+    if (may && latched()) may = Error(Errc::unavailable, latched_text_);
+    if (const auto remote = remote_range();
+        may && remote && (view_->hwm < remote->end || remote->may_be_longer)) {
+      may = Error(Errc::unavailable,
+                  cat("partition ", to_string(name()),
+                      " is about to continue its log after its records in the object store"));
+    }
+    if (!may) {
+      finish(*request, may.error());
+      continue;
+    }
+    bytes += request->bytes;
+    group.push_back(std::move(request));
+  }
+  return group;
+}
+
+// Commits the queued batches with one write and one sync. They are acknowledged only after the
+// frames are written, synced and read back, the gate is checked again, and the high watermark and
+// origin table have advanced.
+Task<void> Partition::commit_group() {
+  std::vector<std::shared_ptr<Request>> group = next_group();
+  if (group.empty()) co_return;
+  std::vector<seglog::AppendBatch> batches;
+  std::vector<std::shared_ptr<const CommitBatch>> owners;  // the job's views point into these
+  for (const auto& request : group) {
+    in_flight_records_ += request->append.records.size();
+    batches.push_back(std::move(request->append));
+    owners.push_back(request->batch);
+  }
+  const UnixMillis now = env_.clock.wall_millis();
+  auto job = [log = log_, batches = std::move(batches), owners = std::move(owners), now] {
+    return log->stage(batches, now);
+  };
+  writing_since_ = env_.clock.mono();
+  auto staged = co_await blocking(env_, "partition.commit", std::move(job));
+  writing_since_.reset();
+  in_flight_records_ = 0;
+  std::optional<Error> failed;
+  if (!staged) {
+    failed = as_unavailable(staged.error()).with_context(cat("partition ", to_string(name())));
+    NARAD_LOG_WARN(env_.log, "commit failed", {"partition", to_string(name())},
+                   {"error", staged.error()});
+  } else if (options_.gate) {
+    if (auto still = options_.gate->after_sync(); !still) failed = still.error();
+  }
+  if (staged && failed) {
+    auto abandon = [log = log_]() -> Result<void> {
+      log->abandon();
+      return ok();
+    };
+    (void)co_await blocking(env_, "partition.abandon", std::move(abandon));
+  }
+  if (failed) {
+    take_log_state();
+    for (const auto& request : group) finish(*request, *failed);
+    if (observer_ != nullptr) observer_->write_failed(*failed);
+    co_return;
+  }
+  publish_group({std::move(group), std::move(staged).value(), log_->staged_commit_time()});
+}
+
+void Partition::publish_group(WrittenGroup group) {
+  NARAD_ASSERT(group.requests.size() == group.outcomes.size());
+  const Offset before = hwm();
+  const std::uint64_t bytes_before = log_stats_.record_bytes;
+  if (const auto& staged = log_->staged_frames(); options_.timed && staged.bytes > 0) {
+    options_.timed(name(), DiskWork::write, staged.write_took);
+    options_.timed(name(), DiskWork::sync, staged.sync_took);
+  }
+  log_->publish();
+  take_log_state();
+  rate_.add(log_stats_.record_bytes - bytes_before, env_.clock.mono());
+  ++stats_.groups;
+  // Duplicates wait too: the frame that made them duplicates may not be committed yet.
+  group.end = view_->hwm;
+  written_.push_back(std::move(group));
+  if (refusal_) refuse_commits(Error(*refusal_));
+  if (seglog::Chunk frames = log_->take_published();
+      observer_ != nullptr && !frames.bytes.empty()) {
+    observer_->written(std::move(frames));
+  }
+  finish_committed(before);
+}
+
+void Partition::finish_committed(Offset hwm_before) {
+  for (; !written_.empty() && written_.front().end <= hwm(); written_.pop_front()) {
+    const WrittenGroup& group = written_.front();
+    for (std::size_t i = 0; i < group.requests.size(); ++i) {
+      const seglog::AppendOutcome& outcome = group.outcomes[i];
+      const auto& records = group.requests[i]->batch->records;
+      NARAD_ASSERT(outcome.kept.size() == records.size());
+      Offset offset = outcome.first;
+      for (std::size_t r = 0; r < records.size(); ++r) {
+        if (!outcome.kept[r]) continue;
+        cache_.append(offset, group.commit_time, records[r].message);
+        offset = offset.next();
+      }
+      stats_.appended += outcome.appended;
+      stats_.known += outcome.known;
+      finish(*group.requests[i], CommitOutcome{outcome.first, outcome.appended, outcome.known});
+    }
+  }
+  cache_.charge_appended();
+  if (hwm() != hwm_before) committed_.notify_all();
+}
+
+void Partition::finish(Request& request, Result<CommitOutcome> result) {
+  if (request.result) return;  // it was refused while it waited for followers
+  queued_bytes_ -= request.bytes;
+  ++(result ? stats_.batches : stats_.failed);
+  request.result.emplace(std::move(result));
+  request.done.notify_all();
+}
+
+// ---- replicated partitions ---------------------------------------------------------------------
+
+void Partition::accept_commits() {
+  if (closing_ || accepting_) return;
+  refusal_.reset();
+  accepting_ = true;
+  wake_worker();
+}
+
+void Partition::hold_commits() {
+  if (closing_) return;
+  refusal_.reset();
+  accepting_ = false;
+}
+
+void Partition::refuse_commits(const Error& why) {
+  refusal_ = why;
+  accepting_ = false;
+  for (const auto& request : std::exchange(queue_, {})) finish(*request, why);
+  for (const WrittenGroup& group : written_) {
+    for (const auto& request : group.requests)
+      finish(*request, Error(Errc::unknown_outcome, why.text()));
+  }
+}
+
+void Partition::commit_up_to(Offset end) {
+  if (closing_ || end <= committed_below_) return;
+  const Offset before = hwm();
+  committed_below_ = end;
+  finish_committed(before);
+  if (hwm_due_) return;
+  hwm_due_ = env_.clock.mono() + options_.hwm_interval;
+  wake_worker();
+}
+
+Task<Result<void>> Partition::give_up_from(Offset end) {
+  committed_below_ = std::min(committed_below_, end);
+  return with_log("partition.hwm", [](seglog::SegmentedLog& log) { return log.persist_hwm(); });
+}
+
+Task<Result<bool>> Partition::repair_segment(Offset segment) {
+  if (!options_.repair) co_return false;
+  co_return co_await options_.repair(name(), segment);
+}
+
+// ---- maintenance -------------------------------------------------------------------------------
+
+std::optional<Nanos> Partition::due() const {
+  if (log_->open_report().read_only) return std::nullopt;  // only reopening it helps
+  if (latched()) return hwm_due_ ? std::min(repair_due_, *hwm_due_) : repair_due_;
+  return hwm_due_;
+}
+
+Task<void> Partition::maintain() {
+  const Nanos now = env_.clock.mono();
+  if (hwm_due_ && *hwm_due_ <= now) {
+    auto persist = [log = log_] { return log->persist_hwm(); };
+    auto written = co_await blocking(env_, "partition.hwm", std::move(persist));
+    if (options_.timed) {
+      options_.timed(name(), written ? DiskWork::hwm : DiskWork::hwm_failed,
+                     env_.clock.mono() - now);
+    }
+    hwm_due_.reset();  // set again below if it is still behind
+    if (!written) {
+      NARAD_LOG_WARN(env_.log, "high watermark not written; trying again",
+                     {"partition", to_string(name())}, {"error", written.error()});
+    }
+    take_log_state();
+  }
+  if (latched() && repair_due_ <= now) {
+    auto repair = [log = log_] { return log->repair(); };
+    auto repaired = co_await blocking(env_, "partition.repair", std::move(repair));
+    repair_due_ = env_.clock.mono() + options_.repair_interval;
+    take_log_state();
+    if (repaired) {
+      NARAD_LOG_INFO(env_.log,
+                     "partition takes commits again: its active segment was copied to a new file",
+                     {"partition", to_string(name())});
+    } else {
+      ++stats_.repairs_failed;
+      NARAD_LOG_WARN(env_.log, "copying the active segment to a new file failed; trying again",
+                     {"partition", to_string(name())}, {"error", repaired.error()});
+    }
+  }
+}
+
+Task<void> Partition::close_log() {
+  auto close = [log = log_] { return log->close(); };
+  auto closed = co_await blocking(env_, "partition.close", std::move(close));
+  if (!closed) {
+    NARAD_LOG_WARN(env_.log, "partition not closed cleanly; the next open will check it",
+                   {"partition", to_string(name())}, {"error", closed.error()});
+  }
+  log_closed_ = true;
+  for (const auto& left : commands_) {
+    left->result.emplace(closed_error());
+    left->done.notify_all();
+  }
+  commands_.clear();
+  cache_.clear();
+  committed_.notify_all();
+  log_closed_event_.notify_all();
+}
+
+Task<void> Partition::run_command() {
+  const CommandPtr command = commands_.front();
+  commands_.pop_front();
+  if (command->kind == Command::Kind::close) co_return co_await close_log();
+  if (command->kind == Command::Kind::inspect) {
+    command->inspected.view = view_;
+    if (command->with_digests) command->inspected.blocks = log_->active_digests();
+    command->result.emplace(ok());
+  } else {
+    const Offset before = hwm();
+    auto job = [log = log_, job = std::move(command->job)] { return job(*log); };
+    const Offset end_before = view_->hwm;
+    command->result.emplace(co_await blocking(env_, command->name, std::move(job)));
+    take_log_state();
+    // The cache's recent records must be consecutive, and the job may have skipped offsets.
+    if (view_->hwm != end_before) cache_.clear();
+    if (hwm() > before) committed_.notify_all();
+  }
+  command->done.notify_all();
+}
+
+Task<Result<void>> Partition::run_in_turn(CommandPtr command) {
+  if (closing_) co_return closed_error();
+  commands_.push_back(command);
+  wake_worker();
+  while (!command->result) co_await command->done.wait();
+  co_return *command->result;
+}
+
+Task<Result<seglog::LogViewPtr>> Partition::quiesced_view() {
+  auto command = std::make_shared<Command>(env_, Command::Kind::inspect);
+  NARAD_CO_TRY(co_await run_in_turn(command));
+  co_return std::move(command->inspected.view);
+}
+
+Task<Result<Partition::ActiveDigests>> Partition::active_digests() {
+  auto command = std::make_shared<Command>(env_, Command::Kind::inspect);
+  command->with_digests = true;
+  NARAD_CO_TRY(co_await run_in_turn(command));
+  co_return std::move(command->inspected);
+}
+
+Task<Result<void>> Partition::with_log(const char* name, LogJob job) {
+  auto command = std::make_shared<Command>(env_, Command::Kind::job);
+  command->name = name;
+  command->job = std::move(job);
+  return run_in_turn(std::move(command));
+}
+
+Task<Result<void>> Partition::adopt_digests(Offset base, seglog::BlockDigester digester) {
+  LogJob adopt = [base, digester = std::move(digester)](seglog::SegmentedLog& log) {
+    return log.adopt_digests(base, digester);
+  };
+  const auto adopted = co_await with_log("partition.digests", std::move(adopt));
+  co_return adopted ? adopted : as_unavailable(adopted.error());
+}
+
+Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(seglog::RetentionRule rule) {
+  if (const auto remote = remote_range()) rule.keep_cuts_from = remote->start;
+  const auto removed = std::make_shared<seglog::RetentionOutcome>();
+  LogJob retain = [rule, removed](seglog::SegmentedLog& log) -> Result<void> {
+    NARAD_TRY(*removed, log.retain(rule));
+    return ok();
+  };
+  const auto retained = co_await with_log("partition.retention", std::move(retain));
+  if (!retained) co_return as_unavailable(retained.error());
+  const seglog::RetentionOutcome outcome = *removed;
+  if (outcome.segments > 0 && outcome.oldest <= oldest()) {
+    NARAD_LOG_INFO(env_.log, "expired segments removed", {"partition", to_string(name())},
+                   {"segments", outcome.segments}, {"bytes", outcome.bytes},
+                   {"oldest", outcome.oldest});
+  }
+  co_return outcome;
+}
+
+Task<Result<void>> Partition::seal() {
+  return with_log("partition.seal", [](seglog::SegmentedLog& log) { return log.seal(); });
+}
+
+Task<Result<void>> Partition::skip_remote_records() {
+  const RemoteRange remote = remote_range().value_or(RemoteRange{});
+  if (replicated()) commit_up_to(remote.end);
+  return with_log("partition.skip", [remote](seglog::SegmentedLog& log) {
+    return log.skip_to(remote.end, remote.start);
+  });
+}
+
+// ---- statistics --------------------------------------------------------------------------------
+
+PartitionStats Partition::stats() const {
+  PartitionStats s = stats_;
+  s.log = log_stats_;
+  s.log.hwm = hwm();
+  s.log.oldest = oldest();
+  s.open = log_->open_report();
+  s.queued_bytes = queued_bytes_;
+  s.cache_bytes = cache_.bytes();
+  s.bytes_per_second = rate_.per_second(env_.clock.mono());
+  return s;
+}
+
+bool Partition::busy() const {
+  return queued_bytes_ > 0 || !queue_.empty() || !commands_.empty() || in_flight_records_ > 0 ||
+         readers_ > 0;
+}
+
+}  // namespace narad

@@ -1,0 +1,297 @@
+#pragma once
+// Partition is the asynchronous interface to one partition that this node owns. It is an actor on
+// the node's loop that runs the blocking SegmentedLog (pkg/seglog/log.h) in jobs. It uses group
+// commit: batches that arrive during a sync share the next write and sync. Reads of recent records
+// are served from memory.
+//
+// commit() succeeds only after the batch's records are durable and have been read back. hwm()
+// advances at the same moment. After a crash every such record is still at its offset.
+//
+// A replicated partition also has this interface on its followers. On its owner, a batch is written
+// and synced as usual, and then waits until commit_up_to() says that the followers have it too.
+//
+// The caller of open() owns the shared_ptr, and must call close() and wait for it before releasing
+// the pointer. Callers of coroutine members hold a shared_ptr until the call returns. All members
+// must be called on the loop.
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <algorithm>
+#include "internal/core/model/message.h"
+#include "internal/core/model/names.h"
+#include "internal/storage/partition/cache_budget.h"
+#include "internal/storage/partition/record_cache.h"
+#include "internal/storage/partition/remote_records.h"
+#include "internal/storage/partition/write_rate.h"
+#include "pkg/async/event.h"
+#include "pkg/async/task.h"
+#include "pkg/async/task_group.h"
+#include "pkg/seglog/log.h"
+
+namespace narad {
+
+// Decides whether this node may commit to the partition at this moment, based on a move's freeze,
+// the lease and the Raft index. The move code provides the gate; without one, every commit may
+// proceed. It is called on the loop and must outlive the partition's close().
+class CommitGate {
+ public:
+  virtual ~CommitGate() = default;
+  // Called before records are checked against the origin table or appended. An error becomes the
+  // batch's result; unavailable means "retry later".
+  virtual Result<void> before_append(const CommitBatch& batch) = 0;
+  // Called after the sync, before the high watermark advances. An error fails the whole group,
+  // which is rolled back.
+  virtual Result<void> after_sync() = 0;
+};
+
+// Is told, on the loop, what the owner of a replicated partition writes.
+class WriteObserver {
+ public:
+  virtual ~WriteObserver() = default;
+  // A batch has arrived. Called for every batch, so it must be cheap.
+  virtual void batch_queued() = 0;
+  // The frames are durable on this node, and part of view().
+  virtual void written(seglog::Chunk frames) = 0;
+  virtual void write_failed(const Error& why) = 0;
+};
+
+// Restores the damaged bytes of a segment from other replicas. Returns true if it restored any, and
+// false if no replica has them. Fails if a replica that may have them cannot be asked.
+using SegmentRepair = std::function<Task<Result<bool>>(const TopicPartition&, Offset segment)>;
+
+enum class DiskWork : std::uint8_t { write, sync, hwm, hwm_failed };
+// Receives, on the loop, the disk latency of each group commit and each write of the `hwm` file.
+using DiskTimer = std::function<void(const TopicPartition&, DiskWork, Nanos)>;
+
+struct PartitionOptions {
+  std::string directory;  // must exist, unless create_if_missing is set
+  TopicPartition name;
+  Incarnation incarnation{0};  // of the topic that the directory belongs to
+  seglog::Knobs knobs;
+  bool create_if_missing = false;
+  LogId fresh_id{0};  // the id of the log if it is created; 0: a random one
+  // Records below this offset are known to have been committed (see pkg/seglog/log.h).
+  Offset durable_below{0};
+  // Returns whether the ingress WAL counts a record as dispatched, to this partition or another. If
+  // recovery truncates such a record, it logs possible data loss instead of an ordinary torn write.
+  // May be empty.
+  std::function<bool(OriginId, Sequence)> dispatched;
+  std::shared_ptr<CommitGate> gate;       // null: always open
+  std::shared_ptr<CacheBudget> cache;     // null: a private budget of tail_bytes_max
+  std::size_t tail_bytes_max = 4u << 20;  // recent records kept in memory
+  std::size_t tail_records_max = 65'536;
+  std::size_t group_bytes_max = 16u << 20;  // of records written with one sync
+  std::size_t queue_bytes_max = 64u << 20;  // of queued records; beyond it commit() returns busy
+  Nanos hwm_interval = std::chrono::seconds(5);
+  Nanos repair_interval = std::chrono::seconds(10);
+  DiskTimer timed;  // may be empty
+  bool replicated = false;
+  SegmentRepair repair;                   // may be empty
+  std::shared_ptr<RemoteRecords> remote;  // null: the log is never tiered
+};
+
+struct PartitionStats {
+  seglog::LogStats log;
+  seglog::OpenReport open;
+  bool lost_at_open = false;   // recovery found that committed records are missing or damaged
+  std::uint64_t batches = 0;   // committed successfully
+  std::uint64_t groups = 0;    // group commits that carried them
+  std::uint64_t appended = 0;  // records
+  std::uint64_t known = 0;     // duplicate records, already committed
+  std::uint64_t failed = 0;    // batches that failed after they were queued
+  std::uint64_t queued_bytes = 0;
+  std::uint64_t reads_cached = 0, reads_disk = 0, read_errors = 0;
+  std::uint64_t lost_records_read = 0;  // total size of the lost ranges that disk reads found
+  std::uint64_t repairs_failed = 0;
+  std::size_t cache_bytes = 0;
+  std::uint64_t bytes_per_second = 0;  // recent commit rate
+};
+
+class Partition {
+ public:
+  // Opens (recovers if needed) or creates the log. Errors as SegmentedLog::open.
+  static Task<Result<std::shared_ptr<Partition>>> open(Env& env, PartitionOptions options);
+  ~Partition();  // REQUIRES: close() has returned, or the loop is dead
+  Partition(const Partition&) = delete;
+
+  // Appends the records that are not yet committed, and returns when the whole batch is durable. A
+  // queued batch proceeds even if the caller is cancelled. On an error nothing of the batch is
+  // committed. Errors: conflict (different incarnation), the gate's error, busy (queue full),
+  // too_large, invalid_argument, unavailable (latched, disk full or failing, closed). In a
+  // replicated partition, unknown_outcome means that the batch was written, and may yet be
+  // committed.
+  Task<Result<CommitOutcome>> commit(CommitBatch batch);
+
+  // Returns records from `from` up to the high watermark: at most max_records and about max_bytes
+  // of keys and payloads, but at least one record or lost range if any exists. An empty result with
+  // next == from means that `from` is at or above the high watermark. Errors: gone (`from` is below
+  // oldest()), unavailable (disk or object store failing, or closed).
+  Task<Result<ReadBatch>> read(Offset from, std::size_t max_records, std::size_t max_bytes);
+  // Like read(), but from memory and without suspending. Returns nullopt if the disk is needed or
+  // the partition is closing.
+  std::optional<ReadBatch> read_cached(Offset from, std::size_t max_records, std::size_t max_bytes);
+
+  Offset hwm() const { return std::min(view_->hwm, committed_below_); }
+  // Return the first offset that has not expired, and the first that this node has.
+  Offset oldest() const;
+  Offset local_oldest() const { return view_->oldest(); }
+  // Succeeds if a read from this offset would not wait for the object store. Errors: those of
+  // RemoteRecords::prefetch().
+  Result<void> prefetch(Offset offset);
+  // Returns hwm() plus the number of records being committed, which are not visible yet.
+  Offset log_end() const { return view_->hwm.plus(in_flight_records_); }
+  // Returns the snapshot for segment reads and listings: whole frames below the high watermark. In
+  // a replicated partition it also covers the frames that are not committed yet.
+  seglog::LogViewPtr view() const { return view_; }
+
+  // Notified when the high watermark advances or the partition closes. Re-check your condition.
+  Event& committed() { return committed_; }
+
+  // Waits for the running commit, if any, and returns the view after it. If the gate is closed, no
+  // later commit can extend that view. Errors: unavailable (closed).
+  Task<Result<seglog::LogViewPtr>> quiesced_view();
+  // The digests of the active segment's committed bytes as written, and the view that they belong
+  // to. `blocks` is empty if they are unknown, as after opening a cleanly closed log.
+  // active_digests() waits for a running commit.
+  struct ActiveDigests {
+    seglog::LogViewPtr view;
+    std::optional<std::vector<std::uint64_t>> blocks;
+  };
+  Task<Result<ActiveDigests>> active_digests();
+  // Supplies the unknown digests from a digester that has read a prefix of the active segment
+  // (pkg/seglog/sums.h). Waits for a running commit. Errors: unavailable (closed, disk failing).
+  Task<Result<void>> adopt_digests(Offset base, seglog::BlockDigester digester);
+
+  // Removes expired segments (see pkg/seglog/retention.h). Waits for a running commit.
+  Task<Result<seglog::RetentionOutcome>> apply_retention(seglog::RetentionRule rule);
+  // Seals the active segment, so that it can be uploaded. Only for an owner that accepts commits.
+  Task<Result<void>> seal();
+  // A log that has lost its end, or was created by a reset, may end before its records in the
+  // object store do. It then refuses commits until this has made it continue after them, and has
+  // removed its segments. Only for an owner that accepts commits. REQUIRES (proof): the store has
+  // their records.
+  Task<Result<void>> skip_remote_records();
+  // Runs a blocking job on the log while no other job does. Jobs run in the order of the calls,
+  // also if the caller is cancelled. Errors: the job's, and unavailable (closed).
+  using LogJob = std::function<Result<void>(seglog::SegmentedLog&)>;
+  Task<Result<void>> with_log(const char* name, LogJob job);
+
+  // ---- replicated partitions
+  bool replicated() const { return options_.replicated; }
+  void observe_writes(WriteObserver* observer) { observer_ = observer; }  // null for none
+  // Whether batches are written, wait in the queue, or fail. They wait at first. Refusing also
+  // fails the batches that are waiting for followers.
+  void accept_commits();
+  void hold_commits();
+  void refuse_commits(const Error& why);
+  bool accepts_commits() const { return accepting_; }
+  // Reports that the records below `end` are committed. The log may not hold all of them.
+  void commit_up_to(Offset end);
+  Offset known_committed() const { return committed_below_; }
+  // Durably forgets that records at or above `end` were committed, because they are lost.
+  Task<Result<void>> give_up_from(Offset end);
+  // When the running write began; nullopt if there is none.
+  std::optional<Nanos> writing_since() const { return writing_since_; }
+  // Calls PartitionOptions::repair. Returns false if there is none.
+  Task<Result<bool>> repair_segment(Offset segment);
+
+  // Finishes the queued commits, then closes the log cleanly. Idempotent. Other calls fail
+  // afterwards.
+  Task<void> close();
+  bool closed() const { return closing_; }
+
+  // A latched partition refuses commits until its active segment has been copied to a new file,
+  // which is tried every repair_interval. latched_text() is the reason shown by /readyz, and is
+  // empty otherwise.
+  bool latched() const { return !latched_text_.empty(); }
+  const std::string& latched_text() const { return latched_text_; }
+
+  PartitionStats stats() const;
+  const TopicPartition& name() const { return options_.name; }
+  Incarnation incarnation() const { return options_.incarnation; }
+  const std::string& directory() const { return options_.directory; }
+  LogId id() const;
+  // The monotonic time of the last read or commit, and whether any work is in progress. Used to
+  // close idle partitions.
+  Nanos last_used() const { return last_used_; }
+  bool busy() const;
+
+ private:
+  struct Request;
+  struct Command;
+  using CommandPtr = std::shared_ptr<Command>;
+  // A group that is durable on this node. It is committed once hwm() has reached `end`.
+  struct WrittenGroup {
+    std::vector<std::shared_ptr<Request>> requests;
+    std::vector<seglog::AppendOutcome> outcomes;
+    UnixMillis commit_time{0};
+    Offset end{0};
+  };
+
+  Partition(Env& env, PartitionOptions options, std::unique_ptr<seglog::SegmentedLog> log);
+  // Starts or wakes the worker, the single task that runs jobs on log_. It exits when no work is
+  // queued or scheduled.
+  void wake_worker();
+  Task<void> work();
+  bool has_runnable_command() const;
+  Task<Result<void>> run_in_turn(CommandPtr command);
+  Task<void> run_command();
+  Task<void> close_log();
+  std::vector<std::shared_ptr<Request>> next_group();
+  Task<void> commit_group();
+  void publish_group(WrittenGroup group);
+  void finish_committed(Offset hwm_before);
+  void finish(Request& request, Result<CommitOutcome> result);
+  // Returns the monotonic time of the next `hwm` write or repair attempt, or nullopt if none is
+  // needed.
+  std::optional<Nanos> due() const;
+  Task<void> maintain();
+  void take_log_state();
+  Task<Result<ReadBatch>> read_disk(Offset from, ReadLimits limits);
+  Task<Result<ReadBatch>> read_remote(Offset from, ReadLimits limits);
+  ReadBatch keep_and_take(const std::shared_ptr<const ReadRun>& run, ReadLimits limits);
+  std::optional<RemoteRange> remote_range() const {
+    return options_.remote ? options_.remote->range() : std::nullopt;
+  }
+  Offset remote_end() const { return remote_range().value_or(RemoteRange{}).end; }
+  Error expired(Offset offset) const;
+  std::optional<ReadBatch> find(Offset from, ReadLimits limits);
+
+  Env& env_;
+  PartitionOptions options_;
+  // Used by one job at a time, which only the worker starts, and by the loop between jobs.
+  std::shared_ptr<seglog::SegmentedLog> log_;
+  seglog::LogViewPtr view_;
+  seglog::LogStats log_stats_;
+  Event committed_;
+  Event wake_;
+  Event log_closed_event_;
+  std::deque<std::shared_ptr<Request>> queue_;
+  std::deque<CommandPtr> commands_;
+  std::deque<WrittenGroup> written_;
+  Offset committed_below_;  // never reached without replicas
+  bool accepting_;
+  std::optional<Error> refusal_;
+  WriteObserver* observer_ = nullptr;
+  std::optional<Nanos> writing_since_;
+  std::size_t queued_bytes_ = 0;
+  std::uint64_t in_flight_records_ = 0;
+  std::size_t readers_ = 0;  // disk reads under way
+  bool working_ = false;
+  bool closing_ = false;
+  bool log_closed_ = false;
+  std::string latched_text_;
+  Nanos repair_due_{0};           // while latched
+  std::optional<Nanos> hwm_due_;  // set while the `hwm` file lags the high watermark
+  Nanos last_used_{0};
+  PartitionStats stats_;
+  WriteRate rate_;
+  RecordCache cache_;
+  TaskGroup tasks_;
+};
+
+}  // namespace narad

@@ -1,0 +1,98 @@
+#pragma once
+// RecordCache is one partition's in-memory read cache. It holds the most recently committed records
+// (the tail), a few runs of records read ahead from disk, positions to resume disk reads from, and
+// sparse segment indexes. It is given only committed records, so it makes no visibility decisions.
+// The Partition owns it and uses it on the loop. It does no I/O.
+#include <deque>
+#include <list>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "internal/core/model/message.h"
+#include "internal/storage/partition/cache_budget.h"
+#include "pkg/seglog/read.h"
+
+namespace narad {
+
+struct LostRecords {
+  Offset from{0};
+  Offset to{0};  // exclusive
+  friend bool operator==(const LostRecords&, const LostRecords&) = default;
+};
+struct ReadBatch {
+  std::vector<StoredRecord> records;  // ascending offsets
+  // Offsets whose bytes are damaged or missing. Every read that covers them reports them, and the
+  // caller skips them.
+  std::vector<LostRecords> lost;
+  Offset next{0};  // where to continue; each offset in [from, next) is in `records` or `lost`
+};
+
+struct ReadLimits {
+  std::size_t records_max = 1;
+  std::size_t bytes_max = 0;  // key and payload; the first record is returned whatever its size
+};
+
+// A range of the log read from disk. Every offset in [from, next) is in `records` or `lost`.
+struct ReadRun {
+  Offset from{0};
+  Offset next{0};
+  std::vector<StoredRecord> records;
+  std::vector<LostRecords> lost;
+  std::size_t bytes = 0;  // approximate memory use
+};
+// Returns the part of `run` that starts at `from`, within `limits`.
+// REQUIRES: run.from <= from < run.next.
+ReadBatch take_from(const ReadRun& run, Offset from, const ReadLimits& limits);
+
+class RecordCache final : public CacheBudget::Client {
+ public:
+  struct Limits {
+    std::size_t tail_bytes_max;
+    std::size_t tail_records_max;
+    std::size_t index_bytes_max;
+  };
+  RecordCache(std::shared_ptr<CacheBudget> budget, Limits limits);
+  ~RecordCache() override;
+
+  // Adds a record to the tail. Offsets must be consecutive.
+  void append(Offset offset, UnixMillis commit_time, MessagePtr message);
+  // Charges the appended records to the budget and trims the tail. Call it once per group commit,
+  // because it may evict.
+  void charge_appended();
+  void add_run(std::shared_ptr<const ReadRun> run);
+  // Returns the records from `from` onwards, or nullopt if that offset is not cached.
+  std::optional<ReadBatch> find(Offset from, const ReadLimits& limits);
+
+  void remember(const seglog::ReadPosition& position);
+  std::optional<seglog::ReadPosition> position_for(Offset offset) const;
+  void keep_index(seglog::SegmentIndexPtr index);
+  seglog::SegmentIndexPtr index_for(Offset segment);
+
+  std::size_t bytes() const { return bytes_; }
+  void clear();
+  bool evict() override;
+
+ private:
+  struct TailEntry {
+    Offset offset{0};
+    UnixMillis commit_time{0};
+    MessagePtr message;
+  };
+  static std::size_t cost(const TailEntry& entry);
+  void release(std::size_t bytes);
+  void drop_tail_front();
+  ReadBatch from_tail(Offset from, const ReadLimits& limits) const;
+
+  std::shared_ptr<CacheBudget> budget_;
+  Limits limits_;
+  std::deque<TailEntry> tail_;
+  std::size_t tail_bytes_ = 0;
+  std::size_t uncharged_ = 0;                       // bytes appended since charge_appended()
+  std::list<std::shared_ptr<const ReadRun>> runs_;  // most recently used first
+  std::deque<seglog::ReadPosition> positions_;      // newest first
+  std::list<seglog::SegmentIndexPtr> indexes_;      // most recently used first
+  std::size_t bytes_ = 0;                           // charged to the budget
+};
+
+}  // namespace narad

@@ -1,0 +1,776 @@
+#include "internal/storage/partitions/partitions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/core/model/feature_level.h"
+#include "internal/core/wire/data_missing.h"
+#include "internal/storage/datadir/names.h"
+#include "internal/storage/partitions/old_logs.h"
+#include "internal/storage/partitions/record_source.h"
+#include "pkg/base/assert.h"
+#include "pkg/base/quoting.h"
+#include "pkg/base/text.h"
+
+namespace narad::storage {
+namespace {
+
+// Maps an OS error to unavailable. It is not the client's fault: EACCES must not become 403, nor
+// ENOENT 404.
+Error as_unavailable(const Error& error) {
+  if (error.os_errno() == 0) return error;
+  return Error(Errc::unavailable, error.text(), error.os_errno());
+}
+
+// Adds repair advice to an error about a topic directory whose incarnation is unknown.
+Error unknown_incarnation_error(const Error& why, Incarnation expected) {
+  if (why.os_errno() != 0) return why;
+  return Error(Errc::unavailable,
+               cat(why.text(),
+                   "; stop the node and run `narad fsck --repair` on all its disks, or, if the "
+                   "directory belongs to the current topic of that name, write ",
+                   to_hex16(expected.value()), " into its topic.incarnation"));
+}
+
+// Adds the last resort to the `data_missing` error of a used partition.
+Error with_reset_advice(const Error& missing, const TopicPartition& id) {
+  const std::string_view text = missing.text();
+  return Error(missing.code(),
+               cat(text, text.ends_with('.') ? "" : ".", " If the files are lost for good, see ",
+                   shell_command("narad cluster reset-partition", {id.topic, cat(id.partition)})),
+               missing.os_errno());
+}
+
+}  // namespace
+
+Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
+                                      const TopicPartition& id, const Assignment& row,
+                                      const metastore::State& view, bool caught_up) {
+  // Another incarnation may have left its directory, if its removal failed or is still pending.
+  std::string quarantined;
+  const auto stored = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, id.topic));
+  if (stored && stored.value() != row.incarnation) {
+    if (!caught_up && !view.was_deleted(id.topic, stored.value())) {
+      return Error(Errc::unavailable, cat("the directory of topic ", id.topic,
+                                          " may belong to a newer incarnation; this node has not "
+                                          "caught up with the metadata yet"));
+    }
+    NARAD_TRY(quarantined, clear_incarnation(fs, log, disk, id.topic, stored.value(), view));
+  } else if (!stored && stored.error().code() != Errc::not_found) {
+    return unknown_incarnation_error(stored.error(), row.incarnation);
+  }
+  const std::string directory = datadir::partition_path(disk, id);
+  NARAD_TRY(const bool old, holds_old_log(fs, directory, row));
+  if (old && !caught_up) {
+    return Error(Errc::unavailable,
+                 cat(directory,
+                     " holds another log than the latest known reset started; this node "
+                     "has not caught up with the metadata yet"));
+  }
+  if (old) {
+    NARAD_TRY(quarantine_old_log(fs, log, disk, id, row));
+  }
+  NARAD_TRY(bool there, exists(fs, directory));
+  if (row.used && !there) {
+    return wire::data_missing(cat(directory,
+                                  " is missing, but the partition has been used. Reattach the "
+                                  "disk, or restore the directory from a backup."));
+  }
+  if (auto made = datadir::make_topic_directory(fs, disk, id.topic, row.incarnation); !made) {
+    return unknown_incarnation_error(made.error(), row.incarnation);
+  }
+  NARAD_TRY(make_directories(fs, directory));
+  return quarantined;
+}
+
+Pin::Pin(std::shared_ptr<OpenPartition> partition, const Clock& clock)
+    : partition_(std::move(partition)), clock_(&clock) {
+  ++partition_->pins;
+  partition_->last_used = clock.mono();
+}
+
+Pin& Pin::operator=(Pin&& other) noexcept {
+  release();
+  partition_ = std::move(other.partition_);
+  clock_ = other.clock_;
+  return *this;
+}
+
+void Pin::release() {
+  if (auto partition = std::exchange(partition_, nullptr)) {
+    --partition->pins;
+    partition->last_used = clock_->mono();
+  }
+}
+
+Partitions::Partitions(Env& env, PartitionsOptions options, const datadir::DataDir& data,
+                       metastore::Proposer& metastore)
+    : env_(env),
+      options_(std::move(options)),
+      data_(data),
+      metastore_(metastore),
+      health_(env, data, metastore, options_.max_disk_percent),
+      read_ahead_(std::make_shared<delivery::ReadAheadBudget>(options_.read_ahead_bytes)),
+      cache_(std::make_shared<CacheBudget>(options_.cache_bytes)),
+      marked_(env),
+      exhausted_added_(env),
+      shield_(env) {}
+
+Partitions::~Partitions() = default;
+
+std::shared_ptr<Partitions::TopicSlot> Partitions::topic_slot(const std::string& topic) {
+  if (const auto at = topics_.find(topic); at != topics_.end()) return at->second;
+  forget_topics();
+  auto notify = [listener = wake_listener_, topic](std::uint64_t records) {
+    if (*listener) (*listener)(topic, records);
+  };
+  auto slot = std::make_shared<TopicSlot>(env_, std::move(notify));
+  topics_.emplace(topic, slot);
+  return slot;
+}
+
+// Drops unused topic slots, keeping their number within twice the number in use. A task that works
+// on a topic or waits for its messages holds a reference to the slot or is registered in it, so no
+// state is lost.
+void Partitions::forget_topics() {
+  if (topics_.size() < forget_at_) return;
+  std::erase_if(topics_, [](const auto& item) {
+    const std::shared_ptr<TopicSlot>& slot = item.second;
+    return slot.use_count() == 1 && slot->waiters.use_count() == 1 && !slot->waiters->wanted();
+  });
+  forget_at_ = std::max(kTopicsKept, topics_.size() * 2);
+}
+
+std::shared_ptr<delivery::Waiters> Partitions::topic_waiters(const std::string& topic) {
+  return topic_slot(topic)->waiters;
+}
+
+void Partitions::wake_all() {
+  for (auto& [topic, slot] : topics_) {
+    slot->waiters->wake_all(false);
+  }
+}
+
+void Partitions::wake_topic(const std::string& topic) {
+  const auto it = topics_.find(topic);
+  if (it == topics_.end()) return;
+  const auto waiters = it->second->waiters;
+  waiters->wake_all(true);
+}
+
+std::shared_ptr<OpenPartition> Partitions::find_open(const TopicPartition& id) const {
+  const auto found = find_replica(id);
+  return found && !found->follower() ? found : nullptr;
+}
+
+std::shared_ptr<OpenPartition> Partitions::find_replica(const TopicPartition& id) const {
+  const auto it = open_.find(id);
+  return it == open_.end() ? nullptr : it->second;
+}
+
+bool Partitions::still_here(const OpenPartition& partition) const {
+  const auto view = metastore_.view();
+  const Assignment* row = view->assignment(partition.id.topic, partition.id.partition);
+  if (row != nullptr && partition.follower()) {
+    return row->incarnation == partition.incarnation && row->is_follower(options_.node_id) &&
+           row->reset_id == partition.by_move && *row->disk_on(options_.node_id) == partition.disk;
+  }
+  return row != nullptr && row->incarnation == partition.incarnation &&
+         row->owner_node == options_.node_id && row->owned_by_move == partition.by_move &&
+         row->owner_disk == partition.disk;
+}
+
+bool Partitions::is_promoted(const OpenPartition& partition) const {
+  const auto view = metastore_.view();
+  const Assignment* row = view->assignment(partition.id.topic, partition.id.partition);
+  return partition.follower() && row != nullptr && row->incarnation == partition.incarnation &&
+         row->owner_node == options_.node_id && row->owner_disk == partition.disk &&
+         row->reset_id == partition.by_move;
+}
+
+// Returns false for a partition of a deleted topic, which is closed when the topic is removed.
+bool Partitions::has_moved(const OpenPartition& partition) const {
+  const auto view = metastore_.view();
+  const Assignment* row = view->assignment(partition.id.topic, partition.id.partition);
+  const bool same_incarnation = row != nullptr && row->incarnation == partition.incarnation;
+  return same_incarnation && !still_here(partition) && !is_promoted(partition);
+}
+
+std::vector<std::shared_ptr<OpenPartition>> Partitions::list_open(bool owned, bool followed) const {
+  std::vector<std::shared_ptr<OpenPartition>> all;
+  all.reserve(open_.size());
+  for (const auto& [id, partition] : open_) {
+    if (partition->follower() ? followed : owned) all.push_back(partition);
+  }
+  return all;
+}
+
+Result<Assignment> Partitions::check(const TopicPartition& id, Incarnation incarnation,
+                                     bool following) const {
+  if (closing_) return Error(Errc::unavailable, "the node is shutting down");
+  const auto view = metastore_.view();
+  const auto* row = view->topics.find(id.topic);
+  if (row == nullptr) return Error(Errc::not_found, "topic not found");
+  if (row->topic.incarnation != incarnation) {
+    return Error(Errc::gone, cat("topic ", id.topic, " was deleted and created again"));
+  }
+  if (id.partition.value() >= row->assignments.size()) {
+    return Error(Errc::not_found, cat("topic ", id.topic, " has no partition ", id.partition));
+  }
+  const Assignment& assignment = row->assignments[id.partition.value()];
+  if (assignment.owner_node.empty()) {
+    return Error(Errc::unavailable, cat("partition ", to_string(id), " has no owner yet"));
+  }
+  if (following) {
+    if (assignment.is_follower(options_.node_id)) return assignment;
+    return Error(Errc::conflict, cat("this node does not follow partition ", to_string(id)));
+  }
+  if (assignment.owner_node != options_.node_id) {
+    return Error(Errc::not_owner,
+                 cat("partition ", to_string(id), " is owned by node ", assignment.owner_node));
+  }
+  return assignment;
+}
+
+Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, OpenFor purpose) {
+  const bool following = purpose == OpenFor::follow;
+  if (auto it = open_.find(id); it != open_.end() && it->second->incarnation == incarnation &&
+                                it->second->follower() == following && still_here(*it->second) &&
+                                !it->second->being_marked) {
+    if (closing_) co_return Error(Errc::unavailable, "the node is shutting down");
+    co_return Pin(it->second, env_.clock);
+  }
+  NARAD_CO_TRY(Assignment row, check(id, incarnation, following));
+  // First use needs a metastore entry. Without a leader, fail early instead of timing out.
+  if (!row.used && purpose == OpenFor::commit && metastore_.leader().node.empty()) {
+    co_return Error(Errc::unavailable,
+                    cat("partition ", to_string(id),
+                        " cannot be used for the first time: the metastore has no leader"));
+  }
+  Task<Result<Pin>> opening = open_now_or_wait(std::move(id), incarnation, purpose);
+  co_return co_await shield_.run("open partition", std::move(opening));
+}
+
+// The limit is checked under the topic's lock, so that opens that wait for the lock cannot all pass
+// it. Room is made without the lock, because closing a partition takes the lock of its own topic.
+Task<Result<Mutex::Guard>> Partitions::lock_to_open(std::shared_ptr<TopicSlot> slot,
+                                                    TopicPartition id, Incarnation incarnation,
+                                                    OpenFor purpose) {
+  const bool as_owner = purpose != OpenFor::follow;
+  Mutex::Guard owner_turn;
+  if (as_owner) owner_turn = co_await slot->owner_turn.lock();
+  auto turn = co_await slot->open_turn.lock();
+  for (;;) {
+    auto guard = co_await slot->lock.lock();
+    // Another task may have opened it, or deleted the topic, while we waited.
+    NARAD_CO_TRY(const Assignment row, check(id, incarnation, !as_owner));
+    if (!row.used && purpose == OpenFor::read) {
+      co_return Error(Errc::not_found, cat("partition ", to_string(id), " was never used"));
+    }
+    if (const auto there = find_open(id); there && there->being_marked && still_here(*there)) {
+      guard.release();
+      turn.release();
+      owner_turn.release();
+      co_await marked_.wait();
+      if (as_owner) owner_turn = co_await slot->owner_turn.lock();
+      turn = co_await slot->open_turn.lock();
+      continue;
+    }
+    if (open_.contains(id) || has_room_for(1)) co_return std::move(guard);
+    guard.release();
+    if (!co_await close_idle_to_fit(1)) {
+      co_return Error(Errc::unavailable,
+                      cat("partition ", to_string(id), " cannot be opened: ", open_count(),
+                          " busy partitions use up the file descriptors of this node. Raise the "
+                          "open file limit (ulimit -n)"));
+    }
+  }
+}
+
+Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation incarnation,
+                                               OpenFor purpose) {
+  auto slot = topic_slot(id.topic);
+  NARAD_CO_TRY(auto guard, co_await lock_to_open(slot, id, incarnation, purpose));
+  const bool following = purpose == OpenFor::follow;
+  co_await close_incarnations(id.topic, [&](Incarnation stored) { return stored != incarnation; });
+  std::shared_ptr<Partition> followed;
+  if (auto it = open_.find(id); it != open_.end()) {
+    const auto there = it->second;
+    if (still_here(*there)) {
+      NARAD_CO_TRY(check(id, incarnation, following));
+      co_return Pin(there, env_.clock);
+    }
+    // Opened under an earlier ownership: it moved away, and may have come back to another disk.
+    open_.erase(it);
+    if (const auto role = is_promoted(*there) ? std::exchange(there->role, nullptr) : nullptr) {
+      co_await role->stop();
+    }
+    if (!following && !closing_ && is_promoted(*there)) {
+      followed = there->log;
+    } else {
+      co_await close(there);
+    }
+  }
+
+  NARAD_CO_TRY(Assignment row, check(id, incarnation, following));
+  ++opening_;
+  auto files = co_await open_files(id, row, slot, std::move(followed));
+  --opening_;
+  missing_.erase(id);
+  if (!files && row.replicated()) {
+    if (!following && host_ != nullptr) host_->owner_cannot_open(id, files.error());
+    co_return as_unavailable(files.error());
+  }
+  if (!files && row.used && wire::is_data_missing(files.error())) {
+    missing_.emplace(id, row);
+    co_return as_unavailable(with_reset_advice(files.error(), id));
+  }
+  if (!files) co_return as_unavailable(files.error());
+  auto opened = std::move(files).value();
+  if (!row.used && !following) {
+    co_return co_await begin_use(std::move(opened), row, std::move(slot), std::move(guard));
+  }
+  if (auto still = check_opened(*opened); !still) {
+    co_await close(std::move(opened));
+    co_return still.error();
+  }
+  auto [it, inserted] = open_.emplace(id, std::move(opened));
+  NARAD_ASSERT(inserted);
+  co_return Pin(it->second, env_.clock);
+}
+
+Result<void> Partitions::check_opened(const OpenPartition& opened) const {
+  NARAD_TRY(check(opened.id, opened.incarnation, opened.follower()));
+  if (still_here(opened)) return ok();
+  return Error(Errc::unavailable, cat("partition ", to_string(opened.id), " has just been moved"));
+}
+
+// At this point the empty log is durable and has no frames. Once the entry is applied, an absent
+// directory means lost data, never a partition to create. The outcome may stay unknown for seconds,
+// so other tasks can open and close partitions of the topic meanwhile, including this one.
+Task<Result<Pin>> Partitions::begin_use(std::shared_ptr<OpenPartition> opened, Assignment row,
+                                        std::shared_ptr<TopicSlot> slot, Mutex::Guard guard) {
+  const TopicPartition id = opened->id;
+  opened->being_marked = true;
+  open_.emplace(id, opened);
+  Pin pin(opened, env_.clock);
+  guard.release();
+  Result<void> used = ok();
+  if (const auto role = opened->role) {
+    // `used` must prove the log on every member of the in-sync set, at the version that it names.
+    used = co_await role->wait_until_shared();
+    if (used) used = check_opened(*opened);
+    if (used) row = check(id, row.incarnation).value();
+  } else if (row.replicated()) {
+    used = Error(Errc::unavailable, "this node cannot reach other replicas");
+  }
+  if (used) used = co_await mark_used(id, row);
+  guard = co_await slot->lock.lock();
+  opened->being_marked = false;
+  marked_.notify_all();
+  if (find_open(id) != opened) {  // the task that removed it has also closed it
+    co_return Error(Errc::unavailable,
+                    cat("partition ", to_string(id), " was closed while it was being opened"));
+  }
+  if (used) used = check_opened(*opened);
+  if (used) co_return std::move(pin);
+  open_.erase(id);
+  co_await close(std::move(opened));
+  co_return used.error();
+}
+
+Task<Result<void>> Partitions::mark_used(TopicPartition id, Assignment row) {
+  metastore::MarkUsed command;
+  command.name = id.topic;
+  command.incarnation = row.incarnation;
+  command.partition = id.partition;
+  command.node = row.owner_node;
+  command.disk = row.owner_disk;
+  command.log = row.log;
+  if (metastore_.view()->feature_level >= metastore::kMarkUsedVersionFeatureLevel) {
+    command.version = row.changed_at;
+  }
+  metastore::Command entry = std::move(command);
+  NARAD_CO_TRY(metastore::require_done(co_await metastore_.propose(std::move(entry))));
+  co_return ok();
+}
+
+Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id, Assignment row,
+                                                              const datadir::Disk& disk) {
+  // Only the owner creates a log. An operator's promotion accepts that all records may be lost.
+  if (row.replicated() && row.promoted_epoch == row.owner_epoch) row.used = false;
+  if (row.is_follower(options_.node_id)) row.used = true;
+  if (const std::string why = why_unusable(disk); !why.empty()) co_return wire::data_missing(why);
+  // An operator who resets a partition has confirmed that the disk's data is lost.
+  const bool is_new = !row.used && row.log == LogId(0);
+  if (is_new) {
+    NARAD_CO_TRY(row.replicated() ? health_.check_mounted_for_replica(disk)
+                                  : health_.check_mounted(disk));
+  }
+  const std::string directory = datadir::partition_path(disk, id);
+  auto prepare = [&fs = env_.fs, &log = env_.log, disk, id, row, is_new,
+                  caught_up = metastore_.caught_up(),
+                  view = metastore_.view()]() -> Result<std::string> {
+    if (is_new) {
+      NARAD_TRY(check_topic_mounted(fs, disk, id.topic, row.owner_node, *view));
+    }
+    return prepare_directory(fs, log, disk, id, row, *view, caught_up);
+  };
+  NARAD_CO_TRY(std::string quarantined,
+               co_await blocking(env_, "partition directory", std::move(prepare)));
+  if (!quarantined.empty()) {
+    NARAD_LOG_WARN(env_.log, "quarantined the directory of an earlier incarnation of the topic",
+                   {"topic", id.topic}, {"path", quarantined});
+  }
+
+  auto acked = [&fs = env_.fs, directory, identity = row.incarnation.value()] {
+    return delivery::acked_end(fs, directory, identity);
+  };
+  auto durable_below = co_await blocking(env_, "consumer state", std::move(acked));
+  if (!durable_below) co_return durable_below.error().with_context(to_string(id));
+
+  PartitionOptions options;
+  options.durable_below = durable_below.value();
+  options.dispatched = options_.dispatched;
+  options.directory = directory;
+  options.name = id;
+  options.incarnation = row.incarnation;
+  options.create_if_missing = !row.used;
+  options.fresh_id = row.log;
+  options.replicated = row.replicated();
+  if (row.replicated()) options.repair = options_.repair;
+  if (options_.gate && !row.replicated()) options.gate = options_.gate(id, row);
+  options.knobs = options_.log;
+  options.cache = cache_;
+  options.timed = options_.timed;
+  options.remote = remote_records(id);
+  auto log = co_await Partition::open(env_, std::move(options));
+  if (!log) {
+    const Error error = log.error();
+    // The files of a used partition are gone or are another log's: they may come back.
+    const bool missing = error.code() == Errc::not_found || error.code() == Errc::data_loss;
+    if (missing) {
+      co_return wire::data_missing(
+          cat(error.text(),
+              ". Stop the node and run `narad fsck --repair` on all its disks, which repairs "
+              "the partition or names the next step."));
+    }
+    co_return error;
+  }
+  co_return log;
+}
+
+Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
+    TopicPartition id, Assignment row, std::shared_ptr<TopicSlot> slot,
+    std::shared_ptr<Partition> followed) {
+  const bool following = row.is_follower(options_.node_id);
+  const std::string disk_id = *row.disk_on(options_.node_id);
+  const datadir::Disk* disk = data_.disk(disk_id);
+  if (disk == nullptr) {
+    co_return wire::data_missing(cat("partition ", to_string(id), " is stored on disk ", disk_id,
+                                     ", which ", following ? "its follower " : "its owner ",
+                                     options_.node_id, " does not have"));
+  }
+  auto opened = std::make_shared<OpenPartition>();
+  opened->id = id;
+  opened->opening = ++openings_;
+  opened->incarnation = row.incarnation;
+  opened->disk = disk_id;
+  opened->by_move = following ? row.reset_id : row.owned_by_move;
+  opened->directory = datadir::partition_path(*disk, id);
+  opened->last_used = env_.clock.mono();
+
+  opened->log = std::move(followed);
+  if (!opened->log) {
+    NARAD_CO_TRY(opened->log, co_await open_log(id, row, *disk));
+  }
+  if (following) {
+    if (host_ != nullptr) opened->role = host_->start_role(opened);
+    co_return opened;
+  }
+
+  delivery::DeliveryConfig config;
+  config.partition = id;
+  config.directory = opened->directory;
+  config.identity = row.incarnation.value();
+  config.topic_waiters = slot->waiters;
+  config.read_ahead = read_ahead_;
+  config.journal_tick = options_.ack_sync_interval;
+  config.may_store_history = [this] {
+    return metastore_.view()->feature_level >= kClientsFeatureLevel;
+  };
+  config.on_exhausted = [this] { exhausted_added_.notify_all(); };
+  config.may_use_full_history = [this] {
+    return metastore_.view()->feature_level >= kQueueFeatureLevel;
+  };
+  auto source = std::make_shared<PartitionSource>(opened->log);
+  auto delivery = co_await delivery::Delivery::open(env_, std::move(config), std::move(source));
+  if (!delivery) {
+    const Error error = delivery.error();
+    co_await opened->log->close();
+    co_return error;
+  }
+  opened->delivery = std::move(delivery.value());
+  if (options_.opened) options_.opened(*opened);
+  if (row.replicated() && host_ != nullptr) {
+    opened->role = host_->start_role(opened);
+  } else if (row.replicated()) {
+    opened->log->refuse_commits(Error(Errc::unavailable, "this node cannot reach other replicas"));
+  }
+  co_return opened;
+}
+
+Task<void> Partitions::close(std::shared_ptr<OpenPartition> partition) {
+  if (const auto role = std::exchange(partition->role, nullptr)) co_await role->stop();
+  if (partition->follower()) co_return co_await partition->log->close();
+  // Delivery first: it reads the log until it is closed.
+  if (auto closed = co_await partition->delivery->close(); !closed) {
+    NARAD_LOG_WARN(env_.log,
+                   "cannot save consumer state; recently acked messages will be delivered again",
+                   {"partition", to_string(partition->id)}, {"error", closed.error()});
+  }
+  co_await partition->log->close();
+  if (options_.closed) options_.closed(*partition);
+}
+
+Task<void> Partitions::close_incarnations(const std::string& topic,
+                                          const std::function<bool(Incarnation)>& which) {
+  std::vector<std::shared_ptr<OpenPartition>> doomed;
+  for (const auto& [id, partition] : open_) {
+    if (id.topic == topic && which(partition->incarnation)) doomed.push_back(partition);
+  }
+  for (auto& partition : doomed) {
+    open_.erase(partition->id);
+    co_await close(partition);
+  }
+}
+
+Task<Result<void>> Partitions::remove_topic(std::string topic, Incarnation incarnation) {
+  Task<Result<void>> removal = remove_whole_topic(std::move(topic), incarnation);
+  co_return co_await shield_.run("remove topic", std::move(removal));
+}
+
+Task<Result<void>> Partitions::remove_whole_topic(std::string topic, Incarnation incarnation) {
+  auto slot = topic_slot(topic);
+  auto guard = co_await slot->lock.lock();
+  co_await close_incarnations(topic, [&](Incarnation stored) { return stored == incarnation; });
+  slot->waiters->wake_all(false);
+  std::erase_if(missing_, [&](const auto& item) { return item.second.incarnation == incarnation; });
+  auto remove = [&fs = env_.fs, &log = env_.log, disks = data_.disks(), topic,
+                 incarnation]() -> Result<void> {
+    Result<void> all = ok();  // a failure on one disk does not stop the others
+    for (const datadir::Disk& disk : disks) {
+      if (!disk.missing.empty()) continue;  // its data is found again when the disk is back
+      // Proof: our REQUIRES; delete_topic_data checks that the directory is of this incarnation.
+      auto removed = datadir::delete_topic_data(fs, log, disk, topic, incarnation);
+      if (all) all = std::move(removed);
+    }
+    return all;
+  };
+  co_return co_await blocking(env_, "topic removal", std::move(remove));
+}
+
+Task<Result<std::string>> Partitions::with_closed(TopicPartition id, Check may, Work work,
+                                                  std::string on) {
+  Task<Result<std::string>> task =
+      work_closed(std::move(id), std::move(may), std::move(work), std::move(on));
+  co_return co_await shield_.run("work on a closed partition", std::move(task));
+}
+
+Task<Result<std::string>> Partitions::work_closed(TopicPartition id, Check may, Work work,
+                                                  std::string on) {
+  auto slot = topic_slot(id.topic);
+  auto guard = co_await slot->lock.lock();
+  if (closing_) co_return Error(Errc::unavailable, "the node is shutting down");
+  NARAD_CO_TRY(may());
+  const auto it = open_.find(id);
+  if (it != open_.end() && (on.empty() || data_.disk(it->second->disk) == data_.disk(on))) {
+    const std::shared_ptr<OpenPartition> partition = it->second;
+    open_.erase(it);
+    co_await close(partition);
+    NARAD_CO_TRY(may());
+  }
+  auto job = [&fs = env_.fs, work = std::move(work)] { return work(fs); };
+  co_return co_await blocking(env_, "closed partition", std::move(job));
+}
+
+namespace {
+
+// Returns true if a used partition of the topic is on this disk. The topic's directory was created
+// before the first message, so it belongs to the current incarnation whatever topic.incarnation
+// says.
+bool has_used_partition(const metastore::TopicRow& row, const std::string& node,
+                        const datadir::Disk& disk) {
+  return std::any_of(row.assignments.begin(), row.assignments.end(), [&](const Assignment& a) {
+    return a.used && a.owner_node == node && (a.owner_disk.empty() || a.owner_disk == disk.id);
+  });
+}
+
+// The same holds for a follower that is in sync.
+bool has_replica_in_sync(const metastore::TopicRow& row, const PartitionReplica& here) {
+  return std::ranges::any_of(row.assignments,
+                             [&](const Assignment& a) { return a.used && a.is_in_sync(here); });
+}
+
+Error damaged_incarnation_error(const datadir::Disk& disk, const metastore::TopicRow& row) {
+  const std::string file =
+      join_path(datadir::topic_path(disk, row.topic.name), datadir::kIncarnationName);
+  return Error(Errc::data_loss,
+               cat(file,
+                   " is missing or damaged, and the directory holds partitions with messages. "
+                   "Stop the node and run `narad fsck --repair` on all its disks, or, if the "
+                   "directory has not been replaced, write ",
+                   to_hex16(row.topic.incarnation.value()), " into the file and restart the node"));
+}
+
+}  // namespace
+
+Result<void> check_topic_mounted(FileSystem& fs, const datadir::Disk& disk,
+                                 const std::string& topic, const std::string& node,
+                                 const metastore::State& view) {
+  const auto* row = view.topics.find(topic);
+  if (row == nullptr || !has_used_partition(*row, node, disk)) return ok();
+  const std::string directory = datadir::topic_path(disk, topic);
+  NARAD_TRY(const bool marked, exists(fs, join_path(directory, datadir::kIncarnationName)));
+  if (marked) return ok();
+  return Error(Errc::unavailable,
+               cat(directory,
+                   " receives no partitions: it has no topic.incarnation, although partitions of "
+                   "the topic are stored there. Mount or restore it, or see narad fsck --repair "
+                   "and narad cluster reset-partition"));
+}
+
+Result<std::string> clear_incarnation(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
+                                      const std::string& topic, std::optional<Incarnation> stored,
+                                      const metastore::State& view) {
+  if (stored && view.was_deleted(topic, *stored)) {
+    // Proof: the applied state holds the deletion of exactly this incarnation. The removal is still
+    // pending, or a crash or disk error interrupted it.
+    NARAD_TRY(datadir::delete_topic_data(fs, log, disk, topic, *stored));
+    return std::string();
+  }
+  return datadir::quarantine_topic(fs, disk, topic);
+}
+
+Task<Result<std::string>> Partitions::sweep_directory(const datadir::Disk& disk,
+                                                      std::string topic) {
+  auto slot = topic_slot(topic);
+  auto guard = co_await slot->lock.lock();  // neither made, opened nor removed meanwhile
+  auto job = [&fs = env_.fs, &log = env_.log, disk, topic, self = options_.node_id,
+              view = metastore_.view()]() -> Result<std::string> {
+    const auto stored = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
+    if (!stored && stored.error().code() != Errc::not_found) return stored.error();
+    const auto* row = view->topics.find(topic);
+    if (stored && row != nullptr && stored.value() == row->topic.incarnation) return std::string();
+    if (row != nullptr &&
+        (has_used_partition(*row, self, disk) || has_replica_in_sync(*row, {self, disk.id})))
+      return damaged_incarnation_error(disk, *row);
+    NARAD_TRY(bool there, exists(fs, datadir::topic_path(disk, topic)));
+    if (!there) return std::string();
+    const auto known = stored ? std::optional(stored.value()) : std::nullopt;
+    return clear_incarnation(fs, log, disk, topic, known, *view);
+  };
+  co_return co_await blocking(env_, "topic directory", std::move(job));
+}
+
+bool Partitions::is_idle(const OpenPartition& partition, Nanos unused_for) const {
+  auto it = open_.find(partition.id);
+  if (it == open_.end() || it->second.get() != &partition || partition.pins != 0) return false;
+  if (env_.clock.mono() - partition.last_used < unused_for) return false;
+  // The limit on open files comes first.
+  if (partition.role && partition.role->busy() && unused_for != Nanos(0)) return false;
+  if (partition.follower()) return true;
+  // Closing forgets leases, and acks that the disk has not taken yet.
+  const auto stats = partition.delivery->stats();
+  if (stats.in_flight > 0 || stats.unsaved_acks > 0) return false;
+  // A closed partition neither announces the end of a delay nor offers dead letters, so one that
+  // has either is closed only to make room for another.
+  return unused_for == Nanos(0) || stats.delayed + stats.exhausted == 0;
+}
+
+Task<bool> Partitions::close_if_idle(std::shared_ptr<OpenPartition> partition, Nanos unused_for) {
+  auto slot = topic_slot(partition->id.topic);
+  auto guard = co_await slot->lock.lock();
+  if (!is_idle(*partition, unused_for)) co_return false;
+  open_.erase(partition->id);  // a new open() now waits for the lock
+  co_await close(partition);
+  co_return true;
+}
+
+Task<bool> Partitions::close_if_elsewhere(std::shared_ptr<OpenPartition> partition) {
+  auto slot = topic_slot(partition->id.topic);
+  auto guard = co_await slot->lock.lock();
+  if (find_replica(partition->id) != partition || !has_moved(*partition)) co_return false;
+  open_.erase(partition->id);
+  co_await close(partition);
+  wake_topic(partition->id.topic);
+  NARAD_LOG_INFO(env_.log, "partition closed: it has moved",
+                 {"partition", to_string(partition->id)}, {"directory", partition->directory});
+  co_return true;
+}
+
+Task<std::size_t> Partitions::close_elsewhere() {
+  std::size_t closed = 0;
+  for (auto& partition : list_open(true, true)) {
+    if (closing_ || !has_moved(*partition)) continue;
+    Task<bool> closing = close_if_elsewhere(partition);
+    closed += co_await shield_.run("close partition", std::move(closing)) ? 1 : 0;
+  }
+  co_return closed;
+}
+
+Task<std::size_t> Partitions::close_idle() {
+  if (options_.idle_close <= Nanos(0)) co_return 0;
+  std::size_t closed = 0;
+  for (auto& partition : list_open(true, true)) {
+    if (!is_idle(*partition, options_.idle_close)) continue;
+    Task<bool> closing = close_if_idle(partition, options_.idle_close);
+    closed += co_await shield_.run("close idle partition", std::move(closing)) ? 1 : 0;
+  }
+  co_return closed;
+}
+
+bool Partitions::has_room_for(std::size_t wanted) const {
+  return !options_.open_max || open_count() + wanted <= options_.open_max();
+}
+
+Task<bool> Partitions::close_idle_to_fit(std::size_t wanted) {
+  while (!closing_ && !has_room_for(wanted)) {
+    std::shared_ptr<OpenPartition> oldest;
+    for (const auto& [id, partition] : open_) {
+      if (oldest && partition->last_used >= oldest->last_used) continue;
+      if (is_idle(*partition, Nanos(0))) oldest = partition;
+    }
+    if (!oldest) co_return false;
+    Task<bool> closing = close_if_idle(std::move(oldest), Nanos(0));
+    (void)co_await shield_.run("close idle partition", std::move(closing));
+  }
+  co_return true;
+}
+
+std::string Partitions::why_unusable(const datadir::Disk& disk) const {
+  const auto gone = vanished_.find(disk.id);
+  return gone == vanished_.end() ? disk.missing : gone->second;
+}
+
+Task<void> Partitions::close_vanished(std::shared_ptr<OpenPartition> partition) {
+  Task<bool> closing = close_if_open(std::move(partition));
+  (void)co_await shield_.run("close partition", std::move(closing));
+}
+
+Task<bool> Partitions::close_if_open(std::shared_ptr<OpenPartition> partition) {
+  auto slot = topic_slot(partition->id.topic);
+  auto guard = co_await slot->lock.lock();
+  if (find_replica(partition->id) != partition) co_return false;
+  open_.erase(partition->id);
+  co_await close(partition);
+  co_return true;
+}
+
+Task<void> Partitions::close_all() {
+  closing_ = true;
+  co_await shield_.drain();
+  while (!open_.empty()) (void)co_await close_if_open(open_.begin()->second);
+}
+
+}  // namespace narad::storage

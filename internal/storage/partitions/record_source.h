@@ -1,0 +1,25 @@
+#pragma once
+// Adapts a partition log to delivery::RecordSource, the interface that delivery reads from.
+#include <memory>
+
+#include "internal/storage/delivery/record_source.h"
+#include "internal/storage/partition/partition.h"
+
+namespace narad::storage {
+
+class PartitionSource final : public delivery::RecordSource {
+ public:
+  explicit PartitionSource(std::shared_ptr<Partition> log) : log_(std::move(log)) {}
+  delivery::LogBounds bounds() const override {
+    return {log_->oldest(), log_->hwm(), log_->local_oldest()};
+  }
+  Result<void> prefetch(Offset offset) override { return log_->prefetch(offset); }
+  Task<Result<delivery::ReadBatch>> read(Offset from, std::uint32_t records_max,
+                                         std::uint64_t bytes_max) override;
+  Event& committed() override { return log_->committed(); }
+
+ private:
+  std::shared_ptr<Partition> log_;
+};
+
+}  // namespace narad::storage

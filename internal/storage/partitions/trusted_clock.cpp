@@ -1,0 +1,120 @@
+#include "internal/storage/partitions/trusted_clock.h"
+
+#include <algorithm>
+
+namespace narad::storage {
+
+// A reported time that is earlier than the reference suspends trust (see agrees()), but does not
+// replace the reference: the leader may have heard from too few members, and one may be behind.
+void TrustedClock::heard(Nanos steady, Nanos wall) {
+  reported_ = wall - steady;
+  if (right_ && !own_ && *reported_ <= *right_ + kApartMax) return;
+  right_ = reported_;
+  own_ = false;
+  pause_ = Nanos(0);
+}
+
+void TrustedClock::recall(Reading now, const Memory& memory) {
+  misdated_ = memory.misdated;
+  doubted_ = memory.doubted;
+  before_ = seen_ = memory.seen - now.steady;
+  if (memory.right == Nanos(0)) return;
+  right_ = memory.right - now.steady;
+  pause_ = kPauseMax;
+}
+
+void TrustedClock::believe(Reading now) {
+  right_ = now.wall - now.steady;
+  own_ = !reported_;
+  pause_ = Nanos(0);
+}
+
+bool TrustedClock::agrees(Nanos ahead, bool alone) const {
+  if (!right_ || ahead < *right_ - kApartMax || ahead > *right_ + kApartMax + pause_) return false;
+  return alone || (reported_ && ahead <= *reported_ + kApartMax);
+}
+
+bool TrustedClock::check(Reading now, bool alone) {
+  const Nanos ahead = now.wall - now.steady;
+  const Nanos passed = checked_at_ ? now.steady - *checked_at_ : Nanos(0);
+  checked_at_ = now.steady;
+  if (alone) reported_.reset();
+  if (agrees(ahead, alone)) {
+    if (!alone) {
+      right_ = reported_;
+      pause_ = Nanos(0);
+    } else if (pause_ > Nanos(0)) {
+      believe(now);  // the machine was off for that long
+    }
+    trust(now);
+    return true;
+  }
+  if (trusted_) lowest_ = seen_;
+  trusted_ = false;
+  lowest_ = std::min(lowest_.value_or(ahead), ahead);
+  if (right_ && ahead < *right_ - kApartMax) {
+    // Record this at once: the next process may start with a correct clock.
+    misdated_ = {*right_ + now.steady, std::max(*right_ - ahead, misdated_.by)};
+  }
+  const bool enough = waited(ahead, passed);
+  seen_ = ahead;
+  const bool others_agree =
+      reported_ && ahead >= *reported_ - kApartMax && ahead <= *reported_ + kApartMax;
+  if (!enough || !(alone || others_agree)) return false;
+  believe(now);
+  trust(now);
+  return true;
+}
+
+bool TrustedClock::vouches(Reading now) const {
+  const Nanos ahead = now.wall - now.steady;
+  return doubted_ >= kDoubtMax || (right_ && ahead <= *right_ + kApartMax + pause_);
+}
+
+void TrustedClock::forget(Nanos wall, Nanos longest) {
+  if (wall - misdated_.until > std::min(longest, kKeptMax)) misdated_ = {};
+}
+
+void TrustedClock::trust(Reading now) {
+  const Nanos ahead = now.wall - now.steady;
+  Nanos lowest = lowest_.value_or(ahead);
+  // It is unknown whether the node was off for that long or its clock was behind before the
+  // restart.
+  if (doubted_ >= kDoubtMax && before_) lowest = std::min(lowest, *before_);
+  const Nanos behind = ahead - lowest;
+  if (behind > kApartMax) misdated_ = {now.wall, std::max(behind, misdated_.by)};
+  // The reference time may have been ahead.
+  misdated_.until = std::min(misdated_.until, now.wall);
+  lowest_.reset();
+  before_.reset();
+  seen_ = ahead;
+  doubted_ = Nanos(0);
+  trusted_ = true;
+}
+
+// Pauses that the steady clock does not count (a suspended virtual machine, a restart) make the
+// wall clock step forward by hours, perhaps every day. Only a step that cannot be such a pause
+// restarts the wait.
+bool TrustedClock::waited(Nanos ahead, Nanos passed) {
+  const bool anew = seen_ && (ahead < *seen_ - kApartMax || ahead > *seen_ + kDoubtMax);
+  doubted_ = anew ? Nanos(0) : doubted_ + passed;
+  return doubted_ >= kDoubtMax;
+}
+
+std::optional<Nanos> TrustedClock::right(Nanos steady) const {
+  if (!right_) return std::nullopt;
+  return *right_ + steady;
+}
+
+TrustedClock::Memory TrustedClock::memory(Reading now) const {
+  return {right(now.steady).value_or(Nanos(0)), now.wall, doubted_, misdated_};
+}
+
+UnixMillis TrustedClock::Misdated::age_at(UnixMillis now, std::int64_t retention_ms) const {
+  using std::chrono::milliseconds;
+  const bool outlived = milliseconds(now.value()) - until > milliseconds(retention_ms);
+  return outlived ? now
+                  : UnixMillis(now.value() - std::chrono::duration_cast<milliseconds>(by).count());
+}
+
+}  // namespace narad::storage

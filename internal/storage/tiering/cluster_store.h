@@ -1,0 +1,66 @@
+#pragma once
+// ClusterStore is this node's access to the cluster's object store. It checks that the configured
+// store is the cluster's, counts the requests that fail, and gives every error the mark of
+// wire/store_errors.h. Owned by the Service; runs on the node's loop.
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/cluster/metastore/metastore.h"
+#include "internal/storage/tiering/format/chain.h"
+#include "internal/storage/tiering/format/object_index.h"
+#include "pkg/objstore/store.h"
+
+namespace narad::metrics {
+class Registry;
+}
+
+namespace narad::tiering {
+
+class ClusterStore {
+ public:
+  // `store` is null on a node without tiering.store, where every request fails.
+  ClusterStore(Env& env, std::unique_ptr<objstore::Store> store, metastore::Proposer& metastore,
+               metrics::Registry& registry);
+
+  bool configured() const { return store_ != nullptr; }
+  // Gives the cluster a store id, unless it has one. Errors: invalid_argument (no store is
+  // configured), and those of the store and of a proposal.
+  Task<Result<void>> prepare();
+  // Succeeds if the store has the cluster's marker. Nothing may be written, deleted or believed to
+  // be absent without it. A success is remembered for a few seconds.
+  Task<Result<void>> check();
+  // Always asks the store. A directory that has just been unmounted would accept an upload.
+  Task<Result<void>> check_now();
+
+  // As in objstore::Store: only a missing object gives not_found.
+  Task<Result<void>> put(std::string key, objstore::Content content);
+  Task<Result<std::string>> get(std::string key, objstore::ByteRange range);
+  Task<Result<std::uint64_t>> size_of(std::string key);
+  Task<Result<void>> remove(std::string key);
+  Task<Result<objstore::Page>> list(std::string prefix, std::string after);
+
+  // Lists a partition's segments that begin at or after `from`.
+  Task<Result<std::vector<RemoteSegment>>> list_segments(std::string prefix, Offset from);
+  // Fetch and verify. A damaged object gives data_loss.
+  Task<Result<ObjectIndex>> get_index(std::string prefix, RemoteSegment segment);
+  Task<Result<std::string>> get_chunk(std::string prefix, RemoteSegment segment, Chunk chunk);
+  // Succeeds if an operator has accepted the loss of these offsets. Otherwise returns an error that
+  // says `why` they cannot be read, and how to accept that.
+  Task<Result<void>> given_up(std::string prefix, OffsetSpan offsets, std::string why);
+  // Also counts the error.
+  Error loss_error(const std::string& prefix, OffsetSpan offsets, std::string_view why) const;
+
+ private:
+  template <class T>
+  Result<T> counted(const char* request, Result<T> result);
+
+  Env& env_;
+  const std::unique_ptr<objstore::Store> store_;
+  metastore::Proposer& metastore_;
+  metrics::Registry& registry_;
+  std::optional<Nanos> checked_at_;
+};
+
+}  // namespace narad::tiering

@@ -1,0 +1,73 @@
+#include "internal/storage/tiering/context.h"
+
+#include "internal/core/wire/store_errors.h"
+
+namespace narad::tiering {
+
+Context::Context(Env& e, Options o, Uses uses, std::unique_ptr<objstore::Store> object_store)
+    : env(e),
+      options(o),
+      metastore(uses.metastore),
+      partitions(uses.partitions),
+      clock(uses.clock),
+      registry(uses.registry),
+      metadata_is_stale(std::move(uses.metadata_is_stale)),
+      store(e, std::move(object_store), metastore, registry),
+      catalog(e, store, partitions),
+      logs(e, partitions, options.recheck),
+      cache(e, store, options.cache_bytes),
+      listings(e) {}
+
+bool Context::has_caught_up() {
+  caught_up_ = caught_up_ || !metadata_is_stale();
+  return caught_up_;
+}
+
+std::optional<Place> Context::here(const TopicPartition& id) const {
+  if (metadata_is_stale()) return std::nullopt;
+  std::optional<Place> place = place_of(*metastore.view(), partitions, id);
+  return place && !place->directory.empty() ? place : std::nullopt;
+}
+
+std::vector<TopicPartition> Context::tiered_here() {
+  std::vector<TopicPartition> found;
+  const metastore::ViewPtr view = metastore.view();
+  if (view->store_id == 0) return found;
+  tiered_.for_each(*view, [&](const auto& topic, PartitionId p, const Assignment& row) {
+    if (usable_disk(row, partitions) != nullptr) found.push_back({topic.topic.name, p});
+  });
+  return found;
+}
+
+Task<Result<void>> Context::record(Place place, RemoteLog remote) {
+  metastore::Command command = metastore::SetRemoteLog{place.id.topic,
+                                                       place.row().incarnation,
+                                                       place.id.partition,
+                                                       metastore::ownership_of(place.row()),
+                                                       place.topic().retention_ms,
+                                                       remote};
+  NARAD_CO_TRY(metastore::require_done(co_await metastore.propose(std::move(command))));
+  co_return ok();
+}
+
+Task<Result<void>> Context::remove_below(Place place, Offset end) {
+  const auto removed =
+      co_await partitions.remove_below(place.id, place.row(), end, end > place.remote().start);
+  logs.changed(place.id);
+  co_return removed;
+}
+
+void Context::report(const char* work, std::string_view subject, const Result<void>& outcome) {
+  if (outcome || wire::is_store_fetching(outcome.error())) return;
+  const Errc code = outcome.error().code();
+  const bool outdated = code == Errc::conflict || code == Errc::not_owner || code == Errc::gone ||
+                        code == Errc::not_found;
+  if (outdated && !wire::is_store_error(outcome.error())) return;
+  Nanos& quiet_until = quiet_until_[work];
+  if (env.clock.mono() < quiet_until) return;
+  quiet_until = env.clock.mono() + std::chrono::minutes(1);
+  NARAD_LOG_WARN(env.log, "tiered storage failed; will retry", {"work", work}, {"for", subject},
+                 {"error", outcome.error()});
+}
+
+}  // namespace narad::tiering

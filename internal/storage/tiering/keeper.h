@@ -1,0 +1,28 @@
+#pragma once
+// Keeper does the periodic work on tiered partitions that asks the object store. It begins a
+// partition's remote log, removes the local segments that the store has, and closes a gap between
+// the remote log and the local one. Owned by the Service; runs on the node's loop.
+#include "internal/storage/tiering/context.h"
+
+namespace narad::tiering {
+
+class Keeper {
+ public:
+  explicit Keeper(Context& context) : context_(context) {}
+  Task<void> run();  // until it is cancelled
+
+ private:
+  Task<Result<void>> visit(Place place);
+  Task<Result<void>> activate(Place place, LocalLog local);
+  Task<Result<void>> search(Place place);
+  Task<Result<void>> adopt(Place place, LocalLog local);
+  Task<Result<void>> skip_forward(Place place);
+  Task<Result<void>> remove_uploaded(Place place, LocalLog local, ChainPtr chain);
+  // Succeeds if the store has the objects with these offsets, or an operator has given them up.
+  Task<Result<void>> confirm(Place place, LocalLog local, ChainPtr chain, OffsetSpan offsets);
+  Task<Result<bool>> upload_again(Place place, LocalLog local, RemoteSegment segment);
+
+  Context& context_;
+};
+
+}  // namespace narad::tiering

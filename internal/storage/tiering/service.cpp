@@ -1,0 +1,69 @@
+#include "internal/storage/tiering/service.h"
+
+#include "internal/storage/tiering/copy_check.h"
+#include "internal/storage/tiering/garbage.h"
+#include "internal/storage/tiering/keeper.h"
+#include "internal/storage/tiering/reader.h"
+#include "internal/storage/tiering/upkeep.h"
+
+namespace narad::tiering {
+
+struct Service::Parts {
+  Parts(Env& env, Options options, Uses uses, std::unique_ptr<objstore::Store> store)
+      : context(env, options, std::move(uses), std::move(store)), tasks(env) {}
+
+  // A cluster that has never had a tiered topic runs no timers for it.
+  Task<void> start_when_needed() {
+    while (!context.has_caught_up() || context.metastore.view()->store_id == 0) {
+      if (context.has_caught_up()) {
+        co_await context.metastore.changed().wait();
+      } else {
+        (void)co_await context.metastore.changed().wait_for(context.options.check);
+      }
+    }
+    tasks.spawn("tiering: upkeep", upkeep.run());
+    tasks.spawn("tiering: local retention", keeper.run());
+    tasks.spawn("tiering: expired objects", garbage.remove_expired());
+    tasks.spawn("tiering: deleted topics", garbage.remove_deleted());
+    for (std::uint32_t i = 0; i < context.options.max_uploads; ++i)
+      tasks.spawn("tiering: upload", uploader.work());
+  }
+
+  Context context;
+  Uploader uploader{context};
+  Upkeep upkeep{context, uploader};
+  Keeper keeper{context};
+  Garbage garbage{context};
+  TaskGroup tasks;
+};
+
+Service::Service(Env& env, Options options, Uses uses, std::unique_ptr<objstore::Store> store)
+    : parts_(std::make_unique<Parts>(env, options, std::move(uses), std::move(store))) {}
+
+Service::~Service() = default;
+
+void Service::start() { parts_->tasks.spawn("tiering: start", parts_->start_when_needed()); }
+
+Task<void> Service::stop() {
+  co_await parts_->tasks.stop();
+  co_await parts_->context.listings.stop();
+  co_await parts_->context.cache.stop();
+}
+
+Task<Result<void>> Service::prepare() { return parts_->context.store.prepare(); }
+
+std::shared_ptr<RemoteRecords> Service::records_of(const TopicPartition& id) {
+  Context& context = parts_->context;
+  std::optional<Place> place = place_of(*context.metastore.view(), context.partitions, id);
+  return place ? std::make_shared<Reader>(context, std::move(*place)) : nullptr;
+}
+
+void Service::files_changed(const TopicPartition& id) { parts_->context.logs.changed(id); }
+
+Task<Result<std::string>> Service::check_copy(TopicPartition id, std::string directory, LogId log,
+                                              Offset base, Offset end) {
+  return tiering::check_copy(parts_->context, std::move(id), std::move(directory), log,
+                             {base, end});
+}
+
+}  // namespace narad::tiering

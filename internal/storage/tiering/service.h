@@ -1,0 +1,42 @@
+#pragma once
+// Tiered storage on one node. Every node has a Service, also without a store, because the metadata
+// decides where a partition's log begins. Owned by the node; runs on its loop.
+#include <memory>
+#include <string>
+
+#include "internal/core/model/names.h"
+#include "internal/storage/partition/remote_records.h"
+#include "internal/storage/tiering/options.h"
+
+namespace narad::objstore {
+class Store;
+}
+
+namespace narad::tiering {
+
+class Service {
+ public:
+  // `store` is null if the node has none.
+  Service(Env& env, Options options, Uses uses, std::unique_ptr<objstore::Store> store);
+  ~Service();  // REQUIRES: stop() has returned, or the node was killed
+
+  void start();
+  // Ends the background work. Reads from the store fail afterwards.
+  Task<void> stop();
+
+  // Makes the cluster ready for a tiered topic. See ClusterStore::prepare().
+  Task<Result<void>> prepare();
+  // Implements storage::PartitionsOptions::remote. Returns null if there is no such partition.
+  std::shared_ptr<RemoteRecords> records_of(const TopicPartition& id);
+  // Call this when a partition has been opened or closed.
+  void files_changed(const TopicPartition& id);
+  // See copy_check.h.
+  Task<Result<std::string>> check_copy(TopicPartition id, std::string directory, LogId log,
+                                       Offset base, Offset end);
+
+ private:
+  struct Parts;
+  const std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace narad::tiering

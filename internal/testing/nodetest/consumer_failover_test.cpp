@@ -1,0 +1,181 @@
+// What a replicated partition's consumers, children and dead-letter topic see of a failover. Node 2
+// is the first owner.
+#include "internal/messages/backlog/backlog_tracker.h"
+#include "internal/testing/nodetest/fanout_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+
+class ConsumerFailover : public FanoutTest {
+ protected:
+  void SetUp() override {
+    options.wrap_dead_letter_target = [this](dispatch::CommitTarget& inner) {
+      return std::make_unique<ScriptedTarget>(inner, script);
+    };
+    start(3);
+    wait_until([&] { return c.broker(1).view()->feature_level >= kReplicationFeatureLevel; });
+    ASSERT_TRUE(c.on(1, c.broker(1).delete_topic("orders")));
+    parent = c.on(1, c.broker(1).create_topic(replicated("orders"))).value();
+    ASSERT_EQ(owner_of(c, parent), 2);
+    c.sim.run_for(1s);
+  }
+  static metastore::TopicSpec replicated(std::string name) {
+    metastore::TopicSpec spec = topic_spec(std::move(name), 1);
+    spec.replication_factor = 3;
+    return spec;
+  }
+  // An attach is refused while an owner cannot report its high watermark.
+  Topic attach(std::int64_t delay_ms = 0) {
+    for (int tries = 1;; ++tries) {
+      auto child = c.on(1, c.broker(1).create_child({replicated("audit"), link(delay_ms)}));
+      if (child || child.error().code() != Errc::unavailable || tries == 20) return child.value();
+      c.sim.run_for(500ms);
+    }
+  }
+  void lose_owner() {
+    c.machine(2).kill(sim::Machine::Kill::process_exit);
+    wait_until([&] { return owner_of(c, parent) != 2; });
+    c.sim.run_for(200ms);
+  }
+  std::vector<api::LeasedMessage> lease() {
+    return consume_once(c, owner_of(c, parent), parent).value();
+  }
+  void settle(const api::LeasedMessage& message, Settlement how) {
+    const int node = owner_of(c, parent);
+    EXPECT_TRUE(
+        c.on(node, c.broker(node).settle("orders", parent.incarnation, message.handle, how)));
+  }
+  // Leases what is available, and returns the delivery count of each record by its number.
+  std::map<int, std::uint32_t> deliveries() {
+    std::map<int, std::uint32_t> counts;
+    for (const auto& m : lease()) counts[std::stoi(m.record.payload)] = m.delivery_count;
+    return counts;
+  }
+  using Counts = std::map<int, std::uint32_t>;
+};
+
+TEST_F(ConsumerFailover, AcksCountsAndDelays_SurviveAndOnlyLiveLeasesAreRepeated) {
+  produce(5);
+  const auto leased = lease();
+  ASSERT_EQ(leased.size(), 5u);
+  settle(leased[0], SettleMode::ack);
+  settle(leased[2], {SettleMode::nack, 0ms});
+  settle(leased[3], {SettleMode::nack, 20s});
+  settle(leased[4], SettleMode::ack);
+  c.sim.run_for(200ms);  // the followers have the state only in memory
+  lose_owner();
+  EXPECT_EQ(deliveries(), (Counts{{1, 1}, {2, 2}}));
+  c.sim.run_for(20s);
+  EXPECT_EQ(deliveries(), (Counts{{3, 2}}));
+}
+
+TEST_F(ConsumerFailover, FollowerWasDownDuringTheAcks_GetsThemWhenItReturns) {
+  produce(3);
+  restart(3, false, [&] { EXPECT_EQ(consume_all(c, 2, parent).size(), 3u); });
+  c.sim.run_for(10s);
+  lose_owner();
+  ASSERT_EQ(owner_of(c, parent), 3);
+  EXPECT_EQ(deliveries(), Counts{});
+}
+
+Task<bool> refresh_backlog(backlog::BacklogTracker& tracker) {
+  co_await tracker.refresh();
+  co_return true;
+}
+
+TEST_F(ConsumerFailover, BacklogOfASuccessorThatNobodyPolls_IncludesTheLastAcks) {
+  produce(5);
+  c.sim.run_for(10s);
+  settle(lease().at(0), SettleMode::ack);
+  c.sim.run_for(200ms);
+  lose_owner();
+  Node& successor = c.running(3).node;
+  backlog::BacklogTracker tracker(c.machine(3).env(), successor.metastore(),
+                                  successor.partitions());
+  c.on(3, refresh_backlog(tracker));  // before the ack is stored
+  c.sim.run_for(5s);
+  c.on(3, refresh_backlog(tracker));
+  const auto found = tracker.find({"orders", PartitionId(0)}, row(parent));
+  EXPECT_EQ(found.value_or(backlog::PartitionBacklog{}).figures.backlog, 4u);
+}
+
+TEST_F(ConsumerFailover, Child_GetsEachLaterRecordOnce) {
+  produce(2);
+  const Topic child = attach();
+  produce(3);
+  catch_up();
+  lose_owner();
+  produce(2);
+  c.sim.run_for(5s);
+  EXPECT_EQ(received(child), numbers(2, 7));
+}
+
+TEST_F(ConsumerFailover, SuccessorRestartedWithALowWatermark_CursorIsNotRewound) {
+  const Topic child = attach();
+  produce(3);
+  catch_up();
+  c.sim.run_for(1500ms);  // the cursor is stored on the followers, and the watermark is not yet
+  restart(3, false);
+  lose_owner();
+  c.sim.run_for(10s);
+  EXPECT_EQ(received(child), numbers(0, 3));
+}
+
+TEST_F(ConsumerFailover, AttachRightAfterIt_ChildGetsNoEarlierRecord) {
+  produce(3);
+  restart(3, false);
+  lose_owner();
+  const Topic child = attach();
+  produce(1);
+  c.sim.run_for(10s);
+  EXPECT_EQ(received(child), numbers(3, 4));
+}
+
+TEST_F(ConsumerFailover, DelayedChild_GetsTheRecordsWhenTheyAreDue) {
+  const Topic child = attach(20'000);
+  produce(2);
+  lose_owner();
+  c.sim.run_for(10s);
+  EXPECT_EQ(received(child), Numbers{});
+  c.sim.run_for(15s);
+  EXPECT_EQ(received(child), numbers(0, 2));
+}
+
+TEST_F(ConsumerFailover, ExhaustedMessages_AreDeadLetteredByTheSuccessorWithoutAConsumer) {
+  const Topic dead = c.on(1, c.broker(1).create_topic(replicated("dead"))).value();
+  metastore::TopicPatch patch;
+  patch.retries = {{}, 1, "dead"};
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
+  script.refuse = [](const TopicPartition&) { return true; };
+  produce(2);
+  for (const auto& message : lease()) settle(message, SettleMode::nack);
+  c.sim.run_for(2s);
+  lose_owner();
+  script.refuse = nullptr;
+  c.sim.run_for(10s);
+  EXPECT_EQ(received(dead), numbers(0, 2));
+  EXPECT_EQ(deliveries(), Counts{});
+}
+
+TEST_F(ConsumerFailover, TopicDeleted_EveryReplicaIsRemovedAlsoOnANodeThatWasDown) {
+  produce(3);
+  c.sim.run_for(1s);
+  restart(2, false, [&] {
+    wait_until([&] { return owner_of(c, parent) != 2; });
+    c.sim.run_for(1s);
+    EXPECT_EQ(consume_all(c, owner_of(c, parent), parent).size(), 3u);
+    c.sim.run_for(200ms);
+    EXPECT_TRUE(c.on(1, c.broker(1).delete_topic("orders")));
+  });
+  c.sim.run_for(10s);
+  for (int node = 1; node <= 3; ++node) {
+    for (const std::string& path : c.machine(node).disk().all_paths()) {
+      EXPECT_EQ(path.find("orders"), std::string::npos) << node << ": " << path;
+    }
+  }
+}
+
+}  // namespace
+}  // namespace narad::node

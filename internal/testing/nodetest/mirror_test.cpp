@@ -1,0 +1,151 @@
+// Mirrors of the ingress WAL, on whole nodes. Node 1 accepts the messages, and node 2 is its first
+// mirror.
+#include <gtest/gtest.h>
+
+#include "internal/replication/mirror/takeover.h"
+#include "internal/testing/nodetest/traffic_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+
+class WalMirrors : public ::testing::Test, public Cluster {
+ protected:
+  using Payloads = std::set<std::string>;
+  WalMirrors() : Cluster(7) {}
+
+  void SetUp() override {
+    for (int i = 1; i <= 3; ++i) {
+      const auto edit = [this, i](const TopicPartition&, CommitBatch& batch) {
+        kept_marks[i].insert(batch.keeps_mark);
+        if (i == 1 && source_stuck) batch.incarnation = Incarnation(0);  // fails the commit
+      };
+      NodeOptions options = Running::options();
+      options.wrap_target = [edit](dispatch::CommitTarget& inner) {
+        return std::make_unique<mirror::EditingTarget>(inner, edit);
+      };
+      boot_member(*this, i, options);
+    }
+    ASSERT_TRUE(sim.run_until(
+        [&] { return all_ready() && broker(1).view()->feature_level >= kReplicationFeatureLevel; },
+        1min));
+    topic = create("orders", 2);
+  }
+  Topic create(std::string name, std::uint32_t min_in_sync) {
+    metastore::TopicSpec spec = topic_spec(std::move(name), 1);
+    spec.replication_factor = min_in_sync == 1 ? 1 : 3;
+    spec.min_in_sync = min_in_sync;
+    const Topic created = on(1, broker(1).create_topic(spec)).value();
+    sim.run_for(2s);
+    return created;
+  }
+  Result<void> produce(const Topic& to, std::string payload) {
+    return on(1, broker(1).produce(message_for(to, PartitionId(0), std::move(payload))));
+  }
+  bool holds_any(int i) {
+    const auto names = machine(i).disk().list("/data/mirror");
+    return names && !names.value().empty();
+  }
+
+  Topic topic;
+  bool source_stuck = false;
+  std::map<int, std::set<bool>> kept_marks;  // of the batches that each node has sent
+};
+
+TEST_F(WalMirrors, SourceIsLostAndTheMirrorLosesPower_TheMirrorDeliversWithoutRaisingTheMark) {
+  source_stuck = true;
+  ASSERT_TRUE(produce(topic, "a"));
+  ASSERT_TRUE(produce(topic, "b"));
+  machine(1).kill(sim::Machine::Kill::power_cut);
+  machine(2).kill(sim::Machine::Kill::power_cut);
+  machine(2).boot();
+  sim.run_for(40s);
+  EXPECT_EQ(consume_all(*this, 3, topic), (Payloads{"a", "b"}));
+  EXPECT_EQ(kept_marks[2], std::set<bool>{true});
+  EXPECT_FALSE(holds_any(2));
+}
+
+TEST_F(WalMirrors, SourceClaimsARecord_TheMirrorKeepsItUntilItIsDispatched) {
+  source_stuck = true;
+  ASSERT_TRUE(produce(topic, "a"));
+  sim.run_for(10s);
+  EXPECT_TRUE(holds_any(2));
+  EXPECT_FALSE(holds_any(3));
+  source_stuck = false;
+  sim.run_for(5s);
+  EXPECT_FALSE(holds_any(2));
+  EXPECT_TRUE(kept_marks[2].empty());
+  EXPECT_EQ(kept_marks[1], std::set<bool>{false});
+}
+
+TEST_F(WalMirrors, SourceRestarts_ItsReplayDoesNotRaiseTheMark) {
+  source_stuck = true;
+  ASSERT_TRUE(produce(topic, "a"));
+  machine(1).kill(sim::Machine::Kill::process_exit);
+  kept_marks.clear();
+  source_stuck = false;
+  machine(1).boot();
+  sim.run_for(20s);
+  EXPECT_EQ(kept_marks[1], std::set<bool>{true});
+  EXPECT_EQ(consume_all(*this, 3, topic), Payloads{"a"});
+}
+
+TEST_F(WalMirrors, MirrorHangsOrDies_TheProducerSeesNoErrorAndNoLongWait) {
+  const auto produce_quickly = [&] {
+    const Nanos began = machine(1).env().clock.mono();
+    EXPECT_TRUE(produce(topic, "a"));
+    EXPECT_LT(machine(1).env().clock.mono() - began, 250ms);
+  };
+  produce_quickly();
+  machine(2).pause();
+  produce_quickly();
+  EXPECT_TRUE(holds_any(3));
+  machine(2).resume();
+  machine(3).kill(sim::Machine::Kill::process_exit);
+  produce_quickly();
+}
+
+TEST_F(WalMirrors, TooFewMirrors_OnlyTheTopicThatNeedsThemFails) {
+  const Topic strict = create("strict", 3);
+  const Topic plain = create("plain", 1);
+  machine(3).kill(sim::Machine::Kill::process_exit);
+  EXPECT_EQ(produce(strict, "a").error().code(), Errc::unknown_outcome);
+  EXPECT_TRUE(produce(topic, "a"));
+  machine(2).pause();
+  EXPECT_EQ(produce(topic, "b").error().code(), Errc::unknown_outcome);
+  EXPECT_TRUE(produce(plain, "a"));
+}
+
+TEST_F(WalMirrors, MirrorDrains_ItTakesNoWritesAndKeepsWhatItHas) {
+  source_stuck = true;
+  ASSERT_TRUE(produce(topic, "a"));
+  ASSERT_TRUE(on(1, running(1).node.metastore().propose(metastore::SetDraining{"n2", true})));
+  sim.run_for(12s);
+  const auto verdict = on(1, admin(1).drain_verdict("n2", false));
+  EXPECT_TRUE(verdict.value().has(DrainRule::ingress_backlog));
+  machine(3).kill(sim::Machine::Kill::process_exit);
+  EXPECT_EQ(produce(topic, "b").error().code(), Errc::unknown_outcome);
+  EXPECT_TRUE(holds_any(2));
+}
+
+TEST_F(WalMirrors, LocalWriteFails_TheNextRecordDoesNotHideTheMirroredOne) {
+  Payloads sent;
+  // The first failure leaves an empty segment, and the second one a segment with a record.
+  for (const std::string round : {"1", "2"}) {
+    machine(1).disk().fail_call(sim::FsCall::pwrite, 1, true, 5, "/data/ingress/0");
+    EXPECT_EQ(produce(topic, "failed" + round).error().code(), Errc::unknown_outcome);
+    machine(1).disk().clear_failures();
+    sim.run_for(1500ms);
+    ASSERT_TRUE(produce(topic, "next" + round));
+    sent.insert({"failed" + round, "next" + round});
+  }
+  sim.run_for(10s);
+  EXPECT_EQ(consume_all(*this, 3, topic), sent);
+  machine(1).kill(sim::Machine::Kill::power_cut);
+  machine(1).boot();
+  EXPECT_TRUE(sim.run_until([&] { return all_ready(); }, 1min));
+}
+
+}  // namespace
+}  // namespace narad::node

@@ -1,0 +1,45 @@
+// Many replicated partitions of one topic are opened at once, on three healthy nodes with slow
+// disks.
+#include <gtest/gtest.h>
+
+#include "internal/core/model/feature_level.h"
+#include "internal/testing/nodetest/traffic_for_test.h"
+#include "pkg/base/text.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Each node needs longer than replication.failover_after to open the partitions that it owns.
+TEST(OpeningBurst, FirstMessagesForAllPartitions_DropNoFollowerAndAreNotRerouted) {
+  constexpr std::uint32_t kPartitions = 108;
+  Cluster c(41);
+  ASSERT_TRUE(start_three(c));
+  ASSERT_TRUE(c.sim.run_until(
+      [&] { return c.broker(1).view()->feature_level >= kReplicationFeatureLevel; }, 1min));
+  metastore::TopicSpec spec = topic_spec("t", kPartitions);
+  spec.replication_factor = 3;
+  const Topic topic = c.on(1, c.broker(1).create_topic(spec)).value();
+  c.sim.run_for(1s);
+  for (int i = 1; i <= 3; ++i) c.machine(i).disk().faults.sync_latency = 8ms;
+
+  for (std::uint32_t p = 0; p < kPartitions; ++p) {
+    auto produce = c.broker(1).produce(message_for(topic, PartitionId(p), cat(p)));
+    c.running(1).tasks.spawn(
+        "produce", keep(std::move(produce), std::make_shared<std::optional<Result<void>>>()));
+  }
+  c.sim.run_for(20s);
+
+  for (int i = 1; i <= 3; ++i) {
+    const std::string metrics = c.running(i).node.metrics().expose();
+    for (const char* name : {"narad_replication_events_total{event=\"follower_dropped\"}",
+                             "narad_dispatch_rerouted_total"}) {
+      EXPECT_TRUE(metrics.find(cat("\n", name, " 0\n")) != metrics.npos) << name << " on n" << i;
+    }
+  }
+  EXPECT_EQ(consume_all(c, 1, topic).size(), kPartitions);
+}
+
+}  // namespace
+}  // namespace narad::node

@@ -1,0 +1,80 @@
+#pragma once
+// A fixture for tests of "orders" as a work queue. With three nodes, node 2 owns its partition 0,
+// and all requests go to node 1.
+#include <gmock/gmock.h>
+
+#include "internal/core/model/attributes.h"
+#include "internal/testing/nodetest/fanout_for_test.h"
+
+namespace narad::node {
+
+class QueueTest : public FanoutTest {
+ protected:
+  void begin(int nodes, std::uint32_t partitions = 1) {
+    start(nodes, partitions);
+    wait_until([&] { return c.broker(1).view()->feature_level >= kQueueFeatureLevel; });
+  }
+  api::Queues& queues(int node = 1) { return c.running(node).node.queues(); }
+  metastore::TopicRowPtr row_of(const Topic& topic, int node = 1) {
+    return c.broker(node).view()->topics.get(topic.name);
+  }
+  template <class Field, class Value>
+  void set(const Topic& topic, Field metastore::TopicPatch::* field, Value value) {
+    metastore::TopicPatch patch;
+    patch.*field = std::move(value);
+    ASSERT_TRUE(c.on(1, c.broker(1).alter_topic(topic.name, std::move(patch))));
+    c.sim.run_for(std::chrono::seconds(1));
+  }
+
+  // Accepts `count` messages with new ids, and returns the last one before it is committed.
+  MessagePtr accept(const Topic& topic, int count, MessageAttributes attributes = {},
+                    std::uint32_t partition = 0) {
+    const UnixMillis now = c.machine(1).clock().wall_millis();
+    if (attributes.delay) attributes.delay->due = now.plus(attributes.delay->length.count());
+    std::vector<MessagePtr> batch;
+    for (int n = 0; n < count; ++n) {
+      batch.push_back(std::make_shared<const Message>(
+          Message{topic.incarnation, topic.name, PartitionId(partition), "", now, cat(produced++),
+                  ids_.next(now), encode_attributes(attributes)}));
+    }
+    EXPECT_TRUE(c.on(1, c.broker(1).produce_batch(batch)));
+    return batch.back();
+  }
+  static MessageAttributes delayed_by(std::chrono::milliseconds delay) {
+    return {.headers = {}, .delay = {{UnixMillis(0), delay}}};
+  }
+
+  std::vector<api::LeasedMessage> take(const Topic& topic, std::uint32_t max = 1000,
+                                       std::optional<std::chrono::milliseconds> visibility = {}) {
+    api::ConsumeRequest request;
+    request.max = max;
+    request.visibility = visibility;
+    request.limits = &limits;
+    request.topic = topic.name;
+    request.incarnation = topic.incarnation;
+    c.sim.run_for(std::chrono::milliseconds(300));
+    auto got = c.on(1, c.broker(1).consume(std::move(request)));
+    EXPECT_TRUE(got) << got.error().text();
+    return got ? std::move(got.value()) : std::vector<api::LeasedMessage>();
+  }
+  Result<void> settle(const Topic& topic, const api::LeasedMessage& message, Settlement how) {
+    return c.on(1,
+                c.broker(1).settle(topic.name, topic.incarnation, message.handle, std::move(how)));
+  }
+  ConsumerProgress progress(const Topic& topic) {
+    return *c.on(1, c.broker(1).partition_stats(topic.name, PartitionId(0)))
+                .value()
+                .at(0)
+                .consumers;
+  }
+  api::PeekedMessages peek(const Topic& topic, api::PeekRequest request = {}) {
+    return c.on(1, queues().peek(row_of(topic), request)).value();
+  }
+
+  DeliveryLimits limits = 0;  // that the last take() met
+
+ private:
+  MessageIdSource ids_{1, 2};
+};
+
+}  // namespace narad::node

@@ -1,0 +1,195 @@
+// Delays, the options of leases, peeks and purges on whole nodes.
+#include "internal/testing/nodetest/queue_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+
+class WorkQueue : public QueueTest {
+ protected:
+  Result<api::PurgeReport> purge(api::PurgeRequest request = {}) {
+    return c.on(1, queues().purge(row_of(parent), request));
+  }
+  static Settlement late(SettleMode mode) {
+    Settlement how(mode);
+    how.late = true;
+    return how;
+  }
+  // Makes "orders" a topic with three copies.
+  void replicate() {
+    set(parent, &metastore::TopicPatch::replication_factor, 3u);
+    wait_until([&] { return row(parent).in_sync.size() == 3 && !row(parent).moving(); });
+  }
+  void lose_owner() {
+    const int owner = owner_of(c, parent);
+    ASSERT_NE(owner, 1);
+    c.machine(owner).kill(sim::Machine::Kill::power_cut);
+    wait_until([&] { return owner_of(c, parent) != owner; });
+    c.sim.run_for(3s);
+  }
+};
+
+TEST_F(WorkQueue, DelayedMessage_KeepsItsIdAndHeadersAndWaitsAcrossAMoveAndACrash) {
+  begin(3);
+  const Topic child = create_child("audit");
+  MessageAttributes attributes = delayed_by(100s);
+  attributes.headers = {{"tenant", "a"}};
+  const MessagePtr sent = accept(parent, 1, attributes);
+  c.sim.run_for(1s);
+  EXPECT_EQ(progress(parent).delayed, 1u) << "before any consumer has looked";
+  ASSERT_TRUE(move_to(c, parent, 3));
+  EXPECT_EQ(progress(parent).delayed, 1u);
+  restart(3, false);
+  c.sim.run_for(40s);  // until the connections from before the crash are closed as idle
+  EXPECT_TRUE(take(parent).empty());
+  EXPECT_TRUE(take(child).empty());
+  c.sim.run_for(60s);
+  for (const Topic& topic : {parent, child}) {
+    const api::LeasedMessage got = take(topic).at(0);
+    EXPECT_EQ(got.record.id, sent->id);
+    EXPECT_EQ(got.record.attributes, sent->attributes);
+    EXPECT_EQ(got.delivery_count, 1u);
+  }
+}
+
+// More of them than a basic history or a listing's JSON holds.
+TEST_F(WorkQueue, ManyDelaysBetweenAcks_SurviveAMoveAndAFailover) {
+  constexpr std::uint64_t kPairs = 66'000;
+  begin(3);
+  std::vector<MessagePtr> pair{accept(parent, 1, delayed_by(1h)), accept(parent, 1)};
+  for (std::uint64_t sent = 1; sent < kPairs;) {
+    std::vector<MessagePtr> batch;
+    for (; sent < kPairs && batch.size() < 8000; ++sent)
+      batch.insert(batch.end(), pair.begin(), pair.end());
+    ASSERT_TRUE(c.on(1, c.broker(1).produce_batch(std::move(batch))));
+  }
+  for (auto got = take(parent); !got.empty(); got = take(parent)) {
+    std::vector<ReceiptHandle> handles;
+    for (const api::LeasedMessage& message : got) handles.push_back(message.handle);
+    (void)c.on(1, c.broker(1).settle_batch("orders", parent.incarnation, handles, SettleMode::ack));
+  }
+  const ConsumerProgress expected{Offset(0), kPairs, 0, kPairs};
+  EXPECT_EQ(progress(parent), expected);
+  ASSERT_TRUE(move_to(c, parent, 3));
+  EXPECT_EQ(progress(parent), expected);
+  replicate();
+  c.sim.run_for(3s);
+  lose_owner();
+  EXPECT_EQ(progress(parent), expected);
+}
+
+TEST_F(WorkQueue, TooManyDelayed_RefusesOnlyThatPartitionUntilSomeAreDue) {
+  options.delayed_messages_max = 5;
+  begin(3, 2);
+  const auto admit = [&](std::uint32_t p) {
+    return c.on(1, queues().admit_delayed(row_of(parent), PartitionId(p)));
+  };
+  EXPECT_TRUE(admit(0));
+  accept(parent, 5, delayed_by(30s));
+  c.sim.run_for(11s);
+  EXPECT_THAT(admit(0).error().text(), HasSubstr("limit of 5 waiting messages"));
+  EXPECT_TRUE(admit(1));
+  c.sim.run_for(20s);
+  EXPECT_TRUE(admit(0));
+}
+
+TEST_F(WorkQueue, Visibility_SetsTheLeaseAtAnotherOwnerAndAnEmptyAnswerNamesTheLimit) {
+  begin(3);
+  set(parent, &metastore::TopicPatch::max_in_flight_per_partition, 1);
+  accept(parent, 2);
+  const api::LeasedMessage first = take(parent, 1, 2h).at(0);
+  EXPECT_NEAR(first.lease_ends.minus(c.machine(1).clock().wall_millis()), 7'200'000, 100);
+  c.sim.run_for(40s);
+
+  EXPECT_TRUE(take(parent).empty());
+  EXPECT_EQ(limits, static_cast<DeliveryLimits>(DeliveryLimit::in_flight));
+  Settlement shorten(SettleMode::extend);
+  shorten.visibility = 100ms;
+  ASSERT_TRUE(settle(parent, first, shorten));
+  EXPECT_EQ(take(parent).at(0).delivery_count, 2u);
+}
+
+TEST_F(WorkQueue, LeasesEndedByAMove_UseNoDeliveryAndCanBeSettledLate) {
+  begin(3);
+  accept(parent, 3);
+  const auto held = take(parent);
+  ASSERT_TRUE(move_to(c, parent, 3));
+  EXPECT_FALSE(settle(parent, held[0], SettleMode::ack));
+  api::LeasedMessage other_record = held[0];
+  other_record.handle.nonce = held[1].handle.nonce;
+  EXPECT_FALSE(settle(parent, other_record, late(SettleMode::ack)));
+  EXPECT_TRUE(settle(parent, held[0], late(SettleMode::ack)));
+  EXPECT_TRUE(is_already_acked(settle(parent, held[0], late(SettleMode::ack)).error()));
+  EXPECT_TRUE(settle(parent, held[2], late(SettleMode::extend)));
+  const auto again = take(parent);
+  ASSERT_EQ(again.size(), 1u);
+  EXPECT_EQ(again[0].delivery_count, 1u);
+  EXPECT_TRUE(settle(parent, held[2], SettleMode::ack));
+  EXPECT_EQ(settle(parent, again[0], SettleMode::reject).error().code(), Errc::conflict);
+}
+
+TEST_F(WorkQueue, Peek_PagesThroughAllPartitionsAndTakesNoLease) {
+  begin(3, 3);
+  accept(parent, 3);
+  const auto held = take(parent, 2);
+  ASSERT_TRUE(settle(parent, held.at(0), SettleMode::ack));
+  accept(parent, 1, delayed_by(60s), 1);
+  accept(parent, 2, {}, 2);
+  c.sim.run_for(1s);
+  std::string seen;
+  for (std::optional<api::PeekPlace> from = api::PeekPlace(); from;) {
+    const api::PeekedMessages page = peek(parent, {.from = *from, .limit = 2});
+    for (const auto& [partition, m] : page.messages)
+      seen += cat(m.record.payload, ":", to_string(m.state), " ");
+    from = page.next;
+  }
+  EXPECT_EQ(seen, "1:leased 2:ready 3:delayed 4:ready 5:ready ");
+  EXPECT_EQ(peek(parent, {.from = {}, .state = MessageState::delayed}).messages.size(), 1u);
+  EXPECT_EQ(progress(parent).in_flight, 1u);
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  EXPECT_EQ(peek(parent).unavailable.at(0).first, PartitionId(0));
+}
+
+TEST_F(WorkQueue, Purge_SettlesWhatWasAcceptedEvenInAWalAndSurvivesACrash) {
+  options.wrap_target = [this](dispatch::CommitTarget& inner) {
+    return std::make_unique<ScriptedTarget>(inner, script);
+  };
+  begin(3, 2);
+  accept(parent, 2);
+  accept(parent, 1, delayed_by(5s), 1);
+  const auto held = take(parent, 1);
+  script.refuse = [](const TopicPartition&) { return true; };
+  accept(parent, 4);
+  EXPECT_EQ(purge({.dry_run = true}).value().messages, 7u);
+  EXPECT_THAT(purge().error().text(), HasSubstr("node n1 still holds 4 messages"));
+  EXPECT_EQ(progress(parent).backlog, 2u);
+
+  script.refuse = [&, until = c.sim.now() + 2s](const TopicPartition&) {
+    return c.sim.now() < until;
+  };
+  EXPECT_EQ(purge().value().messages, 7u);
+  EXPECT_EQ(settle(parent, held.at(0), SettleMode::ack).error().code(), Errc::gone);
+  accept(parent, 1);
+  restart(2, false);
+  c.sim.run_for(10s);
+  EXPECT_EQ(consume_all(c, 1, parent), std::set<std::string>{"7"});
+}
+
+TEST_F(WorkQueue, Purge_SurvivesAFailoverAndNeedsEveryNodeUnlessItIsPartial) {
+  begin(3);
+  replicate();
+  accept(parent, 3);
+  EXPECT_EQ(purge().value().messages, 3u);
+  lose_owner();
+  EXPECT_EQ(progress(parent).backlog, 0u);
+  accept(parent, 2);
+  EXPECT_THAT(purge().error().text(), HasSubstr("nothing was purged"));
+  const api::PurgeReport report = purge({.partial = true}).value();
+  EXPECT_EQ(report.messages, 2u);
+  EXPECT_THAT(report.obstacles, ::testing::ElementsAre(HasSubstr("node n2")));
+}
+
+}  // namespace
+}  // namespace narad::node

@@ -1,0 +1,158 @@
+// Redrives on whole nodes. With three nodes, node 3 owns "dead", the dead-letter topic of "orders".
+#include "internal/testing/nodetest/queue_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+
+class Redrives : public QueueTest {
+ protected:
+  void begin_with_dead_letters(int nodes) {
+    begin(nodes);
+    dead = create("dead");
+    if (nodes > 1) place(dead, 3);
+    set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 5, "dead"});
+  }
+  Topic create(std::string name, std::optional<std::string> schema = {}) {
+    metastore::TopicSpec spec = topic_spec(std::move(name), 1);
+    spec.schema = std::move(schema);
+    return c.on(1, c.broker(1).create_topic(spec)).value();
+  }
+  void reject_all(const Topic& topic) {
+    Settlement reject(SettleMode::reject);
+    reject.reason = "no such account";
+    for (const api::LeasedMessage& message : take(topic))
+      ASSERT_TRUE(settle(topic, message, reject));
+    c.sim.run_for(2s);
+  }
+  Result<Redrive> start_redrive(api::RedriveRequest request = {}) {
+    return c.on(1, queues().start_redrive(row_of(dead), std::move(request)));
+  }
+  Redrive latest() { return row_of(dead)->topic.redrives.back(); }
+  Redrive finish() {
+    wait_until([&] { return !latest().running(); });
+    return latest();
+  }
+  Redrive redrive(api::RedriveRequest request = {}) {
+    EXPECT_TRUE(start_redrive(std::move(request)));
+    return finish();
+  }
+
+  Topic dead;
+};
+
+TEST_F(Redrives, RejectedMessage_RecordsItsOriginAndReturnsThereWithoutReachingTheChildren) {
+  begin_with_dead_letters(3);
+  const Topic child = create_child("billing");
+  const MessagePtr sent = accept(parent, 1, {{{"tenant", "a"}}});
+  reject_all(parent);
+  const StoredRecord letter = peek(dead).messages.at(0).second.record;
+  EXPECT_EQ(letter.id, sent->id);
+  const DeadLetterOrigin origin{
+      "orders", parent.incarnation, PartitionId(0), Offset(0), true, "no such account",
+      1,        sent->accepted_at};
+  EXPECT_EQ(decode_attributes(letter.attributes).origins, std::vector{origin});
+
+  EXPECT_EQ(redrive().tally, (RedriveTally{1, 0, 0, {}}));
+  const api::LeasedMessage back = take(parent).at(0);
+  EXPECT_EQ(back.record.id, sent->id);
+  EXPECT_EQ(decode_attributes(back.record.attributes),
+            (MessageAttributes{{{"tenant", "a"}}, {}, {}, true}));
+  EXPECT_EQ(back.delivery_count, 1u);
+  EXPECT_EQ(progress(dead).backlog, 0u);
+  accept(parent, 1);
+  catch_up();
+  EXPECT_EQ(received(child), numbers(0, 2));
+}
+
+TEST_F(Redrives, RecordWithoutAnId_KeepsItsDerivedIdInEveryCopy) {
+  begin_with_dead_letters(1);
+  const Topic child = create_child("billing");
+  produce(1);
+  const MessageId id = records(parent).at(0).id_at(parent.incarnation, PartitionId(0));
+  reject_all(parent);
+  EXPECT_EQ(records(child).at(0).id, id);
+  EXPECT_EQ(records(dead).at(0).id, id);
+}
+
+TEST_F(Redrives, DelayChild_TakesBackOnlyItsOwnMessagesAndRefusedOnesDoNotChange) {
+  begin_with_dead_letters(1);
+  const Topic later = create_child("later", 300);
+  set(later, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 1, "dead"});
+  accept(parent, 2);
+  reject_all(parent);
+  reject_all(later);
+  const RedriveTally tally = redrive({.to = "later"}).tally;
+  EXPECT_EQ(tally.moved, 2u);
+  EXPECT_EQ(tally.refused, 2u);
+  EXPECT_THAT(tally.refusals.at(0), HasSubstr("offset 0: later is a delay child"));
+  EXPECT_EQ(take(later).size(), 2u);
+  EXPECT_EQ(take(dead).at(0).delivery_count, 1u);
+}
+
+TEST_F(Redrives, MessagesThatCannotMove_StayAndAreCounted) {
+  begin_with_dead_letters(1);
+  create("small", R"({"maximum":1})");
+  accept(dead, 4);
+  ASSERT_EQ(take(dead, 1).size(), 1u);
+  EXPECT_THAT(redrive().tally.refusals.at(0), HasSubstr("does not record its source"));
+  const RedriveTally tally = redrive({.to = "small"}).tally;
+  EXPECT_EQ(std::tuple(tally.moved, tally.refused, tally.skipped), std::tuple(1u, 2u, 1u));
+  EXPECT_THAT(tally.refusals.at(0), HasSubstr("schema"));
+  EXPECT_EQ(progress(dead).backlog, 3u);
+  EXPECT_EQ(start_redrive({.to = "nowhere"}).error().code(), Errc::not_found);
+  EXPECT_EQ(start_redrive({.to = "dead"}).error().code(), Errc::invalid_argument);
+  EXPECT_THAT(redrive({.to = "orders", .user = "nobody"}).problem,
+              HasSubstr("user nobody was deleted"));
+}
+
+TEST_F(Redrives, CountRateAndCancel_BoundWhatMoves) {
+  begin_with_dead_letters(3);
+  accept(parent, 100);
+  reject_all(parent);
+  EXPECT_EQ(redrive({.to = "", .count = 7}).tally.moved, 7u);
+  const RaftIndex id = start_redrive({.to = "", .rate = 10}).value().id;
+  EXPECT_EQ(start_redrive().error().code(), Errc::conflict);
+  c.sim.run_for(3s);
+  EXPECT_EQ(c.on(1, queues().cancel_redrive(row_of(dead), id)).value().state,
+            RedriveState::cancelled);
+  c.sim.run_for(5s);
+  const std::uint64_t moved = latest().tally.moved;
+  EXPECT_NEAR(moved, 30, 4);
+  EXPECT_EQ(progress(dead).backlog, 93 - moved);
+  EXPECT_EQ(progress(parent).backlog, 7 + moved);
+}
+
+TEST_F(Redrives, CrashesOfEveryNodeAndAMove_DoNotEndIt) {
+  begin_with_dead_letters(3);
+  accept(parent, 100);
+  reject_all(parent);
+  ASSERT_TRUE(start_redrive({.to = "", .rate = 5}));
+  for (const int node : {1, 3}) restart(node, false);
+  restart(2, false, [&] {
+    wait_until([&] { return latest().problem.starts_with("committing to orders/0"); });
+  });
+  ASSERT_TRUE(move_to(c, dead, 1));
+  ASSERT_TRUE(latest().running());
+  accept(dead, 1);  // after the start, so it stays
+  EXPECT_EQ(finish().state, RedriveState::done);
+  EXPECT_EQ(consume_all(c, 1, parent).size(), 100u);
+  EXPECT_EQ(progress(dead).backlog, 1u);
+}
+
+TEST_F(Redrives, DeletedTarget_FailsIt) {
+  begin_with_dead_letters(1);
+  create("other");
+  accept(dead, 10);
+  c.sim.run_for(1s);
+  ASSERT_TRUE(start_redrive({.to = "other", .rate = 1}));
+  ASSERT_TRUE(c.on(1, c.broker(1).delete_topic("other")));
+  EXPECT_EQ(finish().problem, "the target other was deleted");
+  EXPECT_EQ(latest().state, RedriveState::failed);
+  EXPECT_GE(progress(dead).backlog, 9u);
+}
+
+}  // namespace
+}  // namespace narad::node

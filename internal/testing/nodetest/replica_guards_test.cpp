@@ -1,0 +1,117 @@
+// The storage loops and the operators' commands, on whole nodes with a replicated topic.
+#include <gmock/gmock.h>
+
+#include "internal/cluster/metastore/move_requests.h"
+#include "internal/operations/admin/reset.h"
+#include "internal/placement/plans/check.h"
+#include "internal/storage/partitions/partitions.h"
+#include "internal/testing/nodetest/traffic_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::HasSubstr;
+
+class GuardedReplicas : public testing::Test, public Cluster {
+ protected:
+  static constexpr const char* kDirectory = "/data/topics/t/p00000";
+
+  GuardedReplicas() : Cluster(3) {}
+
+  void SetUp() override {
+    ASSERT_TRUE(start_three(*this));
+    ASSERT_TRUE(sim.run_until(
+        [&] { return broker(1).view()->feature_level >= kReplicationFeatureLevel; }, 1min));
+    metastore::TopicSpec spec = topic_spec("t", 1);
+    spec.replication_factor = 3;
+    topic = on(1, broker(1).create_topic(spec)).value();
+    produce_some(*this, topic, 0, 5);
+    owner = owner_of(*this, topic);
+    follower = owner == 2 ? 3 : 2;
+    sim.run_for(5s);
+  }
+  std::optional<Bytes> log_on(int node) {
+    return machine(node).disk().seen_bytes(join_path(kDirectory, seglog::segment_name(Offset(0))));
+  }
+  void cut_power(std::initializer_list<int> nodes, const std::function<void()>& meanwhile) {
+    sim.run_for(7s);
+    for (const int i : nodes) machine(i).kill(sim::Machine::Kill::power_cut);
+    meanwhile();
+    for (const int i : nodes) machine(i).boot();
+    sim.run_for(20s);
+  }
+
+  const TopicPartition id{"t", PartitionId(0)};
+  Topic topic;
+  int owner = 0, follower = 0;
+};
+
+TEST_F(GuardedReplicas, Follower_IsNeitherSweptNorListedAsAnUnservedCopy) {
+  sim.run_for(10min);
+  ASSERT_TRUE(log_on(follower));
+  EXPECT_EQ(log_on(follower), log_on(owner));
+  const auto copies =
+      on(follower, admin::list_unserved_copies(machine(follower).env(),
+                                               running(follower).node.partitions().data(),
+                                               broker(follower).view()));
+  EXPECT_TRUE(copies.value().copies.empty());
+}
+
+TEST_F(GuardedReplicas, BelowTheirFeatureLevel_MovesAndPlansAreRefused) {
+  metastore::State state = *broker(1).view();
+  state.feature_level = kReplicationFeatureLevel;
+  const std::string to = cat("n", follower);
+  EXPECT_EQ(metastore::decide_start(state, {id, to, ""}).refusal.rule, "upgrade_needed");
+  const plans::CheckedPlan plan = plans::check_plan(state, {{{id, to}}});
+  ASSERT_EQ(plan.check.problems.size(), 1u);
+  EXPECT_EQ(plan.check.problems[0].rule, "upgrade_needed");
+}
+
+TEST_F(GuardedReplicas, FollowersFilesVanish_ItGetsThemAgain) {
+  ASSERT_TRUE(machine(follower).disk().rename(kDirectory, "/elsewhere"));
+  sim.run_for(5s);
+  EXPECT_EQ(machine(follower).log().count(
+                "the files of a follower are missing; they will be copied again"),
+            1u);
+  produce_some(*this, topic, 0, 1);
+  sim.run_for(10s);
+  EXPECT_EQ(log_on(follower), log_on(owner));
+}
+
+TEST_F(GuardedReplicas, IdleOwnersFilesVanish_AFollowerTakesOverAndRefillsIt) {
+  ASSERT_TRUE(machine(owner).disk().rename(kDirectory, "/elsewhere"));
+  sim.run_for(30s);
+  EXPECT_NE(owner_of(*this, topic), owner);
+  EXPECT_EQ(log_on(owner), log_on(follower));
+  EXPECT_FALSE(has_trouble(*this, owner, "data_missing"));
+  EXPECT_EQ(consume_all(*this, 1, topic).size(), 5u);
+}
+
+TEST_F(GuardedReplicas, PowerCuts_AreNotTakenForARestore) {
+  for (const int i : {owner, follower}) {
+    produce_some(*this, topic, 0, 3);
+    cut_power({i}, [] {});
+    EXPECT_FALSE(has_trouble(*this, i, "restored"));
+  }
+}
+
+TEST_F(GuardedReplicas, FollowerInSyncIsRolledBack_ItReportsTheLossAndNothingIsLost) {
+  const auto snapshot = machine(follower).disk().clone();
+  produce_some(*this, topic, 0, 8);  // three of the payloads are new
+  // Without a quorum, nobody can drop the follower while it is down.
+  cut_power({follower, 5 - follower}, [&] {
+    const auto files = snapshot->list(kDirectory);
+    for (const std::string& file : files.value()) {
+      const std::string path = join_path(kDirectory, file);
+      ASSERT_TRUE(replace_file(machine(follower).disk(), path, snapshot->seen_bytes(path).value()));
+    }
+  });
+  EXPECT_THAT(broker(follower).readiness().waiting_for,
+              testing::Contains(HasSubstr("offsets 5 to 12 of t/0")));
+  EXPECT_EQ(machine(follower).log().count("a partition has lost committed records"), 0u);
+  EXPECT_EQ(consume_all(*this, 1, topic).size(), 8u);
+}
+
+}  // namespace
+}  // namespace narad::node

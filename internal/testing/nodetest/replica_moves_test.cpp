@@ -1,0 +1,243 @@
+// Moves of replicas and changes of the replication factor, on four whole nodes.
+#include "internal/core/model/replica_moves.h"
+
+#include <gmock/gmock.h>
+
+#include "internal/cluster/metastore/rules/disk_rules.h"
+#include "internal/frontend/api/cluster/disks.h"
+#include "internal/testing/nodetest/four_nodes_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using ::testing::ElementsAre;
+
+constexpr std::uint64_t kSlow = 1024;  // bytes per second
+
+class ReplicaMoves : public FourNodes {
+ protected:
+  // Gives the partition enough records that a slow copy takes many seconds.
+  void create_large(const std::vector<std::string>& nodes) {
+    create(nodes);
+    for (int i = 0; i < 40; ++i) {
+      std::string payload;
+      for (std::uint64_t n = 1; n < 60; ++n) payload += cat((n + sent.size()) * 0x9e3779b97f4a7c15);
+      ASSERT_TRUE(on(1, broker(1).produce(message_for(topic, id.partition, payload))));
+      sent.insert(std::move(payload));
+    }
+    sim.run_for(1s);
+  }
+  void order(metastore::MoveRequest request) {
+    const metastore::StartAnswer answer = on(1, admin(1).start_move(std::move(request))).value();
+    ASSERT_EQ(answer.outcome, metastore::StartOutcome::started) << answer.refusal.detail;
+  }
+  void move_to(std::vector<std::string> nodes, std::uint64_t rate = 0) {
+    order({id, "", "", rate, std::move(nodes)});
+  }
+  void pause(bool paused) { ASSERT_TRUE(on(1, admin(1).pause_moves({id, "", paused}))); }
+  void set_factor(std::uint32_t factor) {
+    metastore::TopicPatch patch;
+    patch.replication_factor = factor;
+    ASSERT_TRUE(on(1, broker(1).alter_topic(topic.name, patch)));
+  }
+  bool ends(Nanos limit) {
+    return sim.run_until([&] { return !row().moving(); }, limit);
+  }
+  std::uint64_t bytes_copied() {
+    const std::string owner = row().owner_node;
+    return on(1, admin(1).move_reports({owner}, 2s)).at(owner).value().moves.at(0).bytes_done;
+  }
+  // Checks that exactly the replicas have files, that nothing is quarantined, and the messages.
+  void expect_settled() {
+    sim.run_for(40s);
+    for (int i = 1; i <= 4; ++i) {
+      if (!ready(i)) continue;
+      EXPECT_EQ(has_files(i), row().replica_on(cat("n", i)) != nullptr) << "n" << i;
+      EXPECT_THAT(segments_in(machine(i), "quarantine"), ElementsAre()) << "n" << i;
+    }
+    EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  }
+};
+
+TEST_F(ReplicaMoves, Move_PassesThroughFourStatesAndNoWriteWaitsForTheCopy) {
+  create_large({"n2", "n3", "n4"});
+  std::vector<std::string> states;
+  const auto note = [&] {
+    const std::string now = cat(replicas(), " led by ", row().owner_node);
+    if (states.empty() || states.back() != now) states.push_back(now);
+    return !row().moving();
+  };
+  note();
+  move_to({"n3", "n4", "n1"}, kSlow);
+  sim.run_for(2s);
+  sent.insert("during the copy");
+  ASSERT_TRUE(on(1, broker(1).produce(message_for(topic, id.partition, "during the copy"))));
+  sim.run_for(20ms);
+  EXPECT_EQ(consume_all(*this, 1, topic), std::exchange(sent, {}));
+  ASSERT_TRUE(sim.run_until(note, 5min));
+  EXPECT_THAT(states, ElementsAre("n2n3n4 led by n2", "n2n3n4(n1) led by n2", "n2n3n4n1 led by n2",
+                                  "n3n4n1 led by n3"));
+  expect_settled();
+}
+
+TEST_F(ReplicaMoves, ToAFollower_IsAHandOverThatStays) {
+  create({"n2", "n3", "n4"});
+  order({id, "n4", ""});
+  ASSERT_TRUE(ends(1s));
+  sim.run_for(2min);
+  EXPECT_EQ(replicas(), "n4n2n3");
+  EXPECT_EQ(row().owner_node, "n4");
+  expect_settled();
+}
+
+TEST_F(ReplicaMoves, RateAndPause_HoldBackOnlyTheCopy) {
+  create_large({"n2", "n3", "n4"});
+  move_to({"n2", "n3", "n1"}, kSlow);
+  sim.run_for(10s);
+  EXPECT_THAT(bytes_copied(),
+              ::testing::AllOf(::testing::Gt(5 * kSlow), ::testing::Lt(15 * kSlow)));
+  pause(true);
+  sim.run_for(5s);
+  const std::uint64_t before = bytes_copied();
+  sent.merge(produce_some(*this, topic, 0, 40));
+  sim.run_for(1min);
+  EXPECT_EQ(bytes_copied(), before);
+  EXPECT_EQ(replicas(), "n2n3n4(n1)");
+  pause(false);
+  ASSERT_TRUE(await_replicas("n2n3n1", 5min));
+  expect_settled();
+}
+
+TEST_F(ReplicaMoves, Abort_DiscardsTheCopy) {
+  create_large({"n2", "n3", "n4"});
+  move_to({"n1", "n3", "n4"}, kSlow);
+  ASSERT_TRUE(sim.run_until([&] { return has_files(1); }, 10s));
+  ASSERT_TRUE(on(1, admin(1).abort_move({id, {}}, "test")));
+  EXPECT_EQ(replicas(), "n2n3n4");
+  expect_settled();
+}
+
+TEST_F(ReplicaMoves, SecondOrder_ReplacesTheTarget) {
+  create_large({"n2", "n3"});
+  move_to({"n2", "n1"}, kSlow);
+  ASSERT_TRUE(sim.run_until([&] { return has_files(1); }, 10s));
+  move_to({"n4", "n3"});
+  ASSERT_TRUE(await_replicas("n4n3", 20s));
+  expect_settled();
+}
+
+TEST_F(ReplicaMoves, OwnerDies_TheMoveContinuesFromItsSuccessor) {
+  create_large({"n2", "n3", "n4"});
+  move_to({"n1", "n3", "n4"}, kSlow);
+  const RaftIndex move = row().move_id;
+  sim.run_for(10s);
+  kill(2);
+  ASSERT_TRUE(sim.run_until([&] { return row().owner_node != "n2"; }, 5s));
+  sim.run_for(3s);
+  EXPECT_EQ(row().move_id, move);
+  EXPECT_GT(bytes_copied(), 8 * kSlow);
+  ASSERT_TRUE(await_replicas("n1n3n4", 5min));
+  EXPECT_EQ(row().owner_node, "n1");
+  start(2);
+  expect_settled();
+}
+
+TEST_F(ReplicaMoves, Factor_RisesFromOneAndFallsBackToOne) {
+  topic = on(1, broker(1).create_topic(topic_spec("t", 1))).value();
+  const std::set<std::string> acked{"acked"};
+  ASSERT_TRUE(on(1, broker(1).produce(message_for(topic, id.partition, *acked.begin()))));
+  sim.run_for(1s);
+  ASSERT_EQ(consume_all(*this, 1, topic), acked);
+  sent = produce_some(*this, topic, 0, 50);
+  set_factor(3);
+  ASSERT_TRUE(sim.run_until([&] { return row().in_sync.size() == 3; }, 30s));
+  EXPECT_EQ(broker(1).view()->topics.find("t")->topic.min_in_sync, 2u);
+
+  // The records and the acks from before the change are on the followers.
+  const int first = owner_of(*this, topic);
+  order({id, row().replicas.back().node, ""});
+  ASSERT_TRUE(ends(5s));
+  set_factor(1);
+  ASSERT_TRUE(sim.run_until([&] { return row().replicas.size() == 1; }, 30s));
+  EXPECT_NE(owner_of(*this, topic), first);
+  expect_settled();
+}
+
+TEST_F(ReplicaMoves, FactorRisesWhileTheOwnerIsDamaged_EveryCopyIsIntact) {
+  create({"n2", "n3"});
+  const std::string first = segments_in(machine(2), "/topics/t/").front();
+  const Bytes intact = machine(2).disk().seen_bytes(first).value();
+  ASSERT_TRUE(machine(2).disk().corrupt(first, intact.size() - 3, std::byte{1}));
+  set_factor(4);
+  ASSERT_TRUE(sim.run_until([&] { return row().in_sync.size() == 4; }, 20s));
+  for (int i = 1; i <= 4; ++i) EXPECT_TRUE(machine(i).disk().seen_bytes(first) == intact) << i;
+}
+
+TEST_F(ReplicaMoves, DeadNodeHeldOnlyReplicas_ItIsRemovedWithoutAcceptingLoss) {
+  create({"n2", "n3", "n4"});
+  sim.run_for(30s);
+  kill(2);
+  sim.run_for(1min);
+  ASSERT_TRUE(on(1, admin(1).decommission("n2", false)).value().accepted);
+  ASSERT_TRUE(sim.run_until([&] { return !broker(1).view()->members.contains("n2"); }, 2min));
+  EXPECT_EQ(replicas(), "n3n4n1");
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(ReplicaMoves, DrainThatLeavesTooFewNodes_IsRefused) {
+  create({"n1", "n2", "n3", "n4"});
+  EXPECT_FALSE(on(1, admin(1).decommission("n2", false)).value().accepted);
+}
+
+// Every node has the disks /data and /volume.
+class ReplicaDisks : public ReplicaMoves {
+ protected:
+  void configure(int, Config& config) override { config.storage.data_dirs = {"/volume"}; }
+  bool is_only_on_volume(int node) {
+    const auto all = segments_in(machine(node), "/topics/t/");
+    return !all.empty() && all == segments_in(machine(node), "/volume/");
+  }
+};
+
+TEST_F(ReplicaDisks, OwnerChangesItsDisk_AcksFollowAndAllCopiesStayInSync) {
+  create({"n2", "n3", "n4"});
+  ASSERT_EQ(consume_all(*this, 1, topic), sent);
+  sent = produce_some(*this, topic, 0, 5);
+  order({id, "", "/volume"});
+  ASSERT_TRUE(sim.run_until([&] { return !row().moving() || row().in_sync.size() < 3; }, 10s));
+  EXPECT_EQ(replicas(), "n2n3n4");
+  expect_settled();
+  EXPECT_TRUE(is_only_on_volume(2));
+}
+
+TEST_F(ReplicaDisks, FollowersDiskIsDrained_ItsReplicaMovesAndTheOwnerStays) {
+  create({"n2", "n3", "n4"});
+  const metastore::SetDiskDraining drain{"n3", row().replica_on("n3")->disk, true};
+  ASSERT_TRUE(on(1, running(1).node.disks().set_draining(drain)));
+  expect_settled();
+  EXPECT_TRUE(is_only_on_volume(3));
+  EXPECT_EQ(replicas(), "n2n3n4");
+  EXPECT_EQ(row().owner_node, "n2");
+}
+
+class ReplicaZones : public ReplicaMoves {
+ protected:
+  void configure(int node, Config& config) override {
+    config.cluster.zone = node <= 2 ? "east" : "west";
+  }
+};
+
+TEST_F(ReplicaZones, BothCopiesInOneZone_OneMovesOnceThePartitionIsUnpinned) {
+  create({"n3", "n4"});
+  sim.run_for(1min);
+  ASSERT_EQ(replicas(), "n3n4");
+  const metastore::SetPins unpin{topic.name, topic.incarnation, {0}, false};
+  ASSERT_TRUE(on(1, running(1).node.metastore().propose(unpin)));
+  sim.run_for(1min);
+  expect_settled();
+  EXPECT_EQ(has_files(1) + has_files(2), 1);
+  EXPECT_EQ(has_files(3) + has_files(4), 1);
+}
+
+}  // namespace
+}  // namespace narad::node

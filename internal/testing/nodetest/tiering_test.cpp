@@ -1,0 +1,525 @@
+// Tiered topics on four whole nodes and a simulated S3.
+#include <gmock/gmock.h>
+
+#include "internal/storage/tiering/format/chain.h"
+#include "internal/storage/tiering/format/list_file.h"
+#include "internal/testing/nodetest/four_nodes_for_test.h"
+#include "pkg/objstore/sim/server.h"
+
+namespace narad::node {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+class Tiering : public FourNodes {
+ protected:
+  Tiering() { objstore::sim::serve_on(s3, bucket); }
+  ~Tiering() override { s3.kill(sim::Machine::Kill::process_exit); }
+
+  void configure(int node, Config& config) override {
+    const objstore::Settings settings = bucket.settings("s3");
+    if (node != without_store) config.tiering.store = settings.store;
+    config.tiering.endpoint = settings.endpoint;
+    config.tiering.access_key_id = settings.access_key_id;
+    config.tiering.secret_access_key = settings.secret_access_key;
+    config.tiering.cache_bytes = kCacheBytes;
+    config.tiering.roll_after = 10min;
+    config.timing.tiering_recheck = 1min;
+    config.moves.force_promote_after = 1h;
+  }
+
+  NodeOptions node_options() override {
+    NodeOptions options = with_small_segments();
+    options.cache_bytes = 1000;  // so that recent records do not stay in memory
+    options.store_chunk_bytes = 1000;
+    return options;
+  }
+
+  void create_on(const std::vector<std::string>& nodes) {
+    if (nodes.size() > 1) return create(nodes);
+    topic = on(1, broker(1).create_topic(topic_spec("t", 1))).value();
+    ASSERT_TRUE(on(1, running(1).node.metastore().propose(
+                          metastore::SetPins{topic.name, topic.incarnation, {0}, true})));
+    ASSERT_TRUE(move_to(*this, topic, nodes[0][1] - '0'));
+  }
+  Result<Topic> alter(std::optional<std::int64_t> local_ms,
+                      std::optional<std::int64_t> total_ms = {}) {
+    metastore::TopicPatch patch;
+    patch.local_retention_ms = local_ms;
+    patch.retention_ms = total_ms;
+    return on(1, broker(1).alter_topic("t", patch));
+  }
+  void produce(int count) {
+    for (int i = 0; i < count; ++i) {
+      const std::string payload = cat("m", sent.size(), std::string(200, 'x'));
+      ASSERT_TRUE(on(1, broker(1).produce(message_for(topic, id.partition, payload))));
+      sent.insert(payload);
+    }
+    sim.run_for(5s);
+  }
+  // Leaves several segments in the store, and only the active one on the nodes.
+  void create_tiered(const std::vector<std::string>& nodes) {
+    create_on(nodes);
+    ASSERT_TRUE(alter(1000));
+    produce(80);
+    ASSERT_GT(objects().size(), 3u);
+    for (const std::string& node : nodes) ASSERT_THAT(local(node[1] - '0'), SizeIs(1));
+  }
+
+  std::vector<std::string> local(int node) { return segments_in(machine(node), "/topics/t/"); }
+  std::vector<std::string> objects() const {
+    std::vector<std::string> keys;
+    for (const auto& [key, bytes] : bucket.objects) {
+      if (!key.ends_with("/marker")) keys.push_back(key);
+    }
+    return keys;
+  }
+  static tiering::RemoteSegment segment_of(const std::string& key) {
+    return tiering::parse_name(key.substr(key.rfind('/') + 1)).value();
+  }
+  Result<std::optional<StoredRecord>> replay(Offset offset) {
+    return on(1, broker(1).replay({topic.name, topic.incarnation, id.partition, offset}));
+  }
+  // Returns an empty string if the partition has no record at that offset.
+  std::string payload_at(Offset offset) {
+    return replay(offset).value().value_or(StoredRecord()).payload;
+  }
+  void restart(int node) {
+    kill(node);
+    start(node);
+    ASSERT_TRUE(sim.run_until([&] { return ready(node); }, 1min));
+  }
+  // Does what an error about a lost object says.
+  void give_up(const Error& error) {
+    const std::string text = error.text();
+    const std::size_t from = text.find("empty object ") + 13;
+    bucket.objects[text.substr(from, text.find(' ', from) - from)];
+    sim.run_for(5s);
+  }
+
+  static constexpr std::uint64_t kCacheBytes = 12'000;
+  int without_store = 0;
+  objstore::sim::Bucket bucket;
+  sim::Machine s3{sim, net, 9, "s3"};
+};
+
+TEST_F(Tiering, ExistingRecords_AreUploadedAndThenConsumedAndReplayedFromTheStore) {
+  create_on({"n2"});
+  produce(80);
+  ASSERT_TRUE(alter(1000));
+  sim.run_for(5s);
+  EXPECT_THAT(local(2), SizeIs(1));
+  EXPECT_EQ(row().remote.segments, objects().size());
+  restart(2);  // so that nothing is cached
+  sim.run_for(5s);
+  EXPECT_THAT(payload_at(Offset(3)), ::testing::StartsWith("m3x"));
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  EXPECT_GT(running(2).node.metrics().counter("narad_tiering_fetched_bytes_total").value(),
+            kCacheBytes);
+  EXPECT_LE(running(2).node.metrics().gauge("narad_tiering_cache_bytes").value(), kCacheBytes);
+}
+
+TEST_F(Tiering, Segments_StayForTheLocalRetention) {
+  create_on({"n2"});
+  ASSERT_TRUE(alter(60'000));
+  produce(80);
+  EXPECT_THAT(local(2), SizeIs(objects().size() + 1));
+  sim.run_for(1min);
+  EXPECT_THAT(local(2), SizeIs(1));
+}
+
+TEST_F(Tiering, IdleActiveSegment_IsSealedAndUploadedOnEveryReplica) {
+  create_tiered({"n2", "n3", "n4"});
+  sim.run_for(11min);
+  EXPECT_EQ(row().remote.end, Offset(sent.size()));
+  for (int node = 2; node <= 4; ++node) EXPECT_EQ(local(node), local(2));
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(Tiering, TurnedOff_StopsUploadsAndKeepsEverything) {
+  create_tiered({"n2"});
+  ASSERT_TRUE(alter(0));
+  const std::vector<std::string> before = objects();
+  produce(60);
+  EXPECT_EQ(objects(), before);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(Tiering, NodeWithoutAStore_RefusesATieredTopic) {
+  without_store = 1;
+  restart(1);
+  create_on({"n2"});
+  const Error refusal = alter(1000).error();
+  EXPECT_EQ(refusal.code(), Errc::invalid_argument);
+  EXPECT_THAT(refusal.text(), HasSubstr("tiering.store"));
+}
+
+TEST_F(Tiering, StoreIsDown_SegmentsStayAndOnlyRemoteReadsFail) {
+  create_tiered({"n2"});
+  bucket.faults.down = true;
+  produce(60);
+  sim.run_for(1min);
+  EXPECT_GT(local(2).size(), 3u);
+  EXPECT_GT(running(2).node.metrics().gauge("narad_tiering_upload_lag_seconds", {"t", "0"}).value(),
+            50);
+  const Nanos began = sim.now();
+  EXPECT_TRUE(replay(Offset(100)));
+  EXPECT_LT(sim.now() - began, 100ms);
+  for (const Error& error : {replay(Offset(0)).error(), consume_once(*this, 1, topic).error()}) {
+    EXPECT_EQ(error.code(), Errc::unavailable);
+    EXPECT_THAT(error.text(), HasSubstr("object store"));
+  }
+  bucket.faults.down = false;
+  sim.run_for(1min);
+  EXPECT_THAT(local(2), SizeIs(1));
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(Tiering, StoreHangs_OtherPartitionsAreConsumedAtOnce) {
+  create_tiered({"n2"});
+  metastore::TopicPatch grow;
+  grow.partitions = 2;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", grow)));
+  sim.run_for(5s);
+  s3.pause();
+  for (int round = 0; round < 4; ++round) {
+    produce_some(*this, topic, 1, 1);
+    const Nanos began = sim.now();
+    EXPECT_THAT(consume_once(*this, 1, topic).value(), SizeIs(1));
+    EXPECT_LT(sim.now() - began, 100ms);
+  }
+  EXPECT_THAT(consume_once(*this, 1, topic).error().text(), HasSubstr("object store"));
+}
+
+TEST_F(Tiering, LongPollWhileTheStoreIsDown_WaitsForLocalMessagesAndThenFails) {
+  create_tiered({"n2"});
+  metastore::TopicPatch grow;
+  grow.partitions = 2;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", grow)));
+  sim.run_for(5s);
+  bucket.faults.down = true;
+  for (const int node : {1, 2}) {
+    api::ConsumeRequest request;
+    request.topic = topic.name;
+    request.incarnation = topic.incarnation;
+    request.wait = 10s;
+    const Nanos began = sim.now();
+    EXPECT_THAT(on(node, broker(node).consume(request)).error().text(), HasSubstr("object store"));
+    EXPECT_GE(sim.now() - began, 10s);
+  }
+}
+
+TEST_F(Tiering, StoreReturnsOtherBytes_NoUploadIsRecorded) {
+  create_on({"n2"});
+  ASSERT_TRUE(alter(1000));
+  bucket.faults.corrupt_body = sim::kAlways;
+  produce(60);
+  EXPECT_TRUE(row().remote.empty());
+  EXPECT_GT(local(2).size(), 3u);
+}
+
+TEST_F(Tiering, AnotherStore_IsNeitherWrittenNorTrusted) {
+  create_on({"n2"});
+  ASSERT_TRUE(alter(60'000));
+  produce(60);
+  const auto ours = std::exchange(bucket.objects, {});
+  sim.run_for(20s);
+  produce(40);
+  const std::vector<std::string> kept = local(2);
+  sim.run_for(2min);
+  EXPECT_EQ(local(2), kept);
+  EXPECT_THAT(bucket.objects, IsEmpty());
+  bucket.objects = ours;
+  sim.run_for(30s);
+  EXPECT_THAT(local(2), SizeIs(1));
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(Tiering, StoreIsUnmountedJustAfterItWasChecked_NoSegmentIsRemoved) {
+  create_tiered({"n2"});
+  const std::string first = local(2)[0];
+  const auto ours = std::exchange(bucket.objects, {});
+  produce(40);
+  EXPECT_EQ(local(2)[0], first);
+  bucket.objects = ours;
+  sim.run_for(30s);
+  EXPECT_THAT(local(2), SizeIs(1));
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(Tiering, ObjectVanishesWhileItsSegmentIsLocal_IsUploadedAgain) {
+  create_on({"n2"});
+  ASSERT_TRUE(alter(60'000));
+  produce(60);
+  const std::vector<std::string> before = objects();
+  bucket.objects.erase(before[1]);
+  sim.run_for(2min);
+  EXPECT_EQ(objects(), before);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(Tiering, LocalSegmentIsDamagedAfterItsUpload_IsReadFromTheStore) {
+  create_on({"n2"});
+  ASSERT_TRUE(alter(3'600'000));
+  produce(60);
+  ASSERT_TRUE(machine(2).disk().corrupt(local(2)[1], machine(2).disk().seen_size(local(2)[1]) - 10,
+                                        std::byte{1}));
+  restart(2);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(Tiering, MissingObject_BlocksConsumersUntilAnOperatorGivesItUp) {
+  for (const int owner : {2, 3}) {  // with the object's name in the list, and without a list
+    sent.clear();
+    create_tiered({"n2"});
+    const tiering::RemoteSegment lost = segment_of(objects()[0]);
+    bucket.objects.erase(objects()[0]);
+    ASSERT_TRUE(move_to(*this, topic, owner));
+    sim.run_for(1min);
+    const Error error = consume_once(*this, 1, topic).error();
+    EXPECT_EQ(error.code(), Errc::unavailable);
+    give_up(error);
+    EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(sent.size() - lost.end.value()));
+    ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
+    sim.run_for(10s);
+  }
+}
+
+TEST_F(Tiering, MissingObjectOfUnknownName_LeavesTheEarlierOnesReadable) {
+  create_tiered({"n2"});
+  const tiering::RemoteSegment lost = segment_of(objects()[1]);
+  bucket.objects.erase(objects()[1]);
+  ASSERT_TRUE(move_to(*this, topic, 3));
+  sim.run_for(5s);
+  EXPECT_THAT(consume_once(*this, 1, topic).value(), SizeIs(lost.base.value()));
+  EXPECT_THAT(consume_once(*this, 1, topic).error().text(), HasSubstr("an object is missing"));
+  EXPECT_GT(
+      running(3).node.metrics().counter("narad_tiering_request_errors_total", {"get"}).value(), 0);
+}
+
+TEST_F(Tiering, DamagedObjectIsGivenUp_LosesOnlyTheDamagedFrame) {
+  create_tiered({"n2"});
+  std::string& object = bucket.objects.at(objects()[1]);
+  object.at(segment_of(objects()[1]).segment_bytes - 10) ^= 1;
+  restart(2);  // so that nothing is cached
+  sim.run_for(5s);
+  Result<std::optional<StoredRecord>> read = std::nullopt;
+  for (Offset offset{0}; read && offset < row().remote.end; offset = offset.next())
+    read = replay(offset);
+  ASSERT_FALSE(read);
+  EXPECT_THAT(read.error().text(), HasSubstr("is damaged"));
+  give_up(read.error());
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(sent.size() - 1));
+}
+
+TEST_F(Tiering, SixteenThousandSegments_AreListedOnceAndThenOpenWithoutARequest) {
+  create_tiered({"n2"});
+  sim.run_for(11min);
+  const std::string prefix = parent_path(objects().back()) + '/';
+  RemoteLog remote = row().remote;
+  for (tiering::RemoteSegment next = segment_of(objects().back()); remote.segments < 16'000;) {
+    next.previous = remote.last;
+    next.base = std::exchange(next.end, next.end.next());
+    bucket.objects[prefix + name_of(next)];
+    remote = with_segment(remote, next);
+  }
+  const metastore::SetRemoteLog record{
+      topic.name, topic.incarnation, id.partition, metastore::ownership_of(row()), 0, remote};
+  ASSERT_TRUE(on(1, running(1).node.metastore().propose(record)).value().done());
+  sim.run_for(1min);
+  const std::string list = join_path(parent_path(local(2)[0]), tiering::kListName);
+  EXPECT_THAT(tiering::decode_list(as_chars(machine(2).disk().seen_bytes(list).value())).segments,
+              SizeIs(16'000));
+
+  const std::uint64_t requests = bucket.requests.total();
+  restart(2);
+  produce(1);
+  EXPECT_TRUE(replay(remote.end).value());
+  EXPECT_EQ(bucket.requests.total(), requests);
+  EXPECT_THAT(payload_at(Offset(3)), ::testing::StartsWith("m3x"));
+}
+
+TEST_F(Tiering, Move_CopiesOnlyLocalSegmentsAndQuarantinesNothing) {
+  create_tiered({"n2"});
+  ASSERT_TRUE(move_to(*this, topic, 3));
+  sim.run_for(1min);
+  EXPECT_THAT(local(3), SizeIs(1));
+  EXPECT_FALSE(has_files(2));
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(Tiering, StaleCopyOfUploadedSegments_GoesOnlyIfTheStoreHasThem) {
+  for (const bool intact : {true, false}) {
+    create_on({"n2"});
+    ASSERT_TRUE(alter(60'000));
+    produce(60);
+    ASSERT_TRUE(move_to(*this, topic, 3));
+    kill(2);
+    sim.run_for(2min);
+    ASSERT_THAT(local(3), SizeIs(1));
+    if (!intact) bucket.objects.erase(objects()[1]);
+    start(2);
+    sim.run_for(2min);
+    EXPECT_EQ(has_files(2), !intact);
+    EXPECT_EQ(segments_in(machine(2), "quarantine").empty(), intact);
+    ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
+    sim.run_for(10s);
+  }
+}
+
+TEST_F(Tiering, OwnerDies_ANewReplicaCopiesOnlyLocalSegments) {
+  create_tiered({"n2", "n3", "n4"});
+  kill(2);
+  ASSERT_TRUE(sim.run_until(
+      [&] { return row().replica_on("n1") != nullptr && row().in_sync == row().replicas; }, 5min));
+  EXPECT_THAT(local(1), SizeIs(1));
+  produce(40);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(Tiering, Retention_RemovesObjectsAndOrphansAlsoAfterAnOutage) {
+  create_tiered({"n2", "n3"});
+  const std::string first = objects()[0];
+  bucket.faults.down = true;
+  produce(40);
+  ASSERT_TRUE(alter({}, 60'000));
+  sim.run_for(90s);
+  EXPECT_EQ(replay(Offset(0)).error().code(), Errc::gone);
+  for (const int node : {2, 3}) EXPECT_THAT(local(node), SizeIs(1));
+  bucket.faults.down = false;
+  sim.run_for(30s);
+  EXPECT_THAT(objects(), IsEmpty());
+  bucket.objects[first] = "a late upload";
+  sim.run_for(70s);
+  EXPECT_THAT(objects(), IsEmpty());
+}
+
+TEST_F(Tiering, Retention_KeepsTheYoungerObjects) {
+  create_tiered({"n2"});
+  const Offset old_end = row().remote.end;
+  sim.run_for(2min);
+  produce(80);
+  ASSERT_TRUE(alter({}, 60'000));
+  sim.run_for(10s);
+  EXPECT_EQ(row().remote.start, old_end);
+  EXPECT_THAT(objects(), SizeIs(row().remote.segments));
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(sent.size() - old_end.value()));
+}
+
+TEST_F(Tiering, OwnerIsRestoredFromABackup_ContinuesAfterTheUploadedRecords) {
+  create_tiered({"n2"});
+  const std::string directory = parent_path(local(2)[0]);
+  std::map<std::string, Bytes> backup;
+  for (const std::string& path : machine(2).disk().all_paths()) {
+    if (path.starts_with(directory) && !path.ends_with('/'))
+      backup[path] = machine(2).disk().seen_bytes(path).value();
+  }
+  produce(60);
+  const Offset uploaded = row().remote.end;
+  kill(2);
+  ASSERT_TRUE(remove_tree(machine(2).disk(), directory));
+  ASSERT_TRUE(make_directories(machine(2).disk(), directory));
+  for (const auto& [path, bytes] : backup)
+    ASSERT_TRUE(replace_file(machine(2).disk(), path, bytes));
+  start(2);
+  produce(1);
+  sim.run_for(10s);
+  EXPECT_THAT(payload_at(uploaded), ::testing::StartsWith("m140x"));
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value() + 1));
+}
+
+TEST_F(Tiering, DeletedTopic_LeavesNoObjectEvenAfterALateUpload) {
+  create_tiered({"n2"});
+  const std::string first = objects()[0];
+  ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
+  sim.run_for(10s);
+  EXPECT_THAT(objects(), IsEmpty());
+  bucket.objects[first] = "a late upload";
+  sim.run_for(3min);
+  EXPECT_THAT(objects(), IsEmpty());
+  EXPECT_FALSE(
+      broker(1).view()->deleted.find(metastore::deleted_id("t", topic.incarnation))->has_objects);
+}
+
+TEST_F(Tiering, Child_CopiesRemoteRecordsOfAClosedParent) {
+  create_tiered({"n2"});
+  restart(2);
+  metastore::ChildSpec child{topic_spec("child", 1), {"t"}};
+  child.link.from = metastore::CopyFrom::earliest;
+  sim.run_for(5s);
+  const Result<Topic> copy = on(1, broker(1).create_child(child));
+  ASSERT_TRUE(copy) << copy.error().text();
+  sim.run_for(10s);
+  EXPECT_EQ(consume_all(*this, 1, copy.value()), sent);
+}
+
+TEST_F(Tiering, ResetFromTheStore_ContinuesAfterTheUploadedRecords) {
+  create_tiered({"n2"});
+  const Offset uploaded = row().remote.end;
+  kill(2);
+  sim.run_for(2min);
+  ASSERT_TRUE(
+      on(1, admin(1).reset_partitions({.partition = id, .from_store = true})).value().at(0).done());
+  sim.run_for(5s);
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value()));
+  produce(60);
+  EXPECT_THAT(payload_at(uploaded), ::testing::StartsWith("m80x"));
+  EXPECT_GT(row().remote.end, uploaded);
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(60));
+}
+
+TEST_F(Tiering, ResetFromTheStore_FindsUnrecordedObjectsBeforeItTakesACommit) {
+  create_tiered({"n2"});
+  kill(2);
+  const std::string prefix = parent_path(objects().back()) + '/';
+  tiering::RemoteSegment unrecorded = segment_of(objects().back());
+  unrecorded.previous = row().remote.last;
+  unrecorded.base = std::exchange(unrecorded.end, unrecorded.end.plus(1000));
+  bucket.objects[prefix + name_of(unrecorded)];
+  bucket.faults.down = true;
+  sim.run_for(2min);
+  ASSERT_TRUE(
+      on(1, admin(1).reset_partitions({.partition = id, .from_store = true})).value().at(0).done());
+  for (int produced = 0; produced < 2; ++produced) {  // before and after the new log is created
+    EXPECT_THAT(replay(Offset(0)).error().text(), HasSubstr("being rebuilt"));
+    EXPECT_THAT(consume_once(*this, 1, topic).error().text(), HasSubstr("being rebuilt"));
+    produce(1);
+  }
+  bucket.faults.down = false;
+  sim.run_for(30s);
+  EXPECT_THAT(payload_at(unrecorded.end), ::testing::StartsWith("m80x"));
+}
+
+TEST_F(Tiering, ExhaustedRecordInTheStore_IsDeadLettered) {
+  create_tiered({"n2"});
+  const Topic dead = on(1, broker(1).create_topic(topic_spec("dead", 1))).value();
+  const api::LeasedMessage failed = consume_once(*this, 1, topic).value().at(0);
+  ASSERT_TRUE(
+      on(1, broker(1).settle(topic.name, topic.incarnation, failed.handle, SettleMode::nack)));
+  sim.run_for(2min);  // until nothing is cached
+  metastore::TopicPatch patch;
+  patch.retries.max_deliveries = 1;
+  patch.retries.dead_letter_topic = "dead";
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  sim.run_for(1min);
+  EXPECT_THAT(consume_all(*this, 1, dead), ::testing::ElementsAre(failed.record.payload));
+}
+
+TEST_F(Tiering, PlainReset_KeepsTheOldObjectsApart) {
+  create_tiered({"n2"});
+  const std::vector<std::string> old = objects();
+  kill(2);
+  sim.run_for(2min);
+  ASSERT_TRUE(on(1, admin(1).reset_partitions({.partition = id})).value().at(0).done());
+  sent.clear();
+  produce(50);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  ASSERT_TRUE(alter({}, 60'000));
+  sim.run_for(3min);
+  EXPECT_EQ(objects(), old);
+}
+
+}  // namespace
+}  // namespace narad::node

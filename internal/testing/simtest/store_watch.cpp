@@ -1,0 +1,180 @@
+#include "internal/testing/simtest/store_watch.h"
+
+#include "internal/testing/simtest/disks.h"
+#include "pkg/objstore/sim/server.h"
+
+namespace narad::simtest {
+namespace {
+
+using objstore::sim::Faults;
+
+const std::map<std::string, bool Faults::*>& store_switches() {
+  static const std::map<std::string, bool Faults::*> all = {{"store_down", &Faults::down},
+                                                            {"store_full", &Faults::full},
+                                                            {"store_denies", &Faults::denied}};
+  return all;
+}
+
+const std::map<std::string, sim::Ppm Faults::*>& store_chances() {
+  static const std::map<std::string, sim::Ppm Faults::*> all = {
+      {"store_slow", &Faults::slow},
+      {"store_error", &Faults::internal_error},
+      {"store_slow_down", &Faults::slow_down},
+      {"store_error_under_200", &Faults::error_under_200},
+      {"store_lost_answer", &Faults::lost_answer},
+      {"store_late_put", &Faults::late_put},
+      {"store_corrupt_body", &Faults::corrupt_body},
+      {"store_truncated_body", &Faults::truncated_body},
+      {"store_wrong_range", &Faults::wrong_range},
+      {"store_short_page", &Faults::short_page}};
+  return all;
+}
+
+}  // namespace
+
+StoreWatch::StoreWatch(sim::Sim& sim, sim::SimNet& net, sim::NodeId id, Oracle& oracle,
+                       sim::Reach& reach)
+    : sim_(sim),
+      oracle_(oracle),
+      reach_(reach),
+      machine_(sim, net, id, "s3"),
+      newest_(std::make_shared<const metastore::State>()) {
+  objstore::sim::serve_on(machine_, bucket_);
+}
+
+std::vector<sim::FaultKind> StoreWatch::fault_kinds() {
+  std::vector<sim::FaultKind> kinds;
+  for (const auto& item : store_switches()) kinds.push_back({item.first, 2, 5'000});
+  for (const auto& item : store_chances()) kinds.push_back({item.first, 1, 8'000});
+  return kinds;
+}
+
+bool StoreWatch::apply(const sim::Fault& fault) {
+  const auto for_a_while = [&](auto member, auto value) {
+    bucket_.faults.*member = value;
+    sim_.after(std::chrono::milliseconds(fault.number), sim::kWorld, "store heals",
+               [this, member](bool) { bucket_.faults.*member = {}; });
+    return true;
+  };
+  bucket_.faults.slow_max = bucket_.faults.late_max = std::chrono::seconds(4);
+  if (store_switches().contains(fault.kind))
+    return for_a_while(store_switches().at(fault.kind), true);
+  return store_chances().contains(fault.kind) &&
+         for_a_while(store_chances().at(fault.kind), sim::kAlways / 2);
+}
+
+std::string StoreWatch::prefix_of(const LogName& log, const Assignment& row) const {
+  return tiering::partition_prefix(newest_->store_id, log.incarnation, log.partition.partition,
+                                   row.remote);
+}
+
+tiering::Chain StoreWatch::chain_in_store(const LogName& log, const Assignment& row) const {
+  const std::string prefix = prefix_of(log, row);
+  std::vector<tiering::RemoteSegment> segments;
+  for (auto at = bucket_.objects.lower_bound(prefix);
+       at != bucket_.objects.end() && at->first.starts_with(prefix); ++at) {
+    const auto segment = tiering::parse_name(at->first.substr(prefix.size()));
+    if (segment && segment->object_bytes() == at->second.size()) segments.push_back(*segment);
+  }
+  return tiering::chain_of(row.remote, segments);
+}
+
+void StoreWatch::shown(const metastore::ViewPtr& state, std::optional<UnixMillis> latest_wall) {
+  if (state->cluster_id != newest_->cluster_id) excuse_forgotten(*state);
+  const metastore::ViewPtr before = std::exchange(newest_, state);
+  each_log(state.get(), [&](const LogName& log, const Topic& topic, const Assignment& row) {
+    const Assignment* was = before->assignment(log.partition.topic, log.partition.partition);
+    if (!row.remote.active() ||
+        (was != nullptr && was->remote == row.remote && was->changed_at == row.changed_at))
+      return;
+    tiering::Chain& chain = chains_[prefix_of(log, row)];
+    if (was != nullptr && was->incarnation == row.incarnation && was->remote.active() &&
+        was->remote.series == row.remote.series) {
+      if (row.remote.start > was->remote.start)
+        check_expiry(log, topic, chain, row.remote, latest_wall);
+      if (!was->remote.empty() && row.owner_node != was->owner_node)
+        reach_.hit("tiering: new owner of remote records");
+      if (!was->remote.empty() && row.reset_id != was->reset_id)
+        reach_.hit("tiering: reset from the store");
+    }
+    chain = chain_in_store(log, row);
+    const auto overlaps = [](const auto& a, const auto& b) { return b.base < a.end; };
+    if (std::ranges::adjacent_find(chain.segments, overlaps) != chain.segments.end())
+      reach_.hit("tiering: objects overlap");
+    // A node that is stopping is not observed, so it may be the only one to know of an expiry or a
+    // deletion.
+    if (!chain.complete() && topic.retention_ms == 0 && !oracle_.deleted(log)) {
+      oracle_.violation(cat("the store lacks offsets ", chain.missing.from, " to ",
+                            chain.missing.to, " of ", to_string(log.partition)));
+    }
+  });
+}
+
+// A quorum recovery can lose the entry that began a remote log. The manual says what an operator
+// must do then, and the simulation's operator does not.
+void StoreWatch::excuse_forgotten(const metastore::State& recovered) {
+  each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
+    const Assignment* now = recovered.assignment(log.partition.topic, log.partition.partition);
+    if (!row.remote.active() || (now != nullptr && now->remote.active())) return;
+    forgot_objects_ = true;
+    read_log(log, row, [&](Offset, std::string_view payload) { oracle_.destroyed(payload); });
+  });
+}
+
+void StoreWatch::check_expiry(const LogName& log, const Topic& topic, const tiering::Chain& before,
+                              const RemoteLog& now, std::optional<UnixMillis> latest_wall) {
+  if (topic.retention_ms == 0)
+    return oracle_.violation(cat("records of ", to_string(log.partition),
+                                 " expired, although its topic keeps them for ever"));
+  for (const tiering::RemoteSegment& segment : before.segments) {
+    if (segment.end > now.start || !latest_wall) break;
+    reach_.hit("tiering: object expired");
+    // The file time of a copy that has caught up is later than its records.
+    if (latest_wall->value() - std::min(segment.first_commit, segment.written).value() >=
+        topic.retention_ms)
+      continue;
+    oracle_.violation(cat("the object at offset ", segment.base, " of ", to_string(log.partition),
+                          " expired too early"));
+  }
+}
+
+std::string StoreWatch::find_orphan() const {
+  if (forgot_objects_) return {};
+  std::map<std::string, Offset> starts;  // by prefix
+  std::vector<std::string> before_resets;
+  each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
+    starts[prefix_of(log, row)] = row.remote.start;
+    if (row.remote.series != RaftIndex(0))
+      before_resets.push_back(cat(tiering::topic_prefix(newest_->store_id, log.incarnation),
+                                  log.partition.partition, '/'));
+  });
+  for (const auto& [key, bytes] : bucket_.objects) {
+    // A marker stays behind if its id was not chosen, and the proposer could not find that out.
+    if (key.ends_with("/marker")) continue;
+    const std::size_t name = key.rfind('/') + 1;
+    const auto start = starts.find(key.substr(0, name));
+    const auto holds_key = [&key = key](const std::string& prefix) {
+      return key.starts_with(prefix);
+    };
+    if (start == starts.end() ? std::ranges::none_of(before_resets, holds_key)
+                              : tiering::end_in_name(key.substr(name)) <= start->second)
+      return key;
+  }
+  return {};
+}
+
+void StoreWatch::read_records(const Found& found) const {
+  each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
+    read_log(log, row, found);
+  });
+}
+
+void StoreWatch::read_log(const LogName& log, const Assignment& row, const Found& found) const {
+  for (const tiering::RemoteSegment& segment : chain_in_store(log, row).segments) {
+    const ByteView object = as_bytes(bucket_.objects.at(prefix_of(log, row) + name_of(segment)));
+    read_segment(object.first(segment.segment_bytes), segment.log, segment.base, Offset(0),
+                 [&](const StoredRecord& record) { found(record.offset, record.payload); });
+  }
+}
+
+}  // namespace narad::simtest

@@ -1,1 +1,0 @@
-narad_directory(DEPS pkg/base pkg/seglog pkg/objstore internal/model TEST_DEPS pkg/sim)

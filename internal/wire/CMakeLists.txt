@@ -1,1 +1,0 @@
-narad_directory(DEPS pkg/base pkg/json pkg/raft internal/model EXT openssl)
