@@ -123,24 +123,34 @@ include(packaging/cmake/directory.cmake)
 # These directories do no work for each message. Release builds optimise them for size, which takes
 # less time to compile.
 set(NARAD_CONTROL_PLANE
-  cmd/narad cmd/narad-demo cmd/narad-docs internal/operations/admin internal/messages/backlog internal/core/config internal/operations/monitor internal/placement/moves
-  internal/placement/moves/host internal/placement/plans internal/operations/quarantine internal/messages/queue_admin internal/offline/quorum_recovery internal/offline/repair internal/operations/rollback_watch)
+  cmd/narad cmd/narad-demo cmd/narad-docs internal/core/config internal/placement/plans internal/placement/moves
+  internal/placement/moves/host internal/messages/backlog internal/messages/queue_admin internal/offline/quorum_recovery
+  internal/offline/repair internal/operations/admin internal/operations/monitor internal/operations/quarantine
+  internal/operations/rollback_watch)
 
-# A directory comes after its dependencies.
+# A directory comes after its dependencies. docs/architecture.md describes the folders of internal/.
 foreach(dir
-    pkg/base pkg/json pkg/env pkg/async pkg/env/real pkg/sim pkg/sqlite pkg/seglog pkg/http pkg/jsonschema
+    pkg/base pkg/reasons pkg/json pkg/env pkg/async pkg/env/real pkg/sim pkg/sqlite pkg/seglog pkg/http pkg/jsonschema
     pkg/raft pkg/raft/sim_test pkg/metrics pkg/client pkg/objstore pkg/objstore/sim
-    internal/core/config internal/core/metrics cmd/narad/loadgen internal/core/model internal/cluster/raftnode internal/cluster/metastore internal/storage/partition internal/storage/delivery internal/messages/ingress
-    internal/core/wire internal/cluster/metastore/sim_test internal/cluster/peer internal/placement/spread internal/placement/plans internal/cluster/membership internal/storage/datadir
-    internal/storage/fanout_cursors internal/storage/transfer internal/placement/moves
-    internal/messages/dispatch internal/security internal/frontend/ui internal/messages/interface internal/frontend/api internal/frontend/sqs
-    internal/storage/partitions internal/replication/replicas internal/replication/scrub internal/replication/mirror
-    internal/storage/tiering/format internal/storage/tiering internal/messages/broker internal/placement/moves/host
-    internal/messages/fanout internal/messages/deadletter internal/messages/queue_admin internal/offline/salvage internal/operations/quarantine
-    internal/messages/backlog internal/operations/rollback_watch internal/operations/admin internal/operations/monitor internal/node internal/testing/nodetest
-    internal/offline/fsck internal/offline/repair internal/offline/quorum_recovery
-    internal/testing/simtest internal/testing/tidy
-    cmd/narad cmd/narad/e2e cmd/narad-bench cmd/narad-demo cmd/narad-docs cmd/narad-sim)
+    internal/core/model internal/core/wire internal/core/config internal/core/metrics
+    internal/cluster/raftnode internal/cluster/metastore internal/cluster/metastore/sim_test internal/cluster/peer
+    internal/cluster/membership
+    internal/security
+    internal/storage/partition internal/storage/delivery internal/storage/datadir internal/storage/fanout_cursors
+    internal/storage/transfer internal/storage/partitions internal/storage/tiering/format internal/storage/tiering
+    internal/placement/spread internal/placement/planner internal/placement/balancer internal/placement/plans
+    internal/placement/moves internal/placement/moves/host
+    internal/messages/interface internal/messages/formats internal/messages/schemas internal/messages/ingress
+    internal/messages/dispatch internal/messages/broker internal/messages/fanout internal/messages/deadletter
+    internal/messages/backlog internal/messages/queue_admin
+    internal/replication/replicas internal/replication/scrub internal/replication/mirror
+    internal/offline/salvage internal/offline/fsck internal/offline/repair internal/offline/quorum_recovery
+    internal/operations/interface internal/operations/quarantine internal/operations/rollback_watch
+    internal/operations/admin internal/operations/monitor
+    internal/frontend/ui internal/frontend/api internal/frontend/sqs
+    internal/node
+    internal/testing/nodetest internal/testing/simtest internal/testing/tidy
+    cmd/flags cmd/narad/loadgen cmd/narad cmd/narad/e2e cmd/narad-bench cmd/narad-demo cmd/narad-docs cmd/narad-sim)
   add_subdirectory(${dir})
 endforeach()
 

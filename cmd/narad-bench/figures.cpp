@@ -1,22 +1,16 @@
 #include "cmd/narad-bench/figures.h"
 
 #include <fcntl.h>
-#include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
-#include <deque>
-#include <fstream>
-
-#include "cmd/narad/e2e/cluster.h"
-#include "pkg/base/text.h"
 
 namespace narad::e2e {
 namespace {
 
-std::vector<Row> rows;
+bool any_missed = false;
 
 }  // namespace
 
@@ -25,9 +19,10 @@ double seconds_since(Clock::time_point start) {
 }
 
 void report(const std::string& name, double value, const char* unit, double target, bool at_most) {
-  rows.push_back({name, value, target, at_most});
+  const bool met = at_most ? value <= target : value >= target;
+  any_missed = any_missed || !met;
   std::printf("%-52s %12.2f %-10s %s %.2f  %s\n", name.c_str(), value, unit,
-              at_most ? "<=" : ">=", target, rows.back().good() ? "ok" : "MISSED");
+              at_most ? "<=" : ">=", target, met ? "ok" : "MISSED");
   std::fflush(stdout);
 }
 
@@ -40,10 +35,6 @@ double percentile(std::vector<double>& values, double p) {
 void state(const std::string& name, double value, const char* unit) {
   std::printf("%-52s %12.2f %-10s\n", name.c_str(), value, unit);
   std::fflush(stdout);
-}
-
-bool all_good() {
-  return std::all_of(rows.begin(), rows.end(), [](const Row& r) { return r.good(); });
 }
 
 double sync_baseline(const std::string& directory) {
@@ -61,29 +52,19 @@ double sync_baseline(const std::string& directory) {
   return percentile(took, 0.5);
 }
 
-std::optional<double> most_syncs_during(const std::vector<Broker*>& nodes,
-                                        const std::function<void()>& work,
-                                        const std::string& file) {
-  TempDir dir;
-  std::deque<Child> traces;
-  for (Broker* node : nodes) {
-    Child& trace = traces.emplace_back(std::vector<std::string>{
-        "strace", "-fy", "-e", "trace=fsync,fdatasync", "-e", "signal=none", "-o",
-        dir / cat(traces.size()), "-p", cat(node->child().pid())});
-    if (!soon([&] { return trace.err().find("attached") != std::string::npos; }))
-      return std::nullopt;
+int run_rows(Flags& flags, int argc, char** argv, const std::vector<std::string>& rows,
+             const std::function<void(const Rows&)>& bench) {
+  ::setenv("NARAD_BUILD_DIR", "build/release", 0);
+  Rows wanted;
+  flags.choices("row", wanted.named, "the rows to run; by default, all", rows);
+  if (const auto status = flags.parse(argc, argv)) return *status;
+  try {
+    bench(wanted);
+  } catch (const std::exception& trouble) {
+    std::fprintf(stderr, "%s\n", trouble.what());
+    return 2;
   }
-  work();
-  double most = 0;
-  for (std::size_t i = 0; i < traces.size(); ++i) {
-    traces[i].signal(SIGINT);
-    traces[i].wait(std::chrono::seconds(10));
-    std::ifstream log(dir / cat(i));
-    double count = 0;
-    for (std::string line; std::getline(log, line);) count += line.find(file) != std::string::npos;
-    most = std::max(most, count);
-  }
-  return most;
+  return any_missed ? 1 : 0;
 }
 
 }  // namespace narad::e2e

@@ -1,11 +1,12 @@
 #pragma once
 // Measurement and reporting helpers for the end-to-end benchmarks. Each figure is printed on one
 // line with its target and whether the target is met.
+#include <algorithm>
 #include <functional>
-#include <optional>
 #include <string>
 #include <vector>
 
+#include "cmd/flags/flags.h"
 #include "cmd/narad/e2e/broker.h"
 
 namespace narad::e2e {
@@ -14,27 +15,25 @@ double seconds_since(Clock::time_point start);
 // Sorts `values` and returns the one below which the fraction `p` of them lies.
 double percentile(std::vector<double>& values, double p);
 
-struct Row {
-  std::string name;
-  double value;
-  double target;
-  bool at_most;
-  bool good() const { return at_most ? value <= target : value >= target; }
-};
-// Prints and remembers one figure.
+// Prints one figure beside its target.
 void report(const std::string& name, double value, const char* unit, double target,
             bool at_most = false);
 // Prints a figure that has no target.
 void state(const std::string& name, double value, const char* unit);
-bool all_good();
 
 // Median time of an fdatasync after a 400-byte append in that directory, in microseconds.
 double sync_baseline(const std::string& directory);
 
-// Counts fsync and fdatasync calls on paths that contain `file` while `work` runs, and returns the
-// highest count of any node. Slows the nodes down. Returns nullopt if strace cannot attach.
-std::optional<double> most_syncs_during(const std::vector<Broker*>& nodes,
-                                        const std::function<void()>& work,
-                                        const std::string& file = "/");
+// The rows that the command line names, or all rows if it names none.
+struct Rows {
+  std::vector<std::string> named;
+  bool names(const std::string& row) const { return std::ranges::find(named, row) != named.end(); }
+  bool selects(const std::string& row) const { return named.empty() || names(row); }
+};
+
+// Parses the command line, whose operands are some of `rows`, and runs `bench`. Returns the exit
+// status: 1 if a target was missed, and 2 for bad arguments or an exception.
+int run_rows(Flags& flags, int argc, char** argv, const std::vector<std::string>& rows,
+             const std::function<void(const Rows&)>& bench);
 
 }  // namespace narad::e2e

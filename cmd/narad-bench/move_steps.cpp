@@ -12,6 +12,27 @@ namespace narad::e2e {
 namespace json = boost::json;
 using namespace std::chrono_literals;
 
+namespace {
+
+// Returns a binary batch whose records do not compress.
+std::string batch_of(std::size_t records, std::size_t bytes) {
+  std::mt19937_64 random(7);
+  Bytes out;
+  ByteWriter w(out);
+  w.bytes(as_bytes("NRB1"));
+  w.u32(static_cast<std::uint32_t>(records));
+  for (std::size_t r = 0; r < records; ++r) {
+    w.u32(0);
+    w.u32(static_cast<std::uint32_t>(bytes));
+    std::string value(bytes, '\0');
+    for (char& c : value) c = static_cast<char>(random());
+    w.bytes(as_bytes(value));
+  }
+  return to_text(out);
+}
+
+}  // namespace
+
 void fail(const std::string& what) { throw std::runtime_error(what); }
 
 Answer must(std::optional<Answer> answer, int status, const std::string& what) {
@@ -25,6 +46,12 @@ void drain_output(Cluster& cluster) {
     cluster.node(i).child().out();
     cluster.node(i).child().err();
   }
+}
+
+std::vector<std::uint16_t> ports_of(Cluster& cluster) {
+  std::vector<std::uint16_t> ports(cluster.size());
+  for (std::size_t i = 0; i < ports.size(); ++i) ports[i] = cluster.node(i).port();
+  return ports;
 }
 
 std::size_t index_of(const Cluster& cluster, std::string_view id) {
@@ -75,29 +102,17 @@ void await_moved(Cluster& cluster, Http& http, std::int64_t id, Duration limit,
   if (!soon(ended, limit, look_every)) fail(cat("move ", id, " does not end"));
 }
 
-std::string batch_of(std::size_t records, std::size_t bytes, std::uint64_t seed) {
-  std::mt19937_64 random(seed);
-  Bytes out;
-  ByteWriter w(out);
-  w.bytes(as_bytes("NRB1"));
-  w.u32(static_cast<std::uint32_t>(records));
-  for (std::size_t r = 0; r < records; ++r) {
-    w.u32(0);
-    w.u32(static_cast<std::uint32_t>(bytes));
-    std::string value(bytes, '\0');
-    for (char& c : value) c = static_cast<char>(random());
-    w.bytes(as_bytes(value));
-  }
-  return to_text(out);
+std::int64_t stored(std::uint16_t port, const std::string& topic) {
+  std::int64_t sum = 0;
+  for (const auto& [p, hwm] : high_watermarks(port, topic)) sum += hwm;
+  return sum;
 }
 
 void await_handed_over(Cluster& cluster, const std::string& topic, std::int64_t records) {
   const bool there = soon(
       [&] {
         drain_output(cluster);
-        std::int64_t sum = 0;
-        for (const auto& [p, hwm] : high_watermarks(cluster.node(0).port(), topic)) sum += hwm;
-        return sum >= records;
+        return stored(cluster.node(0).port(), topic) >= records;
       },
       600s);
   if (!there) fail("what was produced does not arrive in " + topic);
@@ -106,11 +121,12 @@ void await_handed_over(Cluster& cluster, const std::string& topic, std::int64_t 
 void put(Cluster& cluster, const std::string& topic, std::uint64_t mib, std::size_t through) {
   Http http(cluster.node(through).port());
   constexpr std::size_t kRecords = 240;  // of 64 KiB: 15 MiB
-  const std::string batch = batch_of(kRecords, 64u << 10, 7);
+  const std::string batch = batch_of(kRecords, 64u << 10);
   std::int64_t records = 0;
   for (std::uint64_t done = 0; done < mib; done += 15) {
-    must(http.request("POST", cat("/v1/topics/", topic, "/produce:batch"), batch, kBatch), 202,
-         "produce");
+    must(http.request("POST", cat("/v1/topics/", topic, "/produce:batch"), batch,
+                      {{"Content-Type", "application/vnd.narad.batch"}}),
+         202, "produce");
     records += kRecords;
     // Not faster than it is handed over, so that what waits in the log stays small.
     if (done % 240 == 0) await_handed_over(cluster, topic, records - 16 * 240);

@@ -14,6 +14,7 @@ Answer must(std::optional<Answer> answer, int status, const std::string& what);
 // Reads what the nodes print, so that none of them blocks on its output.
 void drain_output(Cluster& cluster);
 
+std::vector<std::uint16_t> ports_of(Cluster& cluster);
 std::size_t index_of(const Cluster& cluster, std::string_view id);
 // Returns the owner of each partition, as node `asked` knows it.
 std::vector<std::size_t> owners(Cluster& cluster, const std::string& topic, std::size_t asked = 0);
@@ -26,10 +27,8 @@ bool moved(Http& http, std::int64_t id);
 void await_moved(Cluster& cluster, Http& http, std::int64_t id, Duration limit,
                  Duration look_every = std::chrono::milliseconds(5));
 
-inline const Http::Headers kBatch{{"Content-Type", "application/vnd.narad.batch"}};
-// Returns a binary batch whose records do not compress.
-std::string batch_of(std::size_t records, std::size_t bytes, std::uint64_t seed);
-
+// Returns the sum of the topic's high watermarks, or 0 if the node does not respond.
+std::int64_t stored(std::uint16_t port, const std::string& topic);
 // Waits until the topic's partitions have that many records.
 void await_handed_over(Cluster& cluster, const std::string& topic, std::int64_t records);
 // Produces `mib` MiB through the node, and waits until the partitions have it.

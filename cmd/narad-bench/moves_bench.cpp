@@ -1,25 +1,22 @@
 // Benchmarks moves between real nodes on one machine, relative to baselines from the same run:
 // copying on an idle cluster and under load, freezes, the effect on other partitions, the throttle,
-// memory, and draining unused partitions. With --check, exits 1 if a limit is missed.
+// memory, and draining unused partitions.
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <boost/json.hpp>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <functional>
-#include <set>
 #include <thread>
 
 #include "cmd/narad-bench/figures.h"
+#include "cmd/narad-bench/load.h"
 #include "cmd/narad-bench/move_steps.h"
 #include "cmd/narad/e2e/cluster.h"
-#include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -47,38 +44,6 @@ void create(Cluster& cluster, const std::string& topic, int partitions) {
     if (!soon([&] { return knows_topic(cluster.node(i), topic); })) fail("a topic is not known");
   }
 }
-
-// ---- load --------------------------------------------------------------------------------------
-
-// Produces so many records a second of 100 bytes into one topic, in batches, until it goes.
-class Steady {
- public:
-  Steady(std::uint16_t port, std::string topic, std::size_t per_second)
-      : thread_(
-            [this, port, topic = std::move(topic), per_second] { run(port, topic, per_second); }) {}
-  ~Steady() {
-    stop_ = true;
-    thread_.join();
-  }
-  std::int64_t produced() const { return produced_; }
-
- private:
-  void run(std::uint16_t port, const std::string& topic, std::size_t per_second) {
-    Http http(port);
-    constexpr std::size_t kRecords = 50;
-    const std::string batch = batch_of(kRecords, 100, 11);
-    const std::string target = cat("/v1/topics/", topic, "/produce:batch");
-    const auto step = std::chrono::nanoseconds(1'000'000'000 * kRecords / per_second);
-    for (auto next = Clock::now(); !stop_; next += step) {
-      std::this_thread::sleep_until(next);
-      auto answer = http.request("POST", target, batch, kBatch);
-      if (answer && answer->status == 202) produced_ += kRecords;
-    }
-  }
-  std::atomic<bool> stop_{false};
-  std::atomic<std::int64_t> produced_{0};
-  std::thread thread_;
-};
 
 // ---- copying -----------------------------------------------------------------------------------
 
@@ -261,8 +226,7 @@ void freezes_on(const std::string& where, const Sizes& sizes, double p99_max) {
   const double sync_ms = sync_baseline(cluster.directory()) / 1000;
   std::vector<double> took;
   {
-    Steady steady(cluster.node(from).port(), "flow", 5000);
-    const std::int64_t before = steady.produced();
+    peers::SteadyLoad load({cluster.node(from).port()}, "flow", 5000, 50);
     const auto start = Clock::now();
     std::size_t at = from;
     for (std::size_t n = 0; n < sizes.freezes; ++n) {
@@ -271,7 +235,7 @@ void freezes_on(const std::string& where, const Sizes& sizes, double p99_max) {
       await_moved(cluster, http, order(http, "flow", 0, to), 60s, 100ms);
       at = to;
     }
-    const double rate = static_cast<double>(steady.produced() - before) / seconds_since(start);
+    const double rate = 50 * static_cast<double>(load.stop().size()) / seconds_since(start);
     state(cat("records a second into the partition, ", where), rate, "");
   }
   for (std::size_t i = 0; i < cluster.size(); ++i) {
@@ -299,26 +263,14 @@ void freezing_in_memory(const Sizes& sizes) {
 
 // ---- others ------------------------------------------------------------------------------------
 
-// How long single calls take, through all nodes in turn, while `going` says so.
-std::vector<double> produce_while(Cluster& cluster, const std::function<bool()>& going) {
-  std::vector<std::unique_ptr<Http>> clients;
-  for (std::size_t i = 0; i < cluster.size(); ++i) {
-    clients.push_back(std::make_unique<Http>(cluster.node(i).port()));
-  }
-  const std::string body(256, 'x');
-  std::vector<double> took;
-  auto next = Clock::now();
-  for (std::size_t n = 0; going(); ++n) {
-    next += 3ms;
-    std::this_thread::sleep_until(next);
-    const auto start = Clock::now();
-    auto answer =
-        clients[n % clients.size()]->post(cat("/v1/topics/others/produce?key=k", n % 50), body);
-    must(std::move(answer), 202, "produce");
-    took.push_back(seconds_since(start) * 1000);
-    next = std::max(next, Clock::now() - 3ms);
-  }
-  return took;
+// Starts 1,000 single messages a second into "others", a third through each node.
+peers::SteadyLoad load_on_others(Cluster& cluster) { return {ports_of(cluster), "others", 1000}; }
+
+// Returns the times of the requests of that load, while nothing else happens.
+std::vector<double> quiet_latencies(Cluster& cluster, Duration time) {
+  peers::SteadyLoad load = load_on_others(cluster);
+  std::this_thread::sleep_for(time);
+  return load.stop();
 }
 
 void others(const Sizes& sizes) {
@@ -327,9 +279,8 @@ void others(const Sizes& sizes) {
   create(cluster, "others", 6);
   create(cluster, "loads", 8);
   put(cluster, "loads", std::min<std::uint64_t>(sizes.copy_mib, 1024), 0);
-  produce_while(cluster, [n = 0]() mutable { return n++ < 500; });  // connections, first segments
-  const auto for_a_while = [until = Clock::now() + 10s] { return Clock::now() < until; };
-  std::vector<double> quiet = produce_while(cluster, for_a_while);
+  quiet_latencies(cluster, 1s);  // creates the first segments
+  std::vector<double> quiet = quiet_latencies(cluster, 10s);
 
   Http http(cluster.node(0).port());
   const std::vector<std::size_t> home = owners(cluster, "loads");
@@ -338,19 +289,9 @@ void others(const Sizes& sizes) {
   for (std::size_t p = 0; p < home.size(); ++p) {
     ids.push_back(order(http, "loads", p, (home[p] + 1) % cluster.size()));
   }
-  std::atomic<bool> going{true};
-  std::string trouble;
-  std::thread watch([&] {
-    try {
-      for (const std::int64_t id : ids) await_moved(cluster, http, id, 300s, 100ms);
-    } catch (const std::exception& t) {
-      trouble = t.what();
-    }
-    going = false;
-  });
-  std::vector<double> busy = produce_while(cluster, [&] { return going.load(); });
-  watch.join();
-  if (!trouble.empty()) fail(trouble);
+  peers::SteadyLoad load = load_on_others(cluster);
+  for (const std::int64_t id : ids) await_moved(cluster, http, id, 300s, 100ms);
+  std::vector<double> busy = load.stop();
   state("eight moves took", seconds_since(start), "s");
   state("calls meanwhile", static_cast<double>(busy.size()), "");
   const double before = percentile(quiet, 0.99), during = percentile(busy, 0.99);
@@ -362,48 +303,7 @@ void others(const Sizes& sizes) {
 
 // ---- under load --------------------------------------------------------------------------------
 
-// Produces 1,000 single messages a second into "others", a third through each node.
-class Load {
- public:
-  explicit Load(Cluster& cluster) : took_(cluster.size()) {
-    for (std::size_t i = 0; i < cluster.size(); ++i) {
-      threads_.emplace_back([this, i, port = cluster.node(i).port()] { run(port, i); });
-    }
-  }
-  ~Load() { join(); }
-  // Stops, and returns the 99th percentile of the requests in milliseconds.
-  double p99() {
-    join();
-    if (failed_) fail("a produce request failed");
-    std::vector<double> all;
-    for (const auto& some : took_) all.insert(all.end(), some.begin(), some.end());
-    if (all.empty()) fail("nothing was produced");
-    return percentile(all, 0.99);
-  }
-
- private:
-  void join() {
-    stop_ = true;
-    for (std::thread& thread : threads_) thread.join();
-    threads_.clear();
-  }
-  void run(std::uint16_t port, std::size_t index) {
-    Http http(port);
-    const std::string body(256, 'x');
-    auto next = Clock::now() + 1ms * static_cast<int>(index);
-    for (std::size_t n = 0; !stop_; ++n) {
-      std::this_thread::sleep_until(next);
-      const auto start = Clock::now();
-      const auto answer = http.post(cat("/v1/topics/others/produce?key=k", n % 50), body);
-      if (!answer || answer->status != 202) failed_ = true;
-      took_[index].push_back(seconds_since(start) * 1000);
-      next = std::max(next + 3ms, Clock::now() - 30ms);
-    }
-  }
-  std::atomic<bool> stop_{false}, failed_{false};
-  std::vector<std::vector<double>> took_;
-  std::vector<std::thread> threads_;
-};
+double p99_of(std::vector<double> latencies_ms) { return percentile(latencies_ms, 0.99); }
 
 constexpr auto kDiscardTime = 5s;
 
@@ -422,7 +322,7 @@ std::size_t move_under_load(Cluster& cluster, std::size_t from, Mode& mode) {
   must(http.request(mode.throttle.empty() ? "DELETE" : "PUT", "/v1/cluster/throttle", mode.throttle,
                     headers),
        200, "throttle");
-  Load load(cluster);
+  peers::SteadyLoad load = load_on_others(cluster);
   std::this_thread::sleep_for(50ms);
   const auto start = Clock::now();
   const std::int64_t id = order(http, "big", 0, to);
@@ -442,7 +342,7 @@ std::size_t move_under_load(Cluster& cluster, std::size_t from, Mode& mode) {
   const json::value& bytes =
       done ? move.at("receipt").at("bytes") : move.at("report").at("bytes_done");
   mode.mib_per_second.push_back(bytes.to_number<double>() / (1 << 20) / seconds);
-  mode.p99_ms.push_back(load.p99());
+  mode.p99_ms.push_back(p99_of(load.stop()));
   std::printf("  %-8s %7.1f MiB/s, produce p99 %6.2f ms, backed off %3.0f %% of the time\n",
               mode.name.c_str(), mode.mib_per_second.back(), mode.p99_ms.back(),
               100 * slowed / looks);
@@ -467,16 +367,14 @@ void under_load(const Sizes& sizes) {
   create(cluster, "big", 1);
   std::size_t at = owners(cluster, "big").at(0);
   put(cluster, "big", std::min<std::uint64_t>(sizes.copy_mib, 1024), at);
-  produce_while(cluster, [n = 0]() mutable { return n++ < 500; });  // first segments
+  quiet_latencies(cluster, 1s);  // creates the first segments
   ::sync();
   std::vector<Mode> modes{{"default", "", 120s},
                           {"off", R"({"max_bytes_per_second":0})", 120s},
                           {"gentle", R"({"gentle":true})", 4s}};
   std::vector<double> quiet;
   for (std::size_t run = 0; run < sizes.runs; ++run) {
-    Load load(cluster);
-    std::this_thread::sleep_for(4s);
-    quiet.push_back(load.p99());
+    quiet.push_back(p99_of(quiet_latencies(cluster, 4s)));
     std::printf("  no move                 produce p99 %6.2f ms\n", quiet.back());
     for (std::size_t i = 0; i < modes.size(); ++i) {
       at = move_under_load(cluster, at, modes[(run + i) % modes.size()]);
@@ -600,54 +498,28 @@ void draining() {
   state("the node has left after", seconds_since(start), "s");
 }
 
-int bench(bool check, const std::set<std::string>& only, const Sizes& sizes) {
-  const auto wanted = [&](const char* part) { return only.empty() || only.contains(part); };
-  try {
-    if (wanted("copy")) copying(sizes);
-    if (wanted("load")) under_load(sizes);
-    if (wanted("freeze")) freezing(sizes);
-    if (wanted("freeze")) freezing_in_memory(sizes);
-    if (wanted("others")) others(sizes);
-    if (wanted("throttle")) throttled();
-    if (wanted("drain")) draining();
-  } catch (const std::exception& trouble) {
-    std::printf("%s\n", trouble.what());
-    return 2;
-  }
-  return check && !all_good() ? 1 : 0;
+void bench(const Rows& rows, const Sizes& sizes) {
+  if (rows.selects("copy")) copying(sizes);
+  if (rows.selects("load")) under_load(sizes);
+  if (rows.selects("freeze")) freezing(sizes);
+  if (rows.selects("freeze")) freezing_in_memory(sizes);
+  if (rows.selects("others")) others(sizes);
+  if (rows.selects("throttle")) throttled();
+  if (rows.selects("drain")) draining();
 }
 
 }  // namespace
 }  // namespace narad::e2e
 
-// moves_bench [--check] [--mib N] [--runs N] [--freezes N] [PART...]
-// The parts `load` and `others` move 1 GiB at most.
 int main(int argc, char** argv) {
-  ::setenv("NARAD_BUILD_DIR", "build/release", 0);
-  bool check = false;
-  const std::set<std::string> parts{"copy", "load", "freeze", "others", "throttle", "drain"};
-  std::set<std::string> only;
-  narad::e2e::Sizes sizes;
-  for (int i = 1; i < argc; ++i) {
-    const std::string word = argv[i];
-    if (word == "--check") {
-      check = true;
-    } else if (word == "--mib" && i + 1 < argc) {
-      sizes.copy_mib = std::strtoull(argv[++i], nullptr, 10);
-    } else if (word == "--freezes" && i + 1 < argc) {
-      sizes.freezes = std::strtoull(argv[++i], nullptr, 10);
-    } else if (word == "--runs" && i + 1 < argc) {
-      sizes.runs = std::max<std::size_t>(1, std::strtoull(argv[++i], nullptr, 10));
-    } else if (word == "--latency-target" && i + 1 < argc) {
-      sizes.latency_target = argv[++i];
-    } else if (parts.contains(word)) {
-      only.insert(word);
-    } else {
-      std::printf(
-          "unknown argument %s; the parts are copy, load, freeze, others, throttle, drain\n",
-          word.c_str());
-      return 2;
-    }
-  }
-  return narad::e2e::bench(check, only, sizes);
+  using namespace narad::e2e;
+  Sizes sizes;
+  narad::Flags flags("./dev bench moves", "Measures moves of partitions with one copy.");
+  flags.number("--mib", sizes.copy_mib, "size of the partition; at most 1024 in load and others");
+  flags.number("--freezes", sizes.freezes, "moves in the row freeze");
+  flags.number("--runs", sizes.runs, "runs of the rows copy and load");
+  flags.text("--latency-target", sizes.latency_target,
+             "moves.commit_latency_target in the row load");
+  return run_rows(flags, argc, argv, {"copy", "load", "freeze", "others", "throttle", "drain"},
+                  [&](const Rows& rows) { bench(rows, sizes); });
 }

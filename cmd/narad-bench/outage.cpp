@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <deque>
 
-#include "cmd/narad-bench/batches.h"
 #include "cmd/narad-bench/figures.h"
+#include "cmd/narad-bench/move_steps.h"
 #include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
 
@@ -14,6 +14,19 @@ namespace narad::e2e {
 namespace {
 
 using namespace std::chrono_literals;
+
+// Acks the messages of a consume response of the topic "busy". Returns false if that fails.
+bool ack_all(Http& http, const std::string& response) {
+  constexpr std::string_view kField = "\"receipt_handle\":";
+  std::string body = R"({"mode":"ack","handles":[)";
+  for (std::size_t at = 0; (at = response.find(kField, at)) != std::string::npos;) {
+    at += kField.size();
+    body += cat(body.back() == '[' ? "" : ",",
+                response.substr(at, response.find('"', at + 1) + 1 - at));
+  }
+  const auto acked = http.post("/v1/topics/busy/ack:batch", body + "]}");
+  return acked && acked->status == 200;
+}
 
 constexpr std::size_t kBusyPartitions = 6;
 constexpr std::size_t kIdlePerTopic = 100;
@@ -134,7 +147,7 @@ class Witnesses {
           outage_.delivers_again_s = seconds_since(fault_at_);
         }
       }
-      if (!ack_batch(http, "busy", handles_in(got->body))) count_consume_error();
+      if (!ack_all(http, got->body)) count_consume_error();
     }
     const std::lock_guard lock(mutex_);
     outage_.pauses_ms.push_back(pause_ms);

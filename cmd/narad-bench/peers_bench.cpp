@@ -1,5 +1,5 @@
 // Compares this build with Redis, NATS and another Narad binary, in interleaved runs.
-// docs/benchmarks.md describes the method, and kUsage the options.
+// docs/benchmarks.md describes the method.
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/vfs.h>
@@ -28,23 +28,6 @@ namespace fs = std::filesystem;
 
 constexpr const char* kPage = "docs/benchmarks.md";
 constexpr const char* kChart = "docs/benchmarks.svg";
-constexpr const char* kUsage = R"(usage: ./dev bench peers [OPTION...]
-  --baseline PATH   another narad binary to compare with (default: $NARAD_BASELINE, or none);
-                    it runs in the rows cluster-* only if it is release 0.8.0 or later
-  --binary PATH     the narad binary to measure (default: this build)
-  --only ROW,...    run only these rows: produce, latency, batch, consume, flow, loop, threads,
-                    cluster-produce, cluster-latency, cluster-batch, cluster-flow,
-                    cluster-failover, cluster-partitions
-  --pairs N         runs of each server for each row, from 1 to 100 (default: 5)
-  --seconds S       length of each measurement, from 0.1 to 10 (default: 2)
-  --no-redis        do not run Redis
-  --no-nats         do not run NATS
-  --no-verify       do not read the messages back
-  --verbose         print every run, with its CPU time for each message
-  --check           exit with 1 if a row that was compared misses its target
-  --write           update the tables and the chart of docs/benchmarks.md
-Data goes to $TMPDIR. An error or a failed verification exits with 2.
-)";
 
 // Set by SIGINT and SIGTERM. The benchmark then stops with an exception, which deletes its data.
 volatile std::sig_atomic_t interrupted = 0;
@@ -53,14 +36,10 @@ struct Options {
   std::vector<Case> cases = all_cases();
   std::string binary = narad_binary();
   std::string baseline;
-  int pairs = 5;
+  std::uint64_t pairs = 5;
   RunOptions run;
-  bool redis = true, nats = true, verbose = false, check = false, write = false, help = false;
+  bool redis = true, nats = true, verbose = false, write = false;
 };
-
-[[noreturn]] void refuse(const std::string& why) {
-  throw std::runtime_error(why + "\nRun ./dev bench peers --help for the options.");
-}
 
 std::string names_of(const std::vector<Case>& cases) {
   std::string names;
@@ -68,89 +47,41 @@ std::string names_of(const std::vector<Case>& cases) {
   return names;
 }
 
-std::vector<Case> cases_named(const std::string& list) {
-  const std::vector<Case> known = all_cases();
-  std::vector<Case> cases;
-  for (std::size_t at = 0, end = 0; at <= list.size(); at = end + 1) {
-    end = std::min(list.find(',', at), list.size());
-    const std::string name = list.substr(at, end - at);
-    const auto found = std::ranges::find(known, name, &Case::name);
-    if (found == known.end())
-      refuse(cat("there is no row named \"", name, "\"; the rows are ", names_of(known)));
-    cases.push_back(*found);
-  }
-  return cases;
-}
-
-void validate(const Options& options) {
-  if (options.pairs < 1 || options.pairs > 100) refuse("--pairs must be from 1 to 100");
-  if (!(options.run.seconds >= 0.1 && options.run.seconds <= 10)) {
-    refuse("--seconds must be a number from 0.1 to 10, without a unit");
-  }
-  for (const std::string& path : {options.binary, options.baseline}) {
-    if (!path.empty() && (::access(path.c_str(), X_OK) != 0 || !fs::is_regular_file(path))) {
-      refuse(path + " is not an executable file");
-    }
-  }
-  if (!options.write) return;
-  if (options.cases.size() != all_cases().size() || options.baseline.empty() || !options.redis ||
-      !options.nats || !options.run.verify) {
-    refuse(
+// Returns the exit status if the program must end.
+std::optional<int> parse_options(int argc, char** argv, Options& options) {
+  std::vector<std::string> known, only;
+  known.reserve(options.cases.size());
+  for (const Case& row : options.cases) known.push_back(row.name);
+  bool no_redis = false, no_nats = false, no_verify = false;
+  if (const char* baseline = std::getenv("NARAD_BASELINE")) options.baseline = baseline;
+  Flags flags("./dev bench peers",
+              "Compares this build with Redis, NATS and another Narad binary.");
+  flags.program("--baseline", options.baseline, "the other binary; by default, $NARAD_BASELINE");
+  flags.program("--binary", options.binary, "the narad binary to measure; by default, this build");
+  flags.choices("--only", only, "the rows to run; by default, all", known);
+  flags.number("--pairs", options.pairs, "runs of each server for each row", 1, 100);
+  flags.fraction("--seconds", options.run.seconds, "length of each measurement", 0.1, 10);
+  flags.flag("--no-redis", no_redis, "do not run Redis");
+  flags.flag("--no-nats", no_nats, "do not run NATS");
+  flags.flag("--no-verify", no_verify, "do not read the messages back");
+  flags.flag("--verbose", options.verbose, "print every run, with its CPU time for each message");
+  flags.flag("--write", options.write, "update the tables and the chart of docs/benchmarks.md");
+  if (const auto status = flags.parse(argc, argv)) return status;
+  std::erase_if(options.cases, [&](const Case& row) { return !Rows{only}.selects(row.name); });
+  options.redis = !no_redis;
+  options.nats = !no_nats;
+  options.run.verify = !no_verify;
+  if (options.write &&
+      (!only.empty() || options.baseline.empty() || no_redis || no_nats || no_verify)) {
+    throw std::runtime_error(
         "--write needs a full run: give --baseline, and no --only, --no-redis, --no-nats or "
         "--no-verify");
   }
-  if (!replace_section(read_text(kPage), "")) {
-    refuse(cat(kPage, " is missing or has no generated section; run from the repository's root"));
+  if (options.write && !replace_section(read_text(kPage), "")) {
+    throw std::runtime_error(
+        cat(kPage, " is missing or has no generated section; run from the repository's root"));
   }
-}
-
-// Splits each "--name=value" into two words.
-std::vector<std::string> split_values(const std::vector<std::string>& words) {
-  std::vector<std::string> split;
-  for (const std::string& word : words) {
-    const std::size_t equals = word.starts_with("--") ? word.find('=') : std::string::npos;
-    split.push_back(word.substr(0, equals));
-    if (equals != std::string::npos) split.push_back(word.substr(equals + 1));
-  }
-  return split;
-}
-
-Options parse_options(const std::vector<std::string>& args) {
-  Options options;
-  if (const char* baseline = std::getenv("NARAD_BASELINE")) options.baseline = baseline;
-  const std::map<std::string, std::pair<bool*, bool>> switches = {
-      {"--no-redis", {&options.redis, false}},
-      {"--no-nats", {&options.nats, false}},
-      {"--no-verify", {&options.run.verify, false}},
-      {"--verbose", {&options.verbose, true}},
-      {"--check", {&options.check, true}},
-      {"--write", {&options.write, true}},
-      {"--help", {&options.help, true}},
-      {"-h", {&options.help, true}}};
-  for (std::size_t i = 0; i < args.size(); ++i) {
-    const std::string& flag = args[i];
-    const auto value = [&] {
-      if (++i == args.size() || args[i].empty()) refuse(flag + " needs a value");
-      return args[i];
-    };
-    if (const auto found = switches.find(flag); found != switches.end()) {
-      *found->second.first = found->second.second;
-    } else if (flag == "--baseline") {
-      options.baseline = fs::absolute(value());
-    } else if (flag == "--binary") {
-      options.binary = fs::absolute(value());
-    } else if (flag == "--only") {
-      options.cases = cases_named(value());
-    } else if (flag == "--pairs") {
-      options.pairs = parse_number<int>(value()).value_or(0);
-    } else if (flag == "--seconds") {
-      options.run.seconds = parse_number<double>(value()).value_or(0);
-    } else {
-      refuse("unknown option " + flag);
-    }
-  }
-  if (!options.help) validate(options);
-  return options;
+  return std::nullopt;
 }
 
 // Provides the runs with empty directories, and keeps each run's disk work out of the next run.
@@ -274,7 +205,7 @@ class Benchmark {
     const std::string text = tables() + setup;
     std::printf("\n%s", text.c_str());
     if (options_.write) write_page(text, render_chart(results));
-    return options_.check && missed ? 1 : 0;
+    return missed ? 1 : 0;
   }
 
  private:
@@ -304,7 +235,7 @@ class Benchmark {
     Comparison result = row.comparison;
     std::printf("%s: %s\n", row.name.c_str(), result.label.c_str());
     std::vector<Side> sides = sides_of(row, rivals_);
-    for (int pair = 0; pair < options_.pairs; ++pair) {
+    for (std::uint64_t pair = 0; pair < options_.pairs; ++pair) {
       for (const Side side : sides) {
         const Sample sample = measure(row, side);
         const double value = result.unit == Unit::p50_ms           ? sample.p50_ms
@@ -387,10 +318,9 @@ int main(int argc, char** argv) {
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { interrupted = 1; });
   try {
-    const Options options = parse_options(split_values({argv + 1, argv + argc}));
-    if (!options.help) return Benchmark(options).run_all();
-    std::printf("%s", kUsage);
-    return 0;
+    Options options;
+    if (const auto status = parse_options(argc, argv, options)) return *status;
+    return Benchmark(options).run_all();
   } catch (const std::exception& error) {
     std::fprintf(stderr, "%s\n", interrupted != 0 ? "interrupted" : error.what());
     return 2;

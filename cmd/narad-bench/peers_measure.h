@@ -1,5 +1,5 @@
 #pragma once
-// The workloads of the peers benchmark, and the code that times them in the same way for every
+// The workloads of the benchmarks, and the code that times them in the same way for every
 // kind of server. All calls block, and throw std::runtime_error on any failure.
 #include <sys/types.h>
 
@@ -7,7 +7,7 @@
 #include <functional>
 #include <vector>
 
-#include "cmd/narad-bench/peers_load.h"
+#include "cmd/narad-bench/load.h"
 
 namespace narad::e2e::peers {
 

@@ -9,8 +9,9 @@
 #include <utility>
 
 #include "cmd/narad-bench/figures.h"
+#include "cmd/narad-bench/load.h"
+#include "cmd/narad-bench/move_steps.h"
 #include "cmd/narad-bench/outage.h"
-#include "cmd/narad-bench/peers_load.h"
 #include "cmd/narad-bench/peers_report.h"
 #include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
@@ -212,16 +213,12 @@ Sample run_cluster(const NaradServer& server, const std::string& directory,
   settings.env["NARAD_TOPIC_MAX_PARTITIONS"] = cat(workload.partitions);
   Cluster cluster(settings);
   if (!cluster.start()) throw std::runtime_error("the cluster did not start: " + cluster.why());
-  std::vector<std::uint16_t> ports;
-  std::vector<pid_t> pids;
-  for (std::size_t i = 0; i < cluster.size(); ++i) {
-    ports.push_back(cluster.node(i).port());
-    pids.push_back(cluster.node(i).child().pid());
-  }
+  std::vector<pid_t> pids(cluster.size());
+  for (std::size_t i = 0; i < pids.size(); ++i) pids[i] = cluster.node(i).child().pid();
   Sample sample;
   try {
     create_replicated_topic(cluster, workload.partitions);
-    sample = NaradRun(ports, pids, workload, options).run();
+    sample = NaradRun(ports_of(cluster), pids, workload, options).run();
   } catch (const std::runtime_error& error) {
     std::string text = error.what();
     for (std::size_t i = 0; i < cluster.size(); ++i) {

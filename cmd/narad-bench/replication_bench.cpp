@@ -1,21 +1,17 @@
 // Benchmarks three nodes with three copies of each partition: what clients notice when a node
 // fails, whether load alone causes failovers, and what the copies cost. docs/benchmarks.md has the
-// method. With --check, exits 1 if a target is missed.
+// method.
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
-#include <future>
 #include <stdexcept>
 
-#include "cmd/narad-bench/batches.h"
 #include "cmd/narad-bench/figures.h"
-#include "cmd/narad-bench/flow.h"
 #include "cmd/narad-bench/move_steps.h"
 #include "cmd/narad-bench/outage.h"
-#include "cmd/narad-bench/peers_load.h"
-#include "cmd/narad-bench/row_command.h"
+#include "cmd/narad-bench/peers_measure.h"
 #include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
 
@@ -23,17 +19,6 @@ namespace narad::e2e {
 namespace {
 
 using namespace std::chrono_literals;
-
-constexpr const char* kUsage = R"(usage: ./dev bench replication [OPTION...] [ROW...]
-rows (default: all): kill hang cut stop idle steady produce copy baseline
-  --rounds N          runs of each fault, and pairs of runs of each rate (5)
-  --idle N            idle partitions in the row idle (10000)
-  --steady-seconds N  duration of the row steady (600)
-  --baseline PATH     the narad binary that the row baseline compares with
-  --check             exit 1 if a target is missed
-)";
-const std::set<std::string> kRows{"kill",   "hang",    "cut",  "stop",    "idle",
-                                  "steady", "produce", "copy", "baseline"};
 
 struct Options {
   std::size_t rounds = 5;
@@ -106,15 +91,17 @@ void steady_load(std::size_t seconds) {
   start(cluster, 3,
         R"("partitions":12,"max_in_flight_per_partition":100000,)"
         R"("max_acked_ahead_per_partition":100000)");
-  const std::vector<Broker*> nodes{&cluster.node(0), &cluster.node(1), &cluster.node(2)};
   std::vector<PartitionCopies> before = copies_of(cluster.node(0), "t");
   std::vector<double> rates;
   int failovers = 0;
   const auto begin = Clock::now();
   do {
-    const Result<FlowRate> flow = run_flow(nodes, "t", {192, 128});
-    require(flow);
-    rates.push_back(flow.value().messages_per_second);
+    peers::Traffic traffic;
+    peers::Generator generator(ports_of(cluster));
+    for (int i = 0; i < 192; ++i) generator.add(peers::narad_producer(traffic, {}, 1));
+    for (int i = 0; i < 128; ++i) generator.add(peers::narad_consumer(traffic, {}, 1));
+    rates.push_back(peers::measure_flow(generator, traffic, {}, 10).messages_per_second);
+    peers::read_back(generator, traffic);
     const std::vector<PartitionCopies> now = copies_of(cluster.node(0), "t");
     if (now.empty() || now.size() != before.size()) throw std::runtime_error("no statistics");
     for (std::size_t p = 0; p < now.size(); ++p) {
@@ -134,43 +121,19 @@ struct Setup {
   std::string binary{};
 };
 
-// Produces through one node for `time`, and returns the number of accepted messages.
-std::uint64_t produce_for(std::uint16_t port, int batch, Duration time) {
-  peers::Traffic traffic;
-  peers::Generator generator(port);
-  for (int i = 0; i < (batch == 1 ? 64 : 8); ++i) {
-    generator.add(peers::narad_producer(traffic, {}, batch));
-  }
-  generator.run_until([end = Clock::now() + time] { return Clock::now() >= end; });
-  traffic.sent_max = 0;
-  generator.run_until([&] { return traffic.accepted == traffic.ledger.issued(); });
-  return traffic.accepted;
-}
-
 // Returns messages per second. The clock stops when consumers can see every accepted message.
 double produce_rate(const Setup& setup, int batch) {
   ::sync();  // the files of the previous run
   Cluster cluster(ClusterOptions{.testing = false, .binary = setup.binary});
   start(cluster, setup.copies, R"("partitions":6)");
-  std::uint64_t total = 0;
-  const auto run_for = [&](Duration time) {
-    const auto begin = Clock::now();
-    std::vector<std::future<std::uint64_t>> loads;
-    for (std::size_t i = 0; i < cluster.size(); ++i) {
-      loads.push_back(
-          std::async(std::launch::async, produce_for, cluster.node(i).port(), batch, time));
-    }
-    std::uint64_t accepted = 0;
-    for (auto& load : loads) accepted += load.get();
-    total += accepted;
-    const auto visible = [&] {
-      return std::cmp_greater_equal(stored(cluster.node(0).port(), "t"), total);
-    };
-    if (!soon(visible, 120s)) throw std::runtime_error("accepted messages were not committed");
-    return static_cast<double>(accepted) / seconds_since(begin);
+  peers::Traffic traffic;
+  peers::Generator generator(ports_of(cluster));
+  for (std::size_t i = 0; i < cluster.size() * (batch == 1 ? 64 : 8); ++i)
+    generator.add(peers::narad_producer(traffic, {}, batch));
+  const auto await_visible = [&] {
+    await_handed_over(cluster, "t", static_cast<std::int64_t>(traffic.accepted));
   };
-  run_for(300ms);
-  return run_for(2s);
+  return peers::measure_producers(generator, traffic, {}, {}, 2, await_visible).messages_per_second;
 }
 
 void compare(const Setup& measured, const Setup& reference, int batch, std::size_t pairs,
@@ -227,25 +190,25 @@ void copy_rates(std::size_t pairs) {
   report("  ratio, p50", percentile(ratios, 0.5), "x", 0.9);
 }
 
-void bench(const RowCommand& command, const Options& options) {
-  if (command.names("baseline") && options.baseline.empty()) {
+void bench(const Rows& rows, const Options& options) {
+  if (rows.names("baseline") && options.baseline.empty()) {
     throw std::runtime_error("the row baseline needs --baseline PATH");
   }
-  if (command.selects("kill")) outages(Fault::kill, options.rounds, 0);
-  if (command.selects("hang")) outages(Fault::hang, options.rounds, 0);
-  if (command.selects("cut")) outages(Fault::cut, options.rounds, 0);
-  if (command.selects("stop")) planned_stops(options.rounds);
+  if (rows.selects("kill")) outages(Fault::kill, options.rounds, 0);
+  if (rows.selects("hang")) outages(Fault::hang, options.rounds, 0);
+  if (rows.selects("cut")) outages(Fault::cut, options.rounds, 0);
+  if (rows.selects("stop")) planned_stops(options.rounds);
   for (const Fault fault : {Fault::kill, Fault::hang, Fault::cut}) {
-    if (command.selects("idle")) outages(fault, 1, options.idle);
+    if (rows.selects("idle")) outages(fault, 1, options.idle);
   }
-  if (command.selects("steady")) steady_load(options.steady_seconds);
+  if (rows.selects("steady")) steady_load(options.steady_seconds);
   const Setup one{"one copy"}, three{"three copies", 3}, old{"baseline", 1, options.baseline};
-  if (command.selects("produce")) {
+  if (rows.selects("produce")) {
     compare(three, one, 1, options.rounds, 0.6);
     compare(three, one, 100, options.rounds, 0.35);
   }
-  if (command.selects("copy")) copy_rates(options.rounds);
-  if (!command.selects("baseline")) return;
+  if (rows.selects("copy")) copy_rates(options.rounds);
+  if (!rows.selects("baseline")) return;
   if (options.baseline.empty()) {
     std::printf("the row baseline is left out: it needs --baseline PATH\n");
     return;
@@ -258,11 +221,13 @@ void bench(const RowCommand& command, const Options& options) {
 
 int main(int argc, char** argv) {
   using namespace narad::e2e;
-  RowCommand command(kUsage, kRows);
   Options options;
-  command.option("--rounds", options.rounds);
-  command.option("--idle", options.idle);
-  command.option("--steady-seconds", options.steady_seconds);
-  command.program_option("--baseline", options.baseline);
-  return command.run(argc, argv, [&] { bench(command, options); });
+  narad::Flags flags("./dev bench replication", "Measures three nodes with three copies.");
+  flags.number("--rounds", options.rounds, "runs of each fault, and pairs of runs of each rate");
+  flags.number("--idle", options.idle, "idle partitions in the row idle");
+  flags.number("--steady-seconds", options.steady_seconds, "duration of the row steady");
+  flags.program("--baseline", options.baseline, "the narad binary of the row baseline");
+  return run_rows(flags, argc, argv,
+                  {"kill", "hang", "cut", "stop", "idle", "steady", "produce", "copy", "baseline"},
+                  [&](const Rows& rows) { bench(rows, options); });
 }

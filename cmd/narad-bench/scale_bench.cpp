@@ -1,16 +1,14 @@
 // Benchmarks three nodes with many partitions, of which few hold data: creating them, what they
 // cost while idle, the requests that read all of them, a restart, a failover and a join.
-// docs/benchmarks.md has the method. With --check, exits 1 if a target is missed.
+// docs/benchmarks.md has the method.
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
 #include <future>
 #include <stdexcept>
 
-#include "cmd/narad-bench/batches.h"
 #include "cmd/narad-bench/figures.h"
 #include "cmd/narad-bench/move_steps.h"
-#include "cmd/narad-bench/row_command.h"
 #include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
 
@@ -19,20 +17,6 @@ namespace {
 
 namespace json = boost::json;
 using namespace std::chrono_literals;
-
-constexpr const char* kUsage = R"(usage: ./dev bench scale [OPTION...] [ROW...]
-rows (default: all): create idle metrics page restart failover join
-  --partitions N    partitions with three copies; may be repeated (10000 and 100000)
-  --per-topic N     partitions of each topic (100)
-  --used N          partitions that hold data (1000, or all if there are fewer)
-  --idle-seconds N  how long the row idle measures, after a wait of 25 s (90)
-  --join-seconds N  the longest that the row join waits for the moves (600)
-  --binary PATH     the narad binary to measure (this build's)
-  --check           exit 1 if a target is missed
-The row create always runs. Data goes to $TMPDIR. An error exits with 2.
-)";
-const std::set<std::string> kRows{"create",  "idle",     "metrics", "page",
-                                  "restart", "failover", "join"};
 
 // What the status page reads while no topic is opened (internal/frontend/ui/static/sources.js).
 constexpr const char* kPageRequests[] = {
@@ -273,19 +257,19 @@ class Run {
   std::size_t messages_each_ = 0;
 };
 
-void bench(const RowCommand& command, const Options& options, std::size_t partitions) {
+void bench(const Rows& rows, const Options& options, std::size_t partitions) {
   std::printf("%zu partitions in topics of %zu, with data in %zu\n", partitions,
               std::min(options.per_topic, partitions), std::min(options.used, partitions));
   Run run(options, partitions);
   run.create();
-  if (command.selects("idle")) run.idle();
-  if (command.selects("metrics")) run.read("metrics", "/metrics");
+  if (rows.selects("idle")) run.idle();
+  if (rows.selects("metrics")) run.read("metrics", "/metrics");
   for (const char* target : kPageRequests) {
-    if (command.selects("page")) run.read("page", target);
+    if (rows.selects("page")) run.read("page", target);
   }
-  if (command.selects("restart")) run.restart();
-  if (command.selects("failover")) run.failover();
-  if (command.selects("join")) run.join();
+  if (rows.selects("restart")) run.restart();
+  if (rows.selects("failover")) run.failover();
+  if (rows.selects("join")) run.join();
 }
 
 }  // namespace
@@ -293,16 +277,20 @@ void bench(const RowCommand& command, const Options& options, std::size_t partit
 
 int main(int argc, char** argv) {
   using namespace narad::e2e;
-  RowCommand command(kUsage, kRows);
   Options options;
-  command.option("--partitions", options.sizes);
-  command.option("--per-topic", options.per_topic);
-  command.option("--used", options.used);
-  command.option("--idle-seconds", options.idle_seconds);
-  command.option("--join-seconds", options.join_seconds);
-  command.program_option("--binary", options.binary);
-  return command.run(argc, argv, [&] {
-    if (options.sizes.empty()) options.sizes = {10'000, 100'000};
-    for (const std::size_t size : options.sizes) bench(command, options, size);
-  });
+  narad::Flags flags("./dev bench scale", "Measures many partitions. The row create always runs.");
+  flags.numbers("--partitions", options.sizes,
+                "with three copies; may be repeated (10000, 100000)");
+  flags.number("--per-topic", options.per_topic, "partitions of each topic");
+  flags.number("--used", options.used, "partitions that hold data, at most");
+  flags.number("--idle-seconds", options.idle_seconds,
+               "how long the row idle measures, after 25 s");
+  flags.number("--join-seconds", options.join_seconds, "how long the row join waits for the moves");
+  flags.program("--binary", options.binary, "the narad binary to measure; by default, this build");
+  return run_rows(flags, argc, argv,
+                  {"create", "idle", "metrics", "page", "restart", "failover", "join"},
+                  [&](const Rows& rows) {
+                    if (options.sizes.empty()) options.sizes = {10'000, 100'000};
+                    for (const std::size_t size : options.sizes) bench(rows, options, size);
+                  });
 }

@@ -10,6 +10,7 @@
 #include <random>
 #include <sstream>
 
+#include "cmd/flags/flags.h"
 #include "cmd/narad-demo/lost_disk.h"
 #include "cmd/narad-demo/output.h"
 #include "cmd/narad-demo/stranded.h"
@@ -496,17 +497,11 @@ int main(int argc, char** argv) {
   // By default, use the narad binary of the same build.
   std::string binary =
       std::filesystem::read_symlink("/proc/self/exe").parent_path() / "../narad/narad";
-  std::size_t files = 300;
-  for (int i = 1; i < argc; ++i) {
-    std::string word = argv[i];
-    if (word == "--files" && i + 1 < argc) {
-      files = narad::parse_number<std::size_t>(argv[++i]).value_or(files);
-    } else if (!word.starts_with('-')) {
-      binary = word;
-    } else {
-      std::cerr << "usage: narad-demo [PATH OF narad] [--files N]" << std::endl;
-      return 2;
-    }
-  }
+  std::uint64_t files = 300;
+  narad::Flags flags("narad-demo",
+                     "Sends files through a cluster while disks fail and nodes change.");
+  flags.program("narad", binary, "the narad binary; by default, that of this build");
+  flags.number("--files", files, "how many files to send");
+  if (const auto status = flags.parse(argc, argv)) return *status;
   return narad::demo::run(binary, files);
 }

@@ -1,28 +1,5 @@
-// narad-sim: runs whole nodes in the simulator.
-//
-//   narad-sim --seed 7 [--trace] [--log]   run one seed; print its plan, results and last steps
-//   narad-sim --seeds 2000 [--from 1]      run many seeds; shrink and print the first failure
-//   narad-sim --scenario cluster ...       three to five nodes instead of one
-//   narad-sim --scenario members ...       four to six nodes: one joins, one leaves, segments rot
-//   narad-sim --scenario moves ...         one partition moves under load, with a fault in a phase
-//   narad-sim --scenario recovery ...      an accident, and the command that recovers from it
-//   narad-sim --scenario plans ...         plans are executed, retargeted, cancelled and reverted
-//   narad-sim --scenario fanout ...        parent and child topics are linked and moved
-//   narad-sim --scenario retries ...       consumers fail, and messages become dead letters
-//   narad-sim --scenario replication ...   replicated topics lose disks, and must lose no message
-//   narad-sim --scenario walk --every K    one move, with a fault at each important step and at
-//                                          every K-th other step (docs/internals/simulation.md)
-//   narad-sim --seed-list FILE             run the scenario's seeds in FILE on all processors;
-//                                          every required coverage mark must be reached
-//   narad-sim --seconds 600 [--from 1]     run seeds on all processors for that long
-//   narad-sim --plan FILE                  run a plan from a file instead of generating one
-//   --defect NAME plants a bug. --defects lists them (with --scenario moves, only those of moves).
-//
-// Exit status:
-//   0  every check passed
-//   1  a guarantee was violated, or a run was not reproducible
-//   2  usage error
-//   4  a required mark was never reached
+// narad-sim runs whole nodes in the simulator. docs/internals/simulation.md describes the
+// scenarios.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -39,6 +16,7 @@
 #include <thread>
 #include <vector>
 
+#include "cmd/flags/flags.h"
 #include "internal/testing/simtest/world.h"
 #include "pkg/base/text.h"
 
@@ -58,101 +36,65 @@ struct Arguments {
   std::optional<std::uint64_t> every;
   std::uint64_t start = 0;
   std::optional<simtest::WalkFault> fault;
-  bool trace = false, echo = false;
+  bool trace = false, echo = false, list_defects = false;
   std::string scenario = "single-node";
   simtest::Defect defect = simtest::Defect::none;
 };
 
+constexpr const char* kDescription = R"(Runs whole nodes in the simulator.
+The exit status is 0 if every check passed, 1 if a guarantee was violated or a run was not
+reproducible, 2 for a usage error, and 4 if a required mark was never reached.)";
+
 [[noreturn]] void usage(const std::string& why) {
-  std::string names;
-  for (const auto& scenario : simtest::scenarios())
-    names += cat(names.empty() ? "" : "|", scenario.name);
-  std::fprintf(stderr,
-               "narad-sim: %s\n"
-               "usage: narad-sim [--scenario %s] and one of\n"
-               "       narad-sim --seed N [--trace] [--log] [--defect NAME]\n"
-               "       narad-sim --plan FILE [--trace] [--log] [--defect NAME]\n"
-               "       narad-sim --seeds N [--from N] [--defect NAME]\n"
-               "       narad-sim --seed-list FILE\n"
-               "       narad-sim --seconds N [--from N] [--mark NAME]\n"
-               "       narad-sim --scenario walk --every K [--start S] [--seed N] [--fault NAME]\n"
-               "       narad-sim --defects\n",
-               why.c_str(), names.c_str());
+  std::fprintf(stderr, "narad-sim: %s; see --help\n", why.c_str());
   std::exit(2);
 }
 
 Arguments parse(int argc, char** argv) {
-  Arguments a;
-  const std::vector<std::string> words(argv + 1, argv + argc);
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const std::string& word = words[i];
-    const auto value = [&]() -> std::string {
-      if (i + 1 >= words.size()) usage(word + " needs a value");
-      return words[++i];
-    };
-    const auto number = [&] {
-      const std::string text = value();
-      auto n = parse_number<std::uint64_t>(text);
-      if (!n) usage(cat(word, " needs a number, not \"", text, "\""));
-      return *n;
-    };
-    if (word == "--seed") {
-      a.seed = number();
-    } else if (word == "--seeds") {
-      a.seeds = number();
-    } else if (word == "--from") {
-      a.from = number();
-    } else if (word == "--every") {
-      a.every = number();
-    } else if (word == "--fault") {
-      const std::string name = value();
-      for (auto d = simtest::WalkFault::none; d <= simtest::WalkFault::abort;
-           d = static_cast<simtest::WalkFault>(static_cast<int>(d) + 1)) {
-        if (simtest::to_string(d) == name) a.fault = d;
-      }
-      if (!a.fault) usage(cat("no fault is called \"", name, "\""));
-    } else if (word == "--start") {
-      a.start = number();
-    } else if (word == "--plan") {
-      a.plan_file = value();
-    } else if (word == "--seed-list") {
-      a.seed_list = value();
-    } else if (word == "--seconds") {
-      a.seconds = number();
-    } else if (word == "--mark") {
-      a.mark = value();
-    } else if (word == "--trace") {
-      a.trace = true;
-    } else if (word == "--log") {
-      a.echo = true;
-    } else if (word == "--scenario") {
-      a.scenario = value();
-      if (simtest::find_scenario(a.scenario) == nullptr) {
-        usage(cat("no scenario is called \"", a.scenario, "\""));
-      }
-    } else if (word == "--defect") {
-      const std::string name = value();
-      for (const auto& info : simtest::all_defects()) {
-        if (info.name == name) a.defect = info.defect;
-      }
-      if (a.defect == simtest::Defect::none) {
-        usage(cat("no defect is called \"", name, "\" (see --defects)"));
-      }
-    } else if (word == "--defects") {
-      for (const auto& info : simtest::all_defects()) {
-        if (a.scenario == simtest::kMovesScenario && !info.of_moves) continue;
-        const bool has_own_checks =
-            a.scenario == simtest::kRecoveryScenario || a.scenario == simtest::kFanoutScenario ||
-            a.scenario == simtest::kRetriesScenario || a.scenario == simtest::kReplicationScenario;
-        if (has_own_checks && (info.violation.empty() || info.scenario != a.scenario)) continue;
-        std::printf("%s\n", std::string(info.name).c_str());
-      }
-      std::exit(0);
-    } else {
-      usage(cat("unknown argument \"", word, "\""));
-    }
+  std::vector<std::string> scenarios, faults;
+  for (const auto& scenario : simtest::scenarios()) scenarios.emplace_back(scenario.name);
+  for (int i = 0; i <= static_cast<int>(simtest::WalkFault::abort); ++i) {
+    faults.emplace_back(simtest::to_string(static_cast<simtest::WalkFault>(i)));
   }
+  Arguments a;
+  std::string fault, defect;
+  Flags flags("narad-sim", kDescription);
+  flags.choice("--scenario", a.scenario, "what to simulate; by default, a single node", scenarios);
+  flags.number("--seed", a.seed, "run one seed, and print its plan and its results");
+  flags.text("--plan", a.plan_file, "the same for the plan in this file");
+  flags.flag("--trace", a.trace, "with one of those two, print the last steps");
+  flags.flag("--log", a.echo, "with one of those two, print the logs of the nodes");
+  flags.number("--seeds", a.seeds, "run this many seeds; shrink and print the first failure");
+  flags.number("--seconds", a.seconds, "run seeds on all processors for this long");
+  flags.number("--from", a.from, "the first seed of --seeds and --seconds", 0, UINT64_MAX);
+  flags.text("--seed-list", a.seed_list, "run the seeds in this file, which must reach every mark");
+  flags.text("--mark", a.mark, "print the seeds that reach this coverage mark");
+  flags.number("--every", a.every, "walk: a fault at each important step, and at every K-th other");
+  flags.number("--start", a.start, "walk: the first of those other steps", 0);
+  flags.choice("--fault", fault, "walk: only this fault", faults);
+  flags.text("--defect", defect, "plant the bug of this name");
+  flags.flag("--defects", a.list_defects, "list the bugs that can be planted in the scenario");
+  if (const auto status = flags.parse(argc, argv)) std::exit(*status);
+  if (!fault.empty())
+    a.fault = static_cast<simtest::WalkFault>(std::ranges::find(faults, fault) - faults.begin());
+  for (const auto& info : simtest::all_defects()) {
+    if (info.name == defect) a.defect = info.defect;
+  }
+  if (!defect.empty() && a.defect == simtest::Defect::none)
+    usage(cat("no defect is called \"", defect, "\" (--defects lists them)"));
   return a;
+}
+
+int list_defects(const Arguments& a) {
+  const bool has_own_checks =
+      a.scenario == simtest::kRecoveryScenario || a.scenario == simtest::kFanoutScenario ||
+      a.scenario == simtest::kRetriesScenario || a.scenario == simtest::kReplicationScenario;
+  for (const auto& info : simtest::all_defects()) {
+    if (a.scenario == simtest::kMovesScenario && !info.of_moves) continue;
+    if (has_own_checks && (info.violation.empty() || info.scenario != a.scenario)) continue;
+    std::printf("%s\n", std::string(info.name).c_str());
+  }
+  return 0;
 }
 
 std::string read_text(const std::string& path) {
@@ -418,6 +360,7 @@ int run_walk(const Arguments& a) {
 
 int main(int argc, char** argv) {
   const Arguments a = parse(argc, argv);
+  if (a.list_defects) return list_defects(a);
   if (a.every && a.scenario != simtest::kWalkScenario) usage("--every is for --scenario walk");
   if (!a.seed_list.empty()) return run_listed(a);
   if (a.seconds > 0) return run_for_a_time(a);

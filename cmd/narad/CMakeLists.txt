@@ -1,12 +1,13 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client pkg/objstore
-    internal/core/config internal/node internal/offline/salvage internal/offline/fsck internal/offline/quorum_recovery internal/offline/repair
-    internal/storage/datadir internal/security internal/placement/plans internal/cluster/metastore cmd/narad/loadgen
-    internal/operations/monitor
+  DEPS pkg/base pkg/reasons pkg/json pkg/env pkg/async pkg/env/real pkg/http pkg/client pkg/objstore
+    internal/core/model internal/core/config internal/cluster/metastore internal/security
+    internal/storage/datadir internal/placement/plans internal/offline/salvage internal/offline/fsck
+    internal/offline/repair internal/offline/quorum_recovery internal/operations/monitor internal/node
+    cmd/narad/loadgen
   EXT asio openssl
-  TEST_DEPS internal/frontend/api internal/core/metrics
-  ALONE cmd_version.cpp
-  EXCLUDE main.cpp)
+  TEST_DEPS internal/core/metrics internal/frontend/api
+  EXCLUDE main.cpp
+  ALONE cmd_version.cpp)
 narad_embed(cmd_narad ${CMAKE_SOURCE_DIR}/packaging/monitoring/alerts.yml narad::cli::setup alert_rules)
 set_source_files_properties(cmd_version.cpp PROPERTIES COMPILE_DEFINITIONS NARAD_VERSION="${NARAD_VERSION}")
 add_custom_target(narad_commit_source BYPRODUCTS commit.cpp VERBATIM

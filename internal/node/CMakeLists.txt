@@ -1,8 +1,11 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/http pkg/metrics internal/core/config internal/core/metrics
-    internal/cluster/raftnode internal/cluster/metastore internal/messages/ingress internal/core/wire internal/cluster/peer internal/placement/plans
-    internal/cluster/membership internal/storage/datadir internal/placement/moves internal/messages/dispatch internal/security
-    internal/frontend/api internal/storage/partitions internal/messages/broker internal/placement/moves/host internal/messages/fanout
-    internal/messages/deadletter internal/replication/replicas internal/replication/scrub internal/replication/mirror
-    internal/operations/quarantine internal/operations/rollback_watch internal/operations/admin internal/operations/monitor internal/storage/tiering
-    internal/messages/queue_admin internal/frontend/sqs)
+  DEPS pkg/base pkg/env pkg/async pkg/http pkg/metrics pkg/objstore internal/core/wire internal/core/config
+    internal/core/metrics internal/cluster/raftnode internal/cluster/metastore internal/cluster/peer
+    internal/cluster/membership internal/security internal/storage/datadir internal/storage/partitions
+    internal/storage/tiering internal/placement/balancer internal/placement/plans internal/placement/moves
+    internal/placement/moves/host internal/messages/interface internal/messages/ingress
+    internal/messages/dispatch internal/messages/broker internal/messages/fanout internal/messages/deadletter
+    internal/messages/queue_admin internal/replication/replicas internal/replication/scrub
+    internal/replication/mirror internal/operations/interface internal/operations/quarantine
+    internal/operations/rollback_watch internal/operations/admin internal/operations/monitor
+    internal/frontend/api internal/frontend/sqs)

@@ -2,8 +2,8 @@
 
 namespace narad::node {
 
-cluster::BalancerOptions balancer_options(const Config& config) {
-  cluster::BalancerOptions options;
+placement::BalancerOptions balancer_options(const Config& config) {
+  placement::BalancerOptions options;
   options.every = config.timing.dead_after / 3;
   options.retry = config.timing.dead_after / 30;
   options.hold_aborted = config.timing.dead_after * 10;
@@ -13,9 +13,9 @@ cluster::BalancerOptions balancer_options(const Config& config) {
   return options;
 }
 
-cluster::OperationsOptions operations_options(const Config& config) {
-  const cluster::BalancerOptions balancer = balancer_options(config);
-  cluster::OperationsOptions options;
+placement::OperationsOptions operations_options(const Config& config) {
+  const placement::BalancerOptions balancer = balancer_options(config);
+  placement::OperationsOptions options;
   options.hold_aborted = balancer.hold_aborted;
   options.targets = balancer.targets;
   options.planner = balancer.planner;
@@ -33,7 +33,6 @@ cluster::MembershipOptions membership_options(const Config& config) {
   options.liveness.stamp_every = timing.dead_after / 3;
   options.liveness.absent_after = timing.dead_after / 2;
   options.controller.look = timing.dead_after / 30;
-  options.controller.balancer = balancer_options(config);
   options.failover.timing.down_after = config.replication.failover_after;
   options.long_outage = timing.dead_after * 2;
   options.formation.every = timing.join_retry;

@@ -109,10 +109,14 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
   membership_.reset(new cluster::Membership(env_, *this, *consensus_, peers_,
                                             rules(config_, data_.identity().node_id), configured_,
                                             std::move(drain), membership_options(config_)));
-  cluster::Operations::Parts parts{*consensus_, membership_->leadership(), data_.identity().node_id,
-                                   &membership_->balancer(), &peers_};
+  auto balancer = std::make_unique<placement::Balancer>(
+      env_, *consensus_, membership_->leadership(), balancer_options(config_));
+  balancer_ = balancer.get();
+  membership_->place_with(std::move(balancer));
+  placement::Operations::Parts parts{*consensus_, membership_->leadership(),
+                                     data_.identity().node_id, balancer_, &peers_};
   operations_ =
-      std::make_unique<cluster::Operations>(env_, std::move(parts), operations_options(config_));
+      std::make_unique<placement::Operations>(env_, std::move(parts), operations_options(config_));
 }
 
 Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNotifier& notifier,
@@ -120,9 +124,9 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   NARAD_ASSERT(metastore_ != nullptr);
   membership_->add_routes(server_);
   operations_->add_routes(server_);
-  const cluster::AskSize ask =
+  const placement::AskSize ask =
       broker::sizes_at_owners(env_, data_.identity().node_id, local, owners_);
-  membership_->balancer().ask_sizes(ask);
+  balancer_->ask_sizes(ask);
   operations_->ask_sizes(ask);
   broker::add_broker_routes(server_, local, notifier);
   moves::host::add_move_routes(server_, std::move(moves));
@@ -162,6 +166,10 @@ std::vector<std::string> ClusterPlane::why_not_ready() const {
       place = reasons.insert(place, cat("peer: ", mismatch)) + 1;
   }
   return reasons;
+}
+
+placement::BalancerReport ClusterPlane::balance() const {
+  return consensus_->raft().leads ? balancer_->report() : placement::BalancerReport{};
 }
 
 void ClusterPlane::send(const std::string& node, raft::Message message) {

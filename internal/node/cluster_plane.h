@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "internal/cluster/membership/membership.h"
-#include "internal/cluster/membership/operations.h"
 #include "internal/cluster/membership/proposal_forwarder.h"
 #include "internal/cluster/membership/raft_consensus.h"
 #include "internal/cluster/metastore/metastore.h"
@@ -30,6 +29,7 @@
 #include "internal/messages/broker/long_poll_notifier.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/operations/monitor/call_metrics.h"
+#include "internal/placement/balancer/operations.h"
 #include "internal/placement/moves/host/move_routes.h"
 #include "internal/storage/datadir/data_dir.h"
 
@@ -77,8 +77,10 @@ class ClusterPlane final : public raftnode::Transport,
   Task<void> stop(Nanos grace);
 
   std::vector<std::string> why_not_ready() const;
+  // Returns the leader's view of moves and decommissions; empty if this node is not the leader.
+  placement::BalancerReport balance() const;
   cluster::Membership& membership() { return *membership_; }
-  cluster::Operations& operations() { return *operations_; }
+  placement::Operations& operations() { return *operations_; }
   // The peer client, for parts that are constructed elsewhere. Valid until stop().
   peer::Caller& caller() { return peers_; }
 
@@ -115,8 +117,9 @@ class ClusterPlane final : public raftnode::Transport,
   peer::RaftLane raft_lane_;
   cluster::ProposalForwarder forwarder_;
   broker::RemoteOwners owners_;
-  std::unique_ptr<cluster::Membership> membership_;  // from attach() on
-  std::unique_ptr<cluster::Operations> operations_;  // likewise
+  std::unique_ptr<cluster::Membership> membership_;    // from attach() on
+  placement::Balancer* balancer_ = nullptr;            // likewise; owned by `membership_`
+  std::unique_ptr<placement::Operations> operations_;  // likewise
 };
 
 }  // namespace narad::node

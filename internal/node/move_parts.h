@@ -55,7 +55,7 @@ class MoveParts {
   Task<void> stop_working();
   Task<void> stop();
 
-  // Implements api::Admin::promote_move(), by passing the request to the move's destination.
+  // Implements operations::Admin::promote_move(), by passing the request to the move's destination.
   Task<Result<wire::Promotion>> promote(wire::PromoteRequest request);
 
   std::vector<wire::MoveReport> reports() const;

@@ -5,7 +5,6 @@
 #include <iterator>
 #include <utility>
 
-#include "internal/cluster/membership/single_node.h"
 #include "internal/core/metrics/narad_metrics.h"
 #include "internal/frontend/api/api.h"
 #include "internal/messages/broker/broker.h"
@@ -34,6 +33,7 @@
 #include "internal/operations/quarantine/service.h"
 #include "internal/operations/rollback_watch/missing_wal.h"
 #include "internal/operations/rollback_watch/restore_watch.h"
+#include "internal/placement/balancer/single_node.h"
 #include "internal/placement/plans/service.h"
 #include "internal/replication/mirror/service.h"
 #include "internal/replication/replicas/service.h"
@@ -135,15 +135,15 @@ struct Node::Impl {
   std::unique_ptr<metastore::Metastore> metastore;
   std::unique_ptr<storage::TopicCleanup> cleanup;
   std::unique_ptr<storage::ClockWatch> clock;
-  std::unique_ptr<cluster::SingleNode> alone;  // null on a node with peers
-  std::unique_ptr<MoveParts> moves;            // outlives the partitions, which use its gates
+  std::unique_ptr<placement::SingleNode> alone;  // null on a node with peers
+  std::unique_ptr<MoveParts> moves;              // outlives the partitions, which use its gates
   std::unique_ptr<storage::Partitions> partitions;
   std::unique_ptr<tiering::Service> tiering;
   std::unique_ptr<metastore::Proposer> wrapped_metastore;
-  std::unique_ptr<replication::Service> replicas;      // null on a node without peers
-  std::unique_ptr<replica_repair::Repairer> repairer;  // likewise
-  std::unique_ptr<replica_repair::Scrub> scrub;        // likewise
-  std::unique_ptr<replica_repair::Verifier> verifier;  // likewise
+  std::unique_ptr<replication::Service> replicas;  // null on a node without peers
+  std::unique_ptr<scrub::Repairer> repairer;       // likewise
+  std::unique_ptr<scrub::Scrub> scrub;             // likewise
+  std::unique_ptr<scrub::Verifier> verifier;       // likewise
   std::unique_ptr<storage::StorageWatch> storage;
   std::unique_ptr<monitor::Monitor> monitor;
   std::unique_ptr<admin::Disks> disks;
@@ -152,15 +152,15 @@ struct Node::Impl {
   std::unique_ptr<ingress::Ingress> ingress;
   std::unique_ptr<storage::DiskUpkeep> upkeep;
   std::unique_ptr<quarantine::Service> copies;
-  std::unique_ptr<restore::RestoreWatch> restore;  // null on a node without peers
+  std::unique_ptr<rollback_watch::RestoreWatch> restore;  // null on a node without peers
   std::unique_ptr<FanoutParts> fanout;
   std::unique_ptr<deadletter::Service> dead_letters;
   std::unique_ptr<broker::LocalBroker> local;
   std::unique_ptr<broker::LongPollNotifier> notifier;
   std::unique_ptr<broker::Drain> drain;
   std::unique_ptr<broker::Broker> broker;
-  std::unique_ptr<queue::WalWait> wal_wait;
-  std::unique_ptr<queue::Service> queues;
+  std::unique_ptr<queue_admin::WalWait> wal_wait;
+  std::unique_ptr<queue_admin::Service> queues;
   std::unique_ptr<admin::Admin> admin;
   std::unique_ptr<admin::UsageCollector> usage;
   std::unique_ptr<plans::Service> plans;
@@ -168,7 +168,7 @@ struct Node::Impl {
   std::unique_ptr<Source> source;
   std::unique_ptr<dispatch::Dispatcher> dispatcher;
   std::shared_ptr<security::Security> security;
-  std::unique_ptr<queue::Redriver> redriver;
+  std::unique_ptr<queue_admin::Redriver> redriver;
   std::unique_ptr<MetricsListener> metrics_listener;  // null without http.metrics_addr
   std::unique_ptr<api::Api> api;
   std::unique_ptr<ClientListeners> listeners;
@@ -182,12 +182,12 @@ Node::~Node() = default;
 Task<Result<void>> Node::start() { return impl_->start(); }
 Task<void> Node::stop() { return impl_->stop(); }
 api::Broker& Node::broker() { return *impl_->broker; }
-api::Admin& Node::admin() { return *impl_->admin; }
+operations::Admin& Node::admin() { return *impl_->admin; }
 plans::Service& Node::plans() { return *impl_->plans; }
-api::Backlogs& Node::backlogs() { return impl_->monitor->backlogs(); }
-api::Disks& Node::disks() { return *impl_->disks; }
-api::Queues& Node::queues() { return *impl_->queues; }
-api::Replicas& Node::replicas() { return *impl_->replica_admin; }
+messages::Backlogs& Node::backlogs() { return impl_->monitor->backlogs(); }
+operations::Disks& Node::disks() { return *impl_->disks; }
+messages::Queues& Node::queues() { return *impl_->queues; }
+operations::Replicas& Node::replicas() { return *impl_->replica_admin; }
 api::Fanout& Node::fanout_lag() { return *impl_->fanout; }
 bool Node::has_disk(const std::string& id) const {
   const datadir::Disk* disk = impl_->data->disk(id);
@@ -383,7 +383,7 @@ Task<Result<void>> Node::Impl::bootstrap_alone() {
             cluster_id, ": the directory mixes files of two nodes. Run `narad fsck --repair ",
             shell_path(data->root()), "`, or restore both from the same backup."));
   }
-  cluster::LoneMember self;
+  placement::LoneMember self;
   if (stored.empty()) self.new_cluster_id = cluster_id;
   self.id = node_id();
   self.release = options.release;
@@ -393,7 +393,7 @@ Task<Result<void>> Node::Impl::bootstrap_alone() {
     if (disk.missing.empty()) self.disks.push_back(disk.id);
   }
   self.disk_paths = admin::disk_paths(*data);
-  co_return co_await cluster::register_alone(env, *metastore, std::move(self));
+  co_return co_await placement::register_alone(env, *metastore, std::move(self));
 }
 
 Task<void> Node::Impl::start_clock() {
@@ -496,13 +496,14 @@ Task<Result<void>> Node::Impl::open_parts() {
   open_plans();
   local = std::make_unique<broker::LocalBroker>(env, node_id, *metastore, *partitions,
                                                 &moves->source());
-  wal_wait = std::make_unique<queue::WalWait>(env, *ingress, [this] { return dispatcher.get(); });
+  wal_wait =
+      std::make_unique<queue_admin::WalWait>(env, *ingress, [this] { return dispatcher.get(); });
   if (plane) {
     wal_wait->add_route(plane->server());
     admin::MemberBarrier::add_route(plane->server(), *metastore);
-    restore = std::make_unique<restore::RestoreWatch>(
-        env,
-        restore::RestoreWatch::Parts{*data, *metastore, *partitions, *ingress, plane->caller()});
+    restore = std::make_unique<rollback_watch::RestoreWatch>(
+        env, rollback_watch::RestoreWatch::Parts{*data, *metastore, *partitions, *ingress,
+                                                 plane->caller()});
     restore->add_routes(plane->server());
     notifier = std::make_unique<broker::LongPollNotifier>(env, plane->owners(), *partitions);
     NARAD_CO_TRY(plane->listen(*local, *notifier, move_handlers()));
@@ -535,9 +536,9 @@ void Node::Impl::open_queues() {
   dead_letters = std::make_unique<deadletter::Service>(
       env, node_id, deadletter::Service::Uses{*metastore, *local, *broker, registry},
       options.wrap_dead_letter_target);
-  const queue::Service::Uses uses{*metastore, *broker, *local, plane ? &plane->owners() : nullptr,
-                                  *wal_wait};
-  queues = std::make_unique<queue::Service>(env, node_id, uses, options.delayed_messages_max);
+  const queue_admin::Service::Uses uses{*metastore, *broker, *local,
+                                        plane ? &plane->owners() : nullptr, *wal_wait};
+  queues = std::make_unique<queue_admin::Service>(env, node_id, uses, options.delayed_messages_max);
 }
 
 void Node::Impl::open_replication() {
@@ -551,13 +552,12 @@ void Node::Impl::open_replication() {
       std::make_unique<replication::Service>(env, how, proposer, *partitions, plane->caller());
   replicas->add_routes(plane->server());
   replicas->start();
-  repairer =
-      std::make_unique<replica_repair::Repairer>(env, *metastore, *partitions, plane->caller());
+  repairer = std::make_unique<scrub::Repairer>(env, *metastore, *partitions, plane->caller());
   repairer->add_route(plane->server());
-  scrub = std::make_unique<replica_repair::Scrub>(env, config.replication.scrub_bytes_per_second,
-                                                  *metastore, *partitions, *repairer);
-  verifier = std::make_unique<replica_repair::Verifier>(env, *metastore, node_id(), plane->caller(),
-                                                        *repairer);
+  scrub = std::make_unique<scrub::Scrub>(env, config.replication.scrub_bytes_per_second, *metastore,
+                                         *partitions, *repairer);
+  verifier =
+      std::make_unique<scrub::Verifier>(env, *metastore, node_id(), plane->caller(), *repairer);
   verifier->add_route(plane->server());
   replica_admin = std::make_unique<admin::Replicas>(env, node_id(), *metastore, *replicas,
                                                     *verifier, plane->caller());
@@ -573,7 +573,8 @@ Task<Result<void>> Node::Impl::open_ingress() {
     moves->on_commit(took);
   };
   ingress_options.refusal_retry = config.timing.ingress_retry;
-  if (co_await restore::report_missing_wal(env, *metastore, node_id(), ingress_options.directory)) {
+  if (co_await rollback_watch::report_missing_wal(env, *metastore, node_id(),
+                                                  ingress_options.directory)) {
     publisher.losses(monitor::DataLoss::ingress_wal).add();
   }
   if (plane) {
@@ -652,12 +653,12 @@ moves::host::MoveHandlers Node::Impl::move_handlers() {
 
 void Node::Impl::open_admin() {
   if (!plane) {
-    cluster::SingleNode::Parts parts{
+    placement::SingleNode::Parts parts{
         *metastore, broker::local_sizes(*local), [this] { return drain->status(); },
         [this] { return moves->capacity(); }, [this] { return partitions->health().faults(); }};
-    const cluster::SingleNode::Options how{config.timing.heartbeat, balancer_options(config),
-                                           operations_options(config)};
-    alone = std::make_unique<cluster::SingleNode>(env, node_id(), std::move(parts), how);
+    const placement::SingleNode::Options how{config.timing.heartbeat, balancer_options(config),
+                                             operations_options(config)};
+    alone = std::make_unique<placement::SingleNode>(env, node_id(), std::move(parts), how);
   }
   admin::Admin::Parts parts{plane ? plane->operations() : alone->operations(), *metastore,
                             *partitions, [this] { return move_reports(); },
@@ -721,9 +722,9 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
 
 void Node::Impl::start_loops() {
   security::Rates* const rates = security ? &security->rates() : nullptr;
-  redriver = std::make_unique<queue::Redriver>(
+  redriver = std::make_unique<queue_admin::Redriver>(
       env, data->identity().node_id,
-      queue::Redriver::Uses{*metastore, *broker, *local, *broker, rates, registry});
+      queue_admin::Redriver::Uses{*metastore, *broker, *local, *broker, rates, registry});
   tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
   tasks.spawn("storage watch", upkeep->run());
   tasks.spawn("disk drains", disks->run());
@@ -739,9 +740,8 @@ void Node::Impl::start_loops() {
   tasks.spawn("idle partitions",
               storage::idle_close_loop(env, *partitions, config.timing.idle_check, count_closed));
   monitor->start({ingress.get(), dispatcher.get(), moves->runner(), clock.get(), security.get(),
-                  [this] { return plane ? plane->membership().balance() : alone->balance(); },
-                  storage.get(), [this] { return restore && !restore->trouble().empty(); },
-                  replicas.get()});
+                  [this] { return plane ? plane->balance() : alone->balance(); }, storage.get(),
+                  [this] { return restore && !restore->trouble().empty(); }, replicas.get()});
 }
 
 // Makes the node ready once it is a member and has caught up with the metadata.

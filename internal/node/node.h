@@ -10,13 +10,13 @@
 
 #include "internal/core/config/config.h"
 #include "internal/frontend/api/broker.h"
-#include "internal/frontend/api/cluster/admin.h"
-#include "internal/frontend/api/queues/queues.h"
 #include "internal/frontend/api/topics/fanout.h"
 #include "internal/messages/dispatch/dispatcher.h"
 #include "internal/messages/fanout/hooks.h"
 #include "internal/messages/ingress/ingress.h"
+#include "internal/messages/interface/queues.h"
 #include "internal/node/move_parts.h"
+#include "internal/operations/interface/admin.h"
 #include "internal/operations/monitor/certificate_expiry.h"
 #include "internal/storage/datadir/disk_reserve.h"
 #include "internal/storage/partitions/partitions.h"
@@ -26,16 +26,16 @@ namespace narad {
 class IoLoops;
 }
 
-namespace narad::api {
+namespace narad::operations {
 class Disks;
 class Replicas;
-}  // namespace narad::api
+}  // namespace narad::operations
 
 namespace narad::security {
 class PasswordKeeper;
 }
 
-namespace narad::api {
+namespace narad::messages {
 class Backlogs;
 }
 
@@ -108,13 +108,13 @@ class Node {
 
   // REQUIRES: start() has succeeded.
   api::Broker& broker();
-  api::Admin& admin();
+  operations::Admin& admin();
   plans::Service& plans();
   api::Fanout& fanout_lag();
-  api::Backlogs& backlogs();
-  api::Queues& queues();
-  api::Disks& disks();
-  api::Replicas& replicas();  // REQUIRES: the node has peers
+  messages::Backlogs& backlogs();
+  messages::Queues& queues();
+  operations::Disks& disks();
+  operations::Replicas& replicas();  // REQUIRES: the node has peers
   // Returns the addresses on which HTTP listens; empty if serve_http is off.
   std::vector<Endpoint> http_endpoints() const;
   const std::string& node_id() const;

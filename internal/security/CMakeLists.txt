@@ -1,3 +1,4 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json pkg/objstore internal/core/model internal/cluster/metastore
-                EXT crypt
-                TEST_DEPS pkg/sim)
+narad_directory(
+  DEPS pkg/base pkg/json pkg/env pkg/async pkg/objstore internal/core/model internal/cluster/metastore
+  EXT crypt
+  TEST_DEPS pkg/sim)

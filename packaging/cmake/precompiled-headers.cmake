@@ -16,7 +16,7 @@ set(NARAD_PCH_asio <boost/asio/bind_cancellation_slot.hpp> <boost/asio/bind_exec
   <boost/asio/post.hpp> <boost/system/system_error.hpp> <pkg/async/task_group.h> <pkg/async/timeout.h>)
 set(NARAD_PCH_asio_test <pkg/sim/solo.h>)
 set(NARAD_PCH_metastore <internal/cluster/metastore/metastore.h> <internal/core/model/message.h> <internal/core/model/queue.h>
-  <internal/core/wire/move_messages.h> <pkg/http/router.h> <pkg/seglog/recovery.h>)
+  <internal/core/model/listing.h> <pkg/http/router.h> <pkg/seglog/recovery.h>)
 set(NARAD_PCH_node <internal/node/node.h>)
 set(NARAD_PCH_LAYERS base asio metastore node)
 

@@ -3,6 +3,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "pkg/base/text.h"
+
 namespace narad {
 
 namespace detail {
@@ -33,6 +35,19 @@ std::uint64_t xxh3(ByteView bytes, std::uint64_t seed) {
     return detail::xxh3_avx2(bytes.data(), bytes.size(), seed);
   }
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+}
+
+std::string with_checksum_line(std::string_view text, std::uint64_t seed) {
+  return cat(text, '\n', to_hex16(xxh3(as_bytes(text), seed)), '\n');
+}
+
+std::optional<std::string_view> without_checksum_line(std::string_view file, std::uint64_t seed) {
+  constexpr std::size_t kLineBytes = 18;  // line feed, 16 digits, line feed
+  if (file.size() < kLineBytes) return std::nullopt;
+  const std::string_view text = file.substr(0, file.size() - kLineBytes);
+  if (file.substr(text.size()) != cat('\n', to_hex16(xxh3(as_bytes(text), seed)), '\n'))
+    return std::nullopt;
+  return text;
 }
 
 std::uint32_t fnv1a32(std::string_view bytes) {

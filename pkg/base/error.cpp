@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cerrno>
+#include <map>
 #include <system_error>
 #include <utility>
 
@@ -105,6 +106,7 @@ struct Error::Detail {
   const Errc code;
   const int os_errno;
   const std::string text;
+  std::map<std::string_view, std::uint64_t> reasons{};  // constant once the Error is shared
   std::atomic<std::size_t> references{1};
 };
 
@@ -134,8 +136,32 @@ Error Error::system(int os_errno, std::string_view what) {
                std::string(what) + ": " + std::generic_category().message(os_errno), os_errno);
 }
 
+bool Error::has(ErrorReason reason) const noexcept {
+  return detail_->reasons.contains(reason.name);
+}
+
+std::uint64_t Error::number_of(ErrorReason reason) const noexcept {
+  const auto at = detail_->reasons.find(reason.name);
+  return at == detail_->reasons.end() ? 0 : at->second;
+}
+
 Error Error::with_context(std::string_view context) const {
-  return Error(code(), std::string(context) + ": " + text(), os_errno());
+  return with_text(std::string(context) + ": " + text());
+}
+
+Error Error::with_text(std::string text) const {
+  return Error(
+      new Detail{code(), os_errno(), within_error_limit(std::move(text)), detail_->reasons});
+}
+
+Error Error::with_code(Errc code) const {
+  return Error(new Detail{code, os_errno(), text(), detail_->reasons});
+}
+
+Error Error::with_reason(ErrorReason reason, std::uint64_t number) const {
+  Error copy = with_code(code());
+  copy.detail_->reasons[reason.name] = number;
+  return copy;
 }
 
 Error bad_input(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }

@@ -1,7 +1,7 @@
 #pragma once
-// Error is the error type used throughout Narad. Its code tells the caller what to do next, and its
-// text is for people. An Error is immutable, cheap to copy (one reference-counted pointer) and safe
-// to share between threads.
+// Error is the error type used throughout Narad. Its code tells the caller what to do next, its
+// reasons say more where a caller needs that, and its text is only for people. An Error is
+// immutable, cheap to copy (one reference-counted pointer) and safe to share between threads.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -9,7 +9,7 @@
 namespace narad {
 
 // Codes are chosen by what the caller should do. The HTTP status of each is fixed in one table,
-// internal/frontend/api/status.cpp.
+// internal/core/wire/status.cpp.
 enum class Errc : std::uint8_t {
   invalid_argument = 1,  // the request is wrong: fix the input                         400
   unauthenticated,       // credentials are missing or wrong                            401
@@ -34,6 +34,12 @@ inline constexpr Errc kErrcLast = Errc::unreachable;  // values are on the wire:
 
 // Returns the code's name as used in logs and in JSON, such as `not_found`.
 std::string_view to_string(Errc code);
+
+// A fact about an error that some caller acts on. Declare each as a constant beside the code that
+// reports it. Those that travel between processes are in pkg/reasons.
+struct ErrorReason {
+  std::string_view name;  // unique, and of static storage duration
+};
 
 class [[nodiscard]] Error {
  public:
@@ -61,11 +67,20 @@ class [[nodiscard]] Error {
   // Returns the errno that caused the error, or 0.
   int os_errno() const noexcept;
 
-  // Returns a copy whose text is prefixed with "<context>: ". The code and errno are unchanged.
-  Error with_context(std::string_view context) const;
+  bool has(ErrorReason reason) const noexcept;
+  // Returns the number that was given with the reason, or 0 if the error lacks the reason.
+  std::uint64_t number_of(ErrorReason reason) const noexcept;
+
+  // Each of these returns a copy that differs in one respect. Use them to pass an error on, because
+  // a new Error would lose the reasons and the errno.
+  Error with_context(std::string_view context) const;  // prefixes the text with "<context>: "
+  Error with_text(std::string text) const;
+  Error with_code(Errc code) const;
+  Error with_reason(ErrorReason reason, std::uint64_t number = 0) const;
 
  private:
   struct Detail;
+  explicit Error(Detail* detail) : detail_(detail) {}
   Detail* detail_;
 };
 

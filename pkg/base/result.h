@@ -41,7 +41,28 @@ class [[nodiscard]] Result {
              !std::is_same_v<std::remove_cvref_t<U>, Error> && std::is_convertible_v<U, Value>)
   Result(U&& value) : value_(std::forward<U>(value)), has_value_(true) {}
   Result(const Error& error) noexcept : error_(error), has_value_(false) {}
+  // ok() also makes a result with the default value.
+  Result(detail::Success)
+    requires(!std::is_void_v<T> && std::is_default_constructible_v<Value>)
+      : value_(), has_value_(true) {}
   // NOLINTEND(google-explicit-constructor)
+
+  // Converts the value of another result, or passes its error on. A Result<> gives the default
+  // value.
+  template <class U>
+    requires(!std::is_same_v<U, T> && !std::is_void_v<T> &&
+             !std::is_convertible_v<Result<U>, Value> &&
+             (std::is_void_v<U> ? std::is_default_constructible_v<Value>
+                                : std::is_constructible_v<Value, U>))
+  explicit Result(Result<U> other) : has_value_(other.has_value()) {
+    if (!has_value_) {
+      new (&error_) Error(other.error());
+    } else if constexpr (std::is_void_v<U>) {
+      new (&value_) Value();
+    } else {
+      new (&value_) Value(std::move(other).value());
+    }
+  }
 
   Result(const Result& other)
     requires(std::is_copy_constructible_v<Value>)

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
 #include <memory>
 #include <optional>
 #include <string>
@@ -105,6 +106,28 @@ TEST(ResultDeathTest, ValueOfAnError_PrintsTheErrorAndAborts) {
 
 TEST(ResultDeathTest, ErrorOfAValue_Aborts) {
   EXPECT_DEATH(half(4).error().code(), "the result has an error");
+}
+
+TEST(Result, OtherResultOrOk_IsConverted) {
+  EXPECT_EQ(Result<std::string>(Result<const char*>("a")).value(), "a");
+  EXPECT_EQ(Result<long>(Result<int>(bad_input("no"))).error().text(), "no");
+  EXPECT_EQ(Result<int>(Result<>(ok())).value(), 0);
+  const Result<std::string> empty = ok();
+  EXPECT_EQ(empty.value(), "");
+}
+
+TEST(ErrorReason, ErrorIsPassedOn_KeepsItsReasonsAndErrno) {
+  constexpr ErrorReason kFirst{"first"}, kSecond{"second"};
+  const Error plain(Errc::internal, "a", EIO);
+  const Error passed =
+      plain.with_reason(kFirst, 7).with_code(Errc::busy).with_text("b").with_context("c");
+  EXPECT_EQ(passed.code(), Errc::busy);
+  EXPECT_EQ(passed.text(), "c: b");
+  EXPECT_EQ(passed.os_errno(), EIO);
+  EXPECT_EQ(passed.number_of(kFirst), 7u);
+  EXPECT_FALSE(passed.has(kSecond));
+  EXPECT_TRUE(passed.with_reason(kSecond).has(kFirst));
+  EXPECT_FALSE(plain.has(kFirst));
 }
 
 }  // namespace

@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/http pkg/json EXT asio TEST_DEPS pkg/sim)
+narad_directory(DEPS pkg/base pkg/reasons pkg/json pkg/env pkg/async pkg/http EXT asio TEST_DEPS pkg/sim)

@@ -10,6 +10,8 @@
 #include "pkg/json/document.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
+#include "pkg/reasons/older_releases.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad {
 
@@ -30,42 +32,6 @@ constexpr client::Success kMessageOrNone{200, 204};
 constexpr const char* kClientHeader = "X-Narad-Client";
 constexpr const char* kClientName = "narad-cpp";
 constexpr std::string_view kBinaryBatch = "application/vnd.narad.batch";
-
-Errc code_of(int status) {
-  switch (status) {
-    case 401:
-      return Errc::unauthenticated;
-    case 403:
-      return Errc::forbidden;
-    case 404:
-      return Errc::not_found;
-    case 409:
-      return Errc::conflict;
-    case 410:
-      return Errc::gone;
-    case 413:
-      return Errc::too_large;
-    case 421:
-      return Errc::not_owner;
-    case 429:
-      return Errc::busy;
-    case 502:
-    case 504:
-      return Errc::unknown_outcome;
-    case 503:
-      return Errc::unavailable;
-    default:
-      return status < 500 ? Errc::invalid_argument : Errc::internal;
-  }
-}
-
-// Returns whether the response comes from a router that does not know the path or method, and not
-// from a handler. The server is then an older broker, or not a broker at all.
-bool is_unrouted(int status, std::string_view body) {
-  if (status != 404 && status != 405) return false;
-  std::string text = client::error_text(body);
-  return text == "404 page not found" || text == "Method Not Allowed";
-}
 
 bool is_binary_batch(const http::Headers& headers) {
   const std::string_view type = headers.get("Content-Type").value_or("");
@@ -126,10 +92,11 @@ Result<void> check_attributes_of(const client::BatchRecord& record) {
 }
 
 Error explain_batch_refusal(Error error) {
-  if (error.code() == Errc::conflict || !client::refused_attributes(error)) return error;
-  return {Errc::conflict,
-          "http 400: this server is older than release 0.11.0; ids, headers and delays need "
-          "cluster feature level 10"};
+  if (!error.has(reasons::kPredatesAttributes)) return error;
+  return Error(Errc::conflict,
+               "http 400: this server is older than release 0.11.0; ids, headers and delays need "
+               "cluster feature level 10")
+      .with_reason(reasons::kPredatesAttributes);
 }
 
 http::ClientRequest consume_request(Method method, std::string_view topic,
@@ -224,14 +191,17 @@ Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout
   if (!authorization_.empty()) request.headers.add("Authorization", authorization_);
   Deadline deadline = Deadline::after(env_, timeout);
   auto response = co_await http_.request(endpoint_, std::move(request), deadline);
-  if (!response) co_return response.error().with_context("transport");
+  if (!response)
+    co_return response.error().with_context("transport").with_reason(client::kNoResponse);
   http::ClientResponse& r = response.value();
   std::optional<Error> error;
   if (r.status >= 400) {
-    std::string text = cat("http ", r.status, ": ", client::error_text(r.body));
-    if (is_unrouted(r.status, r.body)) text += cat("; this server does not offer ", what);
+    const Error said =
+        client::error_of_response(r.status, r.headers.get(reasons::kHeader).value_or(""), r.body);
+    std::string text = said.text();
+    if (said.has(reasons::kPredatesRoute)) text += cat("; this server does not offer ", what);
     if (r.status == 504 && changes_state) text += "; the request may have been carried out";
-    error = Error(code_of(r.status), std::move(text));
+    error = said.with_text(std::move(text));
     if (const auto wait = parse_number<std::uint16_t>(r.headers.get("Retry-After").value_or(""))) {
       retry_at_ = std::max(retry_at_, env_.clock.mono() + Nanos(std::chrono::seconds(*wait)));
     }
@@ -373,10 +343,11 @@ Task<Result<void>> Client::produce_as_batch(std::string topic, std::string paylo
   const auto sent = co_await produce_batch(std::move(topic), std::move(records), options.partition,
                                            client::Keys::generate_missing, &ids);
   if (!sent) {
+    if (!client::refused_record(sent.error())) co_return sent.error();
+    // The caller has sent no batch, so the error names no record.
     constexpr std::string_view kRecord = "record 1: ";
     std::string text = sent.error().text();
-    const std::size_t at = client::refused_record(sent.error()) ? text.find(kRecord) : text.npos;
-    if (at != text.npos) text.erase(at, kRecord.size());
+    text.erase(std::min(text.find(kRecord), text.size()), kRecord.size());
     co_return Error(sent.error().code(), std::move(text));
   }
   if (options.accepted_id != nullptr) *options.accepted_id = ids.empty() ? options.id : ids.front();
@@ -405,7 +376,7 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
         co_await call(kAccepted, Method::post, target, std::move(lines), "application/x-ndjson");
     if (sent) co_return client::decode_accepted(std::move(sent.value().body), ids);
     // An older server has stored nothing, and gets the binary batch.
-    if (!sent.error().text().ends_with("unknown field \"key_base64\"")) {
+    if (!sent.error().has(reasons::kPredatesKeyBase64)) {
       co_return explain_batch_refusal(sent.error());
     }
   }
@@ -545,12 +516,7 @@ Task<Result<void>> Client::settle_as_batch(std::string topic, client::AckMode mo
   }
   const client::AckResult& result = results.front();
   if (result.status == 204) co_return ok();
-  std::string why = result.error;
-  if (why.empty()) {
-    why = result.status == 410 ? "the lease has ended" : cat(client::to_string(mode), " failed");
-  }
-  if (!result.code.empty()) why += cat(" (", result.code, ')');
-  co_return Error(code_of(result.status), cat("http ", result.status, ": ", why));
+  co_return client::error_of_result(result, mode);
 }
 
 Task<Result<std::vector<client::AckResult>>> Client::settle(std::string topic, client::AckMode mode,

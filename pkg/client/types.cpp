@@ -1,7 +1,6 @@
 #include "pkg/client/types.h"
 
 #include <algorithm>
-#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/client/response_json.h"
 #include "pkg/json/fields.h"
@@ -111,31 +110,6 @@ std::string encode_batch_with_attributes(const std::vector<BatchRecord>& records
     out.append(r.key).append(r.value).append(headers).append(id);
   }
   return out;
-}
-
-// Returns one short line for a body that is not the broker's JSON, such as a proxy's error page.
-std::string summary_of(std::string_view body) {
-  constexpr std::size_t kBytesMax = 1000;
-  constexpr std::string_view kTitle = "<title>";
-  const bool html = body.starts_with('<');
-  if (const std::size_t title = body.find(kTitle); html && title != body.npos) {
-    body.remove_prefix(title + kTitle.size());
-    body = body.substr(0, body.find('<'));
-  }
-  std::string line;
-  bool in_tag = false, gap = false;
-  for (const char c : body) {
-    in_tag = in_tag || (html && c == '<');
-    if (in_tag || static_cast<unsigned char>(c) <= ' ') {
-      in_tag = in_tag && c != '>';
-      gap = !line.empty();
-      continue;
-    }
-    if (std::exchange(gap, false)) line += ' ';
-    line += c;
-    if (line.size() > kBytesMax) break;
-  }
-  return line.empty() ? "<empty body>" : shortened(line, kBytesMax, "...");
 }
 
 }  // namespace
@@ -438,59 +412,6 @@ Result<std::vector<MemberInfo>> decode_members(std::string text) {
     members.push_back(std::move(m));
   }
   return members;
-}
-
-std::string error_text(std::string_view body) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  std::size_t first = body.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return "<empty body>";
-  body = body.substr(first, body.find_last_not_of(kSpace) - first + 1);
-  auto document = json::Document::parse(std::string(body), kAnswerDepthMax);
-  if (document && document.value().root().is(json::Kind::object)) {
-    auto error = document.value().root().find("error");
-    if (error && error->is(json::Kind::string) && !error->as_string().empty()) {
-      std::string text(error->as_string()), hint, code;
-      json::Fields(document.value().root(), kResponse).field("hint", hint).field("code", code);
-      if (!hint.empty()) text += cat(": ", hint);
-      // gone_code() reads these two. Other codes would only repeat the message.
-      return code == kAlreadyAcked || code == kLeaseLost ? cat(text, " (", code, ')') : text;
-    }
-  }
-  return summary_of(body);
-}
-
-bool may_have_taken_effect(const Error& error) {
-  if (error.text().starts_with("transport")) return error.code() != Errc::unavailable;
-  return error.text().starts_with("http 5") || error.code() == Errc::data_loss;
-}
-
-std::string_view gone_code(const Error& error) {
-  if (error.code() != Errc::gone) return {};
-  for (const std::string_view code : {kAlreadyAcked, kLeaseLost}) {
-    if (error.text().ends_with(cat(" (", code, ')'))) return code;
-  }
-  return {};
-}
-
-std::optional<std::size_t> refused_record(const Error& error) {
-  constexpr std::string_view kStatus = "http 400: ", kRecord = "record ";
-  std::string_view text = error.text();
-  if (!text.starts_with("http 4") || text.size() < kStatus.size()) return std::nullopt;
-  text.remove_prefix(kStatus.size());
-  if (!text.starts_with(kRecord)) return std::nullopt;
-  text.remove_prefix(kRecord.size());
-  const auto number = parse_number<std::size_t>(text.substr(0, text.find(':')));
-  return number == 0U ? std::nullopt : number;
-}
-
-bool refused_attributes(const Error& error) {
-  const std::string_view text = error.text();
-  if (error.code() == Errc::conflict) return text.find("feature level 10") != text.npos;
-  if (!text.starts_with("http 400")) return false;
-  // These come from a release that knows neither the second binary format nor the JSON fields.
-  if (text.find("NRB1") != text.npos) return text.find("NRB2") == text.npos;
-  return text.ends_with(R"(unknown field "id")") || text.ends_with(R"(unknown field "headers")") ||
-         text.ends_with(R"(unknown field "delay_ms")");
 }
 
 }  // namespace narad::client

@@ -261,6 +261,13 @@ Result<std::vector<MemberInfo>> decode_members(std::string text);
 // Returns the message of an error response: its `error` member, or the body as one short line, or
 // "<empty body>". A `hint`, and the `code` of a 410, are appended as ": HINT (CODE)".
 std::string error_text(std::string_view body);
+// Returns the error for a response with a status of 400 or above. `reason_list` is its
+// X-Narad-Reason header; pkg/reasons/reasons.h has the reasons that the error may have.
+Error error_of_response(int status, std::string_view reason_list, std::string_view body);
+// The same for the result of one handle in a batch.
+Error error_of_result(const AckResult& result, AckMode mode);
+// The reason of an error that came without a complete response.
+inline constexpr ErrorReason kNoResponse{"no_response"};
 // Returns whether a write that failed with `error` may have been carried out all the same. Sending
 // a produce again can then store its messages twice.
 bool may_have_taken_effect(const Error& error);

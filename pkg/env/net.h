@@ -26,6 +26,19 @@ std::string to_string(const Endpoint& endpoint);         // "127.0.0.1:7942", "[
 Result<Endpoint> parse_endpoint(std::string_view text);  // ":7942" has an empty host
 bool is_loopback(const Endpoint& endpoint);              // 127.0.0.0/8, ::1, "localhost"
 
+enum class TlsFailure : std::uint8_t {
+  none,  // the error is not one of TLS
+  peer_certificate_rejected,
+  own_certificate_rejected,
+  peer_without_tls,
+  other,
+};
+TlsFailure tls_failure_of(const error_code& error);
+// The reason of an Error that comes from TlsFailure::peer_certificate_rejected.
+inline constexpr ErrorReason kCertificateRejected{"certificate_rejected"};
+// The name of the category of such error codes.
+inline constexpr const char* kTlsVerifyCategory = "tls verify";
+
 // A short list of buffers for a gather write. Beast produces one buffer per header field, and
 // writing them one at a time is five times slower.
 struct ConstBuffers {

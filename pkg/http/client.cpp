@@ -87,7 +87,8 @@ Task<void> Client::exchange(std::shared_ptr<State> state, Endpoint to,
       }
       if (ec) {
         progress->error = Error(progress->sent ? Errc::unknown_outcome : Errc::unavailable,
-                                cat("cannot connect to ", to_string(to), ": ", ec.message()));
+                                cat("cannot connect to ", to_string(to), ": ", ec.message()))
+                              .with_reason(kCannotConnect);
         co_return;
       }
       wire = std::make_shared<BufferedStream>(state->env, std::move(stream));

@@ -11,6 +11,10 @@
 
 namespace narad::http {
 
+// Reasons of the errors of Client::request(), besides kCertificateRejected.
+inline constexpr ErrorReason kCannotConnect{"cannot_connect"};
+inline constexpr ErrorReason kClosedWithoutAnswer{"closed_without_answer"};
+
 struct ClientOptions {
   std::size_t idle_max = 8;                       // kept per endpoint
   Nanos idle_timeout = std::chrono::seconds(30);  // shorter than any server's

@@ -189,11 +189,15 @@ Error lost_connection(const Endpoint& to, const Exchange& exchange) {
   const bool of_tls = exchange.write_error && category != boost::system::system_category() &&
                       category != asio::error::get_misc_category();
   if (of_tls) {
-    return Error(Errc::unavailable, cat(to_string(to), ": ", exchange.write_error.message()));
+    const Error error(Errc::unavailable, cat(to_string(to), ": ", exchange.write_error.message()));
+    const bool rejected =
+        tls_failure_of(exchange.write_error) == TlsFailure::peer_certificate_rejected;
+    return rejected ? error.with_reason(kCertificateRejected) : error;
   }
-  return Error(exchange.sent ? Errc::unknown_outcome : Errc::unavailable,
-               cat(to_string(to), " closed the connection ",
-                   exchange.answered ? "in the middle of its answer" : "without an answer"));
+  const Error error(exchange.sent ? Errc::unknown_outcome : Errc::unavailable,
+                    cat(to_string(to), " closed the connection ",
+                        exchange.answered ? "in the middle of its answer" : "without an answer"));
+  return exchange.answered ? error : error.with_reason(kClosedWithoutAnswer);
 }
 
 }  // namespace narad::http

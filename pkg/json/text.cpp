@@ -48,16 +48,20 @@ bool ends_with_leading_surrogate(std::string_view text) {
 }
 
 // `read` is the text before the error.
-std::string explain(const error_code& ec, std::string_view read, std::size_t depth_max) {
+Error explain(const error_code& ec, std::string_view read, std::size_t depth_max) {
   namespace bj = boost::json;
-  if (ec == bj::error::incomplete) return "the text ends inside a value";
-  if (ec == bj::error::too_deep) return cat("nested deeper than ", depth_max, " levels");
+  const auto here = [&](std::string_view problem) {
+    return bad_input(cat(problem, " (byte ", read.size(), ")"));
+  };
+  if (ec == bj::error::incomplete) return here("the text ends inside a value");
+  if (ec == bj::error::too_deep)
+    return here(cat("nested deeper than ", depth_max, " levels")).with_reason(kTooDeep);
   if (ec == bj::error::illegal_leading_surrogate || ec == bj::error::illegal_trailing_surrogate ||
       (ec == bj::error::syntax && ends_with_leading_surrogate(read))) {
-    return "a \\u escape names half of a surrogate pair";
+    return here("a \\u escape names half of a surrogate pair").with_reason(kLoneSurrogate);
   }
-  if (ec == bj::error::exponent_overflow) return "the exponent of a number is out of range";
-  return ec.message();
+  if (ec == bj::error::exponent_overflow) return here("the exponent of a number is out of range");
+  return here(ec.message());
 }
 
 // Where the string that opens at `at` ends (just past its closing quote). REQUIRES valid JSON.
@@ -81,7 +85,7 @@ Result<void> check(std::string_view text, std::size_t depth_max) {
   boost::json::basic_parser<NullHandler> parser(options);
   error_code ec;
   std::size_t used = parser.write_some(false, text.data(), text.size(), ec);
-  if (ec) return bad_input(cat(explain(ec, text.substr(0, used), depth_max), " (byte ", used, ")"));
+  if (ec) return explain(ec, text.substr(0, used), depth_max);
   while (used < text.size() && is_space(text[used])) ++used;
   if (used < text.size()) {
     return Error(Errc::invalid_argument, cat("more text after the value (byte ", used, ")"));

@@ -16,6 +16,10 @@ inline constexpr std::size_t kPayloadDepthMax = 1000;
 // The deepest nesting allowed in a request body of the API.
 inline constexpr std::size_t kBodyDepthMax = 64;
 
+// Reasons of the errors of check() and Document::parse().
+inline constexpr ErrorReason kTooDeep{"json_too_deep"};
+inline constexpr ErrorReason kLoneSurrogate{"json_lone_surrogate"};
+
 // Checks that `text` is valid UTF-8 and holds exactly one JSON value, optionally surrounded by
 // white space. Escaped lone surrogates and exponents that overflow an integer are rejected. Returns
 // invalid_argument with the problem and its byte offset.

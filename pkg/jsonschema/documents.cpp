@@ -2,6 +2,7 @@
 #include <cstdlib>
 
 #include "pkg/base/text.h"
+#include "pkg/json/text.h"
 #include "pkg/jsonschema/compiled.h"
 #include "pkg/jsonschema/errors.h"
 
@@ -42,8 +43,7 @@ Result<json::Document> parse(std::string text, Mode mode, Reason& reason) {
   const std::size_t depth_max = mode == Mode::strict ? kStrictDepthMax : kDepthMax;
   auto document = json::Document::parse(std::move(text), depth_max);
   if (!document) {
-    const bool deep = document.error().text().starts_with("nested deeper");
-    reason = deep ? Reason::depth : Reason::malformed;
+    reason = document.error().has(json::kTooDeep) ? Reason::depth : Reason::malformed;
     return document.error().with_context("not valid JSON");
   }
   const Value root = document.value().root();

@@ -51,6 +51,17 @@ class Gauge {
   double value_ = 0;
 };
 
+// Counts one piece of work in a gauge for the lifetime of this object.
+class InFlight {
+ public:
+  explicit InFlight(Gauge& gauge) : gauge_(gauge) { gauge_.add(1); }
+  InFlight(const InFlight&) = delete;
+  ~InFlight() { gauge_.add(-1); }
+
+ private:
+  Gauge& gauge_;
+};
+
 class Histogram {
  public:
   explicit Histogram(const std::vector<double>& bounds)

@@ -53,6 +53,7 @@ struct Failure {
   };
   Kind kind;
   std::string text;  // the cause, and what to do
+  bool certificate_rejected = false;
 };
 
 // Explains an error. The text is printable, and has none of the `used` credentials even if the

@@ -87,7 +87,7 @@ Outcome read_outcome(const S3Call& call, http::ClientResponse& response, const C
 Failure explain_transport(const Error& error, bool tls) {
   if (error.code() == Errc::too_large || error.code() == Errc::data_loss)
     return invalid_response(error.text());
-  if (error.text().starts_with("cannot connect")) {
+  if (error.has(http::kCannotConnect)) {
     return {Failure::Kind::transient, cat("the store is unreachable (", error.text(),
                                           "); check the endpoint and the network")};
   }
@@ -95,7 +95,8 @@ Failure explain_transport(const Error& error, bool tls) {
   if (tls && error.code() == Errc::unavailable) {
     return {Failure::Kind::transient,
             cat("the TLS handshake failed (", error.text(),
-                "); check the CA, the endpoint's host name, and that its port uses TLS")};
+                "); check the CA, the endpoint's host name, and that its port uses TLS"),
+            error.has(kCertificateRejected)};
   }
   return {Failure::Kind::lost_connection,
           cat("the connection was lost (", error.text(),
@@ -143,13 +144,17 @@ class S3Store final : public Store {
   std::string url_of(std::string_view key) const {
     return cat("s3://", target_.bucket, '/', target_.prefix, key);
   }
-  Error failed(std::string_view verb, std::string_view key, std::string_view why,
-               Errc code = Errc::unavailable) const {
-    return {code, cat("cannot ", verb, ' ', url_of(key), " at ", target_.authority, ": ", why)};
+  Error failed(std::string_view verb, std::string_view key, std::string_view why) const {
+    return {Errc::unavailable,
+            cat("cannot ", verb, ' ', url_of(key), " at ", target_.authority, ": ", why)};
+  }
+  Error failed(std::string_view verb, std::string_view key, const Failure& failure) const {
+    const Error error = failed(verb, key, failure.text);
+    return failure.certificate_rejected ? error.with_reason(kCertificateRejected) : error;
   }
   Error read_failed(std::string_view key, const Failure& failure) const {
-    const bool missing = failure.kind == Failure::Kind::missing_object;
-    return failed("read", key, failure.text, missing ? Errc::not_found : Errc::unavailable);
+    const Error error = failed("read", key, failure);
+    return failure.kind == Failure::Kind::missing_object ? error.with_code(Errc::not_found) : error;
   }
 
   Env& env_;
@@ -203,7 +208,6 @@ Task<Result<void>> S3Store::put(std::string key, Content content) {
   const Outcome outcome = co_await perform(call);
   const auto* failure = std::get_if<Failure>(&outcome);
   if (failure == nullptr) co_return ok();
-  std::string why = failure->text;
   if (failure->kind == Failure::Kind::lost_connection) {
     // A store that refuses a large body may reset the connection, which destroys its response. A
     // small request can reveal the reason.
@@ -212,10 +216,11 @@ Task<Result<void>> S3Store::put(std::string key, Content content) {
     const auto* refusal = std::get_if<Failure>(&other);
     if (refusal != nullptr && (refusal->kind == Failure::Kind::credentials ||
                                refusal->kind == Failure::Kind::permanent)) {
-      why = cat("the connection was lost, and a read fails because ", refusal->text);
+      co_return failed("write", key,
+                       cat("the connection was lost, and a read fails because ", refusal->text));
     }
   }
-  co_return failed("write", key, why);
+  co_return failed("write", key, *failure);
 }
 
 Task<Result<std::string>> S3Store::get(std::string key, ByteRange range) {
@@ -256,7 +261,7 @@ Task<Result<void>> S3Store::remove(std::string key) {
   const Outcome outcome = co_await perform(call);
   const auto* failure = std::get_if<Failure>(&outcome);
   if (failure == nullptr || failure->kind == Failure::Kind::missing_object) co_return ok();
-  co_return failed("remove", key, failure->text);
+  co_return failed("remove", key, *failure);
 }
 
 Task<Result<Page>> S3Store::list(std::string prefix, std::string after) {
@@ -272,7 +277,7 @@ Task<Result<Page>> S3Store::list(std::string prefix, std::string after) {
   for (int pages = 0; pages < kEmptyPagesMax; ++pages) {
     const Outcome outcome = co_await perform(call);
     if (const auto* failure = std::get_if<Failure>(&outcome))
-      co_return failed("list", prefix, failure->text);
+      co_return failed("list", prefix, *failure);
     const Listing& listing = std::get<Answer>(outcome).listing;
     Page page{{}, !listing.next_token.empty()};
     for (const Object& object : listing.objects) {

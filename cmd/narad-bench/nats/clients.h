@@ -3,7 +3,7 @@
 #include <memory>
 #include <string_view>
 
-#include "cmd/narad-bench/peers_load.h"
+#include "cmd/narad-bench/load.h"
 
 namespace narad::e2e::peers {
 

@@ -59,10 +59,10 @@ Task<void> interruption(Session& s) { co_await next_signal(s.env); }
 
 Error with_member_hint(Error error, std::string_view on_conflict) {
   if (error.code() == Errc::not_found) {
-    return {error.code(), cat(error.text(), "; see narad cluster members")};
+    return error.with_text(cat(error.text(), "; see narad cluster members"));
   }
   if (error.code() != Errc::conflict || on_conflict.empty()) return error;
-  return {error.code(), cat(error.text(), "; see ", on_conflict)};
+  return error.with_text(cat(error.text(), "; see ", on_conflict));
 }
 
 }  // namespace narad::cli

@@ -38,15 +38,14 @@ Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&), Connect
   auto result = co_await body(session);
   if (result) co_return result.value();
   const int status = report(session.terminal, result.error(), session.args.command().exit_style);
-  if (result.error().text().find(kCertificateRejected) != std::string::npos) {
+  if (result.error().has(kCertificateRejected)) {
     complain(session.terminal,
              connection.ca_file.empty()
                  ? "the server's certificate was checked against the system's CAs; name another CA "
                    "with --cafile"
                  : cat("the server's certificate was checked against ", connection.ca_file));
   }
-  if (!connection.server.starts_with("https:") &&
-      result.error().text().ends_with("closed the connection without an answer")) {
+  if (!connection.server.starts_with("https:") && result.error().has(http::kClosedWithoutAnswer)) {
     complain(session.terminal, "if the server uses TLS, its URL must start with https://");
   }
   if (connection.login_withheld && result.error().code() == Errc::unauthenticated) {

@@ -207,54 +207,6 @@ std::string waiting_for(std::uint16_t port) {
   return text;
 }
 
-Prober::Prober(std::uint16_t port) : thread_([this, port] { run(port); }) {}
-
-Prober::~Prober() {
-  stop_ = true;
-  thread_.join();
-}
-
-void Prober::run(std::uint16_t port) {
-  Http http(port);
-  http.set_limit(3);
-  for (int n = 0; !stop_; ++n) {
-    const auto begun = Clock::now();
-    // Some change that costs nothing: a topic of one partition, and it goes again.
-    auto answer = n % 2 == 0 ? http.post("/v1/topics", R"({"name":"probe","partitions":1})")
-                             : http.request("DELETE", "/v1/topics/probe");
-    const bool worked = answer && (answer->status == 201 || answer->status == 204);
-    // Either may have been done by an attempt whose answer was lost.
-    const bool said_nothing_new = answer && (answer->status == 404 || answer->status == 409);
-    if (worked) {
-      const std::lock_guard lock(mutex_);
-      writes_.push_back({begun, Clock::now()});
-    } else if (!said_nothing_new) {
-      --n;
-    }
-    std::this_thread::sleep_for(2ms);
-  }
-}
-
-Duration Prober::longest_gap(Clock::time_point since, Duration watch) {
-  soon(
-      [&] {
-        const std::lock_guard lock(mutex_);
-        return !writes_.empty() && writes_.back().begun > since;
-      },
-      60s);
-  if (watch.count() > 0) std::this_thread::sleep_until(since + watch);
-  const std::lock_guard lock(mutex_);
-  Clock::time_point last = since;
-  Clock::duration longest{0};
-  for (const Write& w : writes_) {
-    if (w.done <= since) continue;
-    longest = std::max(longest, w.done - last);
-    last = w.done;
-  }
-  longest = std::max(longest, Clock::now() - last);
-  return std::chrono::duration_cast<Duration>(longest);
-}
-
 Producers::Producers(Cluster& cluster, std::string topic, std::size_t threads_per_node,
                      std::string label)
     : topic_(std::move(topic)), label_(std::move(label)), by_node_(cluster.size()) {

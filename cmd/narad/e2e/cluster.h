@@ -87,27 +87,6 @@ bool knows_topic(Broker& node, const std::string& topic);
 // Returns the reasons in a /readyz response; empty if the node is ready or does not respond.
 std::string waiting_for(std::uint16_t port);
 
-// A thread that repeatedly writes metadata through one node and records the successful writes.
-class Prober {
- public:
-  explicit Prober(std::uint16_t port);
-  ~Prober();
-  // Returns the longest interval after `since` without a completed write. Waits for a write that
-  // began after `since`, then observes for another `watch`. If writes never resume, that interval
-  // counts too.
-  Duration longest_gap(Clock::time_point since, Duration watch = Duration(0));
-
- private:
-  void run(std::uint16_t port);
-  std::mutex mutex_;
-  struct Write {
-    Clock::time_point begun, done;
-  };
-  std::vector<Write> writes_;  // those that worked
-  std::atomic<bool> stop_{false};
-  std::thread thread_;
-};
-
 // Threads that produce through every node, as fast as possible unless rate-limited, and record the
 // messages that got a 202. A broken connection leaves the outcome unknown; any other status counts
 // as refused.

@@ -27,7 +27,6 @@ Duration since(Clock::time_point begin) {
   return std::chrono::duration_cast<Duration>(Clock::now() - begin);
 }
 
-// How long the writes stop is measured by cmd/narad-bench/failover_bench.cpp.
 void replace_leaders(std::size_t rounds, bool killed) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.start()) << cluster.why();

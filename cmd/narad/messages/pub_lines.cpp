@@ -142,9 +142,11 @@ class LineSender {
       }
       const Error& error = sent.error();
       if (const auto record = client::refused_record(error); record && *record <= count) {
-        const std::string why = error.text().substr(error.text().find("record "));
-        refusal = Error(error.code(), cat("the broker refused line ", batch_[*record - 1].number,
-                                          why.substr(std::min(why.find(':'), why.size()))));
+        // The text is "http 400: record N: ...", and the line replaces the record.
+        const std::string& text = error.text();
+        const std::size_t rest = std::min(text.find(':', text.find("record ")), text.size());
+        refusal = error.with_text(
+            cat("the broker refused line ", batch_[*record - 1].number, text.substr(rest)));
         batch_.resize(*record - 1);
       } else if (error.code() == Errc::too_large && count > 1) {
         batch_lines_max_ = count / 2;  // a proxy may allow less than the broker

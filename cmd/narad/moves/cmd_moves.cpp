@@ -24,7 +24,7 @@ constexpr std::int64_t kMovesMax = 1000;  // per response
 // Adds to a conflict or not-found error the command that shows the current state.
 Error with_hint(Error error, std::string_view command) {
   if (error.code() != Errc::conflict && error.code() != Errc::not_found) return error;
-  return {error.code(), cat(error.text(), "; see ", command)};
+  return error.with_text(cat(error.text(), "; see ", command));
 }
 
 // ---- listing

@@ -10,7 +10,7 @@
 namespace narad::cli {
 namespace {
 
-std::string next_steps(const recovery::Recovered& recovered) {
+std::string next_steps(const quorum_recovery::Recovered& recovered) {
   return cat("\nNode ", recovered.plan.node, " is now the only voter of cluster ",
              to_hex16(recovered.cluster_id), ".\nIts earlier node.json and metastore are in ",
              recovered.backup,
@@ -29,8 +29,8 @@ Result<void> run_recovery(const Arguments& args, Terminal& terminal) {
   RealRandom random;
   std::optional<OfflineAudit> audit;
   std::string target;
-  const auto prepare = [&](const recovery::QuorumPlan& plan) -> Result<void> {
-    print_out(terminal, recovery::describe(plan));
+  const auto prepare = [&](const quorum_recovery::QuorumPlan& plan) -> Result<void> {
+    print_out(terminal, quorum_recovery::describe(plan));
     if (!args.flag("yes")) {
       NARAD_TRY(ask_to_proceed(terminal, "Is a majority of the voters permanently lost?"));
     }
@@ -40,11 +40,12 @@ Result<void> run_recovery(const Arguments& args, Terminal& terminal) {
     return ok();
   };
   std::optional<Error> declined;
-  const auto confirm = [&](const recovery::QuorumPlan& plan) {
+  const auto confirm = [&](const quorum_recovery::QuorumPlan& plan) {
     if (auto prepared = prepare(plan); !prepared) declined = prepared.error();
     return !declined;
   };
-  const auto outcome = recovery::recover_quorum(fs, random, {data_dir, wall_clock_now(), confirm});
+  const auto outcome =
+      quorum_recovery::recover_quorum(fs, random, {data_dir, wall_clock_now(), confirm});
   if (declined) return *declined;
   Result<void> result = outcome ? Result<void>(ok()) : Result<void>(outcome.error());
   if (audit) audit->record(terminal, "recover_quorum", target, result);

@@ -10,6 +10,7 @@
 #include "internal/offline/salvage/identity.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::cli {
 namespace {
@@ -96,8 +97,7 @@ class Attempts {
   }
 
   bool retry(const Error& error) {
-    const bool not_sent =
-        error.code() == Errc::unavailable && error.text().starts_with("transport");
+    const bool not_sent = error.code() == Errc::unavailable && error.has(client::kNoResponse);
     in_doubt_ = in_doubt_ || (error.code() != Errc::busy && !not_sent);
     return retries_.allow_another(session_, error, report_);
   }
@@ -178,7 +178,7 @@ Task<void> produce_records(Session& session, salvage::Outbox& outbox, SalvageRep
     auto records = batch_records(batch, with_ids, session.env.clock.wall_millis());
     auto sent = co_await session.client.produce_batch(report.destination, std::move(records),
                                                       partition, client::Keys::exact);
-    if (!sent && sent.error().text().find("the cluster is about to reach") != std::string::npos) {
+    if (!sent && sent.error().has(reasons::kLevelRising)) {
       sent = Error(Errc::busy, sent.error().text());  // the level is being raised, so keep the ids
     }
     // Headers and delays are never left out, so a batch that has them fails the second time too.

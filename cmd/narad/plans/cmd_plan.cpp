@@ -200,9 +200,8 @@ Task<Result<PlanSummary>> wait_for_end(Session& s, std::uint64_t id) {
         !plan && (is_retryable(plan.error()) ||
                   (plan.error().code() == Errc::not_found && now - last_response < kPollMax));
     if (!plan && (!retry || now - last_response > kRetryFor)) {
-      co_return Error(plan.error().code(),
-                      cat(plan.error().text(), "; to wait again, run narad cluster plan verify ",
-                          id, " --wait"));
+      co_return plan.error().with_text(cat(
+          plan.error().text(), "; to wait again, run narad cluster plan verify ", id, " --wait"));
     }
     const std::string line =
         plan ? progress_line(plan.value()) : cat(plan.error().text(), "; trying again");
@@ -327,9 +326,9 @@ Task<Result<plans::Executed>> submit(Session& s, plans::PlanRequest& request) {
   auto executed =
       co_await call<plans::Executed>(s, kPlans, encode(request), client::Success{202, 200});
   if (executed || !is_retryable(executed.error())) co_return std::move(executed);
-  co_return Error(executed.error().code(),
-                  cat(executed.error().text(),
-                      "; see narad cluster plan list, or execute the file again, which is safe"));
+  co_return executed.error().with_text(
+      cat(executed.error().text(),
+          "; see narad cluster plan list, or execute the file again, which is safe"));
 }
 
 Task<Result<int>> execute_plan(Session& s, std::uint64_t& watched) {

@@ -113,13 +113,13 @@ Result<std::string> try_store(const Config& config) {
   runtime.shutdown();
   if (tried) return access.store().name();
   std::string text = cat("tiering.store: ", tried.error().text());
-  if (text.find(kCertificateRejected) != std::string::npos) {
+  if (tried.error().has(kCertificateRejected)) {
     text += config.tiering.ca_file.empty()
                 ? "; the certificate was checked against the system's CAs; name another CA in "
                   "tiering.ca_file"
                 : cat("; the certificate was checked against ", config.tiering.ca_file);
   }
-  return Error(tried.error().code(), text);
+  return tried.error().with_text(text);
 }
 
 int config_check(const Arguments& args, Terminal& terminal) {

@@ -10,6 +10,7 @@
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/json/writer.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::cli {
 namespace {
@@ -115,11 +116,11 @@ Task<Result<client::Purged>> request_purge(Session& s, client::PurgeOptions opti
     }
     const Error& error = purged.error();
     if (co_await waited_out(s, error, end)) continue;
-    if (error.text().ends_with("a partial purge of the rest")) {
-      co_return Error(error.code(), cat(error.text(), " with --partial"));
+    if (error.has(reasons::kPurgeIncomplete)) {
+      co_return error.with_text(cat(error.text(), " with --partial"));
     }
     if (options.dry_run || error.code() != Errc::unknown_outcome) co_return purged;
-    co_return Error(error.code(), cat(error.text(), "; the topic may have been purged"));
+    co_return error.with_text(cat(error.text(), "; the topic may have been purged"));
   }
 }
 

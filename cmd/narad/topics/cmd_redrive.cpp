@@ -12,6 +12,7 @@
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::cli {
 namespace {
@@ -78,7 +79,7 @@ class RedriveCommand {
 
   // The server's text does not say which topic it did not find.
   Error with_topic(const Error& error) const {
-    return error.text().ends_with("topic not found") ? error.with_context(from_) : error;
+    return error.has(reasons::kTopicNotFound) ? error.with_context(from_) : error;
   }
 
   Task<Result<void>> start() {
@@ -102,12 +103,12 @@ class RedriveCommand {
   }
 
   Error explain_start(const Error& error) const {
-    if (error.text().ends_with("wait for it, or cancel it")) {
-      return {error.code(), cat(error.text(), "; see ", command_with("--status"))};
+    if (error.has(reasons::kRedriveRunning)) {
+      return error.with_text(cat(error.text(), "; see ", command_with("--status")));
     }
     if (!client::may_have_taken_effect(error)) return with_topic(error);
-    return {error.code(),
-            cat(error.text(), "; the redrive may have started, see ", command_with("--status"))};
+    return error.with_text(
+        cat(error.text(), "; the redrive may have started, see ", command_with("--status")));
   }
 
   Task<Result<std::vector<client::Redrive>>> list() {

@@ -12,6 +12,7 @@
 #include "pkg/http/query.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
+#include "pkg/reasons/older_releases.h"
 
 namespace narad::cli {
 namespace {
@@ -333,7 +334,7 @@ Task<Result<int>> edit(Session& s) {
   }
   const std::string target = topic_path(s.args.operand(0), strict ? kStrictSchemaQuery : "");
   auto answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
-  if (!answer && answer.error().text().ends_with("unknown field \"reset_retention\"")) {
+  if (!answer && answer.error().has(reasons::kPredatesResetRetention)) {
     body = edit_body(s.args, schema, DefaultRetention::by_zero);
     answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
   }

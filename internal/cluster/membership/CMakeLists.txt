@@ -1,4 +1,4 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/http pkg/raft internal/core/model internal/cluster/metastore internal/core/wire
-    internal/cluster/peer internal/placement/spread
-  TEST_DEPS pkg/sim)
+  DEPS pkg/base pkg/env pkg/async pkg/raft internal/core/model internal/core/wire internal/cluster/metastore
+    internal/cluster/peer
+  TEST_DEPS pkg/sim internal/placement/planner internal/placement/balancer)

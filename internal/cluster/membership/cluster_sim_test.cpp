@@ -8,6 +8,7 @@
 #include "internal/cluster/membership/raft_consensus.h"
 #include "internal/cluster/peer/raft_lane.h"
 #include "internal/cluster/peer/server.h"
+#include "internal/placement/balancer/balancer.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/machine.h"
 
@@ -162,6 +163,8 @@ class Node final : public FormationHost,
     n->membership = std::make_unique<Membership>(
         n->env, *n, *n->consensus, n->peers, rules_of(n->setup.node, n->setup.peers, {}, false),
         n->configured(), [] { return wire::DrainStatus{}; });
+    n->membership->place_with(
+        std::make_unique<placement::Balancer>(n->env, *n->consensus, n->membership->leadership()));
     n->membership->add_routes(n->server);
     peer::RaftLane::add_route(n->server, [n](raft::Message m, const std::string& from) {
       n->store->deliver(std::move(m), from);

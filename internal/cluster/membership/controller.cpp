@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "internal/cluster/membership/placement.h"
 #include "internal/cluster/metastore/rules/features.h"
 #include "pkg/base/text.h"
 
@@ -44,17 +43,16 @@ Controller::Controller(Env& env, Consensus& consensus, Leadership& leadership,
       leadership_(leadership),
       cluster_id_(std::move(cluster_id)),
       options_(options),
-      balancer_(env, consensus, leadership, options.balancer),
       tasks_(env) {}
 
 void Controller::start() {
   tasks_.spawn("controller", run());
-  balancer_.start();
+  placer_->start();
 }
 
 Task<void> Controller::stop() {
   co_await tasks_.stop();
-  co_await balancer_.stop();
+  co_await placer_->stop();
 }
 
 bool Controller::leads(std::uint64_t term) const {
@@ -89,7 +87,7 @@ Task<void> Controller::lead(std::uint64_t term) {
     if (co_await ensure_bootstrap_entry()) {
       co_await mark_dead();
       co_await promote();
-      co_await balancer_.retire();
+      co_await placer_->retire();
       co_await depart();
       co_await release();
       co_await assign();
@@ -244,7 +242,7 @@ Task<void> Controller::assign() {
     co_return;
   }
   std::vector<metastore::AssignPartition> entries =
-      assign_unassigned(*view, options_.assignments_max);
+      placer_->find_owners(*view, options_.assignments_max);
   if (entries.empty()) {
     seen_members_ = view->versions.members;
     seen_assignments_ = view->versions.assignments;

@@ -1,7 +1,7 @@
 #pragma once
 // The leader's periodic loop. It writes the bootstrap entry, heartbeat stamps and dead marks,
 // promotes non-voters, removes leaving members, releases expired holds, assigns partitions that
-// need an owner and raises the feature level. It also owns the Balancer (balancer.h). It runs on
+// need an owner and raises the feature level. It also owns the PartitionPlacer. It runs on
 // gaining leadership and then every second, which is cheap when there is nothing to do. Every node
 // has a Controller on its loop; it is idle unless the node is the leader.
 //
@@ -9,11 +9,12 @@
 // configuration change. An action that fails is derived again on the next tick, so no outcome has
 // to survive a crash.
 #include <functional>
+#include <memory>
 #include <string>
 
-#include "internal/cluster/membership/balancer.h"
 #include "internal/cluster/membership/consensus.h"
 #include "internal/cluster/membership/leadership.h"
+#include "internal/cluster/membership/partition_placer.h"
 #include "internal/cluster/membership/voters.h"
 #include "pkg/async/task_group.h"
 
@@ -25,7 +26,6 @@ struct ControllerOptions {
   Nanos hand_over_deadline = std::chrono::milliseconds(500);
   std::size_t voters_max = 5;
   std::size_t assignments_max = 256;  // per tick
-  BalancerOptions balancer;
 };
 
 class Controller {
@@ -34,10 +34,10 @@ class Controller {
   Controller(Env& env, Consensus& consensus, Leadership& leadership,
              std::function<std::uint64_t()> cluster_id, ControllerOptions options = {});
 
+  // Call this before start() or stop().
+  void place_with(std::unique_ptr<PartitionPlacer> placer) { placer_ = std::move(placer); }
   void start();
   Task<void> stop();
-  Balancer& balancer() { return balancer_; }
-  const Balancer& balancer() const { return balancer_; }
 
  private:
   Task<void> run();
@@ -58,7 +58,7 @@ class Controller {
   Leadership& leadership_;
   const std::function<std::uint64_t()> cluster_id_;
   const ControllerOptions options_;
-  Balancer balancer_;
+  std::unique_ptr<PartitionPlacer> placer_;
   RaftIndex seen_members_{0};  // versions that assign() last scanned
   RaftIndex seen_assignments_{0};
   std::map<RaftIndex, Nanos> held_since_;  // when this leader first saw each hold, by hold id

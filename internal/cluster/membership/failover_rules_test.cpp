@@ -2,14 +2,15 @@
 
 #include <gmock/gmock.h>
 
-#include "internal/cluster/membership/members_for_test.h"
 #include "internal/core/model/disk_fault.h"
 #include "internal/core/model/feature_level.h"
+#include "internal/placement/planner/members_for_test.h"
 
 namespace narad::cluster {
 namespace {
 
 using namespace std::chrono_literals;
+using placement::MembersFixture;
 
 // Topic "t" has three copies. Its first partition is owned by n1.
 struct WithReplicas : MembersFixture {

@@ -193,11 +193,6 @@ Task<Result<wire::HeartbeatAgeAnswer>> Membership::confirmed_heartbeat_age(std::
   co_return answer;
 }
 
-BalancerReport Membership::balance() const {
-  if (!consensus_.raft().leads) return {};
-  return balancer().report();
-}
-
 bool Membership::dead_mark_overdue() const {
   const RaftView raft = consensus_.raft();
   // Heartbeat ages are valid only once the controller has reset them for this term.

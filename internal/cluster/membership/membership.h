@@ -3,7 +3,7 @@
 // Controller and Failover. internal/node creates it and runs it on the node's loop.
 //
 //   Membership m(env, host, consensus, peers, rules, addresses, drain);
-//   m.add_routes(server);  server.listen(...);
+//   m.place_with(balancer);  m.add_routes(server);  server.listen(...);
 //   co_await m.form();     // until this node is a member; can wait indefinitely
 //   m.start();
 //   ...
@@ -40,6 +40,10 @@ class Membership {
              Heartbeater::Drain drain, MembershipOptions options = {});
   ~Membership();
 
+  // Call this before start() or stop().
+  void place_with(std::unique_ptr<PartitionPlacer> placer) {
+    controller_.place_with(std::move(placer));
+  }
   void add_routes(peer::Server& server);
   Task<Result<Formed>> form() { return formation_.run(); }
   // REQUIRES: form() has returned, and not with `removed`.
@@ -62,15 +66,11 @@ class Membership {
   Heartbeater& heartbeats() { return heartbeater_; }
   MembershipService& service() { return service_; }
   Leadership& leadership() { return leadership_; }
-  Balancer& balancer() { return controller_.balancer(); }
-  const Balancer& balancer() const { return controller_.balancer(); }
   const Failover& failover() const { return failover_; }
   // Returns the time since the member's last heartbeat. Meaningful only on the leader.
   Nanos heartbeat_age(const std::string& node) const {
     return leadership_.liveness.heartbeat_age(node, env_.clock.mono());
   }
-  // Returns the leader's view of moves and decommissions; empty if this node is not the leader.
-  BalancerReport balance() const;
   // Returns true if this node is the leader and a member is still alive in the metadata although
   // its heartbeats timed out a while ago.
   bool dead_mark_overdue() const;

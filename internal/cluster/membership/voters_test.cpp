@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "internal/cluster/membership/placement.h"
 #include "internal/cluster/membership/reasons.h"
 #include "internal/cluster/metastore/rules/apply.h"
 #include "pkg/base/text.h"
@@ -182,31 +181,6 @@ TEST(Transferee, LivingVoterThatStays_IsPreferred) {
   EXPECT_EQ(transferee(w.inputs, w.state), ReplicaId(2)) << "better one that drains than none";
   w.away(2);
   EXPECT_EQ(transferee(w.inputs, w.state), ReplicaId()) << "a learner leads nobody";
-}
-
-TEST(Placement, UnassignedPartitions_GoRoundTheReceivers) {
-  VotingMembers w(3, 0);
-  for (int i = 1; i <= 3; ++i)
-    w.apply(metastore::MarkDead{VotingMembers::node(i), w.member(i).stamp});
-  metastore::CreateTopic topic;
-  topic.name = "orders";
-  topic.incarnation = Incarnation(7);
-  topic.partitions = 5;
-  topic.max_in_flight_per_partition = topic.max_acked_ahead_per_partition = 1;
-  w.apply(topic);
-  EXPECT_TRUE(assign_unassigned(w.state, 100).empty()) << "nobody is alive";
-  for (int i = 1; i <= 3; ++i) {
-    w.apply(metastore::RegisterMember{VotingMembers::node(i), "h", "c", "b", {"d"}, UnixMillis(1)});
-  }
-  w.apply(metastore::SetDraining{"n2", true});
-  EXPECT_EQ(assign_unassigned(w.state, 2).size(), 2u);
-  std::string owners;
-  for (const auto& a : assign_unassigned(w.state, 100)) {
-    owners += cat(a.node, " ");
-    EXPECT_TRUE(w.apply(a).done());
-  }
-  EXPECT_EQ(owners, "n1 n3 n1 n3 n1 ");
-  EXPECT_TRUE(assign_unassigned(w.state, 100).empty());
 }
 
 TEST(Reasons, EachPhase_SaysWhatIsMissing) {

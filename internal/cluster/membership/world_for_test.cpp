@@ -2,6 +2,13 @@
 
 namespace narad::cluster::testing {
 
+placement::Balancer& add_balancer(Env& env, Consensus& consensus, Membership& membership) {
+  auto balancer = std::make_unique<placement::Balancer>(env, consensus, membership.leadership());
+  placement::Balancer& added = *balancer;
+  membership.place_with(std::move(balancer));
+  return added;
+}
+
 void FakeRaftGroup::elect(const std::string& node) {
   leader = node;
   ++term;
@@ -117,8 +124,8 @@ TestNode::TestNode(Env& env, FakeRaftGroup& raft_group, NodeSetup& setup)
       membership(env, *this, consensus, peers,
                  rules_of(setup.node, setup.peers, setup.initial_members, setup.forced),
                  configured(), [this] { return drain_now(); }),
-      operations(env,
-                 {consensus, membership.leadership(), setup.node, &membership.balancer(), &peers}),
+      balancer(add_balancer(env, consensus, membership)),
+      operations(env, {consensus, membership.leadership(), setup.node, &balancer, &peers}),
       group(env) {
   membership.add_routes(server);
   operations.add_routes(server);

@@ -9,9 +9,9 @@
 
 #include "internal/cluster/membership/addresses.h"
 #include "internal/cluster/membership/membership.h"
-#include "internal/cluster/membership/operations.h"
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/peer/server.h"
+#include "internal/placement/balancer/operations.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/machine.h"
 
@@ -20,6 +20,9 @@ namespace narad::cluster::testing {
 using namespace std::chrono_literals;
 
 inline constexpr std::uint16_t kPort = 7943;
+
+// Gives `membership` a balancer with the default options, and returns that.
+placement::Balancer& add_balancer(Env& env, Consensus& consensus, Membership& membership);
 
 // What survives a node: its disk, and what its operator configured.
 struct NodeSetup {
@@ -113,7 +116,8 @@ class TestNode final : public FormationHost, public peer::Self, public peer::Add
   peer::Peers peers;
   peer::Server server;
   Membership membership;
-  Operations operations;
+  placement::Balancer& balancer;
+  placement::Operations operations;
   TaskGroup group;
 
  private:

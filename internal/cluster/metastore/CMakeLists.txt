@@ -1,1 +1,4 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json pkg/jsonschema pkg/sqlite pkg/raft internal/core/model internal/cluster/raftnode TEST_DEPS pkg/sim pkg/env/real)
+narad_directory(
+  DEPS pkg/base pkg/reasons pkg/json pkg/env pkg/async pkg/sqlite pkg/jsonschema internal/core/model
+    internal/cluster/raftnode
+  TEST_DEPS pkg/env/real pkg/sim)

@@ -3,7 +3,9 @@
 #include <chrono>
 
 #include "internal/cluster/metastore/rules/apply.h"
+#include "internal/core/model/names.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::metastore {
 namespace {
@@ -16,7 +18,7 @@ constexpr int kLinkAttempts = 3;
 using LinkCommand = std::function<Command(const Topic& parent, NewLink link)>;
 
 Error parent_not_found(std::string_view name) {
-  return {Errc::not_found, cat("parent topic not found: ", name)};
+  return no_such_topic().with_text(cat("parent topic not found: ", name));
 }
 
 // Returns the error with which `state` would refuse the command, if any.
@@ -51,7 +53,8 @@ Task<Result<Topic>> propose_link(Env& env, Proposer& proposer, RangeReader read_
       if (attempt < kLinkAttempts && proposer.view()->topics.get(spec.parent) != parent) continue;
       co_return Error(Errc::unavailable,
                       cat("nothing was linked, because an owner of ", spec.parent,
-                          " did not report its high watermark: ", ranges.error().text()));
+                          " did not report its high watermark: ", ranges.error().text()))
+          .with_reason(reasons::kNothingChanged);
     }
     set_offsets(link, *parent, ranges.value(), spec.from);
     Command command = make_command(parent->topic, std::move(link));
@@ -59,7 +62,8 @@ Task<Result<Topic>> propose_link(Env& env, Proposer& proposer, RangeReader read_
     if (result.done()) co_return std::get<Topic>(std::move(result.row));
     if (result.code != ResultCode::conflict) co_return to_error(result);
     if (attempt == kLinkAttempts) {
-      co_return Error(Errc::unavailable, cat("nothing was linked; try again: ", result.text));
+      co_return Error(Errc::unavailable, cat("nothing was linked; try again: ", result.text))
+          .with_reason(reasons::kNothingChanged);
     }
   }
 }

@@ -3,9 +3,12 @@
 #include "internal/cluster/metastore/fields.h"
 #include "internal/cluster/metastore/plan_fields.h"
 #include "internal/cluster/metastore/rules/features.h"
+#include "pkg/base/text.h"
 
 namespace narad::metastore {
 namespace {
+
+using metastore::describe;
 
 inline constexpr std::array kRoles{TopicRole::standalone, TopicRole::parent, TopicRole::child};
 inline constexpr std::array kOutcomes{
@@ -26,8 +29,7 @@ struct Summary {
   std::uint64_t store_id = 0;
 };
 
-template <Described<Summary> C, class F>
-void describe(C& s, F& f) {
+void describe(Summary& s, json::Table& f) {
   f("cluster_id", s.cluster_id);
   f("applied", s.applied);
   f("topics_version", s.versions.topics);
@@ -35,17 +37,16 @@ void describe(C& s, F& f) {
   f("assignments_version", s.versions.assignments);
   f("members_version", s.versions.members);
   f("users_version", s.versions.users);
-  f.later("plans_version", s.versions.plans);
+  f.optional("plans_version", s.versions.plans);
   f("placed", s.placed);
   f("move_rate", s.move_rate);
-  f.later("moves_gentle", s.moves_gentle);
-  f.later("moves_paused", s.moves_paused);
-  f.later("feature_level", s.feature_level);
-  f.later_hex("store_id", s.store_id);
+  f.optional("moves_gentle", s.moves_gentle);
+  f.optional("moves_paused", s.moves_paused);
+  f.optional("feature_level", s.feature_level);
+  f.optional_hex("store_id", s.store_id);
 }
 
-template <Described<DecodedTopic> C, class F>
-void describe(C& row, F& f) {
+void describe(DecodedTopic& row, json::Table& f) {
   auto& t = row.topic;
   f("name", t.name);
   f.hex("incarnation", t.incarnation);
@@ -61,27 +62,26 @@ void describe(C& row, F& f) {
   f("parent", t.parent);
   f("attach_epoch", t.attach_epoch);
   f("fanout_delay_ms", t.fanout_delay_ms);
-  f.later("attach_offsets", t.attach_offsets);
-  f.later("replica", t.replica);
-  f.later("redelivery_backoff_ms", t.redelivery_backoff_ms);
-  f.later("max_deliveries", t.max_deliveries);
-  f.later("dead_letter_topic", t.dead_letter_topic);
-  f.later_hex("dead_letter_incarnation", t.dead_letter_incarnation);
-  f.later("replication_factor", t.replication_factor, 1);
-  f.later("min_in_sync", t.min_in_sync, 1);
-  f.later("pending_min_in_sync", t.pending_min_in_sync);
-  f.later("mirrored_since", t.mirrored_since);
-  f.later("was_replicated", t.was_replicated);
-  f.later("local_retention_ms", t.local_retention_ms);
-  f.later("redelivery_backoff_percent", t.redelivery_backoff_percent);
-  f.later("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms);
-  f.later_objects("redrives", t.redrives);
-  f.later_objects("annotations", t.annotations);
+  f.optional("attach_offsets", t.attach_offsets);
+  f.optional("replica", t.replica);
+  f.optional("redelivery_backoff_ms", t.redelivery_backoff_ms);
+  f.optional("max_deliveries", t.max_deliveries);
+  f.optional("dead_letter_topic", t.dead_letter_topic);
+  f.optional_hex("dead_letter_incarnation", t.dead_letter_incarnation);
+  f.unless("replication_factor", t.replication_factor, 1);
+  f.unless("min_in_sync", t.min_in_sync, 1);
+  f.optional("pending_min_in_sync", t.pending_min_in_sync);
+  f.optional("mirrored_since", t.mirrored_since);
+  f.optional("was_replicated", t.was_replicated);
+  f.optional("local_retention_ms", t.local_retention_ms);
+  f.optional("redelivery_backoff_percent", t.redelivery_backoff_percent);
+  f.optional("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms);
+  f.optional_objects("redrives", t.redrives, describe);
+  f.optional_objects("annotations", t.annotations, describe);
   f("changed_at", row.changed_at);
 }
 
-template <Described<Assignment> C, class F>
-void describe(C& a, F& f) {
+void describe(Assignment& a, json::Table& f) {
   f.hex("incarnation", a.incarnation);
   f("owner_node", a.owner_node);
   f("owner_disk", a.owner_disk);
@@ -91,34 +91,32 @@ void describe(C& a, F& f) {
   f("move_id", a.move_id);
   f.hex("freeze_epoch", a.freeze_epoch);
   f("freeze_armed", a.freeze_armed);
-  f.later("owned_by_move", a.owned_by_move);
-  f.later("paused", a.paused);
-  f.later("move_rate", a.move_rate);
-  f.later("reset_id", a.reset_id);
-  f.later_hex("log", a.log);
-  f.later("pinned", a.pinned);
-  f.later("pin_on_arrival", a.pin_on_arrival);
-  f.later("plan", a.plan);
-  f.later_objects("replicas", a.replicas);
-  f.later_objects("in_sync", a.in_sync);
-  f.later("owner_epoch", a.owner_epoch);
-  f.later("promoted_epoch", a.promoted_epoch);
-  f.later_objects("goal", a.goal);
-  f.later("adding", a.adding);
-  metastore::describe(a.remote, f);
+  f.optional("owned_by_move", a.owned_by_move);
+  f.optional("paused", a.paused);
+  f.optional("move_rate", a.move_rate);
+  f.optional("reset_id", a.reset_id);
+  f.optional_hex("log", a.log);
+  f.optional("pinned", a.pinned);
+  f.optional("pin_on_arrival", a.pin_on_arrival);
+  f.optional("plan", a.plan);
+  f.optional_objects("replicas", a.replicas, describe);
+  f.optional_objects("in_sync", a.in_sync, describe);
+  f.optional("owner_epoch", a.owner_epoch);
+  f.optional("promoted_epoch", a.promoted_epoch);
+  f.optional_objects("goal", a.goal, describe);
+  f.optional("adding", a.adding);
+  describe(a.remote, f);
   f("changed_at", a.changed_at);
 }
 
-template <Described<SchemaVersion> C, class F>
-void describe(C& s, F& f) {
+void describe(SchemaVersion& s, json::Table& f) {
   f("version", s.version);
   f("index", s.index);
   f("text", s.text);
-  f.later("strict", s.strict);
+  f.optional("strict", s.strict);
 }
 
-template <Described<Member> C, class F>
-void describe(C& m, F& f) {
+void describe(Member& m, json::Table& f) {
   f("id", m.id);
   f("http_addr", m.http_addr);
   f("cluster_addr", m.cluster_addr);
@@ -131,29 +129,27 @@ void describe(C& m, F& f) {
   f("draining", m.draining);
   f("drain_id", m.drain_id);
   f("leaving", m.leaving);
-  f.later("wal_lost", m.wal_lost);
-  f.later("moves_paused", m.moves_paused);
-  f.later("hold_id", m.hold_id);
-  f.later("hold_ms", m.hold_ms);
-  f.later("held_at_ms", m.held_at);
-  f.later("version", m.version);
-  f.later("feature_level", m.feature_level);
-  f.later("draining_disks", m.draining_disks);
-  f.later("disk_paths", m.disk_paths);
-  f.later("disk_faults", m.disk_faults);
-  f.later("zone", m.zone);
+  f.optional("wal_lost", m.wal_lost);
+  f.optional("moves_paused", m.moves_paused);
+  f.optional("hold_id", m.hold_id);
+  f.optional("hold_ms", m.hold_ms);
+  f.optional("held_at_ms", m.held_at);
+  f.optional("version", m.version);
+  f.optional("feature_level", m.feature_level);
+  f.optional("draining_disks", m.draining_disks);
+  f.optional("disk_paths", m.disk_paths);
+  f.optional("disk_faults", m.disk_faults);
+  f.optional("zone", m.zone);
   f("changed_at", m.changed_at);
 }
 
-template <Described<DeletedTopic> C, class F>
-void describe(C& d, F& f) {
+void describe(DeletedTopic& d, json::Table& f) {
   f("id", d.id);
   f("deleted_at", d.deleted_at);
-  f.later("has_objects", d.has_objects);
+  f.optional("has_objects", d.has_objects);
 }
 
-template <Described<MoveRecord> C, class F>
-void describe(C& m, F& f) {
+void describe(MoveRecord& m, json::Table& f) {
   f("move_id", m.move_id);
   f("topic", m.topic);
   f.hex("incarnation", m.incarnation);
@@ -169,51 +165,35 @@ void describe(C& m, F& f) {
   f("started_ms", m.started);
   f("ended_ms", m.ended);
   f("receipt", m.receipt);
-  f.later("from_replicas", m.from_replicas);
-  f.later("to_replicas", m.to_replicas);
+  f.optional("from_replicas", m.from_replicas);
+  f.optional("to_replicas", m.to_replicas);
 }
 
-template <Described<Tombstone> C, class F>
-void describe(C& t, F& f) {
+void describe(Tombstone& t, json::Table& f) {
   f("id", t.id);
   f("removed_at", t.removed_at);
   f("removed_at_ms", t.removed_ms);
 }
 
-template <Described<User> C, class F>
-void describe(C& u, F& f) {
+void describe(User& u, json::Table& f) {
   f("username", u.username);
   f("password_hash", u.password_hash);
-  f.objects("grants", u.grants);
+  f.objects("grants", u.grants, describe);
   f("root", u.root);
   f("created_at_ms", u.created_at);
   f("updated_at_ms", u.updated_at);
-  f.later_objects("access_keys", u.access_keys);
+  f.optional_objects("access_keys", u.access_keys, describe);
   f("changed_at", u.changed_at);
 }
 
 template <class T>
 std::string encode(const T& value) {
-  json::Writer writer;
-  writer.begin_object();
-  FieldWriter f(writer);
-  describe(value, f);
-  writer.end_object();
-  return writer.take();
+  return json::encode(value, describe);
 }
 
 template <class T>
 Result<T> decode(std::string_view what, std::string_view text) {
-  const auto damaged = [&](const Error& e) {
-    return Error(Errc::data_loss, cat("stored ", what, " cannot be read: ", e.text()));
-  };
-  auto document = json::Document::parse(std::string(text), json::kBodyDepthMax);
-  if (!document) return damaged(document.error());
-  T out;
-  FieldReader f(document.value().root());
-  describe(out, f);
-  if (auto done = f.finish(); !done) return damaged(done.error());
-  return out;
+  return json::decode<T>(stored_format(what), text, describe);
 }
 
 }  // namespace
@@ -237,7 +217,7 @@ std::string encode_plan(const PlanRow& plan) { return encode(plan); }
 std::string encode_plan_part(const PlanPart& part) { return encode(part); }
 
 Result<void> decode_summary(std::string_view text, State& out) {
-  NARAD_TRY(auto s, decode<Summary>("summary", text));
+  NARAD_TRY(auto s, decode<Summary>("stored summary", text));
   out.cluster_id = std::move(s.cluster_id);
   out.applied = s.applied;
   out.versions = s.versions;
@@ -250,41 +230,43 @@ Result<void> decode_summary(std::string_view text, State& out) {
   return check_supported(out.feature_level);
 }
 Result<DecodedTopic> decode_topic(std::string_view text) {
-  return decode<DecodedTopic>("topic", text);
+  return decode<DecodedTopic>("stored topic", text);
 }
 Result<Assignment> decode_assignment(std::string_view text) {
-  return decode<Assignment>("assignment", text);
+  return decode<Assignment>("stored assignment", text);
 }
 Result<SchemaVersion> decode_schema(std::string_view text) {
-  return decode<SchemaVersion>("schema", text);
+  return decode<SchemaVersion>("stored schema", text);
 }
-Result<Member> decode_member(std::string_view text) { return decode<Member>("member", text); }
+Result<Member> decode_member(std::string_view text) {
+  return decode<Member>("stored member", text);
+}
 Result<Tombstone> decode_tombstone(std::string_view text) {
-  return decode<Tombstone>("tombstone", text);
+  return decode<Tombstone>("stored tombstone", text);
 }
 Result<MoveRecord> decode_move(std::string_view text) {
-  NARAD_TRY(auto move, decode<MoveRecord>("move", text));
+  NARAD_TRY(auto move, decode<MoveRecord>("stored move", text));
   move.id = move_key(move.move_id);
   return move;
 }
 
 Result<DeletedTopic> decode_deleted_topic(std::string_view text) {
-  NARAD_TRY(auto deleted, decode<DeletedTopic>("deleted topic", text));
+  NARAD_TRY(auto deleted, decode<DeletedTopic>("stored deleted topic", text));
   if (!parse_deleted_id(deleted.id)) {
     return Error(Errc::data_loss, cat("stored deleted topic has the bad id ", deleted.id));
   }
   return deleted;
 }
 Result<PlanRow> decode_plan(std::string_view text) {
-  NARAD_TRY(auto plan, decode<PlanRow>("plan", text));
+  NARAD_TRY(auto plan, decode<PlanRow>("stored plan", text));
   plan.row_key = plan_key(plan.id);
   return plan;
 }
 Result<PlanPart> decode_plan_part(std::string_view text) {
-  NARAD_TRY(auto part, decode<PlanPart>("part of a plan", text));
+  NARAD_TRY(auto part, decode<PlanPart>("stored part of a plan", text));
   part.row_key = plan_part_key(part.plan, part.part);
   return part;
 }
-Result<User> decode_user(std::string_view text) { return decode<User>("user", text); }
+Result<User> decode_user(std::string_view text) { return decode<User>("stored user", text); }
 
 }  // namespace narad::metastore

@@ -5,24 +5,14 @@
 #include "internal/cluster/metastore/fields.h"
 #include "internal/cluster/metastore/plan_fields.h"
 #include "pkg/base/assert.h"
+#include "pkg/json/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::metastore {
 
-// This is outside the anonymous namespace, so that FieldWriter::objects() finds it.
-template <Described<ReplicaChange> C, class F>
-void describe(C& c, F& f) {
-  f("name", c.name);
-  f.hex("incarnation", c.incarnation);
-  f("partition", c.partition);
-  f("version", c.version);
-  f("owner_node", c.owner.node);
-  f("owner_disk", c.owner.disk);
-  f.objects("replicas", c.replicas);
-  f.objects("in_sync", c.in_sync);
-  f("new_epoch", c.new_epoch);
-}
-
 namespace {
+
+using metastore::describe;
 
 inline constexpr std::int64_t kCommandVersion = 1;
 
@@ -140,72 +130,65 @@ template <>
 constexpr std::string_view kOp<RemoveAccessKey> = "remove_access_key";
 
 // The partition that a command about a move is about.
-template <class C, class F>
-void describe_place(C& c, F& f) {
+template <class C>
+void describe_place(C& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
   f("partition", c.partition);
 }
 
-template <Described<SetTarget> C, class F>
-void describe(C& c, F& f) {
+void describe(SetTarget& c, json::Table& f) {
   describe_place(c, f);
   f("owner_node", c.owner_node);
   f("move_id", c.move_id);
   f("target_node", c.target_node);
   f("target_disk", c.target_disk);
   f("reason", c.reason);
-  f.later("now_ms", c.now);
-  f.later("max_bytes_per_second", c.max_bytes_per_second);
-  f.later_objects("replicas", c.replicas);
+  f.optional("now_ms", c.now);
+  f.optional("max_bytes_per_second", c.max_bytes_per_second);
+  f.optional_objects("replicas", c.replicas, describe);
 }
 
-template <Described<ArmFreeze> C, class F>
-void describe(C& c, F& f) {
+void describe(ArmFreeze& c, json::Table& f) {
   describe_place(c, f);
   f("owner_node", c.owner_node);
   f("move_id", c.move_id);
 }
 
-template <Described<VoidFreeze> C, class F>
-void describe(C& c, F& f) {
+void describe(VoidFreeze& c, json::Table& f) {
   describe_place(c, f);
   f("owner_node", c.owner_node);
   f.hex("epoch", c.epoch);
 }
 
-template <Described<CompleteMove> C, class F>
-void describe(C& c, F& f) {
+void describe(CompleteMove& c, json::Table& f) {
   describe_place(c, f);
   f("source_node", c.source_node);
   f("move_id", c.move_id);
   f.hex("epoch", c.epoch);
-  f.later("now_ms", c.now);
-  f.later("receipt", c.receipt);
+  f.optional("now_ms", c.now);
+  f.optional("receipt", c.receipt);
 }
 
-template <Described<ForcePromote> C, class F>
-void describe(C& c, F& f) {
+void describe(ForcePromote& c, json::Table& f) {
   describe_place(c, f);
   f("source_node", c.source_node);
   f("move_id", c.move_id);
   f("dead_mark", c.dead_mark);
   f("reason", c.reason);
-  f.later("now_ms", c.now);
-  f.later("receipt", c.receipt);
+  f.optional("now_ms", c.now);
+  f.optional("receipt", c.receipt);
 }
 
-template <Described<ClearTarget> C, class F>
-void describe(C& c, F& f) {
+void describe(ClearTarget& c, json::Table& f) {
   describe_place(c, f);
   f("target_node", c.target_node);
   f("move_id", c.move_id);
   f("reason", c.reason);
-  f.later("now_ms", c.now);
+  f.optional("now_ms", c.now);
 }
 
-template <Described<ResetPartition> C, class F>
-void describe(C& c, F& f) {
+void describe(ResetPartition& c, json::Table& f) {
   describe_place(c, f);
   f("version", c.version);
   f("dead_mark", c.dead_mark);
@@ -216,101 +199,90 @@ void describe(C& c, F& f) {
   f("reason", c.reason);
   f("why", c.why);
   f("now_ms", c.now);
-  f.later("from_store", c.from_store);
+  f.optional("from_store", c.from_store);
 }
 
-template <Described<ChangeReplicas> C, class F>
-void describe(C& c, F& f) {
-  f.objects("changes", c.changes);
-  f.later("now_ms", c.now);
+void describe(ReplicaChange& c, json::Table& f) {
+  describe_place(c, f);
+  f("version", c.version);
+  f("owner_node", c.owner.node);
+  f("owner_disk", c.owner.disk);
+  f.objects("replicas", c.replicas, describe);
+  f.objects("in_sync", c.in_sync, describe);
+  f("new_epoch", c.new_epoch);
 }
 
-template <Described<PromoteReplica> C, class F>
-void describe(C& c, F& f) {
+void describe(ChangeReplicas& c, json::Table& f) {
+  f.objects("changes", c.changes, describe);
+  f.optional("now_ms", c.now);
+}
+
+void describe(PromoteReplica& c, json::Table& f) {
   describe_place(c, f);
   f("version", c.version);
   f("node", c.node);
 }
 
-template <Described<StartRedrive> C, class F>
-void describe(C& c, F& f) {
+void describe(StartRedrive& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
-  metastore::describe(c.order, f);
+  describe(c.order, f);
 }
-template <Described<AdvanceRedrive> C, class F>
-void describe(C& c, F& f) {
+void describe(AdvanceRedrive& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
   f("id", c.id);
   f("step", c.step);
   f("next", c.next);
-  metastore::describe(c.tally, f);
+  describe(c.tally, f);
   f("problem", c.problem);
   f("failed", c.failed);
 }
-template <Described<CancelRedrive> C, class F>
-void describe(C& c, F& f) {
+void describe(CancelRedrive& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
   f("id", c.id);
 }
 
-template <Described<SetStoreId> C, class F>
-void describe(C& c, F& f) {
-  f.hex("id", c.id);
-}
-template <Described<SetRemoteLog> C, class F>
-void describe(C& c, F& f) {
+void describe(SetStoreId& c, json::Table& f) { f.hex("id", c.id); }
+void describe(SetRemoteLog& c, json::Table& f) {
   describe_place(c, f);
   f("ownership", c.ownership);
   f("retention_ms", c.retention_ms);
-  metastore::describe(c.remote, f);
+  describe(c.remote, f);
 }
-template <Described<ForgetObjects> C, class F>
-void describe(C& c, F& f) {
-  f("deleted_id", c.deleted_id);
-}
-template <Described<SetMoveRate> C, class F>
-void describe(C& c, F& f) {
+void describe(ForgetObjects& c, json::Table& f) { f("deleted_id", c.deleted_id); }
+void describe(SetMoveRate& c, json::Table& f) {
   f("bytes_per_second", c.bytes_per_second);
-  f.later("gentle", c.gentle);
+  f.optional("gentle", c.gentle);
 }
 
-template <Described<PauseMove> C, class F>
-void describe(C& c, F& f) {
+void describe(PauseMove& c, json::Table& f) {
   describe_place(c, f);
   f("move_id", c.move_id);
   f("paused", c.paused);
 }
 
-template <Described<PauseMoves> C, class F>
-void describe(C& c, F& f) {
+void describe(PauseMoves& c, json::Table& f) {
   f("node", c.node);
   f("paused", c.paused);
 }
 
-template <Described<HoldMember> C, class F>
-void describe(C& c, F& f) {
+void describe(HoldMember& c, json::Table& f) {
   f("id", c.id);
   f("hold_ms", c.hold_ms);
   f("members", c.members);
   f("now_ms", c.now);
 }
 
-template <Described<ReleaseMember> C, class F>
-void describe(C& c, F& f) {
+void describe(ReleaseMember& c, json::Table& f) {
   f("id", c.id);
   f("hold_id", c.hold_id);
 }
 
-template <Described<BootstrapCluster> C, class F>
-void describe(C& c, F& f) {
-  f("cluster_id", c.cluster_id);
-}
+void describe(BootstrapCluster& c, json::Table& f) { f("cluster_id", c.cluster_id); }
 
-template <Described<RetryPatch> C, class F>
-void describe(C& c, F& f) {
+void describe(RetryPatch& c, json::Table& f) {
   f("redelivery_backoff_ms", c.redelivery_backoff_ms);
   f("max_deliveries", c.max_deliveries);
   f("dead_letter_topic", c.dead_letter_topic);
@@ -318,8 +290,7 @@ void describe(C& c, F& f) {
   f("redelivery_backoff_max_ms", c.redelivery_backoff_max_ms);
 }
 
-template <Described<CreateTopic> C, class F>
-void describe(C& c, F& f) {
+void describe(CreateTopic& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
   f("partitions", c.partitions);
@@ -330,17 +301,16 @@ void describe(C& c, F& f) {
   f("created_at", c.created_at_s);
   f("owner", c.owner);
   f("schema", c.schema);
-  f.later("strict_schema", c.strict_schema);
+  f.optional("strict_schema", c.strict_schema);
   describe(c.retries, f);
-  f.later("check_letter_case", c.check_letter_case);
-  f.later("replication_factor", c.replication_factor);
-  f.later("min_in_sync", c.min_in_sync);
-  f.later("local_retention_ms", c.local_retention_ms);
-  f.later_objects("annotations", c.annotations);
+  f.optional("check_letter_case", c.check_letter_case);
+  f.optional("replication_factor", c.replication_factor);
+  f.optional("min_in_sync", c.min_in_sync);
+  f.optional("local_retention_ms", c.local_retention_ms);
+  f.optional_objects("annotations", c.annotations, describe);
 }
 
-template <Described<NewLink> C, class F>
-void describe(C& c, F& f) {
+void describe(NewLink& c, json::Table& f) {
   f("parent", c.parent);
   f.hex("parent_incarnation", c.parent_incarnation);
   f.hex("epoch", c.epoch);
@@ -349,30 +319,26 @@ void describe(C& c, F& f) {
   f("owned_by_move", c.owned_by_move);
 }
 
-template <Described<AttachChild> C, class F>
-void describe(C& c, F& f) {
+void describe(AttachChild& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
   describe(c.link, f);
 }
 
-template <Described<CreateChild> C, class F>
-void describe(C& c, F& f) {
+void describe(CreateChild& c, json::Table& f) {
   describe(c.topic, f);
   describe(c.link, f);
   f("replica", c.replica);
-  f.later("nodes", c.nodes);
+  f.optional("nodes", c.nodes);
 }
 
-template <Described<DetachChild> C, class F>
-void describe(C& c, F& f) {
+void describe(DetachChild& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
   f("attach_epoch", c.attach_epoch);
 }
 
-template <Described<UpdateTopic> C, class F>
-void describe(C& c, F& f) {
+void describe(UpdateTopic& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
   f("retention_ms", c.retention_ms);
@@ -384,165 +350,148 @@ void describe(C& c, F& f) {
   f("min_in_sync", c.min_in_sync);
   f("replication_factor", c.replication_factor);
   f("local_retention_ms", c.local_retention_ms);
-  f.later_objects("annotations", c.annotations.set);
-  f.later("removed_annotations", c.annotations.removed);
+  f.optional_objects("annotations", c.annotations.set, describe);
+  f.optional("removed_annotations", c.annotations.removed);
 }
 
-template <Described<DeleteTopic> C, class F>
-void describe(C& c, F& f) {
+void describe(DeleteTopic& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
 }
 
-template <Described<PutSchema> C, class F>
-void describe(C& c, F& f) {
+void describe(PutSchema& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
   f("version", c.version);
   f("schema", c.schema);
-  f.later("strict", c.strict);
+  f.optional("strict", c.strict);
 }
 
-template <Described<AssignPartition> C, class F>
-void describe(C& c, F& f) {
-  f("name", c.name);
-  f.hex("incarnation", c.incarnation);
-  f("partition", c.partition);
+void describe(AssignPartition& c, json::Table& f) {
+  describe_place(c, f);
   f("node", c.node);
   f("disk", c.disk);
 }
 
-template <Described<MarkUsed> C, class F>
-void describe(C& c, F& f) {
-  f("name", c.name);
-  f.hex("incarnation", c.incarnation);
-  f("partition", c.partition);
+void describe(MarkUsed& c, json::Table& f) {
+  describe_place(c, f);
   f("node", c.node);
   f("disk", c.disk);
-  f.later_hex("log", c.log);
-  f.later("version", c.version);
+  f.optional_hex("log", c.log);
+  f.optional("version", c.version);
 }
 
-template <Described<RegisterMember> C, class F>
-void describe(C& c, F& f) {
+void describe(RegisterMember& c, json::Table& f) {
   f("id", c.id);
   f("http_addr", c.http_addr);
   f("cluster_addr", c.cluster_addr);
   f("boot_id", c.boot_id);
   f("disks", c.disks);
   f("now_ms", c.now);
-  f.later("version", c.version);
-  f.later("feature_level", c.feature_level);
-  f.later("disk_paths", c.disk_paths);
-  f.later("disk_faults", c.disk_faults);
-  f.later("zone", c.zone);
+  f.optional("version", c.version);
+  f.optional("feature_level", c.feature_level);
+  f.optional("disk_paths", c.disk_paths);
+  f.optional("disk_faults", c.disk_faults);
+  f.optional("zone", c.zone);
 }
 
-template <Described<SetDiskDraining> C, class F>
-void describe(C& c, F& f) {
+void describe(SetDiskDraining& c, json::Table& f) {
   f("node", c.node);
   f("disk", c.disk);
   f("draining", c.draining);
 }
 
-template <Described<RaiseFeatureLevel> C, class F>
-void describe(C& c, F& f) {
+void describe(RaiseFeatureLevel& c, json::Table& f) {
   f("level", c.level);
   f("members", c.members);
 }
 
-template <Described<Heartbeats> C, class F>
-void describe(C& c, F& f) {
+void describe(Heartbeats& c, json::Table& f) {
   f("ids", c.ids);
   f("now_ms", c.now);
 }
 
-template <Described<MarkDead> C, class F>
-void describe(C& c, F& f) {
+void describe(MarkDead& c, json::Table& f) {
   f("id", c.id);
   f("stamp", c.stamp);
 }
 
-template <Described<SetDraining> C, class F>
-void describe(C& c, F& f) {
+void describe(SetDraining& c, json::Table& f) {
   f("id", c.id);
   f("draining", c.draining);
-  f.later("wal_lost", c.wal_lost);
+  f.optional("wal_lost", c.wal_lost);
 }
 
-template <Described<Leaving> C, class F>
-void describe(C& c, F& f) {
+void describe(Leaving& c, json::Table& f) {
   f("id", c.id);
   f("drain_id", c.drain_id);
-  f.later("dead_mark", c.dead_mark);
+  f.optional("dead_mark", c.dead_mark);
 }
 
-template <Described<RemoveMember> C, class F>
-void describe(C& c, F& f) {
+void describe(RemoveMember& c, json::Table& f) {
   f("id", c.id);
   f("drain_id", c.drain_id);
   f("now_ms", c.now);
 }
 
-template <Described<CreateUser> C, class F>
-void describe(C& c, F& f) {
+void describe(CreateUser& c, json::Table& f) {
   f("username", c.username);
   f("password_hash", c.password_hash);
-  f.objects("grants", c.grants);
+  f.objects("grants", c.grants, describe);
   f("root", c.root);
   f("now_ms", c.now);
 }
 
-template <Described<SetUserGrants> C, class F>
-void describe(C& c, F& f) {
+void describe(SetUserGrants& c, json::Table& f) {
   f("username", c.username);
   f("version", c.version);
-  f.objects("grants", c.grants);
+  f.objects("grants", c.grants, describe);
   f("now_ms", c.now);
 }
 
-template <Described<SetUserPassword> C, class F>
-void describe(C& c, F& f) {
+void describe(SetUserPassword& c, json::Table& f) {
   f("username", c.username);
   f("version", c.version);
   f("password_hash", c.password_hash);
   f("now_ms", c.now);
 }
 
-template <Described<AddAccessKey> C, class F>
-void describe(C& c, F& f) {
+void describe(AddAccessKey& c, json::Table& f) {
   f("username", c.username);
   f("version", c.version);
-  metastore::describe(c.key, f);
+  describe(c.key, f);
 }
 
-template <Described<RemoveAccessKey> C, class F>
-void describe(C& c, F& f) {
+void describe(RemoveAccessKey& c, json::Table& f) {
   f("username", c.username);
   f("id", c.id);
 }
 
-template <Described<DeleteUser> C, class F>
-void describe(C& c, F& f) {
+void describe(DeleteUser& c, json::Table& f) {
   f("username", c.username);
   f("version", c.version);
 }
 
-// Reads the command if `op` is the one of T. `v` and `op` themselves are fields too.
+// Every command begins with its version and its op.
+template <class T>
+void describe_command(T& command, json::Table& f) {
+  std::int64_t version = kCommandVersion;
+  std::string op(kOp<T>);
+  f("v", version);
+  f("op", op);
+  describe(command, f);
+}
+
+// Reads the command if `op` is the one of T.
 template <class T>
 bool decode_as(json::Value object, std::string_view op, CommandVariant& out) {
   if constexpr (std::is_same_v<T, Unsupported>) {
     return false;
   } else {
     if (op != kOp<T>) return false;
-    std::int64_t version = 0;
-    std::string name;
     T command;
-    FieldReader f(object);
-    f("v", version);
-    f("op", name);
-    describe(command, f);
-    if (f.finish()) out = std::move(command);
+    const auto fields = [&](json::Table& f) { describe_command(command, f); };
+    if (json::Table::read(object, stored_format(op), fields).empty()) out = std::move(command);
     return true;
   }
 }
@@ -562,20 +511,15 @@ Command& Command::operator=(Command&& other) noexcept = default;
 Command::~Command() = default;
 
 std::string encode(const Command& command) {
-  json::Writer writer;
-  writer.begin_object().member("v", kCommandVersion).member("op", op_name(command));
-  FieldWriter f(writer);
-  std::visit(
-      [&](const auto& c) {
-        if constexpr (std::is_same_v<std::decay_t<decltype(c)>, Unsupported>) {
+  return std::visit(
+      []<class T>(const T& c) -> std::string {
+        if constexpr (std::is_same_v<T, Unsupported>) {
           NARAD_ASSERT(false, "an unsupported command has no encoding");
         } else {
-          describe(c, f);
+          return json::encode(c, describe_command<T>);
         }
       },
       command);
-  writer.end_object();
-  return writer.take();
 }
 
 Command decode_command(std::string_view bytes) {
@@ -628,19 +572,22 @@ Result<CommandResult> require_done(Result<CommandResult> outcome) {
 }
 
 Error to_error(const CommandResult& result) {
+  const auto as = [&](Errc code) {
+    return reasons::decode(Error(code, result.text), result.reasons);
+  };
   switch (result.code) {
     case ResultCode::done:
       break;
     case ResultCode::invalid:
-      return Error(Errc::invalid_argument, result.text);
+      return as(Errc::invalid_argument);
     case ResultCode::not_found:
-      return Error(Errc::not_found, result.text);
+      return as(Errc::not_found);
     case ResultCode::exists:
-      return Error(Errc::exists, result.text);
+      return as(Errc::exists);
     case ResultCode::conflict:
-      return Error(Errc::conflict, result.text);
+      return as(Errc::conflict);
     case ResultCode::unsupported:
-      return Error(Errc::internal, result.text);
+      return as(Errc::internal);
   }
   NARAD_ASSERT(false, "a done result is no error");
 }

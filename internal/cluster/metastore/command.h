@@ -517,6 +517,7 @@ struct CommandResult {
   ResultCode code = ResultCode::done;
   std::string text;  // why it was refused; empty if done; never stored in the state
   std::variant<std::monostate, Topic, AssignmentRow, Member, SchemaVersion, User> row;
+  std::string reasons = {};  // of a refusal, as reasons::encode() lists them
   bool done() const { return code == ResultCode::done; }
 };
 

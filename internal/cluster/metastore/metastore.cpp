@@ -13,6 +13,7 @@
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::metastore {
 namespace {
@@ -494,7 +495,8 @@ Task<Result<CommandResult>> Metastore::propose(Command command) {
   }
   if (const std::uint64_t level = level_needed(command); level > impl_->view->feature_level) {
     co_return Error(Errc::conflict, cat(op_name(command), " needs cluster feature level ", level,
-                                        "; see narad cluster features"));
+                                        "; see narad cluster features"))
+        .with_reason(reasons::kFeatureLevel, level);
   }
   std::string encoded = encode(command);
   if (encoded.size() > kCommandBytesMax) co_return too_large(encoded.size());

@@ -37,7 +37,8 @@ class Proposer {
   virtual Task<Result<CommandResult>> propose(Command command) = 0;
   // Returns the newest state applied on this node. Call it again after each co_await.
   virtual ViewPtr view() const = 0;
-  // Notified after each new view, and when leader, term or role of this node may have changed.
+  // Notified after each new view, when leader, term or role of this node may have changed, and when
+  // caught_up() becomes true.
   virtual Event& changed() = 0;
 
   // A linearizable read barrier. Obtains a read index, confirmed by a quorum in a round that began

@@ -2,16 +2,20 @@
 
 #include <utility>
 
+#include "internal/core/model/names.h"
 #include "internal/core/model/replica_moves.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::metastore {
 namespace {
 
 constexpr std::string_view kCheckMovesHint = "check with narad cluster moves";
 
-Error to_error(const MoveRefusal& refusal) { return Error(refusal.code, refusal.detail); }
+Error to_error(const MoveRefusal& refusal) {
+  return refusal.rule == "no_such_topic" ? no_such_topic() : Error(refusal.code, refusal.detail);
+}
 
 Assignment row_of(const State& state, const TopicPartition& partition) {
   const Assignment* row = state.assignment(partition.topic, partition.partition);
@@ -133,7 +137,8 @@ Task<Result<void>> catch_up(Proposer& proposer) {
   if (confirmed) co_return ok();
   co_return Error(Errc::unavailable,
                   cat("no leader confirmed the current state, so nothing was changed: ",
-                      confirmed.error().text()));
+                      confirmed.error().text()))
+      .with_reason(reasons::kNothingChanged);
 }
 
 Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest request) {

@@ -84,6 +84,7 @@ Result<Applied> decode_applied(json::Value root) {
   out.index = RaftIndex(*index);
   out.result.code = static_cast<ResultCode>(*code);
   out.result.text = std::string(*text);
+  out.result.reasons = json::get<std::string_view>(*result, "reasons").value_or("");
   auto decoded = decode_row(*row);
   if (!decoded) return not_understood(decoded.error().text());
   out.result.row = std::move(decoded.value());
@@ -102,7 +103,9 @@ std::string encode_outcome(const Result<Applied>& outcome) {
   }
   const CommandResult& result = outcome.value().result;
   w.member("index", outcome.value().index).key("result").begin_object();
-  w.member("code", static_cast<int>(result.code)).member("text", result.text).key("row");
+  w.member("code", static_cast<int>(result.code)).member("text", result.text);
+  if (!result.reasons.empty()) w.member("reasons", result.reasons);
+  w.key("row");
   std::visit(RowWriter{w}, result.row);
   w.end_object().end_object();
   return w.take();

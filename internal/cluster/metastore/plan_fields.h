@@ -7,23 +7,21 @@
 
 namespace narad::metastore {
 
-template <Described<PlanEntry> C, class F>
-void describe(C& e, F& f) {
+inline void describe(PlanEntry& e, json::Table& f) {
   f("topic", e.topic);
   f.hex("incarnation", e.incarnation);
   f("partition", e.partition);
   f("to", e.to_node);
-  f.later("to_disk", e.to_disk);
+  f.optional("to_disk", e.to_disk);
   f("pin", e.pin);
-  f.later("from", e.from_node);
-  f.later("from_disk", e.from_disk);
-  f.later("was_pinned", e.was_pinned);
-  f.later_objects("to_followers", e.to_followers);
-  f.later_objects("from_followers", e.from_followers);
+  f.optional("from", e.from_node);
+  f.optional("from_disk", e.from_disk);
+  f.optional("was_pinned", e.was_pinned);
+  f.optional_objects("to_followers", e.to_followers, describe);
+  f.optional_objects("from_followers", e.from_followers, describe);
 }
 
-template <Described<PlanHeader> C, class F>
-void describe(C& h, F& f) {
+inline void describe(PlanHeader& h, json::Table& f) {
   f.hex("request_id", h.request_id);
   f.hex("fingerprint", h.fingerprint);
   f.hex("digest", h.digest);
@@ -34,55 +32,48 @@ void describe(C& h, F& f) {
 
 // ---- commands
 
-template <Described<RecordPlanPart> C, class F>
-void describe(C& c, F& f) {
+inline void describe(RecordPlanPart& c, json::Table& f) {
   describe(c.header, f);
   f("part", c.part);
-  f.objects("entries", c.entries);
+  f.objects("entries", c.entries, describe);
   f("now_ms", c.now);
 }
 
-template <Described<QueuePlanPart> C, class F>
-void describe(C& c, F& f) {
+inline void describe(QueuePlanPart& c, json::Table& f) {
   f("plan", c.plan);
   f("part", c.part);
   f("now_ms", c.now);
 }
 
-template <Described<StartPlanEntry> C, class F>
-void describe(C& c, F& f) {
+inline void describe(StartPlanEntry& c, json::Table& f) {
   f("plan", c.plan);
   f("entry", c.entry);
   f("owner_node", c.owner_node);
   f("move_id", c.move_id);
   f("target_disk", c.target_disk);
   f("now_ms", c.now);
-  f.later_objects("replicas", c.replicas);
+  f.optional_objects("replicas", c.replicas, describe);
 }
 
-template <Described<EndPlanEntries> C, class F>
-void describe(C& c, F& f) {
+inline void describe(EndPlanEntries& c, json::Table& f) {
   f("plan", c.plan);
   f("entries", c.entries);
   f("why", c.why);
   f("now_ms", c.now);
 }
 
-template <Described<CancelPlan> C, class F>
-void describe(C& c, F& f) {
+inline void describe(CancelPlan& c, json::Table& f) {
   f("plan", c.plan);
   f("why", c.why);
   f("now_ms", c.now);
 }
 
-template <Described<SetPlanRate> C, class F>
-void describe(C& c, F& f) {
+inline void describe(SetPlanRate& c, json::Table& f) {
   f("plan", c.plan);
   f("max_bytes_per_second", c.max_bytes_per_second);
 }
 
-template <Described<SetPins> C, class F>
-void describe(C& c, F& f) {
+inline void describe(SetPins& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
   f("partitions", c.partitions);
@@ -94,23 +85,20 @@ void describe(C& c, F& f) {
 inline constexpr std::array kPlanStates{PlanState::recording, PlanState::running, PlanState::done,
                                         PlanState::incomplete, PlanState::cancelled};
 
-template <Described<PlanMove> C, class F>
-void describe(C& m, F& f) {
+inline void describe(PlanMove& m, json::Table& f) {
   f("topic", m.partition.topic);
   f("partition", m.partition.partition);
   f("move_id", m.move_id);
   f("arrives", m.arrives);
 }
 
-template <Described<PlanDrop> C, class F>
-void describe(C& d, F& f) {
+inline void describe(PlanDrop& d, json::Table& f) {
   f("topic", d.partition.topic);
   f("partition", d.partition.partition);
   f("why", d.why);
 }
 
-template <Described<PlanRow> C, class F>
-void describe(C& p, F& f) {
+inline void describe(PlanRow& p, json::Table& f) {
   f("id", p.id);
   describe(p.header, f);
   f.choice("state", p.state, kPlanStates);
@@ -124,15 +112,14 @@ void describe(C& p, F& f) {
   f("replaced", p.replaced);
   f("dropped", p.dropped);
   f("entries_kept", p.entries_kept);
-  f.objects("moves", p.moves);
-  f.objects("drops", p.drops);
+  f.objects("moves", p.moves, describe);
+  f.objects("drops", p.drops, describe);
 }
 
-template <Described<PlanPart> C, class F>
-void describe(C& p, F& f) {
+inline void describe(PlanPart& p, json::Table& f) {
   f("plan", p.plan);
   f("part", p.part);
-  f.objects("entries", p.entries);
+  f.objects("entries", p.entries, describe);
 }
 
 }  // namespace narad::metastore

@@ -12,8 +12,6 @@ Incarnation draw_incarnation(Env& env) {
   return Incarnation(bits);
 }
 
-Error no_such_topic() { return Error(Errc::not_found, "topic not found"); }
-
 // Proposes the command and returns the resulting topic.
 Task<Result<Topic>> topic_after(Proposer& proposer, Command command) {
   NARAD_CO_TRY(CommandResult result, require_done(co_await proposer.propose(std::move(command))));

@@ -19,20 +19,18 @@ bool looks_like_tls_alert(ByteView first_bytes) {
   return as_chars(first_bytes).starts_with("\x15\x03");
 }
 
-// The errors are recognised by name, because this directory does not depend on the TLS library.
 std::optional<std::string> explain_tls_failure(const error_code& error) {
-  const std::string_view category = error.category().name();
+  const TlsFailure failure = tls_failure_of(error);
+  if (failure == TlsFailure::none) return std::nullopt;
   const std::string message = error.message();
-  if (category == "tls verify") {
+  if (failure == TlsFailure::peer_certificate_rejected) {
     return cat("this node rejected its TLS certificate (", message, ")", kCertificateAdvice);
   }
-  if (category != "asio.ssl") return std::nullopt;
-  const auto says = [&](std::string_view part) { return message.find(part) != std::string::npos; };
-  if (says("wrong version number")) {
+  if (failure == TlsFailure::peer_without_tls) {
     return "this node uses TLS between nodes, and it does not: set security.cluster_tls_cert_file, "
            "_key_file and _ca_file on all nodes or on none, and restart those that you change";
   }
-  if (says("alert") && (says("certificate") || says("unknown ca") || says("decrypt error"))) {
+  if (failure == TlsFailure::own_certificate_rejected) {
     return cat("it rejected this node's TLS certificate (", message, ")", kCertificateAdvice);
   }
   return cat("TLS failed (", message,

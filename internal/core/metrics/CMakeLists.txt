@@ -1,4 +1,4 @@
-narad_directory(DEPS pkg/base pkg/metrics)
+narad_directory(DEPS pkg/metrics)
 
 # This test exists only if promtool is found. .ci/get-promtool downloads it.
 find_program(PROMTOOL promtool HINTS ${CMAKE_SOURCE_DIR}/build/servers/usr/bin)

@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base)
+narad_directory(DEPS pkg/base pkg/reasons pkg/json)

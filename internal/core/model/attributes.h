@@ -35,6 +35,7 @@ struct MessageHeader {
   bool binary = false;  // if false, the value is UTF-8
   friend bool operator==(const MessageHeader&, const MessageHeader&) = default;
 };
+using MessageHeaders = std::vector<MessageHeader>;
 
 struct MessageDelay {
   UnixMillis due{0};  // by the clock of the node that accepted the message

@@ -10,6 +10,10 @@
 
 namespace narad {
 
+// The limits of what a producer may send.
+inline constexpr std::uint64_t kMessageBytesMax = std::uint64_t{1} << 20;  // payload, JSON body
+inline constexpr std::uint64_t kKeyBytesMax = std::uint64_t{64} << 10;     // in a batch
+
 // A produced message, as the ingress WAL holds it. It is immutable and shared from accept to
 // commit, so that the payload is never copied between actors.
 struct Message {

@@ -7,10 +7,15 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad {
 
 std::string to_string(const TopicPartition& tp) { return cat(tp.topic, "/", tp.partition); }
+
+Error no_such_topic() {
+  return Error(Errc::not_found, "topic not found").with_reason(reasons::kTopicNotFound);
+}
 
 Result<void> validate_topic_name(std::string_view name) {
   const bool fits = !name.empty() && name.size() <= 255 && name != "." && name != "..";

@@ -20,6 +20,8 @@ std::string to_string(const TopicPartition& tp);  // "orders/3"
 // Returns invalid_argument unless the name matches `^[A-Za-z0-9._-]{1,255}$` and is not "." or
 // "..".
 Result<void> validate_topic_name(std::string_view name);
+// Returns the error for a topic that does not exist.
+Error no_such_topic();
 
 // Returns the 32-bit FNV-1a hash of the key, modulo `partitions`. REQUIRES: partitions > 0.
 PartitionId partition_of_key(std::string_view key, std::uint32_t partitions);

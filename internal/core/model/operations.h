@@ -179,6 +179,14 @@ struct QuarantinedCopy {
   friend bool operator==(const QuarantinedCopy&, const QuarantinedCopy&) = default;
 };
 
+// One node's quarantined copies, sorted by path. At most kQuarantinedMax are listed.
+inline constexpr std::size_t kQuarantinedMax = 2000;
+struct QuarantinedCopies {
+  std::vector<QuarantinedCopy> copies;
+  std::uint64_t left_out = 0;
+  friend bool operator==(const QuarantinedCopies&, const QuarantinedCopies&) = default;
+};
+
 // ---- plans
 
 // One step of a plan: a move, or (`at_once`) the immediate reassignment of a partition that was

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <limits>
 
 #include "pkg/base/bytes.h"
@@ -39,10 +38,12 @@ Result<ReceiptHandle> parse_receipt_handle(std::string_view text) {
 
 Error lease_lost() { return Error(Errc::gone, "receipt handle is not a live lease"); }
 
-Error already_acked() { return Error(Errc::gone, lease_lost().text(), EALREADY); }
+constexpr ErrorReason kAlreadyAckedReason{"already_acked"};
+
+Error already_acked() { return lease_lost().with_reason(kAlreadyAckedReason); }
 
 bool is_already_acked(const Error& error) {
-  return error.code() == Errc::gone && error.os_errno() == EALREADY;
+  return error.code() == Errc::gone && error.has(kAlreadyAckedReason);
 }
 
 std::uint64_t handle_nonce(const StoredRecord& record, std::uint64_t lease) {

@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base pkg/json pkg/raft internal/core/model EXT openssl)
+narad_directory(DEPS pkg/base pkg/reasons pkg/json pkg/raft internal/core/model EXT openssl)

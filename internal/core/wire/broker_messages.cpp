@@ -5,13 +5,15 @@
 #include <span>
 #include <utility>
 
+#include "internal/core/model/data_missing.h"
 #include "internal/core/model/message_block.h"
 #include "internal/core/wire/binary_body.h"
-#include "internal/core/wire/data_missing.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
 #include "pkg/json/fields.h"
 #include "pkg/json/writer.h"
+#include "pkg/reasons/older_releases.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::wire {
 namespace {
@@ -324,7 +326,8 @@ Result<std::vector<Result<void>>> decode_settled(std::string_view body) {
   outcomes.reserve(count);
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
     const std::uint8_t code = in.u8();
-    outcomes.push_back(outcome_of(code, in.string()));
+    Result<void>& outcome = outcomes.emplace_back(outcome_of(code, in.string()));
+    if (!outcome) outcome = reasons::from_settle_result(outcome.error());
   }
   if (in.has_trailer()) {
     for (Result<void>& r : outcomes) {
@@ -540,7 +543,8 @@ std::string encode_error(const Error& error, std::uint32_t unavailable_partition
   json::Writer w;
   w.begin_object();
   w.member("code", to_string(error.code())).member("error", error.text());
-  if (is_data_missing(error)) w.member("cause", "data_missing");
+  if (is_data_missing(error)) w.member("cause", "data_missing");  // for 0.12.0 and before
+  if (const std::string list = reasons::encode(error); !list.empty()) w.member("reasons", list);
   if (unavailable_partitions > 0) w.member("unavailable_partitions", unavailable_partitions);
   w.end_object();
   return w.take();
@@ -555,10 +559,12 @@ Error decode_error(std::string_view body) {
   const auto code = json::get<std::string_view>(root, "code");
   const auto text = json::get<std::string_view>(root, "error");
   if (!code || !text) return odd;
-  const bool missing = json::get<std::string_view>(root, "cause") == "data_missing";
+  const auto list = json::get<std::string_view>(root, "reasons");
+  const std::string_view cause = json::get<std::string_view>(root, "cause").value_or("");
   for (std::uint8_t c = 1; c <= static_cast<std::uint8_t>(kErrcLast); ++c) {
     if (to_string(static_cast<Errc>(c)) != *code) continue;
-    return Error(static_cast<Errc>(c), std::string(*text), missing ? kDataMissingErrno : 0);
+    const Error error(static_cast<Errc>(c), std::string(*text));
+    return reasons::decode(list ? error : reasons::from_older_node(error), list.value_or(cause));
   }
   return odd;
 }

@@ -117,8 +117,8 @@ struct WakeCall {
 std::string encode(const WakeCall& call);
 Result<WakeCall> decode_wake(std::string_view body);
 
-// Encodes an error as a response body: {"code":"not_owner","error":"…"}. decode_error() turns a
-// body of any other shape into `internal`, with the truncated bytes as its text.
+// Encodes an error as a response body: {"code":"busy","error":"…","reasons":"…"}. decode_error()
+// turns a body of any other shape into `internal`, with the truncated bytes as its text.
 std::string encode_error(const Error& error);
 // Encodes the error for a consume of any partition that found no message and could not read
 // `unavailable_partitions` of the owner's partitions. Release 0.1.0 does not send the number.

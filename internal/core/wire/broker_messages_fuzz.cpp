@@ -2,6 +2,7 @@
 // same.
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/queue_messages.h"
+#include "pkg/reasons/reasons.h"
 
 #include <cstdlib>
 
@@ -27,7 +28,8 @@ void round_trip_error(std::string_view body) {
   const std::uint32_t unavailable = decode_unavailable_partitions(body).value_or(0);
   const std::string written = encode_error(error, unavailable);
   const narad::Error again = decode_error(written);
-  check(again.code() == error.code() && again.os_errno() == error.os_errno());
+  check(again.code() == error.code() &&
+        narad::reasons::encode(again) == narad::reasons::encode(error));
   check(decode_unavailable_partitions(written).value_or(0) == unavailable);
 }
 

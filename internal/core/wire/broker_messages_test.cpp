@@ -7,6 +7,8 @@
 #include <functional>
 #include <sstream>
 
+#include "internal/core/model/data_missing.h"
+#include "internal/core/model/store_errors.h"
 #include "pkg/base/text.h"
 
 namespace narad::wire {
@@ -172,6 +174,8 @@ TEST(BrokerMessages, RetryFields_FollowTheFieldsThatEveryReleaseReads) {
   EXPECT_FALSE(is_already_acked(settled.at(0).error()));
   EXPECT_TRUE(is_already_acked(settled.at(1).error()));
   EXPECT_TRUE(settled.at(2));
+  const auto missing = decode_settled(encode(std::vector<Result<void>>{data_missing("p00000")}));
+  EXPECT_TRUE(is_data_missing(missing.value().at(0).error()));
   const ConsumeCall limited{"orders", Incarnation(1), std::nullopt, 10, 4096};
   EXPECT_EQ(decode_consume(encode(limited)).value().bytes_max, 4096u);
 }
@@ -184,6 +188,15 @@ TEST(BrokerMessages, Errors_KeepCodeAndText) {
   }
   EXPECT_EQ(decode_error("404 page not found").code(), Errc::internal);
   EXPECT_EQ(decode_error(R"({"code":"nonsense","error":"x"})").code(), Errc::internal);
+}
+
+TEST(BrokerMessages, ReasonsOfErrors_TravelAndAreUnderstoodByOlderNodes) {
+  EXPECT_EQ(encode_error(data_missing("x")), R"({"code":"unavailable","error":"data_missing: x",)"
+                                             R"("cause":"data_missing","reasons":"data_missing"})");
+  EXPECT_TRUE(is_store_fetching(decode_error(encode_error(store_fetching().with_text("x")))));
+  EXPECT_TRUE(
+      is_data_missing(decode_error(R"({"code":"busy","error":"","cause":"data_missing"})")));
+  EXPECT_TRUE(is_store_fetching(decode_error(R"({"code":"busy","error":"object store: x"})")));
 }
 
 TEST(BrokerMessages, EveryPrefix_IsRefused) {

@@ -1,8 +1,8 @@
 #include "internal/core/wire/fanout_messages.h"
 
+#include "internal/core/model/move_fields.h"
 #include "internal/core/model/topic.h"
-#include "internal/core/wire/json_fields.h"
-#include "pkg/json/writer.h"
+#include "internal/core/wire/shared_fields.h"
 
 namespace narad::wire {
 namespace {
@@ -10,72 +10,44 @@ namespace {
 constexpr std::size_t kFanoutQueryBytesMax = 4096;
 constexpr std::size_t kFanoutReportBytesMax = 4u << 20;
 
-PartitionId read_partition_id(Fields& f) {
-  std::uint64_t partition = 0;
-  f.field("partition", partition, UINT32_MAX);
-  return PartitionId(static_cast<std::uint32_t>(partition));
+void describe(FanoutQuery& m, json::Table& t) {
+  topic_field(t, "topic", m.topic);
+  t.hex("incarnation", m.incarnation);
+  t("applied", m.applied);
+}
+
+void describe(PartitionRange& m, json::Table& t) {
+  t("partition", m.partition);
+  t("move", m.owned_by_move);
+  t("oldest", m.oldest);
+  t("hwm", m.hwm);
+  t.check(m.oldest <= m.hwm, "oldest", "is above the high watermark");
+}
+
+void describe(CursorLag& m, json::Table& t) {
+  t("partition", m.partition);
+  t.hex("epoch", m.epoch);
+  t("lag", m.lag);
+}
+
+void describe(FanoutReport& m, json::Table& t) {
+  t.objects("ranges", m.ranges, describe, kPartitionsMax);
+  t.objects("cursors", m.cursors, describe, std::size_t{kPartitionsMax} * kChildrenMax);
 }
 
 }  // namespace
 
-std::string encode(const FanoutQuery& m) {
-  json::Writer w;
-  w.begin_object()
-      .member("topic", m.topic)
-      .member("incarnation", to_hex16(m.incarnation.value()))
-      .member("applied", m.applied)
-      .end_object();
-  return w.take();
-}
+std::string encode(const FanoutQuery& m) { return json::encode(m, describe); }
+std::string encode(const FanoutReport& m) { return json::encode(m, describe); }
 
 Result<FanoutQuery> decode_fanout_query(std::string_view body) {
-  const auto fields = [](Fields& f, FanoutQuery& m) {
-    f.field("topic", m.topic, kNameBytesMax)
-        .id("incarnation", m.incarnation)
-        .field("applied", m.applied);
-    if (f.ok() && !validate_topic_name(m.topic)) f.fail("topic", "is not a topic name");
-  };
-  return decode_object<FanoutQuery>({"the fan-out query", kFanoutQueryBytesMax}, body, fields);
-}
-
-std::string encode(const FanoutReport& m) {
-  json::Writer w;
-  w.begin_object().key("ranges").begin_array();
-  for (const PartitionRange& r : m.ranges) {
-    w.begin_object()
-        .member("partition", r.partition)
-        .member("move", r.owned_by_move)
-        .member("oldest", r.oldest)
-        .member("hwm", r.hwm)
-        .end_object();
-  }
-  w.end_array().key("cursors").begin_array();
-  for (const CursorLag& c : m.cursors) {
-    w.begin_object()
-        .member("partition", c.partition)
-        .member("epoch", to_hex16(c.epoch))
-        .member("lag", c.lag)
-        .end_object();
-  }
-  w.end_array().end_object();
-  return w.take();
+  return json::decode<FanoutQuery>(body_format("the fan-out query", kFanoutQueryBytesMax), body,
+                                   describe);
 }
 
 Result<FanoutReport> decode_fanout_report(std::string_view body) {
-  const auto fields = [](Fields& f, FanoutReport& m) {
-    f.objects("ranges", kPartitionsMax, [&](Fields& item) {
-      PartitionRange& r = m.ranges.emplace_back();
-      r.partition = read_partition_id(item);
-      item.field("move", r.owned_by_move).field("oldest", r.oldest).field("hwm", r.hwm);
-      if (item.ok() && r.oldest > r.hwm) item.fail("oldest", "is above the high watermark");
-    });
-    f.objects("cursors", kPartitionsMax * kChildrenMax, [&](Fields& item) {
-      CursorLag& c = m.cursors.emplace_back();
-      c.partition = read_partition_id(item);
-      item.id("epoch", c.epoch).field("lag", c.lag);
-    });
-  };
-  return decode_object<FanoutReport>({"the fan-out report", kFanoutReportBytesMax}, body, fields);
+  return json::decode<FanoutReport>(body_format("the fan-out report", kFanoutReportBytesMax), body,
+                                    describe);
 }
 
 }  // namespace narad::wire

@@ -4,122 +4,105 @@
 #include <array>
 
 #include "internal/core/model/disk_fault.h"
-#include "internal/core/wire/json_fields.h"
-#include "internal/core/wire/member_fields.h"
+#include "internal/core/wire/shared_fields.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
-#include "pkg/json/writer.h"
 
 namespace narad::wire {
 namespace {
 
 constexpr std::size_t kAddressBytesMax = 512;
 constexpr std::size_t kDisksMax = 256;
+constexpr std::array kRefusals{Refused::not_leader, Refused::unavailable,   Refused::unknown,
+                               Refused::replaced,   Refused::other_cluster, Refused::removed,
+                               Refused::invalid,    Refused::too_old};
 
-// ---- writing -----------------------------------------------------------------------------------
-
-void write_id(json::Writer& w, std::string_view name, std::uint64_t value) {
-  w.member(name, to_hex16(value));
+void describe(raft::Member& m, json::Table& t) {
+  t("node", m.node);
+  t.hex("replica", m.replica);
+  std::string role = m.role == raft::MemberRole::voter ? "voter" : "learner";
+  t("role", role);
+  t.check(role == "voter" || role == "learner", "role", "is unknown");
+  if (t.reading()) m.role = role == "voter" ? raft::MemberRole::voter : raft::MemberRole::learner;
 }
 
-void write_member(json::Writer& w, const MemberInfo& m) {
-  w.key("member").begin_object().member("id", m.id);
-  write_id(w, "replica", m.replica.value());
-  w.member("boot_id", m.boot_id)
-      .member("http_addr", m.http_addr)
-      .member("cluster_addr", m.cluster_addr)
-      .key("disks")
-      .begin_array();
-  for (const std::string& disk : m.disks) w.value(disk);
-  w.end_array();
-  if (!m.disk_paths.empty()) {
-    w.key("disk_paths").begin_array();
-    for (const std::string& path : m.disk_paths) w.value(path);
-    w.end_array();
+void describe(MemberAddress& m, json::Table& t) {
+  t("id", m.id);
+  t("cluster_addr", m.cluster_addr, kAddressBytesMax);
+}
+
+void describe(WhoAnswer& m, json::Table& t) {
+  t("node", m.node);
+  t.check(!m.node.empty(), "node", "is empty");
+  t.hex("replica", m.replica);
+  t.check(m.replica.value() != 0, "replica", "is 0");
+  t.hex("cluster", m.cluster_id);
+  t.objects("founding", m.bootstrap_members, describe, kBootstrapNodesMax);
+  t.check(m.cluster_id != 0 || m.bootstrap_members.empty(), "founding", "needs a cluster");
+  if (const auto made = raft::Configuration::make(m.bootstrap_members); !made) {
+    t.check(false, "founding", cat("is invalid: ", made.error().text()));
   }
-  if (!m.disk_faults.empty()) {
-    w.key("disk_faults").begin_array();
-    for (const std::string& fault : m.disk_faults) w.value(fault);
-    w.end_array();
-  }
-  if (!m.zone.empty()) w.member("zone", m.zone);
-  write_release(w, m.release);
-  w.end_object();
+  t("leader", m.leader);
+  t.objects("members", m.members, describe, raft::kMembersMax);
 }
 
-// ---- reading -----------------------------------------------------------------------------------
-
-template <class T, class F>
-Result<T> decode(std::string_view what, std::string_view body, F read) {
-  return decode_object<T>({what, kMemberMessageBytesMax}, body, read);
+// An optional list with one entry for each of the member's disks.
+void per_disk_field(json::Table& t, std::string_view name, const MemberInfo& member,
+                    std::vector<std::string>& values, std::size_t bytes_max) {
+  if (!t.has(name, !values.empty())) return;
+  t.list(name, values, kDisksMax, bytes_max);
+  t.check(values.size() == member.disks.size(), name, "needs one entry for each disk");
 }
 
-void read_member(Fields& outer, MemberInfo& m) {
-  const auto object = outer.object("member");
-  if (!object) return;
-  Fields f(*object);
-  f.field("id", m.id, kIdBytesMax)
-      .id("replica", m.replica)
-      .field("boot_id", m.boot_id, kIdBytesMax)
-      .field("http_addr", m.http_addr, kAddressBytesMax)
-      .field("cluster_addr", m.cluster_addr, kAddressBytesMax)
-      .each("disks", kDisksMax, [&](json::Value v) {
-        if (!v.is(json::Kind::string) || v.as_string().empty() ||
-            v.as_string().size() > kIdBytesMax) {
-          f.fail("disks", "contains an invalid disk id");
-          return;
-        }
-        m.disks.emplace_back(v.as_string());
-      });
-  if (f.has("disk_paths")) {
-    f.each("disk_paths", kDisksMax, [&](json::Value v) {
-      if (!v.is(json::Kind::string) || v.as_string().size() > kAddressBytesMax) {
-        f.fail("disk_paths", "contains an invalid path");
-        return;
-      }
-      m.disk_paths.emplace_back(v.as_string());
-    });
-    if (m.disk_paths.size() != m.disks.size()) f.fail("disk_paths", "needs one path for each disk");
-  }
-  if (f.has("disk_faults")) {
-    f.each("disk_faults", kDisksMax, [&](json::Value v) {
-      if (!v.is(json::Kind::string) || v.as_string().size() > disk_fault::kCodeBytesMax) {
-        f.fail("disk_faults", "contains an invalid fault");
-        return;
-      }
-      m.disk_faults.emplace_back(v.as_string());
-    });
-    if (m.disk_faults.size() != m.disks.size()) f.fail("disk_faults", "needs one for each disk");
-  }
-  if (f.has("zone")) f.field("zone", m.zone, kZoneBytesMax);
-  read_release(f, m.release);
-  if (f.ok() && m.id.empty()) f.fail("id", "is empty");
-  if (f.ok() && m.replica.value() == 0) f.fail("replica", "is 0");
-  if (!f.ok()) outer.fail(cat("member: ", f.problem()));
+void describe(MemberInfo& m, json::Table& t) {
+  t("id", m.id);
+  t.check(!m.id.empty(), "id", "is empty");
+  t.hex("replica", m.replica);
+  t.check(m.replica.value() != 0, "replica", "is 0");
+  t("boot_id", m.boot_id);
+  t("http_addr", m.http_addr, kAddressBytesMax);
+  t("cluster_addr", m.cluster_addr, kAddressBytesMax);
+  t.list("disks", m.disks, kDisksMax);
+  t.check(!m.disks.empty(), "disks", "is empty");
+  t.check(std::ranges::find(m.disks, "") == m.disks.end(), "disks", "contains an empty id");
+  per_disk_field(t, "disk_paths", m, m.disk_paths, kAddressBytesMax);
+  per_disk_field(t, "disk_faults", m, m.disk_faults, disk_fault::kCodeBytesMax);
+  t.optional("zone", m.zone, kZoneBytesMax);
+  release_fields(t, m.release);
 }
 
-raft::Member read_bootstrap_member(Fields& outer, json::Value v) {
-  raft::Member m;
-  Fields f(v);
-  std::string role;
-  f.field("node", m.node, kIdBytesMax).id("replica", m.replica).field("role", role, 16);
-  if (f.ok() && role != "voter" && role != "learner") f.fail("role", "is unknown");
-  m.role = role == "voter" ? raft::MemberRole::voter : raft::MemberRole::learner;
-  if (!f.ok()) outer.fail(cat("founding: ", f.problem()));
-  return m;
+void describe(JoinRequest& m, json::Table& t) {
+  t.hex("cluster", m.cluster_id);
+  t.object("member", m.member, describe);
 }
 
-MemberAddress read_address(Fields& outer, json::Value v) {
-  MemberAddress a;
-  Fields f(v);
-  f.field("id", a.id, kIdBytesMax).field("cluster_addr", a.cluster_addr, kAddressBytesMax);
-  if (!f.ok()) outer.fail(cat("members: ", f.problem()));
-  return a;
+void describe(JoinAnswer& m, json::Table& t) {
+  t.hex("cluster", m.cluster_id);
+  t("leader", m.leader);
+  t("index", m.index);
 }
 
-constexpr std::array kReasons{Refused::not_leader, Refused::unavailable,   Refused::unknown,
-                              Refused::replaced,   Refused::other_cluster, Refused::removed,
-                              Refused::invalid,    Refused::too_old};
+void describe(HeartbeatRequest& m, json::Table& t) {
+  t.object("member", m.member, describe);
+  t.object("drain", m.drain, describe_drain);
+  capacity_field(t, m.capacity);
+  t.optional("wall_ms", m.wall);
+}
+
+void describe(HeartbeatAnswer& m, json::Table& t) {
+  t("index", m.index);
+  t("term", m.term);
+  t("leader", m.leader);
+  t("leader_wall_ms", m.wall);
+}
+
+void describe(MemberRefusal& m, json::Table& t) {
+  t("error", m.error, kFreeTextBytesMax);
+  t.choice("reason", m.reason, kRefusals);
+  t("leader", m.leader);
+  t("removed_at", m.removed_at);
+  t("removed_at_ms", m.removed_ms);
+}
 
 }  // namespace
 
@@ -166,145 +149,41 @@ int status_of(Refused reason) {
   NARAD_ASSERT(false, "unknown reason");
 }
 
-std::string encode(const WhoAnswer& m) {
-  json::Writer w;
-  w.begin_object().member("node", m.node);
-  write_id(w, "replica", m.replica.value());
-  write_id(w, "cluster", m.cluster_id);
-  w.key("founding").begin_array();
-  for (const raft::Member& f : m.bootstrap_members) {
-    w.begin_object().member("node", f.node);
-    write_id(w, "replica", f.replica.value());
-    w.member("role", f.role == raft::MemberRole::voter ? "voter" : "learner").end_object();
-  }
-  w.end_array().member("leader", m.leader).key("members").begin_array();
-  for (const MemberAddress& a : m.members) {
-    w.begin_object().member("id", a.id).member("cluster_addr", a.cluster_addr).end_object();
-  }
-  w.end_array().end_object();
-  return w.take();
-}
-
-std::string encode(const JoinRequest& m) {
-  json::Writer w;
-  w.begin_object();
-  write_id(w, "cluster", m.cluster_id);
-  write_member(w, m.member);
-  w.end_object();
-  return w.take();
-}
-
-std::string encode(const JoinAnswer& m) {
-  json::Writer w;
-  w.begin_object();
-  write_id(w, "cluster", m.cluster_id);
-  w.member("leader", m.leader).member("index", m.index).end_object();
-  return w.take();
-}
-
-std::string encode(const HeartbeatRequest& m) {
-  json::Writer w;
-  w.begin_object();
-  write_member(w, m.member);
-  write_drain(w, m.drain);
-  write_capacity(w, m.capacity);
-  if (m.wall.value() != 0) w.member("wall_ms", m.wall);
-  w.end_object();
-  return w.take();
-}
-
-std::string encode(const HeartbeatAnswer& m) {
-  json::Writer w;
-  w.begin_object()
-      .member("index", m.index)
-      .member("term", m.term)
-      .member("leader", m.leader)
-      .member("leader_wall_ms", m.wall)
-      .end_object();
-  return w.take();
-}
-
-std::string encode(const MemberRefusal& m) {
-  json::Writer w;
-  w.begin_object()
-      .member("error", m.error)
-      .member("reason", to_string(m.reason))
-      .member("leader", m.leader)
-      .member("removed_at", m.removed_at)
-      .member("removed_at_ms", m.removed_ms)
-      .end_object();
-  return w.take();
-}
+std::string encode(const WhoAnswer& m) { return json::encode(m, describe); }
+std::string encode(const JoinRequest& m) { return json::encode(m, describe); }
+std::string encode(const JoinAnswer& m) { return json::encode(m, describe); }
+std::string encode(const HeartbeatRequest& m) { return json::encode(m, describe); }
+std::string encode(const HeartbeatAnswer& m) { return json::encode(m, describe); }
+std::string encode(const MemberRefusal& m) { return json::encode(m, describe); }
 
 Result<WhoAnswer> decode_who_answer(std::string_view body) {
-  return decode<WhoAnswer>("the response to an identity probe", body, [](Fields& f, WhoAnswer& m) {
-    f.field("node", m.node, kIdBytesMax)
-        .id("replica", m.replica)
-        .id("cluster", m.cluster_id)
-        .each("founding", kBootstrapNodesMax,
-              [&](json::Value v) { m.bootstrap_members.push_back(read_bootstrap_member(f, v)); })
-        .field("leader", m.leader, kIdBytesMax)
-        .each("members", raft::kMembersMax,
-              [&](json::Value v) { m.members.push_back(read_address(f, v)); });
-    if (!f.ok()) return;
-    if (m.node.empty()) f.fail("node", "is empty");
-    if (m.replica.value() == 0) f.fail("replica", "is 0");
-    if (auto made = raft::Configuration::make(m.bootstrap_members); !made)
-      f.fail(made.error().text());
-    if (m.cluster_id == 0 && !m.bootstrap_members.empty()) f.fail("founding", "without a cluster");
-  });
+  return json::decode<WhoAnswer>(
+      body_format("the response to an identity probe", kMemberMessageBytesMax), body, describe);
 }
 
 Result<JoinRequest> decode_join_request(std::string_view body) {
-  return decode<JoinRequest>("the join request", body, [](Fields& f, JoinRequest& m) {
-    f.id("cluster", m.cluster_id);
-    read_member(f, m.member);
-    if (f.ok() && m.member.disks.empty()) f.fail("member: disks", "is empty");
-  });
+  return json::decode<JoinRequest>(body_format("the join request", kMemberMessageBytesMax), body,
+                                   describe);
 }
 
 Result<JoinAnswer> decode_join_answer(std::string_view body) {
-  return decode<JoinAnswer>("the join response", body, [](Fields& f, JoinAnswer& m) {
-    f.id("cluster", m.cluster_id).field("leader", m.leader, kIdBytesMax).field("index", m.index);
-  });
+  return json::decode<JoinAnswer>(body_format("the join response", kMemberMessageBytesMax), body,
+                                  describe);
 }
 
 Result<HeartbeatRequest> decode_heartbeat_request(std::string_view body) {
-  return decode<HeartbeatRequest>("the heartbeat", body, [](Fields& f, HeartbeatRequest& m) {
-    read_member(f, m.member);
-    if (f.ok() && m.member.disks.empty()) f.fail("member: disks", "is empty");
-    read_capacity(f, m.capacity);
-    if (f.has("wall_ms")) f.field("wall_ms", m.wall);
-    read_drain(f, m.drain);
-  });
+  return json::decode<HeartbeatRequest>(body_format("the heartbeat", kMemberMessageBytesMax), body,
+                                        describe);
 }
 
 Result<HeartbeatAnswer> decode_heartbeat_answer(std::string_view body) {
-  return decode<HeartbeatAnswer>("the heartbeat response", body, [](Fields& f, HeartbeatAnswer& m) {
-    f.field("index", m.index)
-        .field("term", m.term)
-        .field("leader", m.leader, kIdBytesMax)
-        .field("leader_wall_ms", m.wall);
-  });
+  return json::decode<HeartbeatAnswer>(
+      body_format("the heartbeat response", kMemberMessageBytesMax), body, describe);
 }
 
 MemberRefusal decode_refusal(int status, std::string_view body) {
-  auto read = decode<MemberRefusal>("the refusal", body, [](Fields& f, MemberRefusal& m) {
-    std::string reason;
-    f.field("error", m.error, kTextBytesMax)
-        .field("reason", reason, 32)
-        .field("leader", m.leader, kIdBytesMax)
-        .field("removed_at", m.removed_at)
-        .field("removed_at_ms", m.removed_ms);
-    if (!f.ok()) return;
-    const auto known = std::find_if(kReasons.begin(), kReasons.end(),
-                                    [&](Refused r) { return to_string(r) == reason; });
-    if (known == kReasons.end()) {
-      f.fail("reason", "is unknown");
-      return;
-    }
-    m.reason = *known;
-  });
+  auto read = json::decode<MemberRefusal>(body_format("the refusal", kMemberMessageBytesMax), body,
+                                          describe);
   if (read && status_of(read.value().reason) == status) return std::move(read.value());
   MemberRefusal other;
   std::string text(body.substr(0, 200));

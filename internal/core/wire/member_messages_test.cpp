@@ -112,27 +112,26 @@ TEST(MemberMessages, UnknownFields_AreOverlooked) {
 TEST(MemberMessages, MissingAndWrongFields_AreNamed) {
   const auto why = [](auto result) { return result ? std::string() : result.error().text(); };
   EXPECT_EQ(why(decode_who_answer("[]")),
-            "the response to an identity probe cannot be read: a JSON object was expected");
+            "the response to an identity probe cannot be read: the body must be an object");
   EXPECT_EQ(why(decode_join_answer(R"({"cluster":"1"})")),
-            "the join response cannot be read: field \"cluster\" is not 16 hex digits");
+            "the join response cannot be read: cluster must be 16 hex digits");
   EXPECT_EQ(why(decode_join_answer(R"({"cluster":"00000000000000c1","leader":"a","index":1.5})")),
-            "the join response cannot be read: field \"index\" is not a whole number");
+            "the join response cannot be read: index must be a non-negative integer");
   JoinRequest no_disk = join();
   no_disk.member.disks.clear();
   EXPECT_EQ(why(decode_join_request(encode(no_disk))),
-            "the join request cannot be read: field \"member: disks\" is empty");
+            "the join request cannot be read: member.disks is empty");
   JoinRequest no_id = join();
   no_id.member.id.clear();
   EXPECT_EQ(why(decode_join_request(encode(no_id))),
-            "the join request cannot be read: member: field \"id\" is empty");
+            "the join request cannot be read: member.id is empty");
   WhoAnswer twice = bootstrapped_node();
   twice.bootstrap_members[1].replica = twice.bootstrap_members[0].replica;
   EXPECT_NE(why(decode_who_answer(encode(twice))), "");
   WhoAnswer lost = bootstrapped_node();
   lost.cluster_id = 0;
-  EXPECT_EQ(
-      why(decode_who_answer(encode(lost))),
-      "the response to an identity probe cannot be read: field \"founding\" without a cluster");
+  EXPECT_EQ(why(decode_who_answer(encode(lost))),
+            "the response to an identity probe cannot be read: founding needs a cluster");
 }
 
 TEST(MemberMessages, Lengths_AreBounded) {

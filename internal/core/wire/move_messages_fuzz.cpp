@@ -1,4 +1,4 @@
-// Feeds arbitrary bytes to the decoders of move_messages.h, including that of the marker file.
+// Feeds arbitrary bytes to the decoders of move_messages.h and of the marker file.
 // Whatever decodes must survive an encode and decode round trip.
 #include "internal/core/wire/move_messages.h"
 #include "pkg/base/assert.h"
@@ -11,13 +11,14 @@ void check(const narad::Result<T>& read, narad::Result<T> (*decode)(std::string_
     NARAD_ASSERT(read.error().code() == narad::Errc::invalid_argument);
     return;
   }
-  const auto again = decode(encode(read.value()));
+  const auto again = decode(narad::wire::encode(read.value()));
   NARAD_ASSERT(again.has_value() && again.value() == read.value());
 }
 
 // A listing that is sent one segment at a time arrives whole.
 void check_pages(std::string_view body) {
   using namespace narad::wire;
+  using narad::Listing;
   const auto whole = decode_listing(body);
   if (!whole || whole.value().older_left_out) return;
   Listing joined = page_of(whole.value(), std::nullopt, 1);
@@ -29,9 +30,9 @@ void check_pages(std::string_view body) {
 }
 
 void check_marker(std::string_view file) {
-  const auto read = narad::wire::decode_marker_file(file);
+  const auto read = narad::decode_marker_file(file);
   if (!read) return;
-  NARAD_ASSERT(narad::wire::decode_marker_file(narad::wire::encode_marker_file(*read)) == read);
+  NARAD_ASSERT(narad::decode_marker_file(narad::encode_marker_file(*read)) == read);
 }
 
 }  // namespace

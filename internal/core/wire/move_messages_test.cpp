@@ -9,7 +9,7 @@ namespace narad::wire {
 namespace {
 
 MoveRef orders() { return {{"orders", PartitionId(3)}, Incarnation(0x1f), RaftIndex(42)}; }
-Receipt receipt() {
+MoveReceipt receipt() {
   return {900, Offset(100), Offset(1000), 65'536, 0xfeed, 12, 3, 1, 2, 5, 6, 7, 8, 9};
 }
 MoveMarker marker() {
@@ -201,29 +201,26 @@ TEST(MoveMessages, WrongFields_AreNamed) {
     return why(from, to, encode(listing()));
   };
   const std::string is = "the listing cannot be read: ";
-  EXPECT_EQ(listed("\"hwm\":1000", "\"hwm\":-1"), is + "field \"hwm\" is not a whole number");
-  EXPECT_EQ(listed("\"hwm\":1000", "\"hwm\":9223372036854775807"),
-            is + "field \"hwm\" is too large");
-  EXPECT_EQ(listed("\"hwm\":1000,", ""), is + "field \"hwm\" is missing");
-  EXPECT_EQ(listed("\"begin\":910", "\"begin\":904"), is + "acked_ahead: is out of order");
-  EXPECT_EQ(listed("\"begin\":901", "\"begin\":899"), is + "acked_ahead: is out of order");
-  EXPECT_EQ(listed("\"end\":911", "\"end\":910"), is + "acked_ahead: is out of order");
-  EXPECT_EQ(listed("\"base\":700", "\"base\":100"),
-            is + "segments: field \"base\" is not in ascending order");
+  EXPECT_EQ(listed("\"hwm\":1000", "\"hwm\":-1"), is + "hwm must be a non-negative integer");
+  EXPECT_EQ(listed("\"hwm\":1000", "\"hwm\":9223372036854775807"), is + "hwm is too large");
+  EXPECT_EQ(listed("\"hwm\":1000,", ""), is + "hwm is missing");
+  EXPECT_EQ(listed("\"begin\":910", "\"begin\":904"), is + "acked_ahead is out of order");
+  EXPECT_EQ(listed("\"begin\":901", "\"begin\":899"), is + "acked_ahead is out of order");
+  EXPECT_EQ(listed("\"end\":911", "\"end\":910"), is + "acked_ahead is out of order");
+  EXPECT_EQ(listed("\"base\":700", "\"base\":100"), is + "segments is out of order");
   EXPECT_EQ(listed("\"bytes\":4096", "\"bytes\":1099511627777"),
-            is + "segments: field \"bytes\" is too large");
+            is + "segments[1].bytes is too large");
   EXPECT_EQ(listed("\"mtime_ms\":-1", "\"mtime_ms\":-9007199254740993"),
-            is + "segments: field \"mtime_ms\" is not a valid time");
+            is + "segments[1].mtime_ms is not a valid time");
   EXPECT_EQ(listed("\"epoch\":\"00000000000000e1\"", "\"epoch\":\"00000000000000E1\""),
-            is + "links: field \"epoch\" is not 16 hex digits");
+            is + "links[0].epoch must be 16 hex digits");
   EXPECT_EQ(listed("\"child\":\"orders-late\"", "\"child\":\"../orders\""),
-            is + "links: field \"child\" is not a valid topic name");
+            is + "links[0].child is not a valid topic name");
   EXPECT_EQ(listed("\"base64\":\"AP8gY3Vyc29y\"", "\"base64\":\"AP8gY3Vyc29\""),
-            is + "cursors: field \"base64\" is not a base64-encoded cursor file");
+            is + "cursors[0].base64 must be base64");
   EXPECT_EQ(listed("\"marker_age_ms\":77", "\"marker_age_ms\":8796093022209"),
-            is + "field \"marker_age_ms\" is too large");
-  EXPECT_EQ(listed("\"self\":\"narad-2\"", "\"self\":\"\""),
-            is + "marker: field \"self\" is empty");
+            is + "marker_age_ms is too large");
+  EXPECT_EQ(listed("\"self\":\"narad-2\"", "\"self\":\"\""), is + "marker.self is empty");
 }
 
 TEST(MoveMessages, RequestsThatMakeNoSense_AreRefused) {
@@ -233,15 +230,13 @@ TEST(MoveMessages, RequestsThatMakeNoSense_AreRefused) {
   };
   FreezeRequest r = fence();
   r.token.reset();
-  EXPECT_EQ(refused(r), "the freeze request cannot be read: field \"expect_hwm\" without a token");
+  EXPECT_EQ(refused(r), "the freeze request cannot be read: expect_hwm needs a token");
   r = extend();
   r.token->nonce.pop_back();
-  EXPECT_EQ(refused(r),
-            "the freeze request cannot be read: token: field \"nonce\" is not 32 hex digits");
+  EXPECT_EQ(refused(r), "the freeze request cannot be read: token.nonce must be 32 hex digits");
   r = arm();
   r.move.partition.topic = "..";
-  EXPECT_EQ(refused(r),
-            "the freeze request cannot be read: field \"topic\" is not a valid topic name");
+  EXPECT_EQ(refused(r), "the freeze request cannot be read: topic is not a valid topic name");
 }
 
 TEST(MoveMessages, Lengths_AreBounded) {
@@ -283,9 +278,7 @@ TEST(MoveMarker, AnyFlippedBitAndAnyCut_IsNoMarker) {
     for (int bit = 0; bit < 8; ++bit) {
       std::string bad = whole;
       bad[i] = static_cast<char>(bad[i] ^ (1 << bit));
-      // A hex digit of the checksum in the other case is the same checksum.
-      const auto read = decode_marker_file(bad);
-      EXPECT_TRUE(!read || *read == marker()) << i;
+      EXPECT_FALSE(decode_marker_file(bad)) << i;
     }
   }
   EXPECT_FALSE(decode_marker_file(whole + "\n"));

@@ -37,14 +37,6 @@ struct LeaderFacts {
   friend bool operator==(const LeaderFacts&, const LeaderFacts&) = default;
 };
 
-// One node's quarantined copies, sorted by path. At most kQuarantinedMax are listed.
-inline constexpr std::size_t kQuarantinedMax = 2000;
-struct QuarantinedCopies {
-  std::vector<QuarantinedCopy> copies;
-  std::uint64_t left_out = 0;
-  friend bool operator==(const QuarantinedCopies&, const QuarantinedCopies&) = default;
-};
-
 std::string encode(const LeaderFacts& m);
 std::string encode(const RebalanceOutcome& m);
 std::string encode(const QuarantinedCopies& m);

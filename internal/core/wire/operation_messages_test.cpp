@@ -59,18 +59,18 @@ TEST(OperationMessages, UnknownFields_AreOverlookedAndWrongOnesNamed) {
   EXPECT_EQ(decode_rebalance_outcome(text).value(), outcome());
   const auto why = [](auto result) { return result ? std::string() : result.error().text(); };
   EXPECT_EQ(why(decode_leader_facts(R"({"leader":"a","term":1,"members":[{"id":"b"}]})")),
-            "the leader's member status cannot be read: members: field \"silent_ms\" is missing");
+            "the leader's member status cannot be read: members[0].silent_ms is missing");
   EXPECT_EQ(why(decode_leader_facts(
                 R"({"leader":"a","term":1,"members":[{"id":"b","silent_ms":1,"drain":{}}]})")),
-            "the leader's member status cannot be read: members: drain: field \"id\" is missing");
+            "the leader's member status cannot be read: members[0].drain.id is missing");
   EXPECT_EQ(
       why(decode_quarantined_copies(R"({"copies":[{"kind":"heap","topic":"a"}],"left_out":0})")),
-      "the list of quarantined copies cannot be read: copies: field \"kind\" is unknown");
+      "the list of quarantined copies cannot be read: copies[0].kind has the unknown value "
+      "\"heap\"");
   EXPECT_EQ(
       why(decode_rebalance_outcome(
           R"({"cleared":[{"topic":"a","partition":4294967296,"to":"b","reason":""}],"moves":[],"wanted":0})")),
-      "the rebalance result cannot be read: cleared: field \"partition\" is too "
-      "large");
+      "the rebalance result cannot be read: cleared[0].partition must be a partition number");
 }
 
 TEST(OperationMessages, ForgottenServerAndModificationTime_SurviveARoundTrip) {

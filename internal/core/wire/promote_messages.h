@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/names.h"
+#include "internal/core/model/listing.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 
@@ -18,7 +18,6 @@ namespace narad::wire {
 
 // The feature level from which nodes serve the call and read the marker of such a copy.
 inline constexpr std::uint64_t kPromoteFeatureLevel = kRecoveryFeatureLevel;
-inline constexpr std::size_t kMissingRangesMax = 1000;
 
 struct PromoteRequest {
   TopicPartition partition;
@@ -29,25 +28,6 @@ struct PromoteRequest {
   std::optional<RaftIndex> dead_mark = {};
   std::optional<std::uint64_t> records = {};  // the copy must hold at least this many
   friend bool operator==(const PromoteRequest&, const PromoteRequest&) = default;
-};
-
-// The offsets [from, to).
-struct OffsetRange {
-  Offset from{0};
-  Offset to{0};
-  friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
-};
-
-// What a staged copy holds and lacks, compared with the source's last listing.
-struct CopyContents {
-  Offset first{0};            // the base of its first segment
-  Offset end{0};              // after its last intact record; new records start here
-  std::uint64_t records = 0;  // intact
-  Offset source_hwm{0};       // the highest high watermark that the source reported
-  Offset acked_below{0};      // the source's consumer position in its last listing
-  std::uint64_t missing_records = 0;
-  std::vector<OffsetRange> missing = {};  // ascending; only the first kMissingRangesMax
-  friend bool operator==(const CopyContents&, const CopyContents&) = default;
 };
 
 enum class PromoteOutcome : std::uint8_t {

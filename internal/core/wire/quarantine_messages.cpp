@@ -1,106 +1,48 @@
 #include "internal/core/wire/quarantine_messages.h"
 
-#include "internal/core/wire/json_fields.h"
-#include "pkg/json/writer.h"
+#include <array>
+
+#include "internal/core/wire/shared_fields.h"
 
 namespace narad::wire {
 namespace {
 
-constexpr std::size_t kRequestBytesMax = 64u << 10;
-// The writer replaces each byte that is not valid UTF-8 with a character of three bytes.
-constexpr std::size_t kDecodedTextBytesMax = 3 * kCopyTextBytesMax;
+constexpr std::size_t kCopyRequestBytesMax = 64u << 10;
 
-void read_request(Fields& f, CopyRequest& m) {
-  std::string action;
-  f.field("action", action, kDecodedTextBytesMax).field("path", m.path, kCopyPathBytesMax);
-  f.field("dry_run", m.dry_run).field("accept_loss", m.accept_loss);
-  if (action != "salvage" && action != "remove") f.fail("action", "is unknown");
-  m.action = action == "remove" ? CopyAction::remove : CopyAction::salvage;
+void describe(CopyRequest& m, json::Table& t) {
+  t.choice("action", m.action, std::array{CopyAction::salvage, CopyAction::remove});
+  t("path", m.path, kCopyPathBytesMax);
+  t("dry_run", m.dry_run);
+  t("accept_loss", m.accept_loss);
 }
 
-void read_report(Fields& f, CopyReport& m) {
-  f.field("topic", m.topic, kDecodedTextBytesMax).field("complete", m.complete);
-  f.field("sent", m.sent).field("salvaged_at_ms", m.salvaged_at);
-  f.field("removable", m.removable).field("removed", m.removed);
-  f.each("parts", kCopyPartsMax, [&](json::Value value) {
-    Fields item(value);
-    read_part(item, m.parts.emplace_back());
-    if (!item.ok()) f.fail(cat("parts: ", item.problem()));
-  });
+void describe(CopyReport& m, json::Table& t) {
+  t("topic", m.topic, kCopyJsonTextBytesMax);
+  t("complete", m.complete);
+  t("sent", m.sent);
+  t("salvaged_at_ms", m.salvaged_at);
+  t("removable", m.removable);
+  t("removed", m.removed);
+  t.objects("parts", m.parts, describe_part_report, kCopyPartsMax);
 }
 
 }  // namespace
 
-void write_part(json::Writer& w, const PartReport& part) {
-  w.member("directory", part.directory).member("partition", part.partition);
-  w.member("owner", part.owner).member("unconfirmed", part.unconfirmed);
-  w.member("at_owner", part.at_owner).member("acked", part.acked);
-  w.member("stranded", part.stranded).member("stranded_bytes", part.stranded_bytes);
-  w.key("stranded_offsets").begin_array();
-  for (const OffsetSpan& span : part.stranded_offsets) {
-    w.begin_object().member("first", span.from).member("end", span.to).end_object();
-  }
-  w.end_array().member("unreadable_records", part.unreadable_records);
-  w.key("unreadable").begin_array();
-  for (const std::string& text : part.unreadable) w.value(text);
-  w.end_array();
+std::string_view to_string(CopyAction action) {
+  return action == CopyAction::remove ? "remove" : "salvage";
 }
 
-void read_part(Fields& f, PartReport& part) {
-  std::uint64_t partition = 0;
-  f.field("directory", part.directory, kDecodedTextBytesMax);
-  f.field("partition", partition, UINT32_MAX);
-  part.partition = PartitionId(static_cast<std::uint32_t>(partition));
-  f.field("owner", part.owner, kDecodedTextBytesMax);
-  f.field("unconfirmed", part.unconfirmed, kDecodedTextBytesMax);
-  f.field("at_owner", part.at_owner).field("acked", part.acked);
-  f.field("stranded", part.stranded).field("stranded_bytes", part.stranded_bytes);
-  f.each("stranded_offsets", kCopyRangesMax, [&](json::Value value) {
-    Fields item(value);
-    OffsetSpan& span = part.stranded_offsets.emplace_back();
-    item.field("first", span.from).field("end", span.to);
-    if (!item.ok() || span.to <= span.from) f.fail("stranded_offsets", "has an invalid range");
-  });
-  f.field("unreadable_records", part.unreadable_records);
-  f.each("unreadable", kCopyRangesMax, [&](json::Value value) {
-    if (value.is(json::Kind::string) && value.as_string().size() <= kDecodedTextBytesMax) {
-      part.unreadable.emplace_back(value.as_string());
-    } else {
-      f.fail("unreadable", "has an invalid text");
-    }
-  });
-}
-
-std::string encode(const CopyRequest& m) {
-  json::Writer w;
-  w.begin_object().member("action", m.action == CopyAction::remove ? "remove" : "salvage");
-  w.member("path", m.path).member("dry_run", m.dry_run).member("accept_loss", m.accept_loss);
-  w.end_object();
-  return w.take();
-}
-
-std::string encode(const CopyReport& m) {
-  json::Writer w;
-  w.begin_object().member("topic", m.topic).member("complete", m.complete);
-  w.member("sent", m.sent).member("salvaged_at_ms", m.salvaged_at);
-  w.member("removable", m.removable).member("removed", m.removed).key("parts").begin_array();
-  for (const PartReport& part : m.parts) {
-    w.begin_object();
-    write_part(w, part);
-    w.end_object();
-  }
-  w.end_array().end_object();
-  return w.take();
-}
+std::string encode(const CopyRequest& m) { return json::encode(m, describe); }
+std::string encode(const CopyReport& m) { return json::encode(m, describe); }
 
 Result<CopyRequest> decode_copy_request(std::string_view body) {
-  return decode_object<CopyRequest>({"the request about a quarantined copy", kRequestBytesMax},
-                                    body, read_request);
+  return json::decode<CopyRequest>(
+      body_format("the request about a quarantined copy", kCopyRequestBytesMax), body, describe);
 }
 
 Result<CopyReport> decode_copy_report(std::string_view body) {
-  return decode_object<CopyReport>({"the report on a quarantined copy", kCopyReportBytesMax}, body,
-                                   read_report);
+  return json::decode<CopyReport>(
+      body_format("the report on a quarantined copy", kCopyReportBytesMax), body, describe);
 }
 
 }  // namespace narad::wire

@@ -8,6 +8,7 @@
 #include "internal/frontend/api/request_check.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::api {
 namespace {
@@ -51,7 +52,10 @@ Task<http::Response> call_handler(const RouteSpec& spec, const RequestCheck& che
   call_of(request).ignored_parameters = std::move(ignored.value());
   if (!spec.audit.empty()) {
     if (const std::string why = context.broker.readiness().data_lost; !why.empty()) {
-      co_return http::error_response(503, cat(why, ": nothing was changed; use another node"));
+      http::Response refusal =
+          http::error_response(503, cat(why, ": nothing was changed; use another node"));
+      refusal.headers.add(reasons::kHeader, std::string(reasons::kNothingChanged.name));
+      co_return refusal;
     }
   }
   if (spec.feature_level > context.broker.view()->feature_level) {
@@ -136,11 +140,11 @@ std::string media_type(std::string_view header) {
   return out;
 }
 
-Api::Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
+Api::Api(Env& env, Broker& broker, operations::Admin& admin, security::Security& security,
          metrics::Registry& registry, Options options)
     : Api(env, broker, admin, security, registry, options, route_table(options)) {}
 
-Api::Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
+Api::Api(Env& env, Broker& broker, operations::Admin& admin, security::Security& security,
          metrics::Registry& registry, Options options, std::vector<RouteSpec> routes)
     : context_(
           std::make_unique<Context>(env, broker, admin, security, registry, std::move(options))),
@@ -213,7 +217,7 @@ Task<http::Response> Api::dispatch(const http::Route& route, http::Request& requ
 Task<http::Response> Api::handle(http::Request&& request) {
   HttpMetrics& metrics = context_->http_metrics;
   security::Security& security = context_->security;
-  const HttpMetrics::InFlight counted(metrics.in_flight());
+  const metrics::InFlight counted(metrics.in_flight());
   const Nanos began = context_->env.clock.mono();
   const http::Route* route = request.match.route;
   const http::Method method = request.method;

@@ -11,8 +11,8 @@
 #include <memory>
 
 #include "internal/frontend/api/broker.h"
-#include "internal/frontend/api/cluster/admin.h"
 #include "internal/frontend/api/options.h"
+#include "internal/operations/interface/admin.h"
 #include "internal/security/security.h"
 #include "pkg/http/server.h"
 #include "pkg/metrics/registry.h"
@@ -31,10 +31,10 @@ struct RouteSpec;
 class Api {
  public:
   // REQUIRES: metrics::declare_narad_metrics(registry) was called.
-  Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
+  Api(Env& env, Broker& broker, operations::Admin& admin, security::Security& security,
       metrics::Registry& registry, Options options);
   // Serves `routes` instead of route_table().
-  Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
+  Api(Env& env, Broker& broker, operations::Admin& admin, security::Security& security,
       metrics::Registry& registry, Options options, std::vector<RouteSpec> routes);
   Api(const Api&) = delete;
   ~Api();

@@ -220,12 +220,12 @@ Task<std::optional<std::uint64_t>> FakeBroker::write_rate(TopicPartition partiti
   co_return written;
 }
 
-Task<ReportsByNode> FakeBroker::move_reports(std::vector<std::string> nodes, Nanos) {
+Task<operations::ReportsByNode> FakeBroker::move_reports(std::vector<std::string> nodes, Nanos) {
   asked_for_reports = std::move(nodes);
   co_return reports;
 }
 
-Task<QuarantineByNode> FakeBroker::quarantine(std::vector<std::string> nodes, Nanos) {
+Task<operations::QuarantineByNode> FakeBroker::quarantine(std::vector<std::string> nodes, Nanos) {
   asked_for_quarantine = std::move(nodes);
   co_return quarantined;
 }

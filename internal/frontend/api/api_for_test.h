@@ -16,12 +16,12 @@
 
 namespace narad::api {
 
-class FakeBroker final : public Broker, public Admin {
+class FakeBroker final : public Broker, public operations::Admin {
  public:
   FakeBroker();
 
   // ---- what the test looks at and sets
-  ClusterInfo info;
+  operations::ClusterInfo info;
   std::vector<MessagePtr> produced;
   std::optional<Error> refuse_produce, refuse_write, refuse_stats;
   std::vector<ConsumeRequest> consumes;
@@ -40,11 +40,11 @@ class FakeBroker final : public Broker, public Admin {
   std::function<void()> before_put_schema;  // a rival that is faster
   metastore::Proposer* proposer = nullptr;  // of orders about moves
   Env* env = nullptr;
-  ReportsByNode reports;
+  operations::ReportsByNode reports;
   std::vector<std::string> asked_for_reports;
   std::vector<TopicPartition> asked_for_rate;
   std::optional<std::uint64_t> written;  // into every partition, a second
-  QuarantineByNode quarantined;
+  operations::QuarantineByNode quarantined;
   std::vector<std::string> asked_for_quarantine;
   std::vector<wire::CopyRequest> copy_requests;
   Result<wire::CopyReport> copy_report = Error(Errc::not_found, "member not found: n9");
@@ -56,7 +56,7 @@ class FakeBroker final : public Broker, public Admin {
   Result<StopVerdict> stop_verdict = Error(Errc::not_found, "member not found: n9");
   Result<RebalanceOutcome> pass = RebalanceOutcome{};
   std::vector<PartitionReset> resets;
-  Result<Explanation> explanation = Error(Errc::not_found, "topic not found");
+  Result<Explanation> explanation = no_such_topic();
   std::function<void()> on_catch_up;  // what this node had not heard of
   std::size_t catch_ups = 0;
   bool cut_off = false;  // it cannot catch up
@@ -106,8 +106,8 @@ class FakeBroker final : public Broker, public Admin {
   Task<Result<metastore::RateAnswer>> set_moves_gentle() override;
   Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest request) override;
   Task<std::optional<std::uint64_t>> write_rate(TopicPartition partition, Nanos) override;
-  Task<ReportsByNode> move_reports(std::vector<std::string> nodes, Nanos) override;
-  Task<QuarantineByNode> quarantine(std::vector<std::string> nodes, Nanos) override;
+  Task<operations::ReportsByNode> move_reports(std::vector<std::string> nodes, Nanos) override;
+  Task<operations::QuarantineByNode> quarantine(std::vector<std::string> nodes, Nanos) override;
   Task<Result<wire::CopyReport>> work_on_quarantined(std::string,
                                                      wire::CopyRequest request) override;
   Task<std::vector<DrainVerdict>> drains() override { co_return waiting; }
@@ -127,7 +127,7 @@ class FakeBroker final : public Broker, public Admin {
   Task<Result<std::vector<PartitionReset>>> reset_partitions(ResetRequest request) override;
   Task<Result<RebalanceOutcome>> rebalance(bool dry_run) override;
   Task<Result<Explanation>> explain(TopicPartition partition) override;
-  ClusterInfo cluster_info() const override { return info; }
+  operations::ClusterInfo cluster_info() const override { return info; }
   Readiness readiness() const override { return ready; }
 
  private:

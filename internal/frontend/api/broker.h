@@ -1,12 +1,12 @@
 #pragma once
 // The names under which the handlers use the broker's interface.
-#include "internal/messages/interface/interface.h"
+#include "internal/messages/interface/broker.h"
 
 namespace narad::api {
 
 using Broker = broker::Interface;
 using broker::ConsumeRequest;
-using broker::kNotSentErrno;
+using broker::kNotSent;
 using broker::LeasedMessage;
 using broker::PartitionStat;
 using broker::Readiness;

@@ -6,16 +6,16 @@
 
 #include "internal/core/model/message_id.h"
 #include "internal/frontend/api/broker.h"
-#include "internal/frontend/api/cluster/admin.h"
 #include "internal/frontend/api/http_metrics.h"
 #include "internal/frontend/api/in_flight_limit.h"
 #include "internal/frontend/api/options.h"
 #include "internal/frontend/api/request_body.h"
 #include "internal/frontend/api/response_budget.h"
 #include "internal/frontend/api/topics/fanout.h"
-#include "internal/frontend/api/topics/schemas.h"
-#include "internal/frontend/api/turns.h"
+#include "internal/messages/schemas/schemas.h"
+#include "internal/operations/interface/admin.h"
 #include "internal/security/security.h"
+#include "pkg/async/turns.h"
 
 namespace narad::plans {
 class Service;
@@ -24,7 +24,8 @@ class Service;
 namespace narad::api {
 
 struct Context {
-  Context(Env& e, Broker& b, Admin& a, security::Security& s, metrics::Registry& r, Options o)
+  Context(Env& e, Broker& b, operations::Admin& a, security::Security& s, metrics::Registry& r,
+          Options o)
       : env(e),
         broker(b),
         admin(a),
@@ -34,15 +35,15 @@ struct Context {
         http_metrics(r) {}
   Env& env;
   Broker& broker;
-  Admin& admin;
+  operations::Admin& admin;
   security::Security& security;
   metrics::Registry& registry;
   const Options options;
   plans::Service* plans = nullptr;  // set before the first request
   HttpMetrics http_metrics;
   Fanout* fanout = nullptr;  // null: the lag of children is unknown
-  SchemaCache schemas{env};
-  PayloadValidator validator{env, registry, schemas};
+  schemas::SchemaCache schemas{env};
+  schemas::PayloadValidator validator{env, registry, schemas};
   Turns batch_parsing{env};
   ResponseBudget responses{options.response_bytes_max};
   Decompression decompression{env};

@@ -5,7 +5,7 @@
 
 #include "internal/frontend/api/api_for_test.h"
 #include "internal/frontend/api/routes.h"
-#include "internal/frontend/api/topics/backlog.h"
+#include "internal/messages/interface/backlogs.h"
 #include "internal/security/credentials.h"
 #include "pkg/async/task_group.h"
 #include "pkg/json/document.h"
@@ -13,15 +13,15 @@
 namespace narad::api {
 namespace {
 
-struct EmptyBacklogs final : Backlogs {
-  Task<BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override {
-    co_return BacklogSummary{std::vector<TopicBacklog>(topics.size()), {}};
+struct EmptyBacklogs final : messages::Backlogs {
+  Task<messages::BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override {
+    co_return messages::BacklogSummary{std::vector<messages::TopicBacklog>(topics.size()), {}};
   }
 };
 
 struct Secured : SecuredFixture {
   using SecuredFixture::SecuredFixture;
-  void serve_backlogs(Backlogs& backlogs) {
+  void serve_backlogs(messages::Backlogs& backlogs) {
     Options options;
     options.backlogs = &backlogs;
     api = std::make_unique<Api>(solo.env(), broker, broker, security, registry, options);

@@ -16,16 +16,6 @@ class HttpMetrics {
   // REQUIRES: declare_narad_metrics(registry) was called. The registry outlives this.
   explicit HttpMetrics(metrics::Registry& registry);
 
-  // Counts one request as in flight for the lifetime of this object.
-  class InFlight {
-   public:
-    explicit InFlight(metrics::Gauge& gauge) : gauge_(gauge) { gauge_.add(1); }
-    InFlight(const InFlight&) = delete;
-    ~InFlight() { gauge_.add(-1); }
-
-   private:
-    metrics::Gauge& gauge_;
-  };
   metrics::Gauge& in_flight() { return in_flight_; }
 
   // Records a finished request. `route` is null if the request did not reach a route.

@@ -5,21 +5,24 @@
 #include <string>
 #include <vector>
 
+#include "internal/core/model/message.h"
 #include "pkg/base/text.h"
+
+namespace narad::messages {
+class Backlogs;
+class Queues;
+}  // namespace narad::messages
+namespace narad::operations {
+class Disks;
+class Replicas;
+}  // namespace narad::operations
 
 namespace narad::api {
 
-inline constexpr std::uint64_t kMessageBytesMax = std::uint64_t{1} << 20;  // payload, JSON body
-inline constexpr std::uint64_t kKeyBytesMax = std::uint64_t{64} << 10;     // in a batch
 inline constexpr std::uint32_t kBatchRecordsMax = 10'000;
 inline constexpr std::uint32_t kConsumeMax = 1'000;   // messages per response
 inline constexpr std::size_t kSettleMax = 1'000;      // handles per ack:batch request
 inline constexpr std::size_t kMovesShownMax = 1'000;  // ended moves per response
-
-class Backlogs;
-class Disks;
-class Queues;
-class Replicas;
 
 struct Options {
   std::uint32_t default_partitions = 3;
@@ -42,10 +45,11 @@ struct Options {
   // Limits for each user, or for each client address if security is off. 0: no limit.
   std::uint32_t max_consumes_in_flight = 0;
   std::uint32_t max_produces_in_flight = 0;
-  Disks* disks = nullptr;        // outlives the Api; null: the disk routes respond 503
-  Backlogs* backlogs = nullptr;  // outlives the Api; null: /v1/backlog responds 503
-  Replicas* replicas = nullptr;  // outlives the Api; null on a node without peers
-  Queues* queues = nullptr;      // outlives the Api; null: peeks, purges and redrives respond 503
+  operations::Disks* disks = nullptr;        // outlives the Api; null: the disk routes respond 503
+  messages::Backlogs* backlogs = nullptr;    // outlives the Api; null: /v1/backlog responds 503
+  operations::Replicas* replicas = nullptr;  // outlives the Api; null on a node without peers
+  messages::Queues* queues =
+      nullptr;  // outlives the Api; null: peeks, purges and redrives respond 503
 };
 
 inline constexpr Nanos kWaitCeiling = std::chrono::seconds(30);

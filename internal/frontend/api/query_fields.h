@@ -6,8 +6,8 @@
 
 #include "internal/core/model/queue.h"
 #include "internal/frontend/api/broker.h"
-#include "internal/frontend/api/cluster/admin.h"
 #include "internal/frontend/api/options.h"
+#include "internal/operations/interface/admin.h"
 #include "pkg/http/query.h"
 
 namespace narad::api {

@@ -15,6 +15,7 @@
 #include "pkg/http/query.h"
 #include "pkg/json/document.h"
 #include "pkg/json/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::api {
 namespace {
@@ -166,7 +167,9 @@ std::string shown_name(std::string_view name) {
   return shortened(name, kReportedNameBytesMax, "...");
 }
 
-Error not_understood(std::string_view why) { return bad_input(cat(why, "; nothing was changed")); }
+Error not_understood(std::string_view why) {
+  return bad_input(cat(why, "; nothing was changed")).with_reason(reasons::kNothingChanged);
+}
 
 // Only a reject reads `reason`. In any other request it is an unknown parameter.
 bool is_stray_reason(std::string_view name, const http::Request& request) {

@@ -1,10 +1,12 @@
 #include "internal/frontend/api/status.h"
 
+#include "internal/core/model/names.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/document.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::api {
 
@@ -18,11 +20,22 @@ http::Response fail(LogSink& log, std::string_view op, const Error& error) {
     if (code == Errc::owner_down || code == Errc::unavailable) {
       response.headers.add("Retry-After", "1");
     }
-    return response;
+    return with_reasons(std::move(response), error);
   }
   NARAD_LOG_ERROR(log, "request failed", {"op", op}, {"code", to_string(error.code())},
                   {"error", error});
   return http::error_response(status, cat(op, " failed"));
+}
+
+http::Response with_reasons(http::Response response, const Error& error) {
+  const std::string list = reasons::encode(error);
+  if (!list.empty()) response.headers.add(reasons::kHeader, list);
+  return response;
+}
+
+http::Response topic_not_found_response() {
+  const Error error = no_such_topic();
+  return with_reasons(http::error_response(404, error.text()), error);
 }
 
 std::string error_text(const http::Response& response) {

@@ -16,8 +16,12 @@ using wire::status_of;
 
 // Returns the response to a request that failed with `error` during `op` (such as "create topic").
 // For a 500, the text is "<op> failed" and the cause is logged. Every other status carries the
-// error's own text. `owner_down` and `unavailable` add Retry-After.
+// error's own text and reasons. `owner_down` and `unavailable` add Retry-After.
 http::Response fail(LogSink& log, std::string_view op, const Error& error);
+
+// Returns `response` with a header that names the reasons of `error`, if it has any.
+http::Response with_reasons(http::Response response, const Error& error);
+http::Response topic_not_found_response();
 
 // Returns the error text of a response, or "" if it is not an error.
 std::string error_text(const http::Response& response);

@@ -231,7 +231,7 @@ void Endpoint::finish(const http::Request& request, http::Response& response,
 }
 
 Task<http::Response> Endpoint::handle(http::Request&& request) {
-  const api::HttpMetrics::InFlight counted(context_.http_metrics.in_flight());
+  const metrics::InFlight counted(context_.http_metrics.in_flight());
   const Nanos began = context_.env.clock.mono();
   const std::uint64_t bytes_in = request.body.size();
   std::optional<http::Response> response = refuse_unservable(request);

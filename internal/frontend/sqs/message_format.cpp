@@ -126,8 +126,8 @@ Result<Attributes> read_attributes(const Parameters& parameters, std::string_vie
   return out;
 }
 
-Result<api::MessageHeaders> to_headers(Attributes attributes, Attributes system) {
-  api::MessageHeaders headers;
+Result<MessageHeaders> to_headers(Attributes attributes, Attributes system) {
+  MessageHeaders headers;
   json::Writer types;
   types.begin_object();
   for (MessageAttribute& a : attributes) {
@@ -149,7 +149,7 @@ Result<api::MessageHeaders> to_headers(Attributes attributes, Attributes system)
 }
 
 // Returns the attributes that the headers stand for, sorted by name.
-Attributes to_attributes(const api::MessageHeaders& headers) {
+Attributes to_attributes(const MessageHeaders& headers) {
   const auto listed = std::ranges::find(headers, kTypesHeader, &MessageHeader::name);
   const auto types = json::Document::parse(listed == headers.end() ? "{}" : listed->value, 1);
   Attributes out;

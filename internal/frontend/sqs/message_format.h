@@ -10,7 +10,7 @@
 
 #include "internal/frontend/api/messages/batch.h"
 #include "internal/frontend/sqs/parameters.h"
-#include "internal/messages/interface/interface.h"
+#include "internal/messages/interface/broker.h"
 #include "pkg/json/writer.h"
 
 namespace narad::sqs {

@@ -23,7 +23,7 @@ Result<json::Document> parse_request_body(std::string body) {
   if (document && document.value().root().is(json::Kind::object)) return document;
   const std::string problem = document ? "it is not an object" : document.error().text();
   // SDKs write half of a surrogate pair in a message as an escape.
-  const bool bad_character = problem.find("surrogate") != problem.npos;
+  const bool bad_character = !document && document.error().has(json::kLoneSurrogate);
   return fault(bad_character ? Fault::invalid_message_contents : Fault::malformed_input,
                cat("The request's JSON is invalid: ", problem, '.'));
 }

@@ -1,3 +1,3 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/seglog internal/core/model internal/storage/delivery internal/core/wire
-    internal/cluster/peer internal/frontend/api internal/storage/partitions)
+  DEPS pkg/base pkg/env pkg/async pkg/seglog internal/core/model internal/core/wire internal/cluster/metastore
+    internal/cluster/peer internal/storage/delivery internal/storage/partitions internal/messages/interface)

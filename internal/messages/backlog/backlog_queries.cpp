@@ -34,8 +34,8 @@ const wire::PartitionBacklog* find_reported(const Reports& reports, const metast
   return found == topic->partitions.end() ? nullptr : &*found;
 }
 
-api::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row) {
-  api::TopicBacklog total;
+messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row) {
+  messages::TopicBacklog total;
   for (std::uint32_t p = 0; p < row.assignments.size(); ++p) {
     if (!row.assignments[p].used) continue;  // known to be empty, whoever owns it
     const wire::PartitionBacklog* reported = find_reported(reports, row, PartitionId(p));
@@ -73,8 +73,9 @@ BacklogQueries::BacklogQueries(Env& env, std::string node_id, const metastore::P
 
 // ---- asking ------------------------------------------------------------------------------------
 
-Task<api::BacklogSummary> BacklogQueries::summarize(std::vector<metastore::TopicRowPtr> topics) {
-  api::BacklogSummary summary;
+Task<messages::BacklogSummary> BacklogQueries::summarize(
+    std::vector<metastore::TopicRowPtr> topics) {
+  messages::BacklogSummary summary;
   if (topics.empty()) co_return summary;
   std::set<std::string> owners;
   for (const metastore::TopicRowPtr& topic : topics) {

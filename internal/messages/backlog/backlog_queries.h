@@ -1,27 +1,27 @@
 #pragma once
-// BacklogQueries implements api::Backlogs: it asks each owner for the backlog of its partitions and
-// adds the figures up by topic. It also responds to that query from other nodes. Owned by Monitor;
-// runs on the node's loop.
+// BacklogQueries implements messages::Backlogs: it asks each owner for the backlog of its
+// partitions and adds the figures up by topic. It also responds to that query from other nodes.
+// Owned by Monitor; runs on the node's loop.
 #include <string>
 #include <vector>
 
 #include "internal/cluster/peer/peers.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/core/wire/backlog_messages.h"
-#include "internal/frontend/api/topics/backlog.h"
 #include "internal/messages/backlog/backlog_tracker.h"
+#include "internal/messages/interface/backlogs.h"
 #include "pkg/async/task_group.h"
 
 namespace narad::backlog {
 
-class BacklogQueries final : public api::Backlogs {
+class BacklogQueries final : public messages::Backlogs {
  public:
   // The references must outlive this object. `peers` is null on a node without peers.
   BacklogQueries(Env& env, std::string node_id, const metastore::Proposer& metastore,
                  const BacklogTracker& tracker, peer::Caller* peers);
 
   void add_route(peer::Server& server);
-  Task<api::BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override;
+  Task<messages::BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override;
   // Cancels the calls to other nodes that are in flight.
   Task<void> stop() { return tasks_.stop(); }
 

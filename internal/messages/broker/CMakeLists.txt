@@ -1,5 +1,6 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async internal/core/model internal/cluster/metastore internal/messages/ingress internal/core/wire
-    internal/cluster/peer internal/cluster/membership internal/storage/datadir internal/placement/moves internal/messages/dispatch
-    internal/messages/interface internal/storage/partitions
+  DEPS pkg/base pkg/env pkg/async internal/core/model internal/core/wire internal/cluster/metastore
+    internal/cluster/peer internal/cluster/membership internal/storage/datadir internal/storage/partitions
+    internal/placement/planner internal/placement/moves internal/messages/interface internal/messages/ingress
+    internal/messages/dispatch
   TEST_DEPS pkg/sim)

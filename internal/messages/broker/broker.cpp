@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "internal/core/model/feature_level.h"
-#include "internal/core/wire/store_errors.h"
+#include "internal/core/model/store_errors.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -64,8 +64,8 @@ bool awaits_failover(const metastore::TopicRow& row, const Result<T>& result) {
 // Whether a poll found nothing, but some records are on their way from the object store.
 bool is_fetching(const Result<std::vector<LeasedMessage>>& found,
                  const std::optional<Error>& store) {
-  if (!found) return wire::is_store_fetching(found.error());
-  return found.value().empty() && store && wire::is_store_fetching(*store);
+  if (!found) return is_store_fetching(found.error());
+  return found.value().empty() && store && is_store_fetching(*store);
 }
 
 std::uint32_t owned_by(const metastore::TopicRow& row, const std::string& node) {
@@ -114,7 +114,7 @@ Result<metastore::TopicRowPtr> Broker::row(const std::string& topic,
                                            Incarnation incarnation) const {
   auto found = metastore_.view()->topics.get(topic);
   if (!found || found->topic.incarnation != incarnation) {
-    return Error(Errc::not_found, "topic not found");
+    return no_such_topic();
   }
   return found;
 }
@@ -323,7 +323,7 @@ Task<Result<Broker::Messages>> Broker::poll_until_fetched(const ConsumeRequest& 
     auto found = co_await poll(request, ticket, unavailable);
     if (!is_fetching(found, unavailable.store)) co_return found;
     if (!until.passed(env_) && !waits_ended_) continue;
-    if (!found) co_return Error(Errc::unavailable, found.error().text());
+    if (!found) co_return found.error().with_code(Errc::unavailable);
     co_return found;
   }
 }
@@ -331,8 +331,8 @@ Task<Result<Broker::Messages>> Broker::poll_until_fetched(const ConsumeRequest& 
 void Broker::Unavailable::add(std::uint32_t count, const Error& error) {
   if (error.code() == Errc::not_owner || error.code() == Errc::not_found) return;
   partitions += count;
-  if (why.empty()) why = error.text();
-  if (wire::is_store_error(error) && !(store && wire::is_store_fetching(*store))) store = error;
+  if (!first) first = error;
+  if (is_store_error(error) && !(store && is_store_fetching(*store))) store = error;
 }
 
 // Also counts the partitions of dead owners, which were not polled.
@@ -348,9 +348,10 @@ Result<void> Broker::check_available(const ConsumeRequest& request,
       unavailable.add(1, Error(Errc::owner_down, cat("node ", a.owner_node, " is down")));
     }
   }
-  if (unavailable.partitions == 0 || unavailable.partitions < readable) return ok();
-  return Error(Errc::unavailable,
-               cat("no partition of topic ", request.topic, " is available: ", unavailable.why));
+  if (!unavailable.first || unavailable.partitions == 0 || unavailable.partitions < readable)
+    return ok();
+  return unavailable.first->with_code(Errc::unavailable)
+      .with_context(cat("no partition of topic ", request.topic, " is available"));
 }
 
 Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,

@@ -17,7 +17,7 @@
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/dispatch/target.h"
 #include "internal/messages/ingress/ingress.h"
-#include "internal/messages/interface/interface.h"
+#include "internal/messages/interface/broker.h"
 #include "internal/storage/partitions/partitions.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
@@ -117,7 +117,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   // The number of partitions that one poll of an unpinned consume could not read, and one reason.
   struct Unavailable {
     std::uint32_t partitions = 0;
-    std::string why;
+    std::optional<Error> first;
     std::optional<Error> store;  // set if the object store is a cause
     // Counts an owner's error, unless it only means that partitions have changed their owner.
     void add(std::uint32_t count, const Error& error);

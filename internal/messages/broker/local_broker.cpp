@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "internal/core/model/attributes.h"
-#include "internal/core/wire/store_errors.h"
+#include "internal/core/model/store_errors.h"
 #include "internal/storage/partitions/upload_lag.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -86,7 +86,7 @@ Result<metastore::TopicRowPtr> LocalBroker::row(const std::string& topic,
                                                 Incarnation incarnation) const {
   auto found = metastore_.view()->topics.get(topic);
   if (!found || found->topic.incarnation != incarnation) {
-    return Error(Errc::not_found, "topic not found");
+    return no_such_topic();
   }
   return found;
 }
@@ -146,7 +146,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
       // A failing partition does not block the others. One that has just moved is not a failure.
       if (!pinned && part.error().code() == Errc::not_owner) continue;
       // A caller polls again for records that are on their way.
-      if (!trouble || !wire::is_store_fetching(*trouble)) trouble = part.error();
+      if (!trouble || !is_store_fetching(*trouble)) trouble = part.error();
       ++failed;
       continue;
     }
@@ -167,8 +167,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
   const Incarnation incarnation = row->topic.incarnation;
   std::vector<LeasedMessage> messages;
   const Assignment& assignment = row->assignments[id.partition.value()];
-  if (!assignment.used && is_being_rebuilt(assignment))
-    co_return wire::store_failure(kBeingRebuilt);
+  if (!assignment.used && is_being_rebuilt(assignment)) co_return store_failure(kBeingRebuilt);
   if (auto may = may_lease(id, incarnation); !may) {
     if (may.error().code() == Errc::not_owner) co_return may.error();
     // Not a freeze: the node has not heard from a leader since it started, which may take long.
@@ -185,8 +184,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
   auto opened = co_await partitions_.open(id, incarnation, storage::OpenFor::read);
   if (!opened) co_return unless_moved(opened.error());
   const storage::Pin& pin = opened.value();
-  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
-    co_return wire::store_failure(kBeingRebuilt);
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm)) co_return store_failure(kBeingRebuilt);
   const auto handing_over = [&pin] { return pin->role && !pin->role->grants_leases(); };
   // A consume that leases nothing would wake the waiting consumers again, without end.
   if (handing_over()) co_return messages;
@@ -225,13 +223,11 @@ Task<Result<std::optional<StoredRecord>>> LocalBroker::replay(TopicPartition id,
   }
   const std::optional<StoredRecord> nothing;
   const Assignment& assignment = topic->assignments[id.partition.value()];
-  if (!assignment.used && is_being_rebuilt(assignment))
-    co_return wire::store_failure(kBeingRebuilt);
+  if (!assignment.used && is_being_rebuilt(assignment)) co_return store_failure(kBeingRebuilt);
   if (!assignment.used) co_return nothing;
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, incarnation, storage::OpenFor::read));
-  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
-    co_return wire::store_failure(kBeingRebuilt);
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm)) co_return store_failure(kBeingRebuilt);
   if (offset >= pin->log->hwm()) co_return nothing;
   auto batch = co_await pin->log->read(offset, 1, 0);
   if (!batch) {
@@ -403,7 +399,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::take_exhausted(TopicPartit
   for (const Deadline until = Deadline::after(env_, kStoreWaitMax);;
        co_await sleep_for(env_, kExhaustedPoll)) {
     auto taken = co_await consume_from(id, topic, options);
-    if (taken || !wire::is_store_fetching(taken.error()) || until.passed(env_)) co_return taken;
+    if (taken || !is_store_fetching(taken.error()) || until.passed(env_)) co_return taken;
   }
 }
 
@@ -443,13 +439,11 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_queue(TopicPartition
   if (assignment.owner_node != node_id_) {
     co_return Error(Errc::not_owner, cat("the partition is owned by node ", assignment.owner_node));
   }
-  if (!assignment.used && is_being_rebuilt(assignment))
-    co_return wire::store_failure(kBeingRebuilt);
+  if (!assignment.used && is_being_rebuilt(assignment)) co_return store_failure(kBeingRebuilt);
   if (!assignment.used) co_return std::optional<storage::Pin>();
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, incarnation, storage::OpenFor::read));
-  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
-    co_return wire::store_failure(kBeingRebuilt);
+  if (is_being_rebuilt(assignment, pin->log->view()->hwm)) co_return store_failure(kBeingRebuilt);
   pin->delivery->set_retry_rules(retry_rules_of(topic->topic));
   co_return std::optional(std::move(pin));
 }

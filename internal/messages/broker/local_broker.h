@@ -9,7 +9,7 @@
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/core/wire/queue_messages.h"
 #include "internal/messages/broker/rotation.h"
-#include "internal/messages/interface/interface.h"
+#include "internal/messages/interface/broker.h"
 #include "internal/placement/moves/source/source.h"
 #include "internal/storage/partitions/partitions.h"
 

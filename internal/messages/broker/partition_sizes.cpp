@@ -28,14 +28,14 @@ Task<std::optional<std::uint64_t>> size_in_time(Env& env,
 
 }  // namespace
 
-cluster::AskSize local_sizes(LocalBroker& local) {
+placement::AskSize local_sizes(LocalBroker& local) {
   return [&local](const std::string&, TopicPartition partition, Incarnation incarnation) {
     return local_size(&local, std::move(partition), incarnation);
   };
 }
 
-cluster::AskSize sizes_at_owners(Env& env, std::string self, LocalBroker& local,
-                                 RemoteOwners& remote) {
+placement::AskSize sizes_at_owners(Env& env, std::string self, LocalBroker& local,
+                                   RemoteOwners& remote) {
   return [&env, self = std::move(self), &local, &remote](
              std::string owner, TopicPartition partition, Incarnation incarnation) {
     const std::vector<PartitionId> which{partition.partition};

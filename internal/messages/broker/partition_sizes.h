@@ -3,16 +3,16 @@
 // loop, and the referenced objects must outlive their calls.
 #include <string>
 
-#include "internal/cluster/membership/capacity.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
+#include "internal/placement/planner/capacity.h"
 
 namespace narad::broker {
 
 // For a node without peers, which owns every partition.
-cluster::AskSize local_sizes(LocalBroker& local);
+placement::AskSize local_sizes(LocalBroker& local);
 // Asks each partition's owner, which may be this node (`self`), and waits at most half a second.
-cluster::AskSize sizes_at_owners(Env& env, std::string self, LocalBroker& local,
-                                 RemoteOwners& remote);
+placement::AskSize sizes_at_owners(Env& env, std::string self, LocalBroker& local,
+                                   RemoteOwners& remote);
 
 }  // namespace narad::broker

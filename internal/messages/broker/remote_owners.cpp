@@ -25,7 +25,7 @@ Error refusal(const http::Response& response) {
                     : response.status == 403 ? Errc::forbidden
                     : response.status == 400 ? Errc::invalid_argument
                                              : Errc::internal;
-  return Error(code, error.text());
+  return error.with_code(code);
 }
 
 }  // namespace
@@ -39,9 +39,9 @@ Task<Result<std::string>> RemoteOwners::ask(std::string node, peer::Lane lane, s
   auto answer = co_await caller_.call(node, lane, std::move(call), deadline);
   if (!answer) {
     const bool not_sent = answer.error().code() == Errc::unavailable;
-    co_return Error(Errc::unreachable,
-                    cat("node ", node, " did not answer: ", answer.error().text()),
-                    not_sent ? kNotSentErrno : 0);
+    const Error error(Errc::unreachable,
+                      cat("node ", node, " did not answer: ", answer.error().text()));
+    co_return not_sent ? error.with_reason(kNotSent) : error;
   }
   if (answer.value().status == 200) co_return std::move(answer.value().body);
   if (unavailable != nullptr) {

@@ -3,7 +3,7 @@
 // decodes the response or error. peer_routes.h is the server side. Runs on the node's event loop.
 //
 // Every call fails with `unreachable` if no complete response arrived in time; the other node may
-// or may not have acted, unless the errno is kNotSentErrno. Otherwise an error is the one that
+// or may not have acted, unless the error has kNotSent. Otherwise an error is the one that
 // the node returned.
 #include <optional>
 #include <string>
@@ -12,7 +12,7 @@
 #include "internal/cluster/peer/peers.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/queue_messages.h"
-#include "internal/messages/interface/interface.h"
+#include "internal/messages/interface/broker.h"
 
 namespace narad::broker {
 

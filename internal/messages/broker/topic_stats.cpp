@@ -77,7 +77,7 @@ Task<Result<Broker::PartitionStats>> Broker::gather_stats(std::string topic,
   for (;;) {
     const metastore::ViewPtr state = metastore_.view();
     const metastore::TopicRow* found = state->topics.find(topic);
-    if (found == nullptr) co_return Error(Errc::not_found, "topic not found");
+    if (found == nullptr) co_return no_such_topic();
     PartitionStats stats;
     std::map<std::string, std::vector<PartitionId>> by_owner;
     for (std::uint32_t p = 0; p < found->assignments.size(); ++p) {

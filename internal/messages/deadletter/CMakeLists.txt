@@ -1,2 +1,3 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/metrics internal/core/model internal/cluster/metastore
+narad_directory(
+  DEPS pkg/base pkg/async pkg/metrics internal/core/model internal/cluster/metastore
     internal/messages/dispatch internal/messages/broker)

@@ -1,2 +1,4 @@
-narad_directory(DEPS pkg/base pkg/async internal/core/model EXT asio
-  TEST_DEPS pkg/sim pkg/env/real internal/messages/ingress)
+narad_directory(
+  DEPS pkg/base pkg/async internal/core/model
+  EXT asio
+  TEST_DEPS pkg/env/real pkg/sim internal/messages/ingress)

@@ -1,4 +1,5 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/metrics pkg/seglog internal/core/model internal/core/wire
-    internal/cluster/peer internal/cluster/metastore internal/messages/dispatch internal/cluster/membership internal/storage/partitions
-    internal/storage/fanout_cursors
+narad_directory(
+  DEPS pkg/base pkg/env pkg/async pkg/seglog pkg/metrics internal/core/model internal/core/wire
+    internal/cluster/metastore internal/cluster/peer internal/cluster/membership
+    internal/storage/fanout_cursors internal/storage/partitions internal/messages/dispatch
   TEST_DEPS pkg/sim)

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/wire/store_errors.h"
+#include "internal/core/model/store_errors.h"
 #include "internal/messages/fanout/files.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "pkg/base/text.h"
@@ -17,7 +17,6 @@ constexpr Nanos kBarrierDeadline = 5s;
 constexpr Nanos kBackoffMin = 50ms;
 constexpr Nanos kBackoffMax = 1s;
 constexpr Nanos kWarnAfter = 10s;
-constexpr Nanos kFetchPoll = 10ms;
 // A delay cursor sleeps this long past a due time, so that it copies many records with one sync.
 constexpr std::chrono::milliseconds kDueLinger = 100ms;
 // A delay cursor reads the wall clock at least this often, because the clock may step.
@@ -186,8 +185,8 @@ Task<Result<void>> Cursor::read_batch() {
                                                 storage::OpenFor::read));
   // Other cursors need the memory, so none is held while the object store is slow.
   if (const auto fetched = pin->log->prefetch(progress_->next()); !fetched) {
-    if (!wire::is_store_fetching(fetched.error())) co_return fetched;
-    co_await sleep_for(env_, kFetchPoll);
+    if (!is_store_fetching(fetched.error())) co_return fetched;
+    co_await pin->log->wait_for_store();
     co_return ok();
   }
   const BatchLimits& limits = shared_.options.batch;

@@ -1,2 +1,1 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async internal/core/model EXT asio
-  TEST_DEPS pkg/sim pkg/env/real)
+narad_directory(DEPS pkg/base pkg/env pkg/async internal/core/model EXT asio TEST_DEPS pkg/env/real pkg/sim)

@@ -516,7 +516,7 @@ void Ingress::Impl::group_failed(Group& group, const Error& error) {
   stats.refused += group.messages.size();
   const Errc code =
       error.code() == Errc::unknown_outcome ? Errc::unknown_outcome : Errc::unavailable;
-  group.outcome.emplace(Error(code, error.text(), error.os_errno()));
+  group.outcome.emplace(error.with_code(code));
   if (group.copies) {
     // The next group gets the same sequences, under which a mirror may hold these records.
     if (active.origin == writing_origin) {

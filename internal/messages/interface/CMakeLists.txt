@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/async internal/core/model internal/cluster/metastore)
+narad_directory(DEPS pkg/base pkg/async internal/core/model internal/cluster/metastore)

@@ -2,7 +2,7 @@
 
 #include "pkg/base/text.h"
 
-namespace narad::queue {
+namespace narad::queue_admin {
 namespace {
 
 constexpr Nanos kCountsInterval = std::chrono::seconds(1);
@@ -52,4 +52,4 @@ Task<void> DelayLimit::refresh(std::string topic, std::shared_ptr<Counts> counts
   counts->refreshed.notify_all();
 }
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

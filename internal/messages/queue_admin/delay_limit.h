@@ -6,11 +6,11 @@
 #include <memory>
 #include <set>
 
-#include "internal/messages/interface/interface.h"
+#include "internal/messages/interface/broker.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task_group.h"
 
-namespace narad::queue {
+namespace narad::queue_admin {
 
 class DelayLimit {
  public:
@@ -18,7 +18,7 @@ class DelayLimit {
   DelayLimit(Env& env, broker::Interface& broker, std::uint64_t delayed_max)
       : env_(env), broker_(broker), delayed_max_(delayed_max), tasks_(env) {}
 
-  // See api::Queues::admit_delayed().
+  // See messages::Queues::admit_delayed().
   Task<Result<void>> admit(metastore::TopicRowPtr topic, PartitionId partition);
   Task<void> stop() { return tasks_.stop(); }
 
@@ -40,4 +40,4 @@ class DelayLimit {
   TaskGroup tasks_;
 };
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

@@ -6,8 +6,9 @@
 #include "internal/messages/queue_admin/service.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/words.h"
+#include "pkg/reasons/reasons.h"
 
-namespace narad::queue {
+namespace narad::queue_admin {
 namespace {
 
 constexpr std::chrono::milliseconds kWalWait = std::chrono::seconds(10);
@@ -16,7 +17,7 @@ constexpr std::chrono::milliseconds kDryRunWalWait = std::chrono::seconds(1);
 constexpr Nanos kPurgeRetryTimeout = std::chrono::seconds(10);
 constexpr std::size_t kObstaclesShownMax = 5;
 
-void add_report(api::PurgeReport& report, api::PurgeReport more) {
+void add_report(messages::PurgeReport& report, messages::PurgeReport more) {
   report.messages += more.messages;
   std::ranges::move(more.obstacles, std::back_inserter(report.obstacles));
 }
@@ -28,7 +29,12 @@ Error incomplete_purge(const std::vector<std::string>& obstacles, std::string_vi
   }
   if (obstacles.size() > kObstaclesShownMax) text += "and more; ";
   return Error(Errc::unavailable,
-               cat(text, outcome, ": try again later, or ask for a partial purge of the rest"));
+               cat(text, outcome, ": try again later, or ask for a partial purge of the rest"))
+      .with_reason(reasons::kPurgeIncomplete);
+}
+
+Error refused_purge(const std::vector<std::string>& obstacles) {
+  return incomplete_purge(obstacles, "nothing was purged").with_reason(reasons::kNothingChanged);
 }
 
 }  // namespace
@@ -39,7 +45,8 @@ Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWai
   co_return co_await uses_.remote->wait_for_wal(std::move(node), std::move(call));
 }
 
-Task<api::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono::milliseconds wait) {
+Task<messages::PurgeReport> Service::empty_wals(const Topic& topic,
+                                                std::chrono::milliseconds wait) {
   std::map<std::string, ConcurrentTasks::Slot<Result<std::uint64_t>>> answers{{node_id_, nullptr}};
   uses_.metastore.view()->members.for_each([&](const auto& member) { answers[member->id]; });
   const wire::WalWaitCall call{topic.name, topic.incarnation,
@@ -47,7 +54,7 @@ Task<api::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono::mill
   ConcurrentTasks calls(env_);
   for (auto& [node, answer] : answers) answer = calls.add(wait_for_wal(node, call));
   co_await calls.run();
-  api::PurgeReport report;
+  messages::PurgeReport report;
   for (const auto& [node, answer] : answers) {
     const Result<std::uint64_t>& left = answer->value();
     if (!left) {
@@ -63,10 +70,10 @@ Task<api::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono::mill
   co_return report;
 }
 
-Task<api::PurgeReport> Service::count_backlog(const Topic& topic) {
-  api::PurgeReport report;
+Task<messages::PurgeReport> Service::count_backlog(const Topic& topic) {
+  messages::PurgeReport report;
   const auto stats = co_await uses_.broker.partial_partition_stats(topic.name, std::nullopt);
-  if (!stats) co_return api::PurgeReport{0, {stats.error().text()}};
+  if (!stats) co_return messages::PurgeReport{0, {stats.error().text()}};
   for (const broker::PartitionStat& stat : stats.value()) {
     const Result<Assignment> row = assignment(topic, stat.index);
     if (stat.consumers) {
@@ -100,22 +107,20 @@ Task<Result<std::uint64_t>> Service::purge_partition(const Topic& topic, Partiti
   }
 }
 
-Task<Result<api::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
-                                              api::PurgeRequest request) {
+Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
+                                                   messages::PurgeRequest request) {
   const Topic& topic = row->topic;
   // This node must know every member, and afterwards every partition that has got a message.
   NARAD_CO_TRY(co_await uses_.broker.catch_up());
-  api::PurgeReport report = co_await count_backlog(topic);
+  messages::PurgeReport report = co_await count_backlog(topic);
   const bool refuses = !request.dry_run && !request.partial;
-  if (refuses && !report.obstacles.empty())
-    co_return incomplete_purge(report.obstacles, "nothing was purged");
+  if (refuses && !report.obstacles.empty()) co_return refused_purge(report.obstacles);
   report = co_await empty_wals(topic, request.dry_run ? kDryRunWalWait : kWalWait);
-  if (refuses && !report.obstacles.empty())
-    co_return incomplete_purge(report.obstacles, "nothing was purged");
+  if (refuses && !report.obstacles.empty()) co_return refused_purge(report.obstacles);
   NARAD_CO_TRY(co_await uses_.broker.catch_up());
   const metastore::TopicRowPtr now = uses_.metastore.view()->topics.get(topic.name);
   if (!now || now->topic.incarnation != topic.incarnation) {
-    co_return Error(Errc::not_found, "topic not found");
+    co_return no_such_topic();
   }
   if (request.dry_run) {
     add_report(report, co_await count_backlog(topic));
@@ -144,4 +149,4 @@ Task<Result<api::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
       cat("at least ", counted(report.messages, "message was", "messages were"), " purged"));
 }
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

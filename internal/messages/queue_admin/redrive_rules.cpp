@@ -7,7 +7,7 @@
 #include "internal/security/rights.h"
 #include "pkg/base/text.h"
 
-namespace narad::queue {
+namespace narad::queue_admin {
 namespace {
 
 constexpr std::uint64_t kRedriveBatchMax = 1000;
@@ -98,4 +98,4 @@ Result<Message> redriven_message(const metastore::State& state, const Topic& fro
                  encode_attributes(attributes)};
 }
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

@@ -7,7 +7,7 @@
 #include "internal/core/model/message.h"
 #include "pkg/base/result.h"
 
-namespace narad::queue {
+namespace narad::queue_admin {
 
 // Returns the topic's running redrive if `node` owns its current partition, and otherwise null.
 const Redrive* redrive_due_on(const metastore::TopicRow& row, const std::string& node);
@@ -26,4 +26,4 @@ Result<Message> redriven_message(const metastore::State& state, const Topic& fro
                                  PartitionId partition, const RedriveOrder& order,
                                  StoredRecord record);
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

@@ -1,16 +1,16 @@
 #include "internal/messages/queue_admin/redriver.h"
 
 #include "internal/cluster/metastore/selection.h"
-#include "internal/frontend/api/topics/schemas.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/dispatch/target.h"
 #include "internal/messages/queue_admin/redrive_rules.h"
+#include "internal/messages/schemas/schemas.h"
 #include "internal/security/rates.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/shorten.h"
 #include "pkg/metrics/registry.h"
 
-namespace narad::queue {
+namespace narad::queue_admin {
 namespace {
 
 using namespace std::chrono_literals;
@@ -27,8 +27,8 @@ std::string stored_text(std::string_view text) { return abridged(text, kRedriveT
 
 struct Redriver::Schemas {
   Schemas(Env& env, metrics::Registry& registry) : cache(env), validator(env, registry, cache) {}
-  api::SchemaCache cache;
-  api::PayloadValidator validator;
+  schemas::SchemaCache cache;
+  schemas::PayloadValidator validator;
 };
 
 // One batch of one partition.
@@ -84,7 +84,7 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     if (redrive == nullptr) break;
     // Without a leader, this node would not learn of a cancel or of a deleted target.
     if (!uses_.metastore.caught_up()) {
-      co_await sleep_for(env_, kRedrivePauseMax / 10);
+      co_await uses_.metastore.changed().wait();
       continue;
     }
     const Nanos began = env_.clock.mono();
@@ -235,4 +235,4 @@ Task<void> Redriver::report(metastore::AdvanceRedrive command) {
   }
 }
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

@@ -25,7 +25,7 @@ namespace narad::security {
 class Rates;
 }
 
-namespace narad::queue {
+namespace narad::queue_admin {
 
 class Redriver {
  public:
@@ -66,4 +66,4 @@ class Redriver {
   TaskGroup tasks_;
 };
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

@@ -3,7 +3,7 @@
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
 
-namespace narad::queue {
+namespace narad::queue_admin {
 namespace {
 
 constexpr Nanos kOwnerChangePause = std::chrono::milliseconds(50);
@@ -28,7 +28,7 @@ Result<Assignment> Service::assignment(const Topic& topic, PartitionId partition
   const metastore::ViewPtr view = uses_.metastore.view();
   const Assignment* row = view->assignment(topic.name, partition);
   if (row == nullptr || row->incarnation != topic.incarnation) {
-    return Error(Errc::not_found, "topic not found");
+    return no_such_topic();
   }
   return *row;
 }
@@ -66,9 +66,9 @@ Task<Result<PeekPage>> Service::peek_partition(const Topic& topic, PartitionId p
   }
 }
 
-Task<Result<api::PeekedMessages>> Service::peek(metastore::TopicRowPtr topic,
-                                                api::PeekRequest request) {
-  api::PeekedMessages out;
+Task<Result<messages::PeekedMessages>> Service::peek(metastore::TopicRowPtr topic,
+                                                     messages::PeekRequest request) {
+  messages::PeekedMessages out;
   PeekRange range{
       .from = request.from.offset, .records_max = request.limit, .state = request.state};
   const std::uint32_t first = request.from.partition.value();
@@ -110,7 +110,7 @@ Task<bool> Service::await_own_messages(metastore::TopicRowPtr topic,
 }
 
 Task<Result<Redrive>> Service::start_redrive(metastore::TopicRowPtr topic,
-                                             api::RedriveRequest request) {
+                                             messages::RedriveRequest request) {
   const Topic& from = topic->topic;
   RedriveOrder order;
   if (!request.to.empty()) {
@@ -147,4 +147,4 @@ Task<Result<Redrive>> Service::cancel_redrive(metastore::TopicRowPtr topic, Raft
   co_return *std::ranges::find(changed.redrives, id, &Redrive::id);
 }
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

@@ -1,10 +1,10 @@
 #pragma once
-// Service implements api::Queues by calling the owners of a topic's partitions. Owned by the node;
-// runs on its loop. It stores nothing itself.
+// Service implements messages::Queues by calling the owners of a topic's partitions. Owned by the
+// node; runs on its loop. It stores nothing itself.
 #include <string>
 
 #include "internal/cluster/metastore/metastore.h"
-#include "internal/frontend/api/queues/queues.h"
+#include "internal/messages/interface/queues.h"
 #include "internal/messages/queue_admin/delay_limit.h"
 #include "internal/messages/queue_admin/wal_wait.h"
 #include "pkg/async/timeout.h"
@@ -14,9 +14,9 @@ class LocalBroker;
 class RemoteOwners;
 }  // namespace narad::broker
 
-namespace narad::queue {
+namespace narad::queue_admin {
 
-class Service final : public api::Queues {
+class Service final : public messages::Queues {
  public:
   // All of these must outlive the service. `remote` is null on a node without peers.
   struct Uses {
@@ -28,12 +28,12 @@ class Service final : public api::Queues {
   };
   Service(Env& env, std::string node_id, Uses uses, std::uint64_t delayed_max);
 
-  Task<Result<api::PeekedMessages>> peek(metastore::TopicRowPtr topic,
-                                         api::PeekRequest request) override;
-  Task<Result<api::PurgeReport>> purge(metastore::TopicRowPtr topic,
-                                       api::PurgeRequest request) override;
+  Task<Result<messages::PeekedMessages>> peek(metastore::TopicRowPtr topic,
+                                              messages::PeekRequest request) override;
+  Task<Result<messages::PurgeReport>> purge(metastore::TopicRowPtr topic,
+                                            messages::PurgeRequest request) override;
   Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
-                                      api::RedriveRequest request) override;
+                                      messages::RedriveRequest request) override;
   Task<Result<Redrive>> cancel_redrive(metastore::TopicRowPtr topic, RaftIndex id) override;
   Task<bool> await_own_messages(metastore::TopicRowPtr topic,
                                 std::chrono::milliseconds timeout) override;
@@ -55,9 +55,9 @@ class Service final : public api::Queues {
   // These are in purge.cpp.
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
   // Counts the messages that the WALs still hold after `wait`, and notes the nodes that hold any.
-  Task<api::PurgeReport> empty_wals(const Topic& topic, std::chrono::milliseconds wait);
+  Task<messages::PurgeReport> empty_wals(const Topic& topic, std::chrono::milliseconds wait);
   // Counts the backlog of the partitions, and notes those whose owners do not report.
-  Task<api::PurgeReport> count_backlog(const Topic& topic);
+  Task<messages::PurgeReport> count_backlog(const Topic& topic);
   Task<Result<std::uint64_t>> purge_partition(const Topic& topic, PartitionId partition);
   Task<Result<std::uint64_t>> purge_at_owner(const Topic& topic, PartitionId partition);
 
@@ -67,4 +67,4 @@ class Service final : public api::Queues {
   DelayLimit delay_limit_;
 };
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

@@ -7,7 +7,7 @@
 #include "internal/messages/ingress/ingress.h"
 #include "pkg/async/timeout.h"
 
-namespace narad::queue {
+namespace narad::queue_admin {
 namespace {
 
 constexpr Nanos kWalPollMin = std::chrono::milliseconds(1);
@@ -49,4 +49,4 @@ Task<Result<std::uint64_t>> WalWait::wait(wire::WalWaitCall call) {
   }
 }
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

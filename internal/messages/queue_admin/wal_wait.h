@@ -17,7 +17,7 @@ namespace narad::peer {
 class Server;
 }
 
-namespace narad::queue {
+namespace narad::queue_admin {
 
 class WalWait {
  public:
@@ -36,4 +36,4 @@ class WalWait {
   const std::function<const dispatch::Dispatcher*()> dispatcher_;
 };
 
-}  // namespace narad::queue
+}  // namespace narad::queue_admin

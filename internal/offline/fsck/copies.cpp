@@ -1,6 +1,7 @@
 // Finds the stranded records of stale and quarantined copies, and says what to do about each copy.
 #include <algorithm>
 
+#include "internal/core/model/quarantine_reason.h"
 #include "internal/offline/fsck/survey.h"
 #include "internal/offline/salvage/compare_copies.h"
 #include "internal/offline/salvage/copy_reader.h"
@@ -35,19 +36,6 @@ const Unit* find_owner(const Survey& survey, const Copy& copy) {
     if (may_own(unit, copy) && (best == nullptr || rank(unit) > rank(*best))) best = &unit;
   }
   return best;
-}
-
-// Returns the offsets that the owner lacks, by the reason that the sweep gave.
-std::optional<Span> stranded_in_note(std::string_view why) {
-  constexpr std::string_view kWords = "; records stranded above that: ";
-  const std::size_t at = why.find(kWords);
-  if (at == why.npos) return std::nullopt;
-  const std::string_view before = why.substr(0, at);
-  const std::string_view after = why.substr(at + kWords.size());
-  const auto from = parse_number<std::uint64_t>(before.substr(before.rfind(' ') + 1));
-  const auto count = parse_number<std::uint64_t>(after);  // further reasons make it inexact
-  if (!from || !count || *count == 0 || *count > UINT64_MAX - *from) return std::nullopt;
-  return Span{*from, *from + *count};
 }
 
 class CopyJudge {
@@ -96,7 +84,8 @@ class CopyJudge {
     } else if (owner_ != nullptr || empty) {
       compare();
     } else if (const auto offsets = stranded_in_note(copy_.why)) {
-      copy_.stranded = Stranded{offsets->to - offsets->from, {*offsets}, {}};
+      copy_.stranded = Stranded{
+          offsets->to.minus(offsets->from), {{offsets->from.value(), offsets->to.value()}}, {}};
     }
   }
 
@@ -115,8 +104,7 @@ class CopyJudge {
     const Assignment* row = owner_->row;
     if (!only_in_store(offset) || (row != nullptr && offset < row->remote.start.value()))
       return false;
-    return copy_.why.find("object store") != std::string::npos ||
-           (row != nullptr && row->promoted_epoch != RaftIndex(0));
+    return note_doubts_store(copy_.why) || (row != nullptr && row->promoted_epoch != RaftIndex(0));
   }
 
   // Whether the owner's log had the record until it expired, or has it in the object store.
@@ -125,7 +113,7 @@ class CopyJudge {
     if (record.detached || owner.log != record.log) return false;
     if (record.number >= owner.first_offset.value() && !only_in_store(record.number)) return false;
     const auto noted = stranded_in_note(copy_.why);
-    if (noted && record.number >= noted->from) return false;
+    if (noted && record.number >= noted->from.value()) return false;
     return !owner.marker || !owner.marker->force_promoted ||
            record.number < owner.marker->promoted_hwm.value();
   }

@@ -62,7 +62,7 @@ std::string segment_in(const std::string& directory, std::uint64_t base) {
 
 // Writes the marker of a move that has just installed the 60 records of kPartition.
 void write_marker(sim::SimFs& fs, RaftIndex move_id, std::uint64_t digest_error = 0) {
-  wire::MoveMarker marker;
+  MoveMarker marker;
   marker.move_id = move_id;
   marker.source = "n1";
   marker.self = "n2";
@@ -78,7 +78,7 @@ void write_marker(sim::SimFs& fs, RaftIndex move_id, std::uint64_t digest_error 
     marker.receipt.bytes += bytes.size();
   }
   marker.receipt.digest = xxh3(digests, 0) + digest_error;
-  put(fs, join_path(kPartition, wire::kMoveMarkerFileName), wire::encode_marker_file(marker));
+  put(fs, join_path(kPartition, kMoveMarkerFileName), encode_marker_file(marker));
 }
 
 // A staging directory with the first segment, synced, and a part of the second.
@@ -95,7 +95,7 @@ void write_staging(sim::SimFs& fs, const std::string& directory) {
   record.source = "n7";
   record.highest_hwm = Offset(4001);
   record.synced = {{Offset(0), first.size()}};
-  wire::Listing& listing = record.newest.emplace().listing;
+  Listing& listing = record.newest.emplace().listing;
   listing.move_id = record.move_id;
   listing.incarnation = kIncarnation;
   listing.log = testing::kLog;
@@ -320,7 +320,7 @@ TEST(Marker, Receipt_IsHeldAgainstTheBytes) {
   write_marker(*fs, RaftIndex(9), 1);
   EXPECT_THAT(codes(check_copies({{fs.get(), kPartition}}), Kind::problem),
               ElementsAre("receipt_mismatch"));
-  ASSERT_TRUE(fs->corrupt(join_path(kPartition, wire::kMoveMarkerFileName), 20, std::byte{1}));
+  ASSERT_TRUE(fs->corrupt(join_path(kPartition, kMoveMarkerFileName), 20, std::byte{1}));
   EXPECT_THAT(codes(check_copies({{fs.get(), kPartition}}), Kind::problem),
               ElementsAre("marker_damaged"));
 }
@@ -408,7 +408,7 @@ TEST(Ownership, OwnerLacksAUsedPartition_IsAProblemAlsoIfTheStateDatabaseLags) {
 TEST(Ownership, CopyThatNoMoveExplainsOrAClonedNode_IsTwoOwners) {
   Move move;
   move.history.pop_back();
-  must(move.n2->remove(join_path(kPartition, wire::kMoveMarkerFileName)));
+  must(move.n2->remove(join_path(kPartition, kMoveMarkerFileName)));
   testing::write_metastore(*move.n1, "n1", move.history);
   testing::write_metastore(*move.n2, "n2", move.history);
   EXPECT_THAT(codes(move.check_both(), Kind::problem), ElementsAre("two_owners"));

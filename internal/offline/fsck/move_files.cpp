@@ -8,14 +8,14 @@
 
 namespace narad::fsck {
 
-std::optional<wire::MoveMarker> read_move_marker(Context& in, Copy& copy) {
-  const std::string path = join_path(copy.path, wire::kMoveMarkerFileName);
-  const SmallFile file = small_file(in, path, wire::kMarkerFileBytesMax);
+std::optional<MoveMarker> read_move_marker(Context& in, Copy& copy) {
+  const std::string path = join_path(copy.path, kMoveMarkerFileName);
+  const SmallFile file = small_file(in, path, kMarkerFileBytesMax);
   if (!file.bytes) return std::nullopt;
   constexpr const char* kRemedy =
       "none needed for the records: without a valid marker, the source of the move quarantines its "
       "old copy instead of deleting it";
-  auto marker = wire::decode_marker_file(as_chars(*file.bytes));
+  auto marker = decode_marker_file(as_chars(*file.bytes));
   if (!marker) {
     in.report.problem(Code::marker_damaged, path, "is damaged").remedy = kRemedy;
     return std::nullopt;
@@ -35,7 +35,7 @@ std::optional<wire::MoveMarker> read_move_marker(Context& in, Copy& copy) {
   shown.force_promoted = marker->force_promoted;
   shown.promoted_hwm = marker->promoted_hwm;
   shown.installed_at = marker->installed_at;
-  const wire::Receipt& receipt = marker->receipt;
+  const MoveReceipt& receipt = marker->receipt;
   shown.receipt_offsets = {receipt.first.value(), std::max(receipt.first, receipt.end).value()};
   shown.receipt_bytes = receipt.bytes;
   shown.receipt_why = "the log could not be read";  // until SegmentReader::judge_receipt()
@@ -62,11 +62,11 @@ std::optional<transfer::StagingRecord> read_staging_record(Context& in, Copy& co
   move.id = record->move_id;
   move.source = record->source;
   if (!record->newest) return record;
-  const wire::Listing& listing = record->newest->listing;
+  const Listing& listing = record->newest->listing;
   const Offset first = listing.segments.empty() ? listing.hwm : listing.segments.front().base;
   move.records_expected = std::max({first, listing.hwm, record->highest_hwm}).minus(first);
   copy.consumer_position = listing.frontier;
-  for (const wire::AckedRun& run : listing.acked_ahead) {
+  for (const AckedRun& run : listing.acked_ahead) {
     copy.acked_ahead += run.end.minus(run.begin);
   }
   return record;
@@ -84,7 +84,7 @@ void check_cursors(Context& in, const Copy& copy, const std::vector<std::string>
           .remedy = "check the directory of the topic, which holds topic.incarnation";
       continue;
     }
-    const SmallFile file = small_file(in, path, wire::kSidecarBytesMax);
+    const SmallFile file = small_file(in, path, kSidecarBytesMax);
     if (!file.bytes) continue;
     const auto cursor = fanout::decode_cursor_file(*file.bytes, *copy.incarnation);
     if (!cursor || fanout::cursor_file_name(cursor->child) != name) {

@@ -35,7 +35,7 @@ constexpr const char* kNothingLost =
 bool is_side_file(std::string_view name) {
   return name == seglog::kHwmName || name == delivery::kSnapshotFileName ||
          name == delivery::kJournalFileName || name == delivery::kHistoryFileName ||
-         name == wire::kMoveMarkerFileName || name == transfer::kStagingRecordName ||
+         name == kMoveMarkerFileName || name == transfer::kStagingRecordName ||
          name == datadir::kQuarantineNoteName || name == datadir::kSalvageRecordName ||
          name == tiering::kListName || fanout::is_cursor_file_name(name) ||
          seglog::parse_log_file_name(name, seglog::kStartSuffix);
@@ -459,7 +459,7 @@ class PartitionCheck {
   std::vector<Segment> segments_;   // ascending base
   bool hwm_file_ = false;
   std::optional<seglog::HwmValue> hwm_;
-  std::optional<wire::Receipt> receipt_;
+  std::optional<MoveReceipt> receipt_;
   LogId log_{0};
   Offset acked_end_{0};
 };

@@ -13,7 +13,7 @@ struct State;
 namespace narad::transfer {
 struct StagingRecord;
 }
-namespace narad::wire {
+namespace narad {
 struct MoveMarker;
 }
 
@@ -86,7 +86,7 @@ void check_consumer_state(Context& in, const std::string& directory,
 void check_cursors(Context& in, const Copy& copy, const std::vector<std::string>& names,
                    Offset hwm);
 // Each reads a file of a move, reports damage, and adds what the file says to `copy`.
-std::optional<wire::MoveMarker> read_move_marker(Context& in, Copy& copy);
+std::optional<MoveMarker> read_move_marker(Context& in, Copy& copy);
 std::optional<transfer::StagingRecord> read_staging_record(Context& in, Copy& copy);
 
 }  // namespace narad::fsck

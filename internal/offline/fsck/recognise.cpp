@@ -79,7 +79,7 @@ CopyKind kind_of_copy(FileSystem& fs, const std::string& path,
   const std::string name = last_name(path);
   // An installed copy keeps staging.json until its flip.
   const bool staged = has_name(entries, transfer::kStagingRecordName) &&
-                      !(has_name(entries, wire::kMoveMarkerFileName) &&
+                      !(has_name(entries, kMoveMarkerFileName) &&
                         (partition_in_name(name) || was_served(fs, path)));
   if (has_name(entries, datadir::kQuarantineNoteName) || datadir::is_quarantine_name(name)) {
     return staged ? CopyKind::quarantined_staging : CopyKind::quarantined_partition;

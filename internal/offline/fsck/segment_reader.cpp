@@ -65,7 +65,7 @@ seglog::ScanOptions scan_options(const Segment& segment, LogId log) {
 }
 
 SegmentReader::SegmentReader(Context& in, const std::vector<Segment>& segments,
-                             std::optional<wire::Receipt> receipt)
+                             std::optional<MoveReceipt> receipt)
     : in_(in), receipt_(receipt) {
   if (!receipt || receipt->bytes == 0) {
     unverifiable_ = "it covers no bytes";

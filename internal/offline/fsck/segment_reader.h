@@ -5,7 +5,7 @@
 // told to.
 #include <functional>
 
-#include "internal/core/wire/move_messages.h"
+#include "internal/core/model/listing.h"
 #include "internal/offline/fsck/parts.h"
 #include "pkg/seglog/scan.h"
 
@@ -27,7 +27,7 @@ class SegmentReader {
  public:
   // `segments` are all that will be read. `receipt` is that of the copy's marker, if it has one.
   SegmentReader(Context& in, const std::vector<Segment>& segments,
-                std::optional<wire::Receipt> receipt);
+                std::optional<MoveReceipt> receipt);
 
   struct Outcome {
     bool whole = false;         // false: a read failed, which is reported, or the job has stopped
@@ -49,7 +49,7 @@ class SegmentReader {
   void check_time(const Segment& segment, const seglog::ScanItem& item);
 
   Context& in_;
-  const std::optional<wire::Receipt> receipt_;
+  const std::optional<MoveReceipt> receipt_;
   std::string unverifiable_;        // why the receipt cannot be checked; empty if it can
   std::uint64_t receipt_left_ = 0;  // bytes that it covers in the segments not yet read
   Bytes digests_;                   // of the blocks that it covers

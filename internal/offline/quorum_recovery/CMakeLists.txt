@@ -1,4 +1,4 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/raft pkg/sqlite internal/core/model internal/cluster/raftnode internal/cluster/metastore
+  DEPS pkg/base pkg/env pkg/sqlite pkg/raft internal/cluster/raftnode internal/cluster/metastore
     internal/storage/datadir
   TEST_DEPS pkg/sim internal/testing/nodetest)

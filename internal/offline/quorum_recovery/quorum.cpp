@@ -12,7 +12,7 @@
 #include "pkg/base/text.h"
 #include "pkg/sqlite/generation_store.h"
 
-namespace narad::recovery {
+namespace narad::quorum_recovery {
 namespace {
 
 constexpr std::uint64_t kSmallFileBytesMax = 64u << 10;
@@ -213,4 +213,4 @@ Result<std::optional<Recovered>> recover_quorum(FileSystem& fs, Random& random,
   return std::optional(std::move(recovered));
 }
 
-}  // namespace narad::recovery
+}  // namespace narad::quorum_recovery

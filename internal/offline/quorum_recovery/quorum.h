@@ -13,7 +13,7 @@
 #include "pkg/env/fs.h"
 #include "pkg/env/random.h"
 
-namespace narad::recovery {
+namespace narad::quorum_recovery {
 
 struct QuorumRequest {
   std::string data_dir;
@@ -35,4 +35,4 @@ struct Recovered {
 Result<std::optional<Recovered>> recover_quorum(FileSystem& fs, Random& random,
                                                 const QuorumRequest& request);
 
-}  // namespace narad::recovery
+}  // namespace narad::quorum_recovery

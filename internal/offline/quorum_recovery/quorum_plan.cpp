@@ -9,7 +9,7 @@
 #include "pkg/base/text.h"
 #include "pkg/raft/core.h"
 
-namespace narad::recovery {
+namespace narad::quorum_recovery {
 namespace {
 
 using metastore::State;
@@ -248,4 +248,4 @@ std::string describe(const QuorumPlan& plan) {
   return printable(text, true);
 }
 
-}  // namespace narad::recovery
+}  // namespace narad::quorum_recovery

@@ -15,7 +15,7 @@ namespace narad::raft {
 struct StartState;
 }
 
-namespace narad::recovery {
+namespace narad::quorum_recovery {
 
 // A recovered log continues at least this far above the survivor's last entry. Moves, drains and
 // markers on disk are named after Raft indexes, and the lost members may have used indexes that the
@@ -58,4 +58,4 @@ Result<QuorumPlan> plan_quorum_recovery(metastore::State& state, const raft::Sta
 // Returns the plan as text for an operator, with the warning about the other machines.
 std::string describe(const QuorumPlan& plan);
 
-}  // namespace narad::recovery
+}  // namespace narad::quorum_recovery

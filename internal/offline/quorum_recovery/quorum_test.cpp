@@ -8,7 +8,7 @@
 #include "internal/storage/datadir/identity_file.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 
-namespace narad::recovery {
+namespace narad::quorum_recovery {
 namespace {
 
 using namespace std::chrono_literals;
@@ -461,4 +461,4 @@ TEST(QuorumPlan, SurvivorThatWasLeaving_Stays) {
 }
 
 }  // namespace
-}  // namespace narad::recovery
+}  // namespace narad::quorum_recovery

@@ -1,5 +1,6 @@
-narad_directory(DEPS pkg/base pkg/env pkg/json pkg/seglog pkg/sqlite pkg/raft internal/core/model internal/core/wire
-  internal/cluster/raftnode internal/storage/delivery internal/messages/ingress internal/storage/datadir
-  internal/storage/transfer internal/storage/fanout_cursors internal/frontend/api internal/replication/mirror
-  internal/storage/tiering/format
-  TEST_DEPS pkg/sim)
+narad_directory(
+  DEPS pkg/base pkg/reasons pkg/json pkg/env pkg/sqlite pkg/seglog internal/core/model
+    internal/cluster/raftnode internal/storage/delivery internal/storage/datadir
+    internal/storage/fanout_cursors internal/storage/transfer internal/storage/tiering/format
+    internal/messages/formats internal/messages/ingress internal/replication/mirror
+  TEST_DEPS pkg/sim internal/frontend/api)

@@ -113,14 +113,14 @@ class Describer {
       staging_ = transfer::decode_staging_record(as_chars(*bytes));
       if (!staging_) remark(path_of(transfer::kStagingRecordName), "is damaged");
     }
-    if (const auto bytes = small_file(wire::kMoveMarkerFileName, wire::kMarkerFileBytesMax)) {
-      marker_ = wire::decode_marker_file(as_chars(*bytes));
-      if (!marker_) remark(path_of(wire::kMoveMarkerFileName), "is damaged");
+    if (const auto bytes = small_file(kMoveMarkerFileName, kMarkerFileBytesMax)) {
+      marker_ = decode_marker_file(as_chars(*bytes));
+      if (!marker_) remark(path_of(kMoveMarkerFileName), "is damaged");
     }
   }
 
   // Returns the source's last listing if this is an unfinished copy.
-  const wire::Listing* listing() const {
+  const Listing* listing() const {
     return copy_.source_hwm && staging_->newest ? &staging_->newest->listing : nullptr;
   }
 
@@ -213,17 +213,17 @@ class Describer {
     return scan(copy_.segments.back(), copy_.log, *file.base, passes_base).value_or(false);
   }
 
-  const wire::ListedSegment* listed(Offset base) const {
+  const ListedSegment* listed(Offset base) const {
     if (listing() == nullptr) return nullptr;
     const auto& all = listing()->segments;
-    const auto it = std::ranges::lower_bound(all, base, {}, &wire::ListedSegment::base);
+    const auto it = std::ranges::lower_bound(all, base, {}, &ListedSegment::base);
     return it != all.end() && it->base == base ? &*it : nullptr;
   }
 
   void sort_files() {
     for (const FrameFile& file : files_) {
       if (file.base && !is_stray(file)) {
-        const wire::ListedSegment* source = listed(*file.base);
+        const ListedSegment* source = listed(*file.base);
         const bool partial = copy_.source_hwm && (source == nullptr || source->bytes != file.bytes);
         copy_.segments.push_back({file.path, *file.base, file.bytes, partial});
       } else {
@@ -258,9 +258,9 @@ class Describer {
   }
 
   void read_acks() {
-    if (const wire::Listing* source = listing()) {
+    if (const Listing* source = listing()) {
       copy_.acks = Acks{source->frontier, {}};
-      for (const wire::AckedRun& run : source->acked_ahead) {
+      for (const AckedRun& run : source->acked_ahead) {
         copy_.acks->ahead.push_back({run.begin.value(), run.end.value()});
       }
       return;
@@ -291,7 +291,7 @@ class Describer {
   Offset durable_end(const Segment& last) const {
     Offset end = std::max(last.base, copy_.stored_hwm.value_or(Offset(0)));
     if (copy_.source_hwm) {
-      const wire::ListedSegment* source = listed(last.base);
+      const ListedSegment* source = listed(last.base);
       if (source == nullptr || source->bytes == 0 || last.bytes < source->bytes) return end;
       const bool newest = source == &listing()->segments.back();
       return std::max(end, newest ? listing()->hwm : (source + 1)->base);
@@ -343,7 +343,7 @@ class Describer {
   bool read_failed_ = false;      // in the latest scan
   std::optional<seglog::HwmValue> hwm_;
   std::optional<transfer::StagingRecord> staging_;
-  std::optional<wire::MoveMarker> marker_;
+  std::optional<MoveMarker> marker_;
 };
 
 }  // namespace

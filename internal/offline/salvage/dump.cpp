@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "internal/core/model/attributes.h"
-#include "internal/frontend/api/messages/header_formats.h"
-#include "internal/frontend/api/messages/message_json.h"
+#include "internal/messages/formats/header_formats.h"
+#include "internal/messages/formats/message_json.h"
 #include "internal/offline/salvage/copy_reader.h"
 #include "internal/offline/salvage/dump_line.h"
 #include "internal/offline/salvage/identity.h"
@@ -108,7 +108,7 @@ class Dumper {
   void small_file(const Copy& copy, const std::string& name) {
     std::uint64_t limit = 0;
     if (name == seglog::kHwmName || fanout::is_cursor_file_name(name)) limit = two_slot::kFileBytes;
-    if (name == wire::kMoveMarkerFileName) limit = wire::kMarkerFileBytesMax;
+    if (name == kMoveMarkerFileName) limit = kMarkerFileBytesMax;
     if (name == transfer::kStagingRecordName) limit = transfer::kStagingRecordBytesMax;
     if (name == delivery::kSnapshotFileName || name == delivery::kJournalFileName) {
       limit = delivery::kConsumerFileBytesMax;
@@ -125,8 +125,8 @@ class Dumper {
       hwm.number("hwm", value->hwm.value()).id("log", value->log.value());
       if (value->reached != Offset(0)) hwm.number("reached", value->reached.value());
       emit(hwm.raw("clean", value->clean ? "true" : "false"));
-    } else if (name == wire::kMoveMarkerFileName) {
-      if (!wire::decode_marker_file(as_chars(bytes))) return;
+    } else if (name == kMoveMarkerFileName) {
+      if (!decode_marker_file(as_chars(bytes))) return;
       emit(line("move_marker").raw("content", checked_json(as_chars(bytes))));
     } else if (name == transfer::kStagingRecordName) {
       if (!transfer::decode_staging_record(as_chars(bytes))) return;
@@ -279,11 +279,11 @@ class Dumper {
     if (const auto due = due_time(found.attributes, found.time)) out.time("due", *due);
     if (!attributes.headers.empty()) {
       std::string headers;
-      api::append_json_headers(headers, attributes.headers);
+      formats::append_json_headers(headers, attributes.headers);
       out.raw("headers", headers);
     }
     if (!attributes.origins.empty()) {
-      out.raw("dead_letter", api::dead_letter_json(attributes.origins.back()));
+      out.raw("dead_letter", formats::dead_letter_json(attributes.origins.back()));
     }
     out.flag("returned", attributes.returned);
   }

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "internal/frontend/api/messages/header_formats.h"
-#include "internal/frontend/api/options.h"
+#include "internal/core/model/message.h"
+#include "internal/messages/formats/header_formats.h"
 #include "internal/offline/salvage/identity.h"
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
@@ -51,14 +51,14 @@ void write_value(json::Writer& object, std::string_view payload) {
 }
 
 Result<std::string> batch_line(const Record& record, UnixMillis now) {
-  if (record.payload.size() > api::kMessageBytesMax) {
+  if (record.payload.size() > kMessageBytesMax) {
     return Error(Errc::too_large, cat("its payload has ", record.payload.size(),
-                                      " bytes, and the limit is ", api::kMessageBytesMax));
+                                      " bytes, and the limit is ", kMessageBytesMax));
   }
   if (record.payload.empty()) return Error(Errc::invalid_argument, "its payload is empty");
-  if (record.key.size() > api::kKeyBytesMax) {
-    return Error(Errc::invalid_argument, cat("its key has ", record.key.size(),
-                                             " bytes, and the limit is ", api::kKeyBytesMax));
+  if (record.key.size() > kKeyBytesMax) {
+    return Error(Errc::invalid_argument,
+                 cat("its key has ", record.key.size(), " bytes, and the limit is ", kKeyBytesMax));
   }
   json::Writer line;
   line.begin_object();
@@ -72,7 +72,7 @@ Result<std::string> batch_line(const Record& record, UnixMillis now) {
   if (!record.id.empty()) line.member("id", narad::to_string(record.id));
   if (const auto headers = decode_attributes(record.attributes).headers; !headers.empty()) {
     std::string object;
-    api::append_json_headers(object, headers);
+    formats::append_json_headers(object, headers);
     line.key("headers").raw(object);
   }
   if (const auto delay = delay_left(record, now); delay.count() > 0)

@@ -6,6 +6,7 @@
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::salvage {
 namespace {
@@ -31,16 +32,6 @@ std::uint64_t add_to_digest(std::uint64_t digest, const Record& record) {
   out.u64(record.number);
   out.u64(fingerprint(record.key, record.payload, record.time).high);
   return xxh3(bytes, digest);
-}
-
-// Returns N from a broker's refusal of one record, "http 400: record N: ...", or nothing.
-std::optional<std::size_t> refused_number(std::string_view text) {
-  for (const std::string_view prefix : {"http 400: record ", "http 413: record "}) {
-    if (!text.starts_with(prefix)) continue;
-    text.remove_prefix(prefix.size());
-    return parse_number<std::size_t>(text.substr(0, text.find(':')));
-  }
-  return std::nullopt;
 }
 
 Error unusable(const std::string& path, std::string_view why) {
@@ -159,10 +150,10 @@ Result<void> Outbox::skip_refused() {
 }
 
 Outbox::Reaction Outbox::rejected(const Error& error) {
-  if (const auto number = refused_number(error.text()); number && *number >= 1) {
-    if (*number == 1) return Reaction::refused;
-    if (*number > batch_) return Reaction::fail;
-    records_max_ = *number - 1;
+  if (const std::uint64_t number = error.number_of(reasons::kRecord); number >= 1) {
+    if (number == 1) return Reaction::refused;
+    if (number > batch_) return Reaction::fail;
+    records_max_ = number - 1;
     return Reaction::smaller;
   }
   if (error.code() != Errc::too_large) {

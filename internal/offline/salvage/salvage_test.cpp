@@ -3,15 +3,16 @@
 
 #include "internal/cluster/raftnode/log_store.h"
 #include "internal/core/model/attributes.h"
+#include "internal/core/model/message.h"
 #include "internal/core/model/topic.h"
 #include "internal/frontend/api/messages/batch.h"
-#include "internal/frontend/api/options.h"
 #include "internal/offline/salvage/identity.h"
 #include "internal/offline/salvage/ndjson.h"
 #include "internal/offline/salvage/outbox.h"
 #include "internal/offline/salvage/store_for_test.h"
 #include "internal/storage/delivery/consumer_files.h"
 #include "pkg/json/text.h"
+#include "pkg/reasons/reasons.h"
 #include "pkg/sqlite/generation_store.h"
 
 namespace narad::salvage::testing {
@@ -125,8 +126,8 @@ TEST(BatchLine, AnyKeyAndPayload_ComesBackFromTheBatchParserUnchanged) {
                                              "\"\\ud800\"",
                                              all_bytes,
                                              std::string(depth, '[') + std::string(depth, ']'),
-                                             std::string(api::kMessageBytesMax, '\0'),
-                                             std::string(api::kMessageBytesMax, '"')};
+                                             std::string(kMessageBytesMax, '\0'),
+                                             std::string(kMessageBytesMax, '"')};
   for (const std::string& key : {std::string(), all_bytes.substr(0, 128), all_bytes}) {
     for (const std::string& payload : payloads) {
       const std::string line = must(batch_line(record_of(key, payload)));
@@ -144,8 +145,8 @@ TEST(BatchLine, AnyKeyAndPayload_ComesBackFromTheBatchParserUnchanged) {
 
 TEST(BatchLine, RecordThatABrokerWouldRefuse_IsAnError) {
   EXPECT_FALSE(batch_line(record_of("k", "")));
-  EXPECT_FALSE(batch_line(record_of(std::string(api::kKeyBytesMax + 1, 'k'), "x")));
-  EXPECT_FALSE(batch_line(record_of("k", std::string(api::kMessageBytesMax + 1, 'x'))));
+  EXPECT_FALSE(batch_line(record_of(std::string(kKeyBytesMax + 1, 'k'), "x")));
+  EXPECT_FALSE(batch_line(record_of("k", std::string(kMessageBytesMax + 1, 'x'))));
 }
 
 TEST(OutputFile, FailureOfAnyCall_LeavesTheWholeFileOrNone) {
@@ -241,12 +242,12 @@ TEST(Outbox, RefusedRecord_IsIsolatedAfterThoseBeforeItAreSent) {
   EXPECT_EQ(outbox->rejected(Error(Errc::busy, "http 429: slow down")), Reaction::retry);
   EXPECT_EQ(outbox->rejected(Error(Errc::unavailable, "http 503: draining")), Reaction::retry);
   EXPECT_EQ(outbox->rejected(Error(Errc::not_found, "http 404: no topic")), Reaction::fail);
-  EXPECT_EQ(outbox->rejected(Error(Errc::invalid_argument, "http 400: record 4: schema violation")),
+  EXPECT_EQ(outbox->rejected(bad_input("schema violation").with_reason(reasons::kRecord, 4)),
             Reaction::smaller);
   EXPECT_EQ(outbox->batch().size(), 3u);
   must(outbox->accepted());
   EXPECT_EQ(outbox->batch().front().number, 3u);
-  EXPECT_EQ(outbox->rejected(Error(Errc::invalid_argument, "http 400: record 1: schema violation")),
+  EXPECT_EQ(outbox->rejected(bad_input("schema violation").with_reason(reasons::kRecord, 1)),
             Reaction::refused);
   must(outbox->skip_refused());
   EXPECT_EQ(outbox->batch().front().number, 4u);

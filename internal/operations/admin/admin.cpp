@@ -67,24 +67,26 @@ Task<std::optional<std::uint64_t>> Admin::write_rate(TopicPartition partition, N
     co_return open ? open->log->stats().bytes_per_second : 0;  // closed: no recent writes
   }
   if (peers_ == nullptr) co_return std::nullopt;
-  wire::MoveRef outside_of_any{std::move(partition), row->incarnation, RaftIndex(0)};
+  MoveRef outside_of_any{std::move(partition), row->incarnation, RaftIndex(0)};
   auto listing = co_await moves::host::ask_for_listing(*peers_, row->owner_node,
                                                        std::move(outside_of_any), deadline);
   if (!listing) co_return std::nullopt;
   co_return listing.value().bytes_per_second;
 }
 
-Task<api::ReportsByNode> Admin::move_reports(std::vector<std::string> nodes, Nanos deadline) {
+Task<operations::ReportsByNode> Admin::move_reports(std::vector<std::string> nodes,
+                                                    Nanos deadline) {
   return reports_.ask(std::move(nodes), deadline);
 }
 
 // ---- members and plans -----------------------------------------------------------------------
 
-Task<api::QuarantineByNode> Admin::quarantine(std::vector<std::string> nodes, Nanos deadline) {
+Task<operations::QuarantineByNode> Admin::quarantine(std::vector<std::string> nodes,
+                                                     Nanos deadline) {
   return quarantine_.ask(std::move(nodes), deadline);
 }
 
-Task<Result<wire::QuarantinedCopies>> Admin::quarantine_of(std::string node, Nanos deadline) {
+Task<Result<QuarantinedCopies>> Admin::quarantine_of(std::string node, Nanos deadline) {
   if (node == node_id_ && own_quarantine_) co_return co_await own_quarantine_();
   if (node == node_id_ || peers_ == nullptr) {
     co_return Error(Errc::unavailable,
@@ -148,10 +150,10 @@ Task<Result<>> Admin::raise_feature_level(metastore::RaiseFeatureLevel raise) {
   co_return ok();
 }
 
-api::ClusterInfo Admin::cluster_info() const {
+operations::ClusterInfo Admin::cluster_info() const {
   if (peers_ == nullptr) return {node_id_, {{node_id_, "leader"}}};
   const raftnode::Status status = metastore_.raft_status();
-  api::ClusterInfo info;
+  operations::ClusterInfo info;
   info.leader = status.leader_node;
   for (const raft::Member& member : status.configuration.members()) {
     const bool leads = member.node == status.leader_node;

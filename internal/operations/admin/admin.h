@@ -1,17 +1,17 @@
 #pragma once
-// Admin implements the operator's API (api::Admin). It passes requests about moves to the
-// metastore and requests about members to cluster::Operations, and collects move reports and
+// Admin implements the operator's API (operations::Admin). It passes requests about moves to the
+// metastore and requests about members to placement::Operations, and collects move reports and
 // quarantine listings from the other nodes. It runs on the node's event loop.
 #include <functional>
 #include <string>
 #include <vector>
 
-#include "internal/cluster/membership/operations.h"
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/cluster/peer/ask_all.h"
-#include "internal/frontend/api/cluster/admin.h"
 #include "internal/operations/admin/member_barrier.h"
 #include "internal/operations/admin/reset.h"
+#include "internal/operations/interface/admin.h"
+#include "internal/placement/balancer/operations.h"
 #include "internal/placement/moves/host/move_reports.h"
 #include "internal/storage/partitions/partitions.h"
 
@@ -21,17 +21,17 @@ class Service;
 
 namespace narad::admin {
 
-class Admin final : public api::Admin {
+class Admin final : public operations::Admin {
  public:
   // The referenced objects must stay valid until stop() returns.
   struct Parts {
-    cluster::Operations& operations;
+    placement::Operations& operations;
     metastore::Metastore& metastore;
     storage::Partitions& partitions;
     // The moves whose destination is this node.
     std::function<wire::MoveReports()> own_moves;
     // The quarantined copies on this node's disks.
-    std::function<Task<Result<wire::QuarantinedCopies>>()> own_quarantine;
+    std::function<Task<Result<QuarantinedCopies>>()> own_quarantine;
     narad::quarantine::Service* copies = nullptr;  // salvages and removes them; never null
     // Passes a promotion request to the destination of the move.
     std::function<Task<Result<wire::Promotion>>(wire::PromoteRequest)> promote = {};
@@ -48,8 +48,10 @@ class Admin final : public api::Admin {
                                                   std::string why) override;
   Task<Result<wire::Promotion>> promote_move(wire::PromoteRequest request) override;
   Task<std::optional<std::uint64_t>> write_rate(TopicPartition partition, Nanos deadline) override;
-  Task<api::ReportsByNode> move_reports(std::vector<std::string> nodes, Nanos deadline) override;
-  Task<api::QuarantineByNode> quarantine(std::vector<std::string> nodes, Nanos deadline) override;
+  Task<operations::ReportsByNode> move_reports(std::vector<std::string> nodes,
+                                               Nanos deadline) override;
+  Task<operations::QuarantineByNode> quarantine(std::vector<std::string> nodes,
+                                                Nanos deadline) override;
   Task<Result<wire::CopyReport>> work_on_quarantined(std::string node,
                                                      wire::CopyRequest request) override;
   Task<std::vector<DrainVerdict>> drains() override;
@@ -66,26 +68,26 @@ class Admin final : public api::Admin {
   Task<Result<std::vector<PartitionReset>>> reset_partitions(ResetRequest request) override;
   Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) override;
   Task<std::vector<std::string>> await_members() override { return barrier_.wait(); }
-  api::ClusterInfo cluster_info() const override;
+  operations::ClusterInfo cluster_info() const override;
 
   // Cancels the calls to other nodes that are in flight. Idempotent.
   Task<void> stop();
 
  private:
-  Task<Result<wire::QuarantinedCopies>> quarantine_of(std::string node, Nanos deadline);
+  Task<Result<QuarantinedCopies>> quarantine_of(std::string node, Nanos deadline);
 
   Env& env_;
   const std::string node_id_;
-  cluster::Operations& operations_;
+  placement::Operations& operations_;
   metastore::Metastore& metastore_;
   storage::Partitions& partitions_;
   narad::quarantine::Service* const copies_;
   peer::Caller* const peers_;
-  const std::function<Task<Result<wire::QuarantinedCopies>>()> own_quarantine_;
+  const std::function<Task<Result<QuarantinedCopies>>()> own_quarantine_;
   Resets resets_{env_, metastore_, partitions_, peers_};
   const std::function<Task<Result<wire::Promotion>>(wire::PromoteRequest)> promote_;
   moves::host::MoveReportCollector reports_;
-  peer::AskAll<wire::QuarantinedCopies> quarantine_;
+  peer::AskAll<QuarantinedCopies> quarantine_;
   MemberBarrier barrier_{env_, node_id_, metastore_, peers_};
 };
 

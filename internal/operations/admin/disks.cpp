@@ -188,7 +188,7 @@ bool Disks::has_unfinished_drain() const {
   });
 }
 
-Task<api::DisksByNode> Disks::reports(std::vector<std::string> nodes, Nanos deadline) {
+Task<operations::DisksByNode> Disks::reports(std::vector<std::string> nodes, Nanos deadline) {
   return all_.ask(std::move(nodes), deadline);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
-// Disks implements api::Disks. It reports on this node's disks, collects the reports of other
-// nodes, and proposes the entries that begin and cancel a disk's drain. Owned by the node; runs on
-// its event loop.
+// Disks implements operations::Disks. It reports on this node's disks, collects the reports of
+// other nodes, and proposes the entries that begin and cancel a disk's drain. Owned by the node;
+// runs on its event loop.
 //
 // It also completes the drain of a local disk. Once the disk holds no copy of any partition, it is
 // taken off the list of expected disks in node.json. The node then starts without it, and accepts
@@ -11,7 +11,7 @@
 
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/cluster/peer/ask_all.h"
-#include "internal/frontend/api/cluster/disks.h"
+#include "internal/operations/interface/disks.h"
 #include "internal/storage/datadir/data_dir.h"
 #include "pkg/async/shield.h"
 #include "pkg/http/message.h"
@@ -30,7 +30,7 @@ namespace narad::admin {
 // Returns the paths of the usable disks, as the node registers them (Member::disk_paths).
 std::vector<std::string> disk_paths(const datadir::DataDir& data);
 
-class Disks final : public api::Disks {
+class Disks final : public operations::Disks {
  public:
   // The references outlive this. `peers` is null on a node without peers.
   Disks(Env& env, datadir::DataDir& data, metastore::Proposer& metastore,
@@ -45,7 +45,7 @@ class Disks final : public api::Disks {
   // REQUIRES: run() has ended, and no more requests arrive.
   Task<void> stop();
 
-  Task<api::DisksByNode> reports(std::vector<std::string> nodes, Nanos deadline) override;
+  Task<operations::DisksByNode> reports(std::vector<std::string> nodes, Nanos deadline) override;
   Task<Result<>> set_draining(metastore::SetDiskDraining entry) override;
 
  private:

@@ -22,7 +22,7 @@ class MemberBarrier {
 
   // Lets the other members wait for this one. `metastore` outlives the server.
   static void add_route(peer::Server& server, metastore::Proposer& metastore);
-  // See api::Admin::await_members().
+  // See operations::Admin::await_members().
   Task<std::vector<std::string>> wait();
   Task<void> stop() { return asking_.stop(); }
 

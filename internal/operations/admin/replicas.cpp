@@ -31,8 +31,7 @@ Task<http::Response> serve_waiting(const replication::Service* service, http::Re
 }  // namespace
 
 Replicas::Replicas(Env& env, std::string node_id, metastore::Proposer& metastore,
-                   replication::Service& service, replica_repair::Verifier& verifier,
-                   peer::Caller& peers)
+                   replication::Service& service, scrub::Verifier& verifier, peer::Caller& peers)
     : env_(env),
       self_(std::move(node_id)),
       metastore_(metastore),
@@ -47,16 +46,16 @@ void Replicas::add_route(peer::Server& server) {
                });
 }
 
-Task<api::ReplicaSurvey> Replicas::survey(TopicPartition id, Assignment row) {
+Task<operations::ReplicaSurvey> Replicas::survey(TopicPartition id, Assignment row) {
   ConcurrentTasks queries(env_);
-  std::vector<ConcurrentTasks::Slot<Result<api::ReplicaLog>>> logs;
+  std::vector<ConcurrentTasks::Slot<Result<operations::ReplicaLog>>> logs;
   logs.reserve(row.replicas.size());
   for (const PartitionReplica& replica : row.replicas) {
     logs.push_back(queries.add(log_of(replica, id, row.incarnation)));
   }
   const auto waiting = queries.add(waiting_at(row.owner_node, std::move(id)));
   co_await queries.run();
-  api::ReplicaSurvey found;
+  operations::ReplicaSurvey found;
   for (std::size_t i = 0; i < logs.size(); ++i) {
     found.logs.emplace(row.replicas[i].node, std::move(logs[i]->value()));
   }
@@ -64,8 +63,8 @@ Task<api::ReplicaSurvey> Replicas::survey(TopicPartition id, Assignment row) {
   co_return found;
 }
 
-Task<Result<api::ReplicaLog>> Replicas::log_of(PartitionReplica replica, TopicPartition id,
-                                               Incarnation incarnation) {
+Task<Result<operations::ReplicaLog>> Replicas::log_of(PartitionReplica replica, TopicPartition id,
+                                                      Incarnation incarnation) {
   auto asking = service_.ask_state(std::move(replica), std::move(id), incarnation);
   const auto answer = co_await with_timeout(env_, kReplicaSurveyDeadline, std::move(asking));
   if (!answer) {
@@ -74,7 +73,8 @@ Task<Result<api::ReplicaLog>> Replicas::log_of(PartitionReplica replica, TopicPa
   }
   if (!*answer) co_return answer->error();
   const replication::ReplicaState& state = answer->value();
-  co_return api::ReplicaLog{state.last_epoch, state.end.offset, state.committed, state.failing};
+  co_return operations::ReplicaLog{state.last_epoch, state.end.offset, state.committed,
+                                   state.failing};
 }
 
 Task<std::string> Replicas::waiting_at(std::string owner, TopicPartition id) {

@@ -5,11 +5,12 @@
 
 #include "internal/cluster/metastore/move_requests.h"
 #include "internal/cluster/metastore/rules/reset_rules.h"
+#include "internal/core/model/data_missing.h"
 #include "internal/core/model/holders.h"
-#include "internal/core/wire/data_missing.h"
 #include "internal/placement/moves/destination/staging_directories.h"
 #include "internal/placement/moves/host/remote_source.h"
 #include "internal/storage/datadir/quarantine.h"
+#include "pkg/reasons/reasons.h"
 #include "pkg/seglog/names.h"
 
 namespace narad::admin {
@@ -54,11 +55,9 @@ Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk, const std:
   return ok();
 }
 
-Result<wire::QuarantinedCopies> find_unserved(FileSystem& fs,
-                                              const std::vector<datadir::Disk>& disks,
-                                              const std::string& self,
-                                              const metastore::State& state) {
-  wire::QuarantinedCopies out;
+Result<QuarantinedCopies> find_unserved(FileSystem& fs, const std::vector<datadir::Disk>& disks,
+                                        const std::string& self, const metastore::State& state) {
+  QuarantinedCopies out;
   for (const datadir::Disk& disk : disks) {
     if (!disk.missing.empty()) continue;
     for (const metastore::TopicRowPtr& row : state.topics.after("", state.topics.size())) {
@@ -67,7 +66,7 @@ Result<wire::QuarantinedCopies> find_unserved(FileSystem& fs,
   }
   NARAD_TRY(const auto quarantined, datadir::find_quarantined(fs, disks));
   out.copies.insert(out.copies.end(), quarantined.begin(), quarantined.end());
-  const std::size_t shown = std::min(out.copies.size(), wire::kQuarantinedMax);
+  const std::size_t shown = std::min(out.copies.size(), kQuarantinedMax);
   out.left_out = out.copies.size() - shown;
   out.copies.resize(shown);
   return out;
@@ -87,8 +86,8 @@ std::string state_of(const QuarantinedCopy& copy) {
 
 }  // namespace
 
-Task<Result<wire::QuarantinedCopies>> list_unserved_copies(Env& env, const datadir::DataDir& data,
-                                                           metastore::ViewPtr view) {
+Task<Result<QuarantinedCopies>> list_unserved_copies(Env& env, const datadir::DataDir& data,
+                                                     metastore::ViewPtr view) {
   auto job = [&fs = env.fs, disks = data.disks(), self = data.identity().node_id,
               view = std::move(view)] { return find_unserved(fs, disks, self, *view); };
   co_return co_await blocking(env, "unserved copies", std::move(job));
@@ -108,7 +107,8 @@ Task<Result<std::vector<PartitionReset>>> Resets::run(ResetRequest request) {
   if (auto confirmed = co_await metastore_.barrier(metastore::kOrderBarrier); !confirmed) {
     co_return Error(Errc::unavailable,
                     cat("no leader confirmed the current state, so nothing was changed: ",
-                        confirmed.error().text()));
+                        confirmed.error().text()))
+        .with_reason(reasons::kNothingChanged);
   }
   // Each command names the rows of this state, so it fails if they change while the nodes are
   // asked.
@@ -142,7 +142,7 @@ Task<metastore::ResetFacts> Resets::gather(metastore::ViewPtr view, TopicPartiti
   if (metastore::must_ask_owner(*view, row)) {
     const Result<void> opened = co_await open_on_owner(std::move(first), row);
     if (opened) co_return facts;
-    if (!wire::is_data_missing(opened.error())) {
+    if (!is_data_missing(opened.error())) {
       facts.owner_error = opened.error().text();
       co_return facts;
     }
@@ -171,13 +171,13 @@ Task<Result<void>> Resets::open_on_owner(TopicPartition partition, Assignment ro
         co_await partitions_.open(std::move(partition), row.incarnation, storage::OpenFor::read));
     co_return ok();
   }
-  wire::MoveRef outside_of_any{std::move(partition), row.incarnation, RaftIndex(0)};
+  MoveRef outside_of_any{std::move(partition), row.incarnation, RaftIndex(0)};
   NARAD_CO_TRY(co_await moves::host::ask_for_listing(*peers_, row.owner_node,
                                                      std::move(outside_of_any), kAskDeadline));
   co_return ok();
 }
 
-Task<Result<wire::QuarantinedCopies>> Resets::copies_of(std::string node, Nanos deadline) {
+Task<Result<QuarantinedCopies>> Resets::copies_of(std::string node, Nanos deadline) {
   if (node == self()) {
     co_return co_await list_unserved_copies(env_, partitions_.data(), metastore_.view());
   }

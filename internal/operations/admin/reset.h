@@ -22,8 +22,8 @@ namespace narad::admin {
 
 // Lists the copies of partitions that this node holds and does not serve: the staged copies of its
 // running moves, its stale copies and its quarantined copies. Only the last have quarantine names.
-Task<Result<wire::QuarantinedCopies>> list_unserved_copies(Env& env, const datadir::DataDir& data,
-                                                           metastore::ViewPtr view);
+Task<Result<QuarantinedCopies>> list_unserved_copies(Env& env, const datadir::DataDir& data,
+                                                     metastore::ViewPtr view);
 
 class Resets {
  public:
@@ -32,7 +32,7 @@ class Resets {
   Resets(Env& env, metastore::Proposer& metastore, storage::Partitions& partitions,
          peer::Caller* peers);
 
-  // Implements api::Admin::reset_partitions().
+  // Implements operations::Admin::reset_partitions().
   Task<Result<std::vector<PartitionReset>>> run(ResetRequest request);
   // Cancels the calls to other nodes that are in flight. Idempotent.
   Task<void> stop() { return copies_.stop(); }
@@ -40,7 +40,7 @@ class Resets {
  private:
   Task<metastore::ResetFacts> gather(metastore::ViewPtr view, TopicPartition first);
   Task<Result<void>> open_on_owner(TopicPartition partition, Assignment row);
-  Task<Result<wire::QuarantinedCopies>> copies_of(std::string node, Nanos deadline);
+  Task<Result<QuarantinedCopies>> copies_of(std::string node, Nanos deadline);
   Task<Result<void>> carry_out(metastore::ResetPlan& plan);
   const std::string& self() const { return partitions_.data().identity().node_id; }
 
@@ -48,7 +48,7 @@ class Resets {
   metastore::Proposer& metastore_;
   storage::Partitions& partitions_;
   peer::Caller* const peers_;
-  peer::AskAll<wire::QuarantinedCopies> copies_;
+  peer::AskAll<QuarantinedCopies> copies_;
 };
 
 }  // namespace narad::admin

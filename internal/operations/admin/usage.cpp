@@ -12,8 +12,8 @@ constexpr Nanos kMeasureFor = std::chrono::milliseconds(700);
 constexpr Nanos kUsageDeadline = std::chrono::milliseconds(1200);
 constexpr std::size_t kPartitionsPerJob = 256;
 
-cluster::Surveyed surveyed(const plans::UsageByNode& usage, const metastore::State& state) {
-  cluster::Surveyed out;
+placement::Surveyed surveyed(const plans::UsageByNode& usage, const metastore::State& state) {
+  placement::Surveyed out;
   for (const auto& [node, report] : usage) {
     const std::uint64_t kept_percent = 100 - std::min<std::uint64_t>(report.max_disk_percent, 100);
     for (const plans::LayoutDisk& disk : report.disks) {
@@ -139,7 +139,7 @@ Task<plans::UsageByNode> UsageCollector::ask_members() {
   co_return usage;
 }
 
-Task<cluster::Surveyed> UsageCollector::survey() {
+Task<placement::Surveyed> UsageCollector::survey() {
   plans::UsageByNode usage = co_await ask_members();
   co_return surveyed(usage, *metastore_.view());
 }

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "internal/cluster/membership/size_survey.h"
 #include "internal/cluster/peer/ask_all.h"
 #include "internal/cluster/peer/peers.h"
 #include "internal/cluster/peer/server.h"
+#include "internal/placement/planner/size_survey.h"
 #include "internal/placement/plans/status.h"
 #include "internal/storage/partitions/partitions.h"
 
@@ -26,7 +26,7 @@ class UsageCollector {
   // Returns the reports of the live members that respond in time.
   Task<plans::UsageByNode> ask_members();
   // Returns the same reports in the form that the planner takes.
-  Task<cluster::Surveyed> survey();
+  Task<placement::Surveyed> survey();
   // Cancels the calls to other nodes that are in flight.
   Task<void> stop() { return asking_.stop(); }
 

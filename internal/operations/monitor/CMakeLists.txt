@@ -1,6 +1,7 @@
 narad_directory(
-  DEPS pkg/base pkg/async pkg/metrics internal/core/metrics internal/cluster/metastore internal/messages/ingress
-    internal/core/wire internal/cluster/peer internal/cluster/membership internal/storage/datadir internal/messages/dispatch
-    internal/security internal/storage/partitions internal/messages/broker internal/placement/moves/host internal/messages/backlog
-    internal/replication/replicas
+  DEPS pkg/base pkg/env pkg/async pkg/metrics internal/core/wire internal/core/metrics
+    internal/cluster/metastore internal/cluster/peer internal/cluster/membership internal/security
+    internal/storage/datadir internal/storage/partitions internal/placement/balancer
+    internal/placement/moves/host internal/messages/ingress internal/messages/dispatch
+    internal/messages/broker internal/messages/backlog internal/replication/replicas
   TEST_DEPS pkg/sim)

@@ -13,17 +13,17 @@ constexpr std::array<std::string_view, 3> kBlocks{"source_dead", "target_dead",
 
 }  // namespace
 
-void BalanceMetrics::publish(const cluster::BalancerReport& report) {
+void BalanceMetrics::publish(const placement::BalancerReport& report) {
   publish_moves(report);
   publish_drains(report);
   registry_.gauge("narad_colocated_child_partitions")
       .set(static_cast<double>(report.colocated_child_partitions));
 }
 
-void BalanceMetrics::publish_moves(const cluster::BalancerReport& report) {
+void BalanceMetrics::publish_moves(const placement::BalancerReport& report) {
   std::map<std::string_view, std::uint64_t> counts;
   for (const std::string_view block : kBlocks) counts[block] = 0;
-  for (const cluster::MoveInFlight& move : report.blocked) {
+  for (const placement::MoveInFlight& move : report.blocked) {
     for (const std::string_view block : move.blocks) ++counts[block];
   }
   for (const auto& [block, count] : counts) {
@@ -31,7 +31,7 @@ void BalanceMetrics::publish_moves(const cluster::BalancerReport& report) {
   }
 }
 
-void BalanceMetrics::publish_drains(const cluster::BalancerReport& report) {
+void BalanceMetrics::publish_drains(const placement::BalancerReport& report) {
   std::set<std::pair<std::string, std::string>> now;
   for (const DrainVerdict& drain : report.drains) {
     for (const DrainReason& reason : drain.reasons) {

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "internal/cluster/membership/balancer.h"
+#include "internal/placement/balancer/balancer.h"
 #include "pkg/metrics/registry.h"
 
 namespace narad::monitor {
@@ -17,11 +17,11 @@ class BalanceMetrics {
   explicit BalanceMetrics(metrics::Registry& registry, bool contract_3 = false)
       : registry_(registry), contract_3_(contract_3) {}
   // Pass an empty report if this node is not the leader.
-  void publish(const cluster::BalancerReport& report);
+  void publish(const placement::BalancerReport& report);
 
  private:
-  void publish_moves(const cluster::BalancerReport& report);
-  void publish_drains(const cluster::BalancerReport& report);
+  void publish_moves(const placement::BalancerReport& report);
+  void publish_drains(const placement::BalancerReport& report);
 
   metrics::Registry& registry_;
   const bool contract_3_;

@@ -7,8 +7,8 @@
 namespace narad::monitor {
 namespace {
 
-using cluster::BalancerReport;
-using cluster::MoveInFlight;
+using placement::BalancerReport;
+using placement::MoveInFlight;
 
 struct Published {
   Published() { metrics::declare_narad_metrics(registry); }

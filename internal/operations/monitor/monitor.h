@@ -18,9 +18,11 @@
 #include "pkg/metrics/registry.h"
 
 namespace narad::cluster {
-struct BalancerReport;
 class Membership;
-}  // namespace narad::cluster
+}
+namespace narad::placement {
+struct BalancerReport;
+}
 namespace narad::datadir {
 class DiskReserve;
 }
@@ -74,7 +76,7 @@ class Monitor {
     const moves::Runner* moves = nullptr;  // null on a node that cannot receive a move
     storage::ClockWatch* clock = nullptr;
     security::Security* security = nullptr;  // null on a node without HTTP
-    std::function<cluster::BalancerReport()> balance;
+    std::function<placement::BalancerReport()> balance;
     const storage::StorageWatch* storage = nullptr;
     std::function<bool()> restored;  // whether the node has found that it was restored
     const replication::Service* replicas = nullptr;  // null on a node without peers
@@ -86,7 +88,7 @@ class Monitor {
   void start(Sources sources);
   Task<void> stop();
 
-  api::Backlogs& backlogs() { return queries_; }
+  messages::Backlogs& backlogs() { return queries_; }
   // Returns the use of the data directory's disk, as last measured.
   const wire::DiskUse& disk_use() const { return disk_use_; }
 

@@ -1,4 +1,5 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/seglog internal/core/model internal/core/wire
-  internal/cluster/metastore internal/storage/datadir internal/messages/dispatch internal/placement/moves internal/placement/moves/host
-  internal/storage/partition internal/offline/salvage
-  TEST_DEPS pkg/sim pkg/objstore/sim internal/testing/nodetest internal/storage/tiering/format)
+narad_directory(
+  DEPS pkg/base pkg/env pkg/async pkg/seglog internal/core/model internal/core/wire internal/cluster/metastore
+    internal/storage/partition internal/storage/datadir internal/placement/moves internal/placement/moves/host
+    internal/messages/dispatch internal/offline/salvage
+  TEST_DEPS pkg/sim pkg/objstore/sim internal/storage/tiering/format internal/testing/nodetest)

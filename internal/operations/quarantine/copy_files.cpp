@@ -87,9 +87,7 @@ std::string FoundCopy::path_of(const CopyPart& part) const {
   return part.name.empty() ? listed.path : join_path(listed.path, part.name);
 }
 
-Error as_unavailable(const Error& error) {
-  return Error(Errc::unavailable, error.text(), error.os_errno());
-}
+Error as_unavailable(const Error& error) { return error.with_code(Errc::unavailable); }
 
 Result<FoundCopy> find_copy(FileSystem& fs, const std::vector<datadir::Disk>& disks,
                             const std::string& path) {
@@ -107,8 +105,8 @@ Result<FoundCopy> find_copy(FileSystem& fs, const std::vector<datadir::Disk>& di
     return disk.missing.empty() && disk.id == listed->disk;
   });
   if (const auto examined = examine(fs, copy); !examined) return as_unavailable(examined.error());
-  if (copy.parts.size() > wire::kCopyPartsMax) {
-    return Error(Errc::conflict, cat(shell_quote(path), " holds more than ", wire::kCopyPartsMax,
+  if (copy.parts.size() > kCopyPartsMax) {
+    return Error(Errc::conflict, cat(shell_quote(path), " holds more than ", kCopyPartsMax,
                                      " directories: inspect it on its node with narad fsck"));
   }
   return copy;

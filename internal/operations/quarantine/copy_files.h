@@ -31,7 +31,7 @@ struct FoundCopy {
 };
 
 // Errors: not_found if `path` is not exactly the path of a quarantined copy on these disks;
-// conflict if it has more than wire::kCopyPartsMax parts; unavailable if a disk fails.
+// conflict if it has more than kCopyPartsMax parts; unavailable if a disk fails.
 Result<FoundCopy> find_copy(FileSystem& fs, const std::vector<datadir::Disk>& disks,
                             const std::string& path);
 

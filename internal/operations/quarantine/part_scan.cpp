@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/wire/data_missing.h"
+#include "internal/core/model/data_missing.h"
 #include "internal/offline/salvage/copy_reader.h"
 #include "internal/operations/quarantine/copy_files.h"
 #include "pkg/base/quoting.h"
@@ -26,7 +26,7 @@ struct Frame {
 
 // Returns whether the owner responded but could not read that segment, which then proves nothing.
 bool is_about_segment(const Error& error) {
-  return !wire::is_data_missing(error) && error.code() != Errc::unreachable &&
+  return !is_data_missing(error) && error.code() != Errc::unreachable &&
          error.code() != Errc::not_owner && error.code() != Errc::gone;
 }
 
@@ -93,13 +93,13 @@ PartScan::PartScan(Env& env, moves::SourceCalls& owners, ScanOrder order,
       progress_(progress),
       stored_(env, order_.remote) {}
 
-wire::MoveRef PartScan::outside_of_moves() const {
+MoveRef PartScan::outside_of_moves() const {
   return {order_.to.partition, order_.to.incarnation, RaftIndex(0)};
 }
 
 Error PartScan::owner_failed(const Error& error) const {
   const TopicPartition& partition = order_.to.partition;
-  if (!wire::is_data_missing(error)) {
+  if (!is_data_missing(error)) {
     return as_unavailable(error).with_context(
         cat("node ", order_.to.owner, ", the owner of ", to_string(partition)));
   }
@@ -112,7 +112,7 @@ Error PartScan::owner_failed(const Error& error) const {
 
 Result<void> PartScan::do_without_owner(const Error& why) {
   if (!order_.owner_optional) return why;
-  progress_.report.unconfirmed = shortened(why.text(), wire::kCopyTextBytesMax);
+  progress_.report.unconfirmed = shortened(why.text(), kCopyTextBytesMax);
   listing_ = {};
   return ok();
 }
@@ -122,7 +122,7 @@ Task<Result<void>> PartScan::open() {
   if (!order_.to.obstacle.empty()) {
     NARAD_CO_TRY(do_without_owner(Error(Errc::conflict, order_.to.obstacle)));
   } else if (progress_.report.unconfirmed.empty()) {
-    wire::MoveRef partition = outside_of_moves();
+    MoveRef partition = outside_of_moves();
     auto listing = co_await owners_.listing(order_.to.owner, std::move(partition));
     if (listing) {
       listing_ = std::move(listing.value());
@@ -163,7 +163,7 @@ std::optional<SegmentExtent> PartScan::current_segment() const {
 // The owner drops the segment from its page cache to compute the digests. They are requested even
 // if the sizes differ, so that the bytes that are fetched next come from its device too.
 Task<Result<bool>> PartScan::owner_holds_all(SegmentExtent here, SegmentExtent there) {
-  wire::MoveRef partition = outside_of_moves();
+  MoveRef partition = outside_of_moves();
   const auto theirs = co_await owners_.digests(order_.to.owner, std::move(partition), here.base);
   if (!theirs && !is_about_segment(theirs.error())) {
     NARAD_CO_TRY(do_without_owner(owner_failed(theirs.error())));
@@ -187,9 +187,9 @@ Task<Result<std::string>> PartScan::fetch(const Batch& batch, SegmentExtent ther
   std::string bytes;
   while (from + bytes.size() < to) {
     const std::uint64_t at = from + bytes.size();
-    wire::MoveRef partition = outside_of_moves();
+    MoveRef partition = outside_of_moves();
     const auto chunk = co_await owners_.chunk(order_.to.owner, std::move(partition), there.base, at,
-                                              std::min(to - at, wire::kChunkBytesMax));
+                                              std::min(to - at, kChunkBytesMax));
     if (!chunk && !is_about_segment(chunk.error())) {
       NARAD_CO_TRY(do_without_owner(owner_failed(chunk.error())));
     }
@@ -227,7 +227,7 @@ Task<Result<std::vector<seglog::FrameHeader>>> PartScan::held_frames(
 
 std::vector<CommitRecord> PartScan::classify(Batch& batch,
                                              const std::vector<seglog::FrameHeader>& held,
-                                             wire::PartReport& report) const {
+                                             PartReport& report) const {
   const salvage::Copy& copy = files_->copy;
   const auto is_held = [&held](Offset offset) {
     const auto after = std::ranges::upper_bound(held, offset, {}, &seglog::FrameHeader::base);
@@ -307,7 +307,7 @@ Task<Result<std::uint64_t>> PartScan::step() {
   };
   Batch batch = co_await blocking(env_, "read a quarantined copy", std::move(read));
   NARAD_CO_TRY(const auto held, co_await held_frames(batch, at_owner()));
-  wire::PartReport report = progress_.report;
+  PartReport report = progress_.report;
   std::vector<CommitRecord> stranded = classify(batch, held, report);
   const std::uint64_t sent = order_.target != nullptr ? stranded.size() : kNoneSent;
   if (sent > 0) {

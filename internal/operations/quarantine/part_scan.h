@@ -66,16 +66,16 @@ class PartScan {
                                                              std::optional<SegmentExtent> there);
   // Adds the batch to `report`, and returns its stranded records.
   std::vector<CommitRecord> classify(Batch& batch, const std::vector<seglog::FrameHeader>& held,
-                                     wire::PartReport& report) const;
+                                     PartReport& report) const;
   Task<Result<void>> commit(std::vector<CommitRecord> records);
-  wire::MoveRef outside_of_moves() const;
+  MoveRef outside_of_moves() const;
 
   Env& env_;
   moves::SourceCalls& owners_;
   const ScanOrder order_;
   datadir::PartProgress& progress_;
   StoredFrames stored_;
-  wire::Listing listing_;         // empty if the owner could not be asked
+  Listing listing_;               // empty if the owner could not be asked
   std::shared_ptr<Files> files_;  // shared with the blocking jobs
 };
 

@@ -7,21 +7,21 @@
 namespace narad::quarantine {
 namespace {
 
-bool is_all_at_owner(const wire::PartReport& part) {
+bool is_all_at_owner(const PartReport& part) {
   return part.stranded == 0 && part.acked == 0 && part.unreadable.empty();
 }
 
 }  // namespace
 
-std::optional<SegmentExtent> segment_at_owner(const wire::Listing& owner, LogId log, Offset base) {
+std::optional<SegmentExtent> segment_at_owner(const Listing& owner, LogId log, Offset base) {
   if (log == LogId(0) || owner.log != log) return std::nullopt;
-  const auto at = std::ranges::lower_bound(owner.segments, base, {}, &wire::ListedSegment::base);
+  const auto at = std::ranges::lower_bound(owner.segments, base, {}, &ListedSegment::base);
   if (at == owner.segments.end() || at->base != base) return std::nullopt;
   const auto next = std::next(at);
   return SegmentExtent{base, next == owner.segments.end() ? owner.hwm : next->base, at->bytes};
 }
 
-bool holds_segment(const SegmentExtent& there, const wire::SegmentDigests& digests_there,
+bool holds_segment(const SegmentExtent& there, const SegmentDigests& digests_there,
                    const SegmentExtent& here, const BlockDigests& digests_here) {
   const auto is_known = [](const std::optional<std::uint64_t>& digest) {
     return digest.has_value();
@@ -43,22 +43,22 @@ bool holds_frame(const SegmentExtent& there, std::string_view bytes_there, LogId
                                   log);
 }
 
-void count_stranded(wire::PartReport& report, std::optional<Offset> offset, std::uint64_t bytes) {
+void count_stranded(PartReport& report, std::optional<Offset> offset, std::uint64_t bytes) {
   ++report.stranded;
   report.stranded_bytes += bytes;
   if (!offset) return;
-  std::vector<wire::OffsetSpan>& spans = report.stranded_offsets;
+  std::vector<OffsetRange>& spans = report.stranded_offsets;
   if (!spans.empty() && spans.back().to == *offset) {
     spans.back().to = offset->plus(1);
-  } else if (spans.size() < wire::kCopyRangesMax) {
+  } else if (spans.size() < kCopyRangesMax) {
     spans.push_back({*offset, offset->plus(1)});
   }
 }
 
-void count_unreadable(wire::PartReport& report, std::string_view what, std::uint64_t records) {
+void count_unreadable(PartReport& report, std::string_view what, std::uint64_t records) {
   report.unreadable_records += records;
-  if (report.unreadable.size() == wire::kCopyRangesMax) return;
-  report.unreadable.push_back(shortened(what, wire::kCopyTextBytesMax));
+  if (report.unreadable.size() == kCopyRangesMax) return;
+  report.unreadable.push_back(shortened(what, kCopyTextBytesMax));
 }
 
 bool may_remove(const RemovalCase& c) {

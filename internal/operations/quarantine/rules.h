@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "internal/core/model/listing.h"
 #include "internal/core/model/operations.h"
-#include "internal/core/wire/move_messages.h"
 #include "internal/core/wire/quarantine_messages.h"
 #include "pkg/seglog/frame.h"
 
@@ -23,12 +23,12 @@ struct SegmentExtent {
 
 // Returns the owner's segment that begins at `base`, or nothing if it has none or serves a log
 // other than `log`.
-std::optional<SegmentExtent> segment_at_owner(const wire::Listing& owner, LogId log, Offset base);
+std::optional<SegmentExtent> segment_at_owner(const Listing& owner, LogId log, Offset base);
 
 using BlockDigests = std::vector<std::optional<std::uint64_t>>;
 // Returns whether the owner's segment has all the records of the local one. `digests_there` must
 // have been read from the owner's device.
-bool holds_segment(const SegmentExtent& there, const wire::SegmentDigests& digests_there,
+bool holds_segment(const SegmentExtent& there, const SegmentDigests& digests_there,
                    const SegmentExtent& here, const BlockDigests& digests_here);
 
 // Returns whether `bytes_there`, which the owner has at the position of a local frame, begin with
@@ -38,8 +38,8 @@ bool holds_frame(const SegmentExtent& there, std::string_view bytes_there, LogId
 
 // Add a finding to the report, and keep its lists within their limits. A record that is not part of
 // the copy's log has no offset.
-void count_stranded(wire::PartReport& report, std::optional<Offset> offset, std::uint64_t bytes);
-void count_unreadable(wire::PartReport& report, std::string_view what, std::uint64_t records);
+void count_stranded(PartReport& report, std::optional<Offset> offset, std::uint64_t bytes);
+void count_unreadable(PartReport& report, std::string_view what, std::uint64_t records);
 
 struct RemovalCase {
   bool accept_loss = false;
@@ -47,7 +47,7 @@ struct RemovalCase {
   // present log.
   SalvageState salvage = SalvageState::none;
   // The findings for the whole copy; nothing until the comparison with the owners has ended.
-  std::optional<std::vector<wire::PartReport>> examined;
+  std::optional<std::vector<PartReport>> examined;
 };
 bool may_remove(const RemovalCase& c);
 

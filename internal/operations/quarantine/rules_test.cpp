@@ -18,21 +18,21 @@ std::string golden(const char* path) {
   return text.str();
 }
 
-wire::PartReport some_part() {
+PartReport some_part() {
   return {"p00003", PartitionId(3),    "n2", "", 1001, 2, 25, 3072, {{Offset(1001), Offset(1026)}},
           4,        {"0.log: damaged"}};
 }
 
 TEST(RemovalRule, RecordsThatOnlyTheCopyHolds_NeedACompleteSalvageOrAcceptedLoss) {
-  std::vector<wire::PartReport> blocking(3);
+  std::vector<PartReport> blocking(3);
   blocking[0].stranded = 1;
   blocking[1].acked = 1;
   blocking[2].unreadable = {"damaged"};
-  wire::PartReport held;
+  PartReport held;
   held.at_owner = 9;
   EXPECT_TRUE(may_remove({false, SalvageState::none, std::vector{held}}));
   EXPECT_FALSE(may_remove({false, SalvageState::started, std::nullopt}));
-  for (const wire::PartReport& part : blocking) {
+  for (const PartReport& part : blocking) {
     const std::vector parts{held, part};
     for (const SalvageState state : kSalvageStates) {
       EXPECT_EQ(may_remove({false, state, parts}), state == SalvageState::complete);
@@ -42,7 +42,7 @@ TEST(RemovalRule, RecordsThatOnlyTheCopyHolds_NeedACompleteSalvageOrAcceptedLoss
 }
 
 TEST(OwnerRule, Segment_IsAtTheOwnerOnlyWithTheSameLogAndDigests) {
-  wire::Listing owner;
+  Listing owner;
   owner.log = kLog;
   owner.hwm = Offset(30);
   owner.segments = {{Offset(10), 500, true, {}}, {Offset(20), 300, false, {}}};
@@ -84,14 +84,14 @@ TEST(OwnerRule, Frame_IsAtTheOwnerOnlyIfEveryByteIsAndItsLogIncludesIt) {
 
 TEST(CopyReport, ManyFindings_AreAllCountedAndStillDecode) {
   wire::CopyReport report;
-  wire::PartReport& part = report.parts.emplace_back();
+  PartReport& part = report.parts.emplace_back();
   for (std::uint64_t i = 0; i < 60; ++i) {
     if (i % 3 != 2) count_stranded(part, Offset(i), 10);
     count_unreadable(part, std::string(1000, 'x'), 1);
   }
   EXPECT_EQ(part.stranded, 40u);
   EXPECT_EQ(part.unreadable_records, 60u);
-  EXPECT_EQ(part.stranded_offsets[1], (wire::OffsetSpan{Offset(3), Offset(5)}));
+  EXPECT_EQ(part.stranded_offsets[1], (OffsetRange{Offset(3), Offset(5)}));
   EXPECT_EQ(wire::decode_copy_report(wire::encode(report)).value(), report);
 }
 

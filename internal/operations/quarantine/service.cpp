@@ -115,7 +115,7 @@ struct Job {
       record.completed_at = UnixMillis(0);
       progress = PartProgress();
       progress.reset_id = reset_id;
-      progress.report.directory = shortened(part.name, wire::kCopyTextBytesMax);
+      progress.report.directory = shortened(part.name, kCopyTextBytesMax);
       progress.report.partition = part.partition;
       progress.done = !part.problem.empty();
       if (progress.done) count_unreadable(progress.report, part.problem, 0);

@@ -48,7 +48,7 @@ class Service {
   // Cancels the requests in progress and refuses later ones. Idempotent.
   Task<void> stop();
 
-  // Implements api::Admin::work_on_quarantined(), which describes the result and the errors.
+  // Implements operations::Admin::work_on_quarantined(), which describes the result and the errors.
   Task<Result<wire::CopyReport>> run(std::string node, wire::CopyRequest request);
   // Like run(), for this node. The work continues if the caller is cancelled.
   Task<Result<wire::CopyReport>> run_here(wire::CopyRequest request);

@@ -41,7 +41,7 @@ class TieredSalvage : public TieredNodes {
 };
 
 TEST_F(TieredSalvage, RecordsInTheStore_CountAsAtTheOwner) {
-  const wire::PartReport part = finish(CopyAction::salvage).value().parts.at(0);
+  const PartReport part = finish(CopyAction::salvage).value().parts.at(0);
   EXPECT_EQ(part.at_owner, sent.size());
   EXPECT_EQ(part.stranded, 0u);
 }
@@ -72,7 +72,7 @@ TEST_F(TieredSalvage, ObjectIsLostAndGivenUp_ExactlyItsRecordsReturn) {
   bucket.objects[statement] = "";
   sim.run_for(1min);
   EXPECT_EQ(finish(CopyAction::salvage).value().parts.at(0).stranded_offsets,
-            (std::vector<wire::OffsetSpan>{{lost.base, lost.end}}));
+            (std::vector<OffsetRange>{{lost.base, lost.end}}));
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
 }
 

@@ -1,3 +1,3 @@
 narad_directory(
-  DEPS pkg/seglog internal/cluster/metastore internal/messages/ingress internal/core/wire internal/cluster/peer internal/cluster/membership
-    internal/storage/partitions)
+  DEPS pkg/seglog internal/core/model internal/core/wire internal/cluster/metastore internal/cluster/peer
+    internal/cluster/membership internal/storage/partitions internal/messages/ingress)

@@ -4,7 +4,7 @@
 
 #include "internal/messages/ingress/ingress.h"
 
-namespace narad::restore {
+namespace narad::rollback_watch {
 
 Task<bool> report_missing_wal(Env& env, const metastore::Proposer& metastore, std::string node_id,
                               std::string directory) {
@@ -29,4 +29,4 @@ Task<bool> report_missing_wal(Env& env, const metastore::Proposer& metastore, st
   co_return lost;
 }
 
-}  // namespace narad::restore
+}  // namespace narad::rollback_watch

@@ -4,7 +4,7 @@
 
 #include "internal/cluster/metastore/metastore.h"
 
-namespace narad::restore {
+namespace narad::rollback_watch {
 
 // Every record of a partition came through the WAL, and a WAL that was once opened always has a
 // file. If it is absent beside used partitions, its undispatched records are lost. Starting makes
@@ -13,4 +13,4 @@ namespace narad::restore {
 Task<bool> report_missing_wal(Env& env, const metastore::Proposer& metastore, std::string node_id,
                               std::string directory);
 
-}  // namespace narad::restore
+}  // namespace narad::rollback_watch

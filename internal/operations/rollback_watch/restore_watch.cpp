@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/model/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/data_missing.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 
-namespace narad::restore {
+namespace narad::rollback_watch {
 namespace {
 
 constexpr std::string_view kPath = "/peer/v1/progress";
@@ -151,7 +151,7 @@ Task<void> RestoreWatch::check(wire::Progress before) {
       if (auto records = cluster::lost_records(had, found.value())) {
         lost.partitions.push_back(std::move(*records));
       }
-    } else if (wire::is_data_missing(found.error())) {
+    } else if (is_data_missing(found.error())) {
       own_.update(had);
       if (had.hwm > Offset(0)) absent.push_back({had.partition, Offset(0), had.hwm});
     }
@@ -260,4 +260,4 @@ Task<http::Response> RestoreWatch::serve_recall(peer::Sender sender, http::Reque
   co_return http::json_response(200, wire::encode(known));
 }
 
-}  // namespace narad::restore
+}  // namespace narad::rollback_watch

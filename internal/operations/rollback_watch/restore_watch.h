@@ -17,7 +17,7 @@
 #include "internal/messages/ingress/ingress.h"
 #include "internal/storage/partitions/partitions.h"
 
-namespace narad::restore {
+namespace narad::rollback_watch {
 
 class RestoreWatch {
  public:
@@ -83,4 +83,4 @@ class RestoreWatch {
   peer::AskAll<wire::Progress> recalls_;
 };
 
-}  // namespace narad::restore
+}  // namespace narad::rollback_watch

@@ -31,9 +31,9 @@ inline constexpr Nanos kStatusDeadline = std::chrono::seconds(1);
 class StatusCalls {
  public:
   virtual ~StatusCalls() = default;
-  virtual Task<Result<wire::SourceStatus>> source_status(std::string node, wire::MoveRef move) = 0;
+  virtual Task<Result<wire::SourceStatus>> source_status(std::string node, MoveRef move) = 0;
   // `node` was the source of `move`, which has flipped.
-  virtual Task<Result<wire::SweepStatus>> sweep_status(std::string node, wire::MoveRef move) = 0;
+  virtual Task<Result<wire::SweepStatus>> sweep_status(std::string node, MoveRef move) = 0;
 };
 
 // Calls for facts that only the leader knows. Proposals and leader reads go through

@@ -1,1 +1,2 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json internal/core/model internal/cluster/metastore internal/placement/spread)
+narad_directory(
+  DEPS pkg/base pkg/json pkg/async internal/core/model internal/cluster/metastore internal/placement/spread)

@@ -347,21 +347,21 @@ class Generator {
     return problem;
   }
 
-  // Keeps the loads that were found, and chooses again which partitions move. A fresh deal is the
+  // Keeps the loads that were found, and chooses again which partitions move. A fresh plan is the
   // better start in a large cluster, but it may put copies together.
   void spread_topics() {
-    spread::Problem kept = describe(), dealt = kept;
-    for (spread::Partition& p : dealt.partitions) {
+    spread::Problem kept = describe(), greedy = kept;
+    for (spread::Partition& p : greedy.partitions) {
       if (p.node == p.home) continue;
-      --dealt.nodes[std::exchange(p.node, p.home)].load;
-      if (p.home != kNowhere) ++dealt.nodes[p.home].load;
+      --greedy.nodes[std::exchange(p.node, p.home)].load;
+      if (p.home != kNowhere) ++greedy.nodes[p.home].load;
     }
-    spread::deal(dealt);
-    const spread::Cost fresh = spread::refine(dealt, kEffort), old = spread::refine(kept, {0, 0});
+    spread::plan_greedily(greedy);
+    const spread::Cost fresh = spread::refine(greedy, kEffort), old = spread::refine(kept, {0, 0});
     const bool better = fresh <= old && fresh.related <= old.related && fresh.load <= old.load;
     if (!better) spread::refine(kept, kEffort);
     for (std::size_t i = 0; i < items_.size(); ++i) {
-      put(items_[i], (better ? dealt : kept).partitions[i].node);
+      put(items_[i], (better ? greedy : kept).partitions[i].node);
     }
   }
 

@@ -81,7 +81,7 @@ Result<std::vector<metastore::SetPins>> pin_commands(const State& state, const P
     return commands;
   }
   const metastore::TopicRowPtr row = state.topics.get(request.topic);
-  if (row == nullptr) return Error(Errc::not_found, "topic not found");
+  if (row == nullptr) return no_such_topic();
   add(row);
   if (out.partitions > 0) return commands;
   return Error(Errc::not_found, cat("topic ", request.topic, " has ", row->assignments.size(),

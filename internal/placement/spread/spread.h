@@ -1,6 +1,7 @@
 #pragma once
-// Chooses which partitions move, and where to, once each node's share is known. deal() makes a
-// first plan and refine() improves it. Pure and deterministic. Nodes and topics are indexes.
+// Chooses which partitions move, and where to, once each node's share is known. plan_greedily()
+// makes a first plan and refine() improves it. Pure and deterministic. Nodes and topics are
+// indexes.
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -71,7 +72,7 @@ struct Cost {
 // Places the partitions that must move, and then moves each node's surplus to nodes below their
 // share. A partition that must move exceeds a share if it fits nowhere else, and stays at kNowhere
 // if it fits on no disk. REQUIRES: every partition is at its home.
-void deal(Problem& problem);
+void plan_greedily(Problem& problem);
 
 // Limits on the work of refine(), in steps of about 10 ns. The defaults suit an event loop.
 struct Effort {

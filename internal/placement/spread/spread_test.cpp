@@ -46,7 +46,7 @@ void share_evenly(Problem& problem) {
 
 Problem solved(Problem problem, Effort effort = {}) {
   share_evenly(problem);
-  deal(problem);
+  plan_greedily(problem);
   refine(problem, effort);
   return problem;
 }

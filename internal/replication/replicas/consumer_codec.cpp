@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "internal/core/wire/move_messages.h"
+#include "internal/core/model/listing.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -57,8 +57,7 @@ Result<ConsumerCopy> decode_consumer_copy(std::string_view bytes, Incarnation in
     cursor.next = Offset(fields.u64());
     cursor.child = to_text(fields.bytes(fields.remaining()));
     // The child's name becomes part of a path.
-    if (!fields.ok() || !validate_topic_name(cursor.child) ||
-        copy.cursors.size() == wire::kSidecarsMax) {
+    if (!fields.ok() || !validate_topic_name(cursor.child) || copy.cursors.size() == kSidecarsMax) {
       return bad_consumer_copy("fan-out cursors");
     }
     copy.cursors.push_back(std::move(cursor));

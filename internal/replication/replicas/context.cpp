@@ -182,11 +182,4 @@ Task<Result<void>> Context::resign(TopicPartition id, Row row, std::string why) 
   co_return co_await hand_over(std::move(id), std::move(row), best->replica, true, std::move(why));
 }
 
-std::string nodes_of(const std::vector<PartitionReplica>& replicas) {
-  std::string text;
-  for (const PartitionReplica& replica : replicas)
-    text += cat(text.empty() ? "" : ", ", replica.node);
-  return text;
-}
-
 }  // namespace narad::replication

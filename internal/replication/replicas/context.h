@@ -12,6 +12,7 @@
 #include "internal/cluster/metastore/selection.h"
 #include "internal/cluster/peer/peers.h"
 #include "internal/replication/replicas/divergence.h"
+#include "internal/replication/replicas/in_sync.h"
 #include "internal/replication/replicas/messages.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/storage/transfer/throttle.h"
@@ -145,8 +146,5 @@ class Context {
   std::map<TopicPartition, Nanos> failed_at_;
   std::map<std::string, Mutex> turns_;
 };
-
-// Returns "n2, n3".
-std::string nodes_of(const std::vector<PartitionReplica>& replicas);
 
 }  // namespace narad::replication

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/wire/data_missing.h"
+#include "internal/core/model/data_missing.h"
 #include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/replica_files.h"
 #include "pkg/async/timeout.h"
@@ -102,7 +102,7 @@ Task<Result<std::optional<storage::Pin>>> Followers::open(const ReplicaRef& ref)
       ref.id, ref.incarnation, owned ? storage::OpenFor::read : storage::OpenFor::follow);
   if (pin) co_return std::optional(std::move(pin).value());
   const bool unused = owned && !row->used;
-  if (!unused && !wire::is_data_missing(pin.error())) co_return pin.error();
+  if (!unused && !is_data_missing(pin.error())) co_return pin.error();
   NARAD_CO_TRY(usable_disk(context_, ref.disk));
   co_return std::optional<storage::Pin>();
 }

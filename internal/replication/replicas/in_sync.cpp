@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "pkg/base/text.h"
+
 namespace narad::replication {
 
 InSync::InSync(const Assignment& row, std::uint32_t min_in_sync) : min_in_sync_(min_in_sync) {
@@ -82,6 +84,13 @@ std::vector<PartitionReplica> InSync::blockers(const Assignment& row, Offset com
     return follower != nullptr ? !follower->failing : member == row.owner();
   });
   return members;
+}
+
+std::string nodes_of(const std::vector<PartitionReplica>& replicas) {
+  std::string text;
+  for (const PartitionReplica& replica : replicas)
+    text += cat(text.empty() ? "" : ", ", replica.node);
+  return text;
 }
 
 }  // namespace narad::replication

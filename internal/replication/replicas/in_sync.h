@@ -3,6 +3,7 @@
 // in-sync set to propose. Pure. Every `row` must be of that epoch, and no older than the previous
 // one. See docs/internals/replication.md.
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "internal/core/model/topic.h"
@@ -29,6 +30,7 @@ class InSync {
   void set_min_in_sync(std::uint32_t min_in_sync) { min_in_sync_ = min_in_sync; }
   // The followers keep their places for the whole epoch.
   std::vector<FollowerProgress>& followers() { return followers_; }
+  const std::vector<FollowerProgress>& followers() const { return followers_; }
 
   // Returns the offset below which records are committed, given the end of the owner's synced
   // records. Returns nullopt until the epoch's marker is committed.
@@ -55,5 +57,8 @@ class InSync {
   RaftIndex proposed_at_{0};  // the version that `proposed_` was proposed for
   std::vector<PartitionReplica> proposed_;
 };
+
+// Returns "n2, n3".
+std::string nodes_of(const std::vector<PartitionReplica>& replicas);
 
 }  // namespace narad::replication

@@ -15,12 +15,6 @@ constexpr Nanos kRetryAfterFailure = std::chrono::seconds(2);
 
 }  // namespace
 
-Owner::Epoch::Epoch(Env& env, const Row& row)
-    : number(row->owner_epoch),
-      in_sync(*row, row.min_in_sync),
-      links(in_sync.followers().size()),
-      senders(env) {}
-
 Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& opened,
              std::function<void()> reopen)
     : context_(context),
@@ -30,7 +24,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       log_(opened->log),
       delivery_(opened->delivery),
       reopen_(std::move(reopen)),
-      waiting_since_(context.env.clock.mono()),
+      core_(context.options.silence, context.env.clock.mono()),
       capture_(context.env, opened),
       decide_(context.env),
       news_(context.env),
@@ -51,15 +45,12 @@ Task<void> Owner::stop() {
       Error(refusal_code(), cat("partition ", to_string(id_), " is closing on this node")));
   progress_.notify_all();
   co_await tasks_.stop();
-  if (epoch_) co_await epoch_->senders.stop();
+  if (senders_) co_await senders_->stop();
   log_->observe_writes(nullptr);
-  // The next opening would not know of an admission that may yet apply.
-  if (const Row row = current(); row && epoch_ && row->owner_epoch == epoch_->number && !failure_ &&
-                                 !log_->writing_since() && !epoch_->fenced &&
-                                 !epoch_->in_sync.admission_pending(*row)) {
+  if (const Row row = current(); row && core_.may_resume(*row) && !log_->writing_since()) {
     context_.pause_writing(id_, own_state());
   }
-  epoch_.reset();
+  core_.end_epoch(context_.env.clock.mono());
 }
 
 Row Owner::current() const {
@@ -68,28 +59,24 @@ Row Owner::current() const {
   return ours ? row : Row{};
 }
 
-bool Owner::busy() const {
-  if (handing_ != Handing::no || changing_disks_) return true;
-  if (!epoch_ || !refusal_.empty()) return false;
-  const seglog::Position end = log_->view()->end();
-  for (std::size_t i = 0; i < epoch_->links.size(); ++i) {
-    const Link& link = epoch_->links[i];
-    if (epoch_->in_sync.followers()[i].failing) continue;
-    if (link.end != end || link.consumers != consumers_version_) return true;
-  }
-  return false;
+bool Owner::busy() const { return changing_disks_ || core_.busy(own_log()); }
+
+Task<void> Owner::wait_until_idle(Deadline deadline) {
+  while (!stopped_ && busy() && !deadline.passed(context_.env))
+    (void)co_await progress_.wait_for(deadline.left(context_.env));
 }
 
 Task<Result<void>> Owner::wait_until_shared() {
-  while (!stopped_ && refusal_.empty() && !log_->accepts_commits()) co_await progress_.wait();
+  while (!stopped_ && core_.refusal().empty() && !log_->accepts_commits())
+    co_await progress_.wait();
   if (log_->accepts_commits()) co_return ok();
   co_return Error(Errc::unavailable, cat("partition ", to_string(id_), " takes no commits: ",
-                                         stopped_ ? "it is closing" : refusal_));
+                                         stopped_ ? "it is closing" : core_.refusal()));
 }
 
 void Owner::view_changed() {
   const Row row = current();
-  if (row && row->changed_at == seen_version_ && refusal_.empty()) return;
+  if (row && row->changed_at == seen_version_ && core_.refusal().empty()) return;
   if (row) seen_version_ = row->changed_at;
   follow_move();
   decide_.notify_all();
@@ -101,15 +88,16 @@ void Owner::view_changed() {
 Task<void> Owner::run() {
   while (!context_.started()) co_await context_.changed.wait();
   while (current()) {
-    if (failure_) {
-      co_await recover_from(*failure_);
+    if (const std::optional<Error> failure = core_.failure()) {
+      co_await recover_from(*failure);
       continue;
     }
     const auto began = co_await begin_epoch(current());
     if (began && began.value()) {
       co_await lead();
-    } else if (!began && !failure_) {
-      (void)co_await decide_.wait_for(refusal_.empty() ? kDecisionRetry : 5 * kDecisionRetry);
+    } else if (!began && !core_.failure()) {
+      (void)co_await decide_.wait_for(core_.refusal().empty() ? kDecisionRetry
+                                                              : 5 * kDecisionRetry);
     }
   }
   refuse("another node owns it now");
@@ -176,9 +164,7 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
       refuse(silent.text());
       co_return silent;
     case Takeover::Step::drop: {
-      // A member that has only just failed to answer may be starting, like this node.
-      if (!silent_since_) silent_since_ = asked_at;
-      if (context_.env.clock.mono() - *silent_since_ < context_.options.silence) co_return silent;
+      if (!core_.may_drop_silent(asked_at, context_.env.clock.mono())) co_return silent;
       std::vector<PartitionReplica> members = row->in_sync;
       for (const PartitionReplica& member : takeover.members) std::erase(members, member);
       co_await change_in_sync(row, std::move(members));
@@ -187,7 +173,7 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
     case Takeover::Step::write:
       break;
   }
-  silent_since_.reset();
+  core_.on_compared();
   if (takeover.lost_up_to != Offset(0)) {
     const Offset end = log_->view()->hwm;
     ++context_.stats.losses;
@@ -199,39 +185,31 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
 }
 
 Task<void> Owner::lead() {
-  epoch_ = std::make_unique<Epoch>(context_.env, current());
-  for (std::size_t i = 0; i < epoch_->links.size(); ++i)
-    epoch_->senders.spawn("replica sender", send_to(i));
+  Row row = current();
+  core_.begin_epoch(*row, row.min_in_sync);
+  senders_ = std::make_unique<TaskGroup>(context_.env);
+  for (std::size_t i = 0; i < core_.followers(); ++i) senders_->spawn("replica sender", send_to(i));
   update();
-  std::vector<PartitionReplica> seen;
-  for (Row row = current(); row && row->owner_epoch == epoch_->number && !failure_;
-       row = current()) {
-    if (epoch_->fenced && handing_ == Handing::no) break;
-    // The leader drops a follower that is gone, which an idle owner has not noticed. Such a
-    // follower must answer another call before it is admitted again.
-    for (std::size_t i = 0; i < epoch_->links.size(); ++i) {
-      FollowerProgress& follower = epoch_->in_sync.followers()[i];
-      if (follower.failing || row->is_in_sync(follower.replica)) continue;
-      if (std::ranges::find(seen, follower.replica) == seen.end()) continue;
-      follower.failing = true;
-      epoch_->links[i].call_due = true;
+  for (; row && core_.leads(*row); row = current()) {
+    if (core_.on_row(*row)) {
       news_.notify_all();
+      progress_.notify_all();
     }
-    seen = row->in_sync;
-    if (auto members = epoch_->in_sync.proposal(*row, log_->hwm())) {
-      epoch_->in_sync.proposing(*row, *members);
-      co_await change_in_sync(std::move(row), std::move(*members));
+    if (auto members = core_.next_proposal(*row, log_->hwm())) {
+      co_await change_in_sync(std::exchange(row, {}), std::move(*members));
       update();
     } else {
       row = {};  // an idle partition must not keep an old view alive
       co_await decide_.wait();
     }
   }
-  if (refusal_.empty()) log_->hold_commits();
-  co_await epoch_->senders.stop();
-  epoch_.reset();
-  waiting_since_ = context_.env.clock.mono();
+  row = {};
+  if (core_.refusal().empty()) log_->hold_commits();
+  co_await senders_->stop();
+  senders_.reset();
+  core_.end_epoch(context_.env.clock.mono());
   activity_.notify_all();
+  progress_.notify_all();
 }
 
 Task<void> Owner::change_in_sync(Row row, std::vector<PartitionReplica> members) {
@@ -259,7 +237,7 @@ Task<void> Owner::recover_from(Error failure) {
     if (co_await context_.resign(id_, row, failure.text())) co_return;
   }
   co_await sleep_for(context_.env, kRetryAfterFailure);
-  failure_.reset();
+  core_.forget_failure();
 }
 
 // ---- commits -----------------------------------------------------------------------------------
@@ -274,20 +252,21 @@ void Owner::written(seglog::Chunk frames) {
 
 void Owner::write_failed(const Error& why) {
   context_.note_write_failure(id_);
-  failure_ = why;
+  core_.on_write_failed(why);
   refuse(why.text());
+  progress_.notify_all();
   decide_.notify_all();
 }
 
 void Owner::refuse(std::string why) {
-  if (stopped_ || why == refusal_) return;
-  if (refusal_.empty() && current()) {
+  if (stopped_ || why == core_.refusal()) return;
+  if (core_.refusal().empty() && current()) {
     NARAD_LOG_WARN(context_.env.log, "commits to a replicated partition wait",
                    {"partition", to_string(id_)}, {"why", why});
   }
-  refusal_ = std::move(why);
-  log_->refuse_commits(
-      Error(refusal_code(), cat("partition ", to_string(id_), " takes no commits: ", refusal_)));
+  core_.refuse(std::move(why));
+  log_->refuse_commits(Error(
+      refusal_code(), cat("partition ", to_string(id_), " takes no commits: ", core_.refusal())));
   progress_.notify_all();
 }
 
@@ -295,39 +274,26 @@ void Owner::update() {
   if (stopped_) return;
   const Row row = current();
   if (!row) return refuse("another node owns it now");
-  if (!epoch_ || row->owner_epoch != epoch_->number || failure_) return;
-  InSync& in_sync = epoch_->in_sync;
-  in_sync.set_min_in_sync(row.min_in_sync);
-
-  const Offset end = log_->view()->hwm;
-  const std::optional<Offset> committed = in_sync.high_watermark(*row, end);
-  if (committed > log_->hwm()) {
-    log_->commit_up_to(*committed);
-    waiting_since_.reset();
+  OwnerCore::Update todo =
+      core_.update(*row, row.min_in_sync, own_log(), context_.env.clock.mono());
+  core_.check_invariants();
+  if (todo.commit) {
+    log_->commit_up_to(*todo.commit);
     news_.notify_all();
   }
   while (!recent_.empty() && recent_.front().end <= log_->hwm()) recent_.pop_front();
-  if (committed == end) {
-    waiting_since_.reset();
-  } else if (!waiting_since_) {
-    waiting_since_ = context_.env.clock.mono();
-    activity_.notify_all();
-  }
-
-  if (in_sync.proposal(*row, log_->hwm())) decide_.notify_all();
-  if (const auto blockers = in_sync.blockers(*row, log_->hwm()); !blockers.empty()) {
-    refuse(cat("min_in_sync is ", row.min_in_sync, ", and the replica on ", nodes_of(blockers),
-               " is not available"));
-  } else if (handing_ == Handing::flushing || epoch_->fenced) {
-    progress_.notify_all();
-  } else if (committed == end && !log_->accepts_commits()) {
-    if (!std::exchange(refusal_, {}).empty()) {
+  if (todo.began_waiting) activity_.notify_all();
+  if (todo.proposes) decide_.notify_all();
+  if (!todo.refusal.empty()) refuse(std::move(todo.refusal));
+  if (todo.accept) {
+    if (!core_.refusal().empty()) {
       NARAD_LOG_INFO(context_.env.log, "a replicated partition takes commits again",
                      {"partition", to_string(id_)});
     }
+    core_.on_accepting();
     log_->accept_commits();
-    progress_.notify_all();
   }
+  progress_.notify_all();
 }
 
 Task<void> Owner::watch() {
@@ -347,27 +313,18 @@ Task<void> Owner::watch() {
 // Returns whether anything is still to be timed.
 bool Owner::check_delays(Nanos awake_since) {
   const Nanos now = context_.env.clock.mono();
-  const Nanos silence = context_.options.silence;
-  bool timing = log_->busy();
-  const auto overdue = [&](const std::optional<Nanos>& since, Nanos limit) {
-    timing |= since.has_value();
-    return since && now - std::max(*since, awake_since) > limit;
-  };
-  for (std::size_t i = 0; epoch_ && i < epoch_->links.size(); ++i) {
-    FollowerProgress& follower = epoch_->in_sync.followers()[i];
-    if (follower.failing || !overdue(epoch_->links[i].called_at, silence)) continue;
-    follower.failing = true;
-    update();
-  }
-  if (overdue(log_->writing_since(), silence * 3 / 2) && !std::exchange(resigning_, true)) {
+  if (core_.fail_overdue_calls(now, awake_since)) update();
+  const std::optional<Nanos> writing_since = log_->writing_since();
+  const bool hangs = writing_since &&
+                     now - std::max(*writing_since, awake_since) > context_.options.silence * 3 / 2;
+  if (hangs && !std::exchange(resigning_, true))
     tasks_.spawn("replica owner: resign", resign_while_hung());
-  }
-  if (refusal_.empty() && overdue(waiting_since_, 2 * silence)) {
+  if (core_.commits_overdue(now, awake_since)) {
     refuse(context_.metastore.caught_up()
                ? "its in-sync replicas have not confirmed in time"
                : "its in-sync set cannot be confirmed or changed without a metastore leader");
   }
-  return timing;
+  return log_->busy() || writing_since || core_.has_delays();
 }
 
 Task<void> Owner::resign_while_hung() {

@@ -1,7 +1,7 @@
 #pragma once
 // Owner runs one open, replicated partition on the node that owns it. It begins each epoch, sends
 // the log and the consumer state to the followers, advances the high watermark, and proposes
-// changes of the in-sync set. The decisions are made in divergence.h and in_sync.h. It stores
+// changes of the in-sync set. The decisions are made in owner_core.h and divergence.h. It stores
 // nothing but the markers. Runs on the node's loop. See docs/internals/replication.md.
 //
 // owner.cpp has the epochs and the proposals, owner_sending.cpp the calls to the followers,
@@ -15,9 +15,10 @@
 #include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/context.h"
 #include "internal/replication/replicas/disk_copy.h"
-#include "internal/replication/replicas/in_sync.h"
 #include "internal/replication/replicas/move_progress.h"
+#include "internal/replication/replicas/owner_core.h"
 #include "pkg/async/task_group.h"
+#include "pkg/async/timeout.h"
 
 namespace narad::replication {
 
@@ -29,8 +30,8 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
 
   Task<Result<void>> wait_until_shared() override;
   Task<void> share_consumers(Nanos timeout) override;
-  std::string why_waiting() const override { return refusal_; }
-  bool grants_leases() const override { return handing_ == Handing::no; }
+  std::string why_waiting() const override { return core_.refusal(); }
+  bool grants_leases() const override { return core_.handing() == Handing::no; }
   void call_followers() override;
   bool busy() const override;
   Task<void> stop() override;
@@ -43,46 +44,21 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   void begin_hand_over(std::vector<PartitionReplica> successors, bool leave);
   // Returns once no hand-over is running.
   Task<void> hand_over_ended();
+  // Returns once busy() is false, or the deadline has passed.
+  Task<void> wait_until_idle(Deadline deadline);
 
   // Fills in how far the partition's move has got with its copies.
   void report_move(wire::MoveReport& report) const;
 
  private:
-  // The end of a write that adds no record notifies nobody, so a hand-over looks this often.
-  static constexpr Nanos kLevelPoll = std::chrono::milliseconds(10);
-
-  enum class Handing : std::uint8_t {
-    no,
-    settling,  // no new lease is granted
-    flushing,  // commits are held too
-  };
-  // The calls to one follower.
-  struct Link {
-    std::optional<seglog::Position> end;  // of its log; nullopt until it has answered
-    bool needs_new_log = false;
-    bool call_due = false;           // even without news
-    Offset committed{0};             // as last sent
-    std::uint64_t consumers = 0;     // the version of the copy that it has taken
-    std::optional<Nanos> called_at;  // while a call that is not throttled is in flight
-  };
-  // The state of the epoch in which this node is writing.
-  struct Epoch {
-    Epoch(Env& env, const Row& row);
-    const RaftIndex number;
-    InSync in_sync;
-    std::vector<Link> links;  // in the order of InSync::followers()
-    // A change of the owner's disk was proposed. It may apply until the version changes, so nothing
-    // more is committed in this epoch.
-    bool fenced = false;
-    TaskGroup senders;
-  };
-
   void batch_queued() override;
   void written(seglog::Chunk frames) override;
+  void wrote_nothing() override { progress_.notify_all(); }
   void write_failed(const Error& why) override;
 
   // Returns an empty row once this ownership has ended.
   Row current() const;
+  OwnLog own_log() const { return {log_->view()->end(), log_->hwm(), log_->accepts_commits()}; }
   ReplicaState own_state() const { return state_of(*log_->view(), log_->known_committed()); }
 
   Task<void> run();
@@ -108,10 +84,6 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   void resume_serving();
   // Whether no write is running in the row's epoch, and the last acks have been captured.
   bool is_quiet(const Assignment& row) const;
-  // Returns an index into the epoch's followers.
-  std::optional<std::size_t> first_responsive(
-      const std::vector<PartitionReplica>& successors) const;
-  bool has_everything(const Assignment& row, std::size_t follower) const;
 
   void follow_move();
   // Returns the disk to which the move takes this replica, or an empty string.
@@ -124,12 +96,10 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   Task<void> pace_move(std::size_t follower);
 
   Task<void> send_to(std::size_t follower);
-  Task<void> wait_for_news(const Link& link);
+  Task<void> wait_for_news(std::size_t follower);
   Task<Result<void>> send_once(std::size_t follower);
   Task<Result<seglog::Chunk>> read_older(seglog::Position from, std::uint64_t bytes_max);
   std::optional<seglog::Chunk> recent_from(seglog::Position from) const;
-  Result<void> take_answer(std::size_t follower, const ReplicaState& state,
-                           seglog::Position own_end);
   Task<void> capture_consumers();
 
   Context& context_;
@@ -140,13 +110,8 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   const std::shared_ptr<delivery::Delivery> delivery_;
   const std::function<void()> reopen_;
 
-  std::unique_ptr<Epoch> epoch_;  // null between epochs
-  std::optional<Error> failure_;  // ends the epoch
-  std::string refusal_;
+  OwnerCore core_;
   RaftIndex seen_version_{0};
-  std::optional<Nanos> waiting_since_;  // for the epoch to begin, or the high watermark to advance
-  std::optional<Nanos> silent_since_;   // since when a comparison has found silent members
-  Handing handing_ = Handing::no;
   bool resigning_ = false;
   bool changing_disks_ = false;
   std::unique_ptr<MoveProgress> move_;  // null until the partition first moves
@@ -154,14 +119,13 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   std::deque<seglog::Chunk> recent_;  // the writes that are not committed yet
 
   ConsumerCapture capture_;
-  std::string consumers_;
-  std::uint64_t consumers_version_ = 0;
 
   Event decide_;       // wakes run()
   Event news_;         // wakes the senders
   Event activity_;     // wakes watch()
-  Event progress_;     // wakes wait_until_shared() and a hand-over
+  Event progress_;     // wakes whoever waits for the log, the followers or a capture
   Event capture_due_;  // wakes capture_consumers()
+  std::unique_ptr<TaskGroup> senders_;  // of the current epoch
   TaskGroup tasks_;
 };
 

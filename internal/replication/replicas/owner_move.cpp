@@ -38,7 +38,7 @@ void Owner::follow_move() {
 }
 
 Task<void> Owner::pace_move(std::size_t follower) {
-  const FollowerProgress& progress = epoch_->in_sync.followers()[follower];
+  const FollowerProgress& progress = core_.follower(follower);
   const auto is_filled = [&](const Row& row) {
     return row && is_adding(*row, progress.replica.node) && !progress.joining &&
            !row->is_in_sync(progress.replica);
@@ -58,10 +58,10 @@ void Owner::report_move(wire::MoveReport& report) const {
     report.bytes_total += bytes_before(*view, view->end());
     if (end) report.bytes_done += bytes_before(*view, *end);
   };
-  for (std::size_t i = 0; epoch_ && i < epoch_->links.size(); ++i) {
-    const PartitionReplica& replica = epoch_->in_sync.followers()[i].replica;
+  for (std::size_t i = 0; i < core_.followers(); ++i) {
+    const PartitionReplica& replica = core_.follower(i).replica;
     if (is_adding(*row, replica.node))
-      add_copy(row->is_in_sync(replica) ? view->end() : epoch_->links[i].end);
+      add_copy(row->is_in_sync(replica) ? view->end() : core_.end_of(i));
   }
   if (changing_disks_) add_copy(move_->disk_end);
   report.bytes_per_second = move_->bytes_per_second();
@@ -80,7 +80,7 @@ std::string Owner::wanted_disk() const {
 
 Task<void> Owner::change_disks() {
   for (std::string disk = wanted_disk(); !disk.empty(); disk = wanted_disk()) {
-    if (!epoch_) {  // the log may have no marker yet
+    if (!core_.epoch()) {  // the log may have no marker yet
       (void)co_await progress_.wait_for(kDiskCopyRetry);
       continue;
     }
@@ -95,6 +95,7 @@ Task<void> Owner::change_disks() {
     co_await sleep_for(context_.env, kDiskCopyRetry);
   }
   changing_disks_ = false;
+  progress_.notify_all();
 }
 
 Task<Result<void>> Owner::change_disk(std::string disk) {
@@ -102,10 +103,10 @@ Task<Result<void>> Owner::change_disk(std::string disk) {
   DiskCopy copy(context_, id_, incarnation_, std::move(usable));
   NARAD_CO_TRY(co_await copy.open(log_->view()));
   NARAD_CO_TRY(co_await copy_log(copy, true));
-  if (handing_ != Handing::no || !refusal_.empty()) {
+  if (core_.handing() != Handing::no || !core_.refusal().empty()) {
     co_return Error(Errc::unavailable, "the partition takes no commits at the moment");
   }
-  handing_ = Handing::settling;
+  core_.set_handing(Handing::settling);
   co_await pause_serving();
   const Result<void> switched = co_await switch_to(copy);
   resume_serving();
@@ -143,18 +144,18 @@ Task<Result<void>> Owner::switch_to(DiskCopy& copy) {
   while (!all_committed(current())) {
     if (deadline.passed(context_.env))
       co_return Error(Errc::unavailable, "its last records are not committed yet");
-    (void)co_await progress_.wait_for(kLevelPoll);
+    (void)co_await progress_.wait_for(deadline.left(context_.env));
   }
   NARAD_CO_TRY(co_await copy_log(copy, false));
   const std::optional<seglog::Position> copied = copy.end(*log_->view());
   if (!copied) co_return Error(Errc::gone, "retention has removed the segment");
-  NARAD_CO_TRY(co_await copy.close(std::min(log_->hwm(), copied->offset), consumers_));
+  NARAD_CO_TRY(co_await copy.close(std::min(log_->hwm(), copied->offset), core_.consumers()));
   const Row row = current();
-  if (wanted_disk() != copy.disk() || !epoch_ || row->owner_epoch != epoch_->number ||
-      log_->writing_since() || copied != log_->view()->end()) {
+  if (wanted_disk() != copy.disk() || core_.epoch() != row->owner_epoch || log_->writing_since() ||
+      copied != log_->view()->end()) {
     co_return Error(Errc::conflict, "the partition changed while its copy was being completed");
   }
-  epoch_->fenced = true;
+  core_.fence();
   auto proposal = context_.propose(moved_to_disk(id_, *row, copy.disk()));
   const auto result =
       co_await with_timeout(context_.env, context_.options.silence, std::move(proposal));

@@ -4,8 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "internal/core/model/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/data_missing.h"
 #include "internal/core/wire/status.h"
 #include "internal/replication/replicas/owner.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -20,7 +20,6 @@ constexpr Nanos kLaggingInterval = std::chrono::milliseconds(500);
 constexpr Nanos kResignInterval = std::chrono::seconds(1);
 // The successor may not have applied its ownership at the first of these.
 constexpr std::array<Nanos, 2> kWakeDelays{std::chrono::milliseconds(250), std::chrono::seconds(2)};
-constexpr Nanos kBusyPoll = std::chrono::milliseconds(20);
 // The last acks are captured within a tenth of a second.
 constexpr Nanos kStopDelayMin = std::chrono::milliseconds(120);
 constexpr Nanos kStopDelayMax = std::chrono::milliseconds(500);
@@ -90,15 +89,13 @@ void Service::start() {
 }
 
 Task<void> Service::stop() {
-  const auto any_owner = [this](auto is) {
-    return std::ranges::any_of(context_.partitions.open_now(),
-                               [&](const auto& owned) { return owned->role && is(*owned->role); });
-  };
   const Deadline deadline = Deadline::after(context_.env, kStopDelayMax);
-  if (any_owner([](const auto&) { return true; })) co_await sleep_for(context_.env, kStopDelayMin);
-  while (!deadline.passed(context_.env) &&
-         any_owner([](const auto& role) { return role.busy(); })) {
-    co_await sleep_for(context_.env, kBusyPoll);
+  const auto has_role = [](const auto& open) { return open->role != nullptr; };
+  if (std::ranges::any_of(context_.partitions.open_now(), has_role))
+    co_await sleep_for(context_.env, kStopDelayMin);
+  for (const auto& open : context_.partitions.open_now()) {
+    if (const auto owner = std::dynamic_pointer_cast<Owner>(open->role))
+      co_await owner->wait_until_idle(deadline);
   }
   context_.partitions.replicate_with(nullptr);
   co_await tasks_.stop();
@@ -161,7 +158,7 @@ std::shared_ptr<storage::ReplicaRole> Service::start_role(
 }
 
 void Service::owner_cannot_open(const TopicPartition& id, const Error& why) {
-  if (!wire::is_data_missing(why)) context_.note_write_failure(id);
+  if (!is_data_missing(why)) context_.note_write_failure(id);
   if (resigning_.insert(id).second) tasks_.spawn("replication: resign", resign(id, why.text()));
 }
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 namespace {
 
 using wire::ReplicaDifference;
@@ -84,4 +84,4 @@ Remaining compare_step(const Remaining& frames, const StepDigests& replicas,
   return {{end, 0, end}, frames.until};
 }
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

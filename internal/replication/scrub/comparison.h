@@ -7,7 +7,7 @@
 #include "internal/core/wire/replica_comparison.h"
 #include "internal/replication/scrub/digests.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 
 using StepDigests = std::map<std::string, StepDigest>;  // by node
 
@@ -23,4 +23,4 @@ bool answers(const StepDigest& step, const Remaining& frames);
 Remaining compare_step(const Remaining& frames, const StepDigests& replicas,
                        wire::ReplicaComparison& result);
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

@@ -5,7 +5,7 @@
 #include "internal/replication/scrub/segments.h"
 #include "pkg/seglog/test_log.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 namespace {
 
 namespace logs = seglog::testing;
@@ -121,4 +121,4 @@ TEST(ReplicaComparison, PageToken_IsRefusedIfChangedOrOfAnotherLog) {
 }
 
 }  // namespace
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

@@ -8,7 +8,7 @@
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 namespace {
 
 constexpr std::uint8_t kDigestVersion = 1;
@@ -83,4 +83,4 @@ std::optional<Remaining> parse_page_token(std::string_view token, std::string_vi
   return frames;
 }
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

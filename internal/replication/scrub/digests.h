@@ -10,7 +10,7 @@
 #include "pkg/base/result.h"
 #include "pkg/seglog/marker.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 
 // The frames that are left to compare: those from `from` on that begin below the offset `until`.
 struct Remaining {
@@ -54,4 +54,4 @@ Result<StepDigest> decode_step_digest(std::string_view body);
 std::string page_token(const Remaining& frames, std::string_view history);
 std::optional<Remaining> parse_page_token(std::string_view token, std::string_view history);
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

@@ -6,7 +6,7 @@
 #include "pkg/base/bytes.h"
 #include "pkg/seglog/control.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 namespace {
 
 constexpr std::uint8_t kFetchVersion = 1;
@@ -117,4 +117,4 @@ Result<Fetched> decode_fetched(std::string_view body) {
   return frames;
 }
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

@@ -11,7 +11,7 @@
 #include "pkg/seglog/chunk.h"
 #include "pkg/seglog/view.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 
 // A part of a log, between two frame boundaries. It may span segments.
 struct LogRange {
@@ -61,4 +61,4 @@ void write_position(ByteWriter& out, const seglog::Position& at);
 seglog::Position read_position(ByteReader& in);
 Error malformed_message();
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <vector>
 
+#include "internal/core/model/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/data_missing.h"
 #include "internal/core/wire/status.h"
 #include "internal/replication/scrub/segments.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/read.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 namespace {
 
 constexpr std::string_view kFramesPath = "/peer/v1/replica/frames";
@@ -196,7 +196,7 @@ void Repairer::report_lost(const TopicPartition& id, const LogRange& damage) {
 Task<Result<void>> Repairer::open_and_repair(TopicPartition id, Incarnation incarnation,
                                              seglog::LostRange offsets) {
   const Result<storage::Pin> pin = co_await open(id, incarnation);
-  if (!pin && !wire::is_data_missing(pin.error())) co_return pin.error();
+  if (!pin && !is_data_missing(pin.error())) co_return pin.error();
   if (pin) {
     const std::shared_ptr<Partition> log = pin.value()->log;
     const seglog::LogViewPtr view = log->view();
@@ -283,7 +283,7 @@ Task<Result<Fetched>> Repairer::find_frames(std::string caller, std::string body
     // The files on a disk that is not mounted may come back.
     const datadir::Disk* disk = partitions_.data().disk(*row->disk_on(node_id()));
     const bool has_disk = disk != nullptr && partitions_.why_unusable(*disk).empty();
-    if (has_disk && wire::is_data_missing(pin.error())) co_return Fetched();
+    if (has_disk && is_data_missing(pin.error())) co_return Fetched();
     co_return pin.error();
   }
   const std::shared_ptr<Partition> log = pin.value()->log;
@@ -301,4 +301,4 @@ Task<Result<Fetched>> Repairer::find_frames(std::string caller, std::string body
   co_return frames;
 }
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

@@ -16,7 +16,7 @@
 #include "internal/storage/partitions/partitions.h"
 #include "pkg/async/event.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 
 class Repairer {
  public:
@@ -72,4 +72,4 @@ class Repairer {
   std::set<std::pair<TopicPartition, Offset>> reported_;  // damage that no replica can repair
 };
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

@@ -8,7 +8,7 @@
 #include "pkg/async/timeout.h"
 #include "pkg/seglog/names.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 namespace {
 
 constexpr Nanos kScrubPause = std::chrono::minutes(1);  // before each pass
@@ -110,4 +110,4 @@ Task<bool> Scrub::is_intact(const Replica& replica, seglog::LogViewPtr view, Off
   }
 }
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

@@ -9,7 +9,7 @@
 #include "internal/storage/transfer/throttle.h"
 #include "pkg/async/task_group.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 
 class Scrub {
  public:
@@ -39,4 +39,4 @@ class Scrub {
   TaskGroup tasks_;
 };
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

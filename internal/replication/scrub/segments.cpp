@@ -12,7 +12,7 @@
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/read.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 namespace {
 
 using seglog::Position;
@@ -219,4 +219,4 @@ Result<seglog::LogView> view_of_files(FileSystem& fs, const std::string& directo
   return view;
 }
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

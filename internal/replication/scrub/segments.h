@@ -9,7 +9,7 @@
 #include "internal/replication/scrub/fetch.h"
 #include "pkg/env/fs.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 
 struct Checked {
   seglog::Position next;           // everything before it is intact
@@ -39,4 +39,4 @@ Result<StepDigest> digest_frames(FileSystem& fs, const std::string& directory,
 // has no markers. Fails with not_found or data_loss if the files do not describe a log.
 Result<seglog::LogView> view_of_files(FileSystem& fs, const std::string& directory);
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

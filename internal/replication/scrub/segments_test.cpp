@@ -6,7 +6,7 @@
 
 #include "pkg/seglog/test_log.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 namespace {
 
 namespace logs = seglog::testing;
@@ -154,4 +154,4 @@ TEST_F(ReplicaSegments, FramesThatDoNotVerify_AreNotWritten) {
 }
 
 }  // namespace
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

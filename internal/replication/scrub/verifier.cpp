@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 
+#include "internal/core/model/names.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
 #include "internal/replication/scrub/segments.h"
@@ -14,7 +15,7 @@
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 namespace {
 
 constexpr std::string_view kDigestPath = "/peer/v1/replica/digest";
@@ -71,8 +72,8 @@ Task<Result<wire::ReplicaComparison>> Verifier::compare(TopicPartition id, std::
     const Assignment* used = before->assignment(id.topic, id.partition);
     const Assignment* current = after->assignment(id.topic, id.partition);
     if (current == nullptr) {
-      co_return Error(Errc::not_found,
-                      after->topics.contains(id.topic) ? "partition not found" : "topic not found");
+      co_return after->topics.contains(id.topic) ? Error(Errc::not_found, "partition not found")
+                                                 : no_such_topic();
     }
     if (used != nullptr && used->changed_at == current->changed_at) co_return page;
   }
@@ -217,4 +218,4 @@ Task<void> Verifier::repair(TopicPartition id, Incarnation incarnation, Offset s
   repairing_.erase({id, segment});
 }
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

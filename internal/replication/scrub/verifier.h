@@ -10,7 +10,7 @@
 #include "internal/replication/scrub/repairer.h"
 #include "pkg/async/task_group.h"
 
-namespace narad::replica_repair {
+namespace narad::scrub {
 
 class Verifier {
  public:
@@ -48,4 +48,4 @@ class Verifier {
   TaskGroup repairs_;
 };
 
-}  // namespace narad::replica_repair
+}  // namespace narad::scrub

@@ -1,2 +1,3 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json pkg/seglog pkg/raft internal/core/model internal/core/wire
+narad_directory(
+  DEPS pkg/base pkg/json pkg/env pkg/async pkg/seglog pkg/raft internal/core/model
   TEST_DEPS pkg/sim internal/placement/moves)

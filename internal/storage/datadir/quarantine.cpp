@@ -167,11 +167,11 @@ Result<void> remove_quarantined(FileSystem& fs, const Disk& disk, const std::str
       cat("the copy was moved to ", moved, ", and the next start will finish its removal"));
 }
 
-Task<Result<wire::QuarantinedCopies>> list_quarantined(Env& env, std::vector<Disk> disks) {
+Task<Result<QuarantinedCopies>> list_quarantined(Env& env, std::vector<Disk> disks) {
   auto find = [&fs = env.fs, disks = std::move(disks)] { return find_quarantined(fs, disks); };
   NARAD_CO_TRY(auto found, co_await blocking(env, "quarantine", std::move(find)));
-  wire::QuarantinedCopies out;
-  const std::size_t shown = std::min(found.size(), wire::kQuarantinedMax);
+  QuarantinedCopies out;
+  const std::size_t shown = std::min(found.size(), kQuarantinedMax);
   out.left_out = found.size() - shown;
   found.resize(shown);
   out.copies = std::move(found);

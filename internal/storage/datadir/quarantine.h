@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/wire/operation_messages.h"
+#include "internal/core/model/operations.h"
 #include "internal/storage/datadir/data_dir.h"
 #include "pkg/async/task.h"
 
@@ -23,7 +23,7 @@ Result<std::vector<QuarantinedCopy>> find_quarantined_in_topic(FileSystem& fs, c
                                                                const std::string& topic);
 
 // Runs find_quarantined() in a blocking job and returns as many copies as fit in one response.
-Task<Result<wire::QuarantinedCopies>> list_quarantined(Env& env, std::vector<Disk> disks);
+Task<Result<QuarantinedCopies>> list_quarantined(Env& env, std::vector<Disk> disks);
 
 // Removes a copy that find_quarantined() listed on `disk`. It is first renamed into .deleted/, so a
 // crash leaves either the whole copy or nothing that is listed. If the path is a symbolic link,

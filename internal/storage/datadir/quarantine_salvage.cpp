@@ -2,33 +2,30 @@
 
 #include <algorithm>
 
-#include "internal/core/wire/json_fields.h"
 #include "pkg/base/checksum.h"
-#include "pkg/json/writer.h"
+#include "pkg/json/table.h"
 
 namespace narad::datadir {
 namespace {
 
 constexpr std::uint64_t kVersion = 1;
 
-std::string checksum_line(std::string_view text) {
-  return cat("\n", to_hex16(xxh3(as_bytes(text), kSalvageRecordSeed)), "\n");
+void describe_progress(PartProgress& m, json::Table& t) {
+  describe_part_report(m.report, t);
+  t.hex("origin", m.origin);
+  t("reset_id", m.reset_id);
+  t("next_part", m.next_part);
+  t("next_index", m.next_index);
+  t("done", m.done);
 }
 
-void read_record(json::Fields& f, SalvageRecord& record) {
-  std::uint64_t version = 0;
-  f.field("version", version).id("contents", record.contents);
-  f.field("completed_at_ms", record.completed_at);
-  if (version != kVersion) f.fail("version", "is unknown");
-  f.each("parts", wire::kCopyPartsMax, [&](json::Value value) {
-    json::Fields item(value);
-    PartProgress& part = record.parts.emplace_back();
-    wire::read_part(item, part.report);
-    item.id("origin", part.origin).field("reset_id", part.reset_id);
-    item.field("next_part", part.next_part).field("next_index", part.next_index);
-    item.field("done", part.done);
-    if (!item.ok()) f.fail(item.problem());
-  });
+void describe_salvage(SalvageRecord& m, json::Table& t) {
+  std::uint64_t version = kVersion;
+  t("version", version);
+  t.check(version == kVersion, "version", "is unknown");
+  t.hex("contents", m.contents);
+  t("completed_at_ms", m.completed_at);
+  t.objects("parts", m.parts, describe_progress, kCopyPartsMax);
 }
 
 }  // namespace
@@ -48,32 +45,20 @@ std::uint64_t SalvageRecord::returned() const {
 }
 
 std::string encode_salvage_record(const SalvageRecord& record) {
-  json::Writer w;
-  w.begin_object().member("version", kVersion).member("contents", to_hex16(record.contents));
-  w.member("completed_at_ms", record.completed_at).key("parts").begin_array();
-  for (const PartProgress& part : record.parts) {
-    w.begin_object();
-    wire::write_part(w, part.report);
-    w.member("origin", to_hex16(part.origin.value())).member("reset_id", part.reset_id);
-    w.member("next_part", part.next_part).member("next_index", part.next_index);
-    w.member("done", part.done).end_object();
-  }
-  w.end_array().end_object();
-  const std::string text = w.take();
-  return text + checksum_line(text);
+  return with_checksum_line(json::encode(record, describe_salvage), kSalvageRecordSeed);
 }
 
 std::optional<SalvageRecord> decode_salvage_record(std::string_view file) {
-  const std::string_view text = file.substr(0, file.find('\n'));
-  if (file.substr(text.size()) != checksum_line(text)) return std::nullopt;
-  auto record = wire::decode_object<SalvageRecord>(
-      {"the salvage record", wire::kCopyReportBytesMax}, text, read_record);
+  const auto text = without_checksum_line(file, kSalvageRecordSeed);
+  if (!text) return std::nullopt;
+  auto record = json::decode<SalvageRecord>({kSalvageRecordName, kCopyReportBytesMax}, *text,
+                                            describe_salvage);
   if (!record) return std::nullopt;
   return std::move(record.value());
 }
 
 Result<std::optional<SalvageRecord>> read_salvage_record(FileSystem& fs, const std::string& copy) {
-  const auto file = read_file(fs, join_path(copy, kSalvageRecordName), wire::kCopyReportBytesMax);
+  const auto file = read_file(fs, join_path(copy, kSalvageRecordName), kCopyReportBytesMax);
   if (file) return decode_salvage_record(as_chars(file.value()));
   if (file.error().code() == Errc::not_found || file.error().code() == Errc::too_large) {
     return std::optional<SalvageRecord>();

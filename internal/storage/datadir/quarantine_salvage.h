@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "internal/core/model/operations.h"
-#include "internal/core/wire/quarantine_messages.h"
+#include "internal/core/model/part_report.h"
 #include "pkg/env/fs.h"
 
 namespace narad::datadir {
@@ -19,7 +19,7 @@ inline constexpr std::uint64_t kSalvageRecordSeed = 0x5341'4c56;  // of the chec
 
 // The progress in one partition directory of the copy.
 struct PartProgress {
-  wire::PartReport report;
+  PartReport report;
   // The records are committed under this origin, so that the owner recognises a repeated batch.
   OriginId origin{0};
   RaftIndex reset_id{0};  // Assignment::reset_id of the partition that `report` is about

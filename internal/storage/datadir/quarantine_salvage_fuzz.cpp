@@ -1,5 +1,6 @@
 // Feeds arbitrary bytes to the decoders of the salvage record and of the call that writes it.
 // Whatever decodes must survive an encode and decode round trip.
+#include "internal/core/wire/quarantine_messages.h"
 #include "internal/storage/datadir/quarantine_salvage.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"

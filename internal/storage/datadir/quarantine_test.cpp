@@ -91,13 +91,13 @@ TEST(Quarantine, WithoutRoomForItsReason_ACopyIsQuarantinedAllTheSame) {
 TEST(Quarantine, MoreCopiesThanAnAnswerTakes_AreCounted) {
   sim::Solo solo;
   FileSystem& fs = solo.machine.disk();
-  for (std::size_t i = 0; i < wire::kQuarantinedMax + 3; ++i) {
+  for (std::size_t i = 0; i < kQuarantinedMax + 3; ++i) {
     ASSERT_TRUE(make_directories(fs, cat("/d/.quarantine/t@", i)));
   }
   const auto listed =
       solo.run([](Env& env) { return list_quarantined(env, {Disk{"1", "/d", ""}}); });
   ASSERT_TRUE(listed) << listed.error().text();
-  EXPECT_EQ(listed.value().copies.size(), wire::kQuarantinedMax);
+  EXPECT_EQ(listed.value().copies.size(), kQuarantinedMax);
   EXPECT_EQ(listed.value().left_out, 3u);
 }
 

@@ -1,2 +1,4 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async internal/core/model EXT asio absl
-  TEST_DEPS pkg/sim pkg/env/real)
+narad_directory(
+  DEPS pkg/base pkg/env pkg/async pkg/sim internal/core/model
+  EXT asio absl
+  TEST_DEPS pkg/env/real)

@@ -1,9 +1,6 @@
 // The memory that a million waiting records take in a LeaseTable, and the time to copy their
 // history. Each has an acked neighbour and a due time of its own, which is the worst case.
-//
-//   internal_storage_delivery_waiting_bench [--check]
-//
-// --check exits with 1 above 64 bytes for each record.
+// Exits with 1 above 64 bytes for each record.
 #include <cstdio>
 
 #include "internal/storage/delivery/consumer_state.h"
@@ -23,7 +20,7 @@ double resident_bytes(narad::Env& env) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main() {
   using namespace narad;
   using namespace narad::delivery;
   Runtime runtime{RuntimeOptions()};
@@ -43,5 +40,5 @@ int main(int argc, char** argv) {
   const std::chrono::duration<double, std::milli> took = env.clock.mono() - began;
   std::printf("%.1f bytes for each waiting record; their history has %zu bytes and takes %.0f ms\n",
               each, file.size(), took.count());
-  return argc > 1 && std::string_view(argv[1]) == "--check" && each > 64 ? 1 : 0;
+  return each > 64 ? 1 : 0;
 }

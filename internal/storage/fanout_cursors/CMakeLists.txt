@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base pkg/env internal/core/model internal/cluster/metastore internal/core/wire)
+narad_directory(DEPS pkg/base pkg/env internal/core/model internal/cluster/metastore)

@@ -7,14 +7,14 @@
 namespace narad::fanout {
 namespace {
 
-bool contains(const std::vector<wire::ChildLink>& links, const wire::ChildLink& link) {
+bool contains(const std::vector<ChildLink>& links, const ChildLink& link) {
   return std::find(links.begin(), links.end(), link) != links.end();
 }
 
 }  // namespace
 
-std::vector<wire::ChildLink> links_of(const metastore::State& state, const std::string& parent) {
-  std::vector<wire::ChildLink> links;
+std::vector<ChildLink> links_of(const metastore::State& state, const std::string& parent) {
+  std::vector<ChildLink> links;
   const auto* row = state.topics.find(parent);
   if (row == nullptr) return links;
   for (const std::string& child : row->topic.children) {
@@ -34,21 +34,21 @@ PartitionLink partition_link(const Topic& child, PartitionId partition) {
 std::vector<PartitionLink> partition_links(const metastore::State& state,
                                            const TopicPartition& parent) {
   std::vector<PartitionLink> links;
-  for (const wire::ChildLink& link : links_of(state, parent.topic)) {
+  for (const ChildLink& link : links_of(state, parent.topic)) {
     links.push_back(partition_link(state.topics.find(link.child)->topic, parent.partition));
   }
   return links;
 }
 
-std::vector<wire::ChildLink> joined_links(std::vector<wire::ChildLink> links,
-                                          const std::vector<wire::ChildLink>& more) {
-  for (const wire::ChildLink& link : more) {
+std::vector<ChildLink> joined_links(std::vector<ChildLink> links,
+                                    const std::vector<ChildLink>& more) {
+  for (const ChildLink& link : more) {
     if (!contains(links, link)) links.push_back(link);
   }
   return links;
 }
 
-const FanoutCursor* cursor_of(const LinkRecords& records, const wire::ChildLink& link) {
+const FanoutCursor* cursor_of(const LinkRecords& records, const ChildLink& link) {
   const auto epoch = parse_hex16(link.epoch);
   const auto at = std::find_if(
       records.cursors.begin(), records.cursors.end(),
@@ -72,17 +72,16 @@ CursorStart cursor_start(const LinkRecords& records, const PartitionLink& link, 
   return {From::tail, hwm};
 }
 
-std::vector<wire::Sidecar> with_anchors(std::vector<wire::Sidecar> shipped,
-                                        const LinkRecords& records,
-                                        const std::vector<PartitionLink>& links, Incarnation parent,
-                                        Offset oldest, Offset hwm) {
+std::vector<Sidecar> with_anchors(std::vector<Sidecar> shipped, const LinkRecords& records,
+                                  const std::vector<PartitionLink>& links, Incarnation parent,
+                                  Offset oldest, Offset hwm) {
   for (const PartitionLink& partition_link : links) {
-    const wire::ChildLink& link = partition_link.id;
+    const ChildLink& link = partition_link.id;
     const auto epoch = parse_hex16(link.epoch);
     if (!epoch || cursor_of(records, link) != nullptr) continue;
     // Replace the cursor of an earlier attachment.
-    std::erase_if(shipped, [&](const wire::Sidecar& s) { return s.child == link.child; });
-    if (shipped.size() >= wire::kSidecarsMax) continue;
+    std::erase_if(shipped, [&](const Sidecar& s) { return s.child == link.child; });
+    if (shipped.size() >= kSidecarsMax) continue;
     const CursorStart start = cursor_start(records, partition_link, oldest, hwm);
     const Bytes file = encode_cursor_file({1, *epoch, start.next, link.child}, parent);
     shipped.push_back({link.child, to_text(file)});

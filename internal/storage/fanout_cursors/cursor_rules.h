@@ -8,17 +8,17 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/wire/move_messages.h"
+#include "internal/core/model/listing.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 
 namespace narad::fanout {
 
 // Returns the links of `parent`, in the order in which they were attached.
-std::vector<wire::ChildLink> links_of(const metastore::State& state, const std::string& parent);
+std::vector<ChildLink> links_of(const metastore::State& state, const std::string& parent);
 
 // A link as one partition of the parent sees it.
 struct PartitionLink {
-  wire::ChildLink id;
+  ChildLink id;
   std::optional<Offset> attach_offset = {};  // empty if the link has no offsets
 };
 PartitionLink partition_link(const Topic& child, PartitionId partition);
@@ -27,19 +27,19 @@ std::vector<PartitionLink> partition_links(const metastore::State& state,
                                            const TopicPartition& parent);
 
 // Returns `links`, followed by the entries of `more` that are not among them.
-std::vector<wire::ChildLink> joined_links(std::vector<wire::ChildLink> links,
-                                          const std::vector<wire::ChildLink>& more);
+std::vector<ChildLink> joined_links(std::vector<ChildLink> links,
+                                    const std::vector<ChildLink>& more);
 
 // The link state in a partition's files. The marker fields are empty if no move brought it here.
 struct LinkRecords {
-  std::vector<FanoutCursor> cursors;       // of files that verify
-  std::vector<std::string> damaged;        // names of those that do not
-  std::vector<wire::ChildLink> installed;  // named by the marker
-  bool marker_unreadable = false;          // a marker exists, but its links are unknown
+  std::vector<FanoutCursor> cursors;  // of files that verify
+  std::vector<std::string> damaged;   // names of those that do not
+  std::vector<ChildLink> installed;   // named by the marker
+  bool marker_unreadable = false;     // a marker exists, but its links are unknown
 };
 
 // Returns the cursor of this attachment, or null. A cursor of an earlier attachment does not count.
-const FanoutCursor* cursor_of(const LinkRecords& records, const wire::ChildLink& link);
+const FanoutCursor* cursor_of(const LinkRecords& records, const ChildLink& link);
 
 struct CursorStart {
   enum class From : std::uint8_t {
@@ -62,9 +62,8 @@ CursorStart cursor_start(const LinkRecords& records, const PartitionLink& link, 
 // Returns the cursor files for a listing: `shipped`, plus a cursor for each link without one,
 // placed where it would start at the source now. This keeps the destination from mistaking a new
 // link for one with a lost cursor, or the reverse. `hwm` is the listing's.
-std::vector<wire::Sidecar> with_anchors(std::vector<wire::Sidecar> shipped,
-                                        const LinkRecords& records,
-                                        const std::vector<PartitionLink>& links, Incarnation parent,
-                                        Offset oldest, Offset hwm);
+std::vector<Sidecar> with_anchors(std::vector<Sidecar> shipped, const LinkRecords& records,
+                                  const std::vector<PartitionLink>& links, Incarnation parent,
+                                  Offset oldest, Offset hwm);
 
 }  // namespace narad::fanout

@@ -9,19 +9,19 @@ namespace {
 
 using From = CursorStart::From;
 
-const wire::ChildLink kA{"orders-a", "000000000000000a"};
-const wire::ChildLink kAgain{"orders-a", "00000000000000aa"};  // attached anew
-const wire::ChildLink kB{"orders-b", "000000000000000b"};
+const ChildLink kA{"orders-a", "000000000000000a"};
+const ChildLink kAgain{"orders-a", "00000000000000aa"};  // attached anew
+const ChildLink kB{"orders-b", "000000000000000b"};
 constexpr Offset kOldest{40}, kHwm{100};
 constexpr Incarnation kIncarnation{7};
 
-FanoutCursor cursor(const wire::ChildLink& link, std::uint64_t next) {
+FanoutCursor cursor(const ChildLink& link, std::uint64_t next) {
   return {3, *parse_hex16(link.epoch), Offset(next), link.child};
 }
-CursorStart start(const LinkRecords& records, const wire::ChildLink& link) {
+CursorStart start(const LinkRecords& records, const ChildLink& link) {
   return cursor_start(records, {link}, kOldest, kHwm);
 }
-CursorStart start(const LinkRecords& records, const wire::ChildLink& link, std::uint64_t attach) {
+CursorStart start(const LinkRecords& records, const ChildLink& link, std::uint64_t attach) {
   return cursor_start(records, {link, Offset(attach)}, kOldest, kHwm);
 }
 
@@ -109,8 +109,8 @@ TEST(CursorRules, LinkWithoutACursor_IsAnchoredWhereItWouldStartAtTheSource) {
   LinkRecords records;
   records.cursors = {cursor(kA, 50)};
   records.installed = {kB};
-  const wire::ChildLink fresh{"orders-c", "000000000000000c"};
-  const std::vector<wire::Sidecar> shipped{{kA.child, "as it is"}};
+  const ChildLink fresh{"orders-c", "000000000000000c"};
+  const std::vector<Sidecar> shipped{{kA.child, "as it is"}};
   const auto all =
       with_anchors(shipped, records, {{kA}, {kB}, {fresh}}, kIncarnation, kOldest, kHwm);
   ASSERT_EQ(all.size(), 3u);
@@ -124,7 +124,7 @@ TEST(CursorRules, LinkWithoutACursor_IsAnchoredWhereItWouldStartAtTheSource) {
 TEST(CursorRules, CursorOfAnEarlierAttachment_MakesWayForTheAnchor) {
   LinkRecords records;
   records.cursors = {cursor(kA, 50)};
-  const std::vector<wire::Sidecar> shipped{{kA.child, "of the attachment before"}};
+  const std::vector<Sidecar> shipped{{kA.child, "of the attachment before"}};
   const auto all =
       with_anchors(shipped, records, {PartitionLink{kAgain}}, kIncarnation, kOldest, kHwm);
   ASSERT_EQ(all.size(), 1u);
@@ -134,7 +134,7 @@ TEST(CursorRules, CursorOfAnEarlierAttachment_MakesWayForTheAnchor) {
 
 TEST(CursorRules, Links_AreJoinedByChildAndEpoch) {
   EXPECT_EQ(joined_links({kA}, {kB, kA, kAgain}), (std::vector{kA, kB, kAgain}));
-  EXPECT_EQ(joined_links({}, {}), std::vector<wire::ChildLink>{});
+  EXPECT_EQ(joined_links({}, {}), std::vector<ChildLink>{});
 }
 
 }  // namespace

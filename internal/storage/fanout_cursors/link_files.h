@@ -11,8 +11,8 @@ namespace narad::fanout {
 
 struct LinkFiles {
   LinkRecords records;
-  std::vector<wire::Sidecar> cursors;  // the raw cursor files, as sent in a listing
-  std::optional<wire::MoveMarker> marker;
+  std::vector<Sidecar> cursors;  // the raw cursor files, as sent in a listing
+  std::optional<MoveMarker> marker;
 };
 
 // Cursor files are overwritten in place, so one that does not verify is read a second time. If it

@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/seglog internal/core/model TEST_DEPS pkg/sim pkg/env/real)
+narad_directory(DEPS pkg/base pkg/async pkg/seglog internal/core/model TEST_DEPS pkg/env/real pkg/sim)

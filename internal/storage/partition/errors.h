@@ -12,7 +12,7 @@ inline Error closed_error() {
 // is gone.
 inline Error as_unavailable(const Error& e) {
   if (e.code() == Errc::invalid_argument || e.code() == Errc::too_large) return e;
-  return Error(Errc::unavailable, e.text(), e.os_errno());
+  return e.with_code(Errc::unavailable);
 }
 
 }  // namespace narad

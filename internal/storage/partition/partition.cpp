@@ -359,6 +359,8 @@ void Partition::publish_group(WrittenGroup group) {
   if (seglog::Chunk frames = log_->take_published();
       observer_ != nullptr && !frames.bytes.empty()) {
     observer_->written(std::move(frames));
+  } else if (observer_ != nullptr) {
+    observer_->wrote_nothing();
   }
   finish_committed(before);
 }

@@ -56,6 +56,8 @@ class WriteObserver {
   virtual void batch_queued() = 0;
   // The frames are durable on this node, and part of view().
   virtual void written(seglog::Chunk frames) = 0;
+  // A write has ended without frames, because all its records were duplicates.
+  virtual void wrote_nothing() = 0;
   virtual void write_failed(const Error& why) = 0;
 };
 
@@ -142,6 +144,8 @@ class Partition {
   // Succeeds if a read from this offset would not wait for the object store. Errors: those of
   // RemoteRecords::prefetch().
   Result<void> prefetch(Offset offset);
+  // Returns once prefetch() may have another result. REQUIRES: it has just been busy.
+  Task<void> wait_for_store() { return options_.remote->wait_for_store(); }
   // Returns hwm() plus the number of records being committed, which are not visible yet.
   Offset log_end() const { return view_->hwm.plus(in_flight_records_); }
   // Returns the snapshot for segment reads and listings: whole frames below the high watermark. In

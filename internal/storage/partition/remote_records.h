@@ -40,7 +40,9 @@ class RemoteRecords {
   // Begins to fetch the frames that hold `offset`, and succeeds if they have arrived. Fails with
   // busy while they are on their way, and with unavailable if they cannot be fetched.
   virtual Result<void> prefetch(Offset offset) = 0;
-  // Returns those frames. Fails with unavailable if they cannot be fetched, or have not arrived
+  // Returns once a prefetch() that was busy may have another result.
+  virtual Task<void> wait_for_store() = 0;
+  // Returns the frames. Fails with unavailable if they cannot be fetched, or have not arrived
   // after kStoreWaitMax. In that case the fetch goes on.
   virtual Task<Result<RemoteFrames>> fetch(Offset offset) = 0;
   // Estimates when a record in the store was committed, from the times of its segment's first and

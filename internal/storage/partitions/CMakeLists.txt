@@ -1,3 +1,4 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json pkg/seglog internal/core/model internal/core/wire
-    internal/cluster/metastore internal/storage/partition internal/storage/delivery internal/storage/datadir
-  TEST_DEPS pkg/sim internal/messages/broker internal/cluster/membership internal/placement/moves/host)
+narad_directory(
+  DEPS pkg/base pkg/env pkg/async pkg/seglog internal/core/model internal/cluster/metastore
+    internal/storage/partition internal/storage/delivery internal/storage/datadir
+  TEST_DEPS pkg/sim internal/cluster/membership internal/placement/moves/host internal/messages/broker)

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/model/data_missing.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/wire/data_missing.h"
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/partitions/old_logs.h"
 #include "internal/storage/partitions/record_source.h"
@@ -19,7 +19,7 @@ namespace {
 // ENOENT 404.
 Error as_unavailable(const Error& error) {
   if (error.os_errno() == 0) return error;
-  return Error(Errc::unavailable, error.text(), error.os_errno());
+  return error.with_code(Errc::unavailable);
 }
 
 // Adds repair advice to an error about a topic directory whose incarnation is unknown.
@@ -35,10 +35,9 @@ Error unknown_incarnation_error(const Error& why, Incarnation expected) {
 // Adds the last resort to the `data_missing` error of a used partition.
 Error with_reset_advice(const Error& missing, const TopicPartition& id) {
   const std::string_view text = missing.text();
-  return Error(missing.code(),
-               cat(text, text.ends_with('.') ? "" : ".", " If the files are lost for good, see ",
-                   shell_command("narad cluster reset-partition", {id.topic, cat(id.partition)})),
-               missing.os_errno());
+  return missing.with_text(
+      cat(text, text.ends_with('.') ? "" : ".", " If the files are lost for good, see ",
+          shell_command("narad cluster reset-partition", {id.topic, cat(id.partition)})));
 }
 
 }  // namespace
@@ -72,9 +71,9 @@ Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadi
   }
   NARAD_TRY(bool there, exists(fs, directory));
   if (row.used && !there) {
-    return wire::data_missing(cat(directory,
-                                  " is missing, but the partition has been used. Reattach the "
-                                  "disk, or restore the directory from a backup."));
+    return data_missing(cat(directory,
+                            " is missing, but the partition has been used. Reattach the "
+                            "disk, or restore the directory from a backup."));
   }
   if (auto made = datadir::make_topic_directory(fs, disk, id.topic, row.incarnation); !made) {
     return unknown_incarnation_error(made.error(), row.incarnation);
@@ -210,7 +209,7 @@ Result<Assignment> Partitions::check(const TopicPartition& id, Incarnation incar
   if (closing_) return Error(Errc::unavailable, "the node is shutting down");
   const auto view = metastore_.view();
   const auto* row = view->topics.find(id.topic);
-  if (row == nullptr) return Error(Errc::not_found, "topic not found");
+  if (row == nullptr) return no_such_topic();
   if (row->topic.incarnation != incarnation) {
     return Error(Errc::gone, cat("topic ", id.topic, " was deleted and created again"));
   }
@@ -321,7 +320,7 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
     if (!following && host_ != nullptr) host_->owner_cannot_open(id, files.error());
     co_return as_unavailable(files.error());
   }
-  if (!files && row.used && wire::is_data_missing(files.error())) {
+  if (!files && row.used && is_data_missing(files.error())) {
     missing_.emplace(id, row);
     co_return as_unavailable(with_reset_advice(files.error(), id));
   }
@@ -400,7 +399,7 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   // Only the owner creates a log. An operator's promotion accepts that all records may be lost.
   if (row.replicated() && row.promoted_epoch == row.owner_epoch) row.used = false;
   if (row.is_follower(options_.node_id)) row.used = true;
-  if (const std::string why = why_unusable(disk); !why.empty()) co_return wire::data_missing(why);
+  if (const std::string why = why_unusable(disk); !why.empty()) co_return data_missing(why);
   // An operator who resets a partition has confirmed that the disk's data is lost.
   const bool is_new = !row.used && row.log == LogId(0);
   if (is_new) {
@@ -450,7 +449,7 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
     // The files of a used partition are gone or are another log's: they may come back.
     const bool missing = error.code() == Errc::not_found || error.code() == Errc::data_loss;
     if (missing) {
-      co_return wire::data_missing(
+      co_return data_missing(
           cat(error.text(),
               ". Stop the node and run `narad fsck --repair` on all its disks, which repairs "
               "the partition or names the next step."));
@@ -467,9 +466,9 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   const std::string disk_id = *row.disk_on(options_.node_id);
   const datadir::Disk* disk = data_.disk(disk_id);
   if (disk == nullptr) {
-    co_return wire::data_missing(cat("partition ", to_string(id), " is stored on disk ", disk_id,
-                                     ", which ", following ? "its follower " : "its owner ",
-                                     options_.node_id, " does not have"));
+    co_return data_missing(cat("partition ", to_string(id), " is stored on disk ", disk_id,
+                               ", which ", following ? "its follower " : "its owner ",
+                               options_.node_id, " does not have"));
   }
   auto opened = std::make_shared<OpenPartition>();
   opened->id = id;

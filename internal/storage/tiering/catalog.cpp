@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "internal/core/wire/store_errors.h"
+#include "internal/core/model/store_errors.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/storage/tiering/format/list_file.h"
 
@@ -84,7 +84,7 @@ Task<Result<ChainPtr>> Catalog::listed(Place place) {
   entry->learn(all);
   if (entry->chain->complete()) co_return entry->chain;
   // The listing may have passed a segment just before it was uploaded.
-  if (version != entry->remote.version) co_return wire::store_fetching();
+  if (version != entry->remote.version) co_return store_fetching();
   entry->list_after = env_.clock.mono() + kRelistPause;
   co_return entry->chain;
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "internal/core/model/feature_level.h"
-#include "internal/core/wire/store_errors.h"
+#include "internal/core/model/store_errors.h"
 #include "pkg/base/text.h"
 #include "pkg/metrics/registry.h"
 
@@ -13,12 +13,7 @@ namespace {
 constexpr Nanos kMarkerValid = std::chrono::seconds(10);
 
 Error not_configured() {
-  return wire::store_failure(
-      "tiering.store is not set on this node. Give every node the same store");
-}
-
-Error marked(Errc code, std::string_view text) {
-  return Error(code, cat(wire::kStoreErrorMark, text));
+  return store_failure("tiering.store is not set on this node. Give every node the same store");
 }
 
 }  // namespace
@@ -38,9 +33,9 @@ Result<T> ClusterStore::counted(const char* request, Result<T> result) {
   registry_.counter("narad_tiering_requests_total", {request}).add();
   if (result) return result;
   if (result.error().code() == Errc::not_found)
-    return marked(Errc::not_found, result.error().text());
+    return store_error(Errc::not_found, result.error().text());
   registry_.counter("narad_tiering_request_errors_total", {request}).add();
-  return wire::store_failure(result.error().text());
+  return store_failure(result.error().text());
 }
 
 Task<Result<void>> ClusterStore::prepare() {
@@ -74,7 +69,7 @@ Task<Result<void>> ClusterStore::check() {
     co_return ok();
   }
   if (marker.error().code() != Errc::not_found) co_return marker.error();
-  co_return wire::store_failure(
+  co_return store_failure(
       cat(store_->name(), " is not this cluster's store, because it lacks ", key,
           ". Give every node the same tiering.store; a directory must be shared and mounted"));
 }
@@ -131,14 +126,14 @@ Task<Result<ObjectIndex>> ClusterStore::get_index(std::string prefix, RemoteSegm
   if (bytes) {
     auto index = decode_index_of(segment, as_bytes(bytes.value()));
     if (index) co_return index;
-    co_return marked(index.error().code(), cat(key, ": ", index.error().text()));
+    co_return store_error(index.error().code(), cat(key, ": ", index.error().text()));
   }
   if (bytes.error().code() == Errc::not_found) co_return bytes.error();
   // A store refuses a range beyond the end of an object as it refuses many other requests.
   const auto size = co_await size_of(key);
   if (!size || size.value() == segment.object_bytes()) co_return bytes.error();
-  co_return marked(Errc::data_loss,
-                   cat(key, " has ", size.value(), " bytes instead of ", segment.object_bytes()));
+  co_return store_error(Errc::data_loss, cat(key, " has ", size.value(), " bytes instead of ",
+                                             segment.object_bytes()));
 }
 
 Task<Result<std::string>> ClusterStore::get_chunk(std::string prefix, RemoteSegment segment,
@@ -147,8 +142,8 @@ Task<Result<std::string>> ClusterStore::get_chunk(std::string prefix, RemoteSegm
   NARAD_CO_TRY(std::string bytes, co_await get(key, {chunk.at, chunk.bytes}));
   registry_.counter("narad_tiering_fetched_bytes_total").add(static_cast<double>(bytes.size()));
   if (verifies(segment.log, chunk, as_bytes(bytes))) co_return bytes;
-  co_return marked(Errc::data_loss, cat(key, " is damaged: the checksum of the chunk at byte ",
-                                        chunk.at, " is wrong"));
+  co_return store_error(Errc::data_loss, cat(key, " is damaged: the checksum of the chunk at byte ",
+                                             chunk.at, " is wrong"));
 }
 
 Task<Result<void>> ClusterStore::given_up(std::string prefix, OffsetSpan offsets, std::string why) {
@@ -162,11 +157,10 @@ Task<Result<void>> ClusterStore::given_up(std::string prefix, OffsetSpan offsets
 Error ClusterStore::loss_error(const std::string& prefix, OffsetSpan offsets,
                                std::string_view why) const {
   registry_.counter("narad_tiering_request_errors_total", {"get"}).add();
-  if (why.starts_with(wire::kStoreErrorMark)) why.remove_prefix(wire::kStoreErrorMark.size());
-  return wire::store_failure(cat(why, ". Restore the object, or give up offsets ", offsets.from,
-                                 " to ", offsets.to.value() - 1, " by creating an empty object ",
-                                 prefix, name_of({offsets.from, offsets.to}), " in ",
-                                 store_->name()));
+  if (why.starts_with(kStoreErrorMark)) why.remove_prefix(kStoreErrorMark.size());
+  return store_failure(cat(why, ". Restore the object, or give up offsets ", offsets.from, " to ",
+                           offsets.to.value() - 1, " by creating an empty object ", prefix,
+                           name_of({offsets.from, offsets.to}), " in ", store_->name()));
 }
 
 }  // namespace narad::tiering

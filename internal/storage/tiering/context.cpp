@@ -1,6 +1,6 @@
 #include "internal/storage/tiering/context.h"
 
-#include "internal/core/wire/store_errors.h"
+#include "internal/core/model/store_errors.h"
 
 namespace narad::tiering {
 
@@ -58,11 +58,11 @@ Task<Result<void>> Context::remove_below(Place place, Offset end) {
 }
 
 void Context::report(const char* work, std::string_view subject, const Result<void>& outcome) {
-  if (outcome || wire::is_store_fetching(outcome.error())) return;
+  if (outcome || is_store_fetching(outcome.error())) return;
   const Errc code = outcome.error().code();
   const bool outdated = code == Errc::conflict || code == Errc::not_owner || code == Errc::gone ||
                         code == Errc::not_found;
-  if (outdated && !wire::is_store_error(outcome.error())) return;
+  if (outdated && !is_store_error(outcome.error())) return;
   Nanos& quiet_until = quiet_until_[work];
   if (env.clock.mono() < quiet_until) return;
   quiet_until = env.clock.mono() + std::chrono::minutes(1);

@@ -1,6 +1,6 @@
 #include "internal/storage/tiering/fetch_cache.h"
 
-#include "internal/core/wire/store_errors.h"
+#include "internal/core/model/store_errors.h"
 #include "pkg/base/checksum.h"
 
 namespace narad::tiering {
@@ -27,8 +27,8 @@ Chunk empty_chunk(const RemoteSegment& segment) {
 
 Error Attempt::pending(Nanos now) const {
   if (failure) return *failure;
-  if (now - since < kStoreWaitMax) return wire::store_fetching();
-  return wire::store_failure(cat("no response within ", format_duration(kStoreWaitMax)));
+  if (now - since < kStoreWaitMax) return store_fetching();
+  return store_failure(cat("no response within ", format_duration(kStoreWaitMax)));
 }
 
 FetchCache::Object::Object(std::string key_prefix, const RemoteSegment& s)
@@ -51,8 +51,7 @@ Result<const FetchCache::Entry*> FetchCache::ready(const Object& object, std::si
   if (tasks_.stopping()) return Error(Errc::unavailable, "the node is shutting down");
   Entry* entry = want(object, number, chunk, true);
   if (entry == nullptr)
-    return Error(Errc::busy,
-                 cat(wire::kStoreErrorMark, "other reads are using all of tiering.cache_bytes"));
+    return store_error(Errc::busy, "other reads are using all of tiering.cache_bytes");
   if (entry->attempt) return entry->attempt->pending(env_.clock.mono());
   if (!entry->unread) entry->used = env_.clock.mono();
   if (use == Use::read && std::exchange(entry->unread, false)) unread_bytes_ -= entry->cost;
@@ -134,7 +133,7 @@ Task<void> FetchCache::load(Object object, std::size_t number, Chunk chunk) {
   if (loaded) {
     entry.attempt.reset();
   } else {
-    entry.attempt = Attempt{entry.used, Error(Errc::unavailable, loaded.error().text())};
+    entry.attempt = Attempt{entry.used, loaded.error().with_code(Errc::unavailable)};
     const std::uint64_t freed = std::exchange(entry.cost, kEntryCost) - kEntryCost;
     bytes_ -= freed;
     unread_bytes_ -= freed;

@@ -1,6 +1,6 @@
 #include "internal/storage/tiering/reader.h"
 
-#include "internal/core/wire/store_errors.h"
+#include "internal/core/model/store_errors.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::tiering {
@@ -34,8 +34,7 @@ std::optional<RemoteRange> Reader::range() {
 Result<RemoteFrames> Reader::find(Offset offset, FetchCache::Use use) {
   follow_metadata();
   if (offset < place_.remote().start || offset >= place_.remote().end) {
-    return wire::store_failure(
-        cat("this node's metadata names no object for offset ", offset, " yet"));
+    return store_failure(cat("this node's metadata names no object for offset ", offset, " yet"));
   }
   const ChainPtr chain = context_.catalog.known(place_);
   const RemoteSegment* segment = chain->find(offset);
@@ -62,7 +61,7 @@ Task<void> Reader::run_listing(std::shared_ptr<Reader> self) {
   Context& context = self->context_;
   const auto chain = co_await context.catalog.listed(self->place_);
   std::optional<Error> failure;
-  if (!chain && !wire::is_store_fetching(chain.error())) failure = chain.error();
+  if (!chain && !is_store_fetching(chain.error())) failure = chain.error();
   if (chain && !chain.value()->complete()) {
     failure = context.store.loss_error(self->place_.prefix(), chain.value()->missing,
                                        "an object is missing");
@@ -80,13 +79,16 @@ Result<void> Reader::prefetch(Offset offset) {
   return ok();
 }
 
+// The wait is limited, because room in the cache also becomes free as its entries age.
+Task<void> Reader::wait_for_store() { (void)co_await context_.cache.changed().wait_for(kRoomPoll); }
+
 Task<Result<RemoteFrames>> Reader::fetch(Offset offset) {
   const auto self = shared_from_this();
   const Deadline deadline = Deadline::after(context_.env, kStoreWaitMax);
   for (;;) {
     auto frames = find(offset, FetchCache::Use::read);
-    if (frames || !wire::is_store_fetching(frames.error())) co_return frames;
-    if (deadline.passed(context_.env)) co_return Error(Errc::unavailable, frames.error().text());
+    if (frames || !is_store_fetching(frames.error())) co_return frames;
+    if (deadline.passed(context_.env)) co_return frames.error().with_code(Errc::unavailable);
     (void)co_await context_.cache.changed().wait_for(
         std::min(kRoomPoll, deadline.left(context_.env)));
   }

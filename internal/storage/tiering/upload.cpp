@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/wire/store_errors.h"
+#include "internal/core/model/store_errors.h"
 #include "pkg/metrics/registry.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/segment_age.h"
@@ -89,7 +89,7 @@ Task<Result<void>> write_object(Context& context, std::string key, objstore::Con
     const std::string_view part = written.substr(at, kReadBackBytes);
     NARAD_CO_TRY(const std::string read, co_await context.store.get(key, {at, part.size()}));
     if (read != part)
-      co_return wire::store_failure(cat(key, " reads back differently than it was written"));
+      co_return store_failure(cat(key, " reads back differently than it was written"));
   }
   context.registry.counter("narad_tiering_uploaded_bytes_total")
       .add(static_cast<double>(written.size()));

@@ -1,2 +1,3 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/seglog pkg/json internal/core/wire internal/storage/partition
+narad_directory(
+  DEPS pkg/base pkg/env pkg/async pkg/seglog internal/core/model internal/storage/partition
   TEST_DEPS pkg/sim)

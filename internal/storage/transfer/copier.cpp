@@ -126,7 +126,7 @@ Task<Result<void>> Copier::check_files(bool modified_too) {
   co_return interruption();
 }
 
-Task<Result<void>> Copier::record_hwm(wire::Listing listing) {
+Task<Result<void>> Copier::record_hwm(Listing listing) {
   if (listing.incarnation != owner_.incarnation || listing.opening == other_history_)
     co_return ok();
   auto work = [listing = std::move(listing)](Staging& staging) {
@@ -142,12 +142,12 @@ Task<Result<void>> Copier::sync() {
   co_return co_await job("sync staging", std::move(work));
 }
 
-Task<Result<wire::Listing>> Copier::list() {
-  Task<Result<wire::Listing>> call = context_.calls.listing(owner_.source, ref());
+Task<Result<Listing>> Copier::list() {
+  Task<Result<Listing>> call = context_.calls.listing(owner_.source, ref());
   co_return co_await unless_abandoned(std::move(call));
 }
 
-Task<Result<void>> Copier::accept(wire::Listing listing) {
+Task<Result<void>> Copier::accept(Listing listing) {
   if (staging_->opened_anew(listing)) {
     NARAD_CO_TRY(listing, co_await confirm_history(std::move(listing)));
   }
@@ -166,7 +166,7 @@ Task<Result<void>> Copier::accept(wire::Listing listing) {
   co_return accepted;
 }
 
-Task<Result<wire::Listing>> Copier::confirm_history(wire::Listing listing) {
+Task<Result<Listing>> Copier::confirm_history(Listing listing) {
   // Return this listing for accept() to refuse. A later one may have grown enough to be accepted
   // without any comparison.
   if (!went_back(&staging_->newest(), staging_->highest_hwm(), listing).empty()) co_return listing;
@@ -187,7 +187,7 @@ Task<Result<wire::Listing>> Copier::confirm_history(wire::Listing listing) {
   }
   if (divergence_.empty()) {
     // Digest and chunk responses do not name the opening, so check that it is still the same.
-    NARAD_CO_TRY(wire::Listing after, co_await list());
+    NARAD_CO_TRY(Listing after, co_await list());
     if (after.opening == listing.opening) co_return after;
     co_return Error(Errc::unavailable, "the source reopened its log again during the comparison");
   }
@@ -310,7 +310,7 @@ std::uint64_t Copier::piece_bytes() {
 }
 
 std::uint64_t Copier::chunk_bytes() {
-  std::uint64_t bytes = std::min(context_.options.chunk_bytes, wire::kChunkBytesMax);
+  std::uint64_t bytes = std::min(context_.options.chunk_bytes, kChunkBytesMax);
   if (yields_to_clients() || backs_off()) bytes = std::min(bytes, piece_bytes());
   for (const Throttle* throttle : shared_) bytes = throttle->at_once(bytes);
   return own_.at_once(bytes);
@@ -451,13 +451,13 @@ Task<Result<void>> Copier::segment_landed(Offset base) {
 }
 
 Task<Result<void>> Copier::compare_with_source(Offset base) {
-  Task<Result<wire::SegmentDigests>> call = context_.calls.digests(owner_.source, ref(), base);
+  Task<Result<SegmentDigests>> call = context_.calls.digests(owner_.source, ref(), base);
   auto digests = co_await unless_abandoned(std::move(call));
   if (!digests && digests.error().code() == Errc::not_found) {
     // An older source has none; or the segment is gone, and the next listing says so.
-    const wire::Listing& listing = staging_->newest().listing;
-    wire::SegmentDigests none;
-    for (const wire::ListedSegment& s : listing.segments) {
+    const Listing& listing = staging_->newest().listing;
+    SegmentDigests none;
+    for (const ListedSegment& s : listing.segments) {
       if (s.base == base) none.segment_bytes = s.bytes;
     }
     none.blocks.resize(static_cast<std::size_t>((none.segment_bytes >> 20) + 1));

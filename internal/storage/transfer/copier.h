@@ -2,7 +2,7 @@
 // Copier copies a partition's log from its owner into a staging directory, while the owner keeps
 // writing to it. Call open() once, and then repeat a pass for as long as the copy should follow:
 //
-//   NARAD_CO_TRY(wire::Listing listing, co_await copier.list());
+//   NARAD_CO_TRY(Listing listing, co_await copier.list());
 //   NARAD_CO_TRY(co_await copier.accept(std::move(listing)));
 //   NARAD_CO_TRY(const std::uint64_t copied, co_await copier.fetch_missing());
 //
@@ -112,16 +112,16 @@ class Copier {
 
   // ---- A pass
 
-  Task<Result<wire::Listing>> list();
+  Task<Result<Listing>> list();
   // Makes `listing` the target of the copy. If the source has reopened its log, first checks that
   // it still has the staged history, which takes time in proportion to the log's size. REQUIRES:
   // the listing is of the owner's incarnation.
-  Task<Result<void>> accept(wire::Listing listing);
+  Task<Result<void>> accept(Listing listing);
   // Fetches the listed bytes that are not staged, compares them with the source's digests and syncs
   // them. Returns how many it fetched. It stops early at a short chunk or a Staging::mismatch().
   Task<Result<std::uint64_t>> fetch_missing();
   // Persists the high watermark of a listing without accepting it.
-  Task<Result<void>> record_hwm(wire::Listing listing);
+  Task<Result<void>> record_hwm(Listing listing);
 
   // Why a pass failed, where the error's code is ambiguous. The take_ functions clear the value.
   // A divergence describes how the source's history differs from the staged one.
@@ -151,7 +151,7 @@ class Copier {
   struct Sync;
 
   // Returns a later listing of the same opening if the source still has the staged history.
-  Task<Result<wire::Listing>> confirm_history(wire::Listing listing);
+  Task<Result<Listing>> confirm_history(Listing listing);
   Task<Result<std::uint64_t>> copy_ranges(std::shared_ptr<Fetch> fetch);
   Task<Result<void>> take_chunk(SegmentRange range, std::string bytes, bool urgent);
   Task<Result<void>> segment_landed(Offset base);
@@ -176,7 +176,7 @@ class Copier {
   std::uint64_t chunk_bytes();  // bytes per request to the source
 
   Nanos now() const { return env_.clock.mono(); }
-  wire::MoveRef ref() const { return {owner_.partition, owner_.incarnation, owner_.move_id}; }
+  MoveRef ref() const { return {owner_.partition, owner_.incarnation, owner_.move_id}; }
 
   CopyContext& context_;
   Env& env_;

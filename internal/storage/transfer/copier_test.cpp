@@ -14,16 +14,14 @@ class GrowingSource final : public ReadCalls {
  public:
   explicit GrowingSource(Env& env) : env_(env) {}
 
-  Task<Result<wire::Listing>> listing(std::string, wire::MoveRef) override {
-    co_return log.listing();
-  }
-  Task<Result<std::string>> chunk(std::string, wire::MoveRef, Offset base, std::uint64_t from,
+  Task<Result<Listing>> listing(std::string, MoveRef) override { co_return log.listing(); }
+  Task<Result<std::string>> chunk(std::string, MoveRef, Offset base, std::uint64_t from,
                                   std::uint64_t length) override {
     co_await sleep_for(env_, std::chrono::milliseconds(1));
     log.append(appends);
     co_return log.chunk(base, from, length);
   }
-  Task<Result<wire::SegmentDigests>> digests(std::string, wire::MoveRef, Offset base) override {
+  Task<Result<SegmentDigests>> digests(std::string, MoveRef, Offset base) override {
     co_return log.digests(base);
   }
 
@@ -49,7 +47,7 @@ class Follower final : private CopyControl {
     if (!copier.is_open()) {
       NARAD_CO_TRY(co_await copier.open(kDirectory));
     }
-    NARAD_CO_TRY(wire::Listing listing, co_await copier.list());
+    NARAD_CO_TRY(Listing listing, co_await copier.list());
     NARAD_CO_TRY(co_await copier.accept(std::move(listing)));
     co_return co_await copier.fetch_missing();
   }

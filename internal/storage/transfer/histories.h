@@ -14,7 +14,7 @@ namespace narad::transfer {
 
 struct CopyInQuestion {
   std::string owner;      // node that is asked
-  wire::MoveRef move;     // id 0: outside of any move
+  MoveRef move;           // id 0: outside of any move
   std::string directory;  // of the copy
   LogId log{0};
   std::vector<StagedSegment> segments;  // in the order in which they are asked about

@@ -12,7 +12,7 @@
 //  - invalid_argument.
 #include <string>
 
-#include "internal/core/wire/move_messages.h"
+#include "internal/core/model/listing.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"
 
@@ -26,14 +26,13 @@ class ReadCalls {
   virtual ~ReadCalls() = default;
   // Returns the owner's segments, high watermark and consumer state. Here and in chunk() and
   // digests(), move_id 0 reads outside of any move.
-  virtual Task<Result<wire::Listing>> listing(std::string node, wire::MoveRef move) = 0;
+  virtual Task<Result<Listing>> listing(std::string node, MoveRef move) = 0;
   // Returns up to `length` committed bytes from `from`; fewer at the end of the committed data.
-  virtual Task<Result<std::string>> chunk(std::string node, wire::MoveRef move, Offset base,
+  virtual Task<Result<std::string>> chunk(std::string node, MoveRef move, Offset base,
                                           std::uint64_t from, std::uint64_t length) = 0;
   // Returns a segment's block digests: within a move, of the bytes as they were written; with
   // move_id 0, of the bytes as the owner reads them from its device now.
-  virtual Task<Result<wire::SegmentDigests>> digests(std::string node, wire::MoveRef move,
-                                                     Offset base) = 0;
+  virtual Task<Result<SegmentDigests>> digests(std::string node, MoveRef move, Offset base) = 0;
 };
 
 }  // namespace narad::transfer

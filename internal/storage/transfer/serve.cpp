@@ -40,13 +40,13 @@ Task<Result<void>> confirm_lost(Env& env, ServedLog served, Offset base, Error w
 
 }  // namespace
 
-Error as_unavailable(const Error& e) { return Error(Errc::unavailable, e.text(), e.os_errno()); }
+Error as_unavailable(const Error& e) { return e.with_code(Errc::unavailable); }
 
 std::string active_path(const std::string& directory, const seglog::LogView& view) {
   return join_path(directory, seglog::segment_name(view.active.base));
 }
 
-void list_segments(wire::Listing& listing, const seglog::LogView& view) {
+void list_segments(Listing& listing, const seglog::LogView& view) {
   listing.log = view.log;
   listing.segments.reserve(view.segments());
   for (const seglog::SegmentInfo& segment : *view.sealed) {
@@ -66,7 +66,7 @@ Task<Result<std::string>> serve_chunk(Env& env, ServedLog served, Offset base, s
         cat("byte ", from, " of segment ", base, " of partition ", to_string(served.partition),
             " is beyond the ", segment->bytes, " that are committed"));
   }
-  const std::uint64_t size = std::min({length, wire::kChunkBytesMax, segment->bytes - from});
+  const std::uint64_t size = std::min({length, kChunkBytesMax, segment->bytes - from});
   // Bytes that the file has lost are sent as zeros. The copy then has the listed size, and its
   // readers skip the same records as readers here.
   auto job = [&fs = env.fs, path = join_path(served.directory, seglog::segment_name(base)), from,
@@ -82,12 +82,11 @@ Task<Result<std::string>> serve_chunk(Env& env, ServedLog served, Offset base, s
   co_return std::string(static_cast<std::size_t>(size), '\0');
 }
 
-Task<Result<wire::SegmentDigests>> serve_digests(Env& env, ServedLog served, Offset base,
-                                                 bool reread) {
+Task<Result<SegmentDigests>> serve_digests(Env& env, ServedLog served, Offset base, bool reread) {
   NARAD_CO_TRY(auto active, co_await served.log.active_digests());
   const seglog::SegmentInfo* segment = find_segment(*active.view, base);
   if (segment == nullptr) co_return segment_gone(served.partition, base);
-  wire::SegmentDigests out;
+  SegmentDigests out;
   out.segment_bytes = segment->bytes;
   if (!reread && segment == &active.view->active && active.blocks) {
     out.blocks.assign(active.blocks->begin(), active.blocks->end());

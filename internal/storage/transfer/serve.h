@@ -4,7 +4,7 @@
 // on the node's loop.
 #include <string>
 
-#include "internal/core/wire/move_messages.h"
+#include "internal/core/model/listing.h"
 #include "internal/storage/partition/partition.h"
 
 namespace narad::transfer {
@@ -17,7 +17,7 @@ struct ServedLog {
 
 // Sets the log id and the segments of a listing. The active segment gets no modification time,
 // because only its file has one.
-void list_segments(wire::Listing& listing, const seglog::LogView& view);
+void list_segments(Listing& listing, const seglog::LogView& view);
 std::string active_path(const std::string& directory, const seglog::LogView& view);
 
 // Returns up to `length` committed bytes of a segment. Errors: `not_found` if retention deleted the
@@ -26,8 +26,7 @@ Task<Result<std::string>> serve_chunk(Env& env, ServedLog served, Offset base, s
                                       std::uint64_t length);
 // Returns the block digests of a segment as it was written or, with `reread`, as the device has it
 // now. Errors: `not_found` and `unavailable`, as above.
-Task<Result<wire::SegmentDigests>> serve_digests(Env& env, ServedLog served, Offset base,
-                                                 bool reread);
+Task<Result<SegmentDigests>> serve_digests(Env& env, ServedLog served, Offset base, bool reread);
 
 // Converts a disk error for a response. It does not prove that the data is gone, so the caller
 // should retry.

@@ -96,8 +96,8 @@ class SourceLog {
     }
   }
 
-  wire::Listing listing() const {
-    wire::Listing l;
+  Listing listing() const {
+    Listing l;
     l.incarnation = kIncarnation;
     l.log = log->id();
     l.listed_at = listed_at;
@@ -124,8 +124,8 @@ class SourceLog {
     return to_text(out);
   }
 
-  wire::SegmentDigests digests(Offset base) {
-    wire::SegmentDigests out;
+  SegmentDigests digests(Offset base) {
+    SegmentDigests out;
     const seglog::LogViewPtr view = log->view();
     const seglog::SegmentInfo& segment = seglog::segment_of(*view, base);
     out.segment_bytes = segment.bytes;
@@ -171,9 +171,9 @@ class SourceLog {
   std::unique_ptr<seglog::SegmentedLog> log;
   UnixMillis listed_at = kNow;
   Offset frontier{0};
-  std::vector<wire::AckedRun> acked_ahead;
-  std::vector<wire::ChildLink> links;
-  std::vector<wire::Sidecar> cursors;
+  std::vector<AckedRun> acked_ahead;
+  std::vector<ChildLink> links;
+  std::vector<Sidecar> cursors;
 };
 
 }  // namespace narad::transfer::testing

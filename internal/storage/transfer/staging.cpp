@@ -26,8 +26,8 @@ Result<void> remove_if_there(FileSystem& fs, const std::string& path) {
 }
 
 // Whether both listings name the same bytes, ignoring times.
-bool same_bytes(const wire::Listing& a, const wire::Listing& b) {
-  const auto equal = [](const wire::ListedSegment& x, const wire::ListedSegment& y) {
+bool same_bytes(const Listing& a, const Listing& b) {
+  const auto equal = [](const ListedSegment& x, const ListedSegment& y) {
     return x.base == y.base && x.bytes == y.bytes && x.sealed == y.sealed;
   };
   return a.hwm == b.hwm && a.log == b.log &&
@@ -240,16 +240,16 @@ Result<void> Staging::cut(Offset base, std::uint64_t to) {
   return read_digests(base, segment);
 }
 
-const wire::ListedSegment* Staging::listed(Offset base) const {
+const ListedSegment* Staging::listed(Offset base) const {
   if (!reached_source()) return nullptr;
   const auto& all = newest().listing.segments;
   const auto at =
       std::lower_bound(all.begin(), all.end(), base,
-                       [](const wire::ListedSegment& s, Offset wanted) { return s.base < wanted; });
+                       [](const ListedSegment& s, Offset wanted) { return s.base < wanted; });
   return at != all.end() && at->base == base ? &*at : nullptr;
 }
 
-Result<void> Staging::record_hwm(const wire::Listing& listing) {
+Result<void> Staging::record_hwm(const Listing& listing) {
   if (!reached_source() || !went_back(&newest(), highest_hwm(), listing).empty()) return ok();
   if (std::exchange(record_.highest_hwm, listing.hwm) != listing.hwm) record_stale_ = true;
   return sync();
@@ -261,7 +261,7 @@ Result<void> Staging::revert_hwm() {
   return sync();
 }
 
-Result<void> Staging::accept(wire::Listing listing, UnixMillis arrived_at, Recorded recorded) {
+Result<void> Staging::accept(Listing listing, UnixMillis arrived_at, Recorded recorded) {
   const TakenListing* before = reached_source() ? &newest() : nullptr;
   const std::string why = went_back(before, record_.highest_hwm, listing);
   if (!why.empty()) return Error(Errc::conflict, why);
@@ -289,7 +289,7 @@ Result<void> Staging::accept(wire::Listing listing, UnixMillis arrived_at, Recor
     // Proof: retention deleted them at the source, whose log is authoritative.
     NARAD_TRY(drop(gone));
   }
-  for (const wire::ListedSegment& s : newest().listing.segments) {
+  for (const ListedSegment& s : newest().listing.segments) {
     auto staged = segments_.find(s.base);
     if (staged == segments_.end()) {
       if (s.bytes > 0) continue;  // made with its first bytes
@@ -302,7 +302,7 @@ Result<void> Staging::accept(wire::Listing listing, UnixMillis arrived_at, Recor
   return ok();
 }
 
-std::vector<StagedSegment> Staging::segments_to_confirm(const wire::Listing& now) const {
+std::vector<StagedSegment> Staging::segments_to_confirm(const Listing& now) const {
   std::vector<StagedSegment> out;
   if (!opened_anew(now)) return out;
   // A listing that accept() refuses needs no comparison.
@@ -321,7 +321,7 @@ std::vector<StagedSegment> Staging::segments_to_confirm(const wire::Listing& now
 std::vector<SegmentRange> Staging::missing() const {
   std::vector<SegmentRange> out;
   if (!reached_source()) return out;
-  for (const wire::ListedSegment& s : newest().listing.segments) {
+  for (const ListedSegment& s : newest().listing.segments) {
     const auto staged = segments_.find(s.base);
     const std::uint64_t from = staged == segments_.end() ? 0 : staged->second.bytes;
     if (from < s.bytes) out.push_back({s.base, from, s.bytes - from});
@@ -338,7 +338,7 @@ std::uint64_t Staging::bytes() const {
 std::uint64_t Staging::listed_bytes() const {
   std::uint64_t sum = 0;
   if (!reached_source()) return sum;
-  for (const wire::ListedSegment& s : newest().listing.segments) sum += s.bytes;
+  for (const ListedSegment& s : newest().listing.segments) sum += s.bytes;
   return sum;
 }
 
@@ -352,7 +352,7 @@ Result<std::unique_ptr<File>> Staging::new_file(Offset base) {
 }
 
 Result<void> Staging::append(SegmentRange range, const std::string& bytes) {
-  const wire::ListedSegment* s = listed(range.base);
+  const ListedSegment* s = listed(range.base);
   const auto staged = segments_.find(range.base);
   const bool is_new = staged == segments_.end();
   NARAD_ASSERT(s != nullptr && range.from + range.bytes <= s->bytes);
@@ -378,7 +378,7 @@ Result<void> Staging::append(SegmentRange range, const std::string& bytes) {
 }
 
 bool Staging::complete(Offset base, const Segment& segment) const {
-  const wire::ListedSegment* s = listed(base);
+  const ListedSegment* s = listed(base);
   return s != nullptr && s->sealed && s->bytes == segment.bytes;
 }
 

@@ -19,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/wire/promote_messages.h"
+#include "internal/core/model/listing.h"
 #include "internal/storage/transfer/read_check.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/env/fs.h"
@@ -49,7 +49,7 @@ Result<void> sync_file(FileSystem& fs, const std::string& path);
 
 // The result of reading every frame of a staged copy that may be incomplete or damaged.
 struct PartialCopy {
-  wire::CopyContents contents;
+  CopyContents contents;
   std::optional<Offset> scanned;  // base of the last segment that was read
   std::optional<Offset> last;     // base of the last segment that has an intact frame
   std::uint64_t last_bytes = 0;   // of that segment, up to the end of its last intact frame
@@ -75,16 +75,16 @@ class Staging {
   const TakenListing& newest() const { return *record_.newest; }
 
   // Whether the source has reopened its log since the newest listing.
-  bool opened_anew(const wire::Listing& now) const {
+  bool opened_anew(const Listing& now) const {
     return reached_source() && now.opening != newest().listing.opening;
   }
   // Returns the segments to compare with a reopened source before `now` is accepted, newest first.
   // Empty if no comparison is needed. REQUIRES: all_read_back().
-  std::vector<StagedSegment> segments_to_confirm(const wire::Listing& now) const;
+  std::vector<StagedSegment> segments_to_confirm(const Listing& now) const;
 
   // Persists the high watermark of a listing that is not accepted yet and may never be, so that no
   // copy that ends below it counts as complete. Ignores a listing that accept() would refuse.
-  Result<void> record_hwm(const wire::Listing& listing);
+  Result<void> record_hwm(const Listing& listing);
   // Undoes record_hwm() after the listing turned out to be of a different history.
   Result<void> revert_hwm();
 
@@ -96,8 +96,7 @@ class Staging {
   // Makes `listing` the newest listing. Drops segments that retention deleted at the source,
   // truncates those that are longer than listed, and creates a file for each empty one. Returns
   // `conflict` with the reason, and changes nothing, if it is not of the staged log.
-  Result<void> accept(wire::Listing listing, UnixMillis arrived_at,
-                      Recorded recorded = Recorded::now);
+  Result<void> accept(Listing listing, UnixMillis arrived_at, Recorded recorded = Recorded::now);
 
   // Returns the listed bytes that are not staged, in order, as one range per segment.
   std::vector<SegmentRange> missing() const;
@@ -111,7 +110,7 @@ class Staging {
   bool wants_digests(Offset base, bool all) const;
   std::vector<Offset> undigested(bool all) const;
   // Compares the segment with the source's digests. Returns the blocks that must be fetched again.
-  std::vector<SegmentRange> compare(Offset base, const wire::SegmentDigests& digests);
+  std::vector<SegmentRange> compare(Offset base, const SegmentDigests& digests);
   // Takes the second fetch of a block that differed. If that differs too, the source's disk is
   // corrupt there, and the version in which more frames verify is kept. Returns `conflict`, and
   // changes nothing, if the bytes show a different history from the staged one.
@@ -255,7 +254,7 @@ class Staging {
   Result<void> write_sum(Offset base, Segment& segment);
   Result<std::uint64_t> damage_with(Offset base, SegmentRange block,
                                     const std::string& bytes) const;
-  const wire::ListedSegment* listed(Offset base) const;
+  const ListedSegment* listed(Offset base) const;
   bool complete(Offset base, const Segment& segment) const;
   Result<seglog::ScanOptions> scan_of(Offset base, const Segment& segment) const;
   Result<Offset> walk_last(std::optional<Offset> cut_at, std::uint64_t* at) const;

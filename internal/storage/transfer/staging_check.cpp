@@ -66,7 +66,7 @@ std::vector<Offset> Staging::undigested(bool all) const {
   return out;
 }
 
-std::vector<SegmentRange> Staging::compare(Offset base, const wire::SegmentDigests& digests) {
+std::vector<SegmentRange> Staging::compare(Offset base, const SegmentDigests& digests) {
   std::vector<SegmentRange> again;
   const auto at = segments_.find(base);
   if (at == segments_.end()) return again;
@@ -316,7 +316,7 @@ Result<void> Staging::cut_to_hwm() {
 Result<Staging::Verdict> Staging::verify(bool digests) const {
   NARAD_ASSERT(reached_source());
   Verdict verdict;
-  const wire::Listing& listing = newest().listing;
+  const Listing& listing = newest().listing;
   const auto wrong = [&](std::string why) {
     verdict.problem = std::move(why);
     return verdict;
@@ -333,7 +333,7 @@ Result<Staging::Verdict> Staging::verify(bool digests) const {
   for (const auto& [base, segment] : segments_) {
     if (listed(base) == nullptr) return wrong(cat("segment ", base, " is not listed"));
   }
-  for (const wire::ListedSegment& s : listing.segments) {
+  for (const ListedSegment& s : listing.segments) {
     const auto staged = segments_.find(s.base);
     if (staged == segments_.end()) return wrong(cat("segment ", s.base, " is missing"));
     NARAD_TRY(FileStat stat, fs_.stat(path(s.base)));

@@ -12,7 +12,7 @@
 namespace narad::transfer {
 
 Result<void> Staging::set_ages(UnixMillis now) {
-  for (const wire::ListedSegment& s : newest().listing.segments) {
+  for (const ListedSegment& s : newest().listing.segments) {
     const auto mtime = copied_mtime(s, newest().listing.listed_at, newest().arrived_at, now);
     if (!mtime || !segments_.contains(s.base)) continue;
     NARAD_TRY(fs_.set_mtime(path(s.base), *mtime));
@@ -45,7 +45,7 @@ Result<void> Staging::remove_stale_files(const std::vector<std::string>& written
 }
 
 Result<void> Staging::write_small_files(const FinishPlan& plan, Offset hwm) {
-  const wire::Listing& listing = newest().listing;
+  const Listing& listing = newest().listing;
   if (listing.segments.empty()) {
     // The source has no log. Create an empty one: the owner of a used partition must find a log.
     seglog::SegmentedLog::OpenOptions options;

@@ -10,12 +10,12 @@ namespace {
 constexpr std::size_t kSurveyWindow = 1u << 20;
 
 // Records that the offsets from the copy's end so far up to `to` are missing.
-void add_gap(wire::CopyContents& copy, Offset to) {
+void add_gap(CopyContents& copy, Offset to) {
   if (to <= copy.end) return;
   copy.missing_records += to.minus(copy.end);
   if (!copy.missing.empty() && copy.missing.back().to == copy.end) {
     copy.missing.back().to = to;
-  } else if (copy.missing.size() < wire::kMissingRangesMax) {
+  } else if (copy.missing.size() < kMissingRangesMax) {
     copy.missing.push_back({copy.end, to});
   }
 }
@@ -23,8 +23,8 @@ void add_gap(wire::CopyContents& copy, Offset to) {
 }  // namespace
 
 Result<bool> Staging::survey_one(PartialCopy& copy) const {
-  const wire::Listing& listing = newest().listing;
-  wire::CopyContents& contents = copy.contents;
+  const Listing& listing = newest().listing;
+  CopyContents& contents = copy.contents;
   if (!copy.scanned) {
     contents.end = listing.segments.empty() ? listing.hwm : listing.segments.front().base;
     contents.first = segments_.empty() ? contents.end : segments_.begin()->first;

@@ -14,30 +14,30 @@ constexpr std::size_t kSuffixRoom = 24;  // ".quarantine." and a number
 constexpr std::size_t kTopicBytesKept = 180;
 constexpr std::int64_t kHourMs = 3'600'000;
 
-const wire::ListedSegment* find(const std::vector<wire::ListedSegment>& segments, Offset base) {
+const ListedSegment* find(const std::vector<ListedSegment>& segments, Offset base) {
   const auto at =
       std::lower_bound(segments.begin(), segments.end(), base,
-                       [](const wire::ListedSegment& s, Offset wanted) { return s.base < wanted; });
+                       [](const ListedSegment& s, Offset wanted) { return s.base < wanted; });
   return at != segments.end() && at->base == base ? &*at : nullptr;
 }
 
-std::string segments_went_back(const std::vector<wire::ListedSegment>& before,
-                               const std::vector<wire::ListedSegment>& now) {
+std::string segments_went_back(const std::vector<ListedSegment>& before,
+                               const std::vector<ListedSegment>& now) {
   if (before.empty()) return {};
   if (now.empty()) return "it lists no segment any more";
   if (now.front().base < before.front().base) {
     return cat("segment ", now.front().base,
                " was not there before, and is older than all that were");
   }
-  for (const wire::ListedSegment& s : before) {
+  for (const ListedSegment& s : before) {
     if (s.base < now.front().base) continue;  // retention
-    const wire::ListedSegment* same = find(now, s.base);
+    const ListedSegment* same = find(now, s.base);
     if (same == nullptr) return cat("segment ", s.base, " has vanished from among the others");
     if (s.sealed && (!same->sealed || same->bytes != s.bytes)) {
       return cat("sealed segment ", s.base, " has ", same->bytes, " bytes and had ", s.bytes);
     }
   }
-  for (const wire::ListedSegment& s : now) {
+  for (const ListedSegment& s : now) {
     if (s.base > before.back().base) break;  // new ones
     if (find(before, s.base) == nullptr) {
       return cat("segment ", s.base, " has appeared among older ones");
@@ -57,19 +57,19 @@ std::string staging_name(const TopicPartition& partition) {
              to_hex16(xxh3(as_bytes(partition.topic), 0)), number);
 }
 
-std::string went_back(const TakenListing* before, Offset highest_hwm, const wire::Listing& now) {
+std::string went_back(const TakenListing* before, Offset highest_hwm, const Listing& now) {
   if (now.hwm < highest_hwm) {
     return cat("its high watermark is ", now.hwm, " and was ", highest_hwm);
   }
   if (before == nullptr) return {};
-  const wire::Listing& was = before->listing;
+  const Listing& was = before->listing;
   if (was.log != LogId(0) && now.log != was.log) {
     return cat("it is log ", to_hex16(now.log.value()), " and was log ", to_hex16(was.log.value()));
   }
   return segments_went_back(was.segments, now.segments);
 }
 
-std::optional<UnixMillis> copied_mtime(const wire::ListedSegment& segment,
+std::optional<UnixMillis> copied_mtime(const ListedSegment& segment,
                                        std::optional<UnixMillis> listed_at, UnixMillis arrived_at,
                                        UnixMillis now) {
   if (!segment.mtime || !listed_at) return std::nullopt;
@@ -79,11 +79,11 @@ std::optional<UnixMillis> copied_mtime(const wire::ListedSegment& segment,
   return mtime;
 }
 
-std::string lacks(const wire::Listing& now, const std::vector<StagedSegment>& staged) {
+std::string lacks(const Listing& now, const std::vector<StagedSegment>& staged) {
   if (now.segments.empty()) return staged.empty() ? "" : "it lists no segment any more";
   for (const StagedSegment& s : staged) {
     if (s.base < now.segments.front().base) continue;
-    const wire::ListedSegment* at = find(now.segments, s.base);
+    const ListedSegment* at = find(now.segments, s.base);
     if (at == nullptr) {
       return cat("segment ", s.base, " was copied from it, and is not there any more");
     }
@@ -100,7 +100,7 @@ std::uint64_t block_bytes(std::uint64_t segment_bytes, std::size_t block) {
   return begin >= segment_bytes ? 0 : std::min(seglog::kBlockBytes, segment_bytes - begin);
 }
 
-std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const wire::SegmentDigests& now) {
+std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const SegmentDigests& now) {
   std::vector<BlockInDoubt> out;
   for (std::size_t b = 0; b < staged.blocks.size() && b < now.blocks.size(); ++b) {
     if (!now.blocks[b]) continue;  // the owner has no valid digest for it
@@ -111,8 +111,7 @@ std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const wire::Segm
   return out;
 }
 
-std::vector<BlockInDoubt> damaged_there(const StagedSegment& here,
-                                        const wire::SegmentDigests& now) {
+std::vector<BlockInDoubt> damaged_there(const StagedSegment& here, const SegmentDigests& now) {
   std::vector<BlockInDoubt> out;
   for (std::size_t b = 0; b < here.blocks.size() && b < now.blocks.size(); ++b) {
     if (now.blocks[b]) continue;

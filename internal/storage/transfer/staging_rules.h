@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/wire/move_messages.h"
+#include "internal/core/model/listing.h"
 
 namespace narad::transfer {
 
@@ -18,7 +18,7 @@ std::string staging_name(const TopicPartition& partition);
 
 // A listing and when it arrived, by this node's wall clock.
 struct TakenListing {
-  wire::Listing listing;
+  Listing listing;
   UnixMillis arrived_at{0};
   friend bool operator==(const TakenListing&, const TakenListing&) = default;
 };
@@ -53,13 +53,13 @@ std::optional<StagingRecord> decode_staging_record(std::string_view file);
 // Returns why `now` does not continue `before`, or an empty string if it does: the high watermark
 // has not fallen, the log id is the same, segments disappear only from the front and appear only at
 // the end, and sealed segments keep their size.
-std::string went_back(const TakenListing* before, Offset highest_hwm, const wire::Listing& now);
+std::string went_back(const TakenListing* before, Offset highest_hwm, const Listing& now);
 
 // Returns the modification time that makes a copied segment as old on this node's clock as the
 // original is on the source's, so that retention is unaffected. Returns nothing, and the copy keeps
 // its write time, if the listing lacks either time (as from an older source) or the result is more
 // than an hour in the future.
-std::optional<UnixMillis> copied_mtime(const wire::ListedSegment& segment,
+std::optional<UnixMillis> copied_mtime(const ListedSegment& segment,
                                        std::optional<UnixMillis> listed_at, UnixMillis arrived_at,
                                        UnixMillis now);
 
@@ -78,7 +78,7 @@ struct StagedSegment {
 // Returns why the owner's listing cannot contain the staged segments, or an empty string if it can.
 // Segments below the owner's first were deleted by retention and are ignored. REQUIRES: `now` names
 // its opening.
-std::string lacks(const wire::Listing& now, const std::vector<StagedSegment>& staged);
+std::string lacks(const Listing& now, const std::vector<StagedSegment>& staged);
 
 // A block that must be fetched from the owner for comparison, because the staged block has a
 // different digest or length.
@@ -89,9 +89,9 @@ struct BlockInDoubt {
   std::uint64_t digest = 0;  // the owner's digest of those bytes
   friend bool operator==(const BlockInDoubt&, const BlockInDoubt&) = default;
 };
-std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const wire::SegmentDigests& now);
+std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const SegmentDigests& now);
 
 // The blocks of a local segment for which the owner has no digest, because they are damaged there.
-std::vector<BlockInDoubt> damaged_there(const StagedSegment& here, const wire::SegmentDigests& now);
+std::vector<BlockInDoubt> damaged_there(const StagedSegment& here, const SegmentDigests& now);
 
 }  // namespace narad::transfer

@@ -85,9 +85,9 @@ TEST_F(StagingTest, SourceThatComesBackWithLess_ChangesNothing) {
   reopen();
   ASSERT_TRUE(drain());
   const std::uint64_t before = disk.digest();
-  const wire::Listing good = source.listing();
+  const Listing good = source.listing();
 
-  std::vector<wire::Listing> bad(6, good);
+  std::vector<Listing> bad(6, good);
   bad[0].hwm = Offset(119);
   bad[1].log = LogId(5);
   bad[2].segments.erase(bad[2].segments.begin() + 1);
@@ -95,7 +95,7 @@ TEST_F(StagingTest, SourceThatComesBackWithLess_ChangesNothing) {
   bad[3].hwm = Offset(500);
   bad[4].segments.insert(bad[4].segments.begin() + 1, {Offset(1), 10, true, kNow});
   bad[5].segments[0].bytes -= 1;
-  for (const wire::Listing& listing : bad) {
+  for (const Listing& listing : bad) {
     auto taken = staging->accept(listing, kNow);
     ASSERT_FALSE(taken);
     EXPECT_EQ(taken.error().code(), Errc::conflict);
@@ -111,7 +111,7 @@ TEST_F(StagingTest, SourceThatComesBackWithLess_IsKnownAfterARestart) {
   ASSERT_TRUE(list());  // nothing fetched yet: the HWM was named
   disk.power_cycle();
   reopen();
-  wire::Listing less = source.listing();
+  Listing less = source.listing();
   less.hwm = Offset(49);
   auto taken = staging->accept(less, kNow);
   ASSERT_FALSE(taken);
@@ -142,7 +142,7 @@ TEST_F(StagingTest, BlockOnceConfirmed_StaysThoughTheSourceDisagreesLater) {
   source.append(20);
   reopen();
   ASSERT_TRUE(drain());
-  wire::SegmentDigests other = source.digests(Offset(0));
+  SegmentDigests other = source.digests(Offset(0));
   other.blocks[0] = *other.blocks[0] ^ 1;  // read off a rotten disk after a restart
   EXPECT_TRUE(staging->compare(Offset(0), other).empty());
   EXPECT_EQ(problem(), "");
@@ -164,7 +164,7 @@ TEST_F(StagingTest, VER_1_CopyThatIsShortOrLong_IsNamed) {
   ASSERT_TRUE(drain());
   EXPECT_EQ(problem(), "");
 
-  wire::Listing ahead = source.listing();
+  Listing ahead = source.listing();
   ahead.hwm = Offset(101);
   ASSERT_TRUE(staging->accept(ahead, kNow));
   EXPECT_NE(problem().find("before the high watermark 101"), std::string::npos);
@@ -232,7 +232,7 @@ TEST_F(StagingTest, WalkedAhead_TheBeginningOfAFrameIsLookedAtAgain) {
 }
 
 TEST_F(StagingTest, AGE_5_AGE_6_TimesInTheFutureAndTimesUnsaid_AreNotTaken) {
-  const wire::ListedSegment s{Offset(0), 10, true, kNow};
+  const ListedSegment s{Offset(0), 10, true, kNow};
   const UnixMillis earlier(kNow.value() - 3'600'000);
   EXPECT_EQ(copied_mtime(s, earlier, kNow, kNow), UnixMillis(kNow.value() + 3'600'000));
   EXPECT_EQ(copied_mtime(s, UnixMillis(earlier.value() - 1), kNow, kNow), std::nullopt);
@@ -255,7 +255,7 @@ TEST_F(StagingTest, DUR_2_SealedSegment_IsDurableAsItsLastChunkLands) {
 }
 
 TEST_F(StagingTest, EmptySegment_IsStagedToo) {
-  wire::Listing l;
+  Listing l;
   l.incarnation = kIncarnation;
   l.log = kLog;
   l.hwm = Offset(0);

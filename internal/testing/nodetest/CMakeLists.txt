@@ -1,1 +1,1 @@
-narad_directory(DEPS internal/node pkg/sim TEST_DEPS pkg/objstore/sim)
+narad_directory(DEPS pkg/sim internal/node TEST_DEPS pkg/objstore/sim)

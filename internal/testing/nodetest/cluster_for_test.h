@@ -50,7 +50,7 @@ class Cluster {
   sim::Machine& machine(int i) { return *machines[static_cast<std::size_t>(i - 1)]; }
   Running& running(int i) { return machine(i).component<Running>(); }
   api::Broker& broker(int i) { return running(i).node.broker(); }
-  api::Admin& admin(int i) { return running(i).node.admin(); }
+  operations::Admin& admin(int i) { return running(i).node.admin(); }
   template <class T>
   T on(int i, Task<T> task) {
     return answer_of(sim, running(i), std::move(task));

@@ -5,7 +5,7 @@
 #include <cerrno>
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
-#include "internal/frontend/api/cluster/disks.h"
+#include "internal/operations/interface/disks.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 
 namespace narad::node {

@@ -4,7 +4,7 @@
 #include <cerrno>
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
-#include "internal/frontend/api/cluster/disks.h"
+#include "internal/operations/interface/disks.h"
 #include "internal/placement/moves/destination/move_state_machine.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 
@@ -76,7 +76,7 @@ class TwoDisks {
     ASSERT_TRUE(c.on(1, node().disks().set_draining(entry)));
   }
   wire::DiskReport report(std::size_t disk) {
-    const api::DisksByNode all = c.on(1, node().disks().reports({node().node_id()}, 2s));
+    const operations::DisksByNode all = c.on(1, node().disks().reports({node().node_id()}, 2s));
     return all.begin()->second.value().disks.at(disk);
   }
 

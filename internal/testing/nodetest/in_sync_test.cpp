@@ -2,7 +2,7 @@
 // so that no ingress WAL can supply what a replica has lost.
 #include <gtest/gtest.h>
 
-#include "internal/frontend/api/cluster/replicas.h"
+#include "internal/operations/interface/replicas.h"
 #include "internal/replication/replicas/follower.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
@@ -200,11 +200,12 @@ TEST_F(ThreeReplicas, NeededFollowerStopped_SurveyAndMetricsShowIt) {
   kill(third);
   (void)try_commit(first, committed + 1);
   sim.run_for(6s);
-  const api::ReplicaSurvey survey = on(second, running(second).node.replicas().survey(id, row()));
+  const operations::ReplicaSurvey survey =
+      on(second, running(second).node.replicas().survey(id, row()));
   EXPECT_EQ(survey.log_on(cat("n", first))->committed, Offset(20));
   EXPECT_EQ(survey.log_on(cat("n", third)), nullptr);
   EXPECT_NE(survey.waiting.find(cat("n", third)), std::string::npos);
-  EXPECT_EQ(api::judge_promotion(row(), survey, "").rule, "owner_serves");
+  EXPECT_EQ(operations::judge_promotion(row(), survey, "").rule, "owner_serves");
   EXPECT_EQ(on(second, broker(second).partition_stats(topic.name, {})).value().at(0).commits_wait,
             survey.waiting);
   EXPECT_TRUE(publishes(first, "narad_partitions_waiting_for_replicas 1\n"));
@@ -225,9 +226,10 @@ TEST_F(ThreeReplicas, InSyncLogsLost_OperatorPromotesTheReplicaThatIsBehind) {
   }
   for (const int node : {first, second, third}) machine(node).boot();
   sim.run_for(40s);
-  api::Replicas& replicas = running(third).node.replicas();
+  operations::Replicas& replicas = running(third).node.replicas();
   const Assignment before = row();
-  const auto verdict = api::judge_promotion(before, on(third, replicas.survey(id, before)), "");
+  const auto verdict =
+      operations::judge_promotion(before, on(third, replicas.survey(id, before)), "");
   ASSERT_EQ(verdict.to, cat("n", third)) << verdict.detail;
   EXPECT_EQ(verdict.end, Offset(20));
   EXPECT_EQ(verdict.unchecked.size(), 2u);

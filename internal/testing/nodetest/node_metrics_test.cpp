@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/cluster/metastore/topics.h"
-#include "internal/frontend/api/topics/backlog.h"
+#include "internal/messages/interface/backlogs.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 #include "pkg/async/timeout.h"
 
@@ -248,7 +248,7 @@ bool publishes(Cluster& c, int node, std::string_view text) {
   return c.running(node).node.metrics().expose().find(text) != std::string::npos;
 }
 
-api::BacklogSummary summary_at(Cluster& c, int node) {
+messages::BacklogSummary summary_at(Cluster& c, int node) {
   return c.on(
       node, c.running(node).node.backlogs().summarize(c.broker(node).view()->topics.after("", 10)));
 }
@@ -281,7 +281,7 @@ TEST(ClusterBacklog, NodeThatIsDown_IsNamedAndTheRestIsAddedUp) {
   for (std::uint32_t p = 0; p < 3; ++p) produce_some(c, topic, p, 4);
   const std::size_t leased = consume_once(c, 1, topic).value().size();
   c.sim.run_for(5s);
-  const api::BacklogSummary all = summary_at(c, 1);
+  const messages::BacklogSummary all = summary_at(c, 1);
   ASSERT_EQ(all.topics.size(), 2u);
   EXPECT_EQ(all.topics[0].messages, 0u);
   EXPECT_EQ(all.topics[1].messages, 12u);
@@ -292,7 +292,7 @@ TEST(ClusterBacklog, NodeThatIsDown_IsNamedAndTheRestIsAddedUp) {
   for (const api::PartitionStat& stat : stats) EXPECT_EQ(stat.consumers.value().backlog, 4u);
 
   c.machine(3).kill(sim::Machine::Kill::process_exit);
-  const api::BacklogSummary rest = summary_at(c, 1);
+  const messages::BacklogSummary rest = summary_at(c, 1);
   EXPECT_EQ(rest.topics.at(0).partitions_unavailable, 0u) << "never used, so known to be empty";
   EXPECT_EQ(rest.topics.at(1).partitions_unavailable, 1u);
   EXPECT_EQ(rest.topics.at(1).messages, 8u);

@@ -113,7 +113,7 @@ TEST(Alone, ANodeWithoutPeers_AnswersForItself) {
   Running& node = machine.component<Running>();
   ASSERT_TRUE(sim.run_until([&] { return node.outcome.has_value(); }, 30s));
   ASSERT_TRUE(*node.outcome) << node.outcome->error().text();
-  api::Admin& admin = node.node.admin();
+  operations::Admin& admin = node.node.admin();
   EXPECT_TRUE(answer_of(sim, node, admin.drains()).empty());
   const auto outcome = answer_of(sim, node, admin.decommission("n1", false));
   ASSERT_TRUE(outcome) << outcome.error().text();

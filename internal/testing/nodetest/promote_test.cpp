@@ -82,7 +82,7 @@ TEST_F(Promote, PartlyCopied_KeepsTheWholeFramesAndTheReturningSourceIsQuarantin
   const Offset end = early.copy.end;
   EXPECT_GT(early.wait_ms, 6'000u);
   EXPECT_EQ(early.copy.records, end.value());
-  EXPECT_EQ(early.copy.missing, (std::vector<wire::OffsetRange>{{end, Offset(kPromotedRecords)}}));
+  EXPECT_EQ(early.copy.missing, (std::vector<OffsetRange>{{end, Offset(kPromotedRecords)}}));
   EXPECT_EQ(ask(true).rule, "too_early");
   c.sim.run_for(2 * kWait);
   ASSERT_EQ(owner_of(c, topic), from) << "neither a refused request nor time promotes the copy";

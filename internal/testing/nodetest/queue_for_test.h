@@ -14,7 +14,7 @@ class QueueTest : public FanoutTest {
     start(nodes, partitions);
     wait_until([&] { return c.broker(1).view()->feature_level >= kQueueFeatureLevel; });
   }
-  api::Queues& queues(int node = 1) { return c.running(node).node.queues(); }
+  messages::Queues& queues(int node = 1) { return c.running(node).node.queues(); }
   metastore::TopicRowPtr row_of(const Topic& topic, int node = 1) {
     return c.broker(node).view()->topics.get(topic.name);
   }
@@ -67,7 +67,7 @@ class QueueTest : public FanoutTest {
                 .at(0)
                 .consumers;
   }
-  api::PeekedMessages peek(const Topic& topic, api::PeekRequest request = {}) {
+  messages::PeekedMessages peek(const Topic& topic, messages::PeekRequest request = {}) {
     return c.on(1, queues().peek(row_of(topic), request)).value();
   }
 

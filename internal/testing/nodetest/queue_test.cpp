@@ -1,5 +1,6 @@
 // Delays, the options of leases, peeks and purges on whole nodes.
 #include "internal/testing/nodetest/queue_for_test.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::node {
 namespace {
@@ -9,7 +10,7 @@ using ::testing::HasSubstr;
 
 class WorkQueue : public QueueTest {
  protected:
-  Result<api::PurgeReport> purge(api::PurgeRequest request = {}) {
+  Result<messages::PurgeReport> purge(messages::PurgeRequest request = {}) {
     return c.on(1, queues().purge(row_of(parent), request));
   }
   static Settlement late(SettleMode mode) {
@@ -139,8 +140,8 @@ TEST_F(WorkQueue, Peek_PagesThroughAllPartitionsAndTakesNoLease) {
   accept(parent, 2, {}, 2);
   c.sim.run_for(1s);
   std::string seen;
-  for (std::optional<api::PeekPlace> from = api::PeekPlace(); from;) {
-    const api::PeekedMessages page = peek(parent, {.from = *from, .limit = 2});
+  for (std::optional<messages::PeekPlace> from = messages::PeekPlace(); from;) {
+    const messages::PeekedMessages page = peek(parent, {.from = *from, .limit = 2});
     for (const auto& [partition, m] : page.messages)
       seen += cat(m.record.payload, ":", to_string(m.state), " ");
     from = page.next;
@@ -185,8 +186,10 @@ TEST_F(WorkQueue, Purge_SurvivesAFailoverAndNeedsEveryNodeUnlessItIsPartial) {
   lose_owner();
   EXPECT_EQ(progress(parent).backlog, 0u);
   accept(parent, 2);
-  EXPECT_THAT(purge().error().text(), HasSubstr("nothing was purged"));
-  const api::PurgeReport report = purge({.partial = true}).value();
+  const Error refusal = purge().error();
+  EXPECT_THAT(refusal.text(), HasSubstr("nothing was purged"));
+  EXPECT_EQ(reasons::encode(refusal), "nothing_changed, purge_incomplete");
+  const messages::PurgeReport report = purge({.partial = true}).value();
   EXPECT_EQ(report.messages, 2u);
   EXPECT_THAT(report.obstacles, ::testing::ElementsAre(HasSubstr("node n2")));
 }

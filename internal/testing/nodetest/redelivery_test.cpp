@@ -108,7 +108,7 @@ TEST_F(Redelivery, OwnerRefusesConnections_TheAckIsKnownNotToBeSent) {
   c.sim.run_for(200ms);
   const Error error = settle(other, leased.at(0).handle, SettleMode::ack).error();
   EXPECT_EQ(error.code(), Errc::unreachable);
-  EXPECT_EQ(error.os_errno(), api::kNotSentErrno);
+  EXPECT_TRUE(error.has(api::kNotSent));
 }
 
 TEST(ClosedPartition, Retention_FollowsTheWalkSetting) {

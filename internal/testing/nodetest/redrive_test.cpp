@@ -27,7 +27,7 @@ class Redrives : public QueueTest {
       ASSERT_TRUE(settle(topic, message, reject));
     c.sim.run_for(2s);
   }
-  Result<Redrive> start_redrive(api::RedriveRequest request = {}) {
+  Result<Redrive> start_redrive(messages::RedriveRequest request = {}) {
     return c.on(1, queues().start_redrive(row_of(dead), std::move(request)));
   }
   Redrive latest() { return row_of(dead)->topic.redrives.back(); }
@@ -35,7 +35,7 @@ class Redrives : public QueueTest {
     wait_until([&] { return !latest().running(); });
     return latest();
   }
-  Redrive redrive(api::RedriveRequest request = {}) {
+  Redrive redrive(messages::RedriveRequest request = {}) {
     EXPECT_TRUE(start_redrive(std::move(request)));
     return finish();
   }

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
-#include "internal/frontend/api/cluster/disks.h"
+#include "internal/operations/interface/disks.h"
 #include "internal/testing/nodetest/four_nodes_for_test.h"
 
 namespace narad::node {

@@ -1,7 +1,7 @@
 // Compares the three replicas of a partition on whole nodes, as `narad cluster verify` does.
 #include <gtest/gtest.h>
 
-#include "internal/frontend/api/cluster/replicas.h"
+#include "internal/operations/interface/replicas.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 

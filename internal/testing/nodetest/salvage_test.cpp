@@ -173,7 +173,7 @@ TEST_F(Salvage, AfterAForcePromote_ExactlyTheStrandedRecordsReturnInOrder) {
   EXPECT_GT(requests, 1);
   EXPECT_EQ(dry.parts.at(0).at_owner, 400u);
   EXPECT_EQ(dry.parts.at(0).stranded_offsets,
-            (std::vector<wire::OffsetSpan>{{Offset(400), Offset(425)}}));
+            (std::vector<OffsetRange>{{Offset(400), Offset(425)}}));
   EXPECT_EQ(disk().list(path).value(), files);
   EXPECT_EQ(consume(), copied + later);
 

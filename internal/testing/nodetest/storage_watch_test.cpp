@@ -1,6 +1,7 @@
 // Data that is unavailable or gone must not look like an empty topic or a healthy node.
 #include <gmock/gmock.h>
 
+#include "internal/core/model/data_missing.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 
 namespace narad::node {
@@ -70,6 +71,7 @@ TEST(StorageWatch, PartitionsAreGoneAtTheStart_ReportedBeforeAnyoneAsksAndConsum
   ASSERT_FALSE(consumed);
   EXPECT_EQ(consumed.error().code(), Errc::unavailable);
   EXPECT_THAT(consumed.error().text(), HasSubstr("no partition of topic t is available"));
+  EXPECT_TRUE(is_data_missing(consumed.error()));
 }
 
 TEST(StorageWatch, SourceRestartsWithMetadataFromBeforeItsMove_NothingIsReportedMissing) {

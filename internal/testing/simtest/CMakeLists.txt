@@ -1,7 +1,12 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/sim pkg/json pkg/seglog pkg/sqlite
-    internal/core/config internal/core/model internal/core/wire internal/storage/datadir internal/cluster/metastore internal/messages/ingress
-    internal/messages/dispatch internal/storage/transfer internal/frontend/api internal/cluster/membership internal/placement/moves internal/placement/moves/host
-    internal/node internal/offline/fsck internal/offline/salvage internal/offline/quorum_recovery internal/placement/plans internal/messages/fanout
-    internal/storage/fanout_cursors internal/storage/tiering/format pkg/objstore/sim
-  OPTIMISED_TESTS TEST_TIMEOUT 600 TEST_LABELS sim
-  EXTRA_TESTS CrashPoints.* FoundPlans.* MovesWorld.FaultsAtItsSteps*)
+narad_directory(
+  DEPS pkg/base pkg/json pkg/env pkg/async pkg/sim pkg/sqlite pkg/seglog pkg/objstore/sim internal/core/model
+    internal/core/wire internal/core/config internal/cluster/metastore internal/storage/datadir
+    internal/storage/fanout_cursors internal/storage/transfer internal/storage/partitions
+    internal/storage/tiering/format internal/placement/planner internal/placement/plans
+    internal/placement/moves internal/placement/moves/host internal/messages/ingress
+    internal/messages/dispatch internal/messages/fanout internal/offline/salvage internal/offline/fsck
+    internal/offline/quorum_recovery internal/operations/interface internal/node
+  TEST_LABELS sim
+  EXTRA_TESTS CrashPoints.* FoundPlans.* MovesWorld.FaultsAtItsSteps*
+  TEST_TIMEOUT 600
+  OPTIMISED_TESTS)

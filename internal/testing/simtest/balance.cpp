@@ -1,6 +1,6 @@
 // Checks that the balance planner converges from the state that the faults and the operator left,
 // and again after a join and after a decommission.
-#include "internal/cluster/membership/targets.h"
+#include "internal/placement/planner/targets.h"
 #include "internal/testing/simtest/parts.h"
 
 namespace narad::simtest {
@@ -8,7 +8,7 @@ namespace {
 
 // What an operator has placed stays, so that its owner may have more, and others less.
 bool is_even(const metastore::State& state) {
-  const std::set<TopicPartition> pinned = cluster::pinned_partitions(state);
+  const std::set<TopicPartition> pinned = placement::pinned_partitions(state);
   std::map<std::string, std::size_t> owned, movable;
   std::size_t all = 0;
   state.members.for_each([&](const auto& m) { owned[m->id] = 0; });
@@ -37,7 +37,7 @@ bool World::come_to_rest(const char* what) {
   // The end of a hold, after an abort or a full disk, is a change of its own.
   const auto holds_nothing = [&](App& app) {
     const auto limits =
-        cluster::with_orders({}, *ownership_.newest(), app.wall_millis(), dead_after * 10);
+        placement::with_orders({}, *ownership_.newest(), app.wall_millis(), dead_after * 10);
     return limits.held.empty() && limits.full.empty();
   };
   Nanos since = sim_.now();

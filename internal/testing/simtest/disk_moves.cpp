@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
-#include "internal/frontend/api/cluster/disks.h"
+#include "internal/operations/interface/disks.h"
 #include "internal/testing/simtest/parts.h"
 #include "pkg/base/assert.h"
 #include "pkg/seglog/names.h"
@@ -25,7 +25,8 @@ constexpr int kEio = 5, kEnospc = 28;
 
 Task<Result<wire::DiskReports>> report_of(App& app, std::string node) {
   std::vector<std::string> nodes{node};
-  api::DisksByNode reports = co_await app.node().disks().reports(std::move(nodes), kReportDeadline);
+  operations::DisksByNode reports =
+      co_await app.node().disks().reports(std::move(nodes), kReportDeadline);
   co_return std::move(reports.at(node));
 }
 

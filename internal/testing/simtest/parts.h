@@ -559,7 +559,7 @@ class App {
   Task<void> queue_operator();
   Task<bool> consume_queue(Rng& random, Topic topic, bool drain);
   // Starts a redrive if there are dead letters and none is running.
-  Task<void> redrive_dead_letters(api::RedriveRequest request);
+  Task<void> redrive_dead_letters(messages::RedriveRequest request);
   void start_retry_workload();
   Task<bool> consume_and_fail(Rng& random, Topic topic, bool drain);
   Task<void> react(Rng& random, LogName log, api::LeasedMessage message, bool drain);

@@ -125,7 +125,7 @@ Task<bool> App::consume_queue(Rng& random, Topic topic, bool drain) {
   co_return !got.value().empty();
 }
 
-Task<void> App::redrive_dead_letters(api::RedriveRequest request) {
+Task<void> App::redrive_dead_letters(messages::RedriveRequest request) {
   const metastore::TopicRowPtr row = node_.broker().view()->topics.get(kRedriveSource);
   if (!row) co_return;
   if (const std::vector<Redrive>& redrives = row->topic.redrives; !redrives.empty()) {
@@ -135,7 +135,7 @@ Task<void> App::redrive_dead_letters(api::RedriveRequest request) {
     }
     if (last.running()) co_return;
   }
-  const auto letters = co_await node_.queues().peek(row, api::PeekRequest());
+  const auto letters = co_await node_.queues().peek(row, messages::PeekRequest());
   if (!letters || letters.value().messages.empty()) co_return;
   for (const auto& [partition, peeked] : letters.value().messages) {
     world_.queues_->seen({{kRedriveSource, partition}, row->topic.incarnation}, peeked.record);
@@ -153,7 +153,7 @@ Task<void> App::queue_operator() {
       continue;
     const std::uint64_t dice = random.below(8);
     if (dice < 4) {
-      api::RedriveRequest request{
+      messages::RedriveRequest request{
           .to = "", .count = random.below(3) * 4, .rate = random.below(3) * 5};
       co_await redrive_dead_letters(std::move(request));
     } else if (dice == 4 && !dead->topic.redrives.empty()) {
@@ -161,7 +161,7 @@ Task<void> App::queue_operator() {
     } else if (dice > 4) {
       PurgeInProgress purge(world_.queues_);
       const auto report =
-          co_await node_.queues().purge(view->topics.get(kPurgedTopic), api::PurgeRequest());
+          co_await node_.queues().purge(view->topics.get(kPurgedTopic), messages::PurgeRequest());
       purge.succeeded = report.has_value();
       world_.reach_.hit(!report                       ? "queue: purge refused"
                         : report.value().messages > 0 ? "queue: purge"

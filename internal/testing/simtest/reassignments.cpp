@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "internal/cluster/membership/planner.h"
+#include "internal/placement/planner/planner.h"
 #include "internal/placement/plans/service.h"
 #include "internal/testing/simtest/parts.h"
 
@@ -163,7 +163,7 @@ void World::check_plan_and_revert() {
       const bool pinned = row.pinned;
       // A drain also moves pinned replicas.
       const metastore::MoveRecord* move = state.moves.find(metastore::move_key(row.move_id));
-      if (row.replicated() && move != nullptr && move->reason == cluster::kDiskDraining) continue;
+      if (row.replicated() && move != nullptr && move->reason == placement::kDiskDraining) continue;
       // The balancer may already have taken a partition that the plan left unpinned.
       if (pinned == entry.placement.pin && (!pinned || entry.state == plans::EntryState::done))
         continue;

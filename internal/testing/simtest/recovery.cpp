@@ -292,10 +292,10 @@ bool World::run_recover_quorum() {
       disk.cut_power_at(disk.ops() + operator_random_.range(1, 90), {},
                         sim::SimFs::Cut::during_call);
     }
-    recovery::QuorumRequest request;
+    quorum_recovery::QuorumRequest request;
     request.data_dir = knobs_.config.storage.data_dir;
     request.now = machine(0).clock().wall_millis();
-    const auto recovered = recovery::recover_quorum(disk, operator_random_, request);
+    const auto recovered = quorum_recovery::recover_quorum(disk, operator_random_, request);
     disk.cancel_cut();
     if (!disk.frozen()) {
       if (!recovered) oracle_.violation(cat("recover quorum fails: ", recovered.error().text()));

@@ -210,7 +210,7 @@ void World::salvage_copy(int node, const QuarantinedCopy& copy) {
     const bool may_be_torn = copy.path.find("/.moves/") != std::string::npos && machine.boots() > 1;
     const bool has_rot =
         !damaged_.empty() || reach_.count("staged segment damaged") > 0 || may_be_torn;
-    const auto is_damaged = [](const wire::PartReport& part) { return !part.unreadable.empty(); };
+    const auto is_damaged = [](const PartReport& part) { return !part.unreadable.empty(); };
     request.accept_loss =
         !report || (has_rot && std::ranges::any_of(report.value().parts, is_damaged));
     if (request.accept_loss) {
@@ -229,7 +229,7 @@ void World::salvage_copy(int node, const QuarantinedCopy& copy) {
   if (!removal) return failed("remove", removal.error().text());
   if (!removal.value().removed) {
     std::string why = "it was refused after a salvage";
-    for (const wire::PartReport& part : removal.value().parts) {
+    for (const PartReport& part : removal.value().parts) {
       why += cat("; ", part.stranded, " stranded, ", part.acked, " acked");
       for (const std::string& gap : part.unreadable) why += cat(", unreadable: ", gap);
     }

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <set>
-#include <span>
 
 #include "internal/testing/tidy/tidy.h"
 #include "pkg/base/text.h"
@@ -64,17 +63,16 @@ std::string_view forbidden_pair(std::string_view path, std::string_view target) 
   return {};
 }
 
-// Each entry of these lists stands for a directory and its subdirectories.
-constexpr std::string_view kBelowApi[] = {"internal/messages/broker",
-                                          "internal/messages/deadletter",
-                                          "internal/messages/fanout", "internal/placement/moves"};
-constexpr std::string_view kUsersOfNode[] = {"cmd", "internal/node", "internal/testing/nodetest",
-                                             "internal/testing/simtest"};
+// The folders of internal/, from the lowest to the highest.
+constexpr std::string_view kFolders[] = {"core",       "cluster",  "security",    "storage",
+                                         "placement",  "messages", "replication", "offline",
+                                         "operations", "frontend", "node",        "testing"};
 
-bool is_within(std::string_view directory, std::span<const std::string_view> roots) {
-  return std::ranges::any_of(roots, [&](std::string_view root) {
-    return directory == root || directory.starts_with(cat(root, "/"));
-  });
+// Returns the place of a directory's folder in kFolders, or their number if it is not listed.
+std::size_t rank_of(std::string_view directory) {
+  directory.remove_prefix(std::string_view("internal/").size());
+  const std::string_view folder = directory.substr(0, directory.find('/'));
+  return static_cast<std::size_t>(std::ranges::find(kFolders, folder) - std::begin(kFolders));
 }
 
 // A core may not include these, directly or through a header of the project.
@@ -170,15 +168,17 @@ Findings check_includes(const Tree& tree, const LinkGraph& graph) {
 Findings check_layers(const LinkGraph& graph) {
   Findings out;
   for (const auto& [directory, links] : graph.directories) {
-    const Names linked = reachable(graph, links.deps);
-    if (linked.contains("internal/frontend/api") && is_within(directory, kBelowApi)) {
+    if (!directory.starts_with("internal/")) continue;
+    if (rank_of(directory) == std::size(kFolders)) {
       out.push_back(
-          {directory, 0, "layer",
-           "its DEPS reach internal/frontend/api; move the shared types to a lower library"});
+          {directory, 0, "layer", "it is in none of the folders that docs/architecture.md lists"});
     }
-    if (linked.contains("internal/node") && !is_within(directory, kUsersOfNode)) {
+    for (const std::string& used : links.deps) {
+      if (!used.starts_with("internal/") || rank_of(used) <= rank_of(directory)) continue;
       out.push_back({directory, 0, "layer",
-                     "its DEPS reach internal/node; let the node pass in the parts that it needs"});
+                     cat("its DEPS name ", used,
+                         ", which is in a higher folder; move the shared types down, or pass in an "
+                         "interface")});
     }
   }
   return out;

@@ -115,23 +115,18 @@ std::vector<std::string> outside_their_layer(std::string_view link_graph) {
   return directories;
 }
 
-TEST(Layers, DataPathReachesTheApi_IsFoundAlsoThroughAnotherLibrary) {
-  EXPECT_THAT(outside_their_layer("internal/operations/admin: internal/frontend/api | \n"
-                                  "internal/messages/broker: internal/frontend/api | \n"
-                                  "internal/placement/moves: pkg/base | internal/frontend/api\n"
-                                  "internal/placement/moves/host: internal/operations/admin | \n"),
-              ElementsAre("internal/messages/broker", "internal/placement/moves/host"));
+TEST(Layers, DependencyOnAHigherFolder_IsFoundButProgramsAndTestsPass) {
+  EXPECT_THAT(outside_their_layer("cmd/narad: internal/node | \n"
+                                  "internal/core/model: pkg/base | internal/node\n"
+                                  "internal/node: internal/frontend/api | \n"
+                                  "internal/offline/fsck: internal/offline/salvage | \n"
+                                  "internal/offline/salvage: internal/frontend/api | \n"
+                                  "internal/placement/moves/host: internal/node | \n"),
+              ElementsAre("internal/offline/salvage", "internal/placement/moves/host"));
 }
 
-TEST(Layers, LibraryReachesTheNode_IsFoundButProgramsAndTestsPass) {
-  EXPECT_THAT(
-      outside_their_layer("cmd/narad: internal/node | \n"
-                          "internal/offline/fsck: internal/testing/nodetest | \n"
-                          "internal/operations/monitor: internal/node | \n"
-                          "internal/nodes: internal/node | \n"
-                          "internal/testing/nodetest: internal/node | \n"
-                          "internal/offline/repair: pkg/base | internal/testing/nodetest\n"),
-      ElementsAre("internal/offline/fsck", "internal/operations/monitor", "internal/nodes"));
+TEST(Layers, LibraryOutsideEveryFolder_IsFound) {
+  EXPECT_THAT(outside_their_layer("internal/nodes: pkg/base | \n"), ElementsAre("internal/nodes"));
 }
 
 TEST(Includes, UndeclaredDirectory_IsFoundAndTransitiveOnePasses) {

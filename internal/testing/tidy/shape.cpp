@@ -172,8 +172,8 @@ Findings check_readmes(const Tree& tree) {
   }
   for (const std::string& directory : needed) {
     if (present.contains(directory)) continue;
-    out.push_back({directory, 0, "readme",
-                   "no README.md: what it promises, its files in reading order, what it includes"});
+    out.push_back(
+        {directory, 0, "readme", "no README.md: what it promises, and its files in reading order"});
   }
   return out;
 }

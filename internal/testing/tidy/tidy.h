@@ -73,10 +73,8 @@ LinkGraph parse_link_graph(std::string_view text);
 // pkg/env/real.
 Findings check_includes(const Tree& tree, const LinkGraph& graph);
 
-// Checks what each library reaches through its DEPS, directly or through other libraries. The data
-// path (moves, broker, fan-out and dead letters) may not reach internal/frontend/api. Only programs
-// and the tests of whole nodes may reach internal/node, the composition root. TEST_DEPS are not
-// restricted.
+// The folders of internal/ have an order, and a library may depend only on its own folder and lower
+// ones. TEST_DEPS are not restricted.
 Findings check_layers(const LinkGraph& graph);
 
 // A core is pure decision logic. Neither it nor any project header that it includes may include

@@ -104,9 +104,9 @@ error_code last_tls_error() {
 // The reasons for which a peer's certificate is rejected (X509_V_ERR_*).
 class VerifyCategory final : public boost::system::error_category {
  public:
-  const char* name() const noexcept override { return "tls verify"; }
+  const char* name() const noexcept override { return kTlsVerifyCategory; }
   std::string message(int why) const override {
-    return cat(kCertificateRejected, ": ", X509_verify_cert_error_string(why));
+    return cat("certificate verify failed: ", X509_verify_cert_error_string(why));
   }
 };
 

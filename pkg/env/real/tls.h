@@ -35,9 +35,6 @@ struct TlsTrust {
   std::string system_root = {};  // prefix of the paths at which the system's CAs are searched
 };
 
-// The start of the error message for a peer's certificate that does not verify. The cause follows.
-inline constexpr std::string_view kCertificateRejected = "certificate verify failed";
-
 // Immutable once loaded; shared by all streams made with it.
 class TlsContext {
  public:

@@ -10,6 +10,7 @@
 #include "internal/cluster/metastore/command.h"
 #include "internal/cluster/metastore/state.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::metastore::commands {
 
@@ -95,8 +96,8 @@ CommandResult run(State& state, RaftIndex index, const AddAccessKey& c);
 CommandResult run(State& state, RaftIndex index, const RemoveAccessKey& c);
 CommandResult run(State& state, RaftIndex index, const DeleteUser& c);
 
-inline CommandResult refuse(ResultCode code, std::string text) {
-  return {code, std::move(text), std::monostate{}};
+inline CommandResult refuse(ResultCode code, std::string text, ErrorReason reason = {}) {
+  return {code, std::move(text), std::monostate{}, std::string(reason.name)};
 }
 // For an invalid_argument or conflict error of a rule.
 inline CommandResult refuse(const Error& error) {
@@ -112,7 +113,9 @@ CommandResult done(Row row) {
   return {ResultCode::done, {}, std::move(row)};
 }
 
-inline CommandResult topic_not_found() { return refuse(ResultCode::not_found, "topic not found"); }
+inline CommandResult topic_not_found() {
+  return refuse(ResultCode::not_found, "topic not found", reasons::kTopicNotFound);
+}
 inline CommandResult member_not_found(std::string_view id) {
   return refuse(ResultCode::not_found, cat("member not found: ", id));
 }

@@ -11,7 +11,8 @@ namespace {
 std::optional<CommandResult> refuse_link(const State& state, const TopicRow* parent,
                                          const TopicRow& child, const NewLink& link) {
   if (parent == nullptr) {
-    return refuse(ResultCode::not_found, cat("parent topic not found: ", link.parent));
+    return refuse(ResultCode::not_found, cat("parent topic not found: ", link.parent),
+                  reasons::kTopicNotFound);
   }
   if (parent->topic.incarnation != link.parent_incarnation) return other_incarnation(parent->topic);
   if (auto allowed = check_link(state, *parent, &child, link.delay_ms); !allowed) {

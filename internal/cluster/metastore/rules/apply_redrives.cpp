@@ -57,8 +57,10 @@ CommandResult run(State& state, RaftIndex index, const StartRedrive& c) {
   TopicRow row = *old;
   std::vector<Redrive>& redrives = row.topic.redrives;
   if (!redrives.empty() && redrives.back().running()) {
-    return refuse(ResultCode::conflict, cat("redrive ", redrives.back().id, " of ", c.name,
-                                            " is still running: wait for it, or cancel it"));
+    return refuse(ResultCode::conflict,
+                  cat("redrive ", redrives.back().id, " of ", c.name,
+                      " is still running: wait for it, or cancel it"),
+                  reasons::kRedriveRunning);
   }
   if (redrives.size() == kRedrivesKeptMax) redrives.erase(redrives.begin());
   redrives.push_back({index, c.order});

@@ -968,8 +968,7 @@ TEST(Codec, DamagedRow_IsDataLossAndNamesTheField) {
   const auto bad = decode_assignment(R"({"incarnation":"0000000000000001"})");
   ASSERT_FALSE(bad);
   EXPECT_EQ(bad.error().code(), Errc::data_loss);
-  EXPECT_EQ(bad.error().text(),
-            "stored assignment cannot be read: field \"owner_node\" is missing");
+  EXPECT_EQ(bad.error().text(), "stored assignment cannot be read: owner_node is missing");
   for (std::string_view text : {"", "[]", "null", "{\"id\":1,\"removed_at\":2}",
                                 "{\"id\":\"a\",\"removed_at\":2,\"x\":1}"}) {
     const auto t = decode_tombstone(text);

@@ -178,7 +178,7 @@ Result<std::vector<TopicPartition>> covered_by(const State& state, const ResetRe
   if (!request.to.empty() && !state.members.contains(request.to)) return no_member(request.to);
   if (request.partition) {
     const TopicPartition& tp = *request.partition;
-    if (!state.topics.contains(tp.topic)) return Error(Errc::not_found, "topic not found");
+    if (!state.topics.contains(tp.topic)) return no_such_topic();
     if (state.assignment(tp.topic, tp.partition) == nullptr) {
       return Error(Errc::not_found, cat("no such partition: ", to_string(tp)));
     }

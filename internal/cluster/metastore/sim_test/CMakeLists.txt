@@ -1,5 +1,9 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/sim pkg/sqlite pkg/raft internal/core/model internal/cluster/raftnode internal/cluster/metastore internal/core/wire
-  OPTIMISED_TESTS TEST_LABELS unit TEST_TIMEOUT 600)
+narad_directory(
+  DEPS pkg/base pkg/env pkg/async pkg/sim pkg/sqlite pkg/raft internal/core/model internal/core/wire
+    internal/cluster/raftnode internal/cluster/metastore
+  TEST_LABELS unit
+  TEST_TIMEOUT 600
+  OPTIMISED_TESTS)
 
 # For `./dev long many-seeds`: more seeds, in the release build only.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")

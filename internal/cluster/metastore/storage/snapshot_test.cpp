@@ -10,6 +10,7 @@
 #include "internal/cluster/metastore/outcome.h"
 #include "internal/cluster/metastore/rules/apply.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::metastore {
 namespace {
@@ -155,6 +156,13 @@ TEST(Outcome, EveryRow_IsReadAsItWasWritten) {
     EXPECT_EQ(read.value().result.row, r.row);
   }
   EXPECT_EQ(kinds.size(), std::variant_size_v<decltype(CommandResult::row)>);
+}
+
+TEST(Outcome, ReasonOfARefusal_ReachesTheFollowersCaller) {
+  State state;
+  const Applied refused{RaftIndex(1), apply(state, RaftIndex(1), DeleteTopic{"a", Incarnation(1)})};
+  const Result<Applied> read = decode_outcome(encode_outcome(refused));
+  EXPECT_TRUE(to_error(read.value().result).has(reasons::kTopicNotFound));
 }
 
 TEST(Outcome, Errors_KeepTheirMeaningAndNonsenseIsUnknown) {

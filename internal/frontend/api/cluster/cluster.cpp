@@ -38,8 +38,8 @@ void write_drain_of(json::Writer& w, const metastore::Member& member, const Drai
 // What the leader and the members report. Without `detail`, only the drains are queried.
 struct Reported {
   std::vector<DrainVerdict> drains;
-  ReportsByNode reports;
-  QuarantineByNode quarantined;
+  operations::ReportsByNode reports;
+  operations::QuarantineByNode quarantined;
 };
 
 // Runs the queries at the same time, so that the list is returned within two seconds.
@@ -72,7 +72,7 @@ std::int64_t heartbeat_age_seconds(const metastore::State& state, const metastor
 
 // Writes the release from the member's live report, or else from its metastore row.
 void write_release_of(json::Writer& w, const metastore::Member& member,
-                      const ReportsByNode& reports) {
+                      const operations::ReportsByNode& reports) {
   if (const auto at = reports.find(member.id); at != reports.end() && at->second) {
     const NodeRelease& release = at->second.value().release;
     w.member("version", release.version).member("feature_level", release.feature_level);
@@ -81,7 +81,8 @@ void write_release_of(json::Writer& w, const metastore::Member& member,
   }
 }
 
-void write_disk_of(json::Writer& w, const std::string& node, const ReportsByNode& reports) {
+void write_disk_of(json::Writer& w, const std::string& node,
+                   const operations::ReportsByNode& reports) {
   const auto at = reports.find(node);
   if (at == reports.end() || !at->second) return;
   if (const std::uint64_t missing = at->second.value().partitions_missing; missing > 0) {
@@ -98,8 +99,8 @@ struct ReportPeriod {
   UnixMillis begin, end;
 };
 
-void write_host_of(json::Writer& w, const std::string& node, const ReportsByNode& reports,
-                   ReportPeriod period) {
+void write_host_of(json::Writer& w, const std::string& node,
+                   const operations::ReportsByNode& reports, ReportPeriod period) {
   const auto at = reports.find(node);
   if (at == reports.end() || !at->second || !at->second.value().host) return;
   const wire::HostStatus& host = *at->second.value().host;
@@ -162,7 +163,7 @@ Task<http::Response> list_members(Context& context, http::Request request) {
   const UnixMillis now = context.env.clock.wall_millis();
   const metastore::ViewPtr view = context.broker.view();
   std::map<std::string_view, MemberLoad> loads = member_loads(*view);
-  const ClusterInfo info = context.admin.cluster_info();
+  const operations::ClusterInfo info = context.admin.cluster_info();
   const auto role_of = [&](const std::string& id) {
     const auto at = info.roles.find(id);
     return at == info.roles.end() ? std::string_view("none") : std::string_view(at->second);

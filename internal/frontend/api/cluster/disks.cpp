@@ -1,5 +1,5 @@
 // Handlers that list the disks of all nodes, and that begin and cancel the drain of one disk.
-#include "internal/frontend/api/cluster/disks.h"
+#include "internal/operations/interface/disks.h"
 
 #include <algorithm>
 
@@ -30,7 +30,7 @@ struct DiskRow {
 // Returns the member's disks in configuration order. The missing ones follow: those that only an
 // assignment, a drain or the node's report still names.
 std::vector<DiskRow> rows_of(const Member& member, metastore::DiskLoads& loads,
-                             const DisksByNode& reports) {
+                             const operations::DisksByNode& reports) {
   std::vector<DiskRow> rows;
   const auto row = [&](const std::string& id) -> DiskRow& {
     const auto at = std::ranges::find(rows, id, &DiskRow::id);
@@ -82,7 +82,8 @@ void write_disk(json::Writer& w, const Member& member, const DiskRow& row) {
 }
 
 // Writes the members `disks` and `unanswered` for the nodes in `reports`.
-void write_disks(json::Writer& w, const metastore::State& state, const DisksByNode& reports) {
+void write_disks(json::Writer& w, const metastore::State& state,
+                 const operations::DisksByNode& reports) {
   metastore::DiskLoads loads = metastore::disk_loads(state);
   w.key("disks").begin_array();
   for (const auto& [node, report] : reports) {
@@ -100,11 +101,11 @@ void write_disks(json::Writer& w, const metastore::State& state, const DisksByNo
 
 Error not_supported() { return Error(Errc::unavailable, "this server does not manage disks"); }
 
-Task<DisksByNode> ask(Context& context, std::vector<std::string> nodes) {
+Task<operations::DisksByNode> ask(Context& context, std::vector<std::string> nodes) {
   if (context.options.disks != nullptr) {
     co_return co_await context.options.disks->reports(std::move(nodes), kDiskReportDeadline);
   }
-  DisksByNode reports;
+  operations::DisksByNode reports;
   for (const std::string& node : nodes) reports.emplace(node, not_supported());
   co_return reports;
 }
@@ -183,7 +184,7 @@ Task<http::Response> change_drain(Context& context, http::Request request, bool 
   DrainOutlook outlook;
   if (draining) outlook = co_await context.admin.disk_drain_outlook(node, entry.value().disk);
   std::vector<std::string> nodes{node};
-  const DisksByNode reports = co_await ask(context, std::move(nodes));
+  const operations::DisksByNode reports = co_await ask(context, std::move(nodes));
   json::Writer w;
   w.begin_object().member("node", node).member("disk", entry.value().disk);
   w.member("dry_run", dry_run).member("changed", changes).member("aborted_moves", aborted);
@@ -205,7 +206,7 @@ Task<http::Response> list_disks(Context& context, http::Request request) {
   if (only.value() && nodes.empty()) {
     co_return http::error_response(404, cat("member not found: ", *only.value()));
   }
-  const DisksByNode reports = co_await ask(context, std::move(nodes));
+  const operations::DisksByNode reports = co_await ask(context, std::move(nodes));
   json::Writer w;
   w.begin_object();
   write_disks(w, *context.broker.view(), reports);

@@ -6,6 +6,7 @@
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "pkg/json/writer.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::api {
 namespace {
@@ -32,7 +33,7 @@ Task<Survey> survey(Context& context) {
   for (const auto& [node, role] : context.admin.cluster_info().roles) nodes.push_back(node);
   std::vector<std::string> asked;
   for (const MemberSupport& m : metastore::member_support(*view, nodes, {})) asked.push_back(m.id);
-  const ReportsByNode reports =
+  const operations::ReportsByNode reports =
       co_await context.admin.move_reports(std::move(asked), kFeatureReportDeadline);
   std::map<std::string, NodeRelease> reported;
   for (const auto& [node, report] : reports) {
@@ -110,7 +111,10 @@ Task<std::optional<http::Response>> refuse_below_level(Context& context, std::ui
     co_await sleep_for(context.env, kLevelPollInterval);
     if (context.broker.view()->feature_level >= level) co_return std::nullopt;
   }
-  co_return refuse_for(nodes, cat("this request needs cluster feature level ", level));
+  Error error = Error(Errc::conflict, cat("this request needs cluster feature level ", level))
+                    .with_reason(reasons::kFeatureLevel, level);
+  if (nodes.empty()) error = error.with_reason(reasons::kLevelRising);
+  co_return with_reasons(refuse_for(nodes, error.text()), error);
 }
 
 }  // namespace narad::api

@@ -87,7 +87,7 @@ struct Progress {
   const wire::MoveReport* report = nullptr;
   std::string error;
 };
-Progress progress_of(const Running& running, const ReportsByNode& reports) {
+Progress progress_of(const Running& running, const operations::ReportsByNode& reports) {
   const std::string& node = reporter_of(*running.row);
   const auto at = reports.find(node);
   if (at == reports.end()) return {nullptr, cat("node ", node, " was not queried")};
@@ -130,7 +130,8 @@ void write_pauses(json::Writer& w, const State& state, const Assignment& move) {
 
 // Writes the fields of a running move, without the enclosing braces.
 void write_running(json::Writer& w, const State& state, const metastore::Receivers& receivers,
-                   const Running& running, const ReportsByNode* reports, bool contract_3) {
+                   const Running& running, const operations::ReportsByNode* reports,
+                   bool contract_3) {
   const Assignment& a = *running.row;
   w.member("topic", running.partition.topic).member("partition", running.partition.partition);
   const auto [from, to] = ends_of(a);
@@ -275,7 +276,7 @@ std::set<std::string> destinations(const State& state, const MovesShown& shown) 
 }
 
 std::optional<std::string> move_body(const State& state, RaftIndex move_id,
-                                     const ReportsByNode& reports, bool contract_3) {
+                                     const operations::ReportsByNode& reports, bool contract_3) {
   json::Writer w;
   w.begin_object();
   if (const auto running = running_with(state, move_id)) {

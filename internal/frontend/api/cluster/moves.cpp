@@ -74,7 +74,7 @@ Task<http::Response> list_moves(Context& context, http::Request request) {
   shown.node = query.value().node;
   shown.contract_3 = uses_contract_3(context, request);
   if (query.value().history) shown.history = query.value().limit;
-  ReportsByNode reports;
+  operations::ReportsByNode reports;
   if (query.value().detail) {
     const auto nodes = destinations(*view, shown);
     std::vector<std::string> asked(nodes.begin(), nodes.end());
@@ -89,7 +89,7 @@ Task<http::Response> get_move(Context& context, http::Request request) {
   if (!id) co_return http::error_response(400, "the move id must be a number");
   const metastore::ViewPtr view = context.broker.view();
   const RaftIndex move_id(*id);
-  ReportsByNode reports;
+  operations::ReportsByNode reports;
   if (std::string node = destination_of(*view, move_id); !node.empty()) {
     std::vector<std::string> asked{std::move(node)};
     reports = co_await context.admin.move_reports(std::move(asked), kReportDeadline);

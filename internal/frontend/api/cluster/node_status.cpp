@@ -22,7 +22,7 @@ std::string_view kind_in_status(QuarantineKind kind) {
   return kind == QuarantineKind::staged ? "staging" : "partition";
 }
 
-void write_quarantine(json::Writer& w, const wire::QuarantinedCopies& kept) {
+void write_quarantine(json::Writer& w, const QuarantinedCopies& kept) {
   std::uint64_t bytes = 0;
   for (const QuarantinedCopy& copy : kept.copies) bytes += copy.bytes;
   w.key("quarantine").begin_object().member("copies", kept.copies.size() + kept.left_out);
@@ -50,8 +50,8 @@ Result<const T*> answer_of(const std::map<std::string, Result<T>>& answers,
 
 // Writes nothing if it returns an error.
 Result<void> write_status(json::Writer& w, const metastore::State& state,
-                          const metastore::Member& member, const ReportsByNode& reports,
-                          const QuarantineByNode& quarantined) {
+                          const metastore::Member& member, const operations::ReportsByNode& reports,
+                          const operations::QuarantineByNode& quarantined) {
   NARAD_TRY(const wire::MoveReports* report, answer_of(reports, member));
   if (!report->ingress && report->release.feature_level < kClientsFeatureLevel) {
     return Error(Errc::unavailable,
@@ -62,7 +62,7 @@ Result<void> write_status(json::Writer& w, const metastore::State& state,
     return Error(Errc::unavailable,
                  cat("the ingress WAL of node ", member.id, " is not open: see its /readyz"));
   }
-  NARAD_TRY(const wire::QuarantinedCopies* kept, answer_of(quarantined, member));
+  NARAD_TRY(const QuarantinedCopies* kept, answer_of(quarantined, member));
   w.key("node_status").begin_object().member("node", member.id);
   w.member("draining", report->ingress->draining);
   w.member("produce_in_flight", report->ingress->produce_in_flight);
@@ -100,8 +100,8 @@ void write_worker(json::Writer& w, const metastore::State& state, const std::str
 }
 
 void write_node_status(json::Writer& w, const metastore::State& state,
-                       const metastore::Member& member, const ReportsByNode& reports,
-                       const QuarantineByNode& quarantined) {
+                       const metastore::Member& member, const operations::ReportsByNode& reports,
+                       const operations::QuarantineByNode& quarantined) {
   const Result<void> written = write_status(w, state, member, reports, quarantined);
   if (!written) w.member("status_error", written.error().text());
 }

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/frontend/api/cluster/admin.h"
+#include "internal/operations/interface/admin.h"
 
 namespace narad::json {
 class Writer;
@@ -22,7 +22,7 @@ void write_worker(json::Writer& w, const metastore::State& state, const std::str
 // Adds `node_status` to the open object of a member, or `status_error` if the member's reports are
 // missing or incomplete.
 void write_node_status(json::Writer& w, const metastore::State& state,
-                       const metastore::Member& member, const ReportsByNode& reports,
-                       const QuarantineByNode& quarantined);
+                       const metastore::Member& member, const operations::ReportsByNode& reports,
+                       const operations::QuarantineByNode& quarantined);
 
 }  // namespace narad::api

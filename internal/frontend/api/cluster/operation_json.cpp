@@ -75,7 +75,7 @@ void write_copy(json::Writer& w, const std::string& node, const QuarantinedCopy&
 
 // Writes the member's quarantined copies. No other node has them, so they leave with the member.
 void write_quarantined(json::Writer& w, const std::string& node,
-                       const Result<wire::QuarantinedCopies>& kept) {
+                       const Result<QuarantinedCopies>& kept) {
   w.key("quarantine").begin_object();
   if (!kept) {
     w.member("error", kept.error().text()).end_object();
@@ -109,8 +109,8 @@ void write_outlook(json::Writer& w, const DrainOutlook& outlook) {
   if (!outlook.unchecked.empty()) w.member("unchecked", outlook.unchecked);
 }
 
-std::string verdict_body(const DrainVerdict& verdict, const ClusterInfo& cluster,
-                         const QuarantineByNode& quarantined, bool contract_3) {
+std::string verdict_body(const DrainVerdict& verdict, const operations::ClusterInfo& cluster,
+                         const operations::QuarantineByNode& quarantined, bool contract_3) {
   // Repeating a decommission that is already in progress always succeeds.
   const bool possible = verdict.draining || verdict.leaving || !verdict.hopeless();
   json::Writer w;
@@ -166,7 +166,7 @@ std::string stop_body(const StopVerdict& verdict) {
   return w.take() + "\n";
 }
 
-std::string quarantine_body(const QuarantineByNode& quarantined) {
+std::string quarantine_body(const operations::QuarantineByNode& quarantined) {
   json::Writer w;
   w.begin_object().key("copies").begin_array();
   std::uint64_t left_out = 0;

@@ -5,9 +5,9 @@
 
 #include "internal/core/model/operations.h"
 #include "internal/frontend/api/broker.h"
-#include "internal/frontend/api/cluster/admin.h"
 #include "internal/frontend/api/cluster/move_json.h"
 #include "internal/frontend/api/status.h"
+#include "internal/operations/interface/admin.h"
 #include "pkg/json/writer.h"
 
 namespace narad::json {
@@ -26,8 +26,8 @@ inline constexpr std::size_t kQuarantinedShown = 5;
 // Returns the body for a decommission dry run. `possible` is true if the decommission would be
 // accepted. The member's quarantined copies are included if `quarantined` has an entry for it.
 // Under contract 3, `reasons` has only what refuses the decommission, and `waiting_for` the rest.
-std::string verdict_body(const DrainVerdict& verdict, const ClusterInfo& cluster,
-                         const QuarantineByNode& quarantined, bool contract_3);
+std::string verdict_body(const DrainVerdict& verdict, const operations::ClusterInfo& cluster,
+                         const operations::QuarantineByNode& quarantined, bool contract_3);
 // Returns the refusal of a decommission, with every reason that would not clear by itself.
 // REQUIRES: verdict.hopeless().
 Refusal hopeless_drain(const DrainVerdict& verdict);
@@ -35,7 +35,7 @@ Refusal hopeless_drain(const DrainVerdict& verdict);
 std::string stop_body(const StopVerdict& verdict);
 // A node that takes longer to list its quarantined copies is reported as not responding.
 inline constexpr Nanos kQuarantineDeadline = std::chrono::milliseconds(1500);
-std::string quarantine_body(const QuarantineByNode& quarantined);
+std::string quarantine_body(const operations::QuarantineByNode& quarantined);
 // Writes the members `obstacle` and `unchecked`, unless they are empty.
 void write_outlook(json::Writer& w, const DrainOutlook& outlook);
 std::string rebalance_body(const RebalanceOutcome& outcome, bool dry_run);

@@ -3,11 +3,11 @@
 #include "internal/frontend/api/cluster/convergence.h"
 #include "internal/frontend/api/cluster/operation_json.h"
 #include "internal/frontend/api/cluster/replica_json.h"
-#include "internal/frontend/api/cluster/replicas.h"
 #include "internal/frontend/api/gate.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/operations/interface/replicas.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
@@ -31,7 +31,7 @@ Task<http::Response> show_verdict(Context& context, const Call& call, std::strin
   }
   if (!verdict) co_return fail_operation(context, call, "check member", verdict.error());
   std::vector<std::string> asked{verdict.value().node};
-  const QuarantineByNode kept =
+  const operations::QuarantineByNode kept =
       co_await context.admin.quarantine(std::move(asked), kQuarantineDeadline);
   co_return http::json_response(
       200, verdict_body(verdict.value(), context.admin.cluster_info(), kept, contract_3));
@@ -143,7 +143,8 @@ Task<http::Response> explain(Context& context, http::Request request) {
   const metastore::ViewPtr view = context.broker.view();
   const Assignment* row = view->assignment(partition.topic, partition.partition);
   if (row != nullptr && row->replicated() && context.options.replicas != nullptr) {
-    const ReplicaSurvey survey = co_await context.options.replicas->survey(partition, *row);
+    const operations::ReplicaSurvey survey =
+        co_await context.options.replicas->survey(partition, *row);
     write_replication(w, *view, partition, survey);
   }
   w.end_object();

@@ -1,5 +1,5 @@
 // Tests of the decommission, safe-to-stop, rebalance and explain routes. The decisions are canned
-// here; internal/cluster/membership/operations_test.cpp tests how they are made.
+// here; internal/placement/balancer/operations_test.cpp tests how they are made.
 #include <gtest/gtest.h>
 
 #include "internal/frontend/api/api_for_test.h"
@@ -118,7 +118,7 @@ TEST(Decommission, DEC_18_DryRun_AnswersTheVerdictAndOrdersNothing) {
   EXPECT_EQ(f.broker.calls, (std::vector<std::string>{"verdict n3 wal_lost", "verdict n3"}));
 }
 
-wire::QuarantinedCopies two_copies() {
+QuarantinedCopies two_copies() {
   return {{{QuarantineKind::partition, "orders", PartitionId(3), "d1",
             "/d/topics/orders/p00003.quarantine", 4096, "the owner has less",
             UnixMillis(1'783'615'000'500)},
@@ -131,7 +131,7 @@ wire::QuarantinedCopies two_copies() {
 TEST(Decommission, QUA_7_DryRun_NamesWhatTheMemberKeepsInQuarantine) {
   Fixture f;
   f.broker.verdict = waiting_n3();
-  wire::QuarantinedCopies kept = two_copies();
+  QuarantinedCopies kept = two_copies();
   f.broker.quarantined.emplace("n3", kept);
   const std::string body = f.post(cat(kN3, "?dry_run=1")).body;
   EXPECT_EQ(f.broker.asked_for_quarantine, std::vector<std::string>{"n3"});
@@ -363,7 +363,7 @@ TEST(Members, Detail_HasEachNodesStatusOrTheReasonWhyNot) {
                       {"n2", old},
                       {"n3", Error(Errc::unreachable, "node n3 did not answer in 1.5s")},
                       {"n5", no_wal}};
-  wire::QuarantinedCopies kept = two_copies();
+  QuarantinedCopies kept = two_copies();
   kept.copies[0].modified = UnixMillis(1'783'615'000'000);
   f.broker.quarantined.emplace("n1", kept);
   const std::string body = f.get("/v1/cluster/members?detail=true").body;
@@ -446,7 +446,7 @@ TEST(ListQuarantine, EveryMemberIsAsked_AndOneThatDoesNotAnswerIsNamed) {
 
 TEST(ListQuarantine, OfOneNode_AsksOnlyIt) {
   Fixture f;
-  f.broker.quarantined.emplace("n1", wire::QuarantinedCopies{});
+  f.broker.quarantined.emplace("n1", QuarantinedCopies{});
   EXPECT_EQ(f.get("/v1/cluster/quarantine?node=n1").body,
             R"({"copies":[],"left_out":0,"unanswered":[]})"
             "\n");
@@ -634,7 +634,7 @@ TEST(OperationAnswers, EveryRule_IsInTheDocument) {
     expect_fits("StopVerdict", stop_body({"n3", {{rule, "so it is"}}, UnixMillis(5000)}));
   }
   for (const QuarantineKind kind : kQuarantineKinds) {
-    wire::QuarantinedCopies copies = two_copies();
+    QuarantinedCopies copies = two_copies();
     copies.copies[0].kind = kind;
     expect_fits("Quarantine", quarantine_body({{"n1", copies}}));
   }

@@ -28,7 +28,7 @@ std::string promotion_body(const TopicPartition& partition, const wire::Promotio
       .member("acked_below", p.copy.acked_below)
       .member("missing_records", p.copy.missing_records);
   w.key("missing").begin_array();
-  for (const wire::OffsetRange& range : p.copy.missing) {
+  for (const OffsetRange& range : p.copy.missing) {
     w.begin_object().member("first_offset", range.from).member("end_offset", range.to).end_object();
   }
   w.end_array().end_object();

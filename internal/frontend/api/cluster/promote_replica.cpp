@@ -2,12 +2,12 @@
 #include <utility>
 
 #include "internal/frontend/api/cluster/replica_json.h"
-#include "internal/frontend/api/cluster/replica_verdicts.h"
-#include "internal/frontend/api/cluster/replicas.h"
 #include "internal/frontend/api/gate.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/operations/interface/replica_verdicts.h"
+#include "internal/operations/interface/replicas.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {
@@ -27,8 +27,8 @@ http::Response refuse_promotion(std::string_view rule, std::string_view detail) 
 
 // The replicas are shown as they were before the promotion.
 std::string replica_promotion_body(const metastore::State& state, const TopicPartition& id,
-                                   const Assignment& row, const ReplicaSurvey& survey,
-                                   const PromotionVerdict& verdict, bool promoted) {
+                                   const Assignment& row, const operations::ReplicaSurvey& survey,
+                                   const operations::PromotionVerdict& verdict, bool promoted) {
   json::Writer w;
   w.begin_object().member("topic", id.topic).member("partition", id.partition);
   w.member("owner", row.owner_node).member("version", row.changed_at);
@@ -70,16 +70,16 @@ Task<http::Response> promote_replica(Context& context, http::Request request) {
   const metastore::ViewPtr view = context.broker.view();
   const Assignment* row = view->assignment(id.topic, id.partition);
   if (row == nullptr) {
-    co_return http::error_response(
-        404, view->topics.contains(topic) ? "partition not found" : "topic not found");
+    co_return view->topics.contains(topic) ? http::error_response(404, "partition not found")
+                                           : topic_not_found_response();
   }
   if (query.version && *query.version != row->changed_at) {
     co_return refuse_promotion("changed", kReplicasChanged);
   }
-  Replicas* replicas = context.options.replicas;
-  ReplicaSurvey survey;
+  operations::Replicas* replicas = context.options.replicas;
+  operations::ReplicaSurvey survey;
   if (replicas != nullptr && row->replicated()) survey = co_await replicas->survey(id, *row);
-  const PromotionVerdict verdict = judge_promotion(*row, survey, query.to);
+  const operations::PromotionVerdict verdict = operations::judge_promotion(*row, survey, query.to);
   if (!query.dry_run) {
     if (replicas == nullptr || !verdict.allowed()) {
       co_return refuse_promotion(verdict.rule, verdict.detail);

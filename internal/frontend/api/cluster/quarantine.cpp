@@ -6,6 +6,7 @@
 #include "internal/frontend/api/status.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/json/table.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
@@ -22,11 +23,7 @@ std::string report_body(const std::string& node, const wire::CopyRequest& reques
   }
   w.member("removable", report.removable).member("removed", report.removed);
   w.key("partitions").begin_array();
-  for (const wire::PartReport& part : report.parts) {
-    w.begin_object();
-    wire::write_part(w, part);
-    w.end_object();
-  }
+  for (const PartReport& part : report.parts) w.raw(json::encode(part, describe_part_report));
   w.end_array().end_object();
   return w.take() + "\n";
 }
@@ -36,7 +33,7 @@ Refusal refused_removal(const std::string& node, const std::string& path,
   std::uint64_t only_here = 0;
   std::string unconfirmed;
   bool unreadable = false;
-  for (const wire::PartReport& part : report.parts) {
+  for (const PartReport& part : report.parts) {
     if (report.salvaged_at == UnixMillis(0)) only_here += part.stranded + part.acked;
     if (unconfirmed.empty()) unconfirmed = part.unconfirmed;
     unreadable = unreadable || !part.unreadable.empty();
@@ -122,7 +119,7 @@ Task<http::Response> list_quarantine(Context& context, http::Request request) {
     view->members.for_each(
         [&](const std::shared_ptr<const metastore::Member>& m) { nodes.push_back(m->id); });
   }
-  const QuarantineByNode found =
+  const operations::QuarantineByNode found =
       co_await context.admin.quarantine(std::move(nodes), kQuarantineDeadline);
   co_return http::json_response(200, quarantine_body(found));
 }

@@ -1,7 +1,7 @@
 #include "internal/frontend/api/cluster/replica_json.h"
 
 #include "internal/core/model/replica_moves.h"
-#include "internal/frontend/api/cluster/replica_verdicts.h"
+#include "internal/operations/interface/replica_verdicts.h"
 
 namespace narad::api {
 
@@ -30,12 +30,12 @@ void write_replica_fields(json::Writer& w, const metastore::State& state, const 
 }
 
 void write_replica_logs(json::Writer& w, const metastore::State& state, const Assignment& row,
-                        const ReplicaSurvey& survey) {
+                        const operations::ReplicaSurvey& survey) {
   w.key("replicas").begin_array();
   for (const PartitionReplica& replica : row.replicas) {
     w.begin_object().member("node", replica.node).member("disk", replica.disk);
     w.member("in_sync", shown_in_sync(state, row, replica));
-    if (const ReplicaLog* log = survey.log_on(replica.node)) {
+    if (const operations::ReplicaLog* log = survey.log_on(replica.node)) {
       w.member("last_epoch", log->last_epoch).member("next_offset", log->end);
       w.member("high_watermark", log->committed);
       if (log->failing) w.member("failing", true);
@@ -48,12 +48,12 @@ void write_replica_logs(json::Writer& w, const metastore::State& state, const As
 }
 
 void write_replication(json::Writer& w, const metastore::State& state, const TopicPartition& id,
-                       const ReplicaSurvey& survey) {
+                       const operations::ReplicaSurvey& survey) {
   const Assignment& row = *state.assignment(id.topic, id.partition);
   const std::uint32_t min_in_sync = state.topics.find(id.topic)->topic.min_in_sync;
   write_replica_fields(w, state, row);
   w.member("min_in_sync", min_in_sync);
-  const std::string why = why_commits_wait(row, min_in_sync, survey);
+  const std::string why = operations::why_commits_wait(row, min_in_sync, survey);
   if (!why.empty()) w.member("commits_wait", why);
   write_replica_logs(w, state, row, survey);
 }

@@ -3,9 +3,11 @@
 #include "internal/cluster/metastore/state.h"
 #include "pkg/json/writer.h"
 
-namespace narad::api {
-
+namespace narad::operations {
 struct ReplicaSurvey;
+}
+
+namespace narad::api {
 
 // Whether the replica holds every committed record. A member of the in-sync set whose disk is lost
 // does not: it stays listed only until another replica takes its place.
@@ -21,10 +23,10 @@ void write_replica_fields(json::Writer& w, const metastore::State& state, const 
 
 // Adds `replicas`, which lists what each replica holds, to an open object.
 void write_replica_logs(json::Writer& w, const metastore::State& state, const Assignment& row,
-                        const ReplicaSurvey& survey);
+                        const operations::ReplicaSurvey& survey);
 
 // Adds the fields that an explanation has for a replicated partition. REQUIRES: `state` has it.
 void write_replication(json::Writer& w, const metastore::State& state, const TopicPartition& id,
-                       const ReplicaSurvey& survey);
+                       const operations::ReplicaSurvey& survey);
 
 }  // namespace narad::api

@@ -1,5 +1,5 @@
 // Tests of replicated topics in the API, and of an operator's promotion.
-#include "internal/frontend/api/cluster/replicas.h"
+#include "internal/operations/interface/replicas.h"
 
 #include <gmock/gmock.h>
 
@@ -15,12 +15,13 @@ using testing::Not;
 
 constexpr const char* kPromoteReplica = "/v1/cluster/partitions/orders/0/promote";
 
-ReplicaLog log_until(std::uint64_t epoch, std::uint64_t end, std::uint64_t committed = 0) {
+operations::ReplicaLog log_until(std::uint64_t epoch, std::uint64_t end,
+                                 std::uint64_t committed = 0) {
   return {RaftIndex(epoch), Offset(end), Offset(committed)};
 }
 
-struct CannedReplicas : Replicas {
-  Task<ReplicaSurvey> survey(TopicPartition, Assignment) override { co_return found; }
+struct CannedReplicas : operations::Replicas {
+  Task<operations::ReplicaSurvey> survey(TopicPartition, Assignment) override { co_return found; }
   Task<Result<>> promote(metastore::PromoteReplica entry) override {
     promoted.push_back(entry.node);
     co_return outcome;
@@ -35,7 +36,7 @@ struct CannedReplicas : Replicas {
     options.default_replication_factor = default_factor;
     return options;
   }
-  ReplicaSurvey found;
+  operations::ReplicaSurvey found;
   wire::ReplicaComparison compared;
   Result<> outcome = ok();
   std::vector<std::string> promoted;
@@ -186,20 +187,22 @@ TEST(VerifyReplicas, Page_HasTheWorstResultAndFitsItsSchema) {
 }
 
 TEST(PromotionVerdict, EachSituation_NamesTheReplicaOrTheRule) {
-  const auto judged = [](const ReplicaSurvey& survey, const std::string& to = "") {
-    const PromotionVerdict v = judge_promotion(row_with_c_behind(), survey, to);
+  const auto judged = [](const operations::ReplicaSurvey& survey, const std::string& to = "") {
+    const operations::PromotionVerdict v =
+        operations::judge_promotion(row_with_c_behind(), survey, to);
     return v.allowed() ? v.to : v.rule;
   };
-  const ReplicaLog failing{RaftIndex(7), Offset(9), Offset(9), true};
-  EXPECT_EQ(judge_promotion({}, {}, "").rule, "not_replicated");
+  const operations::ReplicaLog failing{RaftIndex(7), Offset(9), Offset(9), true};
+  EXPECT_EQ(operations::judge_promotion({}, {}, "").rule, "not_replicated");
   EXPECT_EQ(judged({}, "d"), "no_replica");
   EXPECT_EQ(judged({}), "unreachable");
   EXPECT_EQ(judged({{{"a", log_until(7, 9)}}, "too few replicas"}), "owner_serves");
   EXPECT_EQ(judged({{{"a", log_until(5, 9)}}, ""}), "owner_serves");
   EXPECT_EQ(judged({{{"a", log_until(5, 9)}}, "b may have more"}), "a");
-  EXPECT_EQ(judged({{{"a", ReplicaLog{}}, {"c", log_until(5, 2)}}, ""}), "c");
+  EXPECT_EQ(judged({{{"a", operations::ReplicaLog{}}, {"c", log_until(5, 2)}}, ""}), "c");
   EXPECT_EQ(judged({{{"a", failing}, {"c", log_until(5, 2)}}, ""}), "c");
-  const ReplicaSurvey longer_but_older{{{"b", log_until(7, 4)}, {"c", log_until(5, 8)}}, ""};
+  const operations::ReplicaSurvey longer_but_older{{{"b", log_until(7, 4)}, {"c", log_until(5, 8)}},
+                                                   ""};
   EXPECT_EQ(judged(longer_but_older), "b");
   EXPECT_EQ(judged(longer_but_older, "c"), "replica_ahead");
 }
@@ -207,26 +210,27 @@ TEST(PromotionVerdict, EachSituation_NamesTheReplicaOrTheRule) {
 TEST(PromotionVerdict, MemberOnALostDisk_IsUncheckedAlthoughItsNodeResponds) {
   Assignment row = row_with_c_behind();
   row.replicas[1].disk = "new";
-  const ReplicaSurvey survey{{{"b", log_until(5, 1)}, {"c", log_until(5, 2)}}, ""};
-  EXPECT_THAT(judge_promotion(row, survey, "").unchecked, ElementsAre("a", "b"));
+  const operations::ReplicaSurvey survey{{{"b", log_until(5, 1)}, {"c", log_until(5, 2)}}, ""};
+  EXPECT_THAT(operations::judge_promotion(row, survey, "").unchecked, ElementsAre("a", "b"));
 }
 
 TEST(PromotionVerdict, AfterAQuorumRecovery_EvenARunningOwnerIsPromoted) {
   Assignment row = row_with_c_behind();
   row.in_sync.clear();
-  const ReplicaSurvey survey{{{"a", log_until(5, 9)}, {"b", log_until(5, 9)}}, ""};
-  EXPECT_THAT(why_commits_wait(row, 2, survey), HasSubstr("quorum recovery"));
-  EXPECT_EQ(judge_promotion(row, survey, "").to, "a");
-  EXPECT_THAT(judge_promotion(row, survey, "").unchecked, ElementsAre("c"));
+  const operations::ReplicaSurvey survey{{{"a", log_until(5, 9)}, {"b", log_until(5, 9)}}, ""};
+  EXPECT_THAT(operations::why_commits_wait(row, 2, survey), HasSubstr("quorum recovery"));
+  EXPECT_EQ(operations::judge_promotion(row, survey, "").to, "a");
+  EXPECT_THAT(operations::judge_promotion(row, survey, "").unchecked, ElementsAre("c"));
 }
 
 TEST(WhyCommitsWait, OwnerNamesNoReason_TheSurveyDoes) {
   const Assignment row = row_with_c_behind();
-  const ReplicaSurvey alone{{{"a", log_until(7, 9)}}, ""};
-  EXPECT_THAT(why_commits_wait(row, 2, {}), HasSubstr("owner a does not report"));
-  EXPECT_THAT(why_commits_wait(row, 2, {{{"a", ReplicaLog{}}}, ""}), HasSubstr("no usable log"));
-  EXPECT_THAT(why_commits_wait(row, 2, alone), HasSubstr("no working replica on b, c"));
-  EXPECT_EQ(why_commits_wait(row, 1, alone), "");
+  const operations::ReplicaSurvey alone{{{"a", log_until(7, 9)}}, ""};
+  EXPECT_THAT(operations::why_commits_wait(row, 2, {}), HasSubstr("owner a does not report"));
+  EXPECT_THAT(operations::why_commits_wait(row, 2, {{{"a", operations::ReplicaLog{}}}, ""}),
+              HasSubstr("no usable log"));
+  EXPECT_THAT(operations::why_commits_wait(row, 2, alone), HasSubstr("no working replica on b, c"));
+  EXPECT_EQ(operations::why_commits_wait(row, 1, alone), "");
 }
 
 }  // namespace

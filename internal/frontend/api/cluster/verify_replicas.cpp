@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "internal/frontend/api/cluster/replica_json.h"
-#include "internal/frontend/api/cluster/replicas.h"
 #include "internal/frontend/api/gate.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/operations/interface/replicas.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {
@@ -53,7 +53,7 @@ Task<http::Response> verify_replicas(Context& context, http::Request request) {
   if (!index) co_return http::error_response(400, "invalid partition");
   auto token = parse_verify_replicas_query(http::Query(request.query()));
   if (!token) co_return fail(context.env.log, kVerifyReplicasOp, token.error());
-  Replicas* replicas = context.options.replicas;
+  operations::Replicas* replicas = context.options.replicas;
   if (replicas == nullptr) {
     co_return http::error_response(409, "this node is not in a cluster, so it has no replicas");
   }

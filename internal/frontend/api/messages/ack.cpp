@@ -85,8 +85,8 @@ std::string_view gone_code(const Error& error) {
 // Under contract 3, 502 means that the owner may have applied the request. A request that never
 // left this node gets 503.
 Error for_contract(const Error& error, bool contract_3) {
-  const bool not_sent = error.code() == Errc::unreachable && error.os_errno() == kNotSentErrno;
-  return contract_3 && not_sent ? Error(Errc::owner_down, error.text()) : error;
+  const bool not_sent = error.code() == Errc::unreachable && error.has(kNotSent);
+  return contract_3 && not_sent ? error.with_code(Errc::owner_down) : error;
 }
 
 http::Response refuse_single(LogSink& log, SettleMode mode, const Error& error) {
@@ -199,7 +199,7 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
   }
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
-  if (row == nullptr) co_return http::error_response(404, "topic not found");
+  if (row == nullptr) co_return topic_not_found_response();
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, batch.how);
   HandleList list;
   list.handles.reserve(batch.handles.size());
@@ -284,7 +284,7 @@ Task<http::Response> ack(Context& context, http::Request request) {
   }
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
-  if (row == nullptr) co_return http::error_response(404, "topic not found");
+  if (row == nullptr) co_return topic_not_found_response();
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, how);
   auto settled =
       co_await context.broker.settle(name, row->topic.incarnation, query.value().handle, how);

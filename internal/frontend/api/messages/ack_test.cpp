@@ -175,7 +175,8 @@ TEST(Ack, Delay_NeedsANackAndFeatureLevel5) {
 TEST(Ack, NotSentToTheOwner_Is503UnderContract3) {
   Fixture f;
   f.topic("orders");
-  f.broker.refuse_settle.emplace("0:0:1", Error(Errc::unreachable, "refused", kNotSentErrno));
+  f.broker.refuse_settle.emplace("0:0:1",
+                                 Error(Errc::unreachable, "refused").with_reason(kNotSent));
   f.broker.refuse_settle.emplace("0:0:2", Error(Errc::unreachable, "timed out"));
   EXPECT_EQ(f.post("/v1/topics/orders/ack?receipt_handle=0:0:1").status, 502);
   f.headers["X-Narad-Client"] = "test";

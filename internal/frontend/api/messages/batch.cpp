@@ -9,6 +9,7 @@
 #include "pkg/json/document.h"
 #include "pkg/json/fields.h"
 #include "pkg/json/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::api {
 namespace {
@@ -136,7 +137,7 @@ Result<BatchRecord> take_binary_record(ByteReader& reader, KeyRule rule, bool wi
   NARAD_TRY(check_record(key, rule, value));
   BatchRecord record{std::string(key), std::string(value), rule};
   if (!with_headers) return record;
-  NARAD_TRY(record.headers, parse_binary_headers(headers));
+  NARAD_TRY(record.headers, formats::parse_binary_headers(headers));
   if (delay_ms != 0) {
     NARAD_TRY(record.delay, checked_delay(delay_ms));
   }
@@ -157,7 +158,7 @@ Error array_instead_of_lines() {
 Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& record) {
   if (value.is(json::Kind::null)) return ok();
   if (field == ExtraField::headers) {
-    NARAD_TRY(record.headers, parse_json_headers(value));
+    NARAD_TRY(record.headers, formats::parse_json_headers(value));
   } else if (field == ExtraField::delay_ms) {
     NARAD_TRY(record.delay, checked_delay(json::as<std::uint64_t>(value)));
   } else {
@@ -180,10 +181,11 @@ Error repeated_field(std::string_view name) {
   return bad_input(cat("invalid json: field ", json::quote(name), " is given more than once"));
 }
 
-std::string record_name(BatchFormat format, std::size_t index, std::uint32_t line) {
-  if (format == BatchFormat::json) return cat("message ", index);
-  if (format == BatchFormat::ndjson) return cat("record ", index + 1, ": line ", line);
-  return cat("record ", index + 1);
+Error about_record(const Error& error, BatchFormat format, std::size_t index, std::uint32_t line) {
+  const Error numbered = error.with_reason(reasons::kRecord, index + 1);
+  if (format == BatchFormat::json) return numbered.with_context(cat("message ", index));
+  if (format == BatchFormat::binary) return numbered.with_context(cat("record ", index + 1));
+  return numbered.with_context(cat("record ", index + 1, ": line ", line));
 }
 
 Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body, KeyRule rule) {
@@ -201,7 +203,7 @@ Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body, KeyRu
   records.reserve(std::min<std::size_t>(count, reader.remaining() / kRecordBytesMin));
   for (std::size_t i = 0; i < count; ++i) {
     auto record = take_binary_record(reader, rule, with_headers);
-    if (!record) return record.error().with_context(record_name(BatchFormat::binary, i));
+    if (!record) return about_record(record.error(), BatchFormat::binary, i);
     records.push_back(std::move(record.value()));
   }
   if (reader.remaining() != 0) {
@@ -223,7 +225,7 @@ Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body, KeyRu
                       ? Result<BatchRecord>(array_instead_of_lines())
                       : parse_line(line, rule);
     if (!record) {
-      return record.error().with_context(record_name(BatchFormat::ndjson, records.size(), number));
+      return about_record(record.error(), BatchFormat::ndjson, records.size(), number);
     }
     record.value().line = number;
     records.push_back(std::move(record.value()));

@@ -26,7 +26,7 @@
 #include <vector>
 
 #include "internal/core/model/message_id.h"
-#include "internal/frontend/api/messages/header_formats.h"
+#include "internal/messages/formats/header_formats.h"
 #include "pkg/base/result.h"
 
 namespace narad::api {
@@ -55,9 +55,10 @@ struct BatchRecord {
   bool needs_queue_level() const { return !headers.empty() || is_delayed() || !id.empty(); }
 };
 
-// Returns the start of an error text about the record at `index`, which counts from 0: "record 1"
-// (binary), "record 1: line 3" (ndjson) or "message 0" (json). Clients parse these texts.
-std::string record_name(BatchFormat format, std::size_t index, std::uint32_t line = 0);
+// Says that `error` is about the record at `index`, which counts from 0. The text then begins with
+// "record 1" (binary), "record 1: line 3" (ndjson) or "message 0" (json). Older clients parse that.
+Error about_record(const Error& error, BatchFormat format, std::size_t index,
+                   std::uint32_t line = 0);
 
 // Errors: invalid_argument (malformed, an empty batch or value, a key that is over kKeyBytesMax or
 // breaks its rule, too many records) or too_large (a value over kMessageBytesMax).

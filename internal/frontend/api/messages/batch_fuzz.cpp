@@ -14,7 +14,7 @@ std::string encode(const std::vector<narad::api::BatchRecord>& records, bool wit
   for (const auto& r : records) {
     w.u32(static_cast<std::uint32_t>(r.key.size()));
     w.u32(static_cast<std::uint32_t>(r.value.size()));
-    const std::string headers = narad::api::binary_headers(r.headers);
+    const std::string headers = narad::formats::binary_headers(r.headers);
     const std::string_view id = r.id.empty() ? std::string_view() : r.id.view();
     if (with_headers) {
       w.u32(static_cast<std::uint32_t>(headers.size()));
@@ -39,8 +39,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   NARAD_ASSERT(!records.value().empty());
   NARAD_ASSERT(records.value().size() <= narad::api::kBatchRecordsMax);
   for (const auto& r : records.value()) {
-    NARAD_ASSERT(!r.value.empty() && r.value.size() <= narad::api::kMessageBytesMax);
-    NARAD_ASSERT(r.key.size() <= narad::api::kKeyBytesMax);
+    NARAD_ASSERT(!r.value.empty() && r.value.size() <= narad::kMessageBytesMax);
+    NARAD_ASSERT(r.key.size() <= narad::kKeyBytesMax);
   }
   NARAD_ASSERT(encode(records.value(), body.starts_with("NRB2")) == body);
   return 0;

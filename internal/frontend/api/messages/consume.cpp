@@ -3,11 +3,11 @@
 #include <limits>
 
 #include "internal/frontend/api/messages/ack.h"
-#include "internal/frontend/api/messages/header_formats.h"
-#include "internal/frontend/api/messages/message_json.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/messages/formats/header_formats.h"
+#include "internal/messages/formats/message_json.h"
 #include "pkg/base/bytes.h"
 #include "pkg/http/accept.h"
 
@@ -57,7 +57,7 @@ constexpr Shape kArray{"[", ',', "]\n"};
 constexpr Shape kWrapped{R"({"messages":[)", ',', "]}\n", 4 << 20, 8 << 20};
 
 const Shape& shape_of(const Context& context, const http::Request& request,
-                      const ConsumeQuery& query, MessageFormat format) {
+                      const ConsumeQuery& query, formats::MessageFormat format) {
   if (!query.max || format.lines) return kPlain;
   return uses_contract_3(context, request) ? kWrapped : kArray;
 }
@@ -65,7 +65,8 @@ const Shape& shape_of(const Context& context, const http::Request& request,
 // Returns a 200 with the messages, and removes the included ones from `messages`. The body stays
 // within `budget` bytes. Only its first message may exceed the shape's limit.
 http::Response messages_response(const Topic& topic, std::vector<LeasedMessage>& messages,
-                                 const Shape& shape, MessageFormat format, std::uint64_t budget) {
+                                 const Shape& shape, formats::MessageFormat format,
+                                 std::uint64_t budget) {
   const std::uint64_t bytes_max = std::min(budget, shape.bytes_max);
   std::size_t bytes = 64;
   for (const LeasedMessage& m : messages) {
@@ -79,8 +80,8 @@ http::Response messages_response(const Topic& topic, std::vector<LeasedMessage>&
     const std::size_t before = body.size();
     const bool first = m == messages.begin();
     if (!first) body += shape.separator;
-    const LeaseFields lease{m->handle, m->delivery_count, m->lease_ends};
-    append_message(body, topic, m->handle.partition, m->record, &lease, format);
+    const formats::LeaseFields lease{m->handle, m->delivery_count, m->lease_ends};
+    formats::append_message(body, topic, m->handle.partition, m->record, &lease, format);
     if (body.size() + shape.end.size() <= (first ? budget : bytes_max)) continue;
     body.resize(before);
     break;
@@ -110,8 +111,9 @@ void append_binary(std::string& body, const LeasedMessage& m, const Topic* for_v
   if (for_version_2 != nullptr) {
     if (!m.record.attributes.empty()) {
       const MessageAttributes attributes = decode_attributes(m.record.attributes);
-      headers = binary_headers(attributes.headers);
-      if (!attributes.origins.empty()) origin = dead_letter_json(attributes.origins.back());
+      headers = formats::binary_headers(attributes.headers);
+      if (!attributes.origins.empty())
+        origin = formats::dead_letter_json(attributes.origins.back());
     }
     const MessageId id = m.record.id_at(for_version_2->incarnation, m.handle.partition);
     append_le(body, static_cast<std::uint32_t>(headers.size()),
@@ -235,13 +237,13 @@ Task<std::optional<http::Response>> prepare(Context& context, http::Request& req
 }
 
 Task<http::Response> replay(Context& context, const Topic& topic, ReplayRequest wanted,
-                            MessageFormat format) {
+                            formats::MessageFormat format) {
   const PartitionId partition = wanted.partition;
   auto record = co_await context.broker.replay(std::move(wanted));
   if (!record) co_return fail(context.env.log, "consume", record.error());
   if (!record.value()) co_return http::empty_response(204);
   std::string body;
-  append_message(body, topic, partition, *record.value(), nullptr, format);
+  formats::append_message(body, topic, partition, *record.value(), nullptr, format);
   body += '\n';
   http::Response response = http::json_response(200, std::move(body));
   if (format.lines) response.content_type = kLines;
@@ -266,7 +268,7 @@ Task<http::Response> consume(Context& context, http::Request request) {
   if (!handles) co_return finished(fail(log, "consume", handles.error()), query);
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
-  if (row == nullptr) co_return finished(http::error_response(404, "topic not found"), query);
+  if (row == nullptr) co_return finished(topic_not_found_response(), query);
   std::optional<PartitionId> partition;
   if (query.partition) {
     auto in_topic = partition_in(row->topic, *query.partition);
@@ -280,7 +282,7 @@ Task<http::Response> consume(Context& context, http::Request request) {
   if (handles.value().size() > 0) {
     acks = co_await apply_acks(context, row->topic, std::move(handles.value()));
   }
-  const MessageFormat format{query.base64, accepts_lines(request)};
+  const formats::MessageFormat format{query.base64, accepts_lines(request)};
   if (query.offset) {
     ReplayRequest wanted{name, row->topic.incarnation, *partition, *query.offset};
     http::Response response = co_await replay(context, row->topic, std::move(wanted), format);

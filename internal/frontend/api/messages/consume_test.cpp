@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/frontend/api/api_for_test.h"
-#include "internal/frontend/api/messages/message_json.h"
+#include "internal/messages/formats/message_json.h"
 
 namespace narad::api {
 namespace {
@@ -175,11 +175,11 @@ TEST(Consume, BrokerRefusals_KeepTheirStatus) {
 
 // ---- the payload rule
 
-std::string payload_of(std::string payload, MessageFormat format = {}) {
+std::string payload_of(std::string payload, formats::MessageFormat format = {}) {
   StoredRecord record;
   record.payload = std::move(payload);
   std::string out;
-  append_message(out, topic_t(), PartitionId(0), record, nullptr, format);
+  formats::append_message(out, topic_t(), PartitionId(0), record, nullptr, format);
   const std::size_t begin = out.find("\"payload\":") + 10, end = out.find(",\"timestamp\"");
   return out.substr(begin, end - begin);
 }
@@ -212,7 +212,7 @@ TEST(Timestamp, Milliseconds_AreFloored) {
     StoredRecord record;
     record.commit_time = UnixMillis(ms);
     std::string out;
-    append_message(out, topic_t(), PartitionId(0), record, nullptr, {});
+    formats::append_message(out, topic_t(), PartitionId(0), record, nullptr, {});
     return without_ids(out.substr(out.find("timestamp")));
   };
   EXPECT_EQ(stamp(1999), "timestamp\":1}");
@@ -424,14 +424,15 @@ TEST(ConsumeWithAcks, AnyListUpToTheLimit_IsCounted) {
 TEST(ConsumeWithAcks, FailedAcks_AreReportedAndOnlyThoseToRetryEndTheWait) {
   Fixture f;
   f.topic("t");
-  const std::pair<Error, char> cases[] = {{already_acked(), 'A'},
-                                          {lease_lost(), 'L'},
-                                          {Error(Errc::not_found, "x"), 'D'},
-                                          {Error(Errc::data_loss, "x"), 'E'},
-                                          {Error(Errc::owner_down, "x"), 'R'},
-                                          {Error(Errc::not_owner, "x"), 'R'},
-                                          {Error(Errc::unreachable, "x", kNotSentErrno), 'R'},
-                                          {Error(Errc::unreachable, "x"), 'U'}};
+  const std::pair<Error, char> cases[] = {
+      {already_acked(), 'A'},
+      {lease_lost(), 'L'},
+      {Error(Errc::not_found, "x"), 'D'},
+      {Error(Errc::data_loss, "x"), 'E'},
+      {Error(Errc::owner_down, "x"), 'R'},
+      {Error(Errc::not_owner, "x"), 'R'},
+      {Error(Errc::unreachable, "x").with_reason(kNotSent), 'R'},
+      {Error(Errc::unreachable, "x"), 'U'}};
   for (const auto& [error, letter] : cases) {
     f.broker.refuse_settle.insert_or_assign("0:1:2", error);
     const auto response = f.post(cat(kConsume, "?wait=2s"), R"({"ack":["x","0:0:1","","0:1:2"]})");

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <set>
 
-#include "internal/frontend/api/queues/queues.h"
+#include "internal/messages/interface/queues.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {
@@ -40,7 +40,7 @@ Result<Destination> find_destination(Context& context, const std::string& name) 
   const metastore::ViewPtr view = context.broker.view();
   Destination to;
   to.row = view->topics.get(name);
-  if (to.row == nullptr) return Error(Errc::not_found, "topic not found");
+  if (to.row == nullptr) return no_such_topic();
   if (to.row->topic.role == TopicRole::child && to.row->topic.fanout_delay_ms > 0) {
     context.http_metrics.rejected(name, "delayed_child");
     return Error(Errc::conflict, "direct produce to a delayed child topic is not allowed");
@@ -50,9 +50,9 @@ Result<Destination> find_destination(Context& context, const std::string& name) 
   return to;
 }
 
-Task<Result<std::optional<InvalidPayload>>> check_schema(Context& context, const Destination& to,
-                                                         std::span<const BatchRecord> records,
-                                                         std::shared_ptr<const void> owner) {
+Task<Result<std::optional<schemas::InvalidPayload>>> check_schema(
+    Context& context, const Destination& to, std::span<const BatchRecord> records,
+    std::shared_ptr<const void> owner) {
   std::vector<std::string_view> payloads;
   payloads.reserve(records.size());
   for (const BatchRecord& record : records) payloads.push_back(record.value);

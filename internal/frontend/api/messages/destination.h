@@ -24,9 +24,9 @@ Result<Destination> find_destination(Context& context, const std::string& name);
 
 // Returns the first record that the topic's schema rejects. `owner` owns the records. REQUIRES: the
 // topic has a schema.
-Task<Result<std::optional<InvalidPayload>>> check_schema(Context& context, const Destination& to,
-                                                         std::span<const BatchRecord> records,
-                                                         std::shared_ptr<const void> owner);
+Task<Result<std::optional<schemas::InvalidPayload>>> check_schema(
+    Context& context, const Destination& to, std::span<const BatchRecord> records,
+    std::shared_ptr<const void> owner);
 // Refuses a delay that retention would outrun, in the topic or in a child that gets a copy.
 Result<void> check_delay(const Context& context, const Destination& to, const BatchRecord& record);
 

@@ -200,7 +200,7 @@ Result<std::vector<BatchRecord>> parse_json_batch(std::string_view body) {
   records.reserve(messages.size());
   for (const std::string_view message : messages) {
     auto record = parse_message(message);
-    if (!record) return record.error().with_context(record_name(BatchFormat::json, records.size()));
+    if (!record) return about_record(record.error(), BatchFormat::json, records.size());
     records.push_back(std::move(record.value()));
   }
   return records;

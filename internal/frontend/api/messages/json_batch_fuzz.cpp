@@ -42,7 +42,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (std::size_t i = 0; i < list.size(); ++i) {
     const api::BatchRecord& record = records.value()[i];
     const json::Value message = list.element(i);
-    NARAD_ASSERT(!record.value.empty() && record.value.size() <= api::kMessageBytesMax);
+    NARAD_ASSERT(!record.value.empty() && record.value.size() <= kMessageBytesMax);
     if (text_of(message, "payload_encoding").empty()) {
       NARAD_ASSERT(record.value == field(message, "payload")->raw());
     } else {

@@ -1,8 +1,8 @@
 // Fuzzes the NDJSON batch parser. Any input must yield an error, or records within the limits that
 // survive a round trip through base64 lines and that consume can serialize.
 #include "internal/frontend/api/messages/batch.h"
-#include "internal/frontend/api/messages/message_json.h"
 #include "internal/frontend/api/options.h"
+#include "internal/messages/formats/message_json.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
@@ -18,8 +18,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (body.find('\n') == std::string_view::npos) NARAD_ASSERT(narad::json::is_payload(body));
   std::string again;
   for (const auto& r : records.value()) {
-    NARAD_ASSERT(!r.value.empty() && r.value.size() <= narad::api::kMessageBytesMax);
-    NARAD_ASSERT(r.key.size() <= narad::api::kKeyBytesMax);
+    NARAD_ASSERT(!r.value.empty() && r.value.size() <= narad::kMessageBytesMax);
+    NARAD_ASSERT(r.key.size() <= narad::kKeyBytesMax);
     again += "{\"key_base64\":\"" + narad::to_base64(narad::as_bytes(r.key)) + '"';
     again += ",\"value_base64\":\"" + narad::to_base64(narad::as_bytes(r.value)) + "\"}\n";
 
@@ -30,8 +30,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       std::string line;
       narad::Topic topic;
       topic.name = "t";
-      narad::api::append_message(line, topic, narad::PartitionId(0), stored, nullptr,
-                                 {base64, true});
+      narad::formats::append_message(line, topic, narad::PartitionId(0), stored, nullptr,
+                                     {base64, true});
       // The message is one level around its payload.
       NARAD_ASSERT(narad::json::check(line, narad::json::kPayloadDepthMax + 1).has_value(), line);
       NARAD_ASSERT(line.find('\n') == std::string::npos, line);

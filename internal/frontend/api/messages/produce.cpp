@@ -82,7 +82,7 @@ Result<Records> parse_batch(const BatchHead& head, std::string_view body) {
 Task<Result<void>> check_records(Context& context, const Destination& to, BatchHead head,
                                  std::shared_ptr<const Records> records) {
   const auto about = [&](std::size_t index, const Error& error) {
-    return error.with_context(record_name(head.format, index, (*records)[index].line));
+    return about_record(error, head.format, index, (*records)[index].line);
   };
   Result<void> in_range = ok();
   std::size_t count = 0;
@@ -105,7 +105,7 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
   LogSink& log = context.env.log;
   const auto delay = parse_produce_delay(http::Query(request.query()));
   if (!delay) co_return fail(log, "produce", delay.error());
-  if (const auto fields = parse_header_fields(request.headers);
+  if (const auto fields = formats::parse_header_fields(request.headers);
       !fields || !fields.value().empty()) {
     co_return http::error_response(
         400, "a batch takes no X-Narad-Header fields: set headers on each message");
@@ -166,7 +166,7 @@ Result<BatchRecord> describe_single(const Context& context, const http::Request&
   if (record.key_rule == KeyRule::text && has_binary_key(record)) {
     return bad_input("key is not valid UTF-8");
   }
-  NARAD_TRY(record.headers, parse_header_fields(request.headers));
+  NARAD_TRY(record.headers, formats::parse_header_fields(request.headers));
   return record;
 }
 
@@ -208,7 +208,7 @@ Task<http::Response> produce(Context& context, http::Request request) {
     if (auto refusal = co_await require_level(context, to.value(), *level))
       co_return std::move(*refusal);
   }
-  if (to.value().stores_ids) add_trace_header(request.headers, record.headers);
+  if (to.value().stores_ids) formats::add_trace_header(request.headers, record.headers);
 
   const UnixMillis now = context.env.clock.wall_millis();
   place(context, to.value(), record, now);

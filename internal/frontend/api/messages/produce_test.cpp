@@ -175,6 +175,7 @@ TEST(ProduceBatch, OneBadRecord_AcceptsNothingAndNamesIt) {
                          "{\"value\":1}\n{\"value\":2}\n\n{\"value\":\"x\"}");
   EXPECT_EQ(response.status, 400);
   EXPECT_TRUE(f.error(response).starts_with("record 3: line 4: ")) << response.body;
+  EXPECT_EQ(response.headers.get("X-Narad-Reason"), "record=3");
   response = f.post("/v1/topics/orders/produce:batch", "{\"value\":1}\n{\"valve\":2}\n");
   EXPECT_EQ(response.status, 400);
   EXPECT_TRUE(f.error(response).starts_with("record 2: line 2: ")) << response.body;

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/frontend/api/api_for_test.h"
-#include "internal/frontend/api/messages/header_formats.h"
+#include "internal/messages/formats/header_formats.h"
 #include "pkg/json/fields.h"
 
 namespace narad::api {
@@ -46,7 +46,7 @@ TEST(QueueFields, AllBatchFormats_CarryHeadersDelaysAndIds) {
   const std::string fields =
       cat(R"("headers":{"A":"1","b":{"base64":"/w=="}},"delay_ms":5,"id":")", kGivenId, "\"}");
   const MessageHeaders headers{{"A", "1"}, {"b", "\xff", true}};
-  const std::string block = binary_headers(headers);
+  const std::string block = formats::binary_headers(headers);
   Bytes binary = to_bytes("NRB2");
   for (const std::size_t n : {std::size_t{1}, std::size_t{0}, std::size_t{1}, block.size(),
                               MessageId::kBytes, std::size_t{5}}) {
@@ -94,6 +94,17 @@ TEST(QueueFields, BelowTheFeatureLevel_NothingNewIsStoredOrIgnored) {
   EXPECT_EQ(f.post("/v1/topics/jobs/purge").status, 409);
 }
 
+TEST(QueueFields, Refusals_NameTheirReasonsInAHeader) {
+  QueueFixture f(kQueueFeatureLevel - 1);
+  const auto reasons = [](const http::Response& response) {
+    return std::string(response.headers.get("X-Narad-Reason").value_or("none"));
+  };
+  EXPECT_TRUE(reasons(f.produce("?delay=1s")).starts_with("feature_level=10"));
+  EXPECT_EQ(reasons(f.get("/v1/topics/other/consume")), "topic_not_found");
+  EXPECT_EQ(reasons(f.post("/v1/topics/other/produce", "x")), "topic_not_found");
+  EXPECT_EQ(reasons(f.get("/v1/topics/jobs/consume?max=0")), "none");
+}
+
 TEST(QueueFields, Consume_ShowsHeadersAndTheOriginInJsonAndInVersion2) {
   QueueFixture f;
   LeasedMessage message = leased(0, 1, 2, "", "1");
@@ -115,7 +126,7 @@ TEST(QueueFields, Consume_ShowsHeadersAndTheOriginInJsonAndInVersion2) {
   const std::string binary = f.get("/v1/topics/jobs/consume?max=1").body;
   EXPECT_TRUE(binary.starts_with("NRC2"));
   EXPECT_EQ(binary.substr(8 + 56),
-            cat(message.record.id.view(), "1", binary_headers({{"a", "\"<"}}), origin));
+            cat(message.record.id.view(), "1", formats::binary_headers({{"a", "\"<"}}), origin));
 }
 
 TEST(QueueFields, SettleOptions_AreRefusedWithTheWrongMode) {

@@ -1,20 +1,20 @@
 // GET /v1/topics/{topic}/messages: the unsettled messages of a topic, without leasing them.
-#include "internal/frontend/api/messages/message_json.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/messages/formats/message_json.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
 
-std::string peeked_body(const Topic& topic, const PeekedMessages& found, MessageFormat format,
-                        UnixMillis now) {
+std::string peeked_body(const Topic& topic, const messages::PeekedMessages& found,
+                        formats::MessageFormat format, UnixMillis now) {
   json::Writer w;
   w.begin_object().key("messages").begin_array();
   for (const auto& [partition, peeked] : found.messages) {
     std::string text;
-    append_message(text, topic, partition, peeked.record, nullptr, format);
+    formats::append_message(text, topic, partition, peeked.record, nullptr, format);
     text.pop_back();
     text +=
         cat(R"(,"state":")", to_string(peeked.state), R"(","delivery_count":)", peeked.deliveries);
@@ -48,7 +48,7 @@ Task<http::Response> peek(Context& context, http::Request request) {
 
   const InFlightLimit::Permit permit(context.consumes, request, query.limit);
   if (!permit.granted()) co_return context.consumes.refusal();
-  const PeekRequest wanted{
+  const messages::PeekRequest wanted{
       {partition.value(), query.offset}, query.one_partition, query.limit, query.state};
   const auto found = co_await context.options.queues->peek(row.value(), wanted);
   if (!found) co_return fail(log, "peek", found.error());

@@ -13,7 +13,7 @@ Task<http::Response> purge(Context& context, http::Request request) {
   const auto row = find_queue(context, request);
   if (!row) co_return fail(log, "purge", row.error());
   const std::string& name = row.value()->topic.name;
-  const PurgeRequest wanted{query.value().dry_run, query.value().partial};
+  const messages::PurgeRequest wanted{query.value().dry_run, query.value().partial};
   if (wanted.dry_run || wanted.partial) {
     call_of(request).target = cat(name, wanted.dry_run ? " (dry run)" : " (partial)");
   }

@@ -1,7 +1,7 @@
 #pragma once
 // What the handlers in this directory share.
-#include "internal/frontend/api/queues/queues.h"
 #include "internal/frontend/api/routes.h"
+#include "internal/messages/interface/queues.h"
 
 namespace narad::api {
 
@@ -10,7 +10,7 @@ namespace narad::api {
 inline Result<metastore::TopicRowPtr> find_queue(Context& context, const http::Request& request,
                                                  bool needs_queues = true) {
   metastore::TopicRowPtr row = context.broker.view()->topics.get(request.match.param("topic"));
-  if (row == nullptr) return Error(Errc::not_found, "topic not found");
+  if (row == nullptr) return no_such_topic();
   if (needs_queues && context.options.queues == nullptr) {
     return Error(Errc::unavailable, "this node does not serve peeks, purges and redrives");
   }

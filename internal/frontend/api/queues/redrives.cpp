@@ -10,8 +10,8 @@
 namespace narad::api {
 namespace {
 
-Result<RedriveRequest> parse_redrive_request(std::string body) {
-  RedriveRequest out;
+Result<messages::RedriveRequest> parse_redrive_request(std::string body) {
+  messages::RedriveRequest out;
   if (body.empty()) return out;
   std::optional<std::int64_t> count, rate;
   NARAD_TRY(const auto document, json::parse_body(std::move(body)));

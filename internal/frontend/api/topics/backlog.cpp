@@ -1,5 +1,5 @@
 // GET /v1/backlog: the backlog of a page of topics.
-#include "internal/frontend/api/topics/backlog.h"
+#include "internal/messages/interface/backlogs.h"
 
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
@@ -10,11 +10,12 @@ namespace narad::api {
 namespace {
 
 std::string backlog_body(const std::vector<metastore::TopicRowPtr>& rows,
-                         const BacklogSummary& summary, std::string_view next_page_token) {
+                         const messages::BacklogSummary& summary,
+                         std::string_view next_page_token) {
   json::Writer w;
   w.begin_object().member("next_page_token", next_page_token).key("topics").begin_array();
   for (std::size_t i = 0; i < rows.size(); ++i) {
-    const TopicBacklog& backlog = summary.topics[i];
+    const messages::TopicBacklog& backlog = summary.topics[i];
     w.begin_object()
         .member("name", rows[i]->topic.name)
         .member("id", to_hex16(rows[i]->topic.incarnation.value()))
@@ -57,7 +58,7 @@ Task<http::Response> list_backlog(Context& context, http::Request request) {
   std::erase_if(rows, [&](const metastore::TopicRowPtr& row) {
     return !may_read(context.options, call_of(request).caller, row->topic);
   });
-  const BacklogSummary summary = co_await context.options.backlogs->summarize(rows);
+  const messages::BacklogSummary summary = co_await context.options.backlogs->summarize(rows);
   co_return http::json_response(200, backlog_body(rows, summary, next));
 }
 

@@ -1,4 +1,4 @@
-#include "internal/frontend/api/topics/backlog.h"
+#include "internal/messages/interface/backlogs.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,9 +12,9 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-struct FakeBacklogs final : Backlogs {
-  Task<BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override {
-    BacklogSummary summary;
+struct FakeBacklogs final : messages::Backlogs {
+  Task<messages::BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override {
+    messages::BacklogSummary summary;
     asked.clear();
     for (const metastore::TopicRowPtr& row : topics) {
       asked.push_back(row->topic.name);

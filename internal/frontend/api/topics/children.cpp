@@ -1,4 +1,5 @@
 // Handlers that create, attach, list and detach fan-out children.
+#include "internal/core/model/names.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/api/topics/fanout.h"
@@ -10,8 +11,12 @@ namespace {
 
 using Refusal = std::optional<http::Response>;
 
-http::Response missing(std::string_view role, std::string_view name) {
-  return http::error_response(404, cat(role, " topic not found: ", name));
+http::Response no_parent(std::string_view name) {
+  return with_reasons(http::error_response(404, cat("parent topic not found: ", name)),
+                      no_such_topic());
+}
+http::Response no_child(std::string_view name) {
+  return http::error_response(404, cat("child topic not found: ", name));
 }
 
 // Waits until this node knows every topic that the cluster has. Without that, a topic of another
@@ -42,7 +47,7 @@ Task<http::Response> create_child(Context& context, const Call& call, metastore:
   const std::string& name = spec.link.parent;
   if (auto denied = check_manage(call.caller, *view, name)) co_return std::move(*denied);
   const metastore::TopicRow* parent = view->topics.find(name);
-  if (parent == nullptr) co_return missing("parent", name);
+  if (parent == nullptr) co_return no_parent(name);
   spec.link.parent_incarnation = parent->topic.incarnation;
   if (auto refusal = co_await check_level(context)) co_return std::move(*refusal);
   const auto child = co_await context.broker.create_child(std::move(spec));
@@ -64,8 +69,8 @@ Task<http::Response> attach_child(Context& context, http::Request request) {
   }
   const metastore::TopicRow* parent = view->topics.find(wanted.link.parent);
   const metastore::TopicRow* child = view->topics.find(wanted.child);
-  if (parent == nullptr) co_return missing("parent", wanted.link.parent);
-  if (child == nullptr) co_return missing("child", wanted.child);
+  if (parent == nullptr) co_return no_parent(wanted.link.parent);
+  if (child == nullptr) co_return no_child(wanted.child);
   wanted.link.parent_incarnation = parent->topic.incarnation;
   if (auto refusal = co_await check_level(context)) co_return std::move(*refusal);
   const auto linked = co_await context.broker.attach_child(
@@ -80,7 +85,7 @@ Task<http::Response> list_children(Context& context, http::Request request) {
   if (!context.broker.view()->topics.contains(name)) (void)co_await context.broker.catch_up();
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRow* parent = view->topics.find(name);
-  if (parent == nullptr) co_return http::error_response(404, "topic not found");
+  if (parent == nullptr) co_return topic_not_found_response();
   if (auto denied = check_read(context.options, call_of(request).caller, parent->topic)) {
     co_return std::move(*denied);
   }
@@ -96,8 +101,8 @@ Task<http::Response> detach_child(Context& context, http::Request request) {
   call.target = cat(parent, "/", child);
   if (auto refusal = co_await catch_up(context, call, kOp)) co_return std::move(*refusal);
   const metastore::ViewPtr view = context.broker.view();
-  if (!view->topics.contains(parent)) co_return missing("parent", parent);
-  if (!view->topics.contains(child)) co_return missing("child", child);
+  if (!view->topics.contains(parent)) co_return no_parent(parent);
+  if (!view->topics.contains(child)) co_return no_child(child);
   if (check_manage(call.caller, *view, parent) && check_manage(call.caller, *view, child)) {
     co_return forbidden(cat("user ", security::name_of(call.caller), " owns neither ", parent,
                             " nor ", child, ", and has no admin grant"));

@@ -97,6 +97,10 @@ TEST(Children, InvalidAttach_IsRefusedWithoutAskingTheOwners) {
   EXPECT_THAT(f.attach(R"({"child":"audit","from":"oldest"})"), refused(400, "from must be"));
   EXPECT_THAT(f.attach(R"({"child":"nobody"})"), refused(404, "child topic not found: nobody"));
   EXPECT_THAT(f.attach(R"({"child":"audit"})", "nobody"), refused(404, "parent topic not found"));
+  EXPECT_EQ(f.get("/v1/topics/nobody/children").headers.get("X-Narad-Reason"), "topic_not_found");
+  EXPECT_EQ(
+      f.post("/v1/topics/nobody/children", R"({"child":"audit"})").headers.get("X-Narad-Reason"),
+      "topic_not_found");
   EXPECT_THAT(f.attach(R"({"child":"audit","delay_ms":604800000})"), refused(409, "too short"));
   EXPECT_EQ(f.reads, 0);
 }

@@ -14,8 +14,6 @@ using EarlyResponse = std::optional<http::Response>;
 
 constexpr int kSchemaTries = 3;
 
-Error topic_not_found() { return Error(Errc::not_found, "topic not found"); }
-
 // Below feature level 5, some nodes may be unable to read or compile such a version.
 bool must_wait_for_level(const Context& context, const NewSchema& schema) {
   return context.broker.view()->feature_level < kClientsFeatureLevel &&
@@ -34,16 +32,16 @@ Result<void> check_base_version(const metastore::TopicRow& row, const NewSchema&
 // Returns whether `schema` differs from the topic's latest version, or an error if it may not
 // follow it. `previous` is that version's compiled form, or null. Pure. REQUIRES: the topic has a
 // schema.
-Result<bool> is_compatible_change(const metastore::TopicRow& row, SchemaPtr previous,
+Result<bool> is_compatible_change(const metastore::TopicRow& row, schemas::SchemaPtr previous,
                                   const NewSchema& schema) {
   const metastore::SchemaVersion& latest = *row.schema();
   if (previous == nullptr) {
-    NARAD_TRY(previous, compile_stored(row.topic.name, latest));
+    NARAD_TRY(previous, schemas::compile_stored(row.topic.name, latest));
   }
-  SchemaPtr next = schema.compiled.lock();
+  schemas::SchemaPtr next = schema.compiled.lock();
   if (next == nullptr) {
     const metastore::SchemaVersion version{latest.version + 1, schema.text, {}, schema.strict};
-    NARAD_TRY(next, compile_stored(row.topic.name, version));
+    NARAD_TRY(next, schemas::compile_stored(row.topic.name, version));
   }
   if (jsonschema::same_but_for_annotations(*previous, *next)) return false;
   if (!schema.strict) {
@@ -85,7 +83,7 @@ Task<Result<NewSchema>> read_schema(Context& context, const http::Request& reque
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
   const bool is_stored = row != nullptr && row->schema() != nullptr &&
                          json::compact(row->schema()->text).value_or("") == compacted;
-  NARAD_CO_TRY(const SchemaPtr compiled,
+  NARAD_CO_TRY(const schemas::SchemaPtr compiled,
                co_await context.schemas.compile_new(compacted, strict, is_stored));
   co_return NewSchema{std::move(compacted), strict, compiled->uses_extended_syntax(), compiled,
                       base_version};
@@ -122,7 +120,7 @@ Task<EarlyResponse> check_schema_preconditions(Context& context, const Call& cal
   const Result<void> current = co_await context.broker.catch_up();
   if (!current) co_return fail_write(context, call, kOp, current.error());
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
-  const Result<void> based = row != nullptr ? check_base_version(*row, schema) : topic_not_found();
+  const Result<void> based = row != nullptr ? check_base_version(*row, schema) : no_such_topic();
   if (!based) co_return fail(context.env.log, kOp, based.error());
   co_return std::nullopt;
 }
@@ -130,7 +128,7 @@ Task<EarlyResponse> check_schema_preconditions(Context& context, const Call& cal
 Task<Result<void>> add_schema(Context& context, std::string topic, NewSchema schema) {
   for (int attempt = 1;; ++attempt) {
     const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
-    if (row == nullptr) co_return topic_not_found();
+    if (row == nullptr) co_return no_such_topic();
     if (row->topic.role == TopicRole::child) {
       co_return Error(Errc::conflict,
                       "cannot change the schema of a child topic: it uses its parent's schema");
@@ -163,7 +161,7 @@ Task<http::Response> get_schema(Context& context, http::Request request) {
   // The topic may have just been created through another node.
   if (!context.broker.view()->topics.contains(name)) (void)co_await context.broker.catch_up();
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
-  if (row == nullptr) co_return http::error_response(404, "topic not found");
+  if (row == nullptr) co_return topic_not_found_response();
   if (auto denied = check_read(context.options, call_of(request).caller, row->topic)) {
     co_return std::move(*denied);
   }

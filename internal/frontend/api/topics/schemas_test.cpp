@@ -1,4 +1,4 @@
-#include "internal/frontend/api/topics/schemas.h"
+#include "internal/messages/schemas/schemas.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -67,7 +67,7 @@ metrics::Registry& with_narad_metrics(metrics::Registry& registry) {
 }
 
 struct ValidationRig {
-  using Verdict = Result<std::optional<InvalidPayload>>;
+  using Verdict = Result<std::optional<schemas::InvalidPayload>>;
 
   sim::Solo solo;
   Env& real = solo.env();
@@ -75,8 +75,8 @@ struct ValidationRig {
   Env env{real.executor, real.clock, real.timers,  real.random,  real.fs,     jobs,
           real.net,      real.log,   real.process, real.signals, real.parking};
   metrics::Registry registry;
-  SchemaCache cache{env};
-  PayloadValidator validator{env, with_narad_metrics(registry), cache};
+  schemas::SchemaCache cache{env};
+  schemas::PayloadValidator validator{env, with_narad_metrics(registry), cache};
 
   Task<Verdict> start(metastore::TopicRowPtr row, std::vector<std::string_view> payloads) {
     return validator.validate(std::move(row), std::move(payloads), nullptr);
@@ -104,7 +104,7 @@ TEST(PayloadValidator, SmallButExpensivePayloads_ContinueInAJobWithTheSameVerdic
   EXPECT_FALSE(rig.validate(row, payloads).value());
   EXPECT_THAT(rig.jobs.names, testing::ElementsAre("schema check"));
   payloads[17] = "null";
-  const InvalidPayload invalid = rig.validate(row, payloads).value().value();
+  const schemas::InvalidPayload invalid = rig.validate(row, payloads).value().value();
   EXPECT_EQ(invalid.index, 17u);
   EXPECT_THAT(invalid.error.text(), testing::HasSubstr("expected an integer"));
 }
@@ -159,7 +159,7 @@ TEST(SchemaCache, NewSchemas_AreCompiledOneAtATimeAndTheLastIsReused) {
 
 TEST(SchemaCache, BeyondItsMemory_DropsTheLeastRecentlyUsed) {
   ValidationRig rig;
-  SchemaCache cache(rig.env, 2 * jsonschema::Schema::compile("{}").value().memory_bytes());
+  schemas::SchemaCache cache(rig.env, 2 * jsonschema::Schema::compile("{}").value().memory_bytes());
   const auto a = row_with_schema("{}"), b = row_with_schema("{}"), c = row_with_schema("{}");
   for (const auto& row : {a, b, a, c}) {
     ASSERT_TRUE(rig.solo.run([&](Env&) { return cache.load(row); }));

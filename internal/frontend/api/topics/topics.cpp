@@ -14,8 +14,6 @@
 namespace narad::api {
 namespace {
 
-http::Response topic_not_found_response() { return http::error_response(404, "topic not found"); }
-
 // Adds to the error of a topic change which of its earlier steps have been applied.
 http::Response with_applied_steps(http::Response failure, bool settings, bool growth) {
   if ((!settings && !growth) || !failure.body.ends_with("\"}\n")) return failure;

@@ -77,7 +77,7 @@ Task<void> await_recent_sends(Call& call) {
   ExpectedArrivals& sends = call.shared.sends;
   Clock& clock = call.context.env.clock;
   if (!sends.should_wait(call.topic().incarnation, clock.mono())) co_return;
-  api::Queues& queues = *call.context.options.queues;
+  messages::Queues& queues = *call.context.options.queues;
   if (co_await queues.await_own_messages(call.queue, ExpectedArrivals::kWaitMax)) co_return;
   sends.wait_timed_out(call.topic().incarnation, clock.mono());
 }

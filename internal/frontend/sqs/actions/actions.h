@@ -6,10 +6,10 @@
 
 #include "internal/frontend/api/context.h"
 #include "internal/frontend/api/gate.h"
-#include "internal/frontend/api/queues/queues.h"
 #include "internal/frontend/sqs/faults.h"
 #include "internal/frontend/sqs/parameters.h"
 #include "internal/frontend/sqs/recent_messages.h"
+#include "internal/messages/interface/queues.h"
 #include "pkg/json/writer.h"
 
 namespace narad::sqs {

@@ -62,8 +62,8 @@ Task<Reply> start_message_move_task(Call& call) {
   call.audit_as(source.name);
   NARAD_CO_TRY(const auto rate,
                call.parameters.number("MaxNumberOfMessagesPerSecond", kMovesPerSecond));
-  api::RedriveRequest request{"", 0, static_cast<std::uint64_t>(rate.value_or(0)),
-                              std::string(security::name_of(call.caller()))};
+  messages::RedriveRequest request{"", 0, static_cast<std::uint64_t>(rate.value_or(0)),
+                                   std::string(security::name_of(call.caller()))};
   NARAD_CO_TRY(const std::string_view destination, call.parameters.text("DestinationArn"));
   if (metastore::dead_letter_sources(*call.context.broker.view(), source).empty()) {
     co_return bad_input("Source queue must be configured as a Dead Letter Queue.");

@@ -14,11 +14,13 @@ export class ApiError extends Error {
    * @param {string} message
    * @param {number} status 0 if there was no complete response
    * @param {number} retryAfterMs 0 if the node named no time
+   * @param {string[]} reasons those in the X-Narad-Reason header
    */
-  constructor(message, status = 0, retryAfterMs = 0) {
+  constructor(message, status = 0, retryAfterMs = 0, reasons = []) {
     super(message);
     this.status = status;
     this.retryAfterMs = retryAfterMs;
+    this.reasons = reasons;
   }
 }
 
@@ -63,7 +65,8 @@ function decode(response, text) {
   if (response.ok && body) return body;
   const fallback = response.ok ? 'the response is not JSON' : `HTTP status ${response.status}`;
   const retryAfterMs = 1000 * Number(response.headers.get('Retry-After')) || 0;
-  throw new ApiError((body && body.error) || fallback, response.status, retryAfterMs);
+  const reasons = (response.headers.get('X-Narad-Reason') || '').split(/, */);
+  throw new ApiError((body && body.error) || fallback, response.status, retryAfterMs, reasons);
 }
 
 /**

@@ -11,7 +11,7 @@ export function closeDialog() {
 /** @param {import('./api.js').ApiError} error @param {string} check */
 function failureText(error, check) {
   // A node that knows that it made no change says so, also with a 503.
-  if (/nothing was (changed|purged)/.test(error.message)) return `The change failed: ${error.message}.`;
+  if ((error.reasons || []).includes('nothing_changed')) return `The change failed: ${error.message}.`;
   const refused = error.status >= 400 && error.status < 500;
   if (refused) return `Nothing was changed: ${error.message}.`;
   return `The change may or may not have been made: ${error.message}. Check ${check} before you try again.`;

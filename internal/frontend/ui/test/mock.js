@@ -113,7 +113,7 @@ async function startMock(realNode, suffix) {
     } else if (url.pathname in mock.bodies) {
       const given = mock.bodies[url.pathname];
       const body = typeof given === 'function' ? given(url.searchParams) : given;
-      response.writeHead(body.error ? 503 : 200).end(JSON.stringify(body));
+      response.writeHead(body.error ? 503 : 200, body.reason ? {'X-Narad-Reason': body.reason} : {}).end(JSON.stringify(body));
     } else {
       if (url.pathname === '/v1/cluster/members') round++;
       response.end(JSON.stringify(pageOf(responses(mock, round)[url.pathname](), url.searchParams)));

@@ -281,7 +281,7 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
       queries.push(String(query));
       if (String(query)) return {messages: 7, complete: obstacles.length === 0, obstacles};
       obstacles = [`partition 3: ${MARKUP}`];
-      return {error: 'node n4 is down; nothing was purged'};
+      return {error: 'node n4 is down; nothing was purged', reason: 'nothing_changed, purge_incomplete'};
     };
     await act('Purge…');
     await browser.shows('dialog[open]', 'The topic holds 7 messages');

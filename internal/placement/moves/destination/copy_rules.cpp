@@ -16,11 +16,11 @@ Disposal decide_disposal(const DisposalCase& c) {
   return has_all ? Disposal::remove : Disposal::quarantine;
 }
 
-CopiedPositions copied_positions(const wire::Listing& listing, Offset hwm) {
+CopiedPositions copied_positions(const Listing& listing, Offset hwm) {
   CopiedPositions out;
   out.capped = listing.frontier > hwm;
   out.positions.frontier = std::min(listing.frontier, hwm);
-  for (const wire::AckedRun& run : listing.acked_ahead) {
+  for (const AckedRun& run : listing.acked_ahead) {
     const Offset begin = std::max(run.begin, out.positions.frontier);
     const Offset end = std::min(run.end, hwm);
     if (begin < end) out.positions.acked_ahead.push_back({begin, end});

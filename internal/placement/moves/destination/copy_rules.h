@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "internal/core/wire/move_messages.h"
+#include "internal/core/model/listing.h"
 #include "internal/storage/delivery/lease_types.h"
 
 namespace narad::moves {
@@ -15,7 +15,7 @@ struct CopiedPositions {
   delivery::ConsumerPositions positions;
   bool capped = false;  // the listed frontier was past `hwm`
 };
-CopiedPositions copied_positions(const wire::Listing& listing, Offset hwm);
+CopiedPositions copied_positions(const Listing& listing, Offset hwm);
 
 // The facts about a staging directory that no running move needs.
 struct DisposalCase {

@@ -14,7 +14,7 @@ using SideFiles = std::vector<transfer::Staging::SideFile>;
 
 void add_consumer_state(const transfer::Staging& staging, UnixMillis now, Offset hwm,
                         SideFiles& files, Finished& out) {
-  const wire::Listing& listing = staging.newest().listing;
+  const Listing& listing = staging.newest().listing;
   const CopiedPositions copied = copied_positions(listing, hwm);
   out.frontier_capped = copied.capped;
   out.frontier_listed = listing.frontier;
@@ -34,7 +34,7 @@ void add_consumer_state(const transfer::Staging& staging, UnixMillis now, Offset
 // watermark.
 void add_cursors(const transfer::Staging& staging, Offset hwm, SideFiles& files, Finished& out) {
   const Incarnation parent = staging.owner().incarnation;
-  for (const wire::Sidecar& sidecar : staging.newest().listing.cursors) {
+  for (const Sidecar& sidecar : staging.newest().listing.cursors) {
     auto cursor = fanout::decode_cursor_file(as_bytes(sidecar.bytes), parent);
     if (!cursor || cursor->child != sidecar.child) {
       ++out.cursors_dropped;
@@ -46,9 +46,9 @@ void add_cursors(const transfer::Staging& staging, Offset hwm, SideFiles& files,
   }
 }
 
-wire::Receipt make_receipt(const transfer::Staging& staging, const FinishPlan& plan) {
-  wire::Receipt r = plan.receipt;
-  const wire::Listing& listing = staging.newest().listing;
+MoveReceipt make_receipt(const transfer::Staging& staging, const FinishPlan& plan) {
+  MoveReceipt r = plan.receipt;
+  const Listing& listing = staging.newest().listing;
   r.first = listing.segments.empty() ? Offset(0) : listing.segments.front().base;
   r.end = listing.hwm;
   r.records = r.end > r.first ? r.end.minus(r.first) : 0;
@@ -63,8 +63,8 @@ wire::Receipt make_receipt(const transfer::Staging& staging, const FinishPlan& p
   return r;
 }
 
-wire::MoveMarker make_marker(const transfer::Staging& staging, const FinishPlan& plan, Offset hwm) {
-  wire::MoveMarker marker;
+MoveMarker make_marker(const transfer::Staging& staging, const FinishPlan& plan, Offset hwm) {
+  MoveMarker marker;
   marker.move_id = staging.owner().move_id;
   marker.epoch = plan.epoch;
   marker.source = staging.owner().source;
@@ -91,8 +91,7 @@ Result<Finished> begin_finish(transfer::Staging& staging, const FinishPlan& plan
   add_consumer_state(staging, plan.now, hwm, log.side_files, out);
   add_cursors(staging, hwm, log.side_files, out);
   out.marker = make_marker(staging, plan, hwm);
-  log.side_files.push_back(
-      {wire::kMoveMarkerFileName, to_bytes(wire::encode_marker_file(out.marker))});
+  log.side_files.push_back({kMoveMarkerFileName, to_bytes(encode_marker_file(out.marker))});
   NARAD_TRY(out.to_sync, staging.begin_finish(log));
   return out;
 }
@@ -111,12 +110,11 @@ Result<Finished> finish(FileSystem& fs, transfer::Staging& staging, const Finish
   return finished;
 }
 
-Result<std::optional<wire::MoveMarker>> read_marker(FileSystem& fs, const std::string& directory) {
-  auto file =
-      read_file(fs, join_path(directory, wire::kMoveMarkerFileName), wire::kMarkerFileBytesMax);
-  if (file) return wire::decode_marker_file(as_chars(file.value()));
+Result<std::optional<MoveMarker>> read_marker(FileSystem& fs, const std::string& directory) {
+  auto file = read_file(fs, join_path(directory, kMoveMarkerFileName), kMarkerFileBytesMax);
+  if (file) return decode_marker_file(as_chars(file.value()));
   if (file.error().code() == Errc::not_found || file.error().code() == Errc::too_large) {
-    return std::optional<wire::MoveMarker>();
+    return std::optional<MoveMarker>();
   }
   return file.error();
 }

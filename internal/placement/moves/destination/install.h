@@ -15,18 +15,18 @@ struct FinishPlan {
   std::uint64_t epoch = 0;  // of the flip; 0: a force-promote
   LogId fresh_log{0};       // random id for the empty log, if the source has none
   UnixMillis now{0};
-  std::vector<wire::ChildLink> links;  // from the local state; an older source lists none
-  wire::Receipt receipt;               // the state machine's part; begin_finish() adds the rest
+  std::vector<ChildLink> links;  // from the local state; an older source lists none
+  MoveReceipt receipt;           // the state machine's part; begin_finish() adds the rest
   // Set after Staging::cut_after(): the partition ends where this copy does, not at the listed high
   // watermark.
-  std::optional<wire::CopyContents> partial = {};
-  std::optional<wire::AcceptedLoss> accepted_loss = {};
+  std::optional<CopyContents> partial = {};
+  std::optional<AcceptedLoss> accepted_loss = {};
 };
 struct Finished {
   bool frontier_capped = false;  // the consumer frontier was past the high watermark
   Offset frontier_listed{0};
   std::uint32_t cursors_dropped = 0;  // cursor files that did not verify
-  wire::MoveMarker marker;
+  MoveMarker marker;
   std::vector<std::string> to_sync;  // the paths whose sync results end_finish() takes
 };
 // The methods of Staging with the same names, for a partition's files. The result of begin_finish()
@@ -38,7 +38,7 @@ Result<void> end_finish(transfer::Staging& staging, const std::vector<Result<voi
 Result<Finished> finish(FileSystem& fs, transfer::Staging& staging, const FinishPlan& plan);
 
 // Returns the marker of an installed copy at `directory`, or nothing if there is no valid one.
-Result<std::optional<wire::MoveMarker>> read_marker(FileSystem& fs, const std::string& directory);
+Result<std::optional<MoveMarker>> read_marker(FileSystem& fs, const std::string& directory);
 // Makes the rename of an install durable by syncing both parent directories. A process may have
 // ended between the rename and its sync.
 Result<void> sync_install(FileSystem& fs, const std::string& directory, const std::string& staged);

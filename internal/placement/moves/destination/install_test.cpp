@@ -115,7 +115,7 @@ TEST_F(InstallTest, CMT_6_SegmentListedShorterLater_IsCutBack) {
   source.opening = 0;  // an older one does not name it
   source.append(10);
   reopen();
-  wire::Listing longer = source.listing();
+  Listing longer = source.listing();
   const std::uint64_t committed = longer.segments.back().bytes;
   // An older source lists the file, in which a failing commit stands.
   seglog::AppendBatch batch;
@@ -142,7 +142,7 @@ TEST_F(InstallTest, CMT_6_SegmentListedShorterLater_IsCutBack) {
 
 TEST_F(InstallTest, CMT_7_CMT_8_CopyPastTheHwm_IsCutBackBeforeTheVerify) {
   source.append(10);
-  wire::Listing older = source.listing();
+  Listing older = source.listing();
   older.log = LogId(0);
   older.listed_at.reset();
   for (auto& s : older.segments) s.mtime.reset();
@@ -219,7 +219,7 @@ TEST_F(InstallTest, VER_8_RotAtTheSource_TravelsAsItIs) {
 TEST_F(InstallTest, AGE_3_AGE_4_SegmentsAreAsOldHereAsTheyWereThere) {
   source.append(200);
   source.listed_at = UnixMillis(fixture::kNow.value() + 50'000'000);  // its clock is hours ahead
-  wire::Listing l = source.listing();
+  Listing l = source.listing();
   for (auto& s : l.segments) s.mtime = UnixMillis(source.listed_at.value() - 7'200'000);
   reopen();
   ASSERT_TRUE(drain());
@@ -246,7 +246,7 @@ TEST_F(InstallTest, CON_4_CON_5_CON_7_PositionsPastTheHwm_AreCapped) {
   const std::vector<delivery::OffsetRun> ahead{{Offset(12), Offset(15)}, {Offset(30), Offset(40)}};
   EXPECT_EQ(opened.value().positions.acked_ahead, ahead);
 
-  wire::Listing past = source.listing();
+  Listing past = source.listing();
   past.frontier = Offset(41);
   const CopiedPositions capped = copied_positions(past, Offset(40));
   EXPECT_TRUE(capped.capped);
@@ -281,7 +281,7 @@ TEST_F(InstallTest, CUR_2_CUR_5_CUR_6_CursorsThatVerify_AreLoweredToTheHwm) {
   const auto cursor = [](std::string child, std::uint64_t next) {
     const Bytes file =
         fanout::encode_cursor_file({2, 0xab, Offset(next), child}, fixture::kIncarnation);
-    return wire::Sidecar{child, to_text(file)};
+    return Sidecar{child, to_text(file)};
   };
   source.cursors = {cursor("child-a", 5), cursor("child-b", 900), cursor("child-c", 3)};
   source.cursors[2].bytes[20] ^= 1;
@@ -351,7 +351,7 @@ TEST_F(InstallTest, CUR_8_CUR_9_LinkThatAnOlderSourceDoesNotName_IsNamedByTheDes
       fanout::read_link_files(disk, fixture::staged_path(), fixture::kIncarnation).value();
   ASSERT_EQ(copy.records.installed.size(), 2u);
   EXPECT_EQ(copy.records.installed, copy.marker->links);
-  for (const wire::ChildLink& link : p.links) {
+  for (const ChildLink& link : p.links) {
     EXPECT_EQ(fanout::cursor_start(copy.records, {link}, Offset(4), Offset(10)),
               (fanout::CursorStart{fanout::CursorStart::From::oldest, Offset(4)}));
   }
@@ -359,7 +359,7 @@ TEST_F(InstallTest, CUR_8_CUR_9_LinkThatAnOlderSourceDoesNotName_IsNamedByTheDes
 
 TEST_F(InstallTest, AGE_7_PowerLossMayUndoTheAges_AndNothingElse) {
   source.append(100);
-  wire::Listing l = source.listing();
+  Listing l = source.listing();
   for (auto& s : l.segments) s.mtime = UnixMillis(fixture::kNow.value() - 9'000'000);
   reopen();
   ASSERT_TRUE(drain());
@@ -471,7 +471,7 @@ TEST_F(InstallTest, DUR_1_DUR_3_DUR_4_NoMarkerIsOnTheDiskBeforeTheCopyIs) {
 }
 
 TEST_F(InstallTest, NeverUsedPartition_BecomesAnEmptyLog) {
-  wire::Listing nothing;
+  Listing nothing;
   nothing.incarnation = fixture::kIncarnation;
   reopen();
   ASSERT_TRUE(staging->accept(nothing, fixture::kNow));
@@ -483,7 +483,7 @@ TEST_F(InstallTest, NeverUsedPartition_BecomesAnEmptyLog) {
 }
 
 TEST_F(InstallTest, NeverUsedPartition_ThatIsUsedAfterAll_IsCopied) {
-  wire::Listing nothing;
+  Listing nothing;
   nothing.incarnation = fixture::kIncarnation;
   reopen();
   ASSERT_TRUE(staging->accept(nothing, fixture::kNow));

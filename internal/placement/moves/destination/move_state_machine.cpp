@@ -86,8 +86,8 @@ MoveStateMachine::MoveStateMachine(RunnerTiming timing, MoveKey key, Nanos now)
 Step MoveStateMachine::next(Nanos now) {
   Step step;
   step.what = Action::done;
-  if (flipped_ || stage_ == Action::done) return step;
-  if (over_ && stage_ != Action::dispose) {
+  if (flipped() || stage_ == Action::done) return step;
+  if (over() && stage_ != Action::dispose) {
     const bool finds_out = stage_ == Action::check_installed || stage_ == Action::sync_rename ||
                            stage_ == Action::resolve || stage_ == Action::uninstall;
     if (staged()) {
@@ -100,7 +100,7 @@ Step MoveStateMachine::next(Nanos now) {
       wait_until_ = Nanos(0);
     }
   }
-  const bool unpromotable = forced_ && staged() && (!source_dead() || dead_mark_ != forced_mark_);
+  const bool unpromotable = forced() && staged() && (!source_dead() || dead_mark_ != forced_mark_);
   if (unpromotable && stage_ != Action::check_installed)
     begin_attempt(now);  // the source came back
   if (suspend_if_paused(now)) {
@@ -117,7 +117,7 @@ Step MoveStateMachine::next(Nanos now) {
   acting_ = {stage_, draining()};
   step.frozen = stage_ == Action::pass && draining() && round_passes_ == 0;
   if (freeze_) step.epoch = freeze_->epoch;
-  if (forced_) step.epoch = 0;
+  if (forced()) step.epoch = 0;
   if (stage_ == Action::flip || (stage_ == Action::unfreeze && flip_))
     step.epoch = flip_->proposal.epoch;
   if (stage_ == Action::promote) step.dead_mark = *flip_->proposal.dead_mark;
@@ -128,11 +128,17 @@ Step MoveStateMachine::next(Nanos now) {
 void MoveStateMachine::on_view(Nanos now, const AssignmentView& seen) {
   if (seen.row && seen.row->owned_by_move == key_.move_id && seen.row->owner_node == key_.self) {
     end_freeze(now);
-    flipped_ = true;
+    outcome_ = Outcome::flipped;
     return;
   }
-  paused_ = seen.paused;
-  over_ = !seen.row || seen.row->move_id != key_.move_id || seen.row->target_node != key_.self;
+  if (suspended()) {
+    pause_ = seen.paused ? Pause::suspended : Pause::lifted;
+  } else {
+    pause_ = seen.paused ? Pause::requested : Pause::none;
+  }
+  const bool ours =
+      seen.row && seen.row->move_id == key_.move_id && seen.row->target_node == key_.self;
+  if (!flipped()) outcome_ = ours ? Outcome::running : Outcome::over;
   const bool dead = !seen.source_is_member || seen.source_dead;
   const RaftIndex mark = seen.source_is_member ? seen.dead_mark : RaftIndex(0);
   if (!dead) {
@@ -149,7 +155,7 @@ void MoveStateMachine::on_view(Nanos now, const AssignmentView& seen) {
 // Returns true while the move only waits for a pause to end. A freeze is released first. The staged
 // copy stays, and the move resumes at check_installed, or at a start_over that was due.
 bool MoveStateMachine::suspend_if_paused(Nanos now) {
-  suspended_ = false;
+  pause_ = paused() ? Pause::requested : Pause::none;
   if (!must_suspend() || stage_ == Action::unfreeze || stage_ == Action::dispose) return false;
   if (freeze_) {
     stage_ = Action::unfreeze;
@@ -159,8 +165,8 @@ bool MoveStateMachine::suspend_if_paused(Nanos now) {
     return false;
   }
   if (stage_ != Action::start_over && stage_ != Action::wait) begin_attempt(now);
-  forced_tried_ = false;
-  suspended_ = true;
+  promotion_ = Promotion::none;
+  pause_ = Pause::suspended;
   return true;
 }
 
@@ -169,14 +175,19 @@ bool MoveStateMachine::suspend_if_paused(Nanos now) {
 void MoveStateMachine::begin_attempt(Nanos now) {
   stage_ = Action::check_installed;
   wait_until_ = now;
-  forced_ = false;
+  end_promotion();
+}
+
+void MoveStateMachine::end_promotion() {
+  if (promotion_ == Promotion::chosen) promotion_ = Promotion::declined;
+  if (promotion_ == Promotion::found) promotion_ = Promotion::none;
 }
 
 // Failures that are already reported under a reason of their own are not counted: a dead source,
 // and the reasons in blocked().
 void MoveStateMachine::count_failure(const std::string& why) {
   step_failed_ = true;
-  if (source_dead() || over_ || blocked_went_back_) {
+  if (source_dead() || over() || troubles_.contains(Trouble::went_back)) {
     failures_ = {};
     return;
   }
@@ -205,8 +216,7 @@ void MoveStateMachine::retry_from(Action what, Nanos now, Nanos jitter, std::str
 void MoveStateMachine::fail_attempt(Nanos now, Nanos jitter, std::string why) {
   count_failure(why);
   last_error_ = std::move(why);
-  forced_ = false;
-  forced_tried_ = false;
+  promotion_ = Promotion::none;
   const Nanos resume = now + timing_.retry + jitter;
   if (freeze_) {
     stage_ = Action::unfreeze;
@@ -222,6 +232,10 @@ void MoveStateMachine::fail_attempt(Nanos now, Nanos jitter, std::string why) {
 void MoveStateMachine::end_freeze(Nanos now) {
   if (freeze_) last_frozen_ = now - freeze_->since;
   freeze_.reset();
+}
+
+void MoveStateMachine::lose_freeze() {
+  if (!freeze_gone()) freeze_->state = Freeze::State::lost;
 }
 
 void MoveStateMachine::on_unfrozen(Nanos now) {
@@ -253,7 +267,7 @@ void MoveStateMachine::on_install_checked(Nanos now, std::optional<Found> instal
     stage_ = Action::wait;
     return;
   }
-  if (promotable(now) && !forced_tried_) {
+  if (promotable(now) && promotion_ != Promotion::declined && promotion_ != Promotion::chosen) {
     stage_ = Action::heartbeat_age;
     return;
   }
@@ -264,7 +278,7 @@ void MoveStateMachine::start_copying() {
   ++attempts_;
   stage_ = Action::pass;
   wait_until_ = Nanos(0);
-  forced_ = false;
+  end_promotion();
   if (freeze_) freeze_->use = Freeze::Use::none;
   round_passes_ = 0;
   precopy_ = {};
@@ -300,7 +314,7 @@ void MoveStateMachine::on_refused(Nanos now, Nanos jitter, std::string why) {
     on_failed(now, jitter, std::move(why));
     return;
   }
-  if (freeze_) freeze_->lost = true;
+  lose_freeze();
   if (confirming_failure()) {
     fail_attempt(now, jitter, std::move(why));  // the freeze lapsed, so the failure does not count
   } else if (flip_) {
@@ -342,7 +356,7 @@ void MoveStateMachine::on_failed(Nanos now, Nanos jitter, std::string why) {
       } else if (loss_accepted()) {
         retry_from(Action::check_installed, now, jitter, std::move(why));
       } else {
-        forced_tried_ = true;
+        promotion_ = Promotion::declined;
         last_error_ = std::move(why);
         start_copying();
       }
@@ -351,8 +365,7 @@ void MoveStateMachine::on_failed(Nanos now, Nanos jitter, std::string why) {
       on_unfrozen(now);
       return;
     case Action::prepare:
-      if (!prepare_noted_) note(Note::prepare_refused);
-      prepare_noted_ = true;
+      if (begin_trouble(Trouble::prepare_refused)) note(Note::prepare_refused);
       break;
     case Action::pass:
       stall_ = Stall::pass_failed;
@@ -366,9 +379,9 @@ void MoveStateMachine::on_failed(Nanos now, Nanos jitter, std::string why) {
 // ---- reports
 
 std::string_view MoveStateMachine::phase() const {
-  if (flipped_) return "done";
-  if (over_ || stage_ == Action::done) return "aborted";
-  if (suspended_) return "paused";
+  if (flipped()) return "done";
+  if (over() || stage_ == Action::done) return "aborted";
+  if (suspended()) return "paused";
   if (!blocked().empty()) return "blocked";
   if (flip_) return "flipping";
   switch (stage_) {
@@ -397,11 +410,11 @@ std::string_view MoveStateMachine::blocked() const {
   if (verify_failures_ == VerifyFailures::repeated || verdict_ == CopyVerdict::unverifiable) {
     return "copy_unverifiable";
   }
-  if (copy_damaged_ && source_dead()) return "copy_unverifiable";
+  if (troubles_.contains(Trouble::copy_damaged) && source_dead()) return "copy_unverifiable";
   if (verdict_ == CopyVerdict::behind) return "source_dead_copy_behind";
-  if (blocked_went_back_) return "source_went_back";
+  if (troubles_.contains(Trouble::went_back)) return "source_went_back";
   if (stall_ == Stall::data_missing) return "source_data_missing";
-  if (failures_.count == kSameFailuresMax && !source_dead() && !suspended_) {
+  if (failures_.count == kSameFailuresMax && !source_dead() && !suspended()) {
     return "repeated_failure";
   }
   return {};
@@ -411,20 +424,20 @@ Nanos MoveStateMachine::frozen_for(Nanos now) const {
   return freeze_ ? now - freeze_->since : last_frozen_;
 }
 
-wire::Receipt MoveStateMachine::receipt(Nanos now) const {
-  wire::Receipt r;
+MoveReceipt MoveStateMachine::receipt(Nanos now) const {
+  MoveReceipt r;
   r.passes = passes_total_;
   r.retries = attempts_ > 0 ? attempts_ - 1 : 0;
-  r.frozen_ms = forced_ ? 0 : millis(frozen_for(now));
+  r.frozen_ms = forced() ? 0 : millis(frozen_for(now));
   r.copy_ms = millis((copy_ended_ == Nanos(0) ? now : copy_ended_) - began_);
-  if (!forced_) r.drain_ms = millis(drain_ended_ - drain_began_);
-  if (!forced_) r.verify_ms = millis(verify_ended_ - drain_ended_);
+  if (!forced()) r.drain_ms = millis(drain_ended_ - drain_began_);
+  if (!forced()) r.verify_ms = millis(verify_ended_ - drain_ended_);
   return r;
 }
 
-wire::Receipt MoveStateMachine::receipt_of_flip(Nanos now, wire::Receipt marked) const {
+MoveReceipt MoveStateMachine::receipt_of_flip(Nanos now, MoveReceipt marked) const {
   // This worker has no timings for a force-promote, or for a copy installed by an earlier process.
-  if (forced_ || !freeze_ || verify_ended_ == Nanos(0)) return marked;
+  if (forced() || !freeze_ || verify_ended_ == Nanos(0)) return marked;
   marked.frozen_ms = millis(frozen_for(now));
   marked.install_ms = millis(now - verify_ended_);
   return marked;

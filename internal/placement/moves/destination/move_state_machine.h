@@ -27,13 +27,14 @@
 //  - A failed attempt never ends a move. The destination abandons a move only for lack of space.
 #include <chrono>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/wire/move_messages.h"
+#include "internal/core/model/listing.h"
 #include "internal/placement/moves/destination/promotion_rules.h"
 #include "pkg/base/text.h"
 
@@ -287,13 +288,13 @@ class MoveStateMachine {
   // Whether traffic waits for the present pass.
   bool draining() const { return freeze_ && freeze_->use != Freeze::Use::none; }
   bool holds_freeze() const { return freeze_.has_value(); }
-  bool forced() const { return forced_; }
-  bool flipped() const { return flipped_; }
-  bool ended() const { return flipped_ || over_; }
+  bool forced() const { return promotion_ == Promotion::chosen || promotion_ == Promotion::found; }
+  bool flipped() const { return outcome_ == Outcome::flipped; }
+  bool ended() const { return outcome_ != Outcome::running; }
   // Whether the move is paused and the current step must be interrupted. A flip that may still
   // apply is resolved first, so this is false until then.
-  bool must_suspend() const { return paused_ && !ended() && staged() && !flip_; }
-  bool suspended() const { return suspended_; }
+  bool must_suspend() const { return paused() && !ended() && staged() && !flip_; }
+  bool suspended() const { return pause_ == Pause::suspended || pause_ == Pause::lifted; }
   bool source_dead() const { return source_ != SourceState::alive; }
   RaftIndex dead_mark() const { return dead_mark_; }
   // Whether the copy is known to be in the staging directory, or at the partition's path.
@@ -303,12 +304,40 @@ class MoveStateMachine {
   bool uninstalled() const { return uninstalled_; }
   Offset copy_end() const { return copy_end_; }
   // Returns the counts and durations to store in the copy's marker.
-  wire::Receipt receipt(Nanos now) const;
+  MoveReceipt receipt(Nanos now) const;
   // Returns `marked`, the marker's receipt, updated with the time spent since, for the flip entry.
-  wire::Receipt receipt_of_flip(Nanos now, wire::Receipt marked) const;
+  MoveReceipt receipt_of_flip(Nanos now, MoveReceipt marked) const;
   std::vector<Note> take_notes();
 
  private:
+  enum class Outcome : std::uint8_t {
+    running,
+    // The last row seen does not name this move with this node as its target. Move ids are never
+    // reused, so the move cannot come back.
+    over,
+    flipped,  // final: this node owns the partition through this move
+  };
+  enum class Pause : std::uint8_t {
+    none,
+    requested,  // the last state seen has a pause that covers this move
+    suspended,  // next() has returned `wait` because of it; no freeze is held
+    lifted,     // the pause has ended since, and next() has not been called yet
+  };
+  // Whether the current attempt is a force-promote, which uses no freeze and no fence.
+  enum class Promotion : std::uint8_t {
+    none,
+    // One was considered since the last failed attempt or pause, so the source is tried first.
+    declined,
+    chosen,
+    found,  // this attempt has found the installed copy of one, and proposes it again
+  };
+  // Conditions that last. The operator is told when one begins.
+  enum class Trouble : std::uint8_t {
+    went_back,        // the source lacks data that was copied; until a pass ends or is overtaken
+    copy_damaged,     // a staged file differs from the bytes received; until the copy is discarded
+    prepare_refused,  // until a prepare succeeds
+    disk_full,        // never ends, so it is noted once
+  };
   // Where the copy is. Unless it is in `staging`, the move is not suspended and the `dispose` step
   // does not start.
   enum class Location : std::uint8_t {
@@ -364,6 +393,11 @@ class MoveStateMachine {
       // The move ended before the freeze of a failed install was released. next() drops the freeze.
       none,
     };
+    enum class State : std::uint8_t {
+      held,
+      lost,  // the source refused to extend it
+      hung,  // released for lack of progress; a later refusal does not change that
+    };
     std::uint64_t epoch = 0;  // the row's freeze_epoch; the flip names it
     bool token = true;        // false for an older source, which cannot be fenced
     // `since`: when it was first requested. `armed_at`: when the last successful renewal was sent.
@@ -372,9 +406,7 @@ class MoveStateMachine {
     Use use = Use::drain;
     // The high watermark that the previous drain pass listed, if that pass fetched nothing.
     std::optional<Offset> quiet_hwm = {};
-    // These two are independent: a fence may be refused after the freeze was released.
-    bool lost = false;  // the source refused to extend it
-    bool hung = false;  // released for lack of progress
+    State state = State::held;
   };
   // The flip that may have been proposed for an installed copy.
   struct Flip {
@@ -414,8 +446,14 @@ class MoveStateMachine {
   void propose_again(Nanos now);
   void stop_proposing();
   void undo(Nanos now, Nanos began);
+  void lose_freeze();
+  void end_promotion();
   void note(Note n) { notes_.push_back(n); }
-  bool freeze_gone() const { return !freeze_ || freeze_->lost || freeze_->hung; }
+  // Returns true if the trouble is new.
+  bool begin_trouble(Trouble trouble) { return troubles_.insert(trouble).second; }
+  bool over() const { return outcome_ == Outcome::over; }
+  bool paused() const { return pause_ == Pause::requested || pause_ == Pause::suspended; }
+  bool freeze_gone() const { return !freeze_ || freeze_->state != Freeze::State::held; }
   bool confirming_failure() const {
     return freeze_ && freeze_->use == Freeze::Use::confirm_failure;
   }
@@ -435,17 +473,9 @@ class MoveStateMachine {
   Action after_unfreeze_ = Action::check_installed;
   Nanos resume_at_{0};
   Location location_ = Location::unchecked;
-  // The last row seen does not name this move with this node as its target. Move ids are never
-  // reused, so the move cannot come back.
-  bool over_ = false;
-  // The last state seen has a pause that covers this move.
-  bool paused_ = false;
-  // The last call of next() returned `wait` because of a pause, which may have ended since. No
-  // freeze is held then.
-  bool suspended_ = false;
-  // This node owns the partition through this move. Final: next() returns only `done`. A later
-  // row may still set `over_`.
-  bool flipped_ = false;
+  Outcome outcome_ = Outcome::running;
+  Pause pause_ = Pause::none;
+  std::set<Trouble> troubles_;
   // This worker has uninstalled a copy, so the staging directory may hold records that the
   // partition's path lacks (see decide_disposal()). Never reset.
   bool uninstalled_ = false;
@@ -469,21 +499,14 @@ class MoveStateMachine {
   // first, the source is frozen again at once; later ones fail the attempt.
   std::uint32_t fences_refused_ = 0;
   VerifyFailures verify_failures_ = VerifyFailures::none;
-  // A staged file differs from the bytes received. True until the copy is discarded.
-  bool copy_damaged_ = false;
-  // The source lacks data that was copied from it. True until a pass completes or is overtaken.
-  bool blocked_went_back_ = false;
-  // Note::disk_full was issued. It is issued once per worker.
-  bool disk_full_noted_ = false;
 
   // ---- The flip
 
   // Set when the copy is installed or found installed. Always set in the steps resolve, flip,
   // promote and uninstall.
   std::optional<Flip> flip_;
-  // A proposal was definitely refused, so the next repeated one waits for `retry`, even if it is of
-  // a later flip.
-  bool refused_ = false;
+  // How long the next repeated proposal waits, even if it is of a later flip. Set by a refusal.
+  Nanos proposal_delay_{0};
 
   // ---- Force-promote
 
@@ -492,14 +515,10 @@ class MoveStateMachine {
   RaftIndex dead_mark_{0};
   // When this worker first saw the source dead with that mark. Meaningful only while it is dead.
   Nanos dead_since_{0};
-  // The current attempt is a force-promote: it uses no freeze and no fence.
-  bool forced_ = false;
+  Promotion promotion_ = Promotion::none;
   // The dead mark for which the leader's heartbeat age was checked. Until the install, a forced
   // attempt is dropped as soon as the source is alive or `dead_mark_` differs from this.
   RaftIndex forced_mark_{0};
-  // A force-promote was considered since the last failed attempt or pause, so the next attempt
-  // tries the source first.
-  bool forced_tried_ = false;
   // The verdict of the last verification without the source, until the source is alive again. Any
   // but `promotable` is reported as blocking the move.
   std::optional<CopyVerdict> verdict_;
@@ -509,8 +528,6 @@ class MoveStateMachine {
   Stall stall_ = Stall::none;
   // The dead mark for which a refused force-promote was noted, so that it is logged once per death.
   std::optional<RaftIndex> refusal_noted_;
-  // Note::prepare_refused was issued, and no prepare has succeeded since.
-  bool prepare_noted_ = false;
   // The end offset of the copy at its last verification.
   Offset copy_end_{0};
 

@@ -11,7 +11,7 @@ namespace narad::moves {
 void MoveStateMachine::on_pass(Nanos now, std::uint64_t bytes, Offset hwm) {
   ++passes_total_;
   ++round_passes_;
-  blocked_went_back_ = false;
+  troubles_.erase(Trouble::went_back);
   stall_ = Stall::none;
   if (draining()) {
     on_progress(now);
@@ -23,7 +23,7 @@ void MoveStateMachine::on_pass(Nanos now, std::uint64_t bytes, Offset hwm) {
 
 void MoveStateMachine::on_overtaken(Nanos now, std::uint64_t lacks) {
   ++passes_total_;
-  blocked_went_back_ = false;
+  troubles_.erase(Trouble::went_back);
   stall_ = Stall::none;
   if (!draining()) {
     precopy_.stale_passes = lacks < precopy_.least_lack ? 0 : precopy_.stale_passes + 1;
@@ -92,8 +92,7 @@ void MoveStateMachine::after_drain_pass(Nanos now, std::uint64_t bytes, Offset h
 }
 
 void MoveStateMachine::on_went_back(Nanos now, Nanos jitter, std::string why) {
-  if (!blocked_went_back_) note(Note::went_back);
-  blocked_went_back_ = true;
+  if (begin_trouble(Trouble::went_back)) note(Note::went_back);
   fail_attempt(now, jitter, std::move(why));
 }
 
@@ -102,7 +101,7 @@ void MoveStateMachine::on_disk_full(Nanos now, Nanos jitter, std::string why) {
     on_failed(now, jitter, std::move(why));
     return;
   }
-  if (!std::exchange(disk_full_noted_, true)) note(Note::disk_full);
+  if (begin_trouble(Trouble::disk_full)) note(Note::disk_full);
   last_error_ = std::move(why);
   stage_ = Action::abandon;
   wait_until_ = Nanos(0);
@@ -113,9 +112,9 @@ void MoveStateMachine::on_abandoned(Nanos now, Nanos jitter) {
 }
 
 void MoveStateMachine::on_prepared(Nanos now) {
-  prepare_noted_ = false;
-  stage_ = forced_ ? Action::verify : Action::freeze;
-  if (!forced_ && copy_ended_ == Nanos(0)) copy_ended_ = now;
+  troubles_.erase(Trouble::prepare_refused);
+  stage_ = forced() ? Action::verify : Action::freeze;
+  if (!forced() && copy_ended_ == Nanos(0)) copy_ended_ = now;
 }
 
 void MoveStateMachine::on_frozen(Nanos now, std::uint64_t epoch, bool token, Nanos ttl) {
@@ -130,7 +129,7 @@ void MoveStateMachine::on_frozen(Nanos now, std::uint64_t epoch, bool token, Nan
 // The freeze ended too early. The first time, freeze and drain again at once; if it happens again
 // or the drain was hung, fail the attempt.
 void MoveStateMachine::freeze_again(Nanos now, Nanos jitter, std::string why) {
-  const bool hung = freeze_ && freeze_->hung;
+  const bool hung = freeze_ && freeze_->state == Freeze::State::hung;
   ++fences_refused_;
   if (hung || fences_refused_ > 1) {
     fail_attempt(now, jitter, std::move(why));
@@ -148,7 +147,7 @@ void MoveStateMachine::on_verified(Nanos now, Nanos jitter, std::string problem,
   copy_end_ = end;
   verify_ended_ = now;
   on_progress(now);
-  if (forced_) {
+  if (forced()) {
     classify_without_source(std::move(problem), end, highest_hwm);
     return;
   }
@@ -179,7 +178,7 @@ void MoveStateMachine::classify_without_source(std::string problem, Offset end,
   }
   refusal_noted_ = dead_mark_;
   last_error_ = problem.empty() ? std::string("the source was never reached") : std::move(problem);
-  forced_tried_ = true;
+  promotion_ = Promotion::declined;
   start_copying();
 }
 
@@ -202,16 +201,16 @@ void MoveStateMachine::count_verify_failure(Nanos now) {
 
 // This needs no fence to confirm it, because it does not depend on the source's listing.
 void MoveStateMachine::on_copy_damaged(Nanos now, Nanos jitter, std::string why) {
-  const bool known = std::exchange(copy_damaged_, true);
+  const bool known = !begin_trouble(Trouble::copy_damaged);
   if (source_dead()) {
     // It may be the last copy, so it stays. It is fetched anew if the source returns.
     if (!known) note(Note::unverifiable);
-    if (!forced_) {
+    if (!forced()) {
       fail_attempt(now, jitter, std::move(why));
       return;
     }
     last_error_ = std::move(why);
-    forced_tried_ = true;
+    promotion_ = Promotion::declined;
     start_copying();
     return;
   }
@@ -221,20 +220,20 @@ void MoveStateMachine::on_copy_damaged(Nanos now, Nanos jitter, std::string why)
 }
 
 void MoveStateMachine::on_started_over(Nanos now) {
-  copy_damaged_ = false;
+  troubles_.erase(Trouble::copy_damaged);
   begin_attempt(now);
 }
 
 // ---- renewal of the freeze
 
 MoveStateMachine::Keeping MoveStateMachine::keep(Nanos now) {
-  if (freeze_gone() || flipped_ || over_ || stage_ == Action::unfreeze) return {};
+  if (freeze_gone() || ended() || stage_ == Action::unfreeze) return {};
   const bool flipping = installed();
   const Nanos hung_at = freeze_->progress_at + timing_.hung_after;
   if (flipping) {
     if (flip_->stopped || now - flip_->since > timing_.propose_again_for) return {};
   } else if (now > hung_at) {
-    freeze_->hung = true;
+    freeze_->state = Freeze::State::hung;
     note(Note::hung);
     last_error_ = "no progress for too long; the freeze was released";
     return {Keep::unfreeze, Nanos(0), freeze_->epoch};
@@ -248,9 +247,7 @@ void MoveStateMachine::on_rearmed(Nanos now) {
   if (freeze_) freeze_->armed_at = now;
 }
 
-void MoveStateMachine::on_rearm_refused(Nanos) {
-  if (freeze_) freeze_->lost = true;
-}
+void MoveStateMachine::on_rearm_refused(Nanos) { lose_freeze(); }
 
 void MoveStateMachine::on_copied(Nanos now) {
   if (failures_.step.first == Action::pass && !failures_.step.second) failures_ = {};

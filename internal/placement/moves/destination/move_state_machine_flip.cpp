@@ -35,7 +35,7 @@ FlipStatus classify_flip(const MoveKey& key, const AssignmentView& seen, const P
 
 void MoveStateMachine::on_finished(Nanos now) {
   on_progress(now);
-  if (forced_) {
+  if (forced()) {
     stage_ = Action::install;
     return;
   }
@@ -58,21 +58,21 @@ void MoveStateMachine::on_fenced(Nanos now) {
 
 void MoveStateMachine::on_installed(Nanos now) {
   location_ = Location::path;
-  flip_ = Flip{Proposal{forced_, forced_ ? 0 : freeze_->epoch, std::nullopt}, now};
-  if (forced_) flip_->proposal.dead_mark = forced_mark_;
-  stage_ = forced_ ? Action::promote : Action::flip;
+  flip_ = Flip{Proposal{forced(), forced() ? 0 : freeze_->epoch, std::nullopt}, now};
+  if (forced()) flip_->proposal.dead_mark = forced_mark_;
+  stage_ = forced() ? Action::promote : Action::flip;
 }
 
 void MoveStateMachine::on_proposed(Nanos now, Nanos jitter, ProposalOutcome outcome) {
   if (outcome == ProposalOutcome::done) {
     end_freeze(now);
-    flipped_ = true;
+    outcome_ = Outcome::flipped;
     return;
   }
   if (outcome == ProposalOutcome::refused) {
     // The row rejected this proposal, but an earlier one may still be in flight.
     last_error_ = "the metastore refused the ownership change";
-    refused_ = true;
+    proposal_delay_ = timing_.retry;
     stage_ = Action::resolve;
     wait_until_ = now;
     return;
@@ -84,12 +84,12 @@ void MoveStateMachine::on_proposed(Nanos now, Nanos jitter, ProposalOutcome outc
 
 void MoveStateMachine::on_row(Nanos now, Nanos began, const AssignmentView& seen) {
   on_view(now, seen);
-  if (flipped_) return;
+  if (flipped()) return;
   NARAD_ASSERT(flip_.has_value());
   wait_until_ = Nanos(0);
   switch (classify_flip(key_, seen, flip_->proposal)) {
     case FlipStatus::done:
-      flipped_ = true;
+      outcome_ = Outcome::flipped;
       return;
     case FlipStatus::open:
       propose_again(now);
@@ -109,9 +109,10 @@ void MoveStateMachine::on_row(Nanos now, Nanos began, const AssignmentView& seen
 // Proposes the same flip again, for at most `propose_again_for` unless it is forced. This is safe:
 // the row shows the freeze in force, so the source has committed nothing since.
 void MoveStateMachine::propose_again(Nanos now) {
-  if (std::exchange(refused_, false)) wait_until_ = now + timing_.retry;
+  if (proposal_delay_ > Nanos(0)) wait_until_ = now + std::exchange(proposal_delay_, Nanos(0));
   if (flip_->proposal.forced) {
-    forced_ = true;
+    if (!forced())
+      promotion_ = promotion_ == Promotion::none ? Promotion::found : Promotion::chosen;
     if (flip_->proposal.dead_mark) {
       stage_ = Action::promote;
     } else if (promotable(now)) {
@@ -126,7 +127,7 @@ void MoveStateMachine::propose_again(Nanos now) {
     stop_proposing();
     return;
   }
-  const bool holds_token = freeze_ && freeze_->token && !freeze_->lost;
+  const bool holds_token = freeze_ && freeze_->token && freeze_->state != Freeze::State::lost;
   stage_ = holds_token ? Action::fence : Action::flip;
 }
 
@@ -177,12 +178,12 @@ void MoveStateMachine::on_heartbeat_age(Nanos now, Nanos silent) {
     begin_attempt(now + timing_.retry);  // a new leader counts the heartbeat age from its election
     return;
   }
-  forced_tried_ = true;
+  promotion_ = Promotion::declined;
   if (!both) {
     start_copying();
     return;
   }
-  forced_ = true;
+  promotion_ = Promotion::chosen;
   stage_ = Action::prepare;
 }
 

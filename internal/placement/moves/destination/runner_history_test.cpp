@@ -2,7 +2,7 @@
 // before: what is staged may be the only copy of what was there.
 #include <gtest/gtest.h>
 
-#include "internal/core/wire/data_missing.h"
+#include "internal/core/model/data_missing.h"
 #include "internal/placement/moves/destination/runner_for_test.h"
 
 namespace narad::moves {
@@ -219,7 +219,7 @@ TEST_F(LastCopy, SourceIsSetBackAndOutgrowsItBetweenTwoListings_NothingIsCut) {
 }
 
 TEST_F(LastCopy, SourceAnswersDataMissing_BlocksAndIsQuarantined) {
-  world.source.faults.refusal = wire::data_missing("not mounted");
+  world.source.faults.refusal = data_missing("not mounted");
   ASSERT_TRUE(becomes("blocked"));
   EXPECT_EQ(report().blocked, "source_went_back");
   expect_quarantined_by_an_abort();
@@ -227,7 +227,7 @@ TEST_F(LastCopy, SourceAnswersDataMissing_BlocksAndIsQuarantined) {
 
 TEST_F(RunnerTest, DataMissingBeforeAnyListing_BlocksUntilTheFirstBytesLand) {
   world.log.append(700, 1000);
-  world.source.faults.refusal = wire::data_missing("not mounted");
+  world.source.faults.refusal = data_missing("not mounted");
   ASSERT_TRUE(world.boot());
   world.set_target(kSelf, {}, 100'000);
   ASSERT_TRUE(becomes("blocked"));
@@ -311,7 +311,7 @@ TEST(StagedHistory, BlocksWithAnotherDigestOrEnd_AreInDoubt) {
 }
 
 TEST(StagedHistory, SegmentsThatAreShorterOrGone_AreLacking) {
-  wire::Listing now;
+  Listing now;
   now.segments = {{Offset(100), 50, true, std::nullopt}, {Offset(200), 10, false, std::nullopt}};
   EXPECT_EQ(transfer::lacks(now, {{Offset(100), 50, {}}, {Offset(200), 9, {}}}), "");
   EXPECT_EQ(transfer::lacks(now, {{Offset(40), 50, {}}}), "") << "retention";

@@ -309,16 +309,16 @@ TEST_F(RunnerTest, VER_2_VER_3_VER_4_SourceThatListsMoreThanItHas_IsBlockedAfter
   // Its listing names a high watermark that its bytes do not reach, and its fence confirms it.
   struct Lying final : SourceCalls {
     explicit Lying(FakeSource& s) : inner(s) {}
-    Task<Result<wire::Listing>> listing(std::string n, wire::MoveRef m) override {
+    Task<Result<Listing>> listing(std::string n, MoveRef m) override {
       auto l = co_await inner.listing(std::move(n), std::move(m));
       if (l) l.value().hwm = l.value().hwm.next();
       co_return l;
     }
-    Task<Result<std::string>> chunk(std::string n, wire::MoveRef m, Offset b, std::uint64_t f,
+    Task<Result<std::string>> chunk(std::string n, MoveRef m, Offset b, std::uint64_t f,
                                     std::uint64_t l) override {
       return inner.chunk(std::move(n), std::move(m), b, f, l);
     }
-    Task<Result<wire::SegmentDigests>> digests(std::string n, wire::MoveRef m, Offset b) override {
+    Task<Result<SegmentDigests>> digests(std::string n, MoveRef m, Offset b) override {
       return inner.digests(std::move(n), std::move(m), b);
     }
     Task<Result<wire::FreezeAnswer>> freeze(std::string n, wire::FreezeRequest r) override {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/rules/move_rules.h"
-#include "internal/core/wire/data_missing.h"
+#include "internal/core/model/data_missing.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
@@ -50,7 +50,7 @@ Nanos Worker::jitter() {
 }
 
 void Worker::fail(const Error& error) {
-  if (wire::is_data_missing(error)) {
+  if (is_data_missing(error)) {
     machine_.on_data_missing(now(), jitter(), error.text());
   } else {
     machine_.on_failed(now(), jitter(), error.text());
@@ -513,7 +513,7 @@ Task<void> Worker::flip(Step step) {
   entry.move_id = key_.move_id;
   entry.epoch = step.epoch;
   entry.now = env_.clock.wall_millis();
-  entry.receipt = wire::encode(receipt_);
+  entry.receipt = encode_receipt(receipt_);
   metastore::Command command = std::move(entry);
   auto result = co_await context_.metastore.propose(std::move(command));
   machine_.on_proposed(now(), jitter(), outcome_of(result));
@@ -529,7 +529,7 @@ Task<void> Worker::promote(Step step) {
   entry.dead_mark = step.dead_mark;
   entry.reason = accepted_loss_ ? accepted_loss_->reason : cat("source ", key_.source, " is dead");
   entry.now = env_.clock.wall_millis();
-  entry.receipt = wire::encode(receipt_);
+  entry.receipt = encode_receipt(receipt_);
   metastore::Command command = std::move(entry);
   auto result = co_await context_.metastore.propose(std::move(command));
   machine_.on_proposed(now(), jitter(), outcome_of(result));

@@ -113,7 +113,7 @@ class Worker final : private transfer::CopyControl {
   Task<Result<void>> open_staging();
   // Reports a mismatch to the state machine. Returns false if there is none.
   bool report_mismatch();
-  Task<Result<wire::Listing>> take_listing(Step step);
+  Task<Result<Listing>> take_listing(Step step);
   Task<Result<void>> reserve_space();
   Task<void> record_drain();
   void end_pass(const Error& error);
@@ -144,8 +144,7 @@ class Worker final : private transfer::CopyControl {
   Task<Result<void>> dispose_of(std::string source, RaftIndex move_id, bool uninstalled);
   Task<Result<DisposalCase>> gather_disposal_case(std::string source, RaftIndex move_id,
                                                   bool uninstalled);
-  Task<Result<DisposalCase::Owner>> ask_owner(std::string node, wire::MoveRef move,
-                                              StagingFound found);
+  Task<Result<DisposalCase::Owner>> ask_owner(std::string node, MoveRef move, StagingFound found);
 
   // ---- promotion by an operator (worker_promote.cpp)
   // Whether a request waits for survey(), and run() can do that now.
@@ -173,7 +172,7 @@ class Worker final : private transfer::CopyControl {
   Nanos jitter();
   std::uint64_t bytes_per_second() const;
   const transfer::Staging& staging() const { return copier_.staging(); }
-  wire::MoveRef ref() const { return {key_.partition, key_.incarnation, key_.move_id}; }
+  MoveRef ref() const { return {key_.partition, key_.incarnation, key_.move_id}; }
   std::string path() const;
   const std::string& staged_path() const { return staged_path_; }
 
@@ -192,7 +191,7 @@ class Worker final : private transfer::CopyControl {
   bool rescan_staging_ = false;  // the files may have changed since the staging was opened
 
   std::optional<wire::FreezeToken> token_;
-  std::optional<wire::Listing> frozen_listing_;
+  std::optional<Listing> frozen_listing_;
   UnixMillis frozen_listing_at_{0};
   std::uint64_t freeze_number_ = 0;
   bool drain_unrecorded_ = false;  // the last freeze's listing and data may not be durable
@@ -210,14 +209,14 @@ class Worker final : private transfer::CopyControl {
   Event progressed_{env_};                                           // after each step and survey
   // What the operator accepted. Meaningful while MoveStateMachine::loss_accepted().
   struct Acceptance {
-    wire::AcceptedLoss loss;
+    AcceptedLoss loss;
     std::uint64_t records = 0;
   };
   Acceptance acceptance_;
-  std::optional<wire::CopyContents> taken_;  // set if the last `verify` took the copy as it is
+  std::optional<CopyContents> taken_;  // set if the last `verify` took the copy as it is
 
-  wire::Receipt receipt_;                               // from the copy's marker
-  std::optional<wire::AcceptedLoss> accepted_loss_;     // likewise
+  MoveReceipt receipt_;                                 // from the copy's marker
+  std::optional<AcceptedLoss> accepted_loss_;           // likewise
   Nanos last_landed_ = now();                           // the last write, or the worker's start
   Nanos landing_since_{0};                              // the first write after a long gap
   std::deque<std::pair<Nanos, std::uint64_t>> landed_;  // recent writes, for the rate

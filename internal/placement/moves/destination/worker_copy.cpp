@@ -1,7 +1,7 @@
 // Worker: the move's decisions around a pass of the Copier, before the freeze or under it.
 #include <cerrno>
 
-#include "internal/core/wire/data_missing.h"
+#include "internal/core/model/data_missing.h"
 #include "internal/placement/moves/destination/worker.h"
 #include "pkg/base/text.h"
 
@@ -38,9 +38,9 @@ bool Worker::report_mismatch() {
   return true;
 }
 
-Task<Result<wire::Listing>> Worker::take_listing(Step step) {
+Task<Result<Listing>> Worker::take_listing(Step step) {
   if (step.frozen && frozen_listing_) {
-    wire::Listing listing = std::move(*frozen_listing_);
+    Listing listing = std::move(*frozen_listing_);
     frozen_listing_.reset();
     co_return listing;
   }
@@ -52,7 +52,7 @@ Task<Result<wire::Listing>> Worker::take_listing(Step step) {
 // disk error is ignored here; the next pass retries and reports it.
 Task<void> Worker::record_drain() {
   drain_unrecorded_ = false;
-  std::optional<wire::Listing> unused = std::exchange(frozen_listing_, std::nullopt);
+  std::optional<Listing> unused = std::exchange(frozen_listing_, std::nullopt);
   if (!copier_.is_open()) co_return;
   if (unused) (void)co_await copier_.record_hwm(std::move(*unused));
   (void)co_await copier_.sync();
@@ -61,7 +61,7 @@ Task<void> Worker::record_drain() {
 void Worker::end_pass(const Error& error) {
   if (copier_.diverged()) {
     machine_.on_went_back(now(), jitter(), copier_.take_divergence());
-  } else if (wire::is_data_missing(error) && staging().reached_source()) {
+  } else if (is_data_missing(error) && staging().reached_source()) {
     machine_.on_went_back(now(), jitter(), error.text());
   } else if (copier_.take_overtaken()) {
     machine_.on_overtaken(now(), copier_.figures().missing());

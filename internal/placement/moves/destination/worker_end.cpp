@@ -1,5 +1,5 @@
 // Worker: the end of a move, and the disposal of staging directories that no move needs.
-#include "internal/core/wire/data_missing.h"
+#include "internal/core/model/data_missing.h"
 #include "internal/placement/moves/destination/worker.h"
 #include "internal/storage/transfer/histories.h"
 #include "internal/storage/transfer/staging_history.h"
@@ -81,19 +81,19 @@ Task<Result<DisposalCase>> Worker::gather_disposal_case(std::string source, Raft
   }
   if (decide_disposal(c) == Disposal::ask_owner) {
     const std::string owner = row->owner_node;
-    wire::MoveRef outside{key_.partition, incarnation, RaftIndex(0)};
+    MoveRef outside{key_.partition, incarnation, RaftIndex(0)};
     NARAD_CO_TRY(c.owner, co_await ask_owner(owner, std::move(outside), std::move(found)));
   }
   co_return c;
 }
 
-Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, wire::MoveRef move,
+Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, MoveRef move,
                                                     StagingFound found) {
   auto answer = co_await context_.source.listing(node, move);
-  if (!answer && wire::is_data_missing(answer.error())) {
+  if (!answer && is_data_missing(answer.error())) {
     co_return DisposalCase::Owner{LogId(0), Offset(0), answer.error().text()};
   }
-  NARAD_CO_TRY(const wire::Listing listing, std::move(answer));
+  NARAD_CO_TRY(const Listing listing, std::move(answer));
   DisposalCase::Owner owner{listing.log, listing.hwm, {}};
   if (listing.opening == 0 || listing.log != found.log || listing.hwm < found.end) {
     co_return owner;

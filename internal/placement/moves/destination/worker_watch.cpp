@@ -53,7 +53,7 @@ Task<bool> Worker::sweep_pending() {
   if (node == nullptr || node->status == metastore::MemberStatus::dead || !can_ask(node->id)) {
     co_return false;
   }
-  wire::MoveRef move{key_.partition, key_.incarnation, previous->move_id};
+  MoveRef move{key_.partition, key_.incarnation, previous->move_id};
   const auto status = co_await context_.status->sweep_status(node->id, std::move(move));
   if (status) co_return status.value().pending;
   // A node that does not respond, and is not dead, may be restarting.

@@ -68,20 +68,20 @@ class FakeSource final : public SourceCalls, public LeaderCalls {
     look();
   }
 
-  Task<Result<wire::Listing>> listing(std::string node, wire::MoveRef move) override {
+  Task<Result<Listing>> listing(std::string node, MoveRef move) override {
     NARAD_CO_TRY(bool lost, co_await arrive(node, "listing"));
     if (move.move_id != RaftIndex(0) && !shows(move)) co_return gone(move);
-    wire::Listing l = log_.listing();
+    Listing l = log_.listing();
     l.move_id = move.move_id;
     if (lost) co_return Error(Errc::unreachable, "the answer was lost");
     co_return l;
   }
-  Task<Result<std::string>> chunk(std::string node, wire::MoveRef move, Offset base,
-                                  std::uint64_t from, std::uint64_t length) override {
+  Task<Result<std::string>> chunk(std::string node, MoveRef move, Offset base, std::uint64_t from,
+                                  std::uint64_t length) override {
     NARAD_CO_TRY(bool lost, co_await arrive(node, "chunk"));
     if (move.move_id != RaftIndex(0) && !shows(move)) co_return gone(move);
     ++chunks;
-    const wire::Listing now = log_.listing();
+    const Listing now = log_.listing();
     for (const auto& s : now.segments) {
       if (s.base != base) continue;
       const std::uint64_t n = from >= s.bytes ? 0 : std::min(length, s.bytes - from);
@@ -93,8 +93,7 @@ class FakeSource final : public SourceCalls, public LeaderCalls {
     }
     co_return Error(Errc::not_found, "no such segment");
   }
-  Task<Result<wire::SegmentDigests>> digests(std::string node, wire::MoveRef move,
-                                             Offset base) override {
+  Task<Result<SegmentDigests>> digests(std::string node, MoveRef move, Offset base) override {
     NARAD_CO_TRY(bool lost, co_await arrive(node, "digests"));
     if (move.move_id != RaftIndex(0) && !shows(move)) co_return gone(move);
     if (lost) co_return Error(Errc::unreachable, "the answer was lost");
@@ -151,11 +150,11 @@ class FakeSource final : public SourceCalls, public LeaderCalls {
     const Assignment* a = view_->assignment(kPartition.topic, kPartition.partition);
     return a != nullptr && a->incarnation == kIncarnation ? a : nullptr;
   }
-  bool shows(const wire::MoveRef& move) const {
+  bool shows(const MoveRef& move) const {
     const Assignment* a = row();
     return a != nullptr && a->owner_node == kSource && a->move_id == move.move_id;
   }
-  static Error gone(const wire::MoveRef& move) {
+  static Error gone(const MoveRef& move) {
     return Error(Errc::conflict, cat("no such move: ", move.move_id));
   }
   void look() {
@@ -165,7 +164,7 @@ class FakeSource final : public SourceCalls, public LeaderCalls {
     if (frozen_ && !lost_ && a->freeze_epoch > frozen_->epoch && !a->freeze_armed) frozen_.reset();
   }
 
-  Task<Result<wire::FreezeAnswer>> arm(wire::MoveRef move) {
+  Task<Result<wire::FreezeAnswer>> arm(MoveRef move) {
     if (on_freeze) on_freeze({move, std::nullopt, std::nullopt});
     if (!shows(move)) co_return gone(move);
     metastore::Command entry = metastore::ArmFreeze{kPartition.topic, kIncarnation,

@@ -1,7 +1,7 @@
 #pragma once
 // Computes the free space that this node reports in its heartbeats: each disk's available bytes,
 // minus a reserve, minus the bytes that incoming moves have yet to write. The leader's planner
-// uses it to avoid sending a partition to a full disk (internal/cluster/membership/capacity.h).
+// uses it to avoid sending a partition to a full disk (internal/placement/planner/capacity.h).
 #include <string>
 #include <vector>
 

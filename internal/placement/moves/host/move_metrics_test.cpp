@@ -55,14 +55,14 @@ TEST(MoveMetrics, Freeze_IsThatOfTheReceiptOfAMoveThatFroze) {
   Published p;
   p.publish({}, 0);
   metastore::State state;
-  wire::Receipt receipt;
+  MoveReceipt receipt;
   receipt.frozen_ms = 250;
   for (const MoveOutcome outcome : {MoveOutcome::moved, MoveOutcome::promoted}) {
     auto move = std::make_shared<metastore::MoveRecord>();
     move->id = metastore::move_key(RaftIndex(state.moves.size() + 1));
     move->to_node = "d";
     move->outcome = outcome;
-    move->receipt = wire::encode(receipt);
+    move->receipt = encode_receipt(receipt);
     state.moves.put(move);
     p.publisher.publish({}, {}, std::make_shared<const metastore::State>(state), "d");
   }

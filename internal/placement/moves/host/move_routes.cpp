@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "internal/core/model/move_fields.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
 #include "pkg/base/text.h"
@@ -48,11 +49,11 @@ Result<TopicPartition> partition_of(const http::Request& request) {
   return partition;
 }
 
-Result<wire::MoveRef> move_of(const http::Request& request) {
-  wire::MoveRef move;
+Result<MoveRef> move_of(const http::Request& request) {
+  MoveRef move;
   NARAD_TRY(move.partition, partition_of(request));
   const http::Query query(request.query());
-  NARAD_TRY(const auto id, number(query, "move", wire::kNumberMax));
+  NARAD_TRY(const auto id, number(query, "move", kNumberMax));
   NARAD_TRY(const auto incarnation, query.get("incarnation"));
   const auto bits = parse_hex16(incarnation.value_or(""));
   if (!bits) return Error(Errc::invalid_argument, "incarnation: 16 hex digits were expected");
@@ -62,7 +63,7 @@ Result<wire::MoveRef> move_of(const http::Request& request) {
 }
 
 Result<Offset> base_of(const http::Request& request) {
-  NARAD_TRY(const auto base, number("segment", request.match.param("base"), wire::kNumberMax));
+  NARAD_TRY(const auto base, number("segment", request.match.param("base"), kNumberMax));
   return Offset(base);
 }
 
@@ -80,7 +81,7 @@ Result<Paging> paging_of(const http::Request& request) {
     paging.most = std::max<std::size_t>(most, 1);
   }
   if (query.count("before") == 0) return paging;
-  NARAD_TRY(const auto before, number(query, "before", wire::kNumberMax));
+  NARAD_TRY(const auto before, number(query, "before", kNumberMax));
   paging.before = Offset(before);
   return paging;
 }
@@ -92,7 +93,7 @@ Task<http::Response> listing(HandlersPtr handlers, http::Request request) {
   if (!paging) co_return refuse(paging.error());
   auto found = co_await handlers->source->listing({}, std::move(move.value()));
   if (!found) co_return refuse(found.error());
-  wire::Listing listed = std::move(found.value());
+  Listing listed = std::move(found.value());
   const auto [most, before] = paging.value();
   if (most > 0) listed = wire::page_of(std::move(listed), before, most);
   co_return answer(wire::encode(listed));
@@ -108,10 +109,10 @@ Result<Range> range_of(const http::Request& request) {
   Range range;
   NARAD_TRY(range.base, base_of(request));
   const http::Query query(request.query());
-  NARAD_TRY(range.from, number(query, "from", wire::kSegmentBytesMax));
-  NARAD_TRY(range.length, number(query, "len", wire::kSegmentBytesMax));
+  NARAD_TRY(range.from, number(query, "from", kSegmentBytesMax));
+  NARAD_TRY(range.length, number(query, "len", kSegmentBytesMax));
   if (range.length == 0) return Error(Errc::invalid_argument, "len: must not be 0");
-  range.length = std::min(range.length, wire::kChunkBytesMax);
+  range.length = std::min(range.length, kChunkBytesMax);
   return range;
 }
 

@@ -19,9 +19,9 @@ struct MoveHandlers {
   std::function<wire::MoveReports()> reports;
   // not_leader if this node does not lead.
   std::function<Task<Result<wire::HeartbeatAgeAnswer>>(std::string node)> heartbeat_age;
-  std::function<Task<Result<wire::QuarantinedCopies>>()> quarantine = {};
+  std::function<Task<Result<QuarantinedCopies>>()> quarantine = {};
   // Every copy that this node does not serve: staged, stale or quarantined.
-  std::function<Task<Result<wire::QuarantinedCopies>>()> copies = {};
+  std::function<Task<Result<QuarantinedCopies>>()> copies = {};
   // Salvages or removes one of this node's quarantined copies.
   std::function<Task<Result<wire::CopyReport>>(wire::CopyRequest)> work_on_copy = {};
   // This node's load and the progress of its sweep. It ignores the `node` argument.

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "internal/cluster/peer/cluster_for_test.h"
+#include "internal/core/model/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/data_missing.h"
 #include "internal/placement/moves/host/remote_source.h"
 
 namespace narad::moves::host {
@@ -14,18 +14,18 @@ namespace {
 using namespace std::chrono_literals;
 using peer::testing::contains;
 
-wire::MoveRef orders() { return {{"orders", PartitionId(3)}, Incarnation(0x1f), RaftIndex(42)}; }
+MoveRef orders() { return {{"orders", PartitionId(3)}, Incarnation(0x1f), RaftIndex(42)}; }
 wire::FreezeToken token() { return {7, "00112233445566778899aabbccddeeff"}; }
 
 // An owner that answers what the test says, and notes what it was asked.
 struct FakeOwner final : SourceCalls {
   std::optional<Error> refuses;
-  wire::Listing listed;
+  Listing listed;
   std::string bytes;
   Nanos takes{0};
   Env* env = nullptr;
   int calls = 0, ended = 0;
-  wire::MoveRef move;
+  MoveRef move;
   Offset base{0};
   std::uint64_t from = 0, length = 0;
   std::optional<wire::FreezeRequest> frozen;
@@ -35,13 +35,13 @@ struct FakeOwner final : SourceCalls {
     listed.incarnation = orders().incarnation;
     listed.hwm = Offset(5);
   }
-  Task<Result<wire::Listing>> listing(std::string, wire::MoveRef m) override {
+  Task<Result<Listing>> listing(std::string, MoveRef m) override {
     ++calls;
     move = m;
     if (refuses) co_return *refuses;
     co_return listed;
   }
-  Task<Result<std::string>> chunk(std::string, wire::MoveRef m, Offset b, std::uint64_t f,
+  Task<Result<std::string>> chunk(std::string, MoveRef m, Offset b, std::uint64_t f,
                                   std::uint64_t n) override {
     ++calls;
     move = m;
@@ -51,12 +51,12 @@ struct FakeOwner final : SourceCalls {
     if (refuses) co_return *refuses;
     co_return bytes;
   }
-  Task<Result<wire::SegmentDigests>> digests(std::string, wire::MoveRef m, Offset b) override {
+  Task<Result<SegmentDigests>> digests(std::string, MoveRef m, Offset b) override {
     ++calls;
     move = m;
     base = b;
     if (refuses) co_return *refuses;
-    co_return wire::SegmentDigests{10, {1ULL, std::nullopt}};
+    co_return SegmentDigests{10, {1ULL, std::nullopt}};
   }
   Task<Result<wire::FreezeAnswer>> freeze(std::string, wire::FreezeRequest r) override {
     ++calls;
@@ -91,9 +91,9 @@ struct MoveNode {
     n->asked_about = node;
     co_return wire::HeartbeatAgeAnswer{121'000, 9};
   }
-  static Task<Result<wire::QuarantinedCopies>> aside(MoveNode* n) {
+  static Task<Result<QuarantinedCopies>> aside(MoveNode* n) {
     if (!n->disk) co_return Error(Errc::unavailable, "the disk does not answer");
-    wire::QuarantinedCopies copies;
+    QuarantinedCopies copies;
     copies.left_out = 7;
     co_return copies;
   }
@@ -159,7 +159,7 @@ TEST_F(MoveCalls, Listing_ArrivesAsItWas) {
 // More segments than an answer is to have.
 TEST_F(MoveCalls, LongListing_ComesInPagesAndArrivesWhole) {
   remote_.emplace(node(1).peers, "n1", owners_[1], 100);
-  wire::Listing& listed = owners_[0].listed;
+  Listing& listed = owners_[0].listed;
   listed.log = LogId(9);
   listed.opening = 5;
   listed.frontier = Offset(3);
@@ -193,7 +193,7 @@ TEST_F(MoveCalls, Chunk_IsRawBytesOfTheRange) {
 TEST_F(MoveCalls, Digests_KeepTheirGaps) {
   const auto got = finish(remote().digests("n0", orders(), Offset(700)));
   ASSERT_TRUE(got) << got.error().text();
-  EXPECT_EQ(got.value(), (wire::SegmentDigests{10, {1ULL, std::nullopt}}));
+  EXPECT_EQ(got.value(), (SegmentDigests{10, {1ULL, std::nullopt}}));
 }
 
 TEST_F(MoveCalls, Freeze_CarriesTokenAndExpectedEnd) {
@@ -206,7 +206,7 @@ TEST_F(MoveCalls, Freeze_CarriesTokenAndExpectedEnd) {
 }
 
 TEST_F(MoveCalls, TopicNames_AreEncodedInThePath) {
-  wire::MoveRef move = orders();
+  MoveRef move = orders();
   move.partition.topic = "a.b_c-d";
   (void)finish(remote().listing("n0", move));
   EXPECT_EQ(owners_[0].move, move);
@@ -236,11 +236,11 @@ TEST_F(MoveCalls, Refusals_SayWhatToDo) {
 }
 
 TEST_F(MoveCalls, DataMissing_IsKnownByItsCauseAndNotByItsText) {
-  const Error missing = wire::data_missing("not mounted");
+  const Error missing = data_missing("not mounted");
   owners_[0].refuses = missing;
-  EXPECT_TRUE(wire::is_data_missing(finish(remote().listing("n0", orders())).error()));
+  EXPECT_TRUE(is_data_missing(finish(remote().listing("n0", orders())).error()));
   owners_[0].refuses = Error(missing.code(), missing.text());
-  EXPECT_FALSE(wire::is_data_missing(finish(remote().listing("n0", orders())).error()));
+  EXPECT_FALSE(is_data_missing(finish(remote().listing("n0", orders())).error()));
 }
 
 TEST_F(MoveCalls, AnAnswerAboutAnotherMove_IsNotBelieved) {
@@ -292,7 +292,7 @@ TEST_F(MoveCalls, MoreThanAChunk_IsClippedToOne) {
                    "&from=0&len=1000000000",
                    peer::Lane::bulk),
             200);
-  EXPECT_EQ(owners_[0].length, wire::kChunkBytesMax);
+  EXPECT_EQ(owners_[0].length, kChunkBytesMax);
 }
 
 TEST_F(MoveCalls, Lanes_AreKept) {

@@ -195,7 +195,7 @@ void MoveWorld::clear_target(std::uint32_t p) {
                                  row(p).move_id, "test"});
 }
 
-wire::MoveRef MoveWorld::move(std::uint32_t p) {
+MoveRef MoveWorld::move(std::uint32_t p) {
   return {{"orders", PartitionId(p)}, topic.incarnation, row(p).move_id};
 }
 

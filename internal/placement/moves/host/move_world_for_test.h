@@ -111,8 +111,8 @@ class MoveWorld : public ::testing::Test {
   // ---- its move
   RaftIndex set_target(const std::string& to = "there", std::uint32_t p = 0);
   void clear_target(std::uint32_t p = 0);
-  wire::MoveRef move(std::uint32_t p = 0);
-  Result<wire::Listing> list(std::uint32_t p = 0) { return run(booted->source->listing(move(p))); }
+  MoveRef move(std::uint32_t p = 0);
+  Result<Listing> list(std::uint32_t p = 0) { return run(booted->source->listing(move(p))); }
   Result<wire::FreezeAnswer> freeze(std::uint32_t p = 0);
   Result<wire::FreezeAnswer> extend(const wire::FreezeToken& token,
                                     std::optional<Offset> expect = std::nullopt,

@@ -4,15 +4,14 @@
 
 namespace narad::moves::host {
 
-Task<Result<wire::Listing>> OwnSource::listing(std::string, wire::MoveRef move) {
+Task<Result<Listing>> OwnSource::listing(std::string, MoveRef move) {
   co_return co_await source_.listing(std::move(move));
 }
-Task<Result<std::string>> OwnSource::chunk(std::string, wire::MoveRef move, Offset base,
+Task<Result<std::string>> OwnSource::chunk(std::string, MoveRef move, Offset base,
                                            std::uint64_t from, std::uint64_t length) {
   co_return co_await source_.chunk(std::move(move), base, from, length);
 }
-Task<Result<wire::SegmentDigests>> OwnSource::digests(std::string, wire::MoveRef move,
-                                                      Offset base) {
+Task<Result<SegmentDigests>> OwnSource::digests(std::string, MoveRef move, Offset base) {
   co_return co_await source_.digests(std::move(move), base);
 }
 Task<Result<wire::FreezeAnswer>> OwnSource::freeze(std::string, wire::FreezeRequest request) {

@@ -14,11 +14,10 @@ class OwnSource final : public SourceCalls {
  public:
   // `source` outlives this.
   explicit OwnSource(Source& source) : source_(source) {}
-  Task<Result<wire::Listing>> listing(std::string node, wire::MoveRef move) override;
-  Task<Result<std::string>> chunk(std::string node, wire::MoveRef move, Offset base,
-                                  std::uint64_t from, std::uint64_t length) override;
-  Task<Result<wire::SegmentDigests>> digests(std::string node, wire::MoveRef move,
-                                             Offset base) override;
+  Task<Result<Listing>> listing(std::string node, MoveRef move) override;
+  Task<Result<std::string>> chunk(std::string node, MoveRef move, Offset base, std::uint64_t from,
+                                  std::uint64_t length) override;
+  Task<Result<SegmentDigests>> digests(std::string node, MoveRef move, Offset base) override;
   Task<Result<wire::FreezeAnswer>> freeze(std::string node, wire::FreezeRequest request) override;
 
  private:

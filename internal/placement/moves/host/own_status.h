@@ -16,10 +16,10 @@ class OwnStatus final : public StatusCalls {
   // The references must outlive this object.
   OwnStatus(Source& source, Sweep& sweep) : source_(source), sweep_(sweep) {}
 
-  Task<Result<wire::SourceStatus>> source_status(std::string, wire::MoveRef move) override {
+  Task<Result<wire::SourceStatus>> source_status(std::string, MoveRef move) override {
     return source_.status(std::move(move));
   }
-  Task<Result<wire::SweepStatus>> sweep_status(std::string, wire::MoveRef move) override {
+  Task<Result<wire::SweepStatus>> sweep_status(std::string, MoveRef move) override {
     return sweep_.status(std::move(move));
   }
 

@@ -130,7 +130,7 @@ Task<void> InstallerFixture::stage(RaftIndex move, std::uint64_t records) {
   auto work = [&, this]() -> Result<void> {
     transfer::StagingOwner owner{kOrders, topic.incarnation, move, "there"};
     NARAD_TRY(auto staging, transfer::Staging::open(env.fs, staged(), owner));
-    wire::Listing listing = source.listing();
+    Listing listing = source.listing();
     listing.incarnation = topic.incarnation;
     NARAD_TRY(staging->accept(listing, UnixMillis(5)));
     for (const auto& r : staging->missing()) {

@@ -17,7 +17,7 @@ void add_promote_route(peer::Server& server, Runner& runner);
 Task<Result<wire::Promotion>> ask_to_promote(peer::Caller& caller, std::string node,
                                              wire::PromoteRequest request);
 
-// Implements api::Admin::promote_move(): checks the request, and passes it to the move's
+// Implements operations::Admin::promote_move(): checks the request, and passes it to the move's
 // destination. `runner` is that of node `self`. `peers` is null on a node without peers, and only
 // then may `runner` be null.
 Task<Result<wire::Promotion>> promote_at_destination(metastore::Proposer& metastore,

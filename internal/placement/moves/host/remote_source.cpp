@@ -31,8 +31,7 @@ Errc code_of(int status, Errc said) {
 
 Error refusal(const std::string& node, const http::Response& response) {
   const Error said = wire::decode_error(response.body);
-  return Error(code_of(response.status, said.code()), cat("node ", node, ": ", said.text()),
-               said.os_errno());
+  return said.with_code(code_of(response.status, said.code())).with_context(cat("node ", node));
 }
 Error invalid_response(const std::string& node, std::string_view why) {
   return Error(Errc::internal, cat("node ", node, " sent an invalid response: ", why));
@@ -60,7 +59,7 @@ std::string partition_path(const TopicPartition& partition) {
   return cat("/peer/v1/partitions/", http::encode_component(partition.topic), "/",
              partition.partition);
 }
-std::string move_query(const wire::MoveRef& move) {
+std::string move_query(const MoveRef& move) {
   return cat("?move=", move.move_id, "&incarnation=", to_hex16(move.incarnation.value()));
 }
 
@@ -71,8 +70,7 @@ Result<T> understood(const std::string& node, Result<T> read) {
   return read;
 }
 
-Result<wire::Listing> about(const std::string& node, const wire::MoveRef& move,
-                            Result<wire::Listing> listing) {
+Result<Listing> about(const std::string& node, const MoveRef& move, Result<Listing> listing) {
   if (!listing) return invalid_response(node, listing.error().text());
   if (listing.value().move_id != move.move_id || listing.value().incarnation != move.incarnation) {
     return invalid_response(node, "a listing for another move");
@@ -82,7 +80,7 @@ Result<wire::Listing> about(const std::string& node, const wire::MoveRef& move,
 
 }  // namespace
 
-Task<Result<wire::Listing>> RemoteSource::listing(std::string node, wire::MoveRef move) {
+Task<Result<Listing>> RemoteSource::listing(std::string node, MoveRef move) {
   if (node == self_) co_return co_await own_.listing(std::move(node), std::move(move));
   co_return co_await ask_for_listing(caller_, std::move(node), std::move(move),
                                      transfer::kListingDeadline, page_);
@@ -95,8 +93,8 @@ struct Page {
   std::string before = {};  // "&before=BASE"
 };
 
-Task<Result<wire::Listing>> ask_for_page(peer::Caller& caller, std::string node, wire::MoveRef move,
-                                         Page page, Nanos deadline) {
+Task<Result<Listing>> ask_for_page(peer::Caller& caller, std::string node, MoveRef move, Page page,
+                                   Nanos deadline) {
   peer::Call call = get(cat(partition_path(move.partition), "/listing", move_query(move),
                             "&page=", page.most, page.before));
   const Asked how{Lane::data, deadline};
@@ -105,14 +103,14 @@ Task<Result<wire::Listing>> ask_for_page(peer::Caller& caller, std::string node,
 }
 
 // Fetches the remaining pages of `listing`, which hold its older segments.
-Task<Result<wire::Listing>> complete(peer::Caller& caller, std::string node, wire::MoveRef move,
-                                     wire::Listing listing, std::size_t most, Nanos deadline) {
+Task<Result<Listing>> complete(peer::Caller& caller, std::string node, MoveRef move,
+                               Listing listing, std::size_t most, Nanos deadline) {
   while (listing.older_left_out) {
-    if (listing.segments.empty() || listing.segments.size() > wire::kListedSegmentsMax) {
+    if (listing.segments.empty() || listing.segments.size() > kListedSegmentsMax) {
       co_return invalid_response(node, "a listing without an end");
     }
     Page next{most, cat("&before=", listing.segments.front().base)};
-    NARAD_CO_TRY(wire::Listing page,
+    NARAD_CO_TRY(Listing page,
                  co_await ask_for_page(caller, node, move, std::move(next), deadline));
     if (page.segments.empty() && page.older_left_out) {
       co_return invalid_response(node, "an empty page that is not the last");
@@ -127,14 +125,14 @@ Task<Result<wire::Listing>> complete(peer::Caller& caller, std::string node, wir
 
 }  // namespace
 
-Task<Result<wire::Listing>> ask_for_listing(peer::Caller& caller, std::string node,
-                                            wire::MoveRef move, Nanos deadline, std::size_t page) {
-  NARAD_CO_TRY(wire::Listing newest, co_await ask_for_page(caller, node, move, {page}, deadline));
+Task<Result<Listing>> ask_for_listing(peer::Caller& caller, std::string node, MoveRef move,
+                                      Nanos deadline, std::size_t page) {
+  NARAD_CO_TRY(Listing newest, co_await ask_for_page(caller, node, move, {page}, deadline));
   co_return co_await complete(caller, std::move(node), std::move(move), std::move(newest), page,
                               deadline);
 }
 
-Task<Result<std::string>> RemoteSource::chunk(std::string node, wire::MoveRef move, Offset base,
+Task<Result<std::string>> RemoteSource::chunk(std::string node, MoveRef move, Offset base,
                                               std::uint64_t from, std::uint64_t length) {
   if (node == self_)
     co_return co_await own_.chunk(std::move(node), std::move(move), base, from, length);
@@ -146,8 +144,7 @@ Task<Result<std::string>> RemoteSource::chunk(std::string node, wire::MoveRef mo
   co_return body;
 }
 
-Task<Result<wire::SegmentDigests>> RemoteSource::digests(std::string node, wire::MoveRef move,
-                                                         Offset base) {
+Task<Result<SegmentDigests>> RemoteSource::digests(std::string node, MoveRef move, Offset base) {
   if (node == self_) co_return co_await own_.digests(std::move(node), std::move(move), base);
   peer::Call call =
       get(cat(partition_path(move.partition), "/segments/", base, "/digests", move_query(move)));
@@ -173,7 +170,7 @@ Task<Result<wire::FreezeAnswer>> RemoteSource::freeze(std::string node,
   co_return answer;
 }
 
-Task<Result<wire::SourceStatus>> RemoteStatus::source_status(std::string node, wire::MoveRef move) {
+Task<Result<wire::SourceStatus>> RemoteStatus::source_status(std::string node, MoveRef move) {
   if (node == self_) co_return co_await own_.source_status(std::move(node), std::move(move));
   peer::Call call = get(cat(partition_path(move.partition), "/status", move_query(move)));
   const Asked how{Lane::data, kStatusDeadline};
@@ -181,7 +178,7 @@ Task<Result<wire::SourceStatus>> RemoteStatus::source_status(std::string node, w
   co_return understood(node, wire::decode_source_status(body));
 }
 
-Task<Result<wire::SweepStatus>> RemoteStatus::sweep_status(std::string node, wire::MoveRef move) {
+Task<Result<wire::SweepStatus>> RemoteStatus::sweep_status(std::string node, MoveRef move) {
   if (node == self_) co_return co_await own_.sweep_status(std::move(node), std::move(move));
   peer::Call call = get(cat(partition_path(move.partition), "/sweep", move_query(move)));
   const Asked how{Lane::data, kStatusDeadline};
@@ -218,15 +215,15 @@ Task<Result<wire::DiskReports>> ask_for_disks(peer::Caller& caller, std::string 
   co_return understood(node, wire::decode_disk_reports(body));
 }
 
-Task<Result<wire::QuarantinedCopies>> ask_for_copies(peer::Caller& caller, std::string node,
-                                                     Nanos deadline) {
+Task<Result<QuarantinedCopies>> ask_for_copies(peer::Caller& caller, std::string node,
+                                               Nanos deadline) {
   const Asked how{Lane::control, deadline};
   NARAD_CO_TRY(auto body, co_await ask_node(caller, node, how, get("/peer/v1/copies")));
   co_return understood(node, wire::decode_quarantined_copies(body));
 }
 
-Task<Result<wire::QuarantinedCopies>> ask_for_quarantine(peer::Caller& caller, std::string node,
-                                                         Nanos deadline) {
+Task<Result<QuarantinedCopies>> ask_for_quarantine(peer::Caller& caller, std::string node,
+                                                   Nanos deadline) {
   const Asked how{Lane::control, deadline};
   NARAD_CO_TRY(auto body, co_await ask_node(caller, node, how, get("/peer/v1/quarantine")));
   co_return understood(node, wire::decode_quarantined_copies(body));

@@ -24,11 +24,10 @@ class RemoteSource final : public SourceCalls {
   RemoteSource(peer::Caller& caller, std::string self, SourceCalls& own,
                std::size_t page = wire::kSegmentsPerPage)
       : caller_(caller), self_(std::move(self)), own_(own), page_(page) {}
-  Task<Result<wire::Listing>> listing(std::string node, wire::MoveRef move) override;
-  Task<Result<std::string>> chunk(std::string node, wire::MoveRef move, Offset base,
-                                  std::uint64_t from, std::uint64_t length) override;
-  Task<Result<wire::SegmentDigests>> digests(std::string node, wire::MoveRef move,
-                                             Offset base) override;
+  Task<Result<Listing>> listing(std::string node, MoveRef move) override;
+  Task<Result<std::string>> chunk(std::string node, MoveRef move, Offset base, std::uint64_t from,
+                                  std::uint64_t length) override;
+  Task<Result<SegmentDigests>> digests(std::string node, MoveRef move, Offset base) override;
   Task<Result<wire::FreezeAnswer>> freeze(std::string node, wire::FreezeRequest request) override;
 
  private:
@@ -43,8 +42,8 @@ class RemoteStatus final : public StatusCalls {
   // Calls to `self` go to `own`. Both references must outlive this object.
   RemoteStatus(peer::Caller& caller, std::string self, StatusCalls& own)
       : caller_(caller), self_(std::move(self)), own_(own) {}
-  Task<Result<wire::SourceStatus>> source_status(std::string node, wire::MoveRef move) override;
-  Task<Result<wire::SweepStatus>> sweep_status(std::string node, wire::MoveRef move) override;
+  Task<Result<wire::SourceStatus>> source_status(std::string node, MoveRef move) override;
+  Task<Result<wire::SweepStatus>> sweep_status(std::string node, MoveRef move) override;
 
  private:
   peer::Caller& caller_;
@@ -74,10 +73,9 @@ class RemoteLeader final : public LeaderCalls {
 };
 
 // Returns the listing of a partition that `node` owns (move_id 0: outside of any move).
-Task<Result<wire::Listing>> ask_for_listing(peer::Caller& caller, std::string node,
-                                            wire::MoveRef move,
-                                            Nanos deadline = transfer::kListingDeadline,
-                                            std::size_t page = wire::kSegmentsPerPage);
+Task<Result<Listing>> ask_for_listing(peer::Caller& caller, std::string node, MoveRef move,
+                                      Nanos deadline = transfer::kListingDeadline,
+                                      std::size_t page = wire::kSegmentsPerPage);
 
 // Returns the reports of the moves that `node` is receiving.
 Task<Result<wire::MoveReports>> ask_for_moves(peer::Caller& caller, std::string node,
@@ -85,16 +83,16 @@ Task<Result<wire::MoveReports>> ask_for_moves(peer::Caller& caller, std::string 
 
 // Returns every copy that `node` does not serve: staged, stale or quarantined. Needs feature
 // level 3.
-Task<Result<wire::QuarantinedCopies>> ask_for_copies(peer::Caller& caller, std::string node,
-                                                     Nanos deadline);
+Task<Result<QuarantinedCopies>> ask_for_copies(peer::Caller& caller, std::string node,
+                                               Nanos deadline);
 
 // Returns the report of `node` on its disks. Needs feature level 4.
 Task<Result<wire::DiskReports>> ask_for_disks(peer::Caller& caller, std::string node,
                                               Nanos deadline);
 
 // Returns the copies that `node` has in quarantine.
-Task<Result<wire::QuarantinedCopies>> ask_for_quarantine(peer::Caller& caller, std::string node,
-                                                         Nanos deadline);
+Task<Result<QuarantinedCopies>> ask_for_quarantine(peer::Caller& caller, std::string node,
+                                                   Nanos deadline);
 
 // Asks `node` to continue the salvage or removal of one of its quarantined copies.
 Task<Result<wire::CopyReport>> ask_to_work_on_copy(peer::Caller& caller, std::string node,

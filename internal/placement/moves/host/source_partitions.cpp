@@ -11,7 +11,7 @@ namespace narad::moves::host {
 namespace {
 
 // Sets the frontier and the acked-ahead runs, cut off at the high watermark.
-void set_positions(wire::Listing& listing, const delivery::ConsumerPositions& positions,
+void set_positions(Listing& listing, const delivery::ConsumerPositions& positions,
                    std::size_t most) {
   listing.frontier = std::min(positions.frontier, listing.hwm);
   for (const delivery::OffsetRun& run : positions.acked_ahead) {
@@ -20,10 +20,10 @@ void set_positions(wire::Listing& listing, const delivery::ConsumerPositions& po
   }
 }
 
-static_assert(delivery::kHistoryFileBytesMax <= wire::kDeliveriesBytesMax);
+static_assert(delivery::kHistoryFileBytesMax <= kDeliveriesBytesMax);
 
 // A full history can be large, so only the listing under the freeze has it.
-void set_deliveries(wire::Listing& listing, const delivery::Delivery& consumers, bool frozen,
+void set_deliveries(Listing& listing, const delivery::Delivery& consumers, bool frozen,
                     UnixMillis now) {
   const delivery::DeliveryHistory history =
       consumers.history(frozen ? delivery::HistoryScope::full : delivery::HistoryScope::basic);
@@ -33,9 +33,9 @@ void set_deliveries(wire::Listing& listing, const delivery::Delivery& consumers,
 
 // A segment last written while the clock was behind is younger than its time says, and only this
 // node knows that. If the listing has no time, the copy keeps its own write time.
-void leave_out_misdated(wire::Listing& listing, const storage::TrustedClock::Misdated& misdated) {
+void leave_out_misdated(Listing& listing, const storage::TrustedClock::Misdated& misdated) {
   if (misdated.by == Nanos(0)) return;
-  for (wire::ListedSegment& segment : listing.segments) {
+  for (ListedSegment& segment : listing.segments) {
     if (segment.mtime && std::chrono::milliseconds(segment.mtime->value()) <= misdated.until) {
       segment.mtime.reset();
     }
@@ -51,13 +51,13 @@ struct OnDisk {
 
 }  // namespace
 
-Task<Result<storage::Pin>> SourcePartitions::open(wire::MoveRef move) {
+Task<Result<storage::Pin>> SourcePartitions::open(MoveRef move) {
   co_return co_await partitions_.open(std::move(move.partition), move.incarnation,
                                       storage::OpenFor::read);
 }
 
-Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quiesced) {
-  wire::Listing listing;
+Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
+  Listing listing;
   listing.move_id = move.move_id;
   listing.incarnation = move.incarnation;
   const auto view = metastore_.view();
@@ -91,7 +91,7 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quie
   listing.opening = std::max<std::uint64_t>(first_opening_ + pin->opening, 1);
   const Assignment* moving = now->assignment(move.partition.topic, move.partition.partition);
   const bool frozen = moving != nullptr && moving->freeze_armed;
-  set_positions(listing, positions, frozen ? SIZE_MAX : wire::kAckedRunsMax);
+  set_positions(listing, positions, frozen ? SIZE_MAX : kAckedRunsMax);
   transfer::list_segments(listing, *log);
   listing.bytes_per_second = pin->log->stats().bytes_per_second;
   if (move.move_id != RaftIndex(0)) {
@@ -122,20 +122,20 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quie
   co_return listing;
 }
 
-Task<Result<Offset>> SourcePartitions::quiesced_hwm(wire::MoveRef move) {
+Task<Result<Offset>> SourcePartitions::quiesced_hwm(MoveRef move) {
   NARAD_CO_TRY(storage::Pin pin, co_await open(std::move(move)));
   NARAD_CO_TRY(auto view, co_await pin->log->quiesced_view());
   co_return view->hwm;
 }
 
-Task<Result<std::string>> SourcePartitions::read(wire::MoveRef move, Offset base,
-                                                 std::uint64_t from, std::uint64_t length) {
+Task<Result<std::string>> SourcePartitions::read(MoveRef move, Offset base, std::uint64_t from,
+                                                 std::uint64_t length) {
   NARAD_CO_TRY(storage::Pin pin, co_await open(move));
   const transfer::ServedLog log{move.partition, *pin->log, pin->directory};
   co_return co_await transfer::serve_chunk(env_, log, base, from, length);
 }
 
-Task<Result<wire::SegmentDigests>> SourcePartitions::digests(wire::MoveRef move, Offset base) {
+Task<Result<SegmentDigests>> SourcePartitions::digests(MoveRef move, Offset base) {
   NARAD_CO_TRY(storage::Pin pin, co_await open(move));
   const transfer::ServedLog log{move.partition, *pin->log, pin->directory};
   // Outside of a move the caller is about to delete its own copy, so only the device counts.

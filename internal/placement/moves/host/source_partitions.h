@@ -28,20 +28,20 @@ class SourcePartitions final : public moves::SourcePartitions {
   }
 
   // Errors: as Partitions::open(); disk errors become `unavailable`.
-  Task<Result<wire::Listing>> list(wire::MoveRef move, bool quiesced) override;
-  Task<Result<Offset>> quiesced_hwm(wire::MoveRef move) override;
+  Task<Result<Listing>> list(MoveRef move, bool quiesced) override;
+  Task<Result<Offset>> quiesced_hwm(MoveRef move) override;
   // not_found: the segment is gone (retention); invalid_argument: `from` is beyond what is
   // committed.
-  Task<Result<std::string>> read(wire::MoveRef move, Offset base, std::uint64_t from,
+  Task<Result<std::string>> read(MoveRef move, Offset base, std::uint64_t from,
                                  std::uint64_t length) override;
-  Task<Result<wire::SegmentDigests>> digests(wire::MoveRef move, Offset base) override;
+  Task<Result<SegmentDigests>> digests(MoveRef move, Offset base) override;
   wire::SourceStatus status(const TopicPartition& partition) override;
   Task<void> wait_for_leases(TopicPartition partition, Nanos at_most) override;
   void wake(const TopicPartition& partition) override { partitions_.wake_topic(partition.topic); }
   Task<void> close_elsewhere() override { (void)co_await partitions_.close_elsewhere(); }
 
  private:
-  Task<Result<storage::Pin>> open(wire::MoveRef move);
+  Task<Result<storage::Pin>> open(MoveRef move);
 
   Env& env_;
   storage::Partitions& partitions_;

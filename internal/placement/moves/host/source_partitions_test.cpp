@@ -2,7 +2,7 @@
 // watermark and segments read in that order.
 #include "internal/placement/moves/host/source_partitions.h"
 
-#include "internal/core/wire/data_missing.h"
+#include "internal/core/model/data_missing.h"
 #include "internal/placement/moves/host/move_world_for_test.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 #include "pkg/seglog/names.h"
@@ -20,7 +20,7 @@ class MoveListing : public MoveWorld {
     return run(booted->source->chunk(move(p), base, from, length));
   }
   // All that is listed of a segment, in pieces.
-  std::string whole(const wire::ListedSegment& segment, std::uint64_t piece = 1000) {
+  std::string whole(const ListedSegment& segment, std::uint64_t piece = 1000) {
     std::string out;
     while (out.size() < segment.bytes) {
       auto part = chunk(segment.base, out.size(), std::min(piece, segment.bytes - out.size()));
@@ -57,7 +57,7 @@ TEST_F(MoveListing, CMT_4_AGE_2_NamesTheMoveTheLogAndEverySegment) {
   set_target();
   const auto listed = list();
   ASSERT_TRUE(listed) << listed.error().text();
-  const wire::Listing& l = listed.value();
+  const Listing& l = listed.value();
   EXPECT_EQ(l.move_id, row().move_id);
   EXPECT_EQ(l.incarnation, topic.incarnation);
   EXPECT_EQ(l.log, opened()->log->id());
@@ -67,7 +67,7 @@ TEST_F(MoveListing, CMT_4_AGE_2_NamesTheMoveTheLogAndEverySegment) {
   ASSERT_GT(l.segments.size(), 2u);
   ASSERT_TRUE(l.listed_at);
   for (std::size_t i = 0; i < l.segments.size(); ++i) {
-    const wire::ListedSegment& s = l.segments[i];
+    const ListedSegment& s = l.segments[i];
     EXPECT_EQ(s.sealed, i + 1 < l.segments.size());
     EXPECT_EQ(s.bytes, on_disk(s.base).size()) << "sealed ones whole, the active one as committed";
     ASSERT_TRUE(s.mtime);
@@ -92,9 +92,9 @@ TEST_F(MoveListing, AGE_6_WhatWasWrittenWhileTheClockWasBehind_HasNoTime) {
     settle(1s);
   }
   set_target();
-  const wire::Listing right = list().value();
+  const Listing right = list().value();
   misdated.by = 1h;
-  const wire::Listing behind = list().value();
+  const Listing behind = list().value();
   ASSERT_EQ(behind.segments.size(), right.segments.size());
   EXPECT_FALSE(behind.segments.front().mtime);
   EXPECT_TRUE(behind.segments.back().mtime);
@@ -122,10 +122,10 @@ TEST_F(MoveListing, CMT_1_CMT_2_CMT_9_BytesOfNoCommit_AreNeitherListedNorRead) {
   settle(1us);
   solo.machine.blocking().latency_min = Nanos(0);
 
-  const wire::Listing listed = list().value();
+  const Listing listed = list().value();
   EXPECT_EQ(listed.hwm, Offset(2));
   EXPECT_EQ(listed.segments.back().bytes, committed);
-  const auto bytes = chunk(Offset(0), 0, wire::kChunkBytesMax);
+  const auto bytes = chunk(Offset(0), 0, kChunkBytesMax);
   ASSERT_GT(on_disk(Offset(0)).size(), committed) << "they were there all the time";
   EXPECT_EQ(bytes.value().size(), committed);
   expect_error(chunk(Offset(0), committed + 1, 10), Errc::invalid_argument);
@@ -135,7 +135,7 @@ TEST_F(MoveListing, CMT_1_CMT_2_CMT_9_BytesOfNoCommit_AreNeitherListedNorRead) {
   EXPECT_EQ(on_disk(Offset(0)).size(), committed);
   renew_lease();
   ASSERT_TRUE(produce(0, 1));
-  const wire::Listing after = list().value();
+  const Listing after = list().value();
   EXPECT_EQ(after.hwm, Offset(3)) << "the offset went to a later record";
   EXPECT_EQ(whole(after.segments.back()), on_disk(Offset(0)));
 }
@@ -147,7 +147,7 @@ TEST_F(MoveListing, Chunk_OfWhatIsNotThere) {
   EXPECT_EQ(chunk(Offset(0), committed, 100).value(), "") << "the end of what is committed";
   expect_error(chunk(Offset(0), committed + 1, 100), Errc::invalid_argument);
   expect_error(chunk(Offset(1), 0, 100), Errc::not_found);
-  wire::MoveRef other = move();
+  MoveRef other = move();
   other.move_id = RaftIndex(1);
   expect_error(run(booted->source->chunk(other, Offset(0), 0, 10)), Errc::conflict);
   expect_error(run(booted->source->digests(other, Offset(0))), Errc::conflict);
@@ -174,7 +174,7 @@ TEST_F(MoveListing, Chunk_OfASegmentThatRetentionTook_IsNotFound) {
 
 TEST_F(MoveListing, OfAMoveThatIsNotKnownHere_IsRefused) {
   begin();
-  wire::MoveRef unknown = move();
+  MoveRef unknown = move();
   unknown.move_id = RaftIndex(1);
   expect_error(run(booted->source->listing(unknown)), Errc::conflict);
   booted->leader_link->reachable = false;
@@ -190,7 +190,7 @@ TEST_F(MoveListing, OfAMoveThatIsNotKnownHere_IsRefused) {
 // The destination has applied the entry that began its move before this node has.
 TEST_F(MoveListing, OfAMoveThatHasJustBegun_WaitsUntilItIsKnownHere) {
   begin();
-  wire::MoveRef next = move();
+  MoveRef next = move();
   next.move_id = booted->store->view()->applied.next();
   const auto asked = spawn(booted->source->listing(next));
   settle();
@@ -261,7 +261,7 @@ TEST_F(MoveListing, AGE_1_TimesOfItsFiles_AreTheAgesThatRetentionSees) {
   metastore::TopicPatch patch;
   patch.retention_ms = 3'600'000;
   ASSERT_TRUE(run(metastore::alter_topic(*booted->store, "orders", patch)));
-  std::vector<std::vector<wire::ListedSegment>> before;
+  std::vector<std::vector<ListedSegment>> before;
   for (const std::uint32_t p : {0u, 1u}) {
     for (int i = 0; i < 20; ++i) ASSERT_TRUE(produce(p, 5, 100));
     before.push_back(list(p).value().segments);
@@ -320,7 +320,7 @@ TEST_F(MoveListing, OfAPartitionWhoseDataIsMissing_IsUnavailable) {
   const auto listed = list();
   expect_error(listed, Errc::unavailable);
   EXPECT_NE(listed.error().text().find("data_missing"), std::string::npos);
-  EXPECT_TRUE(wire::is_data_missing(listed.error()));
+  EXPECT_TRUE(is_data_missing(listed.error()));
 }
 
 TEST_F(MoveListing, CON_1_CON_3_PositionsAreNeverAheadOfTheWatermark) {
@@ -335,17 +335,17 @@ TEST_F(MoveListing, CON_1_CON_3_PositionsAreNeverAheadOfTheWatermark) {
       if ((round + i) % 3 != 0) ASSERT_TRUE(settle_one(leases[i - 1]));
     }
     ASSERT_TRUE(wait_for([&] { return listed->has_value() && commit->has_value(); }));
-    const wire::Listing& l = (**listed).value();
+    const Listing& l = (**listed).value();
     EXPECT_LE(l.frontier, l.hwm);
     Offset above = l.frontier;
-    for (const wire::AckedRun& run : l.acked_ahead) {
+    for (const AckedRun& run : l.acked_ahead) {
       EXPECT_GT(run.begin, above);
       EXPECT_GT(run.end, run.begin);
       above = run.end;
     }
     EXPECT_LE(above, l.hwm);
   }
-  const wire::Listing last = list().value();
+  const Listing last = list().value();
   EXPECT_GT(last.frontier, Offset(0));
   EXPECT_FALSE(last.acked_ahead.empty());
   const auto positions = opened()->delivery->positions();
@@ -357,10 +357,10 @@ TEST_F(MoveListing, Digests_AreThoseOfWhatIsListed) {
   begin(1, 0);
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(produce(0, 5, 100));
   set_target();
-  const wire::Listing listed = list().value();
+  const Listing listed = list().value();
   ASSERT_GT(listed.segments.size(), 2u);
   for (const bool reopened : {false, true}) {
-    for (const wire::ListedSegment& s : listed.segments) {
+    for (const ListedSegment& s : listed.segments) {
       const auto digests = run(booted->source->digests(move(), s.base));
       ASSERT_TRUE(digests) << digests.error().text();
       EXPECT_EQ(digests.value().segment_bytes, s.bytes);
@@ -384,7 +384,7 @@ TEST_F(MoveListing, Digests_OfTheActiveSegmentAreReadFromTheDiskOnce) {
   stop();
   start();
   set_target();
-  const wire::ListedSegment active = list().value().segments.back();
+  const ListedSegment active = list().value().segments.back();
   const auto first = run(booted->source->digests(move(), active.base));
   ASSERT_TRUE(first) << first.error().text();
   ASSERT_TRUE(first.value().blocks.front());
@@ -400,7 +400,7 @@ TEST_F(MoveListing, MRK_6_TheMarkerOfItsOwnCopyIsListedWithItsAge) {
   begin();
   set_target();
   EXPECT_FALSE(list().value().marker);
-  wire::MoveMarker marker;
+  MoveMarker marker;
   marker.move_id = RaftIndex(3);
   marker.epoch = 2;
   marker.source = "away";
@@ -408,14 +408,14 @@ TEST_F(MoveListing, MRK_6_TheMarkerOfItsOwnCopyIsListedWithItsAge) {
   marker.incarnation = topic.incarnation;
   marker.promoted_hwm = Offset(4);
   marker.installed_at = env.clock.wall_millis();
-  write_file(wire::kMoveMarkerFileName, wire::encode_marker_file(marker));
+  write_file(kMoveMarkerFileName, encode_marker_file(marker));
   settle(10s);
-  const wire::Listing listed = list().value();
+  const Listing listed = list().value();
   EXPECT_EQ(listed.marker, marker);
   ASSERT_TRUE(listed.marker_age_ms);
   EXPECT_GE(*listed.marker_age_ms, 10'000u);
   EXPECT_LT(*listed.marker_age_ms, 11'000u);
-  write_file(wire::kMoveMarkerFileName, "torn");
+  write_file(kMoveMarkerFileName, "torn");
   EXPECT_FALSE(list().value().marker) << "unreadable counts as none";
   EXPECT_FALSE(list().value().marker_age_ms);
 }
@@ -432,9 +432,9 @@ TEST_F(MoveListing, CUR_1_CUR_4_CursorsThatVerifyAreSentAndOthersAreNot) {
   for (std::byte& b : torn) b ^= std::byte{1};
   write_file(fanout::cursor_file_name("orders.copy"), text(good));
   write_file(fanout::cursor_file_name("orders.late"), text(torn));
-  const wire::Listing listed = list().value();
+  const Listing listed = list().value();
   ASSERT_EQ(listed.cursors.size(), 1u);
-  EXPECT_EQ(listed.cursors.front(), (wire::Sidecar{"orders.copy", text(good)}));
+  EXPECT_EQ(listed.cursors.front(), (Sidecar{"orders.copy", text(good)}));
 }
 
 // Four links: one with a cursor, one that came here without its own, one whose own is damaged, and
@@ -444,7 +444,7 @@ TEST_F(MoveListing, CUR_7_EveryLinkIsShippedACursor) {
   ASSERT_TRUE(produce(0, 3));
   propose(
       metastore::RaiseFeatureLevel{kFanoutFeatureLevel, booted->store->view()->versions.members});
-  std::vector<wire::ChildLink> links;
+  std::vector<ChildLink> links;
   const auto attach = [&](const std::string& name, std::uint64_t epoch, Offset from) {
     metastore::TopicSpec spec;
     spec.name = name;
@@ -457,26 +457,26 @@ TEST_F(MoveListing, CUR_7_EveryLinkIsShippedACursor) {
         child.incarnation,
         {"orders", topic.incarnation, epoch, 0, std::vector(topic.partitions, from),
          std::vector(topic.partitions, RaftIndex(0))}});
-    return links.emplace_back(wire::ChildLink{name, to_hex16(epoch)});
+    return links.emplace_back(ChildLink{name, to_hex16(epoch)});
   };
-  const wire::ChildLink kept = attach("orders.kept", 9, Offset(1));
-  const wire::ChildLink lost = attach("orders.lost", 10, Offset(2));
-  const wire::ChildLink torn = attach("orders.torn", 11, Offset(4));
-  const wire::ChildLink fresh = attach("orders.fresh", 12, Offset(6));
+  const ChildLink kept = attach("orders.kept", 9, Offset(1));
+  const ChildLink lost = attach("orders.lost", 10, Offset(2));
+  const ChildLink torn = attach("orders.torn", 11, Offset(4));
+  const ChildLink fresh = attach("orders.fresh", 12, Offset(6));
   const Bytes file = fanout::encode_cursor_file({1, 9, Offset(3), kept.child}, topic.incarnation);
   write_file(fanout::cursor_file_name(kept.child), as_chars(file));
   write_file(fanout::cursor_file_name(torn.child), "torn");
-  wire::MoveMarker marker;
+  MoveMarker marker;
   marker.move_id = RaftIndex(3);
   marker.source = "away";
   marker.self = "here";
   marker.incarnation = topic.incarnation;
   marker.links = {kept, lost};
-  write_file(wire::kMoveMarkerFileName, wire::encode_marker_file(marker));
+  write_file(kMoveMarkerFileName, encode_marker_file(marker));
   set_target();
-  const auto next_of = [this](const wire::Listing& l, const wire::ChildLink& link) {
+  const auto next_of = [this](const Listing& l, const ChildLink& link) {
     std::optional<Offset> next;
-    for (const wire::Sidecar& s : l.cursors) {
+    for (const Sidecar& s : l.cursors) {
       const auto cursor = fanout::decode_cursor_file(as_bytes(s.bytes), topic.incarnation);
       if (s.child != link.child || !cursor) continue;
       EXPECT_EQ(to_hex16(cursor->epoch), link.epoch);
@@ -487,7 +487,7 @@ TEST_F(MoveListing, CUR_7_EveryLinkIsShippedACursor) {
   EXPECT_EQ(next_of(list().value(), fresh), Offset(6));
   ASSERT_TRUE(produce(0, 2));
   wire::FreezeAnswer answer = freeze().value();
-  for (const wire::Listing& l : {*answer.listing, list().value()}) {
+  for (const Listing& l : {*answer.listing, list().value()}) {
     EXPECT_EQ(l.links, links);
     ASSERT_TRUE(l.marker);
     EXPECT_EQ(l.hwm, Offset(10));

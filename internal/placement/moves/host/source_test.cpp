@@ -315,7 +315,7 @@ TEST_F(MoveSource, CON_2_WhatIsUnackedAtTheFlip_IsLeftToTheNewOwner) {
   EXPECT_TRUE(settle_one(leases[1])) << "it counts here, and comes after the capture";
   flip(*frozen.value().token);
   expect_error(settle_one(leases[2]), Errc::not_owner);
-  const wire::Listing& captured = *frozen.value().listing;
+  const Listing& captured = *frozen.value().listing;
   const auto copied = copied_positions(captured, captured.hwm).positions;
   EXPECT_EQ(copied.frontier, Offset(1)) << "the second and the third are delivered again";
   EXPECT_TRUE(copied.acked_ahead.empty());

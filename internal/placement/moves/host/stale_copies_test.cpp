@@ -262,7 +262,7 @@ Task<void> cut_off(StaleCopyFixture& w) {
   auto copy = found.value().front();
   auto seen = co_await w.copies->inspect(copy);
   EXPECT_EQ(seen.value().end, Offset(3));
-  wire::Listing owner;
+  Listing owner;
   owner.incarnation = w.topic.incarnation;
   owner.log = seen.value().log.value_or(LogId(0));
   owner.hwm = Offset(9);

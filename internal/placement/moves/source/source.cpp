@@ -78,15 +78,15 @@ struct Source::Impl {
   Task<void> void_until_over(EntryPtr entry);
 
   // ---- calls
-  Result<EntryPtr> named(const wire::MoveRef& move);
-  Result<EntryPtr> owned(const wire::MoveRef& move);
-  Result<void> served(const wire::MoveRef& move);
-  bool knows(const wire::MoveRef& move) const;
+  Result<EntryPtr> named(const MoveRef& move);
+  Result<EntryPtr> owned(const MoveRef& move);
+  Result<void> served(const MoveRef& move);
+  bool knows(const MoveRef& move) const;
   Task<void> wait_for_move(RaftIndex move);
-  Task<Result<wire::FreezeAnswer>> arm(wire::MoveRef move);
+  Task<Result<wire::FreezeAnswer>> arm(MoveRef move);
   Task<Result<void>> propose_arm(EntryPtr entry, FreezeAttempt attempt, RaftIndex move);
   Task<Result<wire::FreezeAnswer>> quiesce_and_report(EntryPtr entry, FreezeAttempt attempt,
-                                                      wire::MoveRef move);
+                                                      MoveRef move);
   Task<Result<wire::FreezeAnswer>> extend(wire::FreezeRequest request);
 
   Nanos now() const { return env.clock.mono(); }
@@ -339,7 +339,7 @@ Task<void> Source::Impl::void_until_over(EntryPtr entry) {
 // ---- calls -------------------------------------------------------------------------------------
 
 // Returns the gate of a partition that this node owns.
-Result<Source::Impl::EntryPtr> Source::Impl::owned(const wire::MoveRef& move) {
+Result<Source::Impl::EntryPtr> Source::Impl::owned(const MoveRef& move) {
   if (EntryPtr entry = entry_of(move.partition, move.incarnation)) return entry;
   if (!metastore.caught_up()) {
     return Error(Errc::unavailable,
@@ -348,7 +348,7 @@ Result<Source::Impl::EntryPtr> Source::Impl::owned(const wire::MoveRef& move) {
   }
   const ViewPtr view = metastore.view();
   const auto* topic = view->topics.find(move.partition.topic);
-  if (topic == nullptr) return Error(Errc::not_found, "topic not found");
+  if (topic == nullptr) return no_such_topic();
   if (topic->topic.incarnation != move.incarnation) {
     return Error(Errc::gone, cat("topic ", move.partition.topic, " was deleted and created again"));
   }
@@ -363,7 +363,7 @@ constexpr Nanos kWaitForMove = std::chrono::seconds(1);
 
 // Whether the local state is recent enough to show that the move is over. A move's id is the index
 // of the entry that started it.
-bool Source::Impl::knows(const wire::MoveRef& move) const {
+bool Source::Impl::knows(const MoveRef& move) const {
   return metastore.caught_up() && metastore.view()->applied >= move.move_id;
 }
 
@@ -377,7 +377,7 @@ Task<void> Source::Impl::wait_for_move(RaftIndex move) {
 
 // Like owned(), and `move` must be the partition's current move. So whenever a destination is
 // served, the local row shows its move, and commits need the move lease.
-Result<Source::Impl::EntryPtr> Source::Impl::named(const wire::MoveRef& move) {
+Result<Source::Impl::EntryPtr> Source::Impl::named(const MoveRef& move) {
   NARAD_TRY(EntryPtr entry, owned(move));
   NARAD_TRY(entry->gate.may_settle());  // fails before the first barrier
   const RaftIndex present = entry->gate.present_move();
@@ -391,7 +391,7 @@ Result<Source::Impl::EntryPtr> Source::Impl::named(const wire::MoveRef& move) {
 }
 
 // Whether the partition may be read: by its current move, or outside of any move (id 0).
-Result<void> Source::Impl::served(const wire::MoveRef& move) {
+Result<void> Source::Impl::served(const MoveRef& move) {
   NARAD_TRY(move.move_id == RaftIndex(0) ? owned(move) : named(move));
   return ok();
 }
@@ -419,7 +419,7 @@ Task<Result<void>> Source::Impl::propose_arm(EntryPtr entry, FreezeAttempt attem
   co_return Error(Errc::unavailable, cat("the freeze could not be armed: ", result.error().text()));
 }
 
-Task<Result<wire::FreezeAnswer>> Source::Impl::arm(wire::MoveRef move) {
+Task<Result<wire::FreezeAnswer>> Source::Impl::arm(MoveRef move) {
   NARAD_CO_TRY(EntryPtr entry, owned(move));
   NARAD_CO_TRY(FreezeAttempt attempt, entry->gate.ask(move.move_id, knows(move)));
   act(entry);
@@ -430,7 +430,7 @@ Task<Result<wire::FreezeAnswer>> Source::Impl::arm(wire::MoveRef move) {
 // Waits for message leases and for commits that already passed the gate, then reports the listing.
 Task<Result<wire::FreezeAnswer>> Source::Impl::quiesce_and_report(EntryPtr entry,
                                                                   FreezeAttempt attempt,
-                                                                  wire::MoveRef move) {
+                                                                  MoveRef move) {
   const Nanos drain = std::min(timing.lease_drain, timing.freeze_ttl / 4);
   co_await partitions->wait_for_leases(entry->id, drain);
   auto listing = co_await partitions->list(move, true);
@@ -514,7 +514,7 @@ Result<void> Source::may_settle(const TopicPartition& partition, Incarnation inc
   return entry->gate.may_settle();
 }
 
-Task<Result<wire::Listing>> Source::listing(wire::MoveRef move) {
+Task<Result<Listing>> Source::listing(MoveRef move) {
   co_await impl_->wait_for_move(move.move_id);
   NARAD_CO_TRY(impl_->served(move));
   auto listing = co_await impl_->partitions->list(move, false);
@@ -524,7 +524,7 @@ Task<Result<wire::Listing>> Source::listing(wire::MoveRef move) {
   co_return std::move(listing.value());
 }
 
-Task<Result<std::string>> Source::chunk(wire::MoveRef move, Offset base, std::uint64_t from,
+Task<Result<std::string>> Source::chunk(MoveRef move, Offset base, std::uint64_t from,
                                         std::uint64_t length) {
   NARAD_CO_TRY(impl_->served(move));
   impl_->latency.begin_copy(impl_->now());
@@ -533,7 +533,7 @@ Task<Result<std::string>> Source::chunk(wire::MoveRef move, Offset base, std::ui
   co_return bytes;
 }
 
-Task<Result<wire::SegmentDigests>> Source::digests(wire::MoveRef move, Offset base) {
+Task<Result<SegmentDigests>> Source::digests(MoveRef move, Offset base) {
   NARAD_CO_TRY(impl_->served(move));
   impl_->latency.begin_copy(impl_->now());
   auto digests = co_await impl_->partitions->digests(std::move(move), base);
@@ -547,7 +547,7 @@ Task<Result<wire::FreezeAnswer>> Source::freeze(wire::FreezeRequest request) {
   co_return co_await impl_->shield.run("freeze", std::move(arming));
 }
 
-Task<Result<wire::SourceStatus>> Source::status(wire::MoveRef move) {
+Task<Result<wire::SourceStatus>> Source::status(MoveRef move) {
   NARAD_CO_TRY(impl_->served(move));
   wire::SourceStatus status = impl_->partitions->status(move.partition);
   status.commits = impl_->latency.counts().all;

@@ -37,12 +37,12 @@ class SourcePartitions {
   // Returns the partition's current listing. With `quiesced`, first waits for the commits that have
   // already passed the gate, so that nothing can follow the listing while the gate is shut. Opens
   // the partition if needed; a partition that was never used has an empty listing.
-  virtual Task<Result<wire::Listing>> list(wire::MoveRef move, bool quiesced) = 0;
+  virtual Task<Result<Listing>> list(MoveRef move, bool quiesced) = 0;
   // Returns the high watermark after the commits in progress have ended.
-  virtual Task<Result<Offset>> quiesced_hwm(wire::MoveRef move) = 0;
-  virtual Task<Result<std::string>> read(wire::MoveRef move, Offset base, std::uint64_t from,
+  virtual Task<Result<Offset>> quiesced_hwm(MoveRef move) = 0;
+  virtual Task<Result<std::string>> read(MoveRef move, Offset base, std::uint64_t from,
                                          std::uint64_t length) = 0;
-  virtual Task<Result<wire::SegmentDigests>> digests(wire::MoveRef move, Offset base) = 0;
+  virtual Task<Result<SegmentDigests>> digests(MoveRef move, Offset base) = 0;
   // Returns the partition's size and write rate, which are 0 if it is not open.
   virtual wire::SourceStatus status(const TopicPartition& partition) = 0;
   // Waits up to `at_most` for the partition's message leases to end. Returns at once if it is not
@@ -94,12 +94,12 @@ class Source {
   Result<void> may_settle(const TopicPartition& partition, Incarnation incarnation);
 
   // ---- calls of a destination, the other end of SourceCalls
-  Task<Result<wire::Listing>> listing(wire::MoveRef move);
-  Task<Result<std::string>> chunk(wire::MoveRef move, Offset base, std::uint64_t from,
+  Task<Result<Listing>> listing(MoveRef move);
+  Task<Result<std::string>> chunk(MoveRef move, Offset base, std::uint64_t from,
                                   std::uint64_t length);
-  Task<Result<wire::SegmentDigests>> digests(wire::MoveRef move, Offset base);
+  Task<Result<SegmentDigests>> digests(MoveRef move, Offset base);
   Task<Result<wire::FreezeAnswer>> freeze(wire::FreezeRequest request);
-  Task<Result<wire::SourceStatus>> status(wire::MoveRef move);
+  Task<Result<wire::SourceStatus>> status(MoveRef move);
 
   // The latency of this node's commits, which paces the moves from it and to it.
   transfer::CommitLatency& commit_latency();

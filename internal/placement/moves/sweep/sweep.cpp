@@ -81,7 +81,7 @@ Task<Result<std::size_t>> Sweep::sweep_all() {
   co_return left;
 }
 
-Task<Result<wire::SweepStatus>> Sweep::status(wire::MoveRef move) {
+Task<Result<wire::SweepStatus>> Sweep::status(MoveRef move) {
   const auto view = metastore_.view();
   const Assignment* row = view->assignment(move.partition.topic, move.partition.partition);
   if (row == nullptr || row->incarnation != move.incarnation) {
@@ -126,8 +126,8 @@ Task<Classification> Sweep::classify(StaleCopy copy, LocalCopy& seen) {
   co_return decision;
 }
 
-Task<Result<wire::Listing>> Sweep::ask_owner(StaleCopy copy) {
-  const wire::MoveRef outside{copy.partition, copy.incarnation, RaftIndex(0)};
+Task<Result<Listing>> Sweep::ask_owner(StaleCopy copy) {
+  const MoveRef outside{copy.partition, copy.incarnation, RaftIndex(0)};
   auto owner = co_await owners_.listing(copy.owner, outside);
   if (!owner) co_return owner.error().with_context(cat("cannot query owner ", copy.owner));
   if (owner.value().incarnation != copy.incarnation) {
@@ -181,7 +181,7 @@ Task<Classification> Sweep::confirm_history(StaleCopy copy, const LocalCopy& see
   };
   auto segments = co_await blocking(env_, "read a stale copy", std::move(read));
   if (!segments) co_return unreadable(segments.error());
-  const wire::MoveRef outside{copy.partition, copy.incarnation, RaftIndex(0)};
+  const MoveRef outside{copy.partition, copy.incarnation, RaftIndex(0)};
   transfer::CopyInQuestion question{
       copy.owner, outside, copy.directory, *seen.log, std::move(segments.value()), true};
   const auto go_on = [] { return true; };

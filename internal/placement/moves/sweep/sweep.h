@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/metastore.h"
+#include "internal/core/wire/move_messages.h"
 #include "internal/placement/moves/sweep/sweep_rules.h"
 #include "internal/storage/transfer/read_calls.h"
 #include "pkg/async/event.h"
@@ -93,7 +94,7 @@ class Sweep {
   void allow(RaftIndex move) { place_.allow(move); }
   void forbid(RaftIndex move) { place_.forbid(move); }
   // Returns whether the copy that `move` left on this node is still there.
-  Task<Result<wire::SweepStatus>> status(wire::MoveRef move);
+  Task<Result<wire::SweepStatus>> status(MoveRef move);
 
   SweepStats stats() const { return stats_; }
 
@@ -105,7 +106,7 @@ class Sweep {
   Task<Classification> classify_by_owner(StaleCopy copy, LocalCopy& seen);
   Task<Classification> confirm_history(StaleCopy copy, const LocalCopy& seen,
                                        Classification decision);
-  Task<Result<wire::Listing>> ask_owner(StaleCopy copy);
+  Task<Result<Listing>> ask_owner(StaleCopy copy);
   Task<Classification> confirm_uploads(StaleCopy copy, const LocalCopy& seen,
                                        Classification decision);
   SweepTerms terms(const StaleCopy& copy) const;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/core/model/quarantine_reason.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/format.h"
 #include "pkg/seglog/segment_age.h"
@@ -37,14 +38,14 @@ bool has_records(const LocalCopy& copy, std::size_t i) {
   return copy.segments[i].sealed || copy.end > copy.segments[i].base;
 }
 
-bool owner_has_records(const wire::Listing& owner) {
+bool owner_has_records(const Listing& owner) {
   return !owner.segments.empty() && owner.hwm > owner.segments.front().base;
 }
 
-const wire::ListedSegment* listed(const wire::Listing& owner, Offset base) {
+const ListedSegment* listed(const Listing& owner, Offset base) {
   const auto at =
       std::lower_bound(owner.segments.begin(), owner.segments.end(), base,
-                       [](const wire::ListedSegment& s, Offset wanted) { return s.base < wanted; });
+                       [](const ListedSegment& s, Offset wanted) { return s.base < wanted; });
   return at != owner.segments.end() && at->base == base ? &*at : nullptr;
 }
 
@@ -53,8 +54,7 @@ Classification quarantine_because(std::string why) {
 }
 
 // Returns why the owner's log cannot be shown to have come from this copy, or an empty string.
-std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
-                          const SweepTerms& terms) {
+std::string not_from_here(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
   if (!owner_has_records(owner) && terms.remote.empty()) return "the owner holds no records";
   if (terms.replicated) {
     if (terms.cuts_matter && copy.has_cut_files)
@@ -74,20 +74,20 @@ std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
   return {};
 }
 
-bool is_uploaded(const LocalCopy& copy, std::size_t i, const wire::Listing& owner,
+bool is_uploaded(const LocalCopy& copy, std::size_t i, const Listing& owner,
                  const SweepTerms& terms) {
   return end_of(copy, i) <= terms.remote.end && listed(owner, copy.segments[i].base) == nullptr;
 }
 
 // Describes a segment below `vouched` that is missing or shorter at the owner, if there is one.
-std::string missing_there(const LocalCopy& copy, const wire::Listing& owner, Offset vouched,
+std::string missing_there(const LocalCopy& copy, const Listing& owner, Offset vouched,
                           const SweepTerms& terms) {
   for (std::size_t i = 0; i < copy.segments.size(); ++i) {
     const LocalSegment& s = copy.segments[i];
     if (s.base >= vouched || !has_records(copy, i) || expired(copy, i, terms, kNearExpiryMs))
       continue;
     if (is_uploaded(copy, i, owner, terms)) continue;
-    const wire::ListedSegment* there = listed(owner, s.base);
+    const ListedSegment* there = listed(owner, s.base);
     if (there == nullptr) return cat("the owner lacks the segment at offset ", s.base);
     if ((s.sealed || there->sealed) && there->bytes < s.bytes) {
       return cat("the segment at offset ", s.base, " is shorter at the owner (", there->bytes,
@@ -115,7 +115,7 @@ Classification classify_unused_copy(const LocalCopy& copy) {
   return {SweepVerdict::reclaim, "its partition was never used, and it holds no record"};
 }
 
-Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& owner,
+Classification classify_stale_copy(const LocalCopy& copy, const Listing& owner,
                                    const SweepTerms& terms) {
   if (copy.segments.empty()) {
     if (copy.empty_directory) return {SweepVerdict::reclaim, "it holds no file"};
@@ -134,16 +134,14 @@ Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& o
       terms.replicated ? owner.hwm : std::min(owner.hwm, owner.marker->promoted_hwm);
   std::string missing = missing_there(copy, owner, vouched, terms);
   if (copy.end > vouched) {
-    return quarantine_because(cat("it extends to offset ", copy.end,
-                                  ", but the owner confirms only up to ", vouched,
-                                  "; records stranded above that: ", copy.end.minus(vouched),
-                                  missing.empty() ? "" : "; and ", missing));
+    return quarantine_because(
+        cat(stranded_clause({vouched, copy.end}), missing.empty() ? "" : "; and ", missing));
   }
   if (!missing.empty()) return quarantine_because(std::move(missing));
   return {SweepVerdict::reclaim, cat("the owner has all of it, up to offset ", vouched)};
 }
 
-std::vector<UploadedSegment> only_in_store(const LocalCopy& copy, const wire::Listing& owner,
+std::vector<UploadedSegment> only_in_store(const LocalCopy& copy, const Listing& owner,
                                            const SweepTerms& terms) {
   std::vector<UploadedSegment> found;
   for (std::size_t i = 0; i < copy.segments.size(); ++i) {

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "internal/core/model/listing.h"
 #include "internal/core/model/remote_log.h"
-#include "internal/core/wire/move_messages.h"
 
 namespace narad::moves {
 
@@ -65,7 +65,7 @@ struct Classification {
 };
 
 // `owner` is the current owner's listing. REQUIRES: it is of the same incarnation.
-Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& owner,
+Classification classify_stale_copy(const LocalCopy& copy, const Listing& owner,
                                    const SweepTerms& terms);
 
 // Classifies the copy of a partition that the metastore shows as never used. No record of it was
@@ -78,7 +78,7 @@ bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms);
 
 // Returns the segments with unexpired records that the owner has removed after uploading them. The
 // copy may be reclaimed only if the object store has each of them.
-std::vector<UploadedSegment> only_in_store(const LocalCopy& copy, const wire::Listing& owner,
+std::vector<UploadedSegment> only_in_store(const LocalCopy& copy, const Listing& owner,
                                            const SweepTerms& terms);
 
 }  // namespace narad::moves

@@ -31,15 +31,15 @@ LocalCopy copy() {
 }
 
 // The owner after a move from "old" at offset 30; it has gone on since.
-wire::Listing owner() {
-  wire::Listing l;
+Listing owner() {
+  Listing l;
   l.incarnation = Incarnation(5);
   l.log = kLog;
   l.hwm = Offset(50);
   for (const LocalSegment& s : copy().segments) {
     l.segments.push_back({s.base, s.sealed ? s.bytes : s.bytes + 500, s.sealed, s.mtime});
   }
-  wire::MoveMarker marker;
+  MoveMarker marker;
   marker.source = "old";
   marker.self = "new";
   marker.incarnation = Incarnation(5);
@@ -49,7 +49,7 @@ wire::Listing owner() {
   return l;
 }
 
-SweepVerdict verdict(const LocalCopy& c, const wire::Listing& l) {
+SweepVerdict verdict(const LocalCopy& c, const Listing& l) {
   return classify_stale_copy(c, l, terms()).verdict;
 }
 
@@ -61,52 +61,52 @@ TEST(SweepRules, SWP_3_SWP_4_beyond_the_lower_of_hwm_and_promotion_is_quarantine
   LocalCopy longer = copy();
   longer.end = Offset(31);
   EXPECT_EQ(verdict(longer, owner()), SweepVerdict::quarantine);
-  wire::Listing behind = owner();
+  Listing behind = owner();
   behind.hwm = Offset(29);
   EXPECT_EQ(verdict(copy(), behind), SweepVerdict::quarantine);
-  wire::Listing promoted_less = owner();
+  Listing promoted_less = owner();
   promoted_less.marker->promoted_hwm = Offset(25);
   promoted_less.marker->force_promoted = true;
   EXPECT_EQ(verdict(copy(), promoted_less), SweepVerdict::quarantine);
 }
 
 TEST(SweepRules, SWP_6a_an_owner_without_records_vouches_for_nothing) {
-  wire::Listing empty = owner();
+  Listing empty = owner();
   empty.segments.clear();
   empty.hwm = Offset(0);
   EXPECT_EQ(verdict(copy(), empty), SweepVerdict::quarantine);
-  wire::Listing all_expired = owner();
+  Listing all_expired = owner();
   all_expired.segments = {{Offset(50), 100, false, UnixMillis(99 * kHour)}};
   EXPECT_EQ(verdict(copy(), all_expired), SweepVerdict::quarantine);
   // Also of segments that are about to expire, which an owner with records may lack.
   LocalCopy old = copy();
   for (LocalSegment& s : old.segments) s.mtime = UnixMillis(90 * kHour + 1000);
   EXPECT_EQ(verdict(old, all_expired), SweepVerdict::quarantine);
-  wire::Listing with_a_record = all_expired;
+  Listing with_a_record = all_expired;
   with_a_record.hwm = Offset(51);
   EXPECT_EQ(verdict(old, with_a_record), SweepVerdict::reclaim);
 }
 
 TEST(SweepRules, SWP_6b_MRK_7_an_owner_without_marker_did_not_get_its_records_here) {
-  wire::Listing unmarked = owner();
+  Listing unmarked = owner();
   unmarked.marker.reset();
   EXPECT_EQ(verdict(copy(), unmarked), SweepVerdict::quarantine);
 }
 
 TEST(SweepRules, SWP_6c_a_marker_from_another_node_vouches_for_that_node) {
-  wire::Listing onward = owner();
+  Listing onward = owner();
   onward.marker->source = "third";
   EXPECT_EQ(verdict(copy(), onward), SweepVerdict::quarantine);
 }
 
 TEST(SweepRules, SWP_6d_a_missing_or_shorter_segment_is_quarantined) {
-  wire::Listing hole = owner();
+  Listing hole = owner();
   hole.segments.erase(hole.segments.begin() + 1);
   EXPECT_EQ(verdict(copy(), hole), SweepVerdict::quarantine);
-  wire::Listing shorter = owner();
+  Listing shorter = owner();
   shorter.segments[0].bytes -= 1;
   EXPECT_EQ(verdict(copy(), shorter), SweepVerdict::quarantine);
-  wire::Listing active_shorter = owner();  // its size is not compared
+  Listing active_shorter = owner();  // its size is not compared
   active_shorter.segments[2].bytes = 10;
   EXPECT_EQ(verdict(copy(), active_shorter), SweepVerdict::reclaim);
   active_shorter.segments[2].sealed = true;  // as recovery leaves a file that has lost its end
@@ -115,14 +115,14 @@ TEST(SweepRules, SWP_6d_a_missing_or_shorter_segment_is_quarantined) {
 
 TEST(SweepRules, SWP_9_a_leftover_install_is_judged_like_any_copy) {
   // This node was a destination once: the owner never got its records from it.
-  wire::Listing never_moved = owner();
+  Listing never_moved = owner();
   never_moved.marker->source = "elsewhere";
   EXPECT_EQ(verdict(copy(), never_moved), SweepVerdict::quarantine);
 }
 
 // It was called dead and went on serving: what it took after the promotion is nowhere else.
 TEST(SweepRules, SRC_15_a_cut_off_source_keeps_what_it_took_after_the_promotion) {
-  wire::Listing promoted = owner();
+  Listing promoted = owner();
   promoted.marker->force_promoted = true;
   promoted.marker->promoted_hwm = Offset(25);
   promoted.hwm = Offset(90);  // the same offsets are other records there
@@ -137,7 +137,7 @@ TEST(SweepRules, SRC_15_a_cut_off_source_keeps_what_it_took_after_the_promotion)
 TEST(SweepRules, SWP_5_only_unexpired_records_count) {
   LocalCopy old = copy();
   for (LocalSegment& s : old.segments) s.mtime = UnixMillis(80 * kHour);
-  wire::Listing unmarked = owner();
+  Listing unmarked = owner();
   unmarked.marker.reset();
   EXPECT_FALSE(holds_wanted_records(old, terms()));
   EXPECT_EQ(verdict(old, unmarked), SweepVerdict::reclaim);
@@ -156,7 +156,7 @@ TEST(SweepRules, SWP_5_only_unexpired_records_count) {
 TEST(SweepRules, SegmentThatExpiresWithinMinutes_MayBeGoneAtTheOwner) {
   LocalCopy c = copy();
   c.segments[0].mtime = UnixMillis(90 * kHour + 60'000);  // expires in a minute
-  wire::Listing l = owner();
+  Listing l = owner();
   l.segments.erase(l.segments.begin());
   EXPECT_EQ(verdict(c, l), SweepVerdict::reclaim);
   c.segments[0].mtime = UnixMillis(90 * kHour + 10 * 60'000);  // in ten
@@ -164,7 +164,7 @@ TEST(SweepRules, SegmentThatExpiresWithinMinutes_MayBeGoneAtTheOwner) {
 }
 
 TEST(SweepRules, DUR_5_an_undurable_copy_is_left_five_minutes) {
-  wire::Listing undurable = owner();
+  Listing undurable = owner();
   undurable.marker->durable_at.reset();
   EXPECT_EQ(verdict(copy(), undurable), SweepVerdict::defer);
   undurable.marker_age_ms = 5 * 60 * 1000 - 1;
@@ -174,16 +174,16 @@ TEST(SweepRules, DUR_5_an_undurable_copy_is_left_five_minutes) {
 }
 
 TEST(SweepRules, AnotherLogOrAnotherIncarnation_IsNeverReclaimed) {
-  wire::Listing other_log = owner();
+  Listing other_log = owner();
   other_log.log = LogId(8);
   EXPECT_EQ(verdict(copy(), other_log), SweepVerdict::quarantine);
   LocalCopy nameless = copy();
   nameless.log.reset();
   EXPECT_EQ(verdict(nameless, owner()), SweepVerdict::quarantine);
-  wire::Listing other_life = owner();
+  Listing other_life = owner();
   other_life.marker->incarnation = Incarnation(4);
   EXPECT_EQ(verdict(copy(), other_life), SweepVerdict::quarantine);
-  wire::Listing older_peer = owner();  // says nothing of its log
+  Listing older_peer = owner();  // says nothing of its log
   older_peer.log = LogId(0);
   EXPECT_EQ(verdict(copy(), older_peer), SweepVerdict::reclaim);
 }
@@ -204,7 +204,7 @@ TEST(SweepRules, DirectoryWithoutSegments_GoesOnlyIfItIsEmpty) {
   LocalCopy never_written = copy();
   never_written.segments = {{Offset(0), 60, false, UnixMillis(99 * kHour)}};
   never_written.end = Offset(0);
-  wire::Listing unmarked = owner();
+  Listing unmarked = owner();
   unmarked.marker.reset();
   EXPECT_EQ(verdict(never_written, unmarked), SweepVerdict::reclaim);
 }
@@ -226,7 +226,7 @@ TEST(SweepRules, NeverUsedPartition_GoesUnlessARecordIsFound) {
 TEST(SweepRules, FormerReplica_NeedsTheSameLogAndAfterAPromotionNoCutFile) {
   SweepTerms replicated = terms();
   replicated.replicated = true;
-  wire::Listing listing = owner();
+  Listing listing = owner();
   listing.marker.reset();
   const auto verdict_after = [&](const std::function<void(LocalCopy&)>& edit) {
     LocalCopy local = copy();

@@ -63,17 +63,17 @@ TEST(LocalCopy, MRK_8_ItsOwnMarker_VouchesForNothing) {
   sim::Solo solo;
   FileSystem& fs = solo.machine.disk();
   write_log(fs, "/d/p", 50);
-  wire::MoveMarker marker;
+  MoveMarker marker;
   marker.source = "old";
   marker.self = "old";
   marker.incarnation = kSweptIncarnation;
   marker.promoted_hwm = Offset(50);
   marker.durable_at = UnixMillis(1);
-  const std::string text = wire::encode_marker_file(marker);
-  ASSERT_TRUE(replace_file(fs, join_path("/d/p", wire::kMoveMarkerFileName), as_bytes(text)));
+  const std::string text = encode_marker_file(marker);
+  ASSERT_TRUE(replace_file(fs, join_path("/d/p", kMoveMarkerFileName), as_bytes(text)));
   auto copy = read_local_copy(fs, "/d/p");
   ASSERT_TRUE(copy) << copy.error().text();
-  wire::Listing owner;
+  Listing owner;
   owner.incarnation = kSweptIncarnation;
   owner.log = kSweptLog;
   owner.hwm = Offset(60);
@@ -126,30 +126,30 @@ class FakeMetastore final : public metastore::Proposer {
 
 class FakeOwner final : public transfer::ReadCalls {
  public:
-  Task<Result<wire::Listing>> listing(std::string node, wire::MoveRef move) override {
+  Task<Result<Listing>> listing(std::string node, MoveRef move) override {
     asked.push_back(node);
     EXPECT_EQ(move.move_id, RaftIndex(0));
     if (error) co_return *error;
     co_return answer;
   }
-  Task<Result<std::string>> chunk(std::string, wire::MoveRef, Offset base, std::uint64_t from,
+  Task<Result<std::string>> chunk(std::string, MoveRef, Offset base, std::uint64_t from,
                                   std::uint64_t length) override {
     const Bytes bytes = file(base);
     co_return to_text(ByteView(bytes).subspan(from, length));
   }
-  Task<Result<wire::SegmentDigests>> digests(std::string, wire::MoveRef, Offset base) override {
+  Task<Result<SegmentDigests>> digests(std::string, MoveRef, Offset base) override {
     const Bytes bytes = file(base);
     seglog::BlockDigester digester(kSweptLog);
     digester.update(bytes);
     const auto blocks = digester.digests();
-    wire::SegmentDigests out{bytes.size(), {blocks.begin(), blocks.end()}};
+    SegmentDigests out{bytes.size(), {blocks.begin(), blocks.end()}};
     if (damaged) out.blocks.front().reset();
     co_return out;
   }
   Bytes file(Offset base) const {
     return read_file(*fs, join_path(directory, seglog::segment_name(base)), 1 << 20).value();
   }
-  wire::Listing answer;
+  Listing answer;
   std::optional<Error> error;
   std::vector<std::string> asked;
   FileSystem* fs = nullptr;  // where its log lies
@@ -207,7 +207,7 @@ struct SweepWorld {
     owner.answer.log = kSweptLog;
     owner.answer.hwm = Offset(12);
     owner.answer.segments = {{Offset(0), 120, false, UnixMillis(1)}};
-    wire::MoveMarker marker;
+    MoveMarker marker;
     marker.source = "old";
     marker.incarnation = kSweptIncarnation;
     marker.promoted_hwm = Offset(10);

@@ -1,0 +1,29 @@
+#include "internal/core/model/quarantine_reason.h"
+
+#include "pkg/base/text.h"
+
+namespace narad {
+namespace {
+
+constexpr std::string_view kStrandedWords = "; records stranded above that: ";
+
+}  // namespace
+
+std::string stranded_clause(OffsetRange stranded) {
+  return cat("it extends to offset ", stranded.to, ", but the owner confirms only up to ",
+             stranded.from, kStrandedWords, stranded.to.minus(stranded.from));
+}
+
+std::optional<OffsetRange> stranded_in_note(std::string_view note) {
+  const std::size_t at = note.find(kStrandedWords);
+  if (at == note.npos) return std::nullopt;
+  const std::string_view before = note.substr(0, at);
+  const auto from = parse_number<std::uint64_t>(before.substr(before.rfind(' ') + 1));
+  const auto count = parse_number<std::uint64_t>(note.substr(at + kStrandedWords.size()));
+  if (!from || !count || *count == 0 || *count > UINT64_MAX - *from) return std::nullopt;
+  return OffsetRange{Offset(*from), Offset(*from + *count)};
+}
+
+bool note_doubts_store(std::string_view note) { return note.find("object store") != note.npos; }
+
+}  // namespace narad

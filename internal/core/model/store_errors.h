@@ -1,0 +1,27 @@
+#pragma once
+// The errors of reads that need the object store.
+#include <string_view>
+
+#include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
+
+namespace narad {
+
+// Nodes of release 0.12.0 and before recognise these errors by this prefix.
+inline constexpr std::string_view kStoreErrorMark = "object store: ";
+
+inline Error store_error(Errc code, std::string_view why) {
+  return Error(code, cat(kStoreErrorMark, why)).with_reason(reasons::kObjectStore);
+}
+inline Error store_failure(std::string_view why) { return store_error(Errc::unavailable, why); }
+// The records are on their way, so the caller should ask again soon.
+inline Error store_fetching() {
+  return store_error(Errc::busy, "the records have not arrived yet");
+}
+
+inline bool is_store_error(const Error& error) { return error.has(reasons::kObjectStore); }
+inline bool is_store_fetching(const Error& error) {
+  return error.code() == Errc::busy && is_store_error(error);
+}
+
+}  // namespace narad

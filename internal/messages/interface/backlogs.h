@@ -1,0 +1,44 @@
+#pragma once
+// Backlogs is the interface through which the HTTP handlers learn how many messages wait in each
+// topic. internal/messages/backlog implements it. All calls are made on the node's event loop, on
+// any node.
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "internal/cluster/metastore/state.h"
+#include "pkg/async/task.h"
+
+namespace narad::messages {
+
+// The totals over the partitions of a topic whose owners have reported them.
+struct TopicBacklog {
+  std::uint64_t partitions_unavailable = 0;  // not part of the totals
+  std::uint64_t messages = 0;                // retained and not acked, including those in flight
+  std::uint64_t in_flight = 0;
+  std::uint64_t size_bytes = 0;
+  std::uint64_t oldest_age_ms = 0;  // the maximum
+  std::uint64_t delayed = 0;
+  std::uint64_t exhausted = 0;
+
+  std::uint64_t ready() const {
+    return messages - std::min(messages, in_flight + delayed + exhausted);
+  }
+};
+
+struct BacklogSummary {
+  std::vector<TopicBacklog> topics;
+  std::map<std::string, std::string> unavailable_nodes;  // node id -> why it did not report
+};
+
+class Backlogs {
+ public:
+  virtual ~Backlogs() = default;
+  // Returns one entry for each of `topics`, in the same order. Makes at most one call to each node,
+  // opens no log, needs no leader, and returns within 2 s. REQUIRES: `topics` is sorted by name.
+  virtual Task<BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) = 0;
+};
+
+}  // namespace narad::messages

@@ -1,0 +1,76 @@
+#pragma once
+// Queues is the interface through which the HTTP handlers list, purge and redrive the messages of a
+// whole topic. internal/messages/queue_admin implements it. All calls are made on the node's event
+// loop, on any node, and need feature level 10.
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/cluster/metastore/state.h"
+#include "internal/core/model/queue.h"
+#include "pkg/async/task.h"
+#include "pkg/base/result.h"
+
+namespace narad::messages {
+
+// Messages are listed by partition, and then by offset.
+struct PeekPlace {
+  PartitionId partition{0};
+  Offset offset{0};
+};
+
+struct PeekRequest {
+  PeekPlace from;
+  bool one_partition = false;  // only that of `from`
+  std::uint32_t limit = 100;
+  std::optional<MessageState> state = {};
+};
+
+struct PeekedMessages {
+  std::vector<std::pair<PartitionId, PeekedRecord>> messages;
+  std::optional<PeekPlace> next;
+  std::vector<std::pair<PartitionId, std::string>> unavailable;  // with the reason
+};
+
+struct PurgeRequest {
+  bool dry_run = false;
+  bool partial = false;  // purge what can be reached, even if that is not everything
+};
+
+struct PurgeReport {
+  std::uint64_t messages = 0;
+  std::vector<std::string> obstacles;  // what keeps the purge from being complete
+};
+
+struct RedriveRequest {
+  std::string to;  // the fields are as in RedriveOrder
+  std::uint64_t count = 0;
+  std::uint64_t rate = 0;
+  std::string user = {};
+};
+
+class Queues {
+ public:
+  virtual ~Queues() = default;
+
+  // Errors: not_found.
+  virtual Task<Result<PeekedMessages>> peek(metastore::TopicRowPtr topic, PeekRequest request) = 0;
+  // Errors: not_found, and unavailable if there is an obstacle, unless the request is partial or a
+  // dry run. The text says whether anything was purged.
+  virtual Task<Result<PurgeReport>> purge(metastore::TopicRowPtr topic, PurgeRequest request) = 0;
+  // Errors: not_found, invalid_argument, conflict, and those of Proposer::propose.
+  virtual Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
+                                              RedriveRequest request) = 0;
+  virtual Task<Result<Redrive>> cancel_redrive(metastore::TopicRowPtr topic, RaftIndex id) = 0;
+
+  // Waits up to `timeout` until the messages that this node has accepted for the topic have reached
+  // their partitions. Returns whether they have.
+  virtual Task<bool> await_own_messages(metastore::TopicRowPtr topic,
+                                        std::chrono::milliseconds timeout) = 0;
+
+  // Call before accepting a delayed message. Fails with unavailable while kDelayedMessagesMax
+  // messages of the partition are known to wait. Waits at most a quarter of a second.
+  virtual Task<Result<void>> admit_delayed(metastore::TopicRowPtr topic, PartitionId partition) = 0;
+};
+
+}  // namespace narad::messages

@@ -1,0 +1,1 @@
+narad_directory(DEPS pkg/base pkg/async internal/core/model internal/core/wire internal/cluster/metastore)

@@ -1,0 +1,222 @@
+#include "internal/placement/planner/safe_stop.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "internal/cluster/metastore/rules/replica_rules.h"
+#include "internal/placement/planner/related_topics.h"
+#include "pkg/base/assert.h"
+#include "pkg/base/text.h"
+#include "pkg/base/words.h"
+
+namespace narad::placement {
+namespace {
+
+using metastore::Member;
+using metastore::MemberStatus;
+using metastore::State;
+
+// Counts partitions or moves, and keeps the first one as an example.
+struct Tally {
+  std::uint64_t count = 0;
+  std::string first;
+  void add(std::string text) {
+    if (count++ == 0) first = std::move(text);
+  }
+  std::string example() const { return cat("(", first, count > 1 ? " and more" : "", ")"); }
+};
+
+class StopCheck {
+ public:
+  StopCheck(const State& state, const std::string& node, const raft::Configuration& configuration,
+            const wire::LeaderFacts& facts, const std::set<std::string>& absent)
+      : state_(state), node_(node), configuration_(configuration), facts_(facts), absent_(absent) {
+    verdict_.node = node;
+  }
+
+  StopVerdict run() {
+    verdict_.replicated = replicated_partitions(state_, node_);
+    scan_partitions();
+    check_partitions();
+    check_moves();
+    check_messages();
+    check_votes();
+    check_replicas();
+    const Member& own = *state_.members.find(node_);
+    if (own.held() && verdict_.safe()) verdict_.held_until = own.held_until();
+    return std::move(verdict_);
+  }
+
+ private:
+  void add_reason(StopRule rule, std::string detail) {
+    verdict_.reasons.push_back({rule, std::move(detail)});
+  }
+
+  bool is_dead(const std::string& id) const {
+    const Member* m = state_.members.find(id);
+    return m == nullptr || m->status == MemberStatus::dead;
+  }
+
+  bool is_held(const std::string& id) const {
+    const Member* m = state_.members.find(id);
+    return m != nullptr && m->held();
+  }
+
+  void scan_partitions() {
+    std::set<std::string> doubted;
+    state_.members.for_each([&](const std::shared_ptr<const Member>& m) {
+      if (!trouble_with(m->id).empty()) doubted.insert(m->id);
+    });
+    state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
+      for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
+        const Assignment& a = row->assignments[p];
+        const std::string name = to_string(TopicPartition{row->topic.name, PartitionId(p)});
+        if (a.replicated()) {
+          if (!metastore::needs_replica_on(state_, row->topic, a, node_, doubted)) continue;
+          (a.replicas.size() > row->topic.min_in_sync ? needed_ : always_needed_).add(name);
+          continue;
+        }
+        const bool moves = !a.target_node.empty();
+        // An unused partition is reassigned once its owner is marked dead.
+        if (a.owner_node == node_ && a.used) owned_.add(name);
+        if (a.owner_node == node_ && moves) sources_.add(cat(name, " to ", a.target_node));
+        if (a.target_node != node_ || a.owner_node == node_) continue;
+        inbound_.add(cat(name, " from ", a.owner_node));
+        if (is_dead(a.owner_node)) rescues_.add(cat(name, " from ", a.owner_node));
+      }
+    });
+  }
+
+  void check_replicas() {
+    const auto report = [&](const Tally& partitions, std::string_view advice) {
+      if (partitions.count == 0) return;
+      add_reason(
+          StopRule::min_in_sync,
+          cat("without ", node_, ", ", counted(partitions.count, "replicated partition"), " ",
+              partitions.example(),
+              " would have fewer working replicas in sync than min_in_sync, and would take no "
+              "commits. ",
+              advice));
+    };
+    report(needed_,
+           "Another replica is down or catching up: wait until narad topic info shows it in sync");
+    report(always_needed_,
+           "The topic's min_in_sync equals its replication factor: lower it with narad topic edit, "
+           "or accept the pause");
+  }
+
+  void check_partitions() {
+    if (owned_.count == 0) return;
+    // A replica is another topic, and consumers do not fail over to it.
+    add_reason(
+        StopRule::owns_partitions,
+        cat(node_, verdict_.replicated.count > 0 ? " owns " : " has the only copy of ",
+            counted(owned_.count, "partition", "partitions"), " with messages ", owned_.example(),
+            ": while it is stopped, those messages cannot be consumed and new ones are delayed. "
+            "Move all its partitions with narad cluster decommission, or one with narad cluster "
+            "moves start"));
+  }
+
+  void check_moves() {
+    if (sources_.count > 0) {
+      add_reason(StopRule::move_source,
+                 cat(node_, " is the source of ", counted(sources_.count, "move", "moves"), " ",
+                     sources_.example(), ", which would be blocked until the node is back"));
+    }
+    if (inbound_.count == 0) return;
+    std::string detail =
+        cat(node_, " is the destination of ", counted(inbound_.count, "move", "moves"), " ",
+            inbound_.example(),
+            ", which would be cancelled if the node stays down (moves.dead_target_after)");
+    if (rescues_.count > 0) {
+      detail +=
+          cat("; for ", counted(rescues_.count, "partition", "partitions"), " ", rescues_.example(),
+              " it may have the last copy that is reachable, because the owner is dead");
+    }
+    add_reason(StopRule::move_target, std::move(detail));
+  }
+
+  // Checks for messages that the member accepted but has not dispatched to their partitions.
+  void check_messages() {
+    const wire::MemberFacts* f = facts_.find(node_);
+    if (f == nullptr || !f->drain || f->silent_ms > kAnswersWithinMs) {
+      add_reason(StopRule::unreachable, cat("the leader has no recent heartbeat from ", node_,
+                                            ", so the backlog of its ingress WAL is unknown"));
+      return;
+    }
+    const wire::DrainStatus& s = *f->drain;
+    const Member* own = state_.members.find(node_);
+    if (own->held() && s.hold_id != own->hold_id) {
+      add_reason(StopRule::ingress_backlog,
+                 cat(node_, " has not yet confirmed that it refuses produce requests"));
+      return;
+    }
+    if (!s.wal_open) {
+      add_reason(
+          StopRule::unreachable,
+          cat(node_, " does not report the backlog of its ingress WAL: see its log and /readyz"));
+      return;
+    }
+    if (s.wal_records + s.unanswered == 0) return;
+    add_reason(
+        StopRule::ingress_backlog,
+        cat("the ingress WAL of ", node_, " holds ", counted(s.wal_records, "message", "messages"),
+            " not yet dispatched to a partition, with ",
+            counted(s.unanswered, "produce request", "produce requests"),
+            " in progress: messages that remain when the node stops are delivered after it "
+            "restarts"));
+  }
+
+  // Returns why the member cannot be counted on, or "" if it can.
+  std::string_view trouble_with(const std::string& id) const {
+    if (is_held(id)) return "is about to stop";
+    const wire::MemberFacts* f = facts_.find(id);
+    if (is_dead(id) || f == nullptr || !f->drain || f->silent_ms > kAnswersWithinMs) {
+      return "has no recent heartbeat";
+    }
+    return absent_.contains(id) ? "does not respond, or knows no leader" : "";
+  }
+
+  void check_votes() {
+    const raft::Member* own = configuration_.find_node(node_);
+    if (own == nullptr || own->role != raft::MemberRole::voter) return;
+    std::size_t voters = 0, reachable = 0;
+    std::string why;
+    for (const raft::Member& m : configuration_.members()) {
+      if (m.role != raft::MemberRole::voter) continue;
+      ++voters;
+      if (m.node == node_) continue;
+      const std::string_view trouble = trouble_with(m.node);
+      if (trouble.empty()) {
+        ++reachable;
+      } else {
+        why += cat(why.empty() ? "" : ", ", m.node, " ", trouble);
+      }
+    }
+    if (reachable * 2 > voters) return;
+    add_reason(StopRule::no_live_majority,
+               cat("without ", node_, " only ", reachable, " of ", voters,
+                   " voters would be reachable", why.empty() ? std::string() : cat(" (", why, ")"),
+                   ": the cluster would have no quorum, so no metadata change (such as a new topic "
+                   "or a move) is possible until the node is back"));
+  }
+
+  const State& state_;
+  const std::string& node_;
+  const raft::Configuration& configuration_;
+  const wire::LeaderFacts& facts_;
+  const std::set<std::string>& absent_;
+  Tally owned_, needed_, always_needed_, sources_, inbound_, rescues_;
+  StopVerdict verdict_;
+};
+
+}  // namespace
+
+StopVerdict check_stop(const State& state, const std::string& node,
+                       const raft::Configuration& configuration, const wire::LeaderFacts& facts,
+                       const std::set<std::string>& absent) {
+  NARAD_ASSERT(state.members.contains(node), node);
+  return StopCheck(state, node, configuration, facts, absent).run();
+}
+
+}  // namespace narad::placement

@@ -1,0 +1,281 @@
+#include "internal/replication/replicas/owner_core.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "pkg/base/assert.h"
+
+namespace narad::replication {
+namespace {
+
+bool is_overdue(const std::optional<Nanos>& since, Nanos limit, Nanos now, Nanos awake_since) {
+  return since && now - std::max(*since, awake_since) > limit;
+}
+
+}  // namespace
+
+OwnerCore::Epoch& OwnerCore::current() {
+  NARAD_ASSERT(epoch_.has_value());
+  return *epoch_;
+}
+
+const OwnerCore::Epoch& OwnerCore::current() const {
+  NARAD_ASSERT(epoch_.has_value());
+  return *epoch_;
+}
+
+// ---- epochs ------------------------------------------------------------------------------------
+
+bool OwnerCore::may_drop_silent(Nanos asked_at, Nanos now) {
+  if (!silent_since_) silent_since_ = asked_at;
+  return now - *silent_since_ >= silence_;
+}
+
+void OwnerCore::begin_epoch(const Assignment& row, std::uint32_t min_in_sync) {
+  Epoch& epoch = epoch_.emplace(Epoch{row.owner_epoch, InSync(row, min_in_sync)});
+  epoch.links.resize(epoch.in_sync.followers().size());
+}
+
+void OwnerCore::end_epoch(Nanos now) {
+  epoch_.reset();
+  waiting_since_ = now;
+}
+
+std::optional<RaftIndex> OwnerCore::epoch() const {
+  return epoch_ ? std::optional(epoch_->number) : std::nullopt;
+}
+
+bool OwnerCore::leads(const Assignment& row) const {
+  return writes_in(row) && !(current().fenced && handing_ == Handing::no);
+}
+
+bool OwnerCore::may_resume(const Assignment& row) const {
+  return writes_in(row) && !current().fenced && !current().in_sync.admission_pending(row);
+}
+
+void OwnerCore::fence() { current().fenced = true; }
+
+// ---- commits -----------------------------------------------------------------------------------
+
+OwnerCore::Update OwnerCore::update(const Assignment& row, std::uint32_t min_in_sync,
+                                    const OwnLog& log, Nanos now) {
+  Update todo;
+  if (!writes_in(row)) return todo;
+  InSync& in_sync = current().in_sync;
+  in_sync.set_min_in_sync(min_in_sync);
+
+  const std::optional<Offset> confirmed = in_sync.high_watermark(row, log.end.offset);
+  if (confirmed > log.committed) todo.commit = confirmed;
+  const bool all_confirmed = confirmed == log.end.offset;
+  if (todo.commit || all_confirmed) waiting_since_.reset();
+  if (!all_confirmed && !waiting_since_) {
+    waiting_since_ = now;
+    todo.began_waiting = true;
+  }
+
+  const Offset committed = todo.commit.value_or(log.committed);
+  todo.proposes = in_sync.proposal(row, committed).has_value();
+  if (const auto blockers = in_sync.blockers(row, committed); !blockers.empty()) {
+    todo.refusal = cat("min_in_sync is ", min_in_sync, ", and the replica on ", nodes_of(blockers),
+                       " is not available");
+  } else if (handing_ != Handing::flushing && !current().fenced) {
+    todo.accept = all_confirmed && !log.accepts_commits;
+  }
+  return todo;
+}
+
+// ---- the in-sync set ---------------------------------------------------------------------------
+
+// The leader drops a follower that is gone, which an idle owner has not noticed. Such a follower
+// must answer another call before it is admitted again.
+bool OwnerCore::on_row(const Assignment& row) {
+  Epoch& epoch = current();
+  bool calls_due = false;
+  for (std::size_t i = 0; i < epoch.links.size(); ++i) {
+    FollowerProgress& progress = epoch.in_sync.followers()[i];
+    if (progress.failing || row.is_in_sync(progress.replica)) continue;
+    if (std::ranges::find(epoch.seen_in_sync, progress.replica) == epoch.seen_in_sync.end())
+      continue;
+    progress.failing = true;
+    epoch.links[i].call_due = true;
+    calls_due = true;
+  }
+  epoch.seen_in_sync = row.in_sync;
+  return calls_due;
+}
+
+std::optional<std::vector<PartitionReplica>> OwnerCore::next_proposal(const Assignment& row,
+                                                                      Offset committed) {
+  InSync& in_sync = current().in_sync;
+  auto members = in_sync.proposal(row, committed);
+  if (members) in_sync.proposing(row, *members);
+  return members;
+}
+
+// ---- calls to followers ------------------------------------------------------------------------
+
+OwnerCore::News OwnerCore::news_for(std::size_t i, const OwnLog& log) const {
+  const Link& link = current().links[i];
+  if (link.call_due || link.end != log.end || link.consumers != consumers_version_)
+    return News::urgent;
+  if (link.committed == log.committed) return News::none;
+  return handing_ == Handing::flushing ? News::urgent : News::watermark;
+}
+
+void OwnerCore::call_all() {
+  for (std::size_t i = 0; i < followers(); ++i) current().links[i].call_due = true;
+}
+
+bool OwnerCore::begin_call(std::size_t i, const OwnLog& log) {
+  Link& link = current().links[i];
+  link.call_due = false;
+  return link.needs_new_log || (link.end && *link.end != log.end);
+}
+
+bool OwnerCore::catches_up(std::size_t i, const Assignment& row) const {
+  return !follower(i).joining && !row.is_in_sync(follower(i).replica);
+}
+
+seglog::Position OwnerCore::send_from(std::size_t i, const seglog::LogView& view) const {
+  const Link& link = current().links[i];
+  return link.end && !link.starts_anew(view) ? *link.end : view.start();
+}
+
+void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::LogView& view,
+                              const OwnLog& log, std::size_t content_bytes_max, Nanos now) {
+  Link& link = current().links[i];
+  const bool anew = link.starts_anew(view);
+  call.to.epoch = current().number;
+  call.log = view.log;
+  call.oldest = view.oldest();
+  call.committed = log.committed;
+  call.end = log.end.offset;
+  if (anew || !link.end || !follower(i).has_marker) call.markers = *view.markers;
+  // A copy of the consumer state must not be ahead of the follower's log.
+  const Offset reaches =
+      call.chunk ? call.chunk->end : link.end.value_or(seglog::Position{}).offset;
+  const bool fits =
+      consumers_.size() + (call.chunk ? call.chunk->bytes.size() : 0) <= content_bytes_max;
+  if (link.consumers != consumers_version_ && reaches >= call.committed && fits)
+    call.consumers = consumers_;
+  link.sent = {anew && call.chunk.has_value(), !call.consumers.empty(), consumers_version_,
+               call.committed, view.end()};
+  if (!call.throttled) link.called_at = now;
+}
+
+Result<void> OwnerCore::on_answer(std::size_t i, const ReplicaState& state, const Assignment* row,
+                                  const OwnLog& log) {
+  Link& link = current().links[i];
+  FollowerProgress& progress = current().in_sync.followers()[i];
+  const Sent& sent = link.sent;
+  link.called_at.reset();
+  if (sent.new_log && !state.matched)
+    return Error(Errc::conflict, "the follower did not take a new log");
+  if (sent.has_consumers && !state.took_consumers && state.matched &&
+      state.end.offset >= sent.committed) {
+    return Error(Errc::unavailable, "the follower did not take the consumer state");
+  }
+  if (state.matched && state.end > log.end) {
+    return Error(Errc::data_loss, "a follower has bytes of this epoch that the owner's log lacks");
+  }
+  if (state.matched) link.committed = sent.committed;
+  if (state.took_consumers) link.consumers = sent.consumers_version;
+  // Without the markers, a follower cannot tell whether its log is of any use.
+  const bool was_compared = !link.end || !progress.has_marker;
+  const bool wrote = link.end && state.end != *link.end;
+  link.needs_new_log = !state.matched && was_compared;
+  link.end = state.matched ? std::optional(state.end) : std::nullopt;
+  progress.has_marker = state.matched && state.last_epoch == current().number;
+  progress.confirmed = state.matched ? state.end.offset : Offset(0);
+  // A follower whose writes fail still answers, so it must show that it can write again.
+  progress.failing = state.failing && !wrote && state.end != sent.own_end;
+  const bool caught_up = progress.has_marker && (progress.joining || state.end >= sent.own_end);
+  progress.joining = caught_up && row != nullptr && !row->is_in_sync(progress.replica);
+  return ok();
+}
+
+void OwnerCore::on_call_failed(std::size_t i) {
+  current().links[i] = {};
+  FollowerProgress& progress = current().in_sync.followers()[i];
+  progress.failing = true;
+  progress.joining = false;
+}
+
+// ---- the consumer state ------------------------------------------------------------------------
+
+bool OwnerCore::set_consumers(std::string copy) {
+  if (copy.empty() || copy == consumers_) return false;
+  consumers_ = std::move(copy);
+  ++consumers_version_;
+  return true;
+}
+
+bool OwnerCore::consumers_shared(std::uint64_t version) const {
+  for (std::size_t i = 0; i < followers(); ++i) {
+    if (!follower(i).failing && current().links[i].consumers < version) return false;
+  }
+  return true;
+}
+
+// ---- delays ------------------------------------------------------------------------------------
+
+bool OwnerCore::fail_overdue_calls(Nanos now, Nanos awake_since) {
+  bool any = false;
+  for (std::size_t i = 0; i < followers(); ++i) {
+    FollowerProgress& progress = current().in_sync.followers()[i];
+    if (progress.failing || !is_overdue(current().links[i].called_at, silence_, now, awake_since))
+      continue;
+    progress.failing = true;
+    any = true;
+  }
+  return any;
+}
+
+bool OwnerCore::commits_overdue(Nanos now, Nanos awake_since) const {
+  return refusal_.empty() && is_overdue(waiting_since_, 2 * silence_, now, awake_since);
+}
+
+bool OwnerCore::has_delays() const {
+  for (std::size_t i = 0; i < followers(); ++i) {
+    if (!follower(i).failing && current().links[i].called_at) return true;
+  }
+  return refusal_.empty() && waiting_since_.has_value();
+}
+
+// ---- hand-overs --------------------------------------------------------------------------------
+
+std::optional<std::size_t> OwnerCore::first_responsive(
+    const std::vector<PartitionReplica>& successors) const {
+  for (const PartitionReplica& successor : successors) {
+    for (std::size_t i = 0; i < followers(); ++i) {
+      if (follower(i).replica == successor && !follower(i).failing) return i;
+    }
+  }
+  return std::nullopt;
+}
+
+bool OwnerCore::has_everything(std::size_t i, const OwnLog& log) const {
+  const Link& link = current().links[i];
+  return link.end == log.end && link.committed == log.end.offset &&
+         link.consumers == consumers_version_;
+}
+
+bool OwnerCore::busy(const OwnLog& log) const {
+  if (handing_ != Handing::no) return true;
+  if (!refusal_.empty()) return false;
+  for (std::size_t i = 0; i < followers(); ++i) {
+    if (!follower(i).failing && end_of(i) != log.end) return true;
+  }
+  return !consumers_shared(consumers_version_);
+}
+
+void OwnerCore::check_invariants() const {
+  for (std::size_t i = 0; i < followers(); ++i) {
+    const Link& link = current().links[i];
+    NARAD_ASSERT(link.consumers <= consumers_version_);
+    NARAD_ASSERT(!link.needs_new_log || !link.end, "only a log that is of use has an end");
+    NARAD_ASSERT(!follower(i).joining || follower(i).has_marker);
+  }
+}
+
+}  // namespace narad::replication

@@ -1,0 +1,195 @@
+#pragma once
+// OwnerCore makes the decisions of the owner of a replicated partition: what each follower is sent,
+// what its answer means, which records are committed, when commits wait, and which in-sync set is
+// proposed. Owner (owner.h) makes the calls and the writes, and reports their outcomes. Pure. See
+// docs/internals/replication.md.
+//
+// After each event, call update() and carry out its result. Followers are named by their index,
+// which is fixed for an epoch. Methods that take such an index require an epoch.
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/replication/replicas/in_sync.h"
+#include "internal/replication/replicas/messages.h"
+#include "pkg/base/text.h"
+
+namespace narad::replication {
+
+// The owner's own log at one moment.
+struct OwnLog {
+  seglog::Position end;  // of its synced records
+  Offset committed{0};
+  bool accepts_commits = false;
+};
+
+// The steps of a planned change of the owner, or of its disk.
+enum class Handing : std::uint8_t {
+  no,
+  settling,  // no new lease is granted
+  flushing,  // commits are held too
+};
+
+class OwnerCore {
+ public:
+  // `silence` is Options::silence.
+  OwnerCore(Nanos silence, Nanos now) : silence_(silence), waiting_since_(now) {}
+
+  // ---- Epochs
+
+  // Members of the in-sync set did not answer a comparison that began at `asked_at`. Returns
+  // whether they may be dropped. One that has only just failed to answer may be starting, like this
+  // node.
+  bool may_drop_silent(Nanos asked_at, Nanos now);
+  void on_compared() { silent_since_.reset(); }
+  // REQUIRES: the marker of the row's epoch is durable on this node.
+  void begin_epoch(const Assignment& row, std::uint32_t min_in_sync);
+  void end_epoch(Nanos now);
+  // Returns the epoch in which this node is writing.
+  std::optional<RaftIndex> epoch() const;
+  // Whether that epoch goes on.
+  bool leads(const Assignment& row) const;
+  // Whether the next opening of the partition may go on in it. That opening would not know of an
+  // admission that may yet apply.
+  bool may_resume(const Assignment& row) const;
+  // A change of the owner's disk is about to be proposed. It may apply until the row's version
+  // changes, so nothing more is committed in this epoch. REQUIRES: an epoch.
+  void fence();
+  // The owner's log has failed, which ends the epoch.
+  void on_write_failed(const Error& why) { failure_ = why; }
+  void forget_failure() { failure_.reset(); }
+  const std::optional<Error>& failure() const { return failure_; }
+
+  // ---- Commits
+
+  struct Update {
+    std::optional<Offset> commit = {};  // the new high watermark
+    std::string refusal = {};           // if it is not empty, pass it to refuse()
+    bool accept = false;                // let new commits in again, and call on_accepting()
+    bool proposes = false;              // next_proposal() has one
+    bool began_waiting = false;         // commits_overdue() has something to time
+  };
+  // Applies what has become known.
+  Update update(const Assignment& row, std::uint32_t min_in_sync, const OwnLog& log, Nanos now);
+  void refuse(std::string why) { refusal_ = std::move(why); }
+  void on_accepting() { refusal_.clear(); }
+  // Returns why commits are refused, or an empty string.
+  const std::string& refusal() const { return refusal_; }
+
+  // ---- The in-sync set. These two require leads(row).
+
+  // Notices the followers that the leader has dropped. Returns true if calls have become due.
+  bool on_row(const Assignment& row);
+  // Returns the in-sync set to propose. From now on, commits wait for the members that it admits.
+  std::optional<std::vector<PartitionReplica>> next_proposal(const Assignment& row,
+                                                             Offset committed);
+
+  // ---- Calls to followers
+
+  std::size_t followers() const { return epoch_ ? epoch_->links.size() : 0; }
+  const FollowerProgress& follower(std::size_t i) const { return current().in_sync.followers()[i]; }
+  // Returns the end of the follower's log, if it has answered and that log is of use.
+  std::optional<seglog::Position> end_of(std::size_t i) const { return current().links[i].end; }
+
+  enum class News : std::uint8_t {
+    none,
+    watermark,  // only a new high watermark, which may wait for bytes to travel with
+    urgent,
+  };
+  News news_for(std::size_t i, const OwnLog& log) const;
+  // Makes a call to every follower due, even without news.
+  void call_all();
+  // Starts a call. Returns whether it carries bytes of the log, which then begin at send_from().
+  bool begin_call(std::size_t i, const OwnLog& log);
+  // Whether such bytes are throttled, because no commit waits for the follower.
+  bool catches_up(std::size_t i, const Assignment& row) const;
+  seglog::Position send_from(std::size_t i, const seglog::LogView& view) const;
+  // Fills in the rest of a call, whose `to`, `chunk` and `throttled` are set. `view` is that of
+  // send_from(). The consumer state is added only if the call stays within `content_bytes_max`.
+  void complete_call(std::size_t i, AppendCall& call, const seglog::LogView& view,
+                     const OwnLog& log, std::size_t content_bytes_max, Nanos now);
+  // Takes the answer to that call. `row` is null if the ownership has ended. After an error, call
+  // on_call_failed(). The error is data_loss if the owner's own log is at fault.
+  Result<void> on_answer(std::size_t i, const ReplicaState& state, const Assignment* row,
+                         const OwnLog& log);
+  void on_call_failed(std::size_t i);
+
+  // ---- The consumer state
+
+  // Takes a copy of it. Returns true if the copy is new.
+  bool set_consumers(std::string copy);
+  const std::string& consumers() const { return consumers_; }
+  std::uint64_t consumers_version() const { return consumers_version_; }
+  // Whether every working follower has at least that version.
+  bool consumers_shared(std::uint64_t version) const;
+
+  // ---- Delays. Time before `awake_since` does not count, because the process was paused.
+
+  // Marks the followers whose calls are overdue as failing. Returns true if there were any.
+  bool fail_overdue_calls(Nanos now, Nanos awake_since);
+  bool commits_overdue(Nanos now, Nanos awake_since) const;
+  // Whether one of those two can become true without another event.
+  bool has_delays() const;
+
+  // ---- Hand-overs
+
+  Handing handing() const { return handing_; }
+  void set_handing(Handing step) { handing_ = step; }
+  // Returns the first of `successors` that is a working follower.
+  std::optional<std::size_t> first_responsive(
+      const std::vector<PartitionReplica>& successors) const;
+  // Whether the follower has the whole log, knows that it is committed, and has the last copy of
+  // the consumer state.
+  bool has_everything(std::size_t i, const OwnLog& log) const;
+  // Whether a hand-over is running, or a working follower lacks something that it could be sent.
+  bool busy(const OwnLog& log) const;
+
+  void check_invariants() const;
+
+ private:
+  // What the answer to a call is compared with.
+  struct Sent {
+    bool new_log = false;  // the call carried the start of the log
+    bool has_consumers = false;
+    std::uint64_t consumers_version = 0;
+    Offset committed{0};
+    seglog::Position own_end = {};  // where the owner's log ended when the call was prepared
+  };
+  // The calls to one follower.
+  struct Link {
+    std::optional<seglog::Position> end = {};  // of its log; nullopt until it has answered
+    bool needs_new_log = false;
+    bool call_due = false;                // even without news
+    Offset committed{0};                  // as last sent
+    std::uint64_t consumers = 0;          // the version of the copy that it has taken
+    std::optional<Nanos> called_at = {};  // while a call that is not throttled is in flight
+    Sent sent = {};
+
+    bool starts_anew(const seglog::LogView& view) const {
+      return needs_new_log || (end && end->segment < view.oldest());
+    }
+  };
+  struct Epoch {
+    RaftIndex number;
+    InSync in_sync;
+    std::vector<Link> links = {};                     // in the order of InSync::followers()
+    std::vector<PartitionReplica> seen_in_sync = {};  // as of the last on_row()
+    bool fenced = false;
+  };
+
+  Epoch& current();
+  const Epoch& current() const;
+  bool writes_in(const Assignment& row) const { return epoch() == row.owner_epoch && !failure_; }
+
+  const Nanos silence_;
+  std::optional<Epoch> epoch_;
+  std::optional<Error> failure_;
+  std::string refusal_;
+  std::optional<Nanos> waiting_since_;  // for the epoch to begin, or the high watermark to advance
+  std::optional<Nanos> silent_since_;   // since when comparisons have found silent members
+  Handing handing_ = Handing::no;
+  std::string consumers_;
+  std::uint64_t consumers_version_ = 0;
+};
+
+}  // namespace narad::replication

@@ -1,0 +1,210 @@
+// Steps an owner's core through calls and answers, without a node.
+#include "internal/replication/replicas/owner_core.h"
+
+#include <gtest/gtest.h>
+
+namespace narad::replication {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr RaftIndex kEpoch(7);
+constexpr std::size_t kB = 0, kC = 1;
+
+// Node a owns a partition with followers on b and c, and min_in_sync 2. A record takes ten bytes.
+class SteppedOwner : public ::testing::Test {
+ protected:
+  SteppedOwner() {
+    row.replicas = row.in_sync = {on("a"), on("b"), on("c")};
+    row.owner_node = "a";
+    row.owner_disk = "disk";
+    row.owner_epoch = kEpoch;
+    row.changed_at = RaftIndex(10);
+    view.sealed = std::make_shared<std::vector<seglog::SegmentInfo>>();
+    view.markers = std::make_shared<seglog::Markers>(seglog::Markers{{kEpoch, {}}});
+    core.begin_epoch(row, 2);
+    core.on_row(row);
+  }
+
+  static PartitionReplica on(const char* node) { return {node, "disk"}; }
+  static seglog::Position at(std::uint64_t end) { return {Offset(0), 10 * end, Offset(end)}; }
+  static ReplicaState holding(std::uint64_t end) {
+    return {.last_epoch = kEpoch, .end = at(end), .matched = true};
+  }
+
+  // Does what Owner::update() does.
+  void update() {
+    const OwnerCore::Update todo = core.update(row, 2, log, now);
+    core.check_invariants();
+    log.committed = todo.commit.value_or(log.committed);
+    if (!todo.refusal.empty()) core.refuse(todo.refusal);
+    if (todo.accept) core.on_accepting();
+    log.accepts_commits = todo.accept || (log.accepts_commits && core.refusal().empty());
+  }
+  void write_up_to(std::uint64_t end) {
+    log.end = at(end);
+    view.hwm = Offset(end);
+    view.active.bytes = log.end.byte;
+    update();
+  }
+  AppendCall call(std::size_t i, std::size_t content_bytes_max = 100) {
+    AppendCall out;
+    if (core.begin_call(i, log)) {
+      out.chunk = seglog::Chunk{core.send_from(i, view), view.hwm, false, {}};
+      out.throttled = core.catches_up(i, row);
+    }
+    core.complete_call(i, out, view, log, content_bytes_max, now);
+    return out;
+  }
+  Result<void> answer(std::size_t i, const ReplicaState& state) {
+    const Result<void> taken = core.on_answer(i, state, &row, log);
+    if (!taken) core.on_call_failed(i);
+    update();
+    return taken;
+  }
+  void confirm(std::size_t i, std::uint64_t end) {
+    call(i);
+    EXPECT_TRUE(answer(i, holding(end)));
+  }
+  void confirm_all(std::uint64_t end) {
+    write_up_to(end);
+    for (const std::size_t i : {kB, kC}) confirm(i, end);
+  }
+  void apply_in_sync(std::vector<PartitionReplica> members) {
+    row.in_sync = std::move(members);
+    row.changed_at = row.changed_at.next();
+    update();
+  }
+
+  Nanos now = 1s;
+  Assignment row;
+  seglog::LogView view;
+  OwnLog log;
+  OwnerCore core{1s, now};
+};
+
+TEST_F(SteppedOwner, NewEpoch_AcceptsCommitsOnceEveryMemberHasTheMarker) {
+  const AppendCall first = call(kB);
+  EXPECT_EQ(first.markers, *view.markers);
+  EXPECT_FALSE(first.chunk) << "the follower's end is not known yet";
+  ASSERT_TRUE(answer(kB, holding(0)));
+  EXPECT_FALSE(log.accepts_commits);
+  confirm(kC, 0);
+  EXPECT_TRUE(log.accepts_commits);
+  EXPECT_FALSE(core.has_delays());
+}
+
+TEST_F(SteppedOwner, Write_IsCommittedByTheSlowestMemberAndThenAnnounced) {
+  confirm_all(2);
+  write_up_to(5);
+  const AppendCall next = call(kB);
+  EXPECT_EQ(next.chunk.value_or(seglog::Chunk{}).from, at(2));
+  EXPECT_TRUE(next.markers.empty());
+  ASSERT_TRUE(answer(kB, holding(5)));
+  EXPECT_EQ(log.committed, Offset(2));
+  confirm(kC, 5);
+  EXPECT_EQ(log.committed, Offset(5));
+  EXPECT_EQ(core.news_for(kB, log), OwnerCore::News::watermark);
+  confirm(kB, 5);
+  EXPECT_EQ(core.news_for(kB, log), OwnerCore::News::none);
+}
+
+TEST_F(SteppedOwner, SilentFollower_HoldsCommitsUntilItsRemovalIsApplied) {
+  confirm_all(2);
+  write_up_to(5);
+  confirm(kB, 5);
+  call(kC);
+  EXPECT_FALSE(core.fail_overdue_calls(now + 1s, 0s));
+  EXPECT_FALSE(core.fail_overdue_calls(now + 5s, now + 4500ms)) << "this process was paused";
+  ASSERT_TRUE(core.fail_overdue_calls(now + 1001ms, 0s));
+  EXPECT_EQ(core.next_proposal(row, log.committed), (std::vector{on("a"), on("b")}));
+  update();
+  EXPECT_EQ(log.committed, Offset(2));
+  EXPECT_TRUE(core.commits_overdue(now + 2001ms, 0s));
+  apply_in_sync({on("a"), on("b")});
+  EXPECT_EQ(log.committed, Offset(5));
+  EXPECT_FALSE(core.commits_overdue(now + 2001ms, 0s));
+}
+
+TEST_F(SteppedOwner, TooFewWorkingReplicas_RefuseCommitsUntilOneAnswers) {
+  confirm_all(2);
+  apply_in_sync({on("a"), on("b")});
+  core.on_call_failed(kC);
+  core.on_call_failed(kB);
+  update();
+  EXPECT_EQ(core.refusal(), "min_in_sync is 2, and the replica on b is not available");
+  EXPECT_EQ(core.next_proposal(row, log.committed), std::nullopt);
+  confirm(kB, 2);
+  EXPECT_TRUE(log.accepts_commits);
+}
+
+TEST_F(SteppedOwner, FollowerDroppedByTheLeader_MustAnswerBeforeItIsAdmittedAgain) {
+  confirm_all(2);
+  apply_in_sync({on("a"), on("b")});
+  ASSERT_TRUE(core.on_row(row));
+  EXPECT_EQ(core.next_proposal(row, log.committed), std::nullopt);
+  EXPECT_EQ(core.news_for(kC, log), OwnerCore::News::urgent);
+  confirm(kC, 2);
+  EXPECT_EQ(core.next_proposal(row, log.committed), row.replicas);
+  EXPECT_FALSE(core.may_resume(row)) << "the admission may yet apply";
+}
+
+TEST_F(SteppedOwner, FollowerWithoutAUsableLog_IsSentTheWholeLogThrottled) {
+  apply_in_sync({on("a"), on("b")});
+  write_up_to(4);
+  call(kC);
+  ASSERT_TRUE(answer(kC, {}));
+  const AppendCall refill = call(kC);
+  EXPECT_TRUE(refill.chunk && refill.chunk->from == view.start() && refill.throttled);
+  EXPECT_FALSE(core.fail_overdue_calls(now + 1h, 0s));
+  EXPECT_EQ(answer(kC, {}).error().text(), "the follower did not take a new log");
+}
+
+TEST_F(SteppedOwner, FollowerAheadOfTheOwner_IsALossOfTheOwnersLog) {
+  confirm_all(2);
+  call(kB);
+  const Result<void> taken = answer(kB, holding(3));
+  ASSERT_EQ(taken.error().code(), Errc::data_loss);
+  core.on_write_failed(taken.error());
+  EXPECT_FALSE(core.leads(row));
+}
+
+TEST_F(SteppedOwner, ConsumerState_IsSentIfItFitsAndCountsOnceTaken) {
+  confirm_all(2);
+  ASSERT_TRUE(core.set_consumers("acks"));
+  EXPECT_FALSE(core.set_consumers("acks"));
+  EXPECT_EQ(call(kB, 3).consumers, "");
+  EXPECT_EQ(call(kB).consumers, "acks");
+  ReplicaState took = holding(2);
+  took.took_consumers = true;
+  ASSERT_TRUE(answer(kB, took));
+  EXPECT_TRUE(core.has_everything(kB, log));
+  EXPECT_TRUE(core.busy(log));
+  call(kC);
+  EXPECT_EQ(answer(kC, holding(2)).error().code(), Errc::unavailable);
+  EXPECT_TRUE(core.consumers_shared(core.consumers_version())) << "c is failing";
+  EXPECT_EQ(core.first_responsive({on("c"), on("b")}), kB);
+}
+
+TEST_F(SteppedOwner, FencedEpoch_NeverAcceptsAgainAndEndsWithItsHandOver) {
+  confirm_all(2);
+  core.set_handing(Handing::flushing);
+  log.accepts_commits = false;
+  core.fence();
+  EXPECT_TRUE(core.leads(row));
+  core.set_handing(Handing::no);
+  update();
+  EXPECT_FALSE(log.accepts_commits);
+  EXPECT_FALSE(core.leads(row));
+  EXPECT_FALSE(core.may_resume(row));
+}
+
+TEST_F(SteppedOwner, SilentMemberAtATakeover_IsDroppedOnlyAfterTheSilence) {
+  EXPECT_FALSE(core.may_drop_silent(now, now + 999ms));
+  EXPECT_TRUE(core.may_drop_silent(now + 999ms, now + 1s));
+  core.on_compared();
+  EXPECT_FALSE(core.may_drop_silent(now + 5s, now + 5s));
+}
+
+}  // namespace
+}  // namespace narad::replication

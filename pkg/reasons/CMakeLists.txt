@@ -1,0 +1,1 @@
+narad_directory(DEPS pkg/base)

@@ -1,0 +1,36 @@
+#pragma once
+// The reasons of errors that a node sends to clients and to other nodes. Their names are part of
+// the interface. Pure.
+#include <string>
+#include <string_view>
+
+#include "pkg/base/error.h"
+
+namespace narad::reasons {
+
+// The request has had no effect, although its status alone would leave that open.
+inline constexpr ErrorReason kNothingChanged{"nothing_changed"};
+inline constexpr ErrorReason kTopicNotFound{"topic_not_found"};
+// A batch was refused because of the record with this number, counted from 1.
+inline constexpr ErrorReason kRecord{"record"};
+// The request needs the cluster feature level with this number.
+inline constexpr ErrorReason kFeatureLevel{"feature_level"};
+// Every member supports that level, so the leader is about to raise it.
+inline constexpr ErrorReason kLevelRising{"level_rising"};
+// A partial purge could succeed where this purge has not.
+inline constexpr ErrorReason kPurgeIncomplete{"purge_incomplete"};
+inline constexpr ErrorReason kRedriveRunning{"redrive_running"};
+// The owner of a partition cannot find its files.
+inline constexpr ErrorReason kDataMissing{"data_missing"};
+// The records are in the object store, which has failed or has not delivered them yet.
+inline constexpr ErrorReason kObjectStore{"object_store"};
+
+inline constexpr const char* kHeader = "X-Narad-Reason";
+
+// Returns those of the error's reasons that are listed above, such as "feature_level=10,
+// level_rising".
+std::string encode(const Error& error);
+// Adds the reasons in such a list to `error`. Ignores those that only a newer release knows.
+Error decode(Error error, std::string_view list);
+
+}  // namespace narad::reasons
