@@ -134,7 +134,7 @@ foreach(dir
     pkg/raft pkg/raft/sim_test pkg/metrics pkg/client pkg/objstore pkg/objstore/sim
     internal/core/model internal/core/wire internal/core/config internal/core/metrics
     internal/cluster/raftnode internal/cluster/metastore internal/cluster/metastore/sim_test internal/cluster/peer
-    internal/cluster/membership
+    internal/cluster/membership internal/cluster/links
     internal/security
     internal/storage/partition internal/storage/delivery internal/storage/datadir internal/storage/fanout_cursors
     internal/storage/transfer internal/storage/partitions internal/storage/tiering/format internal/storage/tiering

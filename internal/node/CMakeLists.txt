@@ -1,7 +1,8 @@
 narad_directory(
   DEPS pkg/base pkg/env pkg/async pkg/http pkg/metrics pkg/objstore internal/core/wire internal/core/config
     internal/core/metrics internal/cluster/raftnode internal/cluster/metastore internal/cluster/peer
-    internal/cluster/membership internal/security internal/storage/datadir internal/storage/partitions
+    internal/cluster/membership internal/cluster/links
+    internal/security internal/storage/datadir internal/storage/partitions
     internal/storage/tiering internal/placement/balancer internal/placement/plans internal/placement/moves
     internal/placement/moves/host internal/messages/interface internal/messages/ingress
     internal/messages/dispatch internal/messages/broker internal/messages/fanout internal/messages/deadletter

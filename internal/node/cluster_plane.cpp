@@ -109,6 +109,10 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
   membership_.reset(new cluster::Membership(env_, *this, *consensus_, peers_,
                                             rules(config_, data_.identity().node_id), configured_,
                                             std::move(drain), membership_options(config_)));
+  links_ = std::make_unique<links::LinkWatch>(env_, data_.identity().node_id,
+                                              config_.replication.failover_after, metastore, peers_,
+                                              server_);
+  server_.serve_detours(*this, peers_);
   auto balancer = std::make_unique<placement::Balancer>(
       env_, *consensus_, membership_->leadership(), balancer_options(config_));
   balancer_ = balancer.get();
@@ -131,6 +135,7 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   broker::add_broker_routes(server_, local, notifier);
   moves::host::add_move_routes(server_, std::move(moves));
   peer::RaftLane::add_route(server_, [this](raft::Message m, const std::string& from) {
+    membership_->heard_from(from);
     if (!membership_->changing_cluster()) metastore_->deliver(std::move(m), from);
   });
   peers_.on_exit([this](const std::string& node) { metastore_->node_exited(node); });
@@ -145,12 +150,18 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   return server_.listen(at);
 }
 
+void ClusterPlane::start() {
+  membership_->start();
+  links_->start();
+}
+
 Task<void> ClusterPlane::transfer_leadership() {
   if (membership_) (void)co_await membership_->hand_over();
 }
 
 Task<void> ClusterPlane::stop(Nanos grace) {
   if (membership_) co_await membership_->stop();
+  if (links_) co_await links_->stop();
   co_await server_.stop(grace);
   co_await raft_lane_.stop();
   co_await peers_.stop();
@@ -165,6 +176,7 @@ std::vector<std::string> ClusterPlane::why_not_ready() const {
     if (said.find(mismatch) == said.npos)
       place = reasons.insert(place, cat("peer: ", mismatch)) + 1;
   }
+  for (const std::string& link : links_->broken_links()) reasons.push_back(cat("link: ", link));
   return reasons;
 }
 
@@ -232,6 +244,7 @@ wire::MemberInfo ClusterPlane::member_info() const {
     info.disks.push_back(disk.id);
     info.disk_paths.push_back(metastore::reported_disk_path(disk.path));
   }
+  if (outlived_) info.outlived = outlived_();
   if (disk_faults_) info.disk_faults = disk_faults_();
   return info;
 }

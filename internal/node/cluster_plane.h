@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/cluster/links/link_watch.h"
 #include "internal/cluster/membership/membership.h"
 #include "internal/cluster/membership/proposal_forwarder.h"
 #include "internal/cluster/membership/raft_consensus.h"
@@ -59,6 +60,8 @@ class ClusterPlane final : public raftnode::Transport,
   void report_disk_faults(std::function<std::vector<std::string>()> faults) {
     disk_faults_ = std::move(faults);
   }
+  // Sets the source of Member::outlived.
+  void report_outlived(std::function<RaftIndex()> outlived) { outlived_ = std::move(outlived); }
   metastore::Forwarder& forwarder() { return forwarder_; }
   broker::RemoteOwners& owners() { return owners_; }
 
@@ -71,7 +74,7 @@ class ClusterPlane final : public raftnode::Transport,
   // has already been told to exit.
   Task<Result<cluster::Formed>> form() { return membership_->form(); }
   // REQUIRES: form() has returned a result other than `removed`.
-  void start() { membership_->start(); }
+  void start();
 
   Task<void> transfer_leadership();
   Task<void> stop(Nanos grace);
@@ -80,6 +83,7 @@ class ClusterPlane final : public raftnode::Transport,
   // Returns the leader's view of moves and decommissions; empty if this node is not the leader.
   placement::BalancerReport balance() const;
   cluster::Membership& membership() { return *membership_; }
+  const links::LinkWatch& links() const { return *links_; }
   placement::Operations& operations() { return *operations_; }
   // The peer client, for parts that are constructed elsewhere. Valid until stop().
   peer::Caller& caller() { return peers_; }
@@ -108,6 +112,7 @@ class ClusterPlane final : public raftnode::Transport,
   const std::string boot_id_;
   const NodeRelease release_;
   std::function<std::vector<std::string>()> disk_faults_;
+  std::function<RaftIndex()> outlived_;
   metastore::Metastore* metastore_ = nullptr;
   std::unique_ptr<cluster::RaftConsensus> consensus_;  // from attach() on
   std::map<std::string, Endpoint> configured_;         // peer addresses from cluster.peers
@@ -118,6 +123,7 @@ class ClusterPlane final : public raftnode::Transport,
   cluster::ProposalForwarder forwarder_;
   broker::RemoteOwners owners_;
   std::unique_ptr<cluster::Membership> membership_;    // from attach() on
+  std::unique_ptr<links::LinkWatch> links_;            // likewise
   placement::Balancer* balancer_ = nullptr;            // likewise; owned by `membership_`
   std::unique_ptr<placement::Operations> operations_;  // likewise
 };

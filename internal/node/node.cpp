@@ -101,9 +101,11 @@ struct Node::Impl {
     }
     r.host = monitor::host_status(env.clock.wall_millis(), options.certificates,
                                   !config.cluster.previous_secret.empty());
+    if (plane) r.host->broken_links = plane->links().broken_links();
     return r;
   }
   std::string why_unfit() const;
+  std::string why_excluded() const { return broker && plane ? plane->links().why_excluded() : ""; }
   moves::host::MoveHandlers move_handlers();
 
   peer::Caller* peers() const { return plane ? &plane->caller() : nullptr; }
@@ -521,6 +523,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   parts.read_ranges = fanout->range_reader();
   parts.prepare_tiering = [this] { return tiering->prepare(); };
   parts.unfit = [this] { return why_unfit(); };
+  parts.excluded = [this] { return why_excluded(); };
   parts.on_consume_end = std::bind_front(&monitor::NodeMetrics::consumed, &publisher);
   broker = std::make_unique<broker::Broker>(env, node_id, std::move(parts),
                                             [this] { return readiness(); });
@@ -584,6 +587,7 @@ Task<Result<void>> Node::Impl::open_ingress() {
         env, node_id(), std::move(store),
         mirror::Service::Uses{*metastore, plane->caller(), registry});
     ingress_options.mirrors = &mirrors->sender();
+    plane->report_outlived([this] { return mirrors->outlived(); });
   }
   ingress = std::make_unique<ingress::Ingress>(env, std::move(ingress_options));
   if (mirrors) mirrors->add_routes(plane->server(), *ingress, [this] { return may_mirror(); });
@@ -794,6 +798,7 @@ Task<void> Node::Impl::serve_anyway() {
 std::string Node::Impl::why_unfit() const {
   // No owner accepts commits from a replaced node, and no decommission would wait for its WAL.
   if (replaced()) return cat("node id ", node_id(), " is now registered to another data directory");
+  if (std::string why = why_excluded(); !why.empty()) return why;
   return storage ? storage->data_dir_lost() : std::string();
 }
 
@@ -813,6 +818,8 @@ api::Readiness Node::Impl::readiness() const {
     r.waiting_for.emplace_back(
         "this node id is now registered to another data directory: stop the process that uses the "
         "wrong one");
+  } else if (std::string why = why_excluded(); !why.empty()) {
+    r.waiting_for.push_back(std::move(why));
   } else if (plane) {
     r.waiting_for = plane->why_not_ready();
   }

@@ -27,4 +27,9 @@ std::optional<Offset> parse_log_file_name(std::string_view name, std::string_vie
   return Offset(*value);
 }
 
+std::optional<Offset> parse_cut_file_name(std::string_view name) {
+  return parse_log_file_name(name,
+                             name.ends_with(kReplicaCutSuffix) ? kReplicaCutSuffix : kCutSuffix);
+}
+
 }  // namespace narad::seglog

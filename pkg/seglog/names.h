@@ -12,6 +12,8 @@ inline constexpr std::string_view kHwmName = "hwm";
 inline constexpr std::string_view kSegmentSuffix = ".log";  // frames
 inline constexpr std::string_view kSumSuffix = ".sum";      // digests of a sealed segment's blocks
 inline constexpr std::string_view kCutSuffix = ".cut";      // bytes that recovery truncated
+// The same for a replicated log. Other replicas have those of its records that were committed.
+inline constexpr std::string_view kReplicaCutSuffix = ".replica.cut";
 inline constexpr std::string_view kStraySuffix = ".stray";  // added to a ".log" that is no segment
 inline constexpr std::string_view kFreshSuffix = ".fresh";  // a copy or new segment being written
 // An empty file that says that retention has removed every offset below the one in its name.
@@ -22,5 +24,7 @@ std::string log_file_name(Offset base, std::string_view suffix);
 std::string segment_name(Offset base);
 // Returns the base offset of a name that log_file_name() made with `suffix`, otherwise nullopt.
 std::optional<Offset> parse_log_file_name(std::string_view name, std::string_view suffix);
+// The same for a name with either suffix of cut bytes.
+std::optional<Offset> parse_cut_file_name(std::string_view name);
 
 }  // namespace narad::seglog

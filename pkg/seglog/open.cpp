@@ -359,7 +359,7 @@ class SegmentedLog::Opener {
       return refuse(Errc::data_loss,
                     cat(segment_name(segments_.back().base), " holds no intact frame"));
     }
-    NARAD_TRY(keep_cut(fs_, log_->directory_, segments_.back().base, 0));
+    NARAD_TRY(keep_cut(fs_, log_->directory_, segments_.back().base, 0, options_.replicated));
     // Proof: its bytes are durable in the .cut file.
     NARAD_TRY(fs_.remove(path_of(segments_.back().base)));
     NARAD_TRY(fs_.sync_dir(log_->directory_));
@@ -388,12 +388,12 @@ class SegmentedLog::Opener {
       report.cut_from = plan.hwm;
       report.cut_origins = plan.cut_origins;
       // A last commit that was synced and later corrupted looks the same as a torn one.
-      NARAD_TRY(keep_cut(fs_, log_->directory_, active.base, *plan.cut_at));
+      NARAD_TRY(keep_cut(fs_, log_->directory_, active.base, *plan.cut_at, options_.replicated));
     }
     if (plan.hwm == active.base && !options_.replicated) {
       // No record survives here, and none was lost: begin the segment again.
       if (plan.damaged && active.bytes > 0 && !plan.cut_at) {
-        NARAD_TRY(keep_cut(fs_, log_->directory_, active.base, 0));
+        NARAD_TRY(keep_cut(fs_, log_->directory_, active.base, 0, options_.replicated));
       }
       NARAD_TRY(log_->begin_segment(active.base));
       return log_->write_hwm(false);

@@ -5,6 +5,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/seglog/copied_file.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/fresh_copy.h"
 #include "pkg/seglog/hwm.h"
@@ -111,13 +112,14 @@ Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId 
 
 bool is_unfinished_replica(const std::vector<std::string>& names) {
   return std::ranges::all_of(names, [](const std::string& name) {
-    return parse_log_file_name(name, kStartSuffix) || parse_log_file_name(name, kFreshSuffix);
+    return name == kCopiedName || parse_log_file_name(name, kStartSuffix) ||
+           parse_log_file_name(name, kFreshSuffix);
   });
 }
 
 Result<void> keep_cut(FileSystem& fs, const std::string& directory, Offset segment,
-                      std::uint64_t from) {
-  const std::string path = file_of(directory, segment, kCutSuffix);
+                      std::uint64_t from, bool replicated) {
+  const std::string path = file_of(directory, segment, replicated ? kReplicaCutSuffix : kCutSuffix);
   auto earlier = read_file(fs, path, kCutBytesMax);
   if (!earlier && earlier.error().code() != Errc::not_found) return earlier.error();
   Bytes all = earlier ? std::move(earlier.value()) : Bytes();
@@ -148,13 +150,13 @@ Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at) 
   for (const std::string& name : names) {
     const auto base = parse_log_file_name(name, kSegmentSuffix);
     if (!base || *base <= at.segment) continue;
-    NARAD_TRY(keep_cut(fs, directory, *base, 0));
+    NARAD_TRY(keep_cut(fs, directory, *base, 0, true));
     NARAD_TRY(remove_sum(fs, directory, *base));
     // Proof: its bytes are durable in the .cut file.
     NARAD_TRY(fs.remove(join_path(directory, name)));
     NARAD_TRY(fs.sync_dir(directory));
   }
-  NARAD_TRY(keep_cut(fs, directory, at.segment, at.byte));
+  NARAD_TRY(keep_cut(fs, directory, at.segment, at.byte, true));
   NARAD_TRY(remove_sum(fs, directory, at.segment));
   NARAD_TRY(auto file,
             fs.open(file_of(directory, at.segment, kSegmentSuffix), OpenMode::read_write));

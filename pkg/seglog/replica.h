@@ -26,13 +26,13 @@ Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId 
 // before it has stored a segment.
 bool is_unfinished_replica(const std::vector<std::string>& names);
 
-// Removes everything from `at` on from a closed log, and keeps those bytes in `.cut` files. After a
-// crash, the log ends at `at` or later. REQUIRES: at.byte > 0.
+// Removes everything from `at` on from a closed log, and keeps those bytes in `.replica.cut` files.
+// After a crash, the log ends at `at` or later. REQUIRES: at.byte > 0.
 Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at);
 
-// Appends the bytes of a segment from `from` on to its `.cut` file.
+// Appends the bytes of a segment from `from` on to its `.cut` or `.replica.cut` file.
 Result<void> keep_cut(FileSystem& fs, const std::string& directory, Offset segment,
-                      std::uint64_t from);
+                      std::uint64_t from, bool replicated);
 
 // Verifies that the chunk consists of whole frames of the log, and passes each intact one to
 // `each`, which may be empty. Fails with invalid_argument.

@@ -90,7 +90,7 @@ Result<void> remove_segments(FileSystem& fs, const std::string& directory,
 Result<void> remove_cuts_below(FileSystem& fs, const std::string& directory, Offset end) {
   NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
   for (const std::string& name : names) {
-    const std::optional<Offset> base = parse_log_file_name(name, kCutSuffix);
+    const std::optional<Offset> base = parse_cut_file_name(name);
     if (!base || *base >= end) continue;
     // Proof: the records of its segment have expired, and the segment is gone.
     NARAD_TRY(remove_if_there(fs, join_path(directory, name)));

@@ -326,7 +326,15 @@ void SimNet::partition(const std::set<NodeId>& side) {
   }
 }
 
+void SimNet::lift_filters() {
+  no_connects_.clear();
+  for (const auto& [pair, bytes] : std::exchange(chunk_limits_, {})) {
+    if (!blocked(pair.first, pair.second)) release_held(pair.first, pair.second);
+  }
+}
+
 void SimNet::heal() {
+  lift_filters();
   auto lifted = std::exchange(blocked_, {});
   for (const auto& [pair, since] : lifted) release_held(pair.first, pair.second);
 }
@@ -424,7 +432,9 @@ void SimNet::send(const ConnectionPtr& c, int from, Segment segment) {
     });
     return;
   }
-  if (blocked(source.node, to) || !c->held[from].empty()) {
+  const auto limit = chunk_limits_.find({source.node, to});
+  const bool too_large = limit != chunk_limits_.end() && segment.bytes.size() > limit->second;
+  if (blocked(source.node, to) || too_large || !c->held[from].empty()) {
     ++stats.held;
     c->held[from].push_back(std::move(segment));
     watch_unacknowledged(c, from);
@@ -490,7 +500,8 @@ void SimNet::watch_unacknowledged(const ConnectionPtr& c, int from) {
     const End& target = c->end[1 - from];
     source.watched = false;
     if (source.gone || source.reset) return;
-    bool stuck = target.gone || target.closed;
+    bool stuck = target.gone || target.closed ||
+                 (!c->held[from].empty() && chunk_limits_.contains({source.node, target.node}));
     for (auto pair : {std::pair(source.node, target.node), std::pair(target.node, source.node)}) {
       auto it = blocked_.find(pair);
       if (it == blocked_.end()) continue;
@@ -654,7 +665,9 @@ void SimNet::try_connect(std::uint64_t id) {
   auto it = connecting_.find(id);
   if (it == connecting_.end()) return;
   Connecting& entry = it->second;
-  const bool lost = blocked(entry.node, entry.peer) || rng_.chance(faults.connect_hang);
+  const bool lost = blocked(entry.node, entry.peer) ||
+                    no_connects_.contains({entry.node, entry.peer}) ||
+                    rng_.chance(faults.connect_hang);
   if (lost) return retry_connect(id);
   const Nanos delay = latency(entry.node, entry.peer);
   sim_.after(delay, kWorld, "syn", [this, id](bool) { syn(id); });

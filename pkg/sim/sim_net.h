@@ -60,7 +60,16 @@ class SimNet {
   bool blocked(NodeId from, NodeId to) const { return blocked_.contains({from, to}); }
   // Blocks both ways between `side` and every other node.
   void partition(const std::set<NodeId>& side);
-  // Removes all blocks. Link settings are unchanged.
+  // Loses the attempts of `from` to connect to `to`, as a firewall does that lets replies pass.
+  void block_connects(NodeId from, NodeId to) { no_connects_.emplace(from, to); }
+  // Holds each chunk from `from` to `to` that is larger than `bytes`, and all that follows it on
+  // its stream, as a path does that drops large packets.
+  void limit_chunks(NodeId from, NodeId to, std::size_t bytes) {
+    chunk_limits_[{from, to}] = bytes;
+  }
+  // Ends both of those for all nodes.
+  void lift_filters();
+  // Removes all blocks and filters. Link settings are unchanged.
   void heal();
   // Immediately resets every connection between the two nodes.
   void reset_connections(NodeId a, NodeId b);
@@ -131,6 +140,8 @@ class SimNet {
   std::map<NodeId, Host> hosts_;
   std::map<std::pair<NodeId, NodeId>, Link> links_;
   std::map<std::pair<NodeId, NodeId>, Nanos> blocked_;  // since when
+  std::set<std::pair<NodeId, NodeId>> no_connects_;
+  std::map<std::pair<NodeId, NodeId>, std::size_t> chunk_limits_;
   std::map<std::pair<NodeId, std::uint16_t>, std::shared_ptr<Acceptor>> listeners_;
   std::map<std::uint64_t, Connecting> connecting_;
   std::uint64_t last_connecting_ = 0;

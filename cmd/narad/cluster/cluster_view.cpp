@@ -315,6 +315,7 @@ Result<std::string> member_status_table(std::string body) {
       row.push_back(cat(status->count("dispatch_backlog")));
       row.push_back(copies == 0 ? "0" : cat(copies, " (", short_bytes(kept->count("bytes")), ')'));
       row.push_back(cat(status->objects("moves").value_or(std::vector<Fields>()).size()));
+      for (const std::string& link : f.texts("broken_links")) notes += cat(link, "\n");
     } else {
       const std::string error = f.text("status_error");
       notes += cat(f.text("id"), " did not report its status: ",

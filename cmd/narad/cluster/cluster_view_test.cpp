@@ -423,14 +423,15 @@ TEST(VerdictView, ReasonsThatContract3ListsApart_AreRead) {
 TEST(MemberStatusTable, EachNode_ShowsItsStatusOrWhyItIsMissing) {
   const auto table = member_status_table(
       R"({"members":[{"id":"n1","heartbeat_age_seconds":2,"node_status":{"produce_in_flight":3,)"
-      R"("dispatch_backlog":40,"quarantine":{"copies":1,"bytes":2048},"moves":[{}]}},)"
+      R"("dispatch_backlog":40,"quarantine":{"copies":1,"bytes":2048},"moves":[{}]},)"
+      R"("broken_links":["n1 cannot call n3 directly"]},)"
       R"({"id":"n2","status_error":"no answer"}]})");
   ASSERT_TRUE(table);
   EXPECT_EQ(table.value(),
             "NODE  HEARTBEAT  PRODUCING  TO DISPATCH  QUARANTINED  COPYING IN\n"
             "n1       2s ago          3           40   1 (2.0KiB)           1\n"
             "n2            -          -            -            -           -\n"
-            "\nn2 did not report its status: no answer\n");
+            "\nn1 cannot call n3 directly\nn2 did not report its status: no answer\n");
 }
 
 }  // namespace

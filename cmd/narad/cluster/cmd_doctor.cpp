@@ -69,6 +69,7 @@ CommandSpec doctor_command() {
               "these checks:\n\n"
               "- no_leader, node_dead, node_silent: there is no leader, or a node is down or does "
               "not report.\n"
+              "- broken_link: two running nodes cannot call each other directly.\n"
               "- partitions_offline: no running node has a current copy of a partition.\n"
               "- missing_replicas: replicas are down or out of sync. Critical if one is left.\n"
               "- one_copy: a topic is not replicated.\n"

@@ -85,6 +85,15 @@ void check_member(const MemberFacts& m, Findings& out) {
   }
 }
 
+void check_links(const MemberFacts& m, Findings& out) {
+  for (const std::string& link : m.broken_links) {
+    out.add({warning, "broken_link", "Links between nodes are broken.",
+             "The cluster works around them. Check the firewalls, routes and MTUs between these "
+             "nodes, before another link or node fails."},
+            link);
+  }
+}
+
 // A node without a previous secret may be before the first round of a rotation, or after the
 // second.
 void check_rotation(const Facts& facts, Findings& out) {
@@ -290,6 +299,7 @@ std::vector<Finding> diagnose(const Facts& facts) {
   check_rotation(facts, out);
   for (const MemberFacts& member : facts.members) {
     check_member(member, out);
+    check_links(member, out);
     check_expiry(member, facts.now_s, out);
   }
   for (const DiskFacts& disk : facts.disks) check_disk(disk, out);

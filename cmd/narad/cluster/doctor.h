@@ -29,6 +29,7 @@ struct MemberFacts {
   bool previous_secret = false;
   std::uint64_t quarantined_copies = 0;
   std::uint64_t partitions_data_missing = 0;
+  std::vector<std::string> broken_links = {};
 };
 
 struct DiskFacts {
@@ -53,11 +54,13 @@ Result<void> read_disk_facts(std::string body, Facts& facts);
 enum class Severity : std::uint8_t { critical, warning };
 
 // The names of the checks, which scripts rely on. Findings of one severity are in this order.
-inline constexpr std::array<std::string_view, 15> kChecks = {
-    "no_leader",          "partitions_offline",   "node_dead",      "disk_fault",
-    "missing_replicas",   "certificate_expiring", "disk_filling",   "node_silent",
-    "one_copy",           "shared_zone",          "even_voters",    "clock_skew",
-    "quarantined_copies", "mixed_versions",       "previous_secret"};
+inline constexpr std::array<std::string_view, 16> kChecks = {
+    "no_leader",      "partitions_offline", "node_dead",
+    "disk_fault",     "missing_replicas",   "certificate_expiring",
+    "disk_filling",   "node_silent",        "broken_link",
+    "one_copy",       "shared_zone",        "even_voters",
+    "clock_skew",     "quarantined_copies", "mixed_versions",
+    "previous_secret"};
 
 struct Finding {
   Severity severity = Severity::warning;

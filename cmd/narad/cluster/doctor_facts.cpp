@@ -21,6 +21,7 @@ MemberFacts member_facts(const Fields& f) {
     m.certificates.push_back({c.text("subject"), c.time("expires_at")});
   }
   m.previous_secret = f.flag("previous_secret");
+  m.broken_links = f.texts("broken_links");
   m.partitions_data_missing = f.count("partitions_data_missing");
   const auto status = f.object("node_status");
   if (const auto quarantine = status ? status->object("quarantine") : std::nullopt) {

@@ -16,6 +16,10 @@ std::string_view remedy_of_difference(std::string_view kind) {
     return "The node now restores these records from another replica. Check its disk, and verify "
            "again. If the damage stays, the node's log says why.";
   }
+  if (kind == "consumer_state") {
+    return "The node now writes these files again, with what the other replicas know. Check its "
+           "disk, and verify again.";
+  }
   return "The records are intact but not the same, and nothing repairs that. Decide which copy is "
          "wrong, stop its node, move the partition's directory out of the data directory, and "
          "start the node. It then copies the partition again.";
@@ -74,7 +78,8 @@ std::string VerifyReport::text() const {
     const std::string offsets =
         d.to > d.from ? cat("offsets ", d.from, " to ", d.to - 1) : cat("before offset ", d.from);
     rows.push_back({cat(d.topic, '/', d.partition), joined(d.nodes), d.kind,
-                    cat("segment ", d.segment, ", ", offsets)});
+                    d.kind == "consumer_state" ? "damaged acks, delivery counts or fan-out cursors"
+                                               : cat("segment ", d.segment, ", ", offsets)});
     kinds.insert(d.kind);
   }
   for (const auto& [result, reasons] :

@@ -86,7 +86,7 @@ Task<void> Controller::lead(std::uint64_t term) {
   while (leads(term)) {
     if (co_await ensure_bootstrap_entry()) {
       co_await mark_dead();
-      co_await promote();
+      co_await change_voters();
       co_await placer_->retire();
       co_await depart();
       co_await release();
@@ -164,15 +164,19 @@ Task<void> Controller::mark_dead() {
   }
 }
 
-Task<void> Controller::promote() {
-  const auto change =
-      next_promotion(inputs_of(consensus_.raft(), options_.voters_max), *consensus_.view());
+Task<void> Controller::change_voters() {
+  const RaftView raft = consensus_.raft();
+  const auto change = next_voter_change(inputs_of(raft, options_.voters_max), *consensus_.view());
   if (!change) co_return;
-  auto done = co_await consensus_.propose_change(*change);
-  if (done) {
-    NARAD_LOG_INFO(env_.log, "non-voter promoted", {"replica", to_hex16(change->replica.value())});
+  const std::string node = raft.configuration.find(change->replica)->node;
+  if (auto done = co_await consensus_.propose_change(*change); !done) {
+    NARAD_LOG_INFO(env_.log, "voters not changed now", {"node", node}, {"why", done.error()});
+  } else if (change->kind == raft::ConfigurationChange::Kind::promote) {
+    NARAD_LOG_INFO(env_.log, "non-voter promoted", {"node", node},
+                   {"replica", to_hex16(change->replica.value())});
   } else {
-    NARAD_LOG_INFO(env_.log, "non-voter not promoted now", {"why", done.error()});
+    NARAD_LOG_INFO(env_.log, "voter demoted, to keep the votes odd and spread over the zones",
+                   {"node", node});
   }
 }
 

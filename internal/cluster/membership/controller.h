@@ -1,6 +1,6 @@
 #pragma once
 // The leader's periodic loop. It writes the bootstrap entry, heartbeat stamps and dead marks,
-// promotes non-voters, removes leaving members, releases expired holds, assigns partitions that
+// changes the voters, removes leaving members, releases expired holds, assigns partitions that
 // need an owner and raises the feature level. It also owns the PartitionPlacer. It runs on
 // gaining leadership and then every second, which is cheap when there is nothing to do. Every node
 // has a Controller on its loop; it is idle unless the node is the leader.
@@ -45,7 +45,7 @@ class Controller {
   Task<bool> ensure_bootstrap_entry();
   Task<void> mark_dead();
   Task<void> mark(metastore::MarkDead entry);
-  Task<void> promote();
+  Task<void> change_voters();
   Task<void> depart();
   Task<void> release();
   Task<void> assign();

@@ -13,6 +13,7 @@ Membership::Membership(Env& env, FormationHost& host, Consensus& consensus, peer
       leadership_(env, options.liveness),
       peers_(rules.peers),
       configured_(addresses),
+      address_check_(env, consensus, caller, node_, configured_),
       formation_(
           env, host, caller, std::move(rules), std::move(addresses),
           [this] { return known_addresses(*consensus_.view()); }, options.formation),
@@ -61,12 +62,24 @@ void Membership::start() {
   controller_.start();
   failover_.start();
   heartbeater_.start();
+  tasks_.spawn("check addresses", check_addresses());
   tasks_.spawn("watch leader", watch_leader());
   if (!peers_.empty()) tasks_.spawn("keep in touch", keep_in_touch());
 }
 
 std::optional<Endpoint> Membership::address_of(const std::string& node) const {
-  return cluster::address_of(*consensus_.view(), hints_, configured_, node);
+  std::optional<Endpoint> at = cluster::address_of(*consensus_.view(), hints_, configured_, node);
+  if (!at || !address_check_.doubts(node, *at)) return at;
+  const auto named = configured_.find(node);
+  return named == configured_.end() ? std::nullopt : std::optional(named->second);
+}
+
+Task<void> Membership::check_addresses() {
+  while (address_check_.pending()) {
+    co_await address_check_.run(host_.member_info().cluster_addr,
+                                options_.formation.probe_deadline);
+    co_await sleep_for(env_, options_.formation.every / 4);
+  }
 }
 
 // Probes the configured peers for their own addresses and those of the members they know. While the

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 
+#include "internal/cluster/membership/address_check.h"
 #include "internal/cluster/membership/addresses.h"
 #include "internal/cluster/membership/controller.h"
 #include "internal/cluster/membership/failover.h"
@@ -56,6 +57,8 @@ class Membership {
   void superseded(const peer::Sender& by) { formation_.superseded(by); }
   bool changing_cluster() const { return formation_.changing_cluster(); }
 
+  // Call for each Raft message.
+  void heard_from(const std::string& node) { address_check_.heard_from(node); }
   // Returns the node's cluster endpoint, for peer::AddressBook.
   std::optional<Endpoint> address_of(const std::string& node) const;
 
@@ -83,6 +86,7 @@ class Membership {
   Task<void> watch_leader();
   Task<void> keep_in_touch();
   Task<void> learn_addresses();
+  Task<void> check_addresses();
   void warn_of_foreign_peers(const std::vector<PeerReport>& reports);
   std::vector<std::string> others() const;
 
@@ -95,6 +99,7 @@ class Membership {
   const std::vector<std::string> peers_;
   const std::map<std::string, Endpoint> configured_;
   AddressHints hints_;
+  AddressCheck address_check_;
   std::map<std::string, std::string> logged_problems_;  // peer -> the problem last logged for it
   Formation formation_;
   MembershipService service_;

@@ -32,6 +32,10 @@ http::Response respond(const std::variant<Answer, MemberRefusal>& outcome) {
   return http::json_response(200, wire::encode(std::get<Answer>(outcome)) + "\n");
 }
 
+RaftIndex storable_outlived(const metastore::State& state, const wire::MemberInfo& info) {
+  return state.feature_level >= kPartialFailuresFeatureLevel ? info.outlived : RaftIndex(0);
+}
+
 bool needs_update(const metastore::State& state, const metastore::Member& m,
                   const wire::MemberInfo& info) {
   metastore::RegisterMember stored;
@@ -42,7 +46,7 @@ bool needs_update(const metastore::State& state, const metastore::Member& m,
   metastore::set_disk_faults(stored, state, info.disk_faults);
   if (m.disk_paths != stored.disk_paths || m.disk_faults != stored.disk_faults) return true;
   metastore::set_zone(stored, state, info.zone);
-  if (m.zone != stored.zone) return true;
+  if (m.zone != stored.zone || m.outlived < storable_outlived(state, info)) return true;
   if (m.version != stored.version || m.feature_level != stored.feature_level) return true;
   return m.status == metastore::MemberStatus::dead || m.http_addr != info.http_addr ||
          m.cluster_addr != info.cluster_addr || m.boot_id != info.boot_id || m.disks != info.disks;
@@ -139,6 +143,7 @@ Task<Result<metastore::Member>> MembershipService::registered(const wire::Member
   metastore::set_disk_paths(entry, *consensus_.view(), info.disk_paths);
   metastore::set_disk_faults(entry, *consensus_.view(), info.disk_faults);
   metastore::set_zone(entry, *consensus_.view(), info.zone);
+  entry.outlived = storable_outlived(*consensus_.view(), info);
   metastore::Command command = std::move(entry);
   NARAD_CO_TRY(auto result,
                metastore::require_done(co_await consensus_.propose(std::move(command))));

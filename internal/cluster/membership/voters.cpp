@@ -1,6 +1,8 @@
 #include "internal/cluster/membership/voters.h"
 
 #include <algorithm>
+#include <map>
+#include <tuple>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -48,27 +50,103 @@ bool gives_up_its_vote(const metastore::State& state, const std::string& node) {
   return m->leaving || (m->draining && !state.partition_naming(node));
 }
 
+// A voter that stays, or a non-voter that could be promoted.
+struct Eligible {
+  ReplicaId replica;
+  std::string zone;  // unique if the member has none
+  bool votes = false;
+  bool reachable = false;
+};
+
+// Returns them in the order in which they are given a vote.
+std::vector<Eligible> eligible_members(const VoterInputs& p, const metastore::State& state) {
+  std::vector<raft::Member> members = p.configuration.members();
+  std::erase_if(members, [&](const raft::Member& m) {
+    if (m.role == MemberRole::voter) return gives_up_its_vote(state, m.node);
+    return std::ranges::count(p.caught_up, m.replica) == 0 || !p.reachable.contains(m.replica) ||
+           !may_vote(state, m.node);
+  });
+  std::ranges::sort(members, {}, [&](const raft::Member& m) {
+    return std::tuple(m.role != MemberRole::voter, m.replica != p.self,
+                      !p.reachable.contains(m.replica), !may_vote(state, m.node),
+                      std::string_view(m.node));
+  });
+  std::vector<Eligible> eligible;
+  for (const raft::Member& m : members) {
+    const metastore::Member* row = state.members.find(m.node);
+    const bool has_zone = row != nullptr && !row->zone.empty();
+    eligible.push_back({m.replica, has_zone ? "zone " + row->zone : "node " + m.node,
+                        m.role == MemberRole::voter, p.reachable.contains(m.replica)});
+  }
+  return eligible;
+}
+
+struct VoterSet {
+  std::vector<Eligible> members;
+  std::size_t per_zone = 1;  // at most
+
+  bool survives_a_zone() const { return 2 * per_zone < members.size(); }
+};
+
+// Chooses `count` voters with as few in one zone as possible. REQUIRES: there are that many.
+VoterSet spread_votes(const std::vector<Eligible>& eligible, std::size_t count) {
+  for (VoterSet set;; ++set.per_zone) {
+    set.members.clear();
+    std::map<std::string, std::size_t> votes;
+    for (const Eligible& m : eligible) {
+      if (set.members.size() < count && ++votes[m.zone] <= set.per_zone) set.members.push_back(m);
+    }
+    if (set.members.size() == count) return set;
+  }
+}
+
+std::vector<Eligible> wanted_voters(const std::vector<Eligible>& eligible, std::size_t voters_max) {
+  const std::size_t most = std::min(eligible.size(), voters_max);
+  if (most < 3) return {};
+  VoterSet wanted = spread_votes(eligible, most % 2 == 1 ? most : most - 1);
+  if (VoterSet three = spread_votes(eligible, 3);
+      !wanted.survives_a_zone() && three.survives_a_zone()) {
+    wanted = std::move(three);
+  }
+  return std::move(wanted.members);
+}
+
+// Whether something is under way that will change the eligible members, or that relies on the
+// present voters.
+bool is_in_flux(const VoterInputs& p, const metastore::State& state) {
+  return std::ranges::any_of(p.configuration.members(), [&](const raft::Member& m) {
+    const metastore::Member* row = state.members.find(m.node);
+    if (row != nullptr && row->held()) return true;
+    if (m.role == MemberRole::voter) return gives_up_its_vote(state, m.node);
+    return p.reachable.contains(m.replica) && may_vote(state, m.node) &&
+           std::ranges::count(p.caught_up, m.replica) == 0;
+  });
+}
+
 }  // namespace
 
-std::optional<raft::ConfigurationChange> next_promotion(const VoterInputs& p,
-                                                        const metastore::State& state) {
-  std::vector<ReplicaId> ready;
-  for (ReplicaId id : p.caught_up) {
-    const raft::Member* m = p.configuration.find(id);
-    if (m == nullptr || m->role != MemberRole::learner || !p.reachable.contains(id)) continue;
-    if (may_vote(state, m->node)) ready.push_back(id);
+std::optional<raft::ConfigurationChange> next_voter_change(const VoterInputs& p,
+                                                           const metastore::State& state) {
+  using Kind = raft::ConfigurationChange::Kind;
+  const std::vector<Eligible> eligible = eligible_members(p, state);
+  const std::vector<Eligible> wanted = wanted_voters(eligible, p.voters_max);
+  if (wanted.empty()) return std::nullopt;
+  const auto voters =
+      static_cast<std::size_t>(std::ranges::count(eligible, true, &Eligible::votes));
+  const bool all_work = std::ranges::all_of(wanted, &Eligible::reachable);
+  const bool may_reshape = all_work && !is_in_flux(p, state);
+
+  const auto next = std::ranges::find(wanted, false, &Eligible::votes);
+  if (next != wanted.end() && voters <= wanted.size()) {
+    if (!majority_reachable(p, 1) || (voters == wanted.size() && !may_reshape)) return std::nullopt;
+    return raft::ConfigurationChange{Kind::promote, next->replica, ""};
   }
-  if (ready.empty()) return std::nullopt;
-  std::vector<raft::Member> staying;
-  for (const raft::Member& m : p.configuration.members()) {
-    const bool votes = m.role == MemberRole::voter;
-    if (!votes || !gives_up_its_vote(state, m.node)) staying.push_back(m);
-  }
-  const auto counted = raft::Configuration::make(std::move(staying));
-  NARAD_ASSERT(counted.has_value());  // a subset of a valid configuration
-  const ReplicaId next = raft::next_promotion(counted.value(), ready, p.voters_max);
-  if (next == ReplicaId() || !majority_reachable(p, 1)) return std::nullopt;
-  return raft::ConfigurationChange{raft::ConfigurationChange::Kind::promote, next, ""};
+  if (voters <= wanted.size() || !may_reshape) return std::nullopt;
+  const auto last = std::find_if(eligible.rbegin(), eligible.rend(), [&](const Eligible& m) {
+    return m.votes && std::ranges::count(wanted, m.replica, &Eligible::replica) == 0;
+  });
+  if (!can_be_spared(p, *p.configuration.find(last->replica))) return std::nullopt;
+  return raft::ConfigurationChange{Kind::demote, last->replica, ""};
 }
 
 Result<raft::Member> check_forget(const VoterInputs& p, const metastore::State& state,

@@ -1,5 +1,5 @@
 #pragma once
-// The policy for voter changes: which non-voter the leader promotes, which replica it removes, and
+// The policy for voter changes: whom the leader promotes or demotes, which replica it removes, and
 // which voter it transfers leadership to. The Raft configuration changes one step at a time. Pure;
 // controller.h applies the decisions. The minimum number of voters for a decommission is checked in
 // decommission.h. See docs/internals/membership.md.
@@ -23,16 +23,17 @@ struct VoterInputs {
   std::size_t voters_max = 5;
 };
 
-// Returns the promotion to propose, if any. A non-voter (a Raft learner) is promoted if:
-// - it has caught up, is reachable, and is a live member that is neither draining nor leaving;
-// - the number of voters becomes odd, or a second such non-voter can follow immediately;
-// - there are fewer than voters_max voters; and
-// - a majority of the voters is reachable afterwards, so that no commit waits for a node that is
-//   down.
-// Voters that are leaving, or are draining and have no partitions left, do not count towards the
-// number of voters. Their replacement is therefore promoted before they are removed.
-std::optional<raft::ConfigurationChange> next_promotion(const VoterInputs& inputs,
-                                                        const metastore::State& state);
+// Returns the promotion or demotion to propose, if any. The goal is an odd number of voters, at
+// most voters_max, that is spread over the zones. It has three instead of five if only three can
+// survive the loss of any zone.
+//
+// A non-voter (a Raft learner) is promoted only if it has caught up, is reachable, and is a live
+// member that is neither draining nor leaving. A majority of the voters is reachable after every
+// change, and a voter that works never loses its vote while one that stays is down. Voters that are
+// leaving, or are draining and have no partitions left, do not count. Their replacement is
+// therefore promoted before they are removed.
+std::optional<raft::ConfigurationChange> next_voter_change(const VoterInputs& inputs,
+                                                           const metastore::State& state);
 
 // next_departure() returns the next step in removing the members that are leaving. A member's
 // replica is removed from the Raft configuration first, then its row from the metastore. Replicas

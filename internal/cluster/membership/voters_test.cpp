@@ -35,8 +35,28 @@ struct VotingMembers {
   }
   void away(int i) { inputs.reachable.erase(ReplicaId(static_cast<std::uint64_t>(i))); }
   std::uint64_t promoted() const {
-    const auto change = next_promotion(inputs, state);
+    const auto change = next_voter_change(inputs, state);
     return change ? change->replica.value() : 0;
+  }
+  // One letter for each member.
+  void set_zones(std::string_view zones) {
+    for (int i = 1; static_cast<std::size_t>(i) <= zones.size(); ++i) {
+      metastore::Member row = member(i);
+      row.zone = zones[static_cast<std::size_t>(i - 1)];
+      state.members.put(std::make_shared<const metastore::Member>(std::move(row)));
+    }
+  }
+  // Applies changes until there is none, and returns the numbers of the voters.
+  std::string settled_voters() {
+    for (int steps = 0; const auto change = next_voter_change(inputs, state); ++steps) {
+      if (steps == 10) return "the changes never end";
+      inputs.configuration = raft::apply(inputs.configuration, *change).value();
+      inputs.caught_up.push_back(change->replica);
+    }
+    std::string voters;
+    for (const raft::Member& m : inputs.configuration.members())
+      voters += m.role == MemberRole::voter ? cat(m.replica) : "";
+    return voters;
   }
   const metastore::Member& member(int i) const { return *state.members.find(node(i)); }
   void leave(int i) {
@@ -59,6 +79,40 @@ TEST(Promotion, NumberOfVoters_BecomesOddOrStays) {
   EXPECT_EQ(VotingMembers(3, 2).promoted(), 4u);
   EXPECT_EQ(VotingMembers(4, 1).promoted(), 5u);
   EXPECT_EQ(VotingMembers(5, 2).promoted(), 0u) << "five are enough";
+}
+
+TEST(Demotion, FourVoters_BecomeThreeAndOneThatIsAwayGoes) {
+  EXPECT_EQ(VotingMembers(4, 0).settled_voters(), "123");
+  VotingMembers w(4, 0);
+  w.away(2);
+  EXPECT_EQ(w.settled_voters(), "134");
+}
+
+TEST(Demotion, FifthMemberIsCatchingUp_FourVotersWaitForIt) {
+  VotingMembers w(4, 1);
+  w.inputs.caught_up.clear();
+  EXPECT_EQ(w.settled_voters(), "1234");
+}
+
+TEST(Zones, Votes_AreSpreadSoThatAnyZoneMayFail) {
+  const auto voters = [](int count, std::string_view zones) {
+    VotingMembers w(count, static_cast<int>(zones.size()) - count);
+    w.set_zones(zones);
+    return w.settled_voters();
+  };
+  EXPECT_EQ(voters(3, "abac"), "124");
+  EXPECT_EQ(voters(2, "abac"), "124");
+  EXPECT_EQ(voters(5, "aaabc"), "145") << "five votes would give zone a the majority";
+  EXPECT_EQ(voters(5, "aaabbc"), "12456");
+  EXPECT_EQ(voters(3, "aabbc"), "12345");
+  EXPECT_EQ(voters(5, "aaabb"), "12345") << "no choice survives the loss of either zone";
+}
+
+TEST(Zones, VoterIsAway_NoVoteThatWorksIsMoved) {
+  VotingMembers w(3, 1);
+  w.set_zones("abac");
+  w.away(2);
+  EXPECT_EQ(w.settled_voters(), "123");
 }
 
 TEST(Promotion, LearnerThatIsAwayOrBehind_DoesNotRaiseTheQuorum) {
@@ -122,7 +176,7 @@ TEST(Promotion, EverySmallPicture_KeepsAMajorityWithinReach) {
         for (int i = 1; i <= voters + learners; ++i) {
           if ((away >> (i - 1)) & 1) w.away(i);
         }
-        const auto change = next_promotion(w.inputs, w.state);
+        const auto change = next_voter_change(w.inputs, w.state);
         if (!change) continue;
         ++promotions;
         const auto after = raft::apply(w.inputs.configuration, *change);

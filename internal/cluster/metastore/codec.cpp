@@ -140,6 +140,7 @@ void describe(Member& m, json::Table& f) {
   f.optional("disk_paths", m.disk_paths);
   f.optional("disk_faults", m.disk_faults);
   f.optional("zone", m.zone);
+  f.optional("outlived", m.outlived);
   f("changed_at", m.changed_at);
 }
 
@@ -173,6 +174,7 @@ void describe(Tombstone& t, json::Table& f) {
   f("id", t.id);
   f("removed_at", t.removed_at);
   f("removed_at_ms", t.removed_ms);
+  f.optional("was_empty", t.was_empty);
 }
 
 void describe(User& u, json::Table& f) {

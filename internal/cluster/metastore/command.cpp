@@ -393,6 +393,7 @@ void describe(RegisterMember& c, json::Table& f) {
   f.optional("disk_paths", c.disk_paths);
   f.optional("disk_faults", c.disk_faults);
   f.optional("zone", c.zone);
+  f.optional("outlived", c.outlived);
 }
 
 void describe(SetDiskDraining& c, json::Table& f) {

@@ -191,6 +191,7 @@ struct RegisterMember {
   // The fault of each disk, or none. Needs feature level 6; see set_disk_faults() in features.h.
   std::vector<std::string> disk_faults = {};
   std::string zone = {};  // needs feature level 8; see set_zone() in features.h
+  RaftIndex outlived{0};  // needs feature level 12; a lower value than the stored one is ignored
 };
 
 // Records a heartbeat for each live member in `ids`. Dead and unknown members are ignored.

@@ -82,6 +82,9 @@ struct Member {
   // Its rack or zone; stored from feature level 8 on. A member without one shares a zone with no
   // other.
   std::string zone = {};
+  // It has dispatched every record that it can have shared with the members that were removed up to
+  // this entry. Stored from feature level 12 on.
+  RaftIndex outlived{0};
 
   std::string_view key() const { return id; }
   bool held() const { return hold_id.value() != 0; }
@@ -115,6 +118,7 @@ struct Tombstone {
   std::string id;
   RaftIndex removed_at{0};   // entry that removed it
   UnixMillis removed_ms{0};  // by the leader's clock; for display only
+  bool was_empty = false;    // it left alive, after a drain; stored from feature level 12 on
   std::string_view key() const { return id; }
   friend bool operator==(const Tombstone&, const Tombstone&) = default;
 };

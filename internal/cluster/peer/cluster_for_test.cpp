@@ -26,8 +26,8 @@ TestNode::TestNode(Env& env, NodeSetup& s)
   };
   RouteOptions large;
   large.body_bytes_max = 64u << 20;
-  for (Lane lane :
-       {Lane::raft, Lane::control, Lane::data, Lane::bulk, Lane::quick, Lane::pulse, Lane::replica})
+  for (Lane lane : {Lane::raft, Lane::control, Lane::data, Lane::bulk, Lane::quick, Lane::pulse,
+                    Lane::replica, Lane::probe})
     server.route(cat("POST /peer/v1/", to_string(lane), "/echo"), lane, bind(echo), large);
   server.route("POST /peer/v1/wait", {Lane::control, Lane::quick}, bind(wait));
   RouteOptions steady;

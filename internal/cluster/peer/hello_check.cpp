@@ -69,7 +69,7 @@ std::optional<Refusal> check_epoch(const Sender& self, const Sender& other) {
 std::optional<Refusal> check_hello(const Sender& self, const wire::Hello& hello,
                                    std::optional<ReplicaId> configured, std::string_view meant) {
   const Sender other = sender_of(hello);
-  if (hello.lane >= kLanes)
+  if (Lane{hello.lane} > kLastLane)
     return Refusal{RefusalCode::lane, cat("lane ", int{hello.lane},
                                           " is not known to this release of ", self.node_id)};
   if (check_epoch(self, other)) return std::nullopt;

@@ -2,11 +2,18 @@
 
 #include <algorithm>
 
+#include "pkg/base/text.h"
+
 namespace narad::peer {
 
 bool Sender::replaces(std::uint64_t cluster) const {
   return cluster != 0 && cluster != cluster_id &&
          std::ranges::find(former_clusters, cluster) != former_clusters.end();
+}
+
+std::string excluded_text(const std::string& node) {
+  return cat("node ", node,
+             " is excluded, because most voters cannot exchange full packets with it");
 }
 
 std::string_view to_string(Lane lane) {
@@ -25,6 +32,12 @@ std::string_view to_string(Lane lane) {
       return "pulse";
     case Lane::replica:
       return "replica";
+    case Lane::probe:
+      return "probe";
+    case Lane::relay:
+      return "relay";
+    case Lane::offer:
+      return "offer";
   }
   return "unknown";
 }

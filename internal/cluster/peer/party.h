@@ -21,13 +21,18 @@ enum class Lane : std::uint8_t {
   bulk = 3,
   quick = 4,
   pulse = 5,
-  replica = 6
+  replica = 6,
+  probe = 7,
+  // These two carry no calls, but another connection. See Route.
+  relay = 8,
+  offer = 9
 };
-inline constexpr std::size_t kLanes = 7;
+inline constexpr std::size_t kLanes = 8;  // that carry calls
+inline constexpr Lane kLastLane = Lane::offer;
 // Returns true for the multiplexed lanes, where one connection carries all calls as frames, without
 // HTTP.
 constexpr bool has_frames(Lane lane) {
-  return lane == Lane::quick || lane == Lane::pulse || lane == Lane::replica;
+  return lane == Lane::quick || lane == Lane::pulse || lane == Lane::replica || lane == Lane::probe;
 }
 // Returns the largest call body on a multiplexed lane.
 inline constexpr std::size_t kQuickCallBytesMax = 1u << 20;
@@ -35,6 +40,32 @@ constexpr std::size_t call_bytes_max(Lane lane) {
   return lane == Lane::replica ? 32u << 20 : kQuickCallBytesMax;
 }
 std::string_view to_string(Lane lane);  // "control"
+
+// How this node's connections reach another node. The handshake runs between the two ends on every
+// route, so a route changes nothing but the path of the bytes.
+struct Route {
+  enum class Kind : std::uint8_t {
+    direct,
+    reverse,  // the other node opens the connections, and offers them to this one
+    relay,    // the member `via` copies the bytes
+  };
+  Kind kind = Kind::direct;
+  std::string via = {};
+
+  bool direct() const { return kind == Kind::direct; }
+  friend auto operator<=>(const Route&, const Route&) = default;
+};
+
+// Is told of the calls between this node and the others, except for its own probes, and may forbid
+// them.
+class LinkObserver {
+ public:
+  virtual ~LinkObserver() = default;
+  // These two return false if the node is excluded. The call is then refused.
+  virtual bool on_calling(const std::string& node) = 0;
+  virtual bool on_called_by(const std::string& node) = 0;
+  virtual void on_answer(const std::string& node) = 0;
+};
 
 // The identity of one end of a connection, authenticated by the cluster secret if there is one.
 struct Sender {
@@ -47,6 +78,9 @@ struct Sender {
   // Returns true if this node's cluster has replaced the cluster with that id.
   bool replaces(std::uint64_t cluster) const;
 };
+
+// Returns why a call from or to an excluded node is refused.
+std::string excluded_text(const std::string& node);
 
 // Provides this node's identity and the replica ids configured for other nodes. It is read for each
 // new connection and each call; connections made under a previous identity are not reused.

@@ -37,7 +37,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace narad::peer::fuzzing;
   if (size < 2) return 0;
   const int stage = data[0] % 3;  // how far the preamble goes before the bytes come
-  const auto lane = static_cast<std::uint8_t>(data[0] / 3 % kLanes);
+  const auto lane = static_cast<std::uint8_t>(data[0] / 3 % (static_cast<int>(kLastLane) + 1));
   const std::size_t piece = data[1] == 0 ? size : data[1];
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 2, size - 2);
 

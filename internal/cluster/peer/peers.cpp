@@ -1,15 +1,13 @@
 #include "internal/cluster/peer/peers.h"
 
 #include <algorithm>
-#include <boost/system/system_error.hpp>
 #include <deque>
 #include <map>
-#include <set>
+#include <tuple>
 
 #include "internal/cluster/peer/channel.h"
-#include "internal/cluster/peer/handshake.h"
+#include "internal/cluster/peer/dialer.h"
 #include "internal/cluster/peer/headers.h"
-#include "internal/cluster/peer/mismatches.h"
 #include "internal/cluster/peer/slots.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task_group.h"
@@ -21,9 +19,14 @@
 namespace narad::peer {
 namespace {
 
-// All open connections, so that stop() can cut them off.
+// All open connections, so that they can be cut off.
 struct Registry {
-  std::map<std::uint64_t, Stream*> open;
+  struct Entry {
+    Stream* stream;
+    std::string node;  // empty for call_address()
+    Lane lane;
+  };
+  std::map<std::uint64_t, Entry> open;
   std::uint64_t last_id = 0;
 };
 
@@ -31,14 +34,15 @@ struct Registry {
 class Connection {
  public:
   Connection(Env& env, std::shared_ptr<Registry> registry, std::unique_ptr<Stream> stream,
-             const Handshake& handshake, Endpoint at)
+             const Handshake& handshake, Dialer::Target to)
       : wire(std::make_shared<http::BufferedStream>(env, std::move(stream))),
         self(handshake.self),
         who(*handshake.who),
-        at(std::move(at)),
+        at(std::move(to.at)),
+        route(std::move(to.route)),
         registry_(std::move(registry)),
         id_(++registry_->last_id) {
-    registry_->open.emplace(id_, &wire->stream());
+    registry_->open.emplace(id_, Registry::Entry{&wire->stream(), std::move(to.node), to.lane});
   }
   Connection(const Connection&) = delete;
   ~Connection() {
@@ -50,6 +54,7 @@ class Connection {
   const Sender self;  // as this node presented itself
   const Sender who;
   const Endpoint at;
+  const Route route;
   Nanos idle_since{0};
 
  private:
@@ -77,8 +82,9 @@ struct Pool {
   Nanos retry_at{0};  // no attempt to connect before
   Nanos backoff{0};
   std::string last_error;
-  bool refused = false;  // the peer refused the last attempt because of the lane
-  bool exited = false;   // nothing listened at the last attempt
+  Refused refused = Refused::no;  // at the last attempt
+  Route route;                    // of new connections
+  std::uint64_t cuts = 0;         // an attempt to connect ends when this changes
 };
 
 Error stopping_error() { return Error(Errc::unavailable, "this node is shutting down"); }
@@ -92,59 +98,6 @@ struct Progress {
   std::optional<Error> error;
   Sender who;
 };
-
-struct Dialled {
-  StreamHolder stream = std::make_shared<std::unique_ptr<Stream>>();
-  error_code connect_error;
-  std::shared_ptr<Handshake> handshake = std::make_shared<Handshake>();
-  bool with_previous_secret = false;
-
-  bool secret_refused() const {
-    return handshake->end == Handshake::End::refused_by_them &&
-           handshake->code == wire::RefusalCode::proof;
-  }
-};
-
-Task<void> open_stream(Env& env, Endpoint at, std::shared_ptr<Dialled> out) {
-  try {
-    *out->stream = co_await connect(env, at);
-  } catch (const boost::system::system_error& e) {
-    if (e.code() == asio::error::operation_aborted) throw;
-    out->connect_error = e.code();
-  }
-}
-
-// Whether an attempt was refused: the connection because nothing listens, or the handshake by
-// either side, by TLS, or for being of another protocol.
-enum class Refused : std::uint8_t { no, connection, lane_by_peer, otherwise };
-
-Refused refusal_of(const Dialled& d) {
-  if (d.connect_error == asio::error::connection_refused) return Refused::connection;
-  const Handshake& h = *d.handshake;
-  if (h.end == Handshake::End::proven) return Refused::no;
-  if (h.end == Handshake::End::lost && !h.lost_by_tls) return Refused::no;
-  const bool lane = h.end == Handshake::End::refused_by_them && h.code == wire::RefusalCode::lane;
-  return lane ? Refused::lane_by_peer : Refused::otherwise;
-}
-
-std::string why_not(const Dialled& d, bool in_time) {
-  const Handshake& h = *d.handshake;
-  switch (h.end) {
-    case Handshake::End::refused_by_us:
-      return cat("this node refused it: ", h.why);
-    case Handshake::End::refused_by_them:
-      return cat("it refused this node: ", h.why);
-    case Handshake::End::foreign:
-      return h.why;
-    case Handshake::End::lost:
-      if (h.lost_by_tls) return h.why;
-      if (!in_time) return cat("the handshake timed out ", h.step);
-      return cat("the connection ended ", h.step, h.lost_by.empty() ? "" : ": ", h.lost_by);
-    case Handshake::End::proven:
-      break;
-  }
-  return "";
-}
 
 http::Response response_of(http::ClientResponse from) {
   http::Response to;
@@ -186,38 +139,46 @@ struct Peers::State {
         options(std::move(o)),
         self(s),
         book(b),
+        dialer(e, options, s, b),
         request_id(e.random.next()),
         changed(e),
-        stopped(e),
+        interrupted(e),
         tasks(e) {}
 
   Env& env;
   const PeersOptions options;
   const Self& self;
   const AddressBook& book;
+  Dialer dialer;
   std::uint64_t request_id;
-  std::map<std::pair<std::string, Lane>, std::shared_ptr<Pool>> pools;
+  std::map<std::tuple<std::string, Lane, Route>, std::shared_ptr<Pool>> pools;
+  std::map<std::string, Route> routes;
+  LinkObserver* observer = nullptr;
   std::shared_ptr<Registry> registry = std::make_shared<Registry>();
   std::array<PeersStats, kLanes> stats;
-  Mismatches mismatches;
-  std::set<Endpoint> on_previous_secret;  // addresses that last accepted the previous secret
   std::function<void(const std::string&)> on_exit;
   bool stopping = false;
   std::size_t calls = 0;  // in flight
   Event changed;          // a connection became idle, or the last call ended
-  Event stopped;          // stopping
+  Event interrupted;      // this node stops, or connections were cut
   TaskGroup tasks;
 
   PeersStats& stats_of(Lane lane) { return stats[static_cast<std::size_t>(lane)]; }
   const LaneOptions& lane_options(Lane lane) const {
     return options.lanes[static_cast<std::size_t>(lane)];
   }
-  std::shared_ptr<Pool> pool_of(const std::string& node, Lane lane) {
-    auto& pool = pools[{node, lane}];
-    if (!pool) pool = std::make_shared<Pool>(env, node, lane, lane_options(lane).connections_max);
+  // `route` is given only for a probe.
+  std::shared_ptr<Pool> pool_of(const std::string& node, Lane lane, const Route& route = {}) {
+    auto& pool = pools[{node, lane, route}];
+    if (pool) return pool;
+    pool = std::make_shared<Pool>(env, node, lane, lane_options(lane).connections_max);
+    pool->route = lane == Lane::probe ? route : routes[node];
     return pool;
   }
-
+  void count_answer(const std::string& node, Lane lane) {
+    ++stats_of(lane).answered;
+    if (observer != nullptr && lane != Lane::probe) observer->on_answer(node);
+  }
   ConnectionPtr take_idle(Pool& pool);
   void keep(Pool& pool, ConnectionPtr connection);
   std::size_t drop_stale();
@@ -225,11 +186,11 @@ struct Peers::State {
   void note_success(Pool& pool, const Endpoint& at);
 
   static Task<void> sweep(std::shared_ptr<State> s);
-  static Task<void> wait_stopped(std::shared_ptr<State> s);
-  static Task<ConnectionPtr> dial(std::shared_ptr<State> s, Endpoint at, Lane lane,
-                                  std::string meant, std::string& why, Refused* refused = nullptr);
-  static Task<void> try_dial(std::shared_ptr<State> s, Endpoint at, Lane lane, std::string meant,
-                             std::shared_ptr<Dialled> out, std::shared_ptr<std::string> why);
+  // Returns when this node stops, or the connections of `pool` are cut. `pool` may be null.
+  static Task<void> until_cut(std::shared_ptr<State> s, std::shared_ptr<Pool> pool);
+  // Returns null on failure, and `out` says why.
+  static Task<ConnectionPtr> dial(std::shared_ptr<State> s, Dialer::Target to,
+                                  std::shared_ptr<Pool> pool, std::shared_ptr<Dialled> out);
   static Task<ConnectionPtr> connection_for(std::shared_ptr<State> s, std::shared_ptr<Pool> pool,
                                             std::shared_ptr<Progress> progress);
   std::shared_ptr<Channel> channel_of(Pool& pool);
@@ -284,7 +245,7 @@ ConnectionPtr Peers::State::take_idle(Pool& pool) {
 }
 
 void Peers::State::keep(Pool& pool, ConnectionPtr connection) {
-  if (stopping || connection->at != pool.at) return;
+  if (stopping || connection->at != pool.at || connection->route != pool.route) return;
   // The background read detects a close by the peer. Unsolicited data invalidates the connection.
   connection->wire->read_in_background();
   connection->idle_since = env.clock.mono();
@@ -318,10 +279,6 @@ Task<void> Peers::State::sweep(std::shared_ptr<State> s) {
   }
 }
 
-Task<void> Peers::State::wait_stopped(std::shared_ptr<State> s) {
-  while (!s->stopping) co_await s->stopped.wait();
-}
-
 void Peers::State::note_failure(Pool& pool, const Endpoint& at, std::string why) {
   ++stats_of(pool.lane).connect_failures;
   pool.backoff = std::clamp(pool.backoff * 2, options.backoff_min, options.backoff_max);
@@ -343,69 +300,26 @@ void Peers::State::note_success(Pool& pool, const Endpoint& at) {
   pool.backoff = pool.retry_at = Nanos(0);
 }
 
-// Connects and runs the handshake. On failure, sets `why`.
-Task<void> Peers::State::try_dial(std::shared_ptr<State> s, Endpoint at, Lane lane,
-                                  std::string meant, std::shared_ptr<Dialled> out,
-                                  std::shared_ptr<std::string> why) {
-  auto opening = open_stream(s->env, at, out);
-  const bool in_time =
-      co_await finishes_within(s->env, s->options.connect_timeout, std::move(opening));
-  if (!*out->stream) {
-    *why = in_time ? out->connect_error.message() : "the connection attempt timed out";
-    co_return;
-  }
-  HandshakeSide side{out->with_previous_secret ? s->options.previous_secret : s->options.secret,
-                     &s->self};
-  auto handshaking = client_handshake(s->env, out->stream, side, lane, meant, out->handshake);
-  const bool finished =
-      co_await finishes_within(s->env, s->options.handshake_timeout, std::move(handshaking));
-  const auto end = out->handshake->end;
-  *why = why_not(*out, finished);
-  if (end == Handshake::End::refused_by_us || end == Handshake::End::refused_by_them)
-    ++s->stats_of(lane).refused;
+Task<void> Peers::State::until_cut(std::shared_ptr<State> s, std::shared_ptr<Pool> pool) {
+  const std::uint64_t cuts = pool ? pool->cuts : 0;
+  while (!s->stopping && (!pool || pool->cuts == cuts)) co_await s->interrupted.wait();
 }
 
-Task<ConnectionPtr> Peers::State::dial(std::shared_ptr<State> s, Endpoint at, Lane lane,
-                                       std::string meant, std::string& why, Refused* refused) {
-  if (s->options.secret.empty() && !s->options.insecure) {
-    why = kNoSecret;
+Task<ConnectionPtr> Peers::State::dial(std::shared_ptr<State> s, Dialer::Target to,
+                                       std::shared_ptr<Pool> pool, std::shared_ptr<Dialled> out) {
+  auto dialling = s->dialer.dial(to, out);
+  auto cut = until_cut(s, pool);
+  if (!co_await finishes_before(std::move(dialling), std::move(cut)) || s->stopping) {
+    *out = {};
+    out->why = s->stopping ? "this node is shutting down" : "the route to it has changed";
     co_return nullptr;
   }
-  std::shared_ptr<Dialled> dialled;
-  auto reason = std::make_shared<std::string>();
-  const bool by_address = meant.empty();
-  // While the secret is being changed, a peer may know only one of this node's two.
-  const bool previous_first = s->on_previous_secret.contains(at);
-  for (const bool previous : {previous_first, !previous_first}) {
-    dialled = std::make_shared<Dialled>();
-    dialled->with_previous_secret = previous;
-    auto dialling = try_dial(s, at, lane, meant, dialled, reason);
-    auto stopping = wait_stopped(s);
-    if (!co_await finishes_before(std::move(dialling), std::move(stopping)))
-      *reason = "this node is shutting down";
-    if (s->options.previous_secret.empty() || !dialled->secret_refused()) break;
-  }
-  if (dialled->with_previous_secret && dialled->handshake->end == Handshake::End::proven) {
-    s->on_previous_secret.insert(at);
-  } else {
-    s->on_previous_secret.erase(at);
-  }
-  const Handshake& h = *dialled->handshake;
-  if (refused) *refused = refusal_of(*dialled);
-  if (!h.lost_by_tls && h.code != wire::RefusalCode::proof) {
-    s->mismatches.forget(at);
-  } else if (s->mismatches.note(at, *reason, s->env.clock.mono()) && by_address) {
-    // note_failure() logs the failures of the other calls.
-    NARAD_LOG_WARN(s->env.log, "cannot connect to a node", {"addr", to_string(at)},
-                   {"error", *reason});
-  }
-  if (h.end != Handshake::End::proven || s->stopping) {
-    why = std::move(*reason);
-    co_return nullptr;
-  }
-  auto stream = std::move(*dialled->stream);
-  co_return std::make_shared<Connection>(s->env, s->registry, std::move(stream),
-                                         *dialled->handshake, std::move(at));
+  const auto end = out->handshake->end;
+  if (end == Handshake::End::refused_by_us || end == Handshake::End::refused_by_them)
+    ++s->stats_of(to.lane).refused;
+  if (end != Handshake::End::proven) co_return nullptr;
+  co_return std::make_shared<Connection>(s->env, s->registry, std::move(*out->stream),
+                                         *out->handshake, std::move(to));
 }
 
 // Returns an idle connection or a new one. On failure, returns null and sets progress->error.
@@ -424,25 +338,31 @@ Task<ConnectionPtr> Peers::State::connection_for(std::shared_ptr<State> s,
     pool->backoff = pool->retry_at = Nanos(0);
   }
   if (auto kept = s->take_idle(*pool)) co_return kept;
-  const std::string where = cat(pool->node, " at ", to_string(*at));
+  const auto failure = [&](std::string_view why) {
+    const Error error(Errc::unavailable,
+                      cat("cannot reach ", pool->node, " at ", to_string(*at), ": ", why));
+    return was_answered(pool->refused) ? error.with_reason(kHandshakeRefused) : error;
+  };
   if (s->env.clock.mono() < pool->retry_at) {
-    progress->error = Error(Errc::unavailable, cat("cannot reach ", where, ": ", pool->last_error));
+    progress->error = failure(pool->last_error);
     co_return nullptr;
   }
   progress->stage = "while connecting";
-  std::string why;
-  const Endpoint to = *at;
-  Refused refused = Refused::no;
-  auto connection = co_await dial(s, to, pool->lane, pool->node, why, &refused);
-  pool->refused = refused == Refused::lane_by_peer;
-  pool->exited = refused == Refused::connection && pool->at == to;
-  if (pool->exited && pool->lane == Lane::pulse && s->on_exit) s->on_exit(pool->node);
+  const auto dialled = std::make_shared<Dialled>();
+  const std::uint64_t cuts = pool->cuts;
+  const Dialer::Target to{*at, pool->lane, pool->node, pool->route};
+  auto connection = co_await dial(s, to, pool, dialled);
+  pool->refused = pool->at == at ? dialled->refused() : Refused::no;
+  if (pool->refused == Refused::connection && pool->lane == Lane::pulse && s->on_exit)
+    s->on_exit(pool->node);
   if (connection) {
-    s->note_success(*pool, to);
+    s->note_success(*pool, *at);
     co_return connection;
   }
-  if (!s->stopping && pool->at == to) s->note_failure(*pool, to, why);
-  progress->error = Error(Errc::unavailable, cat("cannot reach ", where, ": ", why));
+  // A probe is expected to fail, and must notice at once that a route works again.
+  if (!s->stopping && pool->at == at && pool->cuts == cuts && pool->lane != Lane::probe)
+    s->note_failure(*pool, *at, dialled->why);
+  progress->error = failure(dialled->why);
   co_return nullptr;
 }
 
@@ -494,7 +414,7 @@ Task<void> Peers::State::reopen_channel(std::shared_ptr<State> s, std::shared_pt
     pool->retry_at = Nanos(0);
     auto progress = std::make_shared<Progress>();
     co_await open_channel(s, pool, progress);
-    if (!progress->error || pool->exited) co_return;
+    if (!progress->error || pool->refused == Refused::connection) co_return;
     co_await sleep_for(s->env, kPause);
   }
 }
@@ -504,7 +424,7 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
   const Deadline until = timing.until;
   const InFlight<State> counted(s);
   PeersStats& count = s->stats_of(lane);
-  const auto pool = s->pool_of(node, lane);
+  const auto pool = s->pool_of(node, lane, call.route);
   std::shared_ptr<Progress> progress;  // allocated only off the fast path
   for (bool fresh = false;;) {
     std::shared_ptr<Channel> channel = s->stopping ? nullptr : s->channel_of(*pool);
@@ -520,7 +440,8 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
       (void)co_await finishes_within(s->env, until.left(s->env), std::move(capacity));
       if (!until.passed(s->env)) continue;
     }
-    if (!channel && pool->refused && !s->stopping && !until.passed(s->env)) {
+    if (!channel && pool->refused == Refused::lane_by_peer && lane != Lane::probe && !s->stopping &&
+        !until.passed(s->env)) {
       const Lane other = call.otherwise;
       co_return co_await call_alone(s, std::move(node), other, std::move(call), timing);
     }
@@ -535,7 +456,7 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
     Channel::Waiting sent(std::move(channel), call.target, call.body, until);
     while (!sent.answer && !sent.late && !sent.lost) co_await sent.ended.wait();
     if (sent.answer) {
-      ++count.answered;
+      s->count_answer(node, lane);
       timing.ended(s->env, &*sent.answer);
       co_return std::move(*sent.answer);
     }
@@ -623,14 +544,15 @@ Task<void> Peers::State::run_call_address(std::shared_ptr<State> s, Endpoint at,
                                           Call call, Deadline deadline,
                                           std::shared_ptr<Progress> progress) {
   progress->stage = "while connecting";
-  std::string why;
-  Refused refused = Refused::no;
-  auto connection = co_await dial(s, at, lane, "", why, &refused);
+  const auto dialled = std::make_shared<Dialled>();
+  const Dialer::Target to{at, lane};
+  auto connection = co_await dial(s, to, nullptr, dialled);
   if (!connection) {
     ++s->stats_of(lane).connect_failures;
-    const bool responded = refused != Refused::no && refused != Refused::connection;
-    progress->error = Error(responded ? Errc::forbidden : Errc::unavailable,
-                            cat("cannot reach ", to_string(at), ": ", why));
+    progress->error = Error(was_answered(dialled->refused()) ? Errc::forbidden : Errc::unavailable,
+                            cat("cannot reach ", to_string(at), ": ", dialled->why));
+    if (dialled->handshake->code == wire::RefusalCode::node_id)
+      progress->error = progress->error->with_reason(kSameNodeId);
     co_return;
   }
   ++s->stats_of(lane).connects;
@@ -650,7 +572,7 @@ Result<http::Response> Peers::State::finish(Lane lane, const std::string& whom,
   PeersStats& count = stats_of(lane);
   http::Exchange& exchange = *progress.exchange;
   if (exchange.response) {
-    ++count.answered;
+    count_answer(whom, lane);
     return response_of(std::move(*exchange.response));
   }
   if (!exchange.sent) {
@@ -687,6 +609,9 @@ Peers::~Peers() = default;
 // Not a coroutine, because every extra coroutine frame adds to the cost of a forwarded request.
 Task<Result<http::Response>> Peers::call(std::string node, Lane lane, Call call, Nanos deadline) {
   if (auto sendable = check_target(call); !sendable) return not_sent(sendable.error());
+  LinkObserver* const observer = lane == Lane::probe ? nullptr : state_->observer;
+  if (observer != nullptr && !observer->on_calling(node) && !call.reaches_excluded)
+    return not_sent(Error(Errc::unavailable, excluded_text(node)).with_reason(kExcluded));
   ++state_->stats_of(lane).calls;
   const auto& counter_of = state_->options.counter_of;
   const Timing timing{Deadline::after(state_->env, deadline), deadline,
@@ -701,8 +626,9 @@ Task<Result<http::Response>> Peers::call(std::string node, Lane lane, Call call,
 bool Peers::tell(const std::string& node, Lane lane, std::string_view target,
                  std::string_view body) {
   State& s = *state_;
-  const auto pool = s.pools.find({node, lane});
+  const auto pool = s.pools.find({node, lane, Route()});
   if (s.stopping || pool == s.pools.end()) return false;
+  if (s.observer != nullptr && !s.observer->on_calling(node)) return false;
   const auto channel = s.channel_of(*pool->second);
   return channel && channel->tell(target, body);
 }
@@ -728,16 +654,58 @@ void Peers::on_exit(std::function<void(const std::string&)> listener) {
   state_->on_exit = std::move(listener);
 }
 
+void Peers::observe(LinkObserver* observer) { state_->observer = observer; }
+
+void Peers::set_route(const std::string& node, const Route& route) {
+  state_->routes[node] = route;
+  for (auto& [key, pool] : state_->pools) {
+    if (pool->node != node || pool->lane == Lane::probe) continue;
+    pool->route = route;
+    pool->backoff = pool->retry_at = Nanos(0);
+    pool->idle.clear();
+    if (const auto channel = std::exchange(pool->channel, nullptr)) channel->retire();
+  }
+}
+
+void Peers::cut(const std::string& node, std::optional<Lane> spared) {
+  const auto is_cut = [&](const std::string& to, Lane lane) {
+    return to == node && lane != Lane::probe && lane != spared;
+  };
+  for (auto& [key, pool] : state_->pools) {
+    if (is_cut(pool->node, pool->lane)) ++pool->cuts;
+  }
+  state_->interrupted.notify_all();
+  for (auto& [id, entry] : state_->registry->open) {
+    if (is_cut(entry.node, entry.lane)) entry.stream->close();
+  }
+}
+
+Task<std::unique_ptr<Stream>> Peers::open_offer(std::string node) {
+  const auto state = state_;
+  const std::optional<Endpoint> at = state->book.address_of(node);
+  if (!at) co_return nullptr;
+  const auto dialled = std::make_shared<Dialled>();
+  const Dialer::Target to{*at, Lane::offer, std::move(node)};
+  co_await state->dialer.dial(to, dialled);
+  if (dialled->handshake->end != Handshake::End::proven) co_return nullptr;
+  co_return std::move(*dialled->stream);
+}
+
+void Peers::keep_offer(const std::string& node, std::unique_ptr<Stream> stream) {
+  if (!state_->stopping) state_->dialer.keep_offer(node, std::move(stream));
+}
+
 Task<void> Peers::stop() {
   auto state = state_;
   state->stopping = true;
-  state->stopped.notify_all();
+  state->interrupted.notify_all();
   for (auto& [key, pool] : state->pools) {
     pool->idle.clear();
     pool->slots.open();
   }
   // Calls end later, each in its own task: closing only queues their handlers.
-  for (auto& [id, stream] : state->registry->open) stream->close();
+  for (auto& [id, entry] : state->registry->open) entry.stream->close();
+  state->dialer.drop_offers();
   while (state->calls > 0) co_await state->changed.wait();
   co_await state->tasks.stop();
 }
@@ -747,6 +715,7 @@ PeersStats Peers::stats(Lane lane) const { return state_->stats_of(lane); }
 std::vector<LaneStatus> Peers::status() const {
   std::vector<LaneStatus> all;
   for (const auto& [key, pool] : state_->pools) {
+    if (pool->lane == Lane::probe) continue;
     LaneStatus lane;
     lane.node = pool->node;
     lane.lane = pool->lane;
@@ -764,11 +733,11 @@ std::vector<LaneStatus> Peers::status() const {
 }
 
 std::vector<std::string> Peers::mismatches() const {
-  return state_->mismatches.recent(state_->env.clock.mono());
+  return state_->dialer.mismatches().recent(state_->env.clock.mono());
 }
 
 std::string Peers::trouble_with(const std::string& node) const {
-  const auto it = state_->pools.find({node, Lane::control});
+  const auto it = state_->pools.find({node, Lane::control, Route()});
   return it == state_->pools.end() ? "" : it->second->last_error;
 }
 

@@ -17,6 +17,7 @@
 
 #include "internal/cluster/peer/party.h"
 #include "pkg/async/task.h"
+#include "pkg/env/net.h"
 #include "pkg/http/message.h"
 
 namespace narad::peer {
@@ -30,7 +31,16 @@ struct Call {
   std::string body;
   // The lane to use if the peer refuses the multiplexed lane, as releases without that lane do.
   Lane otherwise = Lane::data;
+  Route route;                    // that a call on the probe lane tests
+  bool reaches_excluded = false;  // see LinkObserver
 };
+
+// Reasons of `unavailable`: a process responded, but one side refused the handshake; the node is
+// excluded.
+inline constexpr ErrorReason kHandshakeRefused{"handshake_refused"};
+inline constexpr ErrorReason kExcluded{"excluded"};
+// A reason of call_address()'s `forbidden`: the process there has this node's id.
+inline constexpr ErrorReason kSameNodeId{"same_node_id"};
 
 struct Answer {
   http::Response response;
@@ -97,14 +107,15 @@ struct PeersOptions {
   std::string secret;
   std::string previous_secret;  // tried with a peer that refuses `secret`; empty: none
   bool insecure = false;        // security.enabled = false: an empty secret is accepted
-  // raft, control, data, bulk, quick, pulse, replica.
+  // raft, control, data, bulk, quick, pulse, replica, probe.
   std::array<LaneOptions, kLanes> lanes{{{2, 1u << 20},
                                          {32, 32u << 20},
                                          {64, 32u << 20},
                                          {4, 16u << 20},
                                          {1, 32u << 20},
                                          {1, 1u << 20},
-                                         {1, 32u << 20}}};
+                                         {1, 32u << 20},
+                                         {1, 1u << 20}}};
   Nanos connect_timeout = std::chrono::seconds(3);
   Nanos handshake_timeout = std::chrono::seconds(5);
   Nanos idle_timeout = std::chrono::seconds(30);  // shorter than the server's
@@ -151,6 +162,20 @@ class Peers final : public Caller {
   // process has ended. From now on, a pulse connection that the other node closes is opened again
   // at once, so an exit is noticed within a round trip.
   void on_exit(std::function<void(const std::string& node)> listener);
+
+  // ---- Routes. internal/cluster/links chooses them.
+
+  // `observer` may be null, and otherwise outlives every call.
+  void observe(LinkObserver* observer);
+  // Makes later calls to the node take this route. Calls in flight stay on their connections.
+  void set_route(const std::string& node, const Route& route);
+  // Closes the connections to the node, except those of probes and of `spared`. Their calls fail.
+  void cut(const std::string& node, std::optional<Lane> spared = std::nullopt);
+  // Opens a connection that the node can use to call this one. Pass it to Server::serve_offer().
+  // Returns null on failure.
+  Task<std::unique_ptr<Stream>> open_offer(std::string node);
+  // Takes such a connection from another node, for the reverse route to it.
+  void keep_offer(const std::string& node, std::unique_ptr<Stream> stream);
 
   // Aborts calls in flight and closes all connections. Later calls return unavailable. Idempotent.
   Task<void> stop();

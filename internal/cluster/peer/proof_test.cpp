@@ -422,7 +422,7 @@ TEST(PeerProof, OddBytes_AreRefusedOneByOneKind) {
   Bytes malformed = wire::encode(hello_from(kN0));
   malformed[wire::kPreambleHeaderBytes + 49] = std::byte{200};  // the length of the node id
   Bytes bad_lane = wire::encode(hello_from(kN0));
-  bad_lane[wire::kPreambleHeaderBytes] = std::byte{9};
+  bad_lane[wire::kPreambleHeaderBytes] = std::byte{99};
   const std::pair<Bytes, std::string> cases[] = {
       {other_version,
        "version: one node speaks version 1 of the cluster protocol, the other version 2: "
@@ -430,7 +430,7 @@ TEST(PeerProof, OddBytes_AreRefusedOneByOneKind) {
       {oversized, "malformed: a cluster connection announces"},
       {out_of_turn, "malformed: a handshake message arrived out of turn"},
       {malformed, "malformed: malformed hello on a cluster connection"},
-      {bad_lane, "lane: lane 9 is not known to this release of n1"},
+      {bad_lane, "lane: lane 99 is not known to this release of n1"},
       {to_bytes("\x16\x03\x01\x02\x03 some TLS hello"), "malformed: this is not the protocol"},
       {to_bytes(std::string(5000, 'x')), "malformed: this is not the protocol"},
   };

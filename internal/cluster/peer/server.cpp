@@ -8,6 +8,7 @@
 #include "internal/cluster/peer/call_session.h"
 #include "internal/cluster/peer/handshake.h"
 #include "internal/cluster/peer/headers.h"
+#include "internal/cluster/peer/relay.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
@@ -38,6 +39,7 @@ struct Entry {
 struct Greeting {
   StreamHolder stream = std::make_shared<std::unique_ptr<Stream>>();
   Endpoint peer;
+  Nanos timeout{0};  // of the handshake
   bool crowded_out = false;
 };
 
@@ -70,6 +72,10 @@ struct Server::State : std::enable_shared_from_this<Server::State> {
   std::list<Greeting*> greetings;  // the oldest first
   ServerStats stats;
   bool stopping = false;
+  LinkObserver* observer = nullptr;
+  const AddressBook* book = nullptr;  // these two are null until serve_detours()
+  Peers* peers = nullptr;
+  std::size_t relays = 0;  // connections
   // Rate limit for logging refusals. Without it, any host that can reach the port could fill the
   // log.
   struct Quiet {
@@ -86,10 +92,12 @@ struct Server::State : std::enable_shared_from_this<Server::State> {
   http::Admission admit(http::Request& request) const;
   void log_refusal(const Handshake& handshake, const Endpoint& from);
   void begin_greeting(std::unique_ptr<Stream> stream);
+  void serve(std::unique_ptr<Stream> stream, std::shared_ptr<const Proven> proven);
+  static Task<void> relay(std::shared_ptr<State> s, std::shared_ptr<Stream> stream);
 
   static Task<void> accept_all(std::shared_ptr<State> s, Listener* listener);
   static Task<void> greet(std::shared_ptr<State> s, std::shared_ptr<Greeting> greeting);
-  std::size_t connections() const { return http->stats().connections + sessions.size(); }
+  std::size_t connections() const { return http->stats().connections + sessions.size() + relays; }
   static Task<void> serve_calls(std::shared_ptr<State> s, std::unique_ptr<Stream> stream,
                                 std::shared_ptr<const Proven> proven);
   static Task<void> close_silent(std::shared_ptr<State> s);
@@ -135,6 +143,7 @@ void Server::State::begin_greeting(std::unique_ptr<Stream> stream) {
   }
   auto greeting = std::make_shared<Greeting>();
   greeting->peer = stream->peer();
+  greeting->timeout = options.handshake_timeout;
   *greeting->stream = std::move(stream);
   tasks.spawn("peer greeting", greet(shared_from_this(), std::move(greeting)));
 }
@@ -155,20 +164,14 @@ Task<void> Server::State::greet(std::shared_ptr<State> s, std::shared_ptr<Greeti
   auto crowded = [s] { return s->connections() >= s->options.connections_max; };
   auto handshaking =
       server_handshake(s->env, greeting->stream, side, std::move(crowded), handshake);
-  const bool in_time =
-      co_await finishes_within(s->env, s->options.handshake_timeout, std::move(handshaking));
+  const bool in_time = co_await finishes_within(s->env, greeting->timeout, std::move(handshaking));
   switch (handshake->end) {
     case Handshake::End::proven: {
       if (s->stopping || greeting->crowded_out) co_return;
       auto proven = std::make_shared<Proven>();
       proven->who = std::move(*handshake->who);
       proven->lane = handshake->lane;
-      if (has_frames(proven->lane)) {
-        auto serving = serve_calls(s, std::move(*greeting->stream), std::move(proven));
-        s->calls.spawn("peer connection", std::move(serving));
-      } else {
-        s->http->serve(std::move(*greeting->stream), std::move(proven));
-      }
+      s->serve(std::move(*greeting->stream), std::move(proven));
       co_return;
     }
     case Handshake::End::lost:
@@ -182,6 +185,25 @@ Task<void> Server::State::greet(std::shared_ptr<State> s, std::shared_ptr<Greeti
       s->log_refusal(*handshake, greeting->peer);
       co_return;
   }
+}
+
+void Server::State::serve(std::unique_ptr<Stream> stream, std::shared_ptr<const Proven> proven) {
+  if (proven->lane == Lane::relay) {
+    if (book != nullptr) tasks.spawn("peer relay", relay(shared_from_this(), std::move(stream)));
+  } else if (proven->lane == Lane::offer) {
+    if (peers != nullptr) peers->keep_offer(proven->who.node_id, std::move(stream));
+  } else if (has_frames(proven->lane)) {
+    calls.spawn("peer connection",
+                serve_calls(shared_from_this(), std::move(stream), std::move(proven)));
+  } else {
+    http->serve(std::move(stream), std::move(proven));
+  }
+}
+
+Task<void> Server::State::relay(std::shared_ptr<State> s, std::shared_ptr<Stream> stream) {
+  ++s->relays;
+  co_await serve_relay(s->env, *s->book, std::move(stream));
+  --s->relays;
 }
 
 // Logs at most once per kLogPause for each kind and host, with the number of suppressed refusals.
@@ -271,6 +293,10 @@ Answering Server::State::answer(http::Request&& request) {
   if (!entry.options.open_to_strangers && is_stranger(own, proven.who, configured, proven.lane))
     return decline(403, cat(request.match.route->pattern, " is not open to ", proven.who.node_id,
                             ": ", why_stranger(own, proven.who, configured)));
+  if (observer != nullptr && !observer->on_called_by(proven.who.node_id) &&
+      !entry.options.open_to_excluded) {
+    return decline(403, excluded_text(proven.who.node_id));
+  }
   Sender who = proven.who;
   return {entry.handler(std::move(who), std::move(request)),
           entry.options.runs_to_its_end ? Answering::By::handler : Answering::By::handler_in_time};
@@ -364,6 +390,22 @@ void Server::route(std::string_view pattern, std::initializer_list<Lane> lanes, 
   o.cancel_when_gone = options.cancel_when_gone;
   state_->router.add(pattern, static_cast<int>(state_->entries.size()), o);
   state_->entries.push_back(Entry{lanes, std::move(handler), options});
+}
+
+void Server::observe(LinkObserver* observer) { state_->observer = observer; }
+
+void Server::serve_detours(const AddressBook& book, Peers& peers) {
+  state_->book = &book;
+  state_->peers = &peers;
+}
+
+Task<bool> Server::serve_offer(std::unique_ptr<Stream> stream, Nanos unused_after) {
+  const auto greeting = std::make_shared<Greeting>();
+  greeting->peer = stream->peer();
+  greeting->timeout = unused_after;
+  *greeting->stream = std::move(stream);
+  co_await State::greet(state_, greeting);
+  co_return *greeting->stream == nullptr;
 }
 
 Result<void> Server::listen(const Endpoint& at) {

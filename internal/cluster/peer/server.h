@@ -11,7 +11,7 @@
 // - 400 for an unknown route (this is how an older release declines a newer call), or a route
 //   called on the wrong lane;
 // - 403 if the caller is a stranger (either node has no cluster yet, or the caller's replica id is
-//   not the configured one) and the route is not open to strangers;
+//   not the configured one) and the route is not open to strangers, or if the caller is excluded;
 // - 503 once the caller's deadline has passed. The handler is cancelled (its co_await throws
 //   operation_aborted), unless the route sets runs_to_its_end.
 #include <functional>
@@ -27,6 +27,9 @@
 
 namespace narad::peer {
 
+class AddressBook;
+class Peers;
+
 using Handler = std::function<Task<http::Response>(Sender, http::Request)>;
 
 struct RouteOptions {
@@ -36,6 +39,7 @@ struct RouteOptions {
   bool cancel_when_gone = false;
   // The handler is not cancelled at the caller's deadline (its steps must not end half-way).
   bool runs_to_its_end = false;
+  bool open_to_excluded = false;  // see LinkObserver
 };
 
 struct ServerOptions {
@@ -78,6 +82,17 @@ class Server {
   // The same on any of these lanes.
   void route(std::string_view pattern, std::initializer_list<Lane> lanes, Handler handler,
              RouteOptions options = {});
+
+  // ---- Routes between nodes. internal/cluster/links chooses them.
+
+  // `observer` may be null, and otherwise stays valid until stop().
+  void observe(LinkObserver* observer);
+  // Relays connections to the members in `book`, and passes offered connections to `peers`. Until
+  // then, both kinds are closed. The references stay valid until stop().
+  void serve_detours(const AddressBook& book, Peers& peers);
+  // Waits for the other node to begin a handshake on a connection from Peers::open_offer(), and
+  // then serves it like an accepted one. Returns true if it did, and false after `unused_after`.
+  Task<bool> serve_offer(std::unique_ptr<Stream> stream, Nanos unused_after);
 
   // May be called for several addresses. Returns invalid_argument if there is no secret, unless
   // `insecure` is set.

@@ -129,7 +129,8 @@ constexpr Meaning kMeanings[] = {
      "1 on a node without peers. A topic is refused while the cluster has fewer members."},
     {"replication.failover_after",
      "How long a node may be silent before its replicated partitions get other owners, and before "
-     "it is dropped from their in-sync sets. From 100ms to 10m."},
+     "it is dropped from their in-sync sets. It also paces the probes of links between nodes. From "
+     "100ms to 10m."},
     {"replication.replace_after",
      "How long a dead node must have been silent before its replicas are rebuilt on other nodes. "
      "The leader's value applies. From 1s to 720h; 0 turns off every automatic replacement."},

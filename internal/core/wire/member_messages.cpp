@@ -68,6 +68,7 @@ void describe(MemberInfo& m, json::Table& t) {
   per_disk_field(t, "disk_paths", m, m.disk_paths, kAddressBytesMax);
   per_disk_field(t, "disk_faults", m, m.disk_faults, disk_fault::kCodeBytesMax);
   t.optional("zone", m.zone, kZoneBytesMax);
+  t.optional("outlived", m.outlived);
   release_fields(t, m.release);
 }
 
@@ -94,6 +95,16 @@ void describe(HeartbeatAnswer& m, json::Table& t) {
   t("term", m.term);
   t("leader", m.leader);
   t("leader_wall_ms", m.wall);
+}
+
+void describe(LinkNews& m, json::Table& t) {
+  using enum LinkStatus;
+  t("node", m.node);
+  t.choice("status", m.status, std::array{late, unreachable, excluded, relayed, reversed});
+}
+
+void describe(LinkReport& m, json::Table& t) {
+  t.objects("links", m.links, describe, raft::kMembersMax);
 }
 
 void describe(MemberRefusal& m, json::Table& t) {
@@ -147,6 +158,19 @@ int status_of(Refused reason) {
       return 426;
   }
   NARAD_ASSERT(false, "unknown reason");
+}
+
+std::string_view to_string(LinkStatus status) {
+  constexpr std::array<std::string_view, 5> kNames{"late", "unreachable", "excluded", "relayed",
+                                                   "reversed"};
+  return kNames.at(static_cast<std::size_t>(status));
+}
+
+std::string encode(const LinkReport& m) { return json::encode(m, describe); }
+
+Result<LinkReport> decode_link_report(std::string_view body) {
+  return json::decode<LinkReport>(body_format("the report on links", kMemberMessageBytesMax), body,
+                                  describe);
 }
 
 std::string encode(const WhoAnswer& m) { return json::encode(m, describe); }

@@ -54,6 +54,7 @@ struct MemberInfo {
   // The fault of each of `disks` (model/disk_fault.h), or empty if none has one.
   std::vector<std::string> disk_faults = {};
   std::string zone = {};  // cluster.zone
+  RaftIndex outlived{0};  // see metastore::Member
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
 };
 
@@ -156,6 +157,30 @@ struct MemberRefusal {
   UnixMillis removed_ms{0};
   friend bool operator==(const MemberRefusal&, const MemberRefusal&) = default;
 };
+
+// What a node has found out about its link to another, if the direct route is not in good use.
+enum class LinkStatus : std::uint8_t {
+  late,         // a probe is overdue
+  unreachable,  // no route works
+  excluded,     // the same, and the node's calls are refused
+  relayed,
+  reversed,  // it uses connections that the other node opens
+};
+std::string_view to_string(LinkStatus status);
+
+struct LinkNews {
+  std::string node;
+  LinkStatus status = LinkStatus::late;
+  friend bool operator==(const LinkNews&, const LinkNews&) = default;
+};
+
+// The body of POST /peer/v1/link, and of its response. Spaces may follow it.
+struct LinkReport {
+  std::vector<LinkNews> links;
+  friend bool operator==(const LinkReport&, const LinkReport&) = default;
+};
+std::string encode(const LinkReport& m);
+Result<LinkReport> decode_link_report(std::string_view body);
 
 std::string encode(const WhoAnswer& m);
 std::string encode(const JoinRequest& m);

@@ -38,6 +38,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       check(decode_heartbeat_answer(body), &decode_heartbeat_answer);
       break;
     default: {
+      check(decode_link_report(body), &decode_link_report);
       for (const int status : {400, 404, 409, 410, 426, 503}) {
         const MemberRefusal r = decode_refusal(status, body);
         NARAD_ASSERT(decode_refusal(status_of(r.reason), encode(r)) == r ||

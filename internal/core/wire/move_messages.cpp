@@ -91,6 +91,7 @@ void describe(MoveReports& m, json::Table& t) {
     t("time_ms", host->time);
     t("previous_secret", host->previous_secret);
     t.objects("certificates", host->certificates, describe, kCertificateUsesMax);
+    t.optional("broken_links", host->broken_links, kFreeTextBytesMax);
   }
 }
 

@@ -101,7 +101,8 @@ struct ExpiringCertificate {
 struct HostStatus {
   UnixMillis time{0};  // when the report was made
   std::vector<ExpiringCertificate> certificates = {};
-  bool previous_secret = false;  // the node still accepts a previous cluster secret
+  bool previous_secret = false;                // the node still accepts a previous cluster secret
+  std::vector<std::string> broken_links = {};  // one sentence for each
   friend bool operator==(const HostStatus&, const HostStatus&) = default;
 };
 struct MoveReports {

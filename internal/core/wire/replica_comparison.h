@@ -12,8 +12,9 @@ namespace narad::wire {
 
 struct ReplicaDifference {
   enum class Kind : std::uint8_t {
-    damaged,   // committed frames do not verify, or are missing
-    diverged,  // the frames verify, but are not the same
+    damaged,         // committed frames do not verify, or are missing
+    diverged,        // the frames verify, but are not the same
+    consumer_state,  // the stored acks, delivery counts or cursors are damaged; it has no offsets
   };
   Kind kind = Kind::damaged;
   // For `diverged`, the replicas outside the majority, or all of them if there is none.

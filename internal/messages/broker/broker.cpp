@@ -88,6 +88,7 @@ Broker::Broker(Env& env, std::string node_id, Parts parts, std::function<Readine
       on_consume_end_(std::move(parts.on_consume_end)),
       readiness_(std::move(readiness)),
       unfit_(std::move(parts.unfit)),
+      excluded_(std::move(parts.excluded)),
       read_ranges_(std::move(parts.read_ranges)),
       prepare_tiering_(std::move(parts.prepare_tiering)),
       barriers_(
@@ -357,6 +358,11 @@ Result<void> Broker::check_available(const ConsumeRequest& request,
 Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
                                             delivery::Waiters::Ticket& ticket,
                                             Unavailable& unavailable) {
+  // Other nodes have taken over this one's partitions, and deliver the same messages.
+  if (const std::string why = excluded_ ? excluded_() : std::string();
+      !why.empty() && failovers_.is_replicated(request.topic)) {
+    co_return Error(Errc::unavailable, cat(why, ": consume through another node"));
+  }
   if (request.partition) {
     auto found = co_await poll_pinned(request);
     if (found && !found.value().empty()) ticket.used();
@@ -446,7 +452,12 @@ Task<Broker::Messages> Broker::poll_remote_owners(const ConsumeRequest& request,
     auto asked = remote_->consume(owner, std::move(call), kAskDeadline, &failed, request.limits);
     auto part = co_await failovers_.while_owner(std::move(asked), owner, request.topic,
                                                 std::nullopt, Errc::not_owner);
-    if (part && !part.value().empty()) co_return std::move(part.value());
+    if (part && !part.value().empty()) {
+      const metastore::ViewPtr now = view();
+      for (const LeasedMessage& message : part.value())
+        lessors_.note(*now, {request.topic, message.handle.partition}, owner);
+      co_return std::move(part.value());
+    }
     if (!part) unavailable.add(failed > 0 ? failed : owned_by(*topic.value(), owner), part.error());
     all_answered = all_answered && part;
     const bool slow_failure =
@@ -540,7 +551,7 @@ Task<Result<void>> Broker::settle(std::string topic, Incarnation incarnation, Re
     if (!owner) co_return owner.error();
     std::vector<ReceiptHandle> one{handle};
     auto outcomes =
-        co_await settle_at(std::move(owner.value()), topic, incarnation, std::move(one), how);
+        co_await settle_near(std::move(owner.value()), topic, incarnation, std::move(one), how);
     Result<void>& outcome = outcomes.front();
     if (!is_not_owner(outcome) || !co_await wait_to_retry(until)) co_return std::move(outcome);
   }
@@ -605,10 +616,48 @@ Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
     std::vector<ReceiptHandle> part;
     part.reserve(indices.size());
     for (std::size_t i : indices) part.push_back(handles[i]);
-    auto outcomes = co_await settle_at(owner, topic, incarnation, std::move(part), how);
+    auto outcomes = co_await settle_near(owner, topic, incarnation, std::move(part), how);
     for (std::size_t k = 0; k < indices.size(); ++k) {
       const bool elsewhere = is_not_owner(outcomes[k]);
       results[indices[k]] = {std::move(outcomes[k]), elsewhere};
+    }
+  }
+  co_return results;
+}
+
+Task<std::vector<Result<void>>> Broker::settle_near(std::string owner, std::string topic,
+                                                    Incarnation incarnation,
+                                                    std::vector<ReceiptHandle> handles,
+                                                    Settlement how) {
+  const auto settle = lessors_.prune(*view()) ? &Broker::settle_at_each : &Broker::settle_at;
+  return (this->*settle)(std::move(owner), std::move(topic), incarnation, std::move(handles),
+                         std::move(how));
+}
+
+Task<std::vector<Result<void>>> Broker::settle_at_each(std::string owner, std::string topic,
+                                                       Incarnation incarnation,
+                                                       std::vector<ReceiptHandle> handles,
+                                                       Settlement how) {
+  std::vector<Result<void>> results(handles.size(), Result<void>(lease_lost()));
+  for (const bool at_lessors : {true, false}) {
+    std::map<std::string, std::vector<std::size_t>> by_node;
+    for (std::size_t i = 0; i < handles.size(); ++i) {
+      const std::string node = at_lessors ? lessors_.of({topic, handles[i].partition}) : owner;
+      if (!node.empty() && !results[i]) by_node[node].push_back(i);
+    }
+    for (const auto& [node, indices] : by_node) {
+      std::vector<ReceiptHandle> part;
+      part.reserve(indices.size());
+      for (const std::size_t i : indices) part.push_back(handles[i]);
+      auto outcomes = co_await settle_at(node, topic, incarnation, std::move(part), how);
+      for (std::size_t k = 0; k < indices.size(); ++k) {
+        // The owner's ignorance of a lease says less than whatever the lessor has answered.
+        const bool says_less = !outcomes[k] && outcomes[k].error().code() == Errc::gone;
+        Result<void>& result = results[indices[k]];
+        const bool was_asked = !lessors_.of({topic, handles[indices[k]].partition}).empty();
+        if (at_lessors || !was_asked || !says_less || is_not_owner(result))
+          result = std::move(outcomes[k]);
+      }
     }
   }
   co_return results;

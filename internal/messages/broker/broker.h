@@ -12,6 +12,7 @@
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/messages/broker/drain.h"
 #include "internal/messages/broker/failover_watch.h"
+#include "internal/messages/broker/lessors.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/long_poll_notifier.h"
 #include "internal/messages/broker/remote_owners.h"
@@ -45,6 +46,8 @@ class Broker final : public Interface, public dispatch::CommitTarget {
     // Returns why this node must not accept messages, such as a lost data directory; empty if it
     // may.
     std::function<std::string()> unfit = {};
+    // Returns why the cluster serves without this node; empty if it does not.
+    std::function<std::string()> excluded = {};
     // Asks the owners of a parent where a new child begins.
     metastore::RangeReader read_ranges = {};
     // Makes the cluster ready for a tiered topic, or says why it cannot have one. May be empty.
@@ -151,6 +154,15 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   // One outcome per handle.
   Task<std::vector<Routed<void>>> settle_some(std::string topic, Incarnation incarnation,
                                               std::vector<ReceiptHandle> handles, Settlement how);
+  // Settles at the node that has leased the partition's messages, which is nearly always `owner`.
+  Task<std::vector<Result<void>>> settle_near(std::string owner, std::string topic,
+                                              Incarnation incarnation,
+                                              std::vector<ReceiptHandle> handles, Settlement how);
+  // Tries each handle at its lessor, if there is one, and then at `owner`.
+  Task<std::vector<Result<void>>> settle_at_each(std::string owner, std::string topic,
+                                                 Incarnation incarnation,
+                                                 std::vector<ReceiptHandle> handles,
+                                                 Settlement how);
   Task<std::vector<Result<void>>> settle_at(std::string owner, std::string topic,
                                             Incarnation incarnation,
                                             std::vector<ReceiptHandle> handles, Settlement how);
@@ -167,10 +179,12 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   const ConsumeObserver on_consume_end_;
   std::function<Readiness()> readiness_;
   const std::function<std::string()> unfit_;
+  const std::function<std::string()> excluded_;
   const metastore::RangeReader read_ranges_;
   const std::function<Task<Result<void>>()> prepare_tiering_;
   cluster::ReadIndexBatcher barriers_;  // of catch_up()
   FailoverWatch failovers_;
+  Lessors lessors_;
   bool waits_ended_ = false;
   Rotation rotation_;  // which owner an unpinned consume polls first
   // Owners that were slow to fail an unpinned consume. They are skipped until they respond again.

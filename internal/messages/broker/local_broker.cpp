@@ -185,6 +185,8 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
   if (!opened) co_return unless_moved(opened.error());
   const storage::Pin& pin = opened.value();
   if (is_being_rebuilt(assignment, pin->log->view()->hwm)) co_return store_failure(kBeingRebuilt);
+  if (const auto role = pin->role; role && role->doubts_consumers())
+    co_await role->gather_consumers();
   const auto handing_over = [&pin] { return pin->role && !pin->role->grants_leases(); };
   // A consume that leases nothing would wake the waiting consumers again, without end.
   if (handing_over()) co_return messages;
@@ -443,6 +445,8 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_queue(TopicPartition
   if (!assignment.used) co_return std::optional<storage::Pin>();
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, incarnation, storage::OpenFor::read));
+  if (const auto role = pin->role; role && role->doubts_consumers())
+    co_await role->gather_consumers();
   if (is_being_rebuilt(assignment, pin->log->view()->hwm)) co_return store_failure(kBeingRebuilt);
   pin->delivery->set_retry_rules(retry_rules_of(topic->topic));
   co_return std::optional(std::move(pin));

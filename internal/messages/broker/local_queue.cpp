@@ -5,7 +5,7 @@ namespace narad::broker {
 namespace {
 
 // After that, a follower that lags gets the acks as it gets any others.
-constexpr Nanos kShareTimeout = std::chrono::seconds(2);
+constexpr Nanos kShareTimeout = std::chrono::seconds(4);
 
 Error changing_owner(const TopicPartition& id) {
   return Error(Errc::not_owner, cat("partition ", to_string(id), " is changing its owner"));
@@ -15,8 +15,9 @@ bool is_handing_over(const storage::Pin& pin) { return pin->role && !pin->role->
 
 Task<Result<void>> store_acks_of(const storage::Pin& pin) {
   NARAD_CO_TRY(co_await pin->delivery->flush());
-  if (pin->role) co_await pin->role->share_consumers(kShareTimeout);
-  co_return ok();
+  const auto role = pin->role;
+  if (!role) co_return ok();
+  co_return co_await role->share_consumers(kShareTimeout);
 }
 
 }  // namespace

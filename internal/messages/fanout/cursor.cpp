@@ -105,22 +105,35 @@ Task<Result<void>> Cursor::begin() {
   co_return ok();
 }
 
+// Fails once the cursor is over.
+Task<Result<LinkRecords>> Cursor::read_records(std::string directory) {
+  auto job = [&fs = env_.fs, directory, parent = spec_.parent.ownership.incarnation,
+              child = spec_.child] { return read_link(fs, directory, parent, child); };
+  const auto turn = co_await shared_.file_jobs.take(1);
+  auto records = co_await blocking(env_, "fan-out: read a cursor", std::move(job));
+  if (records && over()) co_return ended();
+  co_return records;
+}
+
 // Also sets sequence_ if the file already holds the result.
 Task<Result<Offset>> Cursor::find_start() {
   const auto loaded = co_await parent_->load();
   if (!loaded) co_return loaded.error();
   NARAD_CO_TRY(const std::string directory, directory_of(shared_.partitions, spec_.parent));
   path_ = join_path(directory, cursor_file_name(spec_.child));
-  auto job = [&fs = env_.fs, directory, parent = spec_.parent.ownership.incarnation,
-              child = spec_.child] { return read_link(fs, directory, parent, child); };
-  auto turn = co_await shared_.file_jobs.take(1);
-  NARAD_CO_TRY(const LinkRecords records,
-               co_await blocking(env_, "fan-out: read a cursor", std::move(job)));
-  turn.shrink_to(0);
-  if (over()) co_return ended();
-
+  NARAD_CO_TRY(LinkRecords records, co_await read_records(directory));
   const Topic child = shared_.metastore.view()->topics.find(spec_.child)->topic;
   const PartitionLink link = partition_link(child, spec_.parent.id.partition);
+  const Assignment& row =
+      *shared_.metastore.view()->assignment(spec_.parent.id.topic, spec_.parent.id.partition);
+  if (cursor_of(records, link.id) == nullptr && row.replicated() && row.used) {
+    // The owner restores a cursor that one of its followers has.
+    NARAD_CO_TRY(const storage::Pin pin,
+                 co_await shared_.partitions.open(
+                     spec_.parent.id, spec_.parent.ownership.incarnation, storage::OpenFor::read));
+    if (const auto role = pin->role) co_await role->gather_consumers();
+    NARAD_CO_TRY(records, co_await read_records(directory));
+  }
   const FanoutCursor* stored = cursor_of(records, link.id);
   // A position from an earlier process or owner cannot exceed the watermark that the log was opened
   // with, unless the log has lost records. Commits since then must not make it look valid.

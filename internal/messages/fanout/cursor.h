@@ -14,6 +14,7 @@
 #include "internal/messages/fanout/hooks.h"
 #include "internal/messages/fanout/metrics.h"
 #include "internal/messages/fanout/parent_log.h"
+#include "internal/storage/fanout_cursors/cursor_rules.h"
 
 namespace narad::fanout {
 
@@ -67,6 +68,7 @@ class Cursor {
   bool over() const;
   Task<Result<void>> begin();
   Task<Result<Offset>> find_start();
+  Task<Result<LinkRecords>> read_records(std::string directory);
   Task<Result<void>> step();
   Task<void> wait_for_records();
   Task<Result<void>> read_batch();

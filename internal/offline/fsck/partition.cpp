@@ -12,6 +12,7 @@
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
+#include "pkg/seglog/copied_file.h"
 #include "pkg/seglog/digest.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"
@@ -37,7 +38,8 @@ bool is_side_file(std::string_view name) {
          name == delivery::kJournalFileName || name == delivery::kHistoryFileName ||
          name == kMoveMarkerFileName || name == transfer::kStagingRecordName ||
          name == datadir::kQuarantineNoteName || name == datadir::kSalvageRecordName ||
-         name == tiering::kListName || fanout::is_cursor_file_name(name) ||
+         name == tiering::kListName || name == seglog::kCopiedName ||
+         fanout::is_cursor_file_name(name) ||
          seglog::parse_log_file_name(name, seglog::kStartSuffix);
 }
 
@@ -157,7 +159,7 @@ class PartitionCheck {
       } else if (const auto sum = seglog::parse_log_file_name(name, seglog::kSumSuffix)) {
         if (std::ranges::binary_search(names_, seglog::segment_name(*sum))) continue;
         in_.report.note(Code::leftover, path, "holds digests of a segment that is gone");
-      } else if (seglog::parse_log_file_name(name, seglog::kCutSuffix)) {
+      } else if (seglog::parse_cut_file_name(name)) {
         note_cut_file(
             path,
             "holds bytes that were cut from the log, by start-up recovery or after a failover");

@@ -73,8 +73,8 @@ void compare_replicas(Unit& unit, const Unit& other, bool after_promotion) {
         after_promotion ? Kind::note : Kind::problem, Code::replicas_differ, unit.copy.path,
         cat("and the replica on node ", other.copy.node, " are both in sync, but ", what)};
     finding.remedy = after_promotion
-                         ? "none needed if a promotion gave those records up: the follower moves "
-                           "them to a .cut file"
+                         ? "none needed if a promotion gave those records up: the follower then "
+                           "quarantines its log"
                          : "keep a copy of both directories, and compare them with narad fsck "
                            "diff. When the nodes start, they keep one of the two logs";
     unit.report.add(std::move(finding));

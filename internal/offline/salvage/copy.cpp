@@ -75,7 +75,7 @@ class Describer {
       FrameFile file;
       file.path = path_of(name);
       file.base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix);
-      file.cut = seglog::parse_log_file_name(name, seglog::kCutSuffix).has_value();
+      file.cut = seglog::parse_cut_file_name(name).has_value();
       if (!file.base && !file.cut && !is_stray_name(name)) continue;
       NARAD_TRY(const FileStat stat, fs_.stat(file.path));
       file.bytes = stat.size;
@@ -364,8 +364,8 @@ std::uint64_t Copy::bytes() const {
 bool is_copy(const std::vector<std::string>& names) {
   return std::ranges::any_of(names, [](const std::string& name) {
     return seglog::parse_log_file_name(name, seglog::kSegmentSuffix) ||
-           seglog::parse_log_file_name(name, seglog::kCutSuffix) || is_stray_name(name) ||
-           name == seglog::kHwmName || name == transfer::kStagingRecordName;
+           seglog::parse_cut_file_name(name) || is_stray_name(name) || name == seglog::kHwmName ||
+           name == transfer::kStagingRecordName;
   });
 }
 

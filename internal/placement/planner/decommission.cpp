@@ -227,26 +227,63 @@ class DrainCheck {
             "permanently lost"));
   }
 
-  // Whether other nodes have every message that the dead member can have accepted. A topic's
-  // min_in_sync must have been above 1 by the member's last heartbeat.
-  bool all_messages_are_mirrored() const {
-    bool mirrored = state_.topics.size() > 0 && state_.feature_level >= kReplicaMovesFeatureLevel;
+  // Returns the fewest mirrors that a message of the dead member can have. A topic's min_in_sync
+  // must have been above 1 by the member's last heartbeat.
+  std::size_t fewest_mirrors() const {
+    if (state_.topics.size() == 0 || state_.feature_level < kReplicaMovesFeatureLevel) return 0;
+    std::size_t fewest = SIZE_MAX;
     state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
-      mirrored =
-          mirrored && row->topic.min_in_sync > 1 && row->topic.mirrored_since < member_.stamp;
+      const bool mirrored = row->topic.mirrored_since < member_.stamp;
+      fewest = std::min<std::size_t>(fewest, mirrored ? row->topic.min_in_sync - 1 : 0);
     });
-    return mirrored;
+    return fewest;
+  }
+
+  // Returns the other nodes that may have been its mirrors, or its mirrored sources, and are gone.
+  std::vector<std::string> others_gone() const {
+    std::vector<std::string> gone;
+    state_.members.for_each([&](const auto& m) {
+      if (m->id != id() && m->status == MemberStatus::dead) gone.push_back(m->id);
+    });
+    const RaftIndex outlived =
+        state_.feature_level >= kPartialFailuresFeatureLevel ? member_.outlived : member_.stamp;
+    state_.tombstones.for_each([&](const auto& t) {
+      if (!t->was_empty && t->removed_at > outlived) gone.push_back(t->id);
+    });
+    return gone;
+  }
+
+  // A dead member may leave if a node that remains has each message that it can have accepted.
+  void check_mirrors() {
+    const std::size_t mirrors = fewest_mirrors();
+    const std::vector<std::string> gone = others_gone();
+    if (gone.size() >= mirrors) {
+      return add_reason(
+          DrainRule::unreachable,
+          cat(id(),
+              " is dead, and its ingress WAL may hold accepted messages that have not reached "
+              "their partitions",
+              mirrors == 0 ? "" : cat(", and whose only other copies were on ", joined(gone)),
+              ". Start it again, or give up those messages with --wal-lost"));
+    }
+    if (asked_ == DrainAsked::before) return;
+    // A node that was cut off together with this one may get its dead mark a little later.
+    std::vector<std::string> unheard;
+    state_.members.for_each([&](const auto& m) {
+      if (m->status == MemberStatus::alive && m->stamp < member_.dead_mark)
+        unheard.push_back(m->id);
+    });
+    if (gone.size() + unheard.size() < mirrors) return;
+    add_reason(
+        DrainRule::unreachable,
+        cat("the leader waits for a heartbeat from ", joined(unheard),
+            ", which may hold the only other copies of the messages that ", id(), " has accepted"));
   }
 
   // Checks for messages that the member accepted but has not dispatched to their partitions.
   void check_messages() {
     if (dead()) {
-      if (wal_lost_ || member_.wal_lost || all_messages_are_mirrored()) return;
-      add_reason(
-          DrainRule::unreachable,
-          cat(id(),
-              " is dead, and its ingress WAL may hold accepted messages that have not reached "
-              "their partitions. Start it again, or give up those messages with --wal-lost"));
+      if (!wal_lost_ && !member_.wal_lost) check_mirrors();
       return;
     }
     if (asked_ == DrainAsked::before || !inputs_.has_leader_facts) return;

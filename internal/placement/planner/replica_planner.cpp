@@ -152,7 +152,8 @@ class ReplicaPlanner {
       return metastore::is_sound(state_, row, r);
     };
     ReplicaList kept = planned_replicas(row);
-    if (!urgent && is_held(item)) return kept;
+    // An operator who aborts a move has not asked to go without a copy.
+    if (!urgent && is_held(item) && std::ranges::none_of(row.replicas, lost)) return kept;
     // A queued plan is about to name the replicas.
     if (kept.size() != factor && (row.moving() || !metastore::in_running_plan(state_, row)))
       item.reason = kReplicationFactor;

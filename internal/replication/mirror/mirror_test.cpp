@@ -171,5 +171,14 @@ TEST_F(MirrorStore, AtItsLimit_RefusesUntilAFileIsCompacted) {
   EXPECT_EQ(after_power_cut(), (Numbers{3, 5}));
 }
 
+TEST(RemovalWatch, Removal_IsOutlivedOnceOlderRecordsAndOrphansAreDispatched) {
+  RemovalWatch watch;
+  const RaftIndex removal(9);
+  EXPECT_EQ(watch.outlived(removal, {Sequence(3), Sequence(5), false}), RaftIndex(0));
+  EXPECT_EQ(watch.outlived(removal, {Sequence(5), Sequence(8), true}), RaftIndex(0));
+  EXPECT_EQ(watch.outlived(removal, {Sequence(5), Sequence(9), false}), removal);
+  EXPECT_EQ(watch.outlived(RaftIndex(12), {Sequence(6), Sequence(9), false}), removal);
+}
+
 }  // namespace
 }  // namespace narad::mirror

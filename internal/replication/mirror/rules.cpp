@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 namespace narad::mirror {
 
@@ -63,6 +64,12 @@ bool ClaimWatch::abandoned(const ingress::Claim& answer, Sequence highest,
     since_ = now;
   }
   return now - since_ >= kUnclaimedMax;
+}
+
+RaftIndex RemovalWatch::outlived(RaftIndex removal, const Held& held) {
+  if (std::exchange(awaited_, removal) != removal) end_ = held.end;
+  if (held.checkpoint >= end_ && !held.has_orphans) outlived_ = removal;
+  return outlived_;
 }
 
 std::vector<std::string> order_mirrors(std::vector<Candidate> members, const std::string& self) {

@@ -49,12 +49,32 @@ class ClaimWatch {
   // Reports the source's answer, which is the default claim if there was none. Returns whether the
   // mirror must dispatch its records. `highest` is the highest sequence that it holds.
   bool abandoned(const ingress::Claim& answer, Sequence highest, std::chrono::nanoseconds now);
+  // The source is known to dispatch nothing, so there is no reason to wait for it.
+  void give_up() { since_ -= kUnclaimedMax; }
 
  private:
   // A claim counts only if it covers this record, the newest at the last claim that counted. Newer
   // records may still be on their way to the source's own disk.
   Sequence awaited_{0};
   std::chrono::nanoseconds since_;
+};
+
+// Finds out when this node no longer has a record whose only other copy may have been on a member
+// that was removed while it was dead.
+class RemovalWatch {
+ public:
+  struct Held {
+    Sequence checkpoint{0};  // of this node's WAL
+    Sequence end{0};
+    bool has_orphans = false;  // it mirrors records of a node that is no member
+  };
+  // `removal` is the entry of the latest such removal. Returns the latest that is behind it.
+  RaftIndex outlived(RaftIndex removal, const Held& held);
+
+ private:
+  RaftIndex outlived_{0};
+  RaftIndex awaited_{0};
+  Sequence end_{0};  // of the WAL when `awaited_` was first seen
 };
 
 struct Candidate {

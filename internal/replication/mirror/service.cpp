@@ -70,6 +70,7 @@ void Service::add_routes(peer::Server& server, const ingress::Ingress& wal,
 
 dispatch::CommitTarget& Service::start(const ingress::Ingress& wal, dispatch::CommitTarget& target,
                                        dispatch::Options dispatch) {
+  wal_ = &wal;
   target_ = &target;
   dispatch_ = dispatch;
   dispatch_.plan.loaded_bytes_max = std::min(dispatch_.plan.loaded_bytes_max, kTakeoverBytesMax);
@@ -129,6 +130,18 @@ void Service::note(Watch& watch, const StoredFile& file, const Result<void>& res
                  {"file", file.path}, {"error", result.error()});
 }
 
+RaftIndex Service::outlived() {
+  if (wal_ == nullptr || !wal_->is_open() || !store_.is_open()) return RaftIndex(0);
+  const metastore::ViewPtr view = uses_.metastore.view();
+  RaftIndex removal{0};
+  view->tombstones.for_each([&](const auto& gone) {
+    if (!gone->was_empty) removal = std::max(removal, gone->removed_at);
+  });
+  const bool has_orphans = std::ranges::any_of(
+      store_.sources(), [&](const std::string& node) { return !view->members.contains(node); });
+  return removals_.outlived(removal, {wal_->checkpoint(), wal_->durable_end(), has_orphans});
+}
+
 Task<void> Service::watch_stream(Store::Stream& stream) {
   const OriginId origin = stream.origin;
   Watch& watch = watches_.try_emplace(origin, env_.clock.mono()).first->second;
@@ -138,7 +151,7 @@ Task<void> Service::watch_stream(Store::Stream& stream) {
     for (const StoredFilePtr& file : files) {
       if (!file->contents) note(watch, *file, co_await store_.index(stream, file));
     }
-    ingress::Claim answer = co_await ask_source(stream);
+    ingress::Claim answer = co_await ask_source(stream, watch);
     const bool abandoned = watch.claims.abandoned(answer, highest_in(stream), env_.clock.mono());
     if (answer.end != Sequence(0))
       watch.report = std::make_shared<const ingress::Claim>(std::move(answer));
@@ -150,11 +163,12 @@ Task<void> Service::watch_stream(Store::Stream& stream) {
   watches_.erase(origin);
 }
 
-Task<ingress::Claim> Service::ask_source(const Store::Stream& stream) {
+Task<ingress::Claim> Service::ask_source(const Store::Stream& stream, Watch& watch) {
   if (stream.source.empty()) co_return ingress::Claim{};
   peer::Call call(http::Method::post, std::string(kClaimPath), encode_question(stream.origin));
   const auto answer = co_await uses_.caller.call(stream.source, peer::Lane::replica,
                                                  std::move(call), kClaimDeadline);
+  if (!answer && answer.error().has(peer::kExcluded)) watch.claims.give_up();
   if (!answer || answer.value().status != 200) co_return ingress::Claim{};
   Result<ingress::Claim> claim = decode_claim(answer.value().body);
   if (!claim) co_return ingress::Claim{};

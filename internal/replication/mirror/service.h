@@ -37,6 +37,8 @@ class Service {
 
   // Returns 0 only if this node mirrors nothing.
   std::uint64_t records() const { return store_.records(); }
+  // Returns the value for Member::outlived. Call it regularly, after start().
+  RaftIndex outlived();
 
  private:
   // What the service knows about one stream of the store.
@@ -52,7 +54,7 @@ class Service {
   Task<http::Response> serve_write(std::string source, std::string body);
   Task<void> open_store();
   Task<void> watch_stream(Store::Stream& stream);
-  Task<ingress::Claim> ask_source(const Store::Stream& stream);
+  Task<ingress::Claim> ask_source(const Store::Stream& stream, Watch& watch);
   Task<void> drop_reported(Store::Stream& stream, Watch& watch);
   void begin_takeover(Store::Stream& stream, Watch& watch);
   Task<void> follow_takeover(Store::Stream& stream, Watch& watch, bool abandoned);
@@ -68,6 +70,8 @@ class Service {
   dispatch::Options dispatch_;
   std::unique_ptr<EditingTarget> own_target_;
   std::map<OriginId, Watch> watches_;
+  const ingress::Ingress* wal_ = nullptr;  // from start() on
+  RemovalWatch removals_;
   TaskGroup tasks_;
 };
 

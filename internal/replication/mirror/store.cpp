@@ -160,6 +160,13 @@ void Store::resize(StoredFile& file, std::uint64_t bytes) {
   file.bytes = bytes;
 }
 
+std::vector<std::string> Store::sources() const {
+  std::vector<std::string> nodes;
+  nodes.reserve(streams_.size());
+  for (const auto& [origin, stream] : streams_) nodes.push_back(stream.source);
+  return nodes;
+}
+
 Task<Result<void>> Store::write(std::string source, std::string body) {
   if (!open_ || tasks_.stopping()) co_return Error(Errc::unavailable, "its mirror is not open");
   if (failure_ && env_.clock.mono() < retry_at_) co_return *failure_;

@@ -51,6 +51,10 @@ class Store {
     bool writing = false;
   };
 
+  bool is_open() const { return open_; }
+  // Returns the source of each stream.
+  std::vector<std::string> sources() const;
+
   // `on_stream` is called for each new stream, which lives until forget() succeeds.
   Store(Env& env, StoreOptions options, std::function<void(Stream&)> on_stream);
 

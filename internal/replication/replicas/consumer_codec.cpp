@@ -1,8 +1,10 @@
 #include "internal/replication/replicas/consumer_codec.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "internal/core/model/listing.h"
+#include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -32,6 +34,17 @@ std::string encode_consumer_copy(const ConsumerCopy& copy, Incarnation incarnati
     add_part(part);
   }
   return to_text(bytes);
+}
+
+std::uint64_t digest_of_copy(std::string_view bytes) { return xxh3(as_bytes(bytes), 0) | 1; }
+
+Offset reach_of(const ConsumerCopy& copy) {
+  const auto& [frontier, runs] = copy.positions;
+  Offset reach = runs.empty() ? frontier : runs.back().end;
+  if (!copy.history.counts.empty())
+    reach = std::max(reach, copy.history.counts.back().offset.next());
+  for (const fanout::FanoutCursor& cursor : copy.cursors) reach = std::max(reach, cursor.next);
+  return reach;
 }
 
 Result<ConsumerCopy> decode_consumer_copy(std::string_view bytes, Incarnation incarnation) {

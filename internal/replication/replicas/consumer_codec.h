@@ -23,6 +23,10 @@ struct ConsumerCopy {
 };
 
 std::string encode_consumer_copy(const ConsumerCopy& copy, Incarnation incarnation);
+// Returns the number by which an owner and a follower name an encoded copy. It is never 0.
+std::uint64_t digest_of_copy(std::string_view bytes);
+// Returns the offset after the last record that the copy refers to.
+Offset reach_of(const ConsumerCopy& copy);
 // Fails with invalid_argument if the bytes are damaged or belong to another incarnation.
 Result<ConsumerCopy> decode_consumer_copy(std::string_view bytes, Incarnation incarnation);
 

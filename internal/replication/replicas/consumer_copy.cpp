@@ -106,6 +106,51 @@ Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,
   return ok();
 }
 
+Result<StoredConsumers> read_consumers(FileSystem& fs, const std::string& directory,
+                                       Incarnation incarnation, UnixMillis now) {
+  const std::uint64_t identity = incarnation.value();
+  NARAD_TRY(auto acks, delivery::ConsumerFiles::open(fs, directory, identity, kAboveEveryOffset));
+  NARAD_TRY(auto loaded, delivery::load_history(fs, directory, identity, kAboveEveryOffset, now));
+  NARAD_TRY(fanout::LinkRecords links, stored_cursors(fs, directory, incarnation));
+  const bool damaged =
+      !acks.report.unreadable.empty() || !loaded.problem.empty() || !links.damaged.empty();
+  return StoredConsumers{
+      {std::move(acks.positions), std::move(loaded.history), now, std::move(links.cursors)},
+      damaged};
+}
+
+Result<std::string> offer_consumers(FileSystem& fs, const std::string& directory,
+                                    Incarnation incarnation, Offset end, UnixMillis now) {
+  NARAD_TRY(StoredConsumers stored, read_consumers(fs, directory, incarnation, now));
+  if (reach_of(stored.copy) > end) {
+    NARAD_TRY(forget_consumers_from(fs, directory, incarnation, end));
+    NARAD_TRY(stored, read_consumers(fs, directory, incarnation, now));
+  }
+  auto& runs = stored.copy.positions.acked_ahead;
+  runs.resize(std::min(runs.size(), kCopiedAckRunsMax));
+  std::string bytes = encode_consumer_copy(stored.copy, incarnation);
+  if (stored.damaged) {
+    NARAD_TRY(store_consumer_copy(fs, directory, incarnation, bytes, now));
+  }
+  if (reach_of(stored.copy) == Offset(0)) bytes.clear();
+  return bytes;
+}
+
+Result<bool> restore_cursors(FileSystem& fs, const std::string& directory, Incarnation incarnation,
+                             const std::vector<fanout::FanoutCursor>& cursors) {
+  NARAD_TRY(const fanout::LinkRecords stored, stored_cursors(fs, directory, incarnation));
+  bool any = false;
+  for (const fanout::FanoutCursor& cursor : cursors) {
+    const auto same_link = [&](const fanout::FanoutCursor& own) {
+      return own.child == cursor.child && own.epoch == cursor.epoch;
+    };
+    if (std::ranges::any_of(stored.cursors, same_link)) continue;
+    NARAD_TRY(store_copied_cursor(fs, directory, incarnation, cursor));
+    any = true;
+  }
+  return any;
+}
+
 Result<void> forget_consumers_from(FileSystem& fs, const std::string& directory,
                                    Incarnation incarnation, Offset from) {
   const std::uint64_t identity = incarnation.value();

@@ -30,7 +30,8 @@ class ConsumerCapture {
   bool is_current() const;
   // Whether the last successful capture() includes these changes.
   bool includes(const delivery::StateChanges& changes) const {
-    return captured_ && captured_->consumers >= changes.consumers;
+    return captured_ && captured_->consumers >= changes.consumers &&
+           captured_->cursors >= changes.cursors;
   }
   // Returns the changes so far.
   delivery::StateChanges changes() const;
@@ -50,6 +51,24 @@ class ConsumerCapture {
 // when the copy was taken.
 Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,
                                  Incarnation incarnation, std::string_view bytes, UnixMillis now);
+
+struct StoredConsumers {
+  ConsumerCopy copy;  // what can be read
+  bool damaged = false;
+};
+// Reads a replica's files without changing them. Blocking.
+Result<StoredConsumers> read_consumers(FileSystem& fs, const std::string& directory,
+                                       Incarnation incarnation, UnixMillis now);
+
+// Returns an encoded copy of a follower's stored state, or an empty string if it has none. It first
+// removes what is damaged, or refers to offsets from the log's `end` on. Blocking.
+Result<std::string> offer_consumers(FileSystem& fs, const std::string& directory,
+                                    Incarnation incarnation, Offset end, UnixMillis now);
+
+// Stores those of the cursors that the directory lacks, or has only in a damaged file. Returns
+// whether there were any. Blocking.
+Result<bool> restore_cursors(FileSystem& fs, const std::string& directory, Incarnation incarnation,
+                             const std::vector<fanout::FanoutCursor>& cursors);
 
 // Durably removes from the stored state everything about offsets at or above `from`. Call it before
 // those offsets can be given to other records. Blocking.

@@ -91,6 +91,12 @@ bool Context::resume_writing(const TopicPartition& id, RaftIndex epoch, const Re
          log.last_epoch == epoch;
 }
 
+bool Context::is_complete(const TopicPartition& id, const ReplicaState& log) const {
+  const auto seen = complete_.find(id);
+  return seen != complete_.end() && seen->second.log == log.log &&
+         std::tie(log.last_epoch, log.end) >= std::tie(seen->second.last_epoch, seen->second.end);
+}
+
 bool Context::failed_recently(const TopicPartition& id) const {
   const auto found = failed_at_.find(id);
   return found != failed_at_.end() && env.clock.mono() - found->second < kFailureMemory;
@@ -102,6 +108,13 @@ void Context::prune() {
     const Assignment* row = view->assignment(item.first.topic, item.first.partition);
     return row == nullptr || row->owner_epoch != item.second.epoch;
   });
+  if (complete_.size() > prune_complete_at_) {
+    std::erase_if(complete_, [&](const auto& item) {
+      const Assignment* row = view->assignment(item.first.topic, item.first.partition);
+      return row == nullptr || row->replica_on(node_id) == nullptr;
+    });
+    prune_complete_at_ = 2 * complete_.size();
+  }
   const Nanos since = env.clock.mono() - kFailureMemory;
   std::erase_if(failed_at_, [&](const auto& item) { return item.second < since; });
 }

@@ -92,6 +92,13 @@ class Context {
   // watermark: with a lower one, the owner would admit a follower that lacks committed records.
   bool resume_writing(const TopicPartition& id, RaftIndex epoch, const ReplicaState& log);
 
+  // Records that the log has every committed record. That stays so while this node is in sync,
+  // because each later commit needs this process.
+  void note_complete(const TopicPartition& id, const ReplicaState& log) {
+    complete_[id] = {log.log, log.last_epoch, log.end};
+  }
+  // Whether the log still has all that it had then.
+  bool is_complete(const TopicPartition& id, const ReplicaState& log) const;
   // Remembers for some seconds that the partition's log could not be written on this node.
   void note_write_failure(const TopicPartition& id) { failed_at_[id] = env.clock.mono(); }
   bool failed_recently(const TopicPartition& id) const;
@@ -139,10 +146,18 @@ class Context {
     std::optional<ReplicaState> paused_at = {};
   };
 
+  struct Complete {
+    LogId log{0};
+    RaftIndex last_epoch{0};
+    seglog::Position end;
+  };
+
   peer::Caller& caller_;
   mutable metastore::Selection unsettled_;
   std::optional<RaftIndex> first_barrier_;
   std::map<TopicPartition, Written> written_;
+  std::map<TopicPartition, Complete> complete_;
+  std::size_t prune_complete_at_ = 0;  // its size
   std::map<TopicPartition, Nanos> failed_at_;
   std::map<std::string, Mutex> turns_;
 };

@@ -77,7 +77,8 @@ Task<Result<void>> DiskCopy::append(seglog::LogViewPtr source, seglog::Chunk chu
   NARAD_CO_TRY(context_.partitions.health().check_mounted_for_replica(disk_));
   // An open copy is a prefix of the source, whose retention has removed its last segment.
   const bool disposable = files_->log || files_->disposable;
-  auto begin = beginning_of(context_, row, {id_, disk_, source->log, std::move(chunk), disposable});
+  auto begin =
+      beginning_of(context_, row, {id_, disk_, source->log, std::move(chunk), {disposable}});
   co_return co_await run([files = files_, directory = datadir::partition_path(disk_, id_),
                           begin = std::move(begin)](FileSystem& fs) -> Result<std::string> {
     files->log.reset();

@@ -30,24 +30,42 @@ Reconciliation reconcile(const seglog::LogView& own, const AppendCall& call) {
     if (++theirs != call.markers.end()) equal_to = std::min(equal_to, theirs->at);
     // The owner's oldest segment continues a log that has every record below it.
     if (equal_to.segment < call.oldest && equal_to.offset < call.oldest) {
-      return {equal_to == own.end() ? Step::replace_expired : Step::replace};
+      return {Step::replace_expired, equal_to};
     }
-    if (equal_to.segment < own.oldest()) return {Step::replace};
+    if (equal_to.segment < own.oldest()) return {Step::replace, equal_to};
     return {equal_to == own.end() ? Step::keep : Step::cut, equal_to};
   }
   return {Step::replace};
 }
 
+// An owner begins its epoch only with every committed record, unless an operator has promoted it.
+// So what it lacks was never committed, and its senders have sent it again. But more disks may have
+// failed than the topic can bear, which shows if this log knew such records to be committed.
+OldFiles judge_old_files(const Assignment& row, const seglog::LogView& log, const ReplicaState& own,
+                         const Reconciliation& needed) {
+  using Step = Reconciliation::Step;
+  const OffsetRange rest{std::max(needed.at.offset, log.oldest()), own.end.offset};
+  const bool compared = needed.at.byte > 0;
+  const bool promoted = own.last_epoch != RaftIndex(0) && row.promoted_epoch > own.last_epoch;
+  const bool known_committed = compared && rest.from < own.committed && !log.may_lack_markers;
+  if (rest.from < rest.to && (promoted || known_committed)) return {false, rest};
+  const bool empty = log.hwm == Offset(0) && own.committed == Offset(0);
+  const bool expired = needed.step == Step::replace_expired && rest.from >= rest.to;
+  const bool unmarked = own.last_epoch == RaftIndex(0) && !log.may_lack_markers;
+  return {.disposable = empty || (compared && !log.may_lack_markers) || expired,
+          .disposable_if_copied = unmarked && row.promoted_epoch == RaftIndex(0)};
+}
+
 Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const ReplicaState& own,
-                         bool suspect, const std::vector<MemberAnswer>& others,
+                         Completeness completeness, const std::vector<MemberAnswer>& others,
                          std::size_t spares) {
   using Step = Takeover::Step;
   const MemberAnswer* furthest = nullptr;
   Offset committed = own.committed;
-  std::size_t available = 1 + spares;
+  std::size_t answering = 1;
   for (const MemberAnswer& other : others) {
     if (!other.state) continue;
-    ++available;
+    ++answering;
     committed = std::max(committed, other.state->committed);
     if (is_ahead(*other.state, furthest != nullptr ? *furthest->state : own)) furthest = &other;
   }
@@ -58,18 +76,24 @@ Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const
   const bool short_log = committed > own.end.offset;
   const bool loss_accepted = row.promoted_epoch > own.last_epoch;
   const bool incomplete =
-      (short_log || suspect || own.last_epoch == RaftIndex(0)) && !loss_accepted;
-  // The owner may have lost records without knowing it. Passing over a dead member is worth that
-  // risk only if the partition can then commit.
-  const bool passes_dead = !incomplete && (available >= min_in_sync || loss_accepted);
+      (short_log || completeness == Completeness::suspect || own.last_epoch == RaftIndex(0)) &&
+      !loss_accepted;
+  // The owner may have lost records without knowing it. Of min_in_sync members, one has not.
+  // Otherwise it passes over a dead member only with proof, and if the partition can then commit.
+  const bool proven = completeness == Completeness::proven && answering + spares >= min_in_sync;
+  const bool passes_dead = !incomplete && (answering >= min_in_sync || proven || loss_accepted);
   std::vector<PartitionReplica> silent;
   for (const MemberAnswer& other : others) {
     if (other.state || other.lost || (other.dead && passes_dead)) continue;
     silent.push_back(other.replica);
   }
   if (silent.empty()) return {Step::write, {}, short_log ? committed : Offset(0)};
-  if (incomplete || row.in_sync.size() < min_in_sync + silent.size()) return {Step::wait, silent};
-  return {Step::drop, silent};
+  if (incomplete) return {Step::wait, silent};
+  if (row.in_sync.size() >= min_in_sync + silent.size()) return {Step::drop, silent};
+  // An owner that loses its followers one after the other leaves such a set. With proof, its
+  // successor need not wait for the dead mark before it lets a spare catch up.
+  if (proven) return {Step::write, {}, short_log ? committed : Offset(0)};
+  return {Step::wait, silent};
 }
 
 }  // namespace narad::replication

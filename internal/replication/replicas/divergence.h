@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/core/model/offset_range.h"
 #include "internal/core/model/topic.h"
 #include "internal/replication/replicas/messages.h"
 
@@ -22,13 +23,23 @@ struct Reconciliation {
     keep,
     cut,              // from `at` on
     replace,          // by a new log that begins at the owner's oldest segment
-    replace_expired,  // the same, and retention has expired all records of the old log
+    replace_expired,  // the same, and retention has expired all records before `at`
   };
   Step step = Step::keep;
-  seglog::Position at = {};
+  seglog::Position at = {};  // up to which the logs are known to be equal; 0 if they never were
 };
 // REQUIRES: call.markers is not empty.
 Reconciliation reconcile(const seglog::LogView& own, const AppendCall& call);
+
+// What becomes of the records that a follower's log has from Reconciliation::at on.
+struct OldFiles {
+  bool disposable = false;  // none of the log is needed, if it is replaced
+  // The offsets that may have been committed. The log is then quarantined instead of being cut.
+  std::optional<OffsetRange> lost = {};
+  bool disposable_if_copied = false;  // see seglog::kCopiedName
+};
+OldFiles judge_old_files(const Assignment& row, const seglog::LogView& log, const ReplicaState& own,
+                         const Reconciliation& needed);
 
 // What a new owner knows about another member of the in-sync set.
 struct MemberAnswer {
@@ -51,10 +62,18 @@ struct Takeover {
   Offset lost_up_to{0};
 };
 
+// What an owner knows about its own log.
+enum class Completeness : std::uint8_t {
+  suspect,  // damage may hide a marker
+  unknown,  // it looks whole, as it would after a restore or with its last commit damaged
+  proven,   // this process has seen it complete, and it still has all that it had then
+};
+
 // Decides whether the owner of a used partition may begin its epoch. `others` are the other members
-// of the in-sync set. `suspect` says that damage may hide a marker of the owner's log. `spares`
-// is the number of replicas outside the set whose nodes are not marked dead.
+// of the in-sync set. `spares` is the number of replicas outside the set whose nodes are not marked
+// dead.
 Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const ReplicaState& own,
-                         bool suspect, const std::vector<MemberAnswer>& others, std::size_t spares);
+                         Completeness completeness, const std::vector<MemberAnswer>& others,
+                         std::size_t spares);
 
 }  // namespace narad::replication

@@ -15,8 +15,8 @@ namespace {
 constexpr Nanos kConsumerStoreDelay = std::chrono::seconds(1);
 
 // Returns null once the partition is closing.
-FollowerRole* role_of(const storage::Pin& followed) {
-  return dynamic_cast<FollowerRole*>(followed->role.get());
+std::shared_ptr<FollowerRole> role_of(const storage::Pin& followed) {
+  return std::dynamic_pointer_cast<FollowerRole>(followed->role);
 }
 
 }  // namespace
@@ -26,36 +26,50 @@ FollowerRole::FollowerRole(Env& env, const storage::OpenPartition& opened)
 
 void FollowerRole::keep(std::string consumers) {
   consumers_ = std::move(consumers);
+  digest_ = digest_of_copy(consumers_);
   if (!std::exchange(scheduled_, true)) tasks_.spawn("follower: consumer state", store_later());
 }
 
 Task<void> FollowerRole::store_later() {
   while (!consumers_.empty()) {
     co_await sleep_for(env_, kConsumerStoreDelay);
-    co_await store();
+    (void)co_await store();  // the owner learns of a failure, and sends the copy again
   }
   scheduled_ = false;
 }
 
-Task<void> FollowerRole::store() {
+Task<Result<void>> FollowerRole::store() {
   const auto turn = co_await storing_.lock();
-  if (consumers_.empty()) co_return;
+  if (consumers_.empty()) co_return ok();
   auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_,
               copy = std::exchange(consumers_, {}), now = env_.clock.wall_millis()] {
     return store_consumer_copy(fs, directory, incarnation, copy, now);
   };
-  if (const auto stored = co_await blocking(env_, "follower consumer state", std::move(job));
-      !stored) {
-    NARAD_LOG_WARN(
-        env_.log,
-        "a follower cannot store consumer state; a failover would deliver acked messages again",
-        {"partition", to_string(log_->name())}, {"error", stored.error()});
-  }
+  const auto stored = co_await blocking(env_, "follower consumer state", std::move(job));
+  if (stored) co_return ok();
+  if (consumers_.empty()) digest_ = 0;
+  NARAD_LOG_WARN(
+      env_.log,
+      "a follower cannot store consumer state; a failover would deliver acked messages again",
+      {"partition", to_string(log_->name())}, {"error", stored.error()});
+  co_return stored;
+}
+
+Task<Result<std::string>> FollowerRole::offer() {
+  (void)co_await store();
+  const auto turn = co_await storing_.lock();
+  if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
+  auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_,
+              end = log_->view()->hwm, now = env_.clock.wall_millis()] {
+    return offer_consumers(fs, directory, incarnation, end, now);
+  };
+  co_return co_await blocking(env_, "follower consumer state", std::move(job));
 }
 
 Task<void> FollowerRole::stop() {
+  stopped_ = true;
   // A cancelled write would go on beside the next user of the files, so this waits for it first.
-  co_await store();
+  (void)co_await store();
   co_await tasks_.stop();
   // An append that was admitted in the last epoch ends before this node acts as the owner.
   (void)co_await log_->quiesced_view();
@@ -153,30 +167,24 @@ Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& ca
   }
   const Reconciliation needed = view ? reconcile(*view, call) : Reconciliation{Step::replace};
   if (needed.step == Step::keep) co_return pin;
-  const FollowerRole* role = pin ? role_of(*pin) : nullptr;
+  const auto role = pin ? role_of(*pin) : nullptr;
   if (role != nullptr && role->copied_in == call.to.epoch && own.end.segment >= call.oldest)
     co_return pin;
   pin.reset();
 
-  if (needed.step == Step::cut) {
-    if (needed.at.offset < std::min(own.committed, own.end.offset) && !view->may_lack_markers) {
-      ++context_.stats.losses;
-      NARAD_LOG_ERROR(context_.env.log,
-                      "the owner lacks committed records of this replica; they move to a .cut file",
-                      {"partition", to_string(call.to.id)}, {"from", needed.at.offset},
-                      {"to", own.end.offset});
-    }
+  NARAD_CO_TRY(const Row row, check(caller, call.to));
+  const OldFiles old = view ? judge_old_files(*row, *view, own, needed) : OldFiles{};
+  const bool cuts = needed.step == Step::cut && !old.lost;
+  if (cuts) {
     NARAD_CO_TRY(co_await cut(caller, call.to, needed.at));
   } else if (call.chunk && call.chunk->from == seglog::Position{call.oldest, 0, call.oldest}) {
-    const bool disposable = needed.step == Step::replace_expired ||
-                            (view && view->hwm == Offset(0) && own.committed == Offset(0));
-    NARAD_CO_TRY(co_await replace(caller, call, disposable));
+    NARAD_CO_TRY(co_await replace(caller, call, old));
   } else {
     co_return pin;
   }
   NARAD_CO_TRY(pin, co_await open(call.to));
-  FollowerRole* const reopened = pin ? role_of(*pin) : nullptr;
-  if (reopened != nullptr && needed.step != Step::cut) {
+  const auto reopened = pin ? role_of(*pin) : nullptr;
+  if (reopened != nullptr && !cuts) {
     reopened->copied_in = call.to.epoch;
   } else if (reopened == nullptr || reconcile(*(*pin)->log->view(), call).step != Step::keep) {
     co_return Error(Errc::unavailable, "this replica's log changed while it was being compared");
@@ -204,7 +212,7 @@ Task<Result<void>> Followers::cut(const std::string& caller, const ReplicaRef& r
 }
 
 Task<Result<void>> Followers::replace(const std::string& caller, const AppendCall& call,
-                                      bool disposable) {
+                                      OldFiles old) {
   const ReplicaRef& ref = call.to;
   NARAD_CO_TRY(const datadir::Disk disk, usable_disk(context_, ref.disk));
   NARAD_CO_TRY(context_.partitions.health().check_mounted_for_replica(disk));
@@ -213,8 +221,13 @@ Task<Result<void>> Followers::replace(const std::string& caller, const AppendCal
     NARAD_TRY(check(caller, ref));
     return ok();
   };
-  auto work = beginning_of(
-      context_, row, {ref.id, disk, call.log, call.chunk.value_or(seglog::Chunk{}), disposable});
+  seglog::Chunk first = call.chunk.value_or(seglog::Chunk{});
+  const seglog::Position marker = call.markers.front().at;
+  const bool reaches_a_marker =
+      marker.segment < first.from.segment ||
+      (marker.segment == first.from.segment && marker.byte < first.bytes.size());
+  auto work = beginning_of(context_, row,
+                           {ref.id, disk, call.log, std::move(first), old, reaches_a_marker});
   const auto replaced =
       co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(work));
   if (!replaced) {
@@ -222,6 +235,7 @@ Task<Result<void>> Followers::replace(const std::string& caller, const AppendCal
     co_return replaced.error();
   }
   if (row->used) ++context_.stats.logs_replaced;
+  if (old.lost) ++context_.stats.losses;
   co_return ok();
 }
 
@@ -239,6 +253,12 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
     };
     NARAD_CO_TRY(co_await log->with_log("follower consumer state", std::move(forget)));
     NARAD_CO_TRY(co_await log->give_up_from(end));
+    NARAD_CO_TRY(check(caller, call.to));
+  }
+  // This comes before the append, because the state may refer to records that this log has lost.
+  std::string offered;
+  if (const auto role = role_of(pin); role && call.asks_consumers) {
+    NARAD_CO_TRY(offered, co_await role->offer());
     NARAD_CO_TRY(check(caller, call.to));
   }
   log->commit_up_to(call.committed);
@@ -264,11 +284,10 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
 
   ReplicaState state = state_now(*pin.shared());
   state.matched = true;
-  // The consumer state refers to records up to the caller's high watermark.
-  if (!call.consumers.empty() && state.end.offset >= call.committed && role_of(pin) != nullptr) {
-    role_of(pin)->keep(std::move(call.consumers));
-    state.took_consumers = true;
-  }
+  if (state.last_epoch == call.to.epoch && state.end.offset >= call.committed)
+    context_.note_complete(call.to.id, state);
+  NARAD_CO_TRY(co_await take_consumers(call, pin, state));
+  if (state.consumers) state.consumers->own = std::move(offered);
   if (const auto& sealed = *log->view()->sealed;
       !sealed.empty() && sealed.front().end <= call.oldest) {
     seglog::RetentionRule rule;
@@ -277,6 +296,24 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
     (void)co_await log->apply_retention(rule);  // the next call tries again
   }
   co_return state;
+}
+
+Task<Result<void>> Followers::take_consumers(AppendCall& call, const storage::Pin& pin,
+                                             ReplicaState& state) {
+  const auto role = role_of(pin);
+  if (!role) co_return Error(Errc::unavailable, "the partition is closing");
+  // The consumer state refers to records up to the caller's high watermark.
+  if (!call.consumers.empty() && state.end.offset >= call.committed) {
+    role->keep(std::move(call.consumers));
+    state.took_consumers = true;
+  }
+  if (call.stores_consumers) {
+    // A new owner discards the acks above its stored high watermark.
+    NARAD_CO_TRY(co_await pin->log->store_hwm());
+    NARAD_CO_TRY(co_await role->store());
+  }
+  state.consumers = role->held();
+  co_return ok();
 }
 
 }  // namespace narad::replication

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "internal/replication/replicas/context.h"
+#include "internal/replication/replicas/replica_files.h"
 #include "pkg/async/task_group.h"
 
 namespace narad::replication {
@@ -18,6 +19,11 @@ class FollowerRole final : public storage::ReplicaRole {
   FollowerRole(Env& env, const storage::OpenPartition& opened);
 
   void keep(std::string consumers);
+  // Writes the copy that is waiting, if there is one.
+  Task<Result<void>> store();
+  // Returns what offer_consumers() does, for the log as it is.
+  Task<Result<std::string>> offer();
+  HeldConsumers held() const { return {digest_, consumers_.empty() && !storing_.locked()}; }
   Task<Result<void>> wait_until_shared() override { co_return ok(); }
   bool busy() const override { return false; }
   Task<void> stop() override;
@@ -28,13 +34,14 @@ class FollowerRole final : public storage::ReplicaRole {
 
  private:
   Task<void> store_later();
-  Task<void> store();
 
   Env& env_;
   const Incarnation incarnation_;
   const std::shared_ptr<Partition> log_;
-  std::string consumers_;  // empty if nothing is waiting
+  std::string consumers_;     // empty if nothing is waiting
+  std::uint64_t digest_ = 0;  // of the last copy; 0 if there was none, or it could not be stored
   bool scheduled_ = false;
+  bool stopped_ = false;
   Mutex storing_;
   TaskGroup tasks_;
 };
@@ -64,7 +71,9 @@ class Followers {
   Task<Result<std::optional<storage::Pin>>> match(const std::string& caller,
                                                   const AppendCall& call);
   Task<Result<void>> cut(const std::string& caller, const ReplicaRef& ref, seglog::Position at);
-  Task<Result<void>> replace(const std::string& caller, const AppendCall& call, bool disposable);
+  Task<Result<void>> replace(const std::string& caller, const AppendCall& call, OldFiles old);
+  // Handles the consumer state of a call whose records have been appended.
+  Task<Result<void>> take_consumers(AppendCall& call, const storage::Pin& pin, ReplicaState& state);
   Task<Result<ReplicaState>> apply(const std::string& caller, AppendCall& call, storage::Pin pin);
 
   Context& context_;

@@ -7,6 +7,8 @@ namespace narad::replication {
 namespace {
 
 constexpr std::uint8_t kBodyVersion = 1;
+constexpr int kAsksConsumers = 1;
+constexpr int kStoresConsumers = 2;
 
 void write_text(ByteWriter& out, std::string_view text) {
   out.varint(text.size());
@@ -72,16 +74,22 @@ std::string encode(const ReplicaState& state) {
   write_position(out, state.end);
   out.varint(state.committed.value());
   for (const bool flag : {state.failing, state.matched, state.took_consumers}) out.u8(flag ? 1 : 0);
+  if (!state.consumers) return to_text(bytes);
+  out.u64(state.consumers->digest);
+  out.u8(state.consumers->stored ? 1 : 0);
+  write_text(out, state.consumers->own);
   return to_text(bytes);
 }
 
 Result<ReplicaState> decode_state(std::string_view body) {
   ByteReader in(as_bytes(body));
   if (in.u8() != kBodyVersion) in.fail();
-  const ReplicaState state{LogId(in.u64()),     RaftIndex(in.varint()), read_position(in),
-                           Offset(in.varint()), in.u8() != 0,           in.u8() != 0,
-                           in.u8() != 0};
-  return if_well_formed(in, state);
+  ReplicaState state{LogId(in.u64()),     RaftIndex(in.varint()), read_position(in),
+                     Offset(in.varint()), in.u8() != 0,           in.u8() != 0,
+                     in.u8() != 0};
+  if (in.ok() && in.remaining() > 0)
+    state.consumers = HeldConsumers{in.u64(), in.u8() != 0, read_text(in)};
+  return if_well_formed(in, std::move(state));
 }
 
 std::string encode(const AppendCall& call) {
@@ -94,14 +102,18 @@ std::string encode(const AppendCall& call) {
   out.u8(call.throttled ? 1 : 0);
   write_text(out, call.consumers);
   out.u8(call.chunk ? 1 : 0);
-  if (!call.chunk) return to_text(bytes);
+  // Releases up to 0.12.0 ignore these flags, which come last.
+  const int flags =
+      (call.asks_consumers ? kAsksConsumers : 0) | (call.stores_consumers ? kStoresConsumers : 0);
+  const std::string trailer(flags != 0 ? 1 : 0, static_cast<char>(flags));
+  if (!call.chunk) return to_text(bytes) + trailer;
   write_position(out, call.chunk->from);
   out.varint(call.chunk->end.value());
   out.u8(call.chunk->damaged ? 1 : 0);
   out.varint(call.chunk->bytes.size());
   std::string body;
-  body.reserve(bytes.size() + call.chunk->bytes.size());
-  body.append(as_chars(bytes)).append(as_chars(call.chunk->bytes));
+  body.reserve(bytes.size() + call.chunk->bytes.size() + trailer.size());
+  body.append(as_chars(bytes)).append(as_chars(call.chunk->bytes)).append(trailer);
   return body;
 }
 
@@ -122,6 +134,9 @@ Result<AppendCall> decode_append(std::string_view body) {
     const ByteView frames = in.bytes(in.varint());
     chunk.bytes.assign(frames.begin(), frames.end());
   }
+  const std::uint8_t flags = in.ok() && in.remaining() > 0 ? in.u8() : 0;
+  call.asks_consumers = (flags & kAsksConsumers) != 0;
+  call.stores_consumers = (flags & kStoresConsumers) != 0;
   const bool own_epoch_last = call.markers.empty() || call.markers.back().epoch == call.to.epoch;
   if (call.to.epoch == RaftIndex(0) || call.log == LogId(0) || !own_epoch_last) in.fail();
   return if_well_formed(in, std::move(call));

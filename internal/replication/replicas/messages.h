@@ -21,6 +21,14 @@ struct ReplicaRef {
   friend bool operator==(const ReplicaRef&, const ReplicaRef&) = default;
 };
 
+// What a follower says about its consumer state. Releases up to 0.12.0 say nothing.
+struct HeldConsumers {
+  std::uint64_t digest = 0;  // of the last copy that it took since it opened the partition, or 0
+  bool stored = false;       // that copy is durable
+  std::string own = {};      // a copy of what it had stored, if the call asked for that
+  friend bool operator==(const HeldConsumers&, const HeldConsumers&) = default;
+};
+
 // What a replica holds. It is the response to both calls.
 struct ReplicaState {
   LogId log{0};             // 0 if the replica has no usable log
@@ -32,6 +40,7 @@ struct ReplicaState {
   // consumer state.
   bool matched = false;
   bool took_consumers = false;
+  std::optional<HeldConsumers> consumers = {};
   friend bool operator==(const ReplicaState&, const ReplicaState&) = default;
 };
 
@@ -46,7 +55,9 @@ struct AppendCall {
   seglog::Markers markers;  // the owner's; left out once the follower has the last of them
   std::optional<seglog::Chunk> chunk;
   bool throttled = false;
-  std::string consumers;  // a copy of the consumer state (consumer_copy.h), or empty
+  std::string consumers;          // a copy of the consumer state (consumer_copy.h), or empty
+  bool asks_consumers = false;    // the follower is to return its own
+  bool stores_consumers = false;  // the follower is to make its copy durable before it responds
 };
 
 std::string encode(const ReplicaRef& ref);

@@ -26,12 +26,15 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       reopen_(std::move(reopen)),
       core_(context.options.silence, context.env.clock.mono()),
       capture_(context.env, opened),
+      doubts_consumers_(!context.is_complete(id_, own_state()) ||
+                        delivery_->stats().state_unreadable_total > 0),
       decide_(context.env),
       news_(context.env),
       activity_(context.env),
       progress_(context.env),
       capture_due_(context.env),
       tasks_(context.env) {
+  if (delivery_->stats().state_unreadable_total > 0) delivery_->rewrite();
   log_->observe_writes(this);
   tasks_.spawn("replica owner", run());
   tasks_.spawn("replica owner: watch", watch());
@@ -47,6 +50,7 @@ Task<void> Owner::stop() {
   co_await tasks_.stop();
   if (senders_) co_await senders_->stop();
   log_->observe_writes(nullptr);
+  if (has_led_) context_.note_complete(id_, own_state());
   if (const Row row = current(); row && core_.may_resume(*row) && !log_->writing_since()) {
     context_.pause_writing(id_, own_state());
   }
@@ -60,11 +64,6 @@ Row Owner::current() const {
 }
 
 bool Owner::busy() const { return changing_disks_ || core_.busy(own_log()); }
-
-Task<void> Owner::wait_until_idle(Deadline deadline) {
-  while (!stopped_ && busy() && !deadline.passed(context_.env))
-    (void)co_await progress_.wait_for(deadline.left(context_.env));
-}
 
 Task<Result<void>> Owner::wait_until_shared() {
   while (!stopped_ && core_.refusal().empty() && !log_->accepts_commits())
@@ -148,9 +147,12 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
     return !row->is_in_sync(replica) && member != nullptr &&
            member->status != metastore::MemberStatus::dead;
   });
-  const Takeover takeover =
-      decide_takeover(*row, row.min_in_sync, own_state(), log_->view()->may_lack_markers, others,
-                      static_cast<std::size_t>(spares));
+  const bool proven = has_led_ || context_.is_complete(id_, own_state());
+  const Completeness completeness = log_->view()->may_lack_markers ? Completeness::suspect
+                                    : proven                       ? Completeness::proven
+                                                                   : Completeness::unknown;
+  const Takeover takeover = decide_takeover(*row, row.min_in_sync, own_state(), completeness,
+                                            others, static_cast<std::size_t>(spares));
   const Error silent(Errc::unavailable,
                      cat("its in-sync replica on ", nodes_of(takeover.members),
                          " does not answer, and may hold records that the owner lacks"));
@@ -186,6 +188,7 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
 
 Task<void> Owner::lead() {
   Row row = current();
+  has_led_ = true;
   core_.begin_epoch(*row, row.min_in_sync);
   senders_ = std::make_unique<TaskGroup>(context_.env);
   for (std::size_t i = 0; i < core_.followers(); ++i) senders_->spawn("replica sender", send_to(i));

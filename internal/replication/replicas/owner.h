@@ -5,7 +5,8 @@
 // nothing but the markers. Runs on the node's loop. See docs/internals/replication.md.
 //
 // owner.cpp has the epochs and the proposals, owner_sending.cpp the calls to the followers,
-// owner_hand_over.cpp the planned change of owner, and owner_move.cpp its part in a move.
+// owner_consumers.cpp the consumer state, owner_hand_over.cpp the planned change of owner, and
+// owner_move.cpp its part in a move.
 #include <deque>
 #include <memory>
 #include <optional>
@@ -29,7 +30,9 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
         std::function<void()> reopen);
 
   Task<Result<void>> wait_until_shared() override;
-  Task<void> share_consumers(Nanos timeout) override;
+  Task<Result<void>> share_consumers(Nanos timeout) override;
+  bool doubts_consumers() const override { return doubts_consumers_; }
+  Task<void> gather_consumers() override;
   std::string why_waiting() const override { return core_.refusal(); }
   bool grants_leases() const override { return core_.handing() == Handing::no; }
   void call_followers() override;
@@ -44,8 +47,8 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   void begin_hand_over(std::vector<PartitionReplica> successors, bool leave);
   // Returns once no hand-over is running.
   Task<void> hand_over_ended();
-  // Returns once busy() is false, or the deadline has passed.
-  Task<void> wait_until_idle(Deadline deadline);
+  // Sends the followers all that they lack. Returns once they have it, or the deadline has passed.
+  Task<void> flush(Deadline deadline);
 
   // Fills in how far the partition's move has got with its copies.
   void report_move(wire::MoveReport& report) const;
@@ -101,6 +104,12 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   Task<Result<seglog::Chunk>> read_older(seglog::Position from, std::uint64_t bytes_max);
   std::optional<seglog::Chunk> recent_from(seglog::Position from) const;
   Task<void> capture_consumers();
+  // Returns true once the core has a copy with all changes so far.
+  Task<bool> capture_now(Deadline deadline);
+  // Takes the consumer state that a follower has offered.
+  void take_offer(std::string_view bytes);
+  Task<void> merge_offers();
+  Task<void> merge(ConsumerCopy offer);
 
   Context& context_;
   const TopicPartition id_;
@@ -112,6 +121,7 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
 
   OwnerCore core_;
   RaftIndex seen_version_{0};
+  bool has_led_ = false;  // since the partition was opened, so its log is complete
   bool resigning_ = false;
   bool changing_disks_ = false;
   std::unique_ptr<MoveProgress> move_;  // null until the partition first moves
@@ -119,6 +129,9 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   std::deque<seglog::Chunk> recent_;  // the writes that are not committed yet
 
   ConsumerCapture capture_;
+  int awaiting_capture_ = 0;         // calls of capture_now()
+  std::deque<ConsumerCopy> offers_;  // that wait to be merged
+  bool doubts_consumers_;
 
   Event decide_;       // wakes run()
   Event news_;         // wakes the senders

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/replication/replicas/consumer_codec.h"
 #include "pkg/base/assert.h"
 
 namespace narad::replication {
@@ -116,14 +117,21 @@ std::optional<std::vector<PartitionReplica>> OwnerCore::next_proposal(const Assi
 
 OwnerCore::News OwnerCore::news_for(std::size_t i, const OwnLog& log) const {
   const Link& link = current().links[i];
-  if (link.call_due || link.end != log.end || link.consumers != consumers_version_)
+  if (link.call_due || link.end != log.end || !link.has_offered || lacks_consumers(link) ||
+      owes_storage(link))
     return News::urgent;
-  if (link.committed == log.committed) return News::none;
+  if (link.committed == log.committed)
+    return link.stored < link.consumers ? News::storage : News::none;
   return handing_ == Handing::flushing ? News::urgent : News::watermark;
 }
 
 void OwnerCore::call_all() {
-  for (std::size_t i = 0; i < followers(); ++i) current().links[i].call_due = true;
+  for (std::size_t i = 0; i < followers(); ++i) {
+    Link& link = current().links[i];
+    link.call_due = true;
+    link.has_offered = false;
+    link.consumers = link.stored = 0;
+  }
 }
 
 bool OwnerCore::begin_call(std::size_t i, const OwnLog& log) {
@@ -156,10 +164,17 @@ void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::Log
       call.chunk ? call.chunk->end : link.end.value_or(seglog::Position{}).offset;
   const bool fits =
       consumers_.size() + (call.chunk ? call.chunk->bytes.size() : 0) <= content_bytes_max;
-  if (link.consumers != consumers_version_ && reaches >= call.committed && fits)
-    call.consumers = consumers_;
-  link.sent = {anew && call.chunk.has_value(), !call.consumers.empty(), consumers_version_,
-               call.committed, view.end()};
+  if (lacks_consumers(link) && reaches >= call.committed && fits) call.consumers = consumers_;
+  call.asks_consumers = !link.has_offered;
+  call.stores_consumers =
+      owes_storage(link) || (!call.consumers.empty() && link.stored < demanded_);
+  link.sent = {anew && call.chunk.has_value(),
+               !call.consumers.empty(),
+               call.asks_consumers,
+               consumers_digest_,
+               consumers_version_,
+               call.committed,
+               view.end()};
   if (!call.throttled) link.called_at = now;
 }
 
@@ -179,7 +194,7 @@ Result<void> OwnerCore::on_answer(std::size_t i, const ReplicaState& state, cons
     return Error(Errc::data_loss, "a follower has bytes of this epoch that the owner's log lacks");
   }
   if (state.matched) link.committed = sent.committed;
-  if (state.took_consumers) link.consumers = sent.consumers_version;
+  if (state.matched) note_consumers(link, state);
   // Without the markers, a follower cannot tell whether its log is of any use.
   const bool was_compared = !link.end || !progress.has_marker;
   const bool wrote = link.end && state.end != *link.end;
@@ -194,6 +209,19 @@ Result<void> OwnerCore::on_answer(std::size_t i, const ReplicaState& state, cons
   return ok();
 }
 
+void OwnerCore::note_consumers(Link& link, const ReplicaState& state) {
+  link.has_offered = link.has_offered || link.sent.asks_consumers;
+  if (state.took_consumers) {
+    link.consumers = link.sent.consumers_version;
+    link.consumers_digest = link.sent.consumers_digest;
+  }
+  if (state.consumers && state.consumers->digest != link.consumers_digest) {
+    link.consumers = link.stored = 0;  // it has restarted, or could not store the copy
+  } else if (!state.consumers || state.consumers->stored) {
+    link.stored = link.consumers;
+  }
+}
+
 void OwnerCore::on_call_failed(std::size_t i) {
   current().links[i] = {};
   FollowerProgress& progress = current().in_sync.followers()[i];
@@ -206,15 +234,25 @@ void OwnerCore::on_call_failed(std::size_t i) {
 bool OwnerCore::set_consumers(std::string copy) {
   if (copy.empty() || copy == consumers_) return false;
   consumers_ = std::move(copy);
+  consumers_digest_ = digest_of_copy(consumers_);
   ++consumers_version_;
   return true;
 }
 
-bool OwnerCore::consumers_shared(std::uint64_t version) const {
+bool OwnerCore::consumers_stored(const Assignment& row, std::uint64_t version) const {
+  std::size_t members = 1;
   for (std::size_t i = 0; i < followers(); ++i) {
-    if (!follower(i).failing && current().links[i].consumers < version) return false;
+    if (row.is_in_sync(follower(i).replica) && current().links[i].stored >= version) ++members;
   }
-  return true;
+  return members == row.in_sync.size();
+}
+
+bool OwnerCore::consumers_gathered(const Assignment& row) const {
+  for (std::size_t i = 0; i < followers(); ++i) {
+    const bool awaited = row.is_in_sync(follower(i).replica) && !follower(i).failing;
+    if (awaited && !current().links[i].has_offered) return false;
+  }
+  return epoch_ && !merging_;
 }
 
 // ---- delays ------------------------------------------------------------------------------------
@@ -265,14 +303,15 @@ bool OwnerCore::busy(const OwnLog& log) const {
   if (!refusal_.empty()) return false;
   for (std::size_t i = 0; i < followers(); ++i) {
     if (!follower(i).failing && end_of(i) != log.end) return true;
+    if (!follower(i).failing && current().links[i].stored < consumers_version_) return true;
   }
-  return !consumers_shared(consumers_version_);
+  return false;
 }
 
 void OwnerCore::check_invariants() const {
   for (std::size_t i = 0; i < followers(); ++i) {
     const Link& link = current().links[i];
-    NARAD_ASSERT(link.consumers <= consumers_version_);
+    NARAD_ASSERT(link.stored <= link.consumers && link.consumers <= consumers_version_);
     NARAD_ASSERT(!link.needs_new_log || !link.end, "only a log that is of use has an end");
     NARAD_ASSERT(!follower(i).joining || follower(i).has_marker);
   }

@@ -93,11 +93,12 @@ class OwnerCore {
 
   enum class News : std::uint8_t {
     none,
+    storage,    // only the question whether it has stored the consumer state by now
     watermark,  // only a new high watermark, which may wait for bytes to travel with
     urgent,
   };
   News news_for(std::size_t i, const OwnLog& log) const;
-  // Makes a call to every follower due, even without news.
+  // Makes a call to every follower due, even without news, and compares the consumer state again.
   void call_all();
   // Starts a call. Returns whether it carries bytes of the log, which then begin at send_from().
   bool begin_call(std::size_t i, const OwnLog& log);
@@ -120,8 +121,14 @@ class OwnerCore {
   bool set_consumers(std::string copy);
   const std::string& consumers() const { return consumers_; }
   std::uint64_t consumers_version() const { return consumers_version_; }
-  // Whether every working follower has at least that version.
-  bool consumers_shared(std::uint64_t version) const;
+  // Makes the followers store at least that version at once.
+  void demand_storage(std::uint64_t version) { demanded_ = std::max(demanded_, version); }
+  // Whether every other member of the in-sync set has stored it. REQUIRES: an epoch.
+  bool consumers_stored(const Assignment& row, std::uint64_t version) const;
+  // No follower is sent a copy before it has offered its own, nor while an offer is being merged.
+  void set_merging(bool merging) { merging_ = merging; }
+  // Whether the offers of all working members of the in-sync set have been merged.
+  bool consumers_gathered(const Assignment& row) const;
 
   // ---- Delays. Time before `awake_since` does not count, because the process was paused.
 
@@ -151,6 +158,8 @@ class OwnerCore {
   struct Sent {
     bool new_log = false;  // the call carried the start of the log
     bool has_consumers = false;
+    bool asks_consumers = false;
+    std::uint64_t consumers_digest = 0;
     std::uint64_t consumers_version = 0;
     Offset committed{0};
     seglog::Position own_end = {};  // where the owner's log ended when the call was prepared
@@ -162,6 +171,9 @@ class OwnerCore {
     bool call_due = false;                // even without news
     Offset committed{0};                  // as last sent
     std::uint64_t consumers = 0;          // the version of the copy that it has taken
+    std::uint64_t consumers_digest = 0;   // of that copy
+    std::uint64_t stored = 0;             // the version that it has made durable
+    bool has_offered = false;             // its own consumer state
     std::optional<Nanos> called_at = {};  // while a call that is not throttled is in flight
     Sent sent = {};
 
@@ -179,6 +191,13 @@ class OwnerCore {
 
   Epoch& current();
   const Epoch& current() const;
+  bool lacks_consumers(const Link& link) const {
+    return link.consumers != consumers_version_ && link.has_offered && !merging_;
+  }
+  bool owes_storage(const Link& link) const {
+    return link.stored < std::min(demanded_, link.consumers);
+  }
+  static void note_consumers(Link& link, const ReplicaState& state);
   bool writes_in(const Assignment& row) const { return epoch() == row.owner_epoch && !failure_; }
 
   const Nanos silence_;
@@ -190,6 +209,9 @@ class OwnerCore {
   Handing handing_ = Handing::no;
   std::string consumers_;
   std::uint64_t consumers_version_ = 0;
+  std::uint64_t consumers_digest_ = 0;
+  std::uint64_t demanded_ = 0;  // a version
+  bool merging_ = false;
 };
 
 }  // namespace narad::replication

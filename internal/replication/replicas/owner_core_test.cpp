@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "internal/replication/replicas/consumer_codec.h"
+
 namespace narad::replication {
 namespace {
 
@@ -182,7 +184,9 @@ TEST_F(SteppedOwner, ConsumerState_IsSentIfItFitsAndCountsOnceTaken) {
   EXPECT_TRUE(core.busy(log));
   call(kC);
   EXPECT_EQ(answer(kC, holding(2)).error().code(), Errc::unavailable);
-  EXPECT_TRUE(core.consumers_shared(core.consumers_version())) << "c is failing";
+  EXPECT_FALSE(core.consumers_stored(row, core.consumers_version())) << "c is still in sync";
+  apply_in_sync({on("a"), on("b")});
+  EXPECT_TRUE(core.consumers_stored(row, core.consumers_version()));
   EXPECT_EQ(core.first_responsive({on("c"), on("b")}), kB);
 }
 
@@ -204,6 +208,38 @@ TEST_F(SteppedOwner, SilentMemberAtATakeover_IsDroppedOnlyAfterTheSilence) {
   EXPECT_TRUE(core.may_drop_silent(now + 999ms, now + 1s));
   core.on_compared();
   EXPECT_FALSE(core.may_drop_silent(now + 5s, now + 5s));
+}
+
+TEST_F(SteppedOwner, ConsumerState_IsSentOnlyAfterTheFollowersOwnHasBeenMerged) {
+  write_up_to(2);
+  core.set_consumers("acks");
+  const AppendCall first = call(kB);
+  EXPECT_TRUE(first.asks_consumers);
+  EXPECT_EQ(first.consumers, "");
+  ASSERT_TRUE(answer(kB, holding(2)));
+  core.set_merging(true);
+  EXPECT_EQ(call(kB).consumers, "");
+  core.set_merging(false);
+  EXPECT_EQ(call(kB).consumers, "acks");
+}
+
+TEST_F(SteppedOwner, FollowerRestartsBeforeItStoresTheConsumerState_IsSentItAgain) {
+  confirm_all(2);
+  core.set_consumers("acks");
+  call(kB);
+  ReplicaState state = holding(2);
+  state.took_consumers = true;
+  state.consumers = {digest_of_copy("acks"), false};
+  ASSERT_TRUE(answer(kB, state));
+  EXPECT_EQ(core.news_for(kB, log), OwnerCore::News::storage);
+  EXPECT_EQ(call(kB).consumers, "");
+  state.took_consumers = false;
+  state.consumers = {0, true};
+  ASSERT_TRUE(answer(kB, state));
+  core.demand_storage(core.consumers_version());
+  const AppendCall again = call(kB);
+  EXPECT_EQ(again.consumers, "acks");
+  EXPECT_TRUE(again.stores_consumers);
 }
 
 }  // namespace

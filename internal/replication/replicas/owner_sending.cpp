@@ -19,9 +19,8 @@ constexpr Nanos kSendRetryMin = std::chrono::milliseconds(50);
 constexpr Nanos kSendRetryMax = std::chrono::seconds(1);
 // How long a new high watermark waits for bytes to travel with.
 constexpr Nanos kWatermarkDelay = std::chrono::milliseconds(500);
-constexpr Nanos kCaptureInterval = std::chrono::milliseconds(100);
-// A copy is sent as a whole, so a large one is taken less often.
-constexpr std::size_t kCaptureBytesPerInterval = 256 << 10;
+// A follower stores the consumer state a second after it has taken it.
+constexpr Nanos kStorageDelay = std::chrono::milliseconds(1250);
 // Frames and a copy that would not fit into one call together are sent one after the other.
 constexpr std::size_t kCallContentBytesMax = peer::call_bytes_max(peer::Lane::replica) - (1 << 20);
 
@@ -58,7 +57,7 @@ void Owner::call_followers() {
 }
 
 Task<void> Owner::wait_for_news(std::size_t follower) {
-  std::optional<Deadline> watermark_due;
+  std::optional<Deadline> due;
   for (;;) {
     const OwnerCore::News news = core_.news_for(follower, own_log());
     if (news == OwnerCore::News::urgent) break;
@@ -66,9 +65,11 @@ Task<void> Owner::wait_for_news(std::size_t follower) {
       co_await news_.wait();
       continue;
     }
-    if (!watermark_due) watermark_due = Deadline::after(context_.env, kWatermarkDelay);
-    if (watermark_due->passed(context_.env)) break;
-    (void)co_await news_.wait_for(watermark_due->left(context_.env));
+    const Deadline latest = Deadline::after(
+        context_.env, news == OwnerCore::News::storage ? kStorageDelay : kWatermarkDelay);
+    if (!due || latest.at() < due->at()) due = latest;
+    if (due->passed(context_.env)) break;
+    (void)co_await news_.wait_for(due->left(context_.env));
   }
 }
 
@@ -111,6 +112,7 @@ Task<Result<void>> Owner::send_once(std::size_t follower) {
                    kAppendPath, encode(call), call.throttled ? kCatchUpDeadline : kAppendDeadline));
   const Result<void> taken = core_.on_answer(follower, state, current().assignment, own_log());
   if (!taken && taken.error().code() == Errc::data_loss) write_failed(taken.error());
+  if (taken && state.matched && state.consumers) take_offer(state.consumers->own);
   co_return taken;
 }
 
@@ -158,33 +160,6 @@ Task<Result<seglog::Chunk>> Owner::read_older(seglog::Position from, std::uint64
     reopen_();
     co_return Error(Errc::data_loss, "the owner's log is damaged");
   }
-}
-
-Task<void> Owner::capture_consumers() {
-  for (;;) {
-    auto copy = co_await capture_.capture();
-    const bool captured = copy.has_value();
-    if (captured && core_.set_consumers(std::move(copy).value())) news_.notify_all();
-    if (captured) progress_.notify_all();
-    if (!captured || core_.handing() != Handing::flushing) {
-      const std::size_t intervals =
-          captured ? 1 + core_.consumers().size() / kCaptureBytesPerInterval : 10;
-      (void)co_await capture_due_.wait_for(kCaptureInterval * intervals);
-    }
-    if (captured) co_await capture_.changed();
-  }
-}
-
-Task<void> Owner::share_consumers(Nanos timeout) {
-  const Deadline end = Deadline::after(context_.env, timeout);
-  const delivery::StateChanges wanted = capture_.changes();
-  const auto may_wait = [&] { return !stopped_ && core_.epoch() && !end.passed(context_.env); };
-  capture_due_.notify_all();
-  while (may_wait() && !capture_.includes(wanted))
-    (void)co_await progress_.wait_for(end.left(context_.env));
-  const std::uint64_t version = core_.consumers_version();
-  while (may_wait() && !core_.consumers_shared(version))
-    (void)co_await progress_.wait_for(end.left(context_.env));
 }
 
 }  // namespace narad::replication

@@ -1,19 +1,36 @@
 #include "internal/replication/replicas/replica_files.h"
 
+#include <algorithm>
+
+#include "internal/core/model/feature_level.h"
 #include "internal/replication/replicas/consumer_copy.h"
 #include "pkg/base/text.h"
+#include "pkg/seglog/copied_file.h"
 
 namespace narad::replication {
 namespace {
 
 // Clears the partition's path for a new log. Blocking.
 Result<void> set_aside(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
-                       const TopicPartition& id, bool disposable) {
+                       const TopicPartition& id, const OldFiles& old) {
   NARAD_TRY(const auto names, fs.list(datadir::partition_path(disk, id)));
   if (names.empty()) return ok();
-  // Proof: the log holds no record, or only records that the owner's retention has removed.
-  if (disposable || seglog::is_unfinished_replica(names))
+  const bool copied = std::ranges::count(names, seglog::kCopiedName) > 0;
+  // Proof: each of its records was never committed, or the owner has it or has let it expire.
+  if (old.disposable || (old.disposable_if_copied && copied) ||
+      seglog::is_unfinished_replica(names))
     return datadir::delete_partition_data(fs, log, disk, id);
+  if (old.lost) {
+    const std::string note = cat("the owner lacks offsets ", old.lost->from, " to ",
+                                 old.lost->to.value() - 1, ", which may have been committed");
+    NARAD_TRY(const std::string path, datadir::quarantine_partition(fs, disk, id, note));
+    NARAD_LOG_ERROR(log,
+                    "the owner lacks records of this replica that may have been committed; they "
+                    "are delivered only after a salvage",
+                    {"partition", to_string(id)}, {"from", old.lost->from}, {"to", old.lost->to},
+                    {"path", path}, {"remedy", "see narad cluster quarantine"});
+    return ok();
+  }
   NARAD_TRY(const std::string path,
             datadir::quarantine_partition(
                 fs, disk, id, "this replica's log could not be continued from the owner's"));
@@ -40,9 +57,12 @@ storage::Partitions::Work beginning_of(const Context& context, const Row& row, N
           caught_up = context.metastore.caught_up()](FileSystem& fs) -> Result<std::string> {
     NARAD_TRY(storage::check_topic_mounted(fs, r.disk, r.id.topic, self, *view));
     NARAD_TRY(storage::prepare_directory(fs, log, r.disk, r.id, unused, *view, caught_up));
-    NARAD_TRY(set_aside(fs, log, r.disk, r.id, r.disposable));
+    NARAD_TRY(set_aside(fs, log, r.disk, r.id, r.old));
     const std::string directory = datadir::partition_path(r.disk, r.id);
     NARAD_TRY(make_directories(fs, directory));
+    if (!r.reaches_a_marker && view->feature_level >= kPartialFailuresFeatureLevel) {
+      NARAD_TRY(fs.open(join_path(directory, seglog::kCopiedName), OpenMode::create));
+    }
     NARAD_TRY(seglog::create_replica(fs, directory, r.log, r.first));
     return std::string();
   };

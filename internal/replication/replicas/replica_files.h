@@ -2,6 +2,7 @@
 // Begins and cuts the files of a replica that is closed. The work blocks, and runs within
 // storage::Partitions::with_closed().
 #include "internal/replication/replicas/context.h"
+#include "internal/replication/replicas/divergence.h"
 #include "pkg/seglog/replica.h"
 
 namespace narad::replication {
@@ -14,9 +15,8 @@ struct NewReplica {
   datadir::Disk disk;
   LogId log{0};
   seglog::Chunk first;  // the beginning of the owner's oldest segment
-  // Whether files that are in the way hold no record that retention keeps. If not, they are
-  // quarantined.
-  bool disposable = false;
+  OldFiles old = {};    // those that are in the way are quarantined, unless they are disposable
+  bool reaches_a_marker = true;  // `first` does
 };
 storage::Partitions::Work beginning_of(const Context& context, const Row& row, NewReplica replica);
 

@@ -148,7 +148,8 @@ TEST(Reconcile, LogThatCannotBeContinued_IsReplaced) {
   using Step = Reconciliation::Step;
   EXPECT_EQ(reconciled({marker(1, 0)}, 5, {marker(2, 0)}).step, Step::replace);
   EXPECT_EQ(reconciled({marker(1, 0)}, 5, {marker(1, 0)}, 50).step, Step::replace_expired);
-  EXPECT_EQ(reconciled({marker(1, 0)}, 9, {marker(1, 0), marker(3, 6)}, 50).step, Step::replace);
+  EXPECT_EQ(reconciled({marker(1, 0)}, 9, {marker(1, 0), marker(3, 6)}, 50).step,
+            Step::replace_expired);
 }
 
 TEST(Reconcile, LogThatEndsWhereTheOwnersBegins_IsContinued) {
@@ -163,7 +164,7 @@ ReplicaState log_with(std::uint64_t epoch, std::uint64_t end, std::uint64_t comm
 
 TEST(Takeover, MemberThatIsFurthestAhead_GetsThePartition) {
   const Takeover takeover =
-      decide_takeover(row_with("abc"), 2, log_with(1, 5), false,
+      decide_takeover(row_with("abc"), 2, log_with(1, 5), Completeness::proven,
                       {{members("b")[0], log_with(1, 9)}, {members("c")[0], log_with(2, 4)}}, 1);
   EXPECT_EQ(takeover.step, Takeover::Step::hand_over);
   EXPECT_EQ(takeover.members, members("c"));
@@ -171,7 +172,7 @@ TEST(Takeover, MemberThatIsFurthestAhead_GetsThePartition) {
 
 TEST(Takeover, SilentMember_IsPassedOverOnlyIfDroppedDeadOrLost) {
   const auto step = [](std::uint32_t min_in_sync, bool dead, bool lost) {
-    return decide_takeover(row_with("ab"), min_in_sync, log_with(1, 5), false,
+    return decide_takeover(row_with("ab"), min_in_sync, log_with(1, 5), Completeness::proven,
                            {{members("b")[0], std::nullopt, dead, lost}}, 1)
         .step;
   };
@@ -184,7 +185,8 @@ TEST(Takeover, SilentMember_IsPassedOverOnlyIfDroppedDeadOrLost) {
 TEST(Takeover, DeadMember_IsAwaitedIfNoOtherReplicaCanTakeItsPlace) {
   const std::vector<MemberAnswer> dead{{members("b")[0], std::nullopt, true}};
   const auto step = [&](std::size_t spares) {
-    return decide_takeover(row_with("ab"), 2, log_with(1, 5), false, dead, spares).step;
+    return decide_takeover(row_with("ab"), 2, log_with(1, 5), Completeness::proven, dead, spares)
+        .step;
   };
   EXPECT_EQ(step(0), Takeover::Step::wait);
   EXPECT_EQ(step(1), Takeover::Step::write);
@@ -193,10 +195,13 @@ TEST(Takeover, DeadMember_IsAwaitedIfNoOtherReplicaCanTakeItsPlace) {
 TEST(Takeover, OwnerThatLacksCommittedRecords_WaitsForADeadMemberUntilItIsPromoted) {
   Assignment row = row_with("ab");
   const std::vector<MemberAnswer> dead{{members("b")[0], std::nullopt, true}};
-  EXPECT_EQ(decide_takeover(row, 1, log_with(1, 5, 8), false, dead, 1).step, Takeover::Step::wait);
-  EXPECT_EQ(decide_takeover(row, 1, log_with(1, 5), true, dead, 1).step, Takeover::Step::wait);
+  EXPECT_EQ(decide_takeover(row, 1, log_with(1, 5, 8), Completeness::proven, dead, 1).step,
+            Takeover::Step::wait);
+  EXPECT_EQ(decide_takeover(row, 1, log_with(1, 5), Completeness::suspect, dead, 1).step,
+            Takeover::Step::wait);
   row.promoted_epoch = RaftIndex(2);
-  const Takeover promoted = decide_takeover(row, 1, log_with(1, 5, 8), false, dead, 1);
+  const Takeover promoted =
+      decide_takeover(row, 1, log_with(1, 5, 8), Completeness::proven, dead, 1);
   EXPECT_EQ(promoted.step, Takeover::Step::write);
   EXPECT_EQ(promoted.lost_up_to, Offset(8));
 }
@@ -218,6 +223,59 @@ TEST(ReplicaMessages, Append_SurvivesEncodingAndNoPrefixDecodes) {
   EXPECT_EQ(encode(read), body);
   for (std::size_t size = 0; size < body.size(); ++size)
     EXPECT_FALSE(decode_append(body.substr(0, size))) << size;
+}
+
+TEST(Takeover, OwnerThatCannotProveItsLog_PassesADeadMemberOnlyWithMinInSyncAnswers) {
+  const MemberAnswer dead{members("b")[0], std::nullopt, true};
+  const MemberAnswer answering{members("c")[0], log_with(1, 5)};
+  const auto step = [](const Assignment& row, const std::vector<MemberAnswer>& others) {
+    return decide_takeover(row, 2, log_with(1, 5), Completeness::unknown, others, 1).step;
+  };
+  Assignment pair = row_with("ab");
+  EXPECT_EQ(step(pair, {dead}), Takeover::Step::wait);
+  EXPECT_EQ(step(row_with("abc"), {dead, answering}), Takeover::Step::write);
+  pair.promoted_epoch = RaftIndex(2);
+  EXPECT_EQ(step(pair, {dead}), Takeover::Step::write);
+}
+
+TEST(Takeover, SilentMemberThatCannotBeDropped_IsPassedOnlyWithProofAndASpare) {
+  const auto step = [](Completeness completeness, std::size_t spares) {
+    const MemberAnswer silent{row_with("ab").in_sync.back(), std::nullopt};
+    return decide_takeover(row_with("ab"), 2, log_with(1, 5), completeness, {silent}, spares).step;
+  };
+  EXPECT_EQ(step(Completeness::proven, 1), Takeover::Step::write);
+  EXPECT_EQ(step(Completeness::proven, 0), Takeover::Step::wait);
+  EXPECT_EQ(step(Completeness::unknown, 1), Takeover::Step::wait);
+}
+
+TEST(OldFiles, RecordsAfterTheCut_AreLostIfKnownCommittedOrGivenUpByAPromotion) {
+  seglog::LogView log;
+  log.sealed = std::make_shared<std::vector<seglog::SegmentInfo>>();
+  log.hwm = Offset(9);
+  const Reconciliation cut{Reconciliation::Step::cut, at(6)};
+  const OffsetRange rest{Offset(6), Offset(9)};
+  Assignment row = row_with("ab");
+  EXPECT_EQ(judge_old_files(row, log, log_with(1, 9, 6), cut).lost, std::nullopt);
+  EXPECT_EQ(judge_old_files(row, log, log_with(1, 9, 7), cut).lost, rest);
+  row.promoted_epoch = RaftIndex(2);
+  EXPECT_EQ(judge_old_files(row, log, log_with(1, 9, 6), cut).lost, rest);
+  EXPECT_EQ(judge_old_files(row, log, log_with(2, 9, 6), cut).lost, std::nullopt);
+  EXPECT_FALSE(
+      judge_old_files(row, log, log_with(2, 9, 6), {Reconciliation::Step::replace}).disposable)
+      << "a log without a common marker may be of any origin";
+}
+
+TEST(OldFiles, CopyThatNeverReachedAMarker_IsDisposableUnlessAnOwnerWasPromoted) {
+  seglog::LogView log;
+  log.sealed = std::make_shared<std::vector<seglog::SegmentInfo>>();
+  log.hwm = Offset(9);
+  const Reconciliation replace{Reconciliation::Step::replace};
+  Assignment row = row_with("ab");
+  EXPECT_FALSE(judge_old_files(row, log, log_with(0, 9, 9), replace).disposable);
+  EXPECT_TRUE(judge_old_files(row, log, log_with(0, 9, 9), replace).disposable_if_copied);
+  EXPECT_FALSE(judge_old_files(row, log, log_with(1, 9, 9), replace).disposable_if_copied);
+  row.promoted_epoch = RaftIndex(2);
+  EXPECT_FALSE(judge_old_files(row, log, log_with(0, 9, 9), replace).disposable_if_copied);
 }
 
 }  // namespace

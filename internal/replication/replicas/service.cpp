@@ -20,8 +20,6 @@ constexpr Nanos kLaggingInterval = std::chrono::milliseconds(500);
 constexpr Nanos kResignInterval = std::chrono::seconds(1);
 // The successor may not have applied its ownership at the first of these.
 constexpr std::array<Nanos, 2> kWakeDelays{std::chrono::milliseconds(250), std::chrono::seconds(2)};
-// The last acks are captured within a tenth of a second.
-constexpr Nanos kStopDelayMin = std::chrono::milliseconds(120);
 constexpr Nanos kStopDelayMax = std::chrono::milliseconds(500);
 // Idle partitions that are opened for one node at a time, and how long each keeps its place.
 constexpr std::size_t kOpenedAtOnce = 4;
@@ -30,6 +28,11 @@ constexpr Nanos kPlaceKept = std::chrono::seconds(5);
 // Returns null unless the partition is open and replicated.
 Owner* owner_of(const std::shared_ptr<storage::OpenPartition>& owned) {
   return owned ? dynamic_cast<Owner*>(owned->role.get()) : nullptr;
+}
+
+Task<bool> flush_owner(std::shared_ptr<Owner> owner, Deadline deadline) {
+  co_await owner->flush(deadline);
+  co_return true;
 }
 
 http::Response respond(const Result<ReplicaState>& state) {
@@ -90,13 +93,12 @@ void Service::start() {
 
 Task<void> Service::stop() {
   const Deadline deadline = Deadline::after(context_.env, kStopDelayMax);
-  const auto has_role = [](const auto& open) { return open->role != nullptr; };
-  if (std::ranges::any_of(context_.partitions.open_now(), has_role))
-    co_await sleep_for(context_.env, kStopDelayMin);
+  ConcurrentTasks flushes(context_.env);
   for (const auto& open : context_.partitions.open_now()) {
-    if (const auto owner = std::dynamic_pointer_cast<Owner>(open->role))
-      co_await owner->wait_until_idle(deadline);
+    if (auto owner = std::dynamic_pointer_cast<Owner>(open->role))
+      flushes.add(flush_owner(std::move(owner), deadline));
   }
+  co_await flushes.run();
   context_.partitions.replicate_with(nullptr);
   co_await tasks_.stop();
   // Otherwise an owner would propose to drop its followers once the connections are closed.

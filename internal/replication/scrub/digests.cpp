@@ -51,15 +51,18 @@ std::string encode(const StepDigest& step) {
   out.u8(step.damaged ? 1 : 0);
   out.u64(step.damage_from.value());
   out.u64(step.damage_to.value());
+  if (step.consumers_damaged) out.u8(1);
   return to_text(bytes);
 }
 
 Result<StepDigest> decode_step_digest(std::string_view body) {
   ByteReader in(as_bytes(body));
   if (in.u8() != kDigestVersion) in.fail();
-  const StepDigest step{Offset(in.u64()), Offset(in.u64()), read_position(in),
-                        Offset(in.u64()), in.u64(),         in.u64(),
-                        in.u8() != 0,     Offset(in.u64()), Offset(in.u64())};
+  const StepDigest step{Offset(in.u64()),  Offset(in.u64()),
+                        read_position(in), Offset(in.u64()),
+                        in.u64(),          in.u64(),
+                        in.u8() != 0,      Offset(in.u64()),
+                        Offset(in.u64()),  in.remaining() > 0 && in.u8() != 0};
   if (!in.ok()) return malformed_message();
   return step;
 }

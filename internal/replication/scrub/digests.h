@@ -40,6 +40,7 @@ struct StepDigest {
   bool damaged = false;
   Offset damage_from{0};
   Offset damage_to{0};
+  bool consumers_damaged = false;  // only in the answer to a call for no frames
   friend bool operator==(const StepDigest&, const StepDigest&) = default;
 };
 

@@ -73,6 +73,7 @@ std::string encode(const FetchCall& call) {
   out.u64(call.log.value());
   seglog::write_markers(out, call.markers);
   out.u8(call.may_lack_markers ? 1 : 0);
+  if (call.consumers != 0) out.u64(call.consumers);
   return to_text(bytes);
 }
 
@@ -85,6 +86,7 @@ Result<FetchCall> decode_fetch_call(std::string_view body) {
                  LogId(in.u64()),
                  seglog::read_markers(in),
                  in.u8() != 0};
+  if (in.ok() && in.remaining() >= sizeof(call.consumers)) call.consumers = in.u64();
   if (!in.ok()) return malformed_message();
   return call;
 }

@@ -32,6 +32,7 @@ struct FetchCall {
   LogId log{0};
   seglog::Markers markers;
   bool may_lack_markers = false;
+  std::uint64_t consumers = 0;  // in the report of a watermark: ConsumerCheck::digest, or 0
 };
 
 // Consecutive intact frames within the wanted range, or nullopt if the replica has none.

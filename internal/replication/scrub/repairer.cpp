@@ -6,6 +6,7 @@
 #include "internal/core/model/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
+#include "internal/replication/scrub/consumer_check.h"
 #include "internal/replication/scrub/segments.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/names.h"
@@ -211,8 +212,18 @@ Task<Result<void>> Repairer::open_and_repair(TopicPartition id, Incarnation inca
   co_return co_await report_watermark(std::move(id), incarnation, seglog::kNoOffset);
 }
 
+Task<Result<void>> Repairer::repair_consumers(TopicPartition id, Incarnation incarnation) {
+  NARAD_LOG_WARN(env_.log, "a replica's consumer state is damaged; it is being written again",
+                 {"partition", to_string(id)});
+  NARAD_CO_TRY(const storage::Pin pin, co_await open(id, incarnation));
+  if (pin->follower()) co_return co_await report_watermark(id, incarnation, seglog::kNoOffset);
+  pin->delivery->rewrite();
+  if (pin->role) pin->role->call_followers();
+  co_return ok();
+}
+
 Task<Result<void>> Repairer::report_watermark(TopicPartition id, Incarnation incarnation,
-                                              Offset watermark) {
+                                              Offset watermark, std::uint64_t consumers) {
   const metastore::ViewPtr state = metastore_.view();
   const Assignment* row = row_with(*state, id, incarnation, node_id());
   if (row == nullptr || row->owner_node == node_id()) co_return ok();
@@ -220,6 +231,7 @@ Task<Result<void>> Repairer::report_watermark(TopicPartition id, Incarnation inc
   call.id = std::move(id);
   call.incarnation = incarnation;
   call.wanted.from.offset = watermark;
+  call.consumers = consumers;
   NARAD_CO_TRY(co_await fetch(row->owner_node, kWatermarkPath, std::move(call)));
   co_return ok();
 }
@@ -253,23 +265,29 @@ Task<http::Response> Repairer::respond(Task<Result<Fetched>> finding) {
 Task<Result<Fetched>> Repairer::compare_watermark(std::string body) {
   NARAD_CO_TRY(const FetchCall call, decode_fetch_call(body));
   const Offset reported = call.wanted.from.offset;
-  if (const auto owned = partitions_.find_open(call.id)) {
-    if (owned->role && owned->log->hwm() != reported) owned->role->call_followers();
-    co_return Fetched();
-  }
   const metastore::ViewPtr state = metastore_.view();
   const Assignment* row = row_with(*state, call.id, call.incarnation, node_id());
   const datadir::Disk* disk = row != nullptr && row->owner_node == node_id()
                                   ? partitions_.data().disk(row->owner_disk)
                                   : nullptr;
   if (disk == nullptr) co_return no_replica(node_id(), call.id);
-  auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, call.id)] {
-    return view_of_files(fs, directory);
-  };
-  const auto stored = co_await blocking(env_, "replica watermark", std::move(job));
-  if (!stored || stored.value().hwm != reported) {
-    NARAD_CO_TRY(co_await open(call.id, call.incarnation));
+  const std::string directory = datadir::partition_path(*disk, call.id);
+  bool differs = false;
+  if (const auto owned = partitions_.find_open(call.id)) {
+    differs = owned->log->hwm() != reported;
+  } else {
+    auto job = [&fs = env_.fs, directory] { return view_of_files(fs, directory); };
+    const auto stored = co_await blocking(env_, "replica watermark", std::move(job));
+    differs = !stored || stored.value().hwm != reported;
   }
+  if (!differs && call.consumers != 0) {
+    const ConsumerCheck own =
+        co_await check_consumers(env_, state, call.id, call.incarnation, directory);
+    differs = own.digest != call.consumers;
+  }
+  if (!differs) co_return Fetched();
+  NARAD_CO_TRY(const storage::Pin pin, co_await open(call.id, call.incarnation));
+  if (pin->role) pin->role->call_followers();
   co_return Fetched();
 }
 

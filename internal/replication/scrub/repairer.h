@@ -26,6 +26,7 @@ class Repairer {
       : env_(env), metastore_(metastore), partitions_(partitions), caller_(caller) {}
 
   void add_route(peer::Server& server);
+  const datadir::DataDir& data() const { return partitions_.data(); }
 
   // Opens this node's replica, as the owner or as a follower.
   Task<Result<storage::Pin>> open(TopicPartition id, Incarnation incarnation);
@@ -36,9 +37,13 @@ class Repairer {
   // missing.
   Task<Result<void>> open_and_repair(TopicPartition id, Incarnation incarnation,
                                      seglog::LostRange offsets);
-  // Tells the owner this follower's stored high watermark. If its own is another, the owner calls
-  // its followers, which it would not do while the partition is idle. Does nothing on the owner.
-  Task<Result<void>> report_watermark(TopicPartition id, Incarnation incarnation, Offset watermark);
+  // Tells the owner this follower's stored high watermark, and the digest of its consumer state if
+  // that is not 0. If its own differ, the owner calls its followers, which it would not do while
+  // the partition is idle. Does nothing on the owner.
+  Task<Result<void>> report_watermark(TopicPartition id, Incarnation incarnation, Offset watermark,
+                                      std::uint64_t consumers = 0);
+  // Has this replica's damaged consumer state written again, with what the other replicas know.
+  Task<Result<void>> repair_consumers(TopicPartition id, Incarnation incarnation);
 
  private:
   // The repairs of one partition, which run one at a time.

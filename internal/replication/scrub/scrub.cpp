@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "internal/replication/scrub/consumer_check.h"
 #include "internal/replication/scrub/segments.h"
 #include "pkg/async/timeout.h"
 #include "pkg/seglog/names.h"
@@ -81,7 +82,14 @@ Task<void> Scrub::check_replica(Replica replica) {
                                              {segment.base, segment.end});
     throttle_.take_now(segment.bytes);
   }
-  (void)co_await repairer_.report_watermark(replica.id, replica.incarnation, view->hwm);
+  const ConsumerCheck consumers = co_await check_consumers(env_, metastore_.view(), replica.id,
+                                                           replica.incarnation, replica.directory);
+  if (consumers.damaged) {
+    (void)co_await repairer_.repair_consumers(replica.id, replica.incarnation);
+    co_return;
+  }
+  (void)co_await repairer_.report_watermark(replica.id, replica.incarnation, view->hwm,
+                                            consumers.digest);
 }
 
 Task<bool> Scrub::is_intact(const Replica& replica, seglog::LogViewPtr view, Offset segment) {

@@ -9,6 +9,7 @@
 #include "internal/core/model/names.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
+#include "internal/replication/scrub/consumer_check.h"
 #include "internal/replication/scrub/segments.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
@@ -97,6 +98,10 @@ Task<Result<wire::ReplicaComparison>> Verifier::compare_page(metastore::ViewPtr 
   StepDigests replicas = replicas_to_compare(*state, *row, page);
   DigestCall call{std::move(id), row->changed_at};
   co_await ask_all(call, replicas, page);
+  for (const auto& [node, first] : replicas) {
+    if (first.consumers_damaged)
+      page.differences.push_back({wire::ReplicaDifference::Kind::consumer_state, {node}});
+  }
   call.frames = resumed.value_or(common_frames(replicas));
 
   const Deadline deadline = Deadline::after(env_, kPageTime);
@@ -185,12 +190,17 @@ Task<Result<StepDigest>> Verifier::read_digest(DigestCall call) {
     co_return Error(Errc::unavailable, "its node has not caught up with the metadata");
   if (row->changed_at > call.version) co_return Error(Errc::conflict, "the replicas have changed");
   const Incarnation incarnation = row->incarnation;
+  // This comes first, because opening the partition may repair the state.
+  const bool consumers_damaged =
+      call.frames.empty() && co_await has_damaged_consumers(call.id, *row);
   NARAD_CO_TRY(const storage::Pin pin, co_await repairer_.open(call.id, incarnation));
   const std::shared_ptr<Partition> log = pin->log;
   const seglog::LogViewPtr view = log->view();
   const Offset segment = call.frames.from.segment;
-  if (call.frames.empty() || segment < view->oldest())
-    co_return StepDigest{.oldest = view->oldest(), .committed = log->hwm()};
+  if (call.frames.empty() || segment < view->oldest()) {
+    co_return StepDigest{
+        .oldest = view->oldest(), .committed = log->hwm(), .consumers_damaged = consumers_damaged};
+  }
 
   auto job = [&fs = env_.fs, directory = log->directory(), view, frames = call.frames] {
     return digest_frames(fs, directory, *view, frames, kDigestStepBytes);
@@ -204,6 +214,16 @@ Task<Result<StepDigest>> Verifier::read_digest(DigestCall call) {
   if (segment < settled->oldest()) co_return StepDigest{.oldest = settled->oldest()};
   if (step || step.error().os_errno() == EIO) start_repair(call.id, incarnation, segment);
   co_return step;
+}
+
+Task<bool> Verifier::has_damaged_consumers(TopicPartition id, Assignment row) {
+  const std::string* disk_id = row.disk_on(self_);
+  const datadir::Disk* disk = disk_id != nullptr ? repairer_.data().disk(*disk_id) : nullptr;
+  if (disk == nullptr) co_return false;
+  const ConsumerCheck found = co_await check_consumers(env_, metastore_.view(), id, row.incarnation,
+                                                       datadir::partition_path(*disk, id));
+  if (found.damaged) (void)co_await repairer_.repair_consumers(id, row.incarnation);
+  co_return found.damaged;
 }
 
 // The scrub finds the damage that is over the limit.

@@ -36,6 +36,8 @@ class Verifier {
   Task<Result<StepDigest>> ask(std::string node, DigestCall call);
   Task<http::Response> serve(std::string body);
   Task<Result<StepDigest>> read_digest(DigestCall call);
+  // Starts the repair too.
+  Task<bool> has_damaged_consumers(TopicPartition id, Assignment row);
   void start_repair(const TopicPartition& id, Incarnation incarnation, Offset segment);
   Task<void> repair(TopicPartition id, Incarnation incarnation, Offset segment);
 

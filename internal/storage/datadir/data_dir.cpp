@@ -414,6 +414,12 @@ Result<Incarnation> read_topic_incarnation(FileSystem& fs, const std::string& to
   return Incarnation(*value);
 }
 
+Result<std::string> first_topic_content(FileSystem& fs, const std::string& topic_directory) {
+  NARAD_TRY(auto names, list_content(fs, topic_directory));
+  std::erase(names, "topic.incarnation.tmp");
+  return names.empty() ? std::string() : names.front();
+}
+
 Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::string& topic,
                                   Incarnation incarnation) {
   const std::string path = topic_path(disk, topic);
@@ -426,13 +432,9 @@ Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::s
   }
   if (present.error().code() != Errc::not_found) return present.error();
   NARAD_TRY(make_directories(fs, path));
-  NARAD_TRY(auto names, list_content(fs, path));
-  for (const std::string& name : names) {
-    // A crash between mkdir and the incarnation file leaves at most the temporary.
-    if (name != "topic.incarnation.tmp") {
-      return Error(Errc::conflict, cat(path, " holds ", name, " but no topic.incarnation"));
-    }
-  }
+  NARAD_TRY(const std::string name, first_topic_content(fs, path));
+  if (!name.empty())
+    return Error(Errc::conflict, cat(path, " holds ", name, " but no topic.incarnation"));
   return replace_file(fs, join_path(path, kIncarnationName),
                       as_bytes(to_hex16(incarnation.value()) + "\n"));
 }
@@ -608,6 +610,7 @@ namespace {
 // file of zeros, which a power cut leaves of a write that never reached the disk, contains none.
 bool may_be_salvaged(FileSystem& fs, const std::string& directory, const std::string& name) {
   constexpr std::uint64_t kScanBytesMax = 16u << 20;
+  if (name.ends_with(seglog::kReplicaCutSuffix)) return false;
   if (!name.ends_with(seglog::kCutSuffix) && name.find(seglog::kStraySuffix) == name.npos) {
     return false;
   }
@@ -677,7 +680,9 @@ Result<std::size_t> count_unmarked_topics(FileSystem& fs, const std::vector<Disk
     NARAD_TRY(auto topics, list_topic_directories(fs, disk));
     for (const std::string& topic : topics) {
       const auto marker = read_topic_incarnation(fs, topic_path(disk, topic));
-      if (!marker && marker.error().code() == Errc::not_found) ++unmarked;
+      if (marker || marker.error().code() != Errc::not_found) continue;
+      const auto content = first_topic_content(fs, topic_path(disk, topic));
+      if (!content || !content.value().empty()) ++unmarked;
     }
   }
   return unmarked;

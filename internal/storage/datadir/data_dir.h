@@ -126,6 +126,10 @@ std::string partition_path(const Disk& disk, const TopicPartition& tp);
 // or the file is absent.
 Result<Incarnation> read_topic_incarnation(FileSystem& fs, const std::string& topic_directory);
 
+// Returns the name of something that is stored in the directory, or an empty string if it holds
+// only what an interrupted make_topic_directory() leaves behind.
+Result<std::string> first_topic_content(FileSystem& fs, const std::string& topic_directory);
+
 // Creates the directory of this incarnation of the topic if it is absent. Fails with conflict if
 // the existing directory belongs to another incarnation; call quarantine_topic() first.
 Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::string& topic,
@@ -162,7 +166,7 @@ Result<std::string> quarantine_partition(FileSystem& fs, const Disk& disk, const
 //
 // That proof does not cover the files that recovery took out of the log (`.cut`, `.stray`), because
 // moves do not copy them. If such files may hold a record, they and `hwm` are quarantined as by
-// quarantine_partition(), and a warning is logged.
+// quarantine_partition(), and a warning is logged. It does cover `.replica.cut` files.
 Result<void> delete_partition_data(FileSystem& fs, LogSink& log, const Disk& disk,
                                    const TopicPartition& tp);
 

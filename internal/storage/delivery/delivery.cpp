@@ -472,6 +472,30 @@ Result<std::uint64_t> Delivery::purge(Offset end) {
   return purged;
 }
 
+bool Delivery::adopt(const ConsumerPositions& positions, const DeliveryHistory& history) {
+  Impl& me = *impl_;
+  if (me.closing) return false;
+  const std::vector<OffsetRun> runs = me.table.adopt(positions, me.source->bounds().hwm);
+  me.pending.insert(me.pending.end(), runs.begin(), runs.end());
+  const bool takes_counts =
+      me.counters.state_unreadable_total > 0 && me.table.is_untouched() && !history.counts.empty();
+  if (takes_counts) me.table.restore(me.now(), history);
+  if (runs.empty() && !takes_counts) return false;
+  me.note_unsaved();
+  me.offer_and_arm();
+  return true;
+}
+
+void Delivery::rewrite() {
+  Impl& me = *impl_;
+  if (me.closing) return;
+  me.must_snapshot = true;
+  me.history_stored.reset();
+  if (me.history_file_exists && !std::exchange(me.history_unsaved, true))
+    me.history_changed.notify_all();
+  me.note_unsaved();
+}
+
 void Delivery::note_due_time(Offset offset, UnixMillis due) {
   Impl& me = *impl_;
   const std::optional<Nanos> until = me.wait_until(due);

@@ -158,6 +158,11 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Settles every record below `end` in memory, and returns how many were not settled. Fails with
   // unavailable when closing.
   Result<std::uint64_t> purge(Offset end);
+  // Takes over what another replica of the same log knows: its acks, and its delivery counts if the
+  // stored ones were unusable. Returns whether any of that was news.
+  bool adopt(const ConsumerPositions& positions, const DeliveryHistory& history);
+  // Writes the stored state again, because it was found damaged.
+  void rewrite();
   // Lists unsettled records without leasing them. Errors: those of the source.
   Task<Result<PeekPage>> peek(PeekRange range);
   // Call for a committed record that has a due time, so that it counts as delayed before a consumer

@@ -533,6 +533,32 @@ std::uint64_t LeaseTable::purge(Offset end) {
   return unsettled;
 }
 
+std::vector<OffsetRun> LeaseTable::adopt(const ConsumerPositions& other, Offset hwm) {
+  OffsetSet news;
+  const auto add = [&](OffsetRun run) {
+    run = {std::max(run.begin, frontier_), std::min(run.end, hwm)};
+    if (run.begin >= run.end) return;
+    for (const OffsetRun& gap : acked_.gaps_in(run)) news.insert(gap);
+  };
+  add({Offset(0), other.frontier});
+  for (const OffsetRun& run : other.acked_ahead) add(run);
+  // Their consumers must still be able to ack them.
+  for (const Offset leased : leased_in({frontier_, hwm})) news.erase({leased, leased.next()});
+  std::vector<OffsetRun> runs = news.runs();
+  const std::size_t entries = retries_.size();
+  for (const OffsetRun& run : runs) {
+    forget(run);
+    note_not_acked(run);
+    lost_.erase(run);
+    acked_.insert(run);
+  }
+  if (retries_.size() != entries) ++history_version_;
+  absorb();
+  // As after a start, these acks may exceed the limit.
+  if (!runs.empty()) restored_acks_ = acked_.size();
+  return runs;
+}
+
 bool LeaseTable::clamp(Offset hwm) {
   const OffsetRun beyond{hwm, Offset(~std::uint64_t{0})};
   bool forgot = frontier_ > hwm;

@@ -107,6 +107,11 @@ class LeaseTable {
   std::uint64_t advance_to(Offset oldest);
   // Settles every record below `end` and ends its lease. Returns how many were not settled.
   std::uint64_t purge(Offset end);
+  // Settles the records that another replica knows to be settled, except those that are leased.
+  // Returns the ones that were not settled.
+  std::vector<OffsetRun> adopt(const ConsumerPositions& other, Offset hwm);
+  // Whether no record has been leased or waits, so that restore() may be called.
+  bool is_untouched() const { return leases_.empty() && retries_.empty(); }
   // Forgets all state at or above `hwm`, so that records that later reuse those offsets are
   // delivered. Returns true if a settled position was forgotten; the stored state must then be
   // rewritten before the HWM rises.

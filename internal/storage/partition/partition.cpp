@@ -425,14 +425,22 @@ void Partition::commit_up_to(Offset end) {
   const Offset before = hwm();
   committed_below_ = end;
   finish_committed(before);
-  if (hwm_due_) return;
-  hwm_due_ = env_.clock.mono() + options_.hwm_interval;
-  wake_worker();
+  // The stored value tells a replica after a crash which records it must not give up silently. So
+  // it is written soon once the partition is quiet.
+  const Nanos now = env_.clock.mono();
+  const std::optional<Nanos> planned = hwm_due_;
+  if (!hwm_due_at_latest_) hwm_due_at_latest_ = planned.value_or(now + options_.hwm_interval);
+  hwm_due_ = std::min(*hwm_due_at_latest_, now + options_.hwm_interval / 5);
+  if (!planned || hwm_due_ < planned) wake_worker();
+}
+
+Task<Result<void>> Partition::store_hwm() {
+  return with_log("partition.hwm", [](seglog::SegmentedLog& log) { return log.persist_hwm(); });
 }
 
 Task<Result<void>> Partition::give_up_from(Offset end) {
   committed_below_ = std::min(committed_below_, end);
-  return with_log("partition.hwm", [](seglog::SegmentedLog& log) { return log.persist_hwm(); });
+  return store_hwm();
 }
 
 Task<Result<bool>> Partition::repair_segment(Offset segment) {
@@ -457,6 +465,7 @@ Task<void> Partition::maintain() {
       options_.timed(name(), written ? DiskWork::hwm : DiskWork::hwm_failed,
                      env_.clock.mono() - now);
     }
+    hwm_due_at_latest_.reset();
     hwm_due_.reset();  // set again below if it is still behind
     if (!written) {
       NARAD_LOG_WARN(env_.log, "high watermark not written; trying again",

@@ -196,6 +196,8 @@ class Partition {
   // Reports that the records below `end` are committed. The log may not hold all of them.
   void commit_up_to(Offset end);
   Offset known_committed() const { return committed_below_; }
+  // Makes hwm() durable now.
+  Task<Result<void>> store_hwm();
   // Durably forgets that records at or above `end` were committed, because they are lost.
   Task<Result<void>> give_up_from(Offset end);
   // When the running write began; nullopt if there is none.
@@ -289,8 +291,9 @@ class Partition {
   bool closing_ = false;
   bool log_closed_ = false;
   std::string latched_text_;
-  Nanos repair_due_{0};           // while latched
-  std::optional<Nanos> hwm_due_;  // set while the `hwm` file lags the high watermark
+  Nanos repair_due_{0};                     // while latched
+  std::optional<Nanos> hwm_due_at_latest_;  // however often a replica's commits put it off
+  std::optional<Nanos> hwm_due_;            // set while the `hwm` file lags the high watermark
   Nanos last_used_{0};
   PartitionStats stats_;
   WriteRate rate_;

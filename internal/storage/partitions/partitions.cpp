@@ -666,6 +666,9 @@ Task<Result<std::string>> Partitions::sweep_directory(const datadir::Disk& disk,
       return damaged_incarnation_error(disk, *row);
     NARAD_TRY(bool there, exists(fs, datadir::topic_path(disk, topic)));
     if (!there) return std::string();
+    NARAD_TRY(const auto content,
+              datadir::first_topic_content(fs, datadir::topic_path(disk, topic)));
+    if (content.empty()) return std::string();
     const auto known = stored ? std::optional(stored.value()) : std::nullopt;
     return clear_incarnation(fs, log, disk, topic, known, *view);
   };

@@ -37,10 +37,15 @@ class ReplicaRole {
   virtual Task<Result<void>> wait_until_shared() = 0;
   // Returns why commits are refused, or an empty string.
   virtual std::string why_waiting() const { return {}; }
-  // Makes an owner call its followers although it has nothing new for them.
+  // Makes an owner compare its log and consumer state with its followers' again.
   virtual void call_followers() {}
-  // Waits up to `timeout` until the followers have the consumer state as it is now.
-  virtual Task<void> share_consumers(Nanos timeout) { co_return; }
+  // Makes the consumer state, as it is now, durable on every in-sync follower. Fails with
+  // unavailable after `timeout`.
+  virtual Task<Result<void>> share_consumers(Nanos timeout) { co_return ok(); }
+  // Whether a follower may have a better consumer state, which the owner is about to take over.
+  virtual bool doubts_consumers() const { return false; }
+  // Waits briefly until the owner has done that.
+  virtual Task<void> gather_consumers() { co_return; }
   // False while the partition is being handed over.
   virtual bool grants_leases() const { return true; }
   // Whether the partition should not be closed as idle.

@@ -79,8 +79,8 @@ Task<Result<std::string>> compare_histories(Env& env, ReadCalls& owners, CopyInQ
       NARAD_CO_TRY(co_await damage.add(env, owners, copy, block));
       if (damage.full()) co_return damage.text();
     }
-    const std::vector<BlockInDoubt> blocks = in_doubt(segment, digests.value());
-    for (const BlockInDoubt& block : blocks) {
+    for (BlockInDoubt block : in_doubt(segment, digests.value())) {
+      if (copy.may_be_deleted) block.own_bytes = segment.bytes - block.from;
       NARAD_CO_TRY(std::string why, co_await compare_block(env, owners, copy, block));
       if (!why.empty()) co_return why;
     }

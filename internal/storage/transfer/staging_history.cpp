@@ -66,7 +66,7 @@ Result<BlockFrames> compare_block(FileSystem& fs, const std::string& directory, 
                                   const BlockInDoubt& block, const std::string& read, Scan scan) {
   const std::string path = join_path(directory, seglog::segment_name(block.base));
   NARAD_TRY(auto file, fs.open(path, OpenMode::read));
-  Bytes mine(read.size());
+  Bytes mine(std::min<std::uint64_t>(read.size(), block.own_bytes));
   NARAD_TRY(const std::size_t n, read_up_to(*file, mine, block.from));
   mine.resize(n);
   const Readings readings{block.from, to_text(mine), read};

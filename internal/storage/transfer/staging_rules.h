@@ -85,8 +85,9 @@ std::string lacks(const Listing& now, const std::vector<StagedSegment>& staged);
 struct BlockInDoubt {
   Offset base{0};
   std::uint64_t from = 0;
-  std::uint64_t bytes = 0;   // at the owner
-  std::uint64_t digest = 0;  // the owner's digest of those bytes
+  std::uint64_t bytes = 0;               // at the owner
+  std::uint64_t digest = 0;              // the owner's digest of those bytes
+  std::uint64_t own_bytes = UINT64_MAX;  // how much of the local block counts
   friend bool operator==(const BlockInDoubt&, const BlockInDoubt&) = default;
 };
 std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const SegmentDigests& now);

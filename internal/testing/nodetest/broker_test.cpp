@@ -59,11 +59,11 @@ class ThreeBrokers : public testing::Test {
   int leader = 0, follower = 0, third = 0;
 };
 
-TEST_F(ThreeBrokers, OwnerBehindACutLink_HoldsUpOneConsumeAndIsAskedAgainWhenItIsBack) {
+TEST_F(ThreeBrokers, OwnerThatIsCutOff_HoldsUpOneConsumeAndIsAskedAgainWhenItIsBack) {
   const Topic topic = create("orders", 3);
   produce(topic, partition_of(leader, topic), 20);
   produce(topic, partition_of(third, topic), 1);
-  c.net.block(follower - 1, third - 1);
+  for (const int other : {leader, follower}) c.net.block(other - 1, third - 1);
   int slow = 0;
   for (int n = 0; n < 30; ++n) {
     const Nanos began = c.sim.now();

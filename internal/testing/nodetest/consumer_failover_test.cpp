@@ -1,6 +1,8 @@
 // What a replicated partition's consumers, children and dead-letter topic see of a failover. Node 2
 // is the first owner.
 #include "internal/messages/backlog/backlog_tracker.h"
+#include "internal/messages/interface/queues.h"
+#include "internal/operations/interface/replicas.h"
 #include "internal/testing/nodetest/fanout_for_test.h"
 
 namespace narad::node {
@@ -54,6 +56,24 @@ class ConsumerFailover : public FanoutTest {
     return counts;
   }
   using Counts = std::map<int, std::uint32_t>;
+
+  // Flips a bit in both halves of each of the node's files whose name contains `part`.
+  void damage(int node, std::string_view part) {
+    sim::SimFs& disk = c.machine(node).disk();
+    for (const std::string& path : disk.all_paths()) {
+      if (path.find(part, path.rfind('/')) == std::string::npos) continue;
+      const std::size_t size = disk.seen_bytes(path).value_or(Bytes()).size();
+      for (const std::size_t at : {std::size_t{9}, size / 2 + 9})
+        disk.corrupt(path, at, std::byte{1});
+    }
+  }
+  std::vector<wire::ReplicaDifference> verify() {
+    const TopicPartition id{"orders", PartitionId(0)};
+    return c.on(1, c.running(1).node.replicas().compare(id, "")).value().differences;
+  }
+  Result<messages::PurgeReport> purge() {
+    return c.on(2, c.running(2).node.queues().purge(c.broker(2).view()->topics.get("orders"), {}));
+  }
 };
 
 TEST_F(ConsumerFailover, AcksCountsAndDelays_SurviveAndOnlyLiveLeasesAreRepeated) {
@@ -78,6 +98,66 @@ TEST_F(ConsumerFailover, FollowerWasDownDuringTheAcks_GetsThemWhenItReturns) {
   lose_owner();
   ASSERT_EQ(owner_of(c, parent), 3);
   EXPECT_EQ(deliveries(), Counts{});
+}
+
+TEST_F(ConsumerFailover, FollowersCrashBeforeTheyStoreTheAcks_TheyGetThemAgain) {
+  produce(3);
+  c.sim.run_for(5s);
+  EXPECT_EQ(consume_all(c, 2, parent).size(), 3u);
+  c.sim.run_for(300ms);
+  for (const int node : {1, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  for (const int node : {1, 3}) c.machine(node).boot();
+  c.sim.run_for(30s);
+  lose_owner();
+  EXPECT_EQ(deliveries(), Counts{});
+}
+
+TEST_F(ConsumerFailover, AllLosePowerAsAPurgeEnds_NothingComesBack) {
+  produce(5);
+  ASSERT_EQ(purge().value().messages, 5u);
+  for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  for (const int node : {1, 3}) c.machine(node).boot();
+  c.sim.run_for(20s);
+  EXPECT_EQ(deliveries(), Counts{});
+}
+
+TEST_F(ConsumerFailover, FollowersCannotStoreAPurge_ItIsNotComplete) {
+  produce(5);
+  for (const int node : {1, 3})
+    c.machine(node).disk().fail_call(sim::FsCall::pwrite, 1, true, 5, "/consumer.");
+  EXPECT_EQ(purge().error().code(), Errc::unavailable);
+}
+
+TEST_F(ConsumerFailover, SuccessorsAcksAndCursorAreDamaged_ItTakesThoseOfTheOtherReplica) {
+  const Topic child = attach();
+  produce(5);
+  catch_up();
+  EXPECT_EQ(consume_all(c, 2, parent).size(), 5u);
+  c.sim.run_for(5s);
+  damage(3, "consumer.");
+  damage(3, "audit");
+  lose_owner();
+  ASSERT_EQ(owner_of(c, parent), 3);
+  EXPECT_EQ(deliveries(), Counts{});
+  c.sim.run_for(5s);
+  EXPECT_EQ(received(child), numbers(0, 5));
+}
+
+TEST_F(ConsumerFailover, DamagedAcks_AreReportedByAComparisonAndRepairedByItOrTheScrub) {
+  produce(5);
+  EXPECT_EQ(consume_all(c, 2, parent).size(), 5u);
+  for (const int node : {2, 3}) {
+    c.sim.run_for(5s);
+    damage(node, "consumer.offset");
+    const wire::ReplicaDifference found{wire::ReplicaDifference::Kind::consumer_state,
+                                        {cat("n", node)}};
+    EXPECT_EQ(verify(), std::vector{found});
+    c.sim.run_for(5s);
+    EXPECT_TRUE(verify().empty());
+    damage(node, "consumer.offset");
+    c.sim.run_for(2min);
+    EXPECT_TRUE(verify().empty());
+  }
 }
 
 Task<bool> refresh_backlog(backlog::BacklogTracker& tracker) {

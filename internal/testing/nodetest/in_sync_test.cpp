@@ -1,5 +1,6 @@
 // One partition with three replicas, on whole nodes. Records are committed at the owner directly,
 // so that no ingress WAL can supply what a replica has lost.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "internal/operations/interface/replicas.h"
@@ -260,6 +261,48 @@ TEST_F(ThreeReplicas, OnlyThePromotedReplicaHasALog_ItDeliversOnceMinInSyncIsLow
   patch.min_in_sync = 1;
   ASSERT_TRUE(on(third, broker(third).alter_topic(topic.name, patch)));
   expect_all_delivered();
+}
+
+// Only the first owner and `second` are in sync for the last five records. The owner then dies, and
+// `second` returns without them.
+class RestoredBesideADeadReplica : public ThreeReplicas {
+ protected:
+  void SetUp() override {
+    ThreeReplicas::SetUp();
+    kill(third);
+    commit(1);
+    const Files earlier = files(second, "");
+    commit(5);
+    for (const int node : {first, second}) kill(node);
+    restore(second, earlier);
+    for (const int node : {second, third}) machine(node).boot();
+    sim.run_for(1min);
+  }
+};
+
+TEST_F(RestoredBesideADeadReplica, Partition_WaitsForItAndLosesNothing) {
+  EXPECT_FALSE(try_commit(second, 999));
+  sim.run_for(5s);
+  EXPECT_FALSE(try_commit(second, 999));
+  machine(first).boot();
+  expect_all_delivered();
+  expect_healed();
+}
+
+TEST_F(RestoredBesideADeadReplica, OperatorPromotes_TheReturningReplicaReportsAndKeepsTheRest) {
+  operations::Replicas& replicas = running(second).node.replicas();
+  (void)try_commit(second, 999);
+  ASSERT_TRUE(on(second, replicas.promote({id.topic, topic.incarnation, id.partition,
+                                           row().changed_at, cat("n", second)})));
+  commit(1);
+  machine(first).boot();
+  ASSERT_TRUE(sim.run_until([&] { return row().in_sync.size() == 3; }, 1min));
+  const std::vector<std::string> node{cat("n", first)};
+  const auto kept = on(first, admin(first).quarantine(node, 5s)).at(node[0]).value().copies;
+  ASSERT_EQ(kept.size(), 1u);
+  EXPECT_THAT(kept[0].why, ::testing::HasSubstr("lacks offsets 21 to 25"));
+  sim.run_for(10s);
+  EXPECT_TRUE(publishes(first, "narad_data_loss_events_total{kind=\"replica\"} 1"));
 }
 
 TEST_F(ThreeReplicas, OwnerRolledBackWhileAllWereDown_HandsOverAndLosesNothing) {

@@ -49,5 +49,20 @@ TEST(OrphanDirectories, SWP_20_OBS_6_AreCountedAndLeftToTheNextStartThatAnswersO
   EXPECT_EQ(orphans(c), 0);
 }
 
+TEST(OrphanDirectories, ThatAnInterruptedCreationLeft_AreNotQuarantined) {
+  Cluster c(5);
+  for (int i = 1; i <= 3; ++i) c.boot(i);
+  ASSERT_TRUE(c.sim.run_until([&] { return c.all_ready(); }, 2min));
+  sim::SimFs& disk = c.machine(1).disk();
+  ASSERT_TRUE(make_directories(disk, "/data/topics/begun"));
+  ASSERT_TRUE(replace_file(disk, "/data/topics/begun/topic.incarnation.tmp", as_bytes("0")));
+  c.machine(1).kill(sim::Machine::Kill::process_exit);
+  c.boot(1);
+  ASSERT_TRUE(c.sim.run_until([&] { return c.ready(1); }, 2min));
+  c.sim.run_for(70s);
+  EXPECT_TRUE(disk.list("/data/.quarantine").value().empty());
+  EXPECT_EQ(orphans(c), 0);
+}
+
 }  // namespace
 }  // namespace narad::node

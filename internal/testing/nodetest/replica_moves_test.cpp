@@ -5,6 +5,7 @@
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
 #include "internal/operations/interface/disks.h"
+#include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/four_nodes_for_test.h"
 
 namespace narad::node {
@@ -237,6 +238,50 @@ TEST_F(ReplicaZones, BothCopiesInOneZone_OneMovesOnceThePartitionIsUnpinned) {
   expect_settled();
   EXPECT_EQ(has_files(1) + has_files(2), 1);
   EXPECT_EQ(has_files(3) + has_files(4), 1);
+}
+
+class FormerOwner : public FourNodes {
+ protected:
+  // Node 2 is cut off with a record that only it has written, and loses the partition.
+  void SetUp() override {
+    FourNodes::SetUp();
+    create({"n2", "n3", "n4"});
+    net.partition({machine(2).id()});
+    running(2).tasks.spawn("commit", keep(commit_alone(running(2).node.partitions(), topic),
+                                          std::make_shared<std::optional<bool>>()));
+    ASSERT_TRUE(sim.run_until([&] { return row().owner_node != "n2"; }, 10s));
+    produce_some(*this, topic, 0, 3);
+  }
+
+  static Task<bool> commit_alone(storage::Partitions& partitions, Topic topic) {
+    const TopicPartition id{topic.name, PartitionId(0)};
+    const auto pin = co_await partitions.open(id, topic.incarnation, storage::OpenFor::commit);
+    CommitBatch batch{topic.incarnation, RaftIndex(0), OriginId(77), false, {}};
+    batch.records.push_back({Sequence(1), message_for(topic, id.partition, "uncommitted")});
+    co_return (co_await pin.value()->log->commit(std::move(batch))).has_value();
+  }
+  void move_away() {
+    ASSERT_TRUE(on(1, admin(1).start_move({id, "", "", 0, {"n3", "n4", "n1"}})));
+    ASSERT_TRUE(await_replicas("n3n4n1", 1min));
+  }
+  void expect_nothing_left() {
+    sim.run_for(2min);
+    for (const std::string& path : machine(2).disk().all_paths())
+      EXPECT_EQ(path.find("/topics/t/p0"), std::string::npos) << path;
+  }
+};
+
+TEST_F(FormerOwner, ItsTailIsCutAndItsReplicaMoves_NothingIsQuarantined) {
+  net.heal();
+  ASSERT_TRUE(await_replicas("n2n3n4", 1min));
+  move_away();
+  expect_nothing_left();
+}
+
+TEST_F(FormerOwner, ItsReplicaMovesBeforeItReturns_NothingIsQuarantined) {
+  move_away();
+  net.heal();
+  expect_nothing_left();
 }
 
 }  // namespace

@@ -230,6 +230,7 @@ TEST_F(Salvage, PowerCutsThroughout_LoseAndRepeatNothing) {
     while (c.machine(holder).up() && !complete) {
       const auto report = c.on(1, ask(CopyAction::salvage));
       complete = report && report.value().complete;
+      if (!report) c.sim.run_for(100ms);
     }
     if (c.machine(holder).up()) break;
     ++cuts;

@@ -141,6 +141,12 @@ CommandResult run(State& state, RaftIndex index, const RegisterMember& c) {
   member.disk_paths = c.disk_paths;
   member.disk_faults = c.disk_faults;
   member.zone = c.zone;
+  member.outlived = std::max(member.outlived, c.outlived);
+  // A new member has shared no record with those that left before it came.
+  if (old == nullptr && state.tombstones.size() > 0 &&
+      state.feature_level >= kPartialFailuresFeatureLevel) {
+    member.outlived = index;
+  }
   forget_removed_disks(state, member);
   member.version = c.version;
   member.feature_level = c.feature_level;
@@ -270,7 +276,9 @@ CommandResult run(State& state, RaftIndex index, const RemoveMember& c) {
   // Proof that the member is empty: `leaving` was set while no assignment named it, and no command
   // gives a partition to a leaving member.
   state.members.erase(c.id);
-  state.tombstones.put(std::make_shared<const Tombstone>(Tombstone{c.id, index, c.now}));
+  const bool was_empty =
+      state.feature_level >= kPartialFailuresFeatureLevel && gone.status == MemberStatus::alive;
+  state.tombstones.put(std::make_shared<const Tombstone>(Tombstone{c.id, index, c.now, was_empty}));
   state.versions.members = index;
   return done(std::move(gone));
 }

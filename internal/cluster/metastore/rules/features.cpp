@@ -76,12 +76,13 @@ bool uses_replication(const Command& command) {
 }  // namespace
 
 std::uint64_t level_needed(const Command& command) {
+  const auto* member = std::get_if<RegisterMember>(&command);
+  if (member != nullptr && member->outlived != RaftIndex(0)) return kPartialFailuresFeatureLevel;
   if (uses_sqs_features(command)) return kSqsFeatureLevel;
   if (uses_queue_features(command)) return kQueueFeatureLevel;
   if (uses_tiering(command)) return kTieringFeatureLevel;
   if (moves_replicas(command)) return kReplicaMovesFeatureLevel;
   if (uses_replication(command)) return kReplicationFeatureLevel;
-  const auto* member = std::get_if<RegisterMember>(&command);
   if (member != nullptr && !member->disk_faults.empty()) return kDiskFaultsFeatureLevel;
   if (const CreateTopic* topic = created_topic(command); topic && topic->check_letter_case) {
     return kClientsFeatureLevel;

@@ -109,6 +109,11 @@ void write_host_of(json::Writer& w, const std::string& node,
   const UnixMillis nearest = std::min(std::max(reported, period.begin), period.end);
   w.member("clock_offset_ms", reported.value() - nearest.value());
   if (host.previous_secret) w.member("previous_secret", true);
+  if (!host.broken_links.empty()) {
+    w.key("broken_links").begin_array();
+    for (const std::string& link : host.broken_links) w.value(link);
+    w.end_array();
+  }
   w.key("certificates").begin_array();
   for (const wire::ExpiringCertificate& c : host.certificates) {
     w.begin_object().member("use", c.use).member("subject", c.subject);

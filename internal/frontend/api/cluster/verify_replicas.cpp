@@ -1,4 +1,5 @@
 // Handler that compares the replicas of a partition.
+#include <array>
 #include <map>
 #include <utility>
 
@@ -30,8 +31,8 @@ std::string replica_comparison_body(const TopicPartition& id, const wire::Replic
   w.member("result", page.differences.empty() ? if_no_difference : "different");
   w.member("bytes", page.bytes).key("differences").begin_array();
   for (const wire::ReplicaDifference& found : page.differences) {
-    const bool damaged = found.kind == wire::ReplicaDifference::Kind::damaged;
-    w.begin_object().member("kind", damaged ? "damaged" : "diverged");
+    constexpr std::array kKinds{"damaged", "diverged", "consumer_state"};
+    w.begin_object().member("kind", kKinds.at(static_cast<std::size_t>(found.kind)));
     write_nodes(w, "nodes", found.nodes);
     w.member("segment", found.segment).member("from_offset", found.from);
     w.member("to_offset", found.to).end_object();

@@ -58,11 +58,16 @@ Error other_incarnation(const StaleCopy& copy) {
                                    " now belongs to a different incarnation"));
 }
 
-Result<void> check_copy_incarnation(FileSystem& fs, const datadir::Disk& disk,
-                                    const StaleCopy& copy) {
+// The copy was read without the topic's lock, perhaps while it was still written as a replica.
+Result<void> check_unchanged(FileSystem& fs, const datadir::Disk& disk, const StaleCopy& copy,
+                             const LocalCopy& seen) {
   NARAD_TRY(auto on_disk,
             datadir::read_topic_incarnation(fs, datadir::topic_path(disk, copy.partition.topic)));
   if (on_disk != copy.incarnation) return other_incarnation(copy);
+  NARAD_TRY(const LocalCopy now, read_local_copy(fs, copy.directory));
+  if (now.end != seen.end || now.log != seen.log || now.segments.size() != seen.segments.size()) {
+    return Error(Errc::conflict, "the copy has changed since it was checked");
+  }
   return ok();
 }
 
@@ -160,11 +165,7 @@ Task<Result<void>> StaleCopies::reclaim(StaleCopy copy, LocalCopy seen) {
   const bool unwritable = disk_fault::is_unwritable(partitions_.health().fault(copy.disk_id));
   auto work = [&log = env_.log, disk = *disk, copy, seen,
                unwritable](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(check_copy_incarnation(fs, disk, copy));
-    NARAD_TRY(LocalCopy now, read_local_copy(fs, copy.directory));
-    if (now.end != seen.end || now.log != seen.log) {
-      return Error(Errc::conflict, "the copy has changed since it was checked");
-    }
+    NARAD_TRY(check_unchanged(fs, disk, copy, seen));
     if (unwritable) return std::string();
     // Proof: our REQUIRES; the state shows the same owner, and the copy is as it was classified.
     NARAD_TRY(datadir::delete_partition_data(fs, log, disk, copy.partition));
@@ -180,12 +181,13 @@ Task<Result<void>> StaleCopies::reclaim(StaleCopy copy, LocalCopy seen) {
   co_return ok();
 }
 
-Task<Result<std::string>> StaleCopies::quarantine(StaleCopy copy, std::string why) {
+Task<Result<std::string>> StaleCopies::quarantine(StaleCopy copy, LocalCopy seen, std::string why) {
   const datadir::Disk* disk = data_.disk(copy.disk_id);
   if (disk == nullptr) co_return Error(Errc::unavailable, "the copy's disk is missing");
   auto may = [this, copy] { return still_stale(copy); };
-  auto work = [disk = *disk, copy, why = std::move(why)](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(check_copy_incarnation(fs, disk, copy));
+  auto work = [disk = *disk, copy, seen,
+               why = std::move(why)](FileSystem& fs) -> Result<std::string> {
+    NARAD_TRY(check_unchanged(fs, disk, copy, seen));
     return datadir::quarantine_partition(fs, disk, copy.partition, why);
   };
   auto path = co_await partitions_.with_closed(copy.partition, std::move(may), std::move(work),

@@ -22,7 +22,7 @@ class StaleCopies final : public StaleCopyStore {
   Task<Result<std::vector<StaleCopy>>> stale_copies() override;
   Task<Result<LocalCopy>> inspect(StaleCopy copy) override;
   Task<Result<void>> reclaim(StaleCopy copy, LocalCopy seen) override;
-  Task<Result<std::string>> quarantine(StaleCopy copy, std::string why) override;
+  Task<Result<std::string>> quarantine(StaleCopy copy, LocalCopy seen, std::string why) override;
   bool clock_trusted() const override { return clock_trusted_(); }
   Task<Result<bool>> has_copy(TopicPartition partition) override;
   void allow(RaftIndex move) override { allowed_.insert(move); }

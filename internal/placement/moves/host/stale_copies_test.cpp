@@ -232,14 +232,15 @@ Task<void> quarantine(StaleCopyFixture& w) {
   co_await w.flip();
   auto found = co_await w.copies->stale_copies();
   auto copy = found.value().front();
-  auto first = co_await w.copies->quarantine(copy, "the owner has less");
+  auto seen = co_await w.copies->inspect(copy);
+  auto first = co_await w.copies->quarantine(copy, seen.value(), "the owner has less");
   EXPECT_EQ(first.value(), cat(w.directory(), ".quarantine"));
   EXPECT_TRUE(exists(w.env.fs, join_path(first.value(), "hwm")).value());
   auto none = co_await w.copies->stale_copies();
   EXPECT_TRUE(none.value().empty()) << "a quarantined copy is no partition";
   // Another one at the same place: neither replaces the other.
   EXPECT_TRUE(make_directories(w.env.fs, w.directory()));
-  auto second = co_await w.copies->quarantine(copy, "the owner has less");
+  auto second = co_await w.copies->quarantine(copy, LocalCopy(), "the owner has less");
   EXPECT_EQ(second.value(), cat(w.directory(), ".quarantine.1"));
   EXPECT_TRUE(exists(w.env.fs, first.value()).value());
 }
@@ -278,7 +279,7 @@ Task<void> cut_off(StaleCopyFixture& w) {
   SweepTerms terms;
   terms.self = "here";
   EXPECT_EQ(classify_stale_copy(seen.value(), owner, terms).verdict, SweepVerdict::quarantine);
-  auto aside = co_await w.copies->quarantine(copy, "the owner has less");
+  auto aside = co_await w.copies->quarantine(copy, seen.value(), "the owner has less");
   EXPECT_TRUE(aside) << aside.error().text();
   EXPECT_EQ(read_local_copy(w.env.fs, aside.value()).value().end, Offset(3));
   auto acks = delivery::ConsumerFiles::open(w.env.fs, aside.value(), w.topic.incarnation.value(),
@@ -299,6 +300,8 @@ Task<void> changed_copy(StaleCopyFixture& w) {
   shorter.end = Offset(0);
   auto gone = co_await w.copies->reclaim(copy, shorter);
   EXPECT_EQ(gone.error().code(), Errc::conflict);
+  auto aside = co_await w.copies->quarantine(copy, LocalCopy(), "it holds files, but no segment");
+  EXPECT_EQ(aside.error().code(), Errc::conflict);
   EXPECT_TRUE(exists(w.env.fs, w.directory()).value());
 }
 TEST(StaleCopies, CopyThatIsNotWhatWasChecked_Stays) { in_world(changed_copy); }
@@ -319,7 +322,7 @@ Task<void> recreated(StaleCopyFixture& w) {
   if (w.row().owner_node == "here") co_await w.commit();
   auto gone = co_await w.copies->reclaim(copy, seen.value());
   EXPECT_EQ(gone.error().code(), Errc::conflict);
-  auto aside = co_await w.copies->quarantine(copy, "the owner has less");
+  auto aside = co_await w.copies->quarantine(copy, seen.value(), "the owner has less");
   EXPECT_EQ(aside.error().code(), Errc::conflict);
 }
 TEST(StaleCopies, SWP_12_SWP_13_RecreatedTopicRefusesTheReclaim) { in_world(recreated); }
@@ -334,7 +337,8 @@ Task<void> other_life(StaleCopyFixture& w) {
   EXPECT_TRUE(replace_file(w.env.fs, file, as_bytes(std::string("00000000000000aa\n"))));
   auto none = co_await w.copies->stale_copies();
   EXPECT_TRUE(none.value().empty());
-  auto aside = co_await w.copies->quarantine(copy, "the owner has less");
+  auto seen = read_local_copy(w.env.fs, w.directory());
+  auto aside = co_await w.copies->quarantine(copy, seen.value(), "the owner has less");
   EXPECT_EQ(aside.error().code(), Errc::conflict);
   EXPECT_TRUE(exists(w.env.fs, w.directory()).value());
 }
@@ -368,7 +372,8 @@ Task<void> coming_back(StaleCopyFixture& w) {
   co_await w.propose(std::move(back));
   auto none = co_await w.copies->stale_copies();
   EXPECT_TRUE(none.value().empty());
-  auto aside = co_await w.copies->quarantine(copy, "the owner has less");
+  auto seen = read_local_copy(w.env.fs, w.directory());
+  auto aside = co_await w.copies->quarantine(copy, seen.value(), "the owner has less");
   EXPECT_EQ(aside.error().code(), Errc::conflict);
   EXPECT_TRUE(exists(w.env.fs, w.directory()).value());
 }
@@ -423,7 +428,9 @@ Task<void> other_disk(StaleCopyFixture& w) {
   EXPECT_EQ(w.row().owner_disk, "other");
   auto found = co_await w.copies->stale_copies();
   EXPECT_EQ(found.value().size(), 1u);
-  auto aside = co_await w.copies->quarantine(found.value().front(), "the partition moved on");
+  auto seen = co_await w.copies->inspect(found.value().front());
+  auto aside =
+      co_await w.copies->quarantine(found.value().front(), seen.value(), "the partition moved on");
   EXPECT_TRUE(aside) << aside.error().text();
   EXPECT_FALSE(exists(w.env.fs, w.directory()).value());
 }

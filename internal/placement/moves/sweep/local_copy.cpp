@@ -1,12 +1,15 @@
 #include "internal/placement/moves/sweep/local_copy.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
+#include "pkg/seglog/copied_file.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/replica.h"
 
 namespace narad::moves {
 namespace {
@@ -15,7 +18,7 @@ constexpr std::size_t kScanWindow = 1u << 20;
 
 Result<void> find_segments(FileSystem& fs, const std::string& directory, LocalCopy& copy) {
   NARAD_TRY(auto names, fs.list(directory));
-  copy.empty_directory = names.empty();
+  copy.empty_directory = seglog::is_unfinished_replica(names);
   for (const std::string& name : names) {  // sorted, and so are the bases
     const auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix);
     copy.has_cut_files = copy.has_cut_files || name.ends_with(seglog::kCutSuffix);
@@ -43,7 +46,9 @@ Result<void> read_hwm(FileSystem& fs, const std::string& directory, LocalCopy& c
 }
 
 // Each control frame names the log, and the last commit of the segment before it.
-Result<void> read_controls(FileSystem& fs, const std::string& directory, LocalCopy& copy) {
+// Returns whether one of them lists a marker.
+Result<bool> read_controls(FileSystem& fs, const std::string& directory, LocalCopy& copy) {
+  bool has_marker = false;
   for (std::size_t i = copy.segments.size(); i-- > 0;) {
     const std::string path = join_path(directory, seglog::segment_name(copy.segments[i].base));
     NARAD_TRY(const auto check, seglog::read_control(fs, path));
@@ -53,31 +58,52 @@ Result<void> read_controls(FileSystem& fs, const std::string& directory, LocalCo
     const bool good = check.status == seglog::HeaderStatus::good;
     if (good && !copy.log) copy.log = check.control.log;
     if (good && i > 0) copy.segments[i - 1].last_commit = check.control.commit_time;
+    has_marker = has_marker || (good && !check.control.markers.empty());
   }
-  return ok();
+  return has_marker;
 }
 
-Result<void> find_end(FileSystem& fs, const std::string& directory, LocalCopy& copy) {
-  LocalSegment& last = copy.segments.back();
-  copy.end = std::max(copy.end, last.base);
-  if (!copy.log) return ok();
-  const std::string path = join_path(directory, seglog::segment_name(last.base));
+Result<void> for_each_frame(FileSystem& fs, const std::string& directory, LogId log,
+                            const LocalSegment& segment,
+                            const std::function<void(const seglog::ScanItem&)>& visit) {
+  const std::string path = join_path(directory, seglog::segment_name(segment.base));
   NARAD_TRY(auto file, fs.open(path, OpenMode::read));
   seglog::ScanOptions options;
-  options.log = *copy.log;
-  options.expected = last.base;
-  options.bytes = last.bytes;
+  options.log = log;
+  options.expected = segment.base;
+  options.bytes = segment.bytes;
   options.name = path;
-  seglog::FileSource source(*file, kScanWindow, last.bytes);
+  seglog::FileSource source(*file, kScanWindow, segment.bytes);
   seglog::SegmentScanner scanner(source, options);
   while (true) {
     NARAD_TRY(bool more, scanner.next());
     if (!more) return ok();
-    const seglog::ScanItem& item = scanner.item();
-    if (item.kind != seglog::ScanItem::Kind::frame) continue;
+    if (scanner.item().kind == seglog::ScanItem::Kind::frame) visit(scanner.item());
+  }
+}
+
+// `is_replica`: the log is known to be one. So far, copy.end is the stored high watermark.
+Result<void> find_ends(FileSystem& fs, const std::string& directory, bool is_replica,
+                       LocalCopy& copy) {
+  const Offset stored_hwm = std::max(copy.end, copy.segments.front().base);
+  LocalSegment& last = copy.segments.back();
+  copy.end = std::max(copy.end, last.base);
+  if (!copy.log) return ok();
+  NARAD_TRY(for_each_frame(fs, directory, *copy.log, last, [&](const seglog::ScanItem& item) {
     copy.end = std::max(copy.end, item.to);
     last.last_commit = item.header.commit_time;
-  }
+    is_replica = is_replica || (item.at > 0 && item.header.is_control());
+  }));
+  if (!is_replica) return ok();
+  // A segment that begins at the high watermark may belong to an epoch that never committed.
+  const auto after = std::ranges::lower_bound(copy.segments, stored_hwm, {}, &LocalSegment::base);
+  const LocalSegment& holder = after == copy.segments.begin() ? *after : *std::prev(after);
+  seglog::Position end{holder.base, 0, stored_hwm};
+  NARAD_TRY(for_each_frame(fs, directory, *copy.log, holder, [&](const seglog::ScanItem& item) {
+    if (item.from < stored_hwm) end.byte = item.at + item.bytes;
+  }));
+  copy.committed = end;
+  return ok();
 }
 
 }  // namespace
@@ -87,8 +113,9 @@ Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory) 
   NARAD_TRY(find_segments(fs, directory, copy));
   NARAD_TRY(read_hwm(fs, directory, copy));
   if (copy.segments.empty()) return copy;
-  NARAD_TRY(read_controls(fs, directory, copy));
-  NARAD_TRY(find_end(fs, directory, copy));
+  NARAD_TRY(const bool has_marker, read_controls(fs, directory, copy));
+  NARAD_TRY(const bool copied, exists(fs, join_path(directory, seglog::kCopiedName)));
+  NARAD_TRY(find_ends(fs, directory, has_marker || copied, copy));
   return copy;
 }
 

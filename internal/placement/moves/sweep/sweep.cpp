@@ -6,6 +6,7 @@
 #include "internal/storage/transfer/histories.h"
 #include "internal/storage/transfer/staging_history.h"
 #include "pkg/base/text.h"
+#include "pkg/seglog/format.h"
 
 namespace narad::moves {
 namespace {
@@ -147,12 +148,23 @@ Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
   auto local = co_await place_.inspect(copy);
   if (!local) co_return unreadable(local.error());
   seen = std::move(local.value());
-  Classification decision = classify_stale_copy(seen, owner.value(), terms(copy));
-  if (decision.verdict == SweepVerdict::reclaim && owner.value().opening != 0) {
-    decision = co_await confirm_history(copy, seen, std::move(decision));
+  Classification decision = co_await compare(copy, seen, owner.value());
+  const std::optional<LocalCopy> part = committed_part(seen, owner.value(), terms(copy));
+  if (decision.verdict == SweepVerdict::quarantine && part) {
+    // A new owner's high watermark is too low until its epoch has begun.
+    if (part->end > owner.value().hwm && retry_after_ < kRetryMax / 2)
+      co_return Classification{SweepVerdict::defer, std::move(decision.why)};
+    Classification second = co_await compare(copy, *part, owner.value());
+    if (second.verdict != SweepVerdict::quarantine) decision = std::move(second);
   }
   if (decision.verdict != SweepVerdict::reclaim || terms(copy).remote.empty()) co_return decision;
   co_return co_await confirm_uploads(std::move(copy), seen, std::move(decision));
+}
+
+Task<Classification> Sweep::compare(StaleCopy copy, const LocalCopy& seen, const Listing& owner) {
+  Classification decision = classify_stale_copy(seen, owner, terms(copy));
+  if (decision.verdict != SweepVerdict::reclaim || owner.opening == 0) co_return decision;
+  co_return co_await confirm_history(std::move(copy), seen, std::move(decision));
 }
 
 // The owner is asked again, because it may have removed more segments during the comparison.
@@ -181,6 +193,16 @@ Task<Classification> Sweep::confirm_history(StaleCopy copy, const LocalCopy& see
   };
   auto segments = co_await blocking(env_, "read a stale copy", std::move(read));
   if (!segments) co_return unreadable(segments.error());
+  // `seen` may be only the committed part of the files.
+  const LocalSegment& last = seen.segments.back();
+  std::erase_if(segments.value(), [&](const auto& s) {
+    return s.base < seen.segments.front().base || s.base > last.base;
+  });
+  for (transfer::StagedSegment& s : segments.value()) {
+    if (s.base != last.base || s.bytes <= last.bytes) continue;
+    s.bytes = last.bytes;
+    s.blocks.resize((s.bytes + seglog::kBlockBytes - 1) / seglog::kBlockBytes);
+  }
   const MoveRef outside{copy.partition, copy.incarnation, RaftIndex(0)};
   transfer::CopyInQuestion question{
       copy.owner, outside, copy.directory, *seen.log, std::move(segments.value()), true};
@@ -205,7 +227,7 @@ Task<bool> Sweep::sweep_one(StaleCopy copy) {
     auto gone = co_await place_.reclaim(copy, std::move(seen));
     if (!gone) acted = gone.error();
   } else if (decision.verdict == SweepVerdict::quarantine) {
-    acted = co_await place_.quarantine(copy, decision.why);
+    acted = co_await place_.quarantine(copy, std::move(seen), decision.why);
   }
   if (decision.verdict == SweepVerdict::defer || !acted) {
     ++stats_.deferred;

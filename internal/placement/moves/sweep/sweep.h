@@ -37,20 +37,21 @@ struct StaleCopy {
 // The sweep's interface to this node's disks and partitions, implemented in host/stale_copies.h.
 // reclaim() and quarantine() run under the topic's lock with the partition closed. They return
 // `conflict` unless the applied state still shows the incarnation, owner and `used` flag of `copy`,
-// no move of it may install a copy in its place, and the topic's directory has that incarnation.
+// no move of it may install a copy in its place, the topic's directory has that incarnation, and
+// the copy still ends where `seen` does.
 class StaleCopyStore {
  public:
   virtual ~StaleCopyStore() = default;
   virtual Task<Result<std::vector<StaleCopy>>> stale_copies() = 0;
   virtual Task<Result<LocalCopy>> inspect(StaleCopy copy) = 0;
-  // Deletes the copy if it still ends where `seen` does. REQUIRES (proof), one of:
+  // Deletes the copy. REQUIRES (proof), one of:
   //  - classify_stale_copy() returned `reclaim` for `seen` and the owner's listing, the owner has
   //    the same records, and a barrier made after that listing showed the same owner.
   //  - classify_unused_copy() returned `reclaim`, and a barrier made after the copy was read
   //    showed that the partition is another node's and still unused.
   virtual Task<Result<void>> reclaim(StaleCopy copy, LocalCopy seen) = 0;
   // Returns the copy's new path.
-  virtual Task<Result<std::string>> quarantine(StaleCopy copy, std::string why) = 0;
+  virtual Task<Result<std::string>> quarantine(StaleCopy copy, LocalCopy seen, std::string why) = 0;
   virtual bool clock_trusted() const = 0;
   // Whether the partition has a directory on a disk of this node that does not own it.
   virtual Task<Result<bool>> has_copy(TopicPartition partition) = 0;
@@ -106,6 +107,7 @@ class Sweep {
   Task<Classification> classify_by_owner(StaleCopy copy, LocalCopy& seen);
   Task<Classification> confirm_history(StaleCopy copy, const LocalCopy& seen,
                                        Classification decision);
+  Task<Classification> compare(StaleCopy copy, const LocalCopy& seen, const Listing& owner);
   Task<Result<Listing>> ask_owner(StaleCopy copy);
   Task<Classification> confirm_uploads(StaleCopy copy, const LocalCopy& seen,
                                        Classification decision);

@@ -106,6 +106,25 @@ bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms) {
   return false;
 }
 
+std::optional<LocalCopy> committed_part(const LocalCopy& copy, const Listing& owner,
+                                        const SweepTerms& terms) {
+  if (!copy.committed || !terms.replicated || terms.cuts_matter || copy.log != owner.log)
+    return std::nullopt;
+  LocalCopy part = copy;
+  const seglog::Position end = *copy.committed;
+  std::erase_if(part.segments, [&](const LocalSegment& s) { return s.base > end.segment; });
+  part.segments.back().bytes = end.byte;
+  part.segments.back().sealed = false;
+  part.end = end.offset;
+  // Like a follower, it gives up what the owner's retention has removed.
+  while (!part.segments.empty() && !owner.segments.empty() && !terms.remote.active() &&
+         end_of(part, 0) <= owner.segments.front().base) {
+    part.segments.erase(part.segments.begin());
+  }
+  part.empty_directory = part.segments.empty();
+  return part;
+}
+
 Classification classify_unused_copy(const LocalCopy& copy) {
   for (std::size_t i = 0; i < copy.segments.size(); ++i) {
     if (has_records(copy, i)) {

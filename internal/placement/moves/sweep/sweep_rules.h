@@ -14,6 +14,7 @@
 
 #include "internal/core/model/listing.h"
 #include "internal/core/model/remote_log.h"
+#include "pkg/seglog/marker.h"
 
 namespace narad::moves {
 
@@ -31,8 +32,11 @@ struct LocalCopy {
   std::optional<LogId> log;            // empty if no file names the log
   std::vector<LocalSegment> segments;  // ascending base, the last one is not sealed
   Offset end{0};                       // the offset at which recovery would continue
+  // Set if the log has a marker, and so belongs to a replica: where the records end that it knew to
+  // be committed.
+  std::optional<seglog::Position> committed = {};
   bool has_cut_files = false;
-  bool empty_directory = false;  // not a single file in it
+  bool empty_directory = false;  // apart from the temporary files of a replica that was never begun
 };
 
 struct UploadedSegment {
@@ -72,6 +76,12 @@ Classification classify_stale_copy(const LocalCopy& copy, const Listing& owner,
 // ever acknowledged, so the owner is not queried. A copy without records is reclaimed, and any
 // other is quarantined.
 Classification classify_unused_copy(const LocalCopy& copy);
+
+// Returns the part of a former replica that it knew to be committed and the owner retains, if
+// nothing else of it needs to be at the owner. Of the rest, the owner has what was committed, and
+// the others were sent again.
+std::optional<LocalCopy> committed_part(const LocalCopy& copy, const Listing& owner,
+                                        const SweepTerms& terms);
 
 // Whether it holds a record that retention keeps.
 bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms);

@@ -195,6 +195,26 @@ TEST(SweepRules, SegmentOfAnUnknownLog_MayHoldRecords) {
   EXPECT_EQ(classify_unused_copy(nameless).verdict, SweepVerdict::quarantine);
 }
 
+TEST(SweepRules, FormerReplica_NeedsNothingThatTheOwnersRetentionHasRemoved) {
+  LocalCopy replica = copy();
+  replica.committed = seglog::Position{Offset(20), 1020, Offset(30)};
+  SweepTerms replicated = terms();
+  replicated.replicated = true;
+  replicated.cuts_matter = false;
+  Listing trimmed = owner();
+  const auto verdict_on = [&](const LocalCopy& c) {
+    return classify_stale_copy(c, trimmed, replicated).verdict;
+  };
+  for (const std::uint64_t oldest : {20, 40}) {
+    trimmed.segments = {{Offset(oldest), 2000, false, UnixMillis(99 * kHour)}};
+    EXPECT_EQ(verdict_on(replica), SweepVerdict::quarantine);
+    EXPECT_EQ(verdict_on(committed_part(replica, trimmed, replicated).value()),
+              SweepVerdict::reclaim);
+  }
+  replicated.cuts_matter = true;
+  EXPECT_FALSE(committed_part(replica, trimmed, replicated));
+}
+
 TEST(SweepRules, DirectoryWithoutSegments_GoesOnlyIfItIsEmpty) {
   LocalCopy nothing;
   nothing.empty_directory = true;

@@ -96,6 +96,9 @@ TEST(LocalCopy, EmptyDirectoryAndNoDirectory_AreToldApart) {
   FileSystem& fs = solo.machine.disk();
   ASSERT_TRUE(make_directories(fs, "/d/p"));
   EXPECT_TRUE(read_local_copy(fs, "/d/p").value().empty_directory);
+  ASSERT_TRUE(
+      replace_file(fs, "/d/p/" + seglog::log_file_name(Offset(0), seglog::kFreshSuffix), {}));
+  EXPECT_TRUE(read_local_copy(fs, "/d/p").value().empty_directory) << "an unfinished replica";
   EXPECT_EQ(read_local_copy(fs, "/d/q").error().code(), Errc::not_found);
 }
 
@@ -174,7 +177,7 @@ class FakePlace final : public StaleCopyStore {
     if (refuse) co_return *refuse;
     co_return ok();
   }
-  Task<Result<std::string>> quarantine(StaleCopy, std::string reason) override {
+  Task<Result<std::string>> quarantine(StaleCopy, LocalCopy, std::string reason) override {
     why = std::move(reason);
     events.emplace_back("quarantine");
     if (refuse) co_return *refuse;
