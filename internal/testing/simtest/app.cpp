@@ -343,7 +343,13 @@ Task<void> App::consumer(std::uint32_t index) {
   while (world_.phase_ == Phase::faults) {
     co_await sleep_for(env_, pause(random, world_.share(150ms)));
     std::string name = draw_topic(random);
-    co_await consume_some(random, std::move(name), false);
+    if (world_.plan_.option("lasting", 0) == 0) {
+      co_await consume_some(random, std::move(name), false);
+      continue;
+    }
+    for (const char* topic : {name.c_str(), "orders"}) {
+      while (co_await consume_some(random, topic, true)) continue;
+    }
   }
 }
 

@@ -303,7 +303,8 @@ void World::check_restore_errors() {
       "a partition has lost committed records"};
   constexpr const char* kBrokenPromises[] = {
       "committed records are lost: no in-sync replica has them",
-      "the owner lacks committed records of this replica; they move to a .cut file"};
+      "the owner lacks records of this replica that may have been committed; they are delivered "
+      "only after a salvage"};
   for (const auto& machine : machines_) {
     for (const char* message : kBrokenPromises) {
       const auto* line = machine->log().last(message);

@@ -163,10 +163,14 @@ bool FsckCheck::is_injected(const fsck::Finding& finding) const {
   if (finding.code == Code::replicas_differ) {
     return expected_.contains(Code::replica_missing) && finding.what.ends_with("different logs");
   }
-  if (finding.code != Code::segment_corrupt && finding.code != Code::receipt_mismatch &&
-      finding.code != Code::digests_damaged) {
-    return false;
-  }
+  constexpr Code kOfRot[] = {Code::segment_corrupt,
+                             Code::receipt_mismatch,
+                             Code::digests_damaged,
+                             Code::consumer_snapshot_damaged,
+                             Code::consumer_journal_damaged,
+                             Code::delivery_counts_damaged,
+                             Code::cursor_damaged};
+  if (std::ranges::count(kOfRot, finding.code) == 0) return false;
   const auto names = [&](std::string_view part) { return finding.where.find(part) != part.npos; };
   return (staging_rotted_ && names("/.moves/")) || std::ranges::any_of(rotted_copies_, names);
 }

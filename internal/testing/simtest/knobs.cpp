@@ -226,6 +226,17 @@ Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan) {
   k.config.moves.force_promote_after = 1h;
   k.config.replication.return_after = r.below(2) == 0 ? Nanos(0) : Nanos(1s);
   k.config.replication.replace_after = r.below(3) == 0 ? Nanos(0) : Nanos(2s);
+  if (plan.option("lasting", 0) != 0) {
+    const Config defaults;
+    k.config.replication = defaults.replication;
+    k.config.moves.max_bytes_per_second = 0;
+    timing.raft_tick = defaults.timing.raft_tick;
+    timing.dispatch_retry = defaults.timing.dispatch_retry;
+    timing.dispatch_grace = defaults.timing.dispatch_grace;
+    k.reroutes = true;
+    k.slow_disk_max = Nanos(0);
+    if (plan.option("dead_marks", 0) != 0) k.config.replication.replace_after = 2s;
+  }
   k.text = cat("replication; segment ", k.log.segment_bytes, ", producers ", k.producers,
                ", failover after ", format_duration(k.config.replication.failover_after),
                ", return after ", format_duration(k.config.replication.return_after),

@@ -141,6 +141,7 @@ void Oracle::delivered(const LogName& log, const StoredRecord& record, int boot,
   // The delivery of a copy says nothing about the message in its own topic.
   if (p.id != 0 && messages_.at(p.id).incarnation == log.incarnation) {
     messages_.at(p.id).delivered = true;
+    ++messages_.at(p.id).deliveries;
   }
   if (std::exchange(p.delivered, true)) ++counts_.redelivered;
   // An answer that took longer than a lease lasts (a slow disk under another partition of it) says
@@ -297,6 +298,22 @@ bool Oracle::ever_deleted(const std::string& topic) const {
   return std::ranges::any_of(incarnations_, [&](const auto& item) {
     return item.first.first == topic && item.second.deleted;
   });
+}
+
+std::string Oracle::why_no_progress(const Progress& wanted) const {
+  std::uint64_t judged = 0, repeats = 0;
+  for (const auto& [id, m] : messages_) {
+    if (m.topic != wanted.topic || m.state != State::accepted) continue;
+    if (!m.delivered && m.accepted_at < wanted.due_before) {
+      return cat("message ", id, ", which was accepted at ", format_duration(m.accepted_at),
+                 ", has not been delivered");
+    }
+    if (m.accepted_at >= wanted.excused_from && m.accepted_at < wanted.excused_until) continue;
+    ++judged;
+    if (m.deliveries > 1) repeats += m.deliveries - 1;
+  }
+  if (repeats * 100 <= judged) return {};
+  return cat(judged, " messages have had ", repeats, " repeated deliveries");
 }
 
 void Oracle::drained() {

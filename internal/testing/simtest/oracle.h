@@ -127,6 +127,17 @@ class Oracle {
   void dead_lettered(std::uint64_t id) { messages_.at(id).delivered = true; }
   bool was_accepted(std::uint64_t id) const { return messages_.at(id).state == State::accepted; }
 
+  // ---- progress during a fault, for consumers that ack every message at once
+  struct Progress {
+    std::string topic;
+    Nanos due_before{0};  // messages that were accepted earlier must have been delivered
+    // Messages that were accepted in this period may be delivered again. Of the others, 1 % may.
+    Nanos excused_from{0};
+    Nanos excused_until{0};
+  };
+  // Returns an empty string if all of that holds.
+  std::string why_no_progress(const Progress& wanted) const;
+
   // ---- final checks
   // Consumers receive no more messages. Every message that was accepted by now and is read back
   // later must have been delivered, whatever lag the broker reports.
@@ -169,6 +180,7 @@ class Oracle {
     PartitionId home{0};
     bool may_be_lost = false;  // destroyed()
     bool delivered = false;
+    std::uint64_t deliveries = 0;
     bool withheld = false;      // not delivered by drained()
     bool salvaged = false;      // salvaging()
     std::uint64_t repeats = 0;  // how often a salvage may have stored it again

@@ -217,6 +217,14 @@ class World {
   // ---- faults of replicated topics (replica_faults.cpp)
   // Returns false if the fault is of another kind.
   bool apply_to_replicas(const sim::Fault& fault);
+  void rot_consumers(int node, std::uint64_t number);
+  void check_quarantines();
+  // These are in partial_failures.cpp. The first two return false for a fault of another kind.
+  bool apply_partial(std::string_view kind, int node, int other);
+  bool apply_lasting(const sim::Fault& fault);
+  void flap(int node, int other, std::uint64_t number);
+  void remove_when_both_dead(int node, int other, Nanos until);
+  void watch_progress(Nanos fault_at);
   void aim(const std::string& role, sim::Fault fault, int looks);
   void within_promise(int node, bool with_raft_log, std::function<void()> lose);
   void note_disk_lost(int node, const char* how);

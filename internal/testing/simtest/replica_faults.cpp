@@ -2,6 +2,7 @@
 // the promise of min_in_sync, faults that are aimed at a commit, and proposals without a reply.
 #include <algorithm>
 
+#include "internal/storage/fanout_cursors/cursor_file.h"
 #include "internal/testing/simtest/disks.h"
 #include "internal/testing/simtest/parts.h"
 #include "internal/testing/simtest/passing.h"
@@ -152,10 +153,14 @@ bool World::apply_to_replicas(const sim::Fault& fault) {
     within_promise(node, false, [this, node, number] { remove_log(node, number); });
   } else if (fault.kind == "rot_replica") {
     within_promise(node, false, [this, node, number] { rot_replica(node, number); });
+  } else if (fault.kind == "rot_consumers") {
+    within_promise(node, false, [this, node, number] { rot_consumers(node, number); });
+  } else if (apply_partial(fault.kind, node, (node + 1) % knobs_.nodes)) {
+    later(length, [this] { net_.lift_filters(); });
   } else if (fault.kind == "roll_back") {
     roll_back_later(node, length, number % 3 == 0);
   } else {
-    return false;
+    return apply_lasting(fault);
   }
   return true;
 }
@@ -254,10 +259,7 @@ void World::remove_log(int node, std::uint64_t number) {
 }
 
 void World::rot_replica(int node, std::uint64_t number) {
-  std::vector<ReplicaWatch::Range> frames = replicas_->committed_on(node);
-  // After a crash, damage above the stored high watermark passes for a torn write: a rollback.
-  if (plan_.option("dead_marks", 0) != 0)
-    std::erase_if(frames, [](const ReplicaWatch::Range& r) { return !r.below_stored_hwm; });
+  const std::vector<ReplicaWatch::Range> frames = replicas_->committed_on(node);
   if (frames.empty()) return;
   const ReplicaWatch::Range& frame = frames[number % frames.size()];
   const std::uint64_t at = frame.at + number / 8 % frame.bytes;
@@ -266,6 +268,20 @@ void World::rot_replica(int node, std::uint64_t number) {
   note_disk_lost(node, "frame rotted");
   replicas_->rotted(frame.path, frame.at);
   if (fsck_) fsck_->replica_rotted(parent_path(frame.path));
+}
+
+// One bit flips in each file with acks, delivery counts or a fan-out cursor.
+void World::rot_consumers(int node, std::uint64_t number) {
+  sim::SimFs& disk = machine(node).disk();
+  for (const std::string& path : disk.all_paths()) {
+    const std::string_view name = std::string_view(path).substr(path.rfind('/') + 1);
+    if (!name.starts_with("consumer.") && !fanout::is_cursor_file_name(name)) continue;
+    const std::size_t size = disk.seen_bytes(path).value_or(Bytes()).size();
+    if (size == 0 || !disk.corrupt(path, number / 8 % size, std::byte{1} << (number % 8))) continue;
+    // Damage to the snapshot also makes the journal useless.
+    if (fsck_) fsck_->stays_damaged(path.substr(0, path.rfind('.') + 1).substr(path.find('/', 1)));
+  }
+  note_disk_lost(node, "consumer state rotted");
 }
 
 // Takes a snapshot of the disk now, and restores it after `age`.

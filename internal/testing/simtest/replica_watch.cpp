@@ -255,14 +255,8 @@ std::vector<ReplicaWatch::Range> ReplicaWatch::committed_on(int node) const {
     for (const auto& [base, frames] : committed.segments) {
       const std::string path = replica_segment(root_of(disk, replica->disk), log, base);
       const Bytes file = disk.durable_bytes(path).value_or(Bytes{});
-      const Bytes hwm_file =
-          disk.durable_bytes(join_path(parent_path(path), seglog::kHwmName)).value_or(Bytes{});
-      const seglog::HwmValue stored =
-          seglog::decode_hwm_file(hwm_file).value.value_or(seglog::HwmValue{});
       for (const auto& [at, frame] : frames) {
-        if (!holds_frame(file, at, frame)) continue;
-        const Offset first = seglog::decode_header(frame, stored.log).header.base;
-        ranges.push_back({path, at, frame.size(), first < stored.hwm});
+        if (holds_frame(file, at, frame)) ranges.push_back({path, at, frame.size()});
       }
     }
   }

@@ -62,7 +62,6 @@ class ReplicaWatch {
     std::string path;
     std::uint64_t at = 0;
     std::uint64_t bytes = 0;
-    bool below_stored_hwm = false;  // so that its node notices the loss of the frame
   };
   std::vector<Range> committed_on(int node) const;
 

@@ -2,6 +2,7 @@
 // after the faults.
 #include <algorithm>
 
+#include "internal/storage/datadir/quarantine_note.h"
 #include "internal/testing/simtest/parts.h"
 #include "internal/testing/simtest/replica_watch.h"
 #include "pkg/async/timeout.h"
@@ -25,10 +26,15 @@ std::vector<sim::FaultKind> replication_faults(bool loses_disks, bool rolls_back
       {"isolate", 1, 4'000},     {"owner_isolate", 2, 4'000}, {"split", 1, 4'000},
       {"one_way", 2, 4'000},     {"owner_one_way", 2, 4'000}, {"owner_deaf", 1, 4'000},
       {"resets", 2, 3},          {"slow_link", 1, 4'000},     {"owner_pause", 2, 4'000},
-      {"pause", 1, 4'000},       {"suspend", 1, 4'000},       {"lose_replies", 3, 3'000}};
+      {"pause", 1, 4'000},       {"suspend", 1, 4'000},       {"lose_replies", 3, 3'000},
+      {"no_calls_in", 1, 6'000}, {"no_calls_out", 1, 6'000},  {"small_packets", 2, 6'000},
+      {"link_small", 1, 6'000}};
   if (loses_disks && !shrinks)
     kinds.insert(kinds.end(), {{"ingress_empty_disk", 4, 0}, {"owner_empty_disk", 2, 0}});
-  if (loses_disks) kinds.insert(kinds.end(), {{"remove_log", 2, 999}, {"rot_replica", 4, 999'999}});
+  if (loses_disks)
+    kinds.insert(
+        kinds.end(),
+        {{"remove_log", 2, 999}, {"rot_replica", 4, 999'999}, {"rot_consumers", 2, 999'999}});
   if (shrinks) kinds.insert(kinds.end(), {{"decommission", 20, 0}, {"cancel_decommission", 3, 0}});
   if (rolls_back) kinds.push_back({"roll_back", 10, 3'000});
   return kinds;
@@ -44,8 +50,6 @@ sim::Plan draw_replication_plan(std::uint64_t seed, bool moves) {
   Rng changes(sim::derive(seed, "replica moves"));
   if (moves && changes.below(3) == 0) min_in_sync = 1;  // so that the factor can fall to 1
   const bool shrinks = moves && nodes > std::max<std::uint64_t>(factor, 3) && changes.below(2) == 0;
-  // An owner passes over members that are marked dead, so it may not notice that it was rolled
-  // back. A run therefore has either rollbacks or dead marks.
   const bool rolls_back = min_in_sync > 1 && random.below(2) == 0 && !shrinks;
   sim::PlanShape shape;
   shape.scenario = kReplicationScenario;
@@ -57,7 +61,7 @@ sim::Plan draw_replication_plan(std::uint64_t seed, bool moves) {
   plan.options["nodes"] = static_cast<std::int64_t>(nodes);
   plan.options["factor"] = static_cast<std::int64_t>(factor);
   plan.options["min_in_sync"] = static_cast<std::int64_t>(min_in_sync);
-  plan.options["dead_marks"] = rolls_back ? 0 : 1;
+  plan.options["dead_marks"] = rolls_back && changes.below(3) == 0 ? 0 : 1;
   plan.options["seconds"] = kSeconds;
   plan.options["founded"] = 1;
   if (random.below(4) == 0) plan.options["snapshot_entries"] = 20;
@@ -147,6 +151,22 @@ void World::watch_replicas() {
   later(100ms, [this] { watch_healing(); });
 }
 
+// No run of this scenario loses a record, so only a disk that was damaged may need an operator.
+void World::check_quarantines() {
+  for (sim::Machine* machine : present_) {
+    if (damaged_.contains(machine->id())) continue;
+    for (const std::string& path : machine->disk().all_paths()) {
+      if (!path.ends_with(cat('/', datadir::kQuarantineNoteName))) continue;
+      const Bytes note = machine->disk().seen_bytes(path).value_or(Bytes());
+      // A staged copy is kept if its source, the only other copy, is dead when the move ends.
+      if (path.find("/.moves/") != path.npos) continue;
+      if (!damaged_.empty() && as_chars(note).find("damaged at the owner") != path.npos) continue;
+      oracle_.violation(cat(machine->host(), " keeps ", parent_path(path),
+                            ", although nothing was lost: ", as_chars(note)));
+    }
+  }
+}
+
 // Without an operator, every accepted message must be committed and copied, and every replica must
 // be whole again.
 bool World::await_replicas() {
@@ -167,6 +187,7 @@ bool World::await_replicas() {
   // After an operator's abort, the leader leaves a partition alone for a while.
   if (sim_.run_until(every(250ms, healed), kHealingMax + 10 * knobs_.config.timing.dead_after)) {
     replicas_->healed();
+    check_quarantines();
     if (!fsck_) return true;
     fsck_->recovered();
     for (const auto& [path, at] : replicas_->lasting_rot()) fsck_->stays_damaged(path);

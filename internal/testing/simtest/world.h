@@ -70,6 +70,10 @@ sim::Plan replica_moves_plan_of(std::uint64_t seed);  // always has that option
 
 // A run of "replication", "cluster", "fanout", "recovery" or "retries" in which an operator tiers
 // the topics, and a simulated S3 has faults. The option "tiering" turns that on.
+// A run of "replication" with default timing and one lasting fault, in which progress is checked.
+inline constexpr const char* kLastingScenario = "lasting";
+sim::Plan lasting_plan_of(std::uint64_t seed);
+std::vector<std::string> lasting_marks();
 inline constexpr const char* kTieringScenario = "tiering";
 sim::Plan tiering_plan_of(std::uint64_t seed);
 
