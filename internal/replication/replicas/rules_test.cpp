@@ -170,16 +170,15 @@ TEST(Takeover, MemberThatIsFurthestAhead_GetsThePartition) {
   EXPECT_EQ(takeover.members, members("c"));
 }
 
-TEST(Takeover, SilentMember_IsPassedOverOnlyIfDroppedDeadOrLost) {
-  const auto step = [](std::uint32_t min_in_sync, bool dead, bool lost) {
-    return decide_takeover(row_with("ab"), min_in_sync, log_with(1, 5), Completeness::proven,
-                           {{members("b")[0], std::nullopt, dead, lost}}, 1)
+TEST(Takeover, SilentMember_IsPassedOverWithoutProofOnlyIfDroppedOrLost) {
+  const auto step = [](std::uint32_t min_in_sync, bool lost) {
+    return decide_takeover(row_with("ab"), min_in_sync, log_with(1, 5), Completeness::unknown,
+                           {{members("b")[0], std::nullopt, false, lost}}, 1)
         .step;
   };
-  EXPECT_EQ(step(2, false, false), Takeover::Step::wait);
-  EXPECT_EQ(step(1, false, false), Takeover::Step::drop);
-  EXPECT_EQ(step(2, true, false), Takeover::Step::write);
-  EXPECT_EQ(step(2, false, true), Takeover::Step::write);
+  EXPECT_EQ(step(2, false), Takeover::Step::wait);
+  EXPECT_EQ(step(1, false), Takeover::Step::drop);
+  EXPECT_EQ(step(2, true), Takeover::Step::write);
 }
 
 TEST(Takeover, DeadMember_IsAwaitedIfNoOtherReplicaCanTakeItsPlace) {

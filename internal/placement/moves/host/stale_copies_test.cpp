@@ -470,7 +470,7 @@ Task<void> unknown_topics(StaleCopyFixture& w) {
   };
   EXPECT_TRUE(datadir::make_topic_directory(fs, disk, "orders", w.topic.incarnation));
   EXPECT_TRUE(datadir::make_topic_directory(fs, disk, "younger", Incarnation(0xaa)));
-  EXPECT_TRUE(make_directories(fs, datadir::topic_path(disk, "bare")));
+  EXPECT_TRUE(make_directories(fs, join_path(datadir::topic_path(disk, "bare"), "p00000")));
   auto shown = co_await w.partitions->sweep_directory(disk, "orders");
   EXPECT_EQ(shown.value(), "");
   EXPECT_TRUE(is_there("orders"));
