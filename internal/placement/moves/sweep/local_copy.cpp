@@ -10,6 +10,7 @@
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/replica.h"
+#include "internal/placement/moves/destination/install.h"
 
 namespace narad::moves {
 namespace {
@@ -116,6 +117,8 @@ Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory) 
   NARAD_TRY(const bool has_marker, read_controls(fs, directory, copy));
   NARAD_TRY(const bool copied, exists(fs, join_path(directory, seglog::kCopiedName)));
   NARAD_TRY(find_ends(fs, directory, has_marker || copied, copy));
+  NARAD_TRY(const auto installed, read_marker(fs, directory));
+  if (installed) copy.copied_from = installed->source;
   return copy;
 }
 

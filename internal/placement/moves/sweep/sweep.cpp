@@ -96,6 +96,7 @@ Task<Result<wire::SweepStatus>> Sweep::status(MoveRef move) {
 SweepTerms Sweep::terms(const StaleCopy& copy) const {
   SweepTerms terms;
   terms.self = node_id_;
+  terms.owner = copy.owner;
   terms.now = env_.clock.wall_millis();
   terms.clock_trusted = place_.clock_trusted();
   const auto view = metastore_.view();

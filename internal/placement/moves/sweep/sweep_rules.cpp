@@ -53,12 +53,21 @@ Classification quarantine_because(std::string why) {
   return {SweepVerdict::quarantine, std::move(why)};
 }
 
+// Whether a move copied it from the owner, and never flipped. The caller compares the bytes, which
+// an owner of an older release cannot do.
+bool is_leftover_install(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
+  return !copy.copied_from.empty() && copy.copied_from == terms.owner && owner.opening != 0 &&
+         (!owner.marker || owner.marker->source != terms.self);
+}
+
 // Returns why the owner's log cannot be shown to have come from this copy, or an empty string.
 std::string not_from_here(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
   if (!owner_has_records(owner) && terms.remote.empty()) return "the owner holds no records";
   if (terms.replicated) {
     if (terms.cuts_matter && copy.has_cut_files)
       return "its .cut files hold records that the owner's log lacks";
+  } else if (is_leftover_install(copy, owner, terms)) {
+    // The owner's marker says nothing about this copy.
   } else if (!owner.marker) {
     return "the owner's records did not come from a move";
   } else if (owner.marker->incarnation != owner.incarnation) {
@@ -149,8 +158,9 @@ Classification classify_stale_copy(const LocalCopy& copy, const Listing& owner,
   }
   if (auto why = not_from_here(copy, owner, terms); !why.empty())
     return quarantine_because(std::move(why));
-  const Offset vouched =
-      terms.replicated ? owner.hwm : std::min(owner.hwm, owner.marker->promoted_hwm);
+  const Offset vouched = terms.replicated || is_leftover_install(copy, owner, terms)
+                             ? owner.hwm
+                             : std::min(owner.hwm, owner.marker->promoted_hwm);
   std::string missing = missing_there(copy, owner, vouched, terms);
   if (copy.end > vouched) {
     return quarantine_because(

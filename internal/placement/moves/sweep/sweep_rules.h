@@ -5,8 +5,8 @@
 // A copy with records that retention keeps is deleted only if the owner, queried after this node
 // lost the partition, shows that it has all of them: its last move took its records from this node,
 // none of them is missing there, and the copy does not extend past the end of that move. Otherwise
-// the copy is quarantined. A former replica has the owner's own bytes, so it needs no move: the
-// owner's log must only reach as far.
+// the copy is quarantined. A former replica has the owner's own bytes, and so has a copy that an
+// aborted move installed. Neither needs a move to the owner, whose log must only reach as far.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -35,6 +35,7 @@ struct LocalCopy {
   // Set if the log has a marker, and so belongs to a replica: where the records end that it knew to
   // be committed.
   std::optional<seglog::Position> committed = {};
+  std::string copied_from;  // the source of the move that installed it, if one did
   bool has_cut_files = false;
   bool empty_directory = false;  // apart from the temporary files of a replica that was never begun
 };
@@ -47,6 +48,7 @@ struct UploadedSegment {
 
 struct SweepTerms {
   std::string self;
+  std::string owner;
   UnixMillis now{0};
   std::int64_t retention_ms = 0;  // of the topic; 0: for ever
   bool replicated = false;

@@ -120,6 +120,26 @@ TEST(SweepRules, SWP_9_a_leftover_install_is_judged_like_any_copy) {
   EXPECT_EQ(verdict(copy(), never_moved), SweepVerdict::quarantine);
 }
 
+TEST(SweepRules, ALeftoverInstall_IsReclaimedIfItsSourceStillHasAllOfIt) {
+  LocalCopy installed = copy();
+  installed.copied_from = "new";
+  Listing source = owner();
+  source.marker.reset();
+  source.opening = 1;
+  SweepTerms t = terms();
+  t.owner = "new";
+  const auto judged = [&] { return classify_stale_copy(installed, source, t).verdict; };
+  EXPECT_EQ(judged(), SweepVerdict::reclaim);
+  source.hwm = Offset(29);
+  EXPECT_EQ(judged(), SweepVerdict::quarantine) << "the source has lost its end";
+  source.hwm = Offset(30);
+  source.opening = 0;
+  EXPECT_EQ(judged(), SweepVerdict::quarantine) << "the bytes cannot be compared";
+  source.opening = 1;
+  t.owner = "third";
+  EXPECT_EQ(judged(), SweepVerdict::quarantine) << "the partition has moved on";
+}
+
 // It was called dead and went on serving: what it took after the promotion is nowhere else.
 TEST(SweepRules, SRC_15_a_cut_off_source_keeps_what_it_took_after_the_promotion) {
   Listing promoted = owner();
