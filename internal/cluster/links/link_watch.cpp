@@ -63,12 +63,17 @@ Task<void> LinkWatch::follow_members() {
     if (metastore_.view()->feature_level < kPartialFailuresFeatureLevel) continue;
     std::set<std::string> members, voters;
     const raft::Configuration configuration = metastore_.raft_status().configuration;
+    if (configuration.members().empty()) continue;  // Raft has stopped after a disk error
     for (const raft::Member& member : configuration.members()) {
       members.insert(member.node);
       if (member.role == raft::MemberRole::voter) voters.insert(member.node);
     }
     for (const std::string& node : table_.set_members(members, std::move(voters))) {
-      if (watched_.insert(node).second) tasks_.spawn("links: watch", watch(node));
+      if (watched_.insert(node).second) {
+        tasks_.spawn("links: watch", watch(node));
+      } else {
+        peers_.set_route(node, {});  // it left and returned before watch() noticed
+      }
     }
   }
 }
