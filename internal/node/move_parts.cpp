@@ -93,6 +93,10 @@ void MoveParts::attach(storage::Partitions& partitions, std::function<bool()> cl
     open_runner(partitions, std::move(clock_trusted), std::move(in_store));
 }
 
+void MoveParts::sweep_old_copy(const TopicPartition& id) {
+  if (parts_->sweep && parts_->stale_copies->add_old_copy(id)) parts_->sweep->request();
+}
+
 void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool()> clock_trusted,
                             moves::StoreCheck in_store) {
   Parts& p = *parts_;

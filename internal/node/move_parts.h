@@ -63,6 +63,8 @@ class MoveParts {
   const moves::Runner* runner() const;
   // Returns the free space of this node's disks as last measured; no disks before start().
   const wire::MemberCapacity& capacity() const { return capacity_; }
+  // See StaleCopies::add_old_copy().
+  void sweep_old_copy(const TopicPartition& id);
   // See SweepLoop.
   bool has_unchecked_copies(RaftIndex drain) const {
     return sweep_loop_.has_unchecked_copies(drain);

@@ -546,8 +546,8 @@ void Node::Impl::open_queues() {
 
 void Node::Impl::open_replication() {
   const replication::Options how{config.replication.failover_after,
-                                 config.moves.max_bytes_per_second,
-                                 config.replication.return_after};
+                                 config.moves.max_bytes_per_second, config.replication.return_after,
+                                 [this](const TopicPartition& id) { moves->sweep_old_copy(id); }};
   if (options.wrap_replica_metastore)
     wrapped_metastore = options.wrap_replica_metastore(*metastore);
   metastore::Proposer& proposer = wrapped_metastore ? *wrapped_metastore : *metastore;

@@ -232,6 +232,7 @@ Task<Result<void>> Followers::replace(const std::string& caller, const AppendCal
       co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(work));
   if (!replaced) {
     if (replaced.error().os_errno() != 0) context_.note_write_failure(ref.id);
+    if (replaced.error().has(kAwaitsSweep)) context_.options.sweep_old_copy(ref.id);
     co_return replaced.error();
   }
   if (row->used) ++context_.stats.logs_replaced;

@@ -20,6 +20,10 @@ Result<void> set_aside(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
   if (old.disposable || (old.disposable_if_copied && copied) ||
       seglog::is_unfinished_replica(names))
     return datadir::delete_partition_data(fs, log, disk, id);
+  if (old.disposable_if_copied && !old.lost) {
+    return Error(Errc::unavailable, "this node first compares its old copy with the owner's")
+        .with_reason(kAwaitsSweep);
+  }
   if (old.lost) {
     const std::string note = cat("the owner lacks offsets ", old.lost->from, " to ",
                                  old.lost->to.value() - 1, ", which may have been committed");

@@ -18,6 +18,9 @@ struct NewReplica {
   OldFiles old = {};    // those that are in the way are quarantined, unless they are disposable
   bool reaches_a_marker = true;  // `first` does
 };
+// The directory has a copy from before the partition had replicas, such as the one that a move left
+// on its source. Only the sweep can prove that it is redundant.
+inline constexpr ErrorReason kAwaitsSweep{"awaits_sweep"};
 storage::Partitions::Work beginning_of(const Context& context, const Row& row, NewReplica replica);
 
 // Removes the log from `at` on, and the consumer state that refers to it. Blocking.

@@ -240,6 +240,31 @@ TEST_F(ReplicaZones, BothCopiesInOneZone_OneMovesOnceThePartitionIsUnpinned) {
   EXPECT_EQ(has_files(3) + has_files(4), 1);
 }
 
+TEST_F(FourNodes, SourceOfAMoveGetsAReplicaBeforeItsSweep_NothingIsQuarantined) {
+  topic = on(1, broker(1).create_topic(topic_spec("t", 1))).value();
+  sent = produce_some(*this, topic, 0, 30);
+  const std::string from = row().owner_node;
+  const int source = from.back() - '0';
+  const int other = source == 4 ? 3 : 4;
+  const auto owner = [&] {
+    return broker(other).view()->assignment("t", id.partition)->owner_node;
+  };
+  ASSERT_TRUE(on(other, admin(other).start_move({id, cat("n", other), ""})));
+  ASSERT_TRUE(sim.run_until([&] { return owner() != from; }, 1min));
+  kill(source);
+  ASSERT_TRUE(has_files(source));
+  sim.run_for(3s);
+  metastore::TopicPatch four;
+  four.replication_factor = 4;
+  ASSERT_TRUE(on(other, broker(other).alter_topic("t", four)));
+  const auto now = [&] { return *broker(other).view()->assignment("t", id.partition); };
+  ASSERT_TRUE(sim.run_until([&] { return now().replica_on(from) != nullptr; }, 1min));
+  start(source);
+  ASSERT_TRUE(sim.run_until([&] { return now().in_sync.size() == 4; }, 1min));
+  for (const std::string& path : machine(source).disk().all_paths())
+    EXPECT_EQ(path.find("p00000.quarantine"), std::string::npos) << path;
+}
+
 class FormerOwner : public FourNodes {
  protected:
   // Node 2 is cut off with a record that only it has written, and loses the partition.

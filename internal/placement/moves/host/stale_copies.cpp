@@ -23,11 +23,17 @@ bool elsewhere(const Assignment& a, const std::string& self, const std::string& 
   return !a.owner_node.empty() && !here && !(coming && may_be_installed);
 }
 
+bool awaits_replica(const Assignment& a, const PartitionReplica& here) {
+  return a.is_follower(here.node) && *a.replica_on(here.node) == here && !a.is_in_sync(here);
+}
+
 // Finds the stale copies of one topic. Incarnation and ownership come from the same state, and the
 // directory must have that incarnation.
 Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk,
                            const metastore::TopicRow& row, const std::string& self,
-                           const std::set<RaftIndex>& allowed, std::vector<StaleCopy>& found) {
+                           const std::set<RaftIndex>& allowed,
+                           const std::set<TopicPartition>& old_copies,
+                           std::vector<StaleCopy>& found) {
   const std::string& topic = row.topic.name;
   const auto on_disk = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
   if (!on_disk && on_disk.error().code() == Errc::not_found) return ok();
@@ -39,8 +45,9 @@ Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk,
   for (const PartitionId p : partitions) {
     if (p.value() >= row.assignments.size()) continue;
     const Assignment& a = row.assignments[p.value()];
-    if (!elsewhere(a, self, disk.id, allowed)) continue;
     const TopicPartition id{topic, p};
+    const bool in_the_way = old_copies.contains(id) && awaits_replica(a, {self, disk.id});
+    if (!in_the_way && !elsewhere(a, self, disk.id, allowed)) continue;
     found.push_back({id, row.topic.incarnation, disk.id, datadir::partition_path(disk, id),
                      a.owner_node, a.used});
   }
@@ -87,7 +94,7 @@ Task<Result<std::vector<StaleCopy>>> StaleCopies::stale_copies() {
   // An old log needs no comparison with the owner's log, and is kept even if it has expired.
   (void)co_await storage::quarantine_old_logs(env_, data_, partitions_, metastore_);
   auto job = [&fs = env_.fs, disks = data_.disks(), view = metastore_.view(), self = node_id_,
-              allowed = allowed_,
+              allowed = allowed_, old_copies = old_copies_,
               stuck = partitions_.health().stuck_copies()]() -> Result<std::vector<StaleCopy>> {
     std::vector<StaleCopy> found;
     for (const datadir::Disk& disk : disks) {
@@ -96,7 +103,7 @@ Task<Result<std::vector<StaleCopy>>> StaleCopies::stale_copies() {
       for (const std::string& topic : topics) {
         const auto row = view->topics.get(topic);
         if (!row) continue;
-        NARAD_TRY(find_in_topic(fs, disk, *row, self, allowed, found));
+        NARAD_TRY(find_in_topic(fs, disk, *row, self, allowed, old_copies, found));
       }
     }
     std::erase_if(found,
@@ -138,7 +145,9 @@ Task<Result<LocalCopy>> StaleCopies::inspect(StaleCopy copy) {
     if (old) return Error(Errc::conflict, "it is from before a reset, and will be quarantined");
     return read_local_copy(fs, directory);
   };
-  co_return co_await blocking(env_, "stale copy", std::move(job));
+  NARAD_CO_TRY(LocalCopy local, co_await blocking(env_, "stale copy", std::move(job)));
+  if (local.committed) old_copies_.erase(copy.partition);  // a replica has taken its place
+  co_return local;
 }
 
 Result<void> StaleCopies::still_stale(const StaleCopy& copy) const {
@@ -148,7 +157,10 @@ Result<void> StaleCopies::still_stale(const StaleCopy& copy) const {
   const std::uint32_t p = copy.partition.partition.value();
   if (p >= row->assignments.size()) return other_incarnation(copy);
   const Assignment& a = row->assignments[p];
-  if (!elsewhere(a, node_id_, copy.disk_id, allowed_) || a.owner_node != copy.owner) {
+  const bool in_the_way =
+      old_copies_.contains(copy.partition) && awaits_replica(a, {node_id_, copy.disk_id});
+  if ((!in_the_way && !elsewhere(a, node_id_, copy.disk_id, allowed_)) ||
+      a.owner_node != copy.owner) {
     return Error(Errc::conflict,
                  "the partition has a new owner or is being moved back to this disk");
   }
@@ -173,6 +185,7 @@ Task<Result<void>> StaleCopies::reclaim(StaleCopy copy, LocalCopy seen) {
   };
   NARAD_CO_TRY(co_await partitions_.with_closed(copy.partition, std::move(may), std::move(work),
                                                 copy.disk_id));
+  old_copies_.erase(copy.partition);
   if (unwritable && partitions_.health().note_stuck(copy.disk_id, copy.directory,
                                                     storage::StuckCopy::redundant)) {
     NARAD_LOG_INFO(env_.log, "stale copy is no longer needed, but stays on its unwritable disk",
@@ -192,6 +205,7 @@ Task<Result<std::string>> StaleCopies::quarantine(StaleCopy copy, LocalCopy seen
   };
   auto path = co_await partitions_.with_closed(copy.partition, std::move(may), std::move(work),
                                                copy.disk_id);
+  if (path) old_copies_.erase(copy.partition);
   if (!path && path.error().os_errno() != 0) {
     (void)partitions_.health().note_stuck(copy.disk_id, copy.directory,
                                           storage::StuckCopy::unconfirmed);

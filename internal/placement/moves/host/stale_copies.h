@@ -27,6 +27,9 @@ class StaleCopies final : public StaleCopyStore {
   Task<Result<bool>> has_copy(TopicPartition partition) override;
   void allow(RaftIndex move) override { allowed_.insert(move); }
   void forbid(RaftIndex move) override { allowed_.erase(move); }
+  // Makes the copy stale that is in the way of this node's new replica of the partition. Returns
+  // false if it is already. REQUIRES: it is from before the partition had replicas.
+  bool add_old_copy(const TopicPartition& id) { return old_copies_.insert(id).second; }
 
  private:
   // Returns `conflict` unless the applied state still shows the facts that classified the copy.
@@ -39,6 +42,7 @@ class StaleCopies final : public StaleCopyStore {
   metastore::Proposer& metastore_;
   const std::function<bool()> clock_trusted_;
   std::set<RaftIndex> allowed_;  // moves to this node that have no installed copy
+  std::set<TopicPartition> old_copies_;
 };
 
 }  // namespace narad::moves::host

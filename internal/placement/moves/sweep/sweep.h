@@ -24,7 +24,8 @@ namespace narad::moves {
 // A local partition directory, of the topic's current incarnation, whose partition is owned by
 // another node or another disk of this node and is not being moved back there (but see allow()).
 // The partition may never have been used: the directory was created for a first record whose
-// MarkUsed failed. A copy that `replicas` or `in_sync` names is never stale.
+// MarkUsed failed. A copy that `replicas` or `in_sync` names is not stale, unless it is from
+// before the partition had replicas.
 struct StaleCopy {
   TopicPartition partition;
   Incarnation incarnation{0};
