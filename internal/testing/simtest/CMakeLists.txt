@@ -4,7 +4,8 @@ narad_directory(
     internal/storage/fanout_cursors internal/storage/transfer internal/storage/partitions
     internal/storage/tiering/format internal/placement/planner internal/placement/plans
     internal/placement/moves internal/placement/moves/host internal/messages/ingress
-    internal/messages/dispatch internal/messages/fanout internal/offline/salvage internal/offline/fsck
+    internal/messages/dispatch internal/messages/fanout internal/messages/backlog
+    internal/offline/salvage internal/offline/fsck
     internal/offline/quorum_recovery internal/operations/interface internal/node
   TEST_LABELS sim
   EXTRA_TESTS CrashPoints.* FoundPlans.* MovesWorld.FaultsAtItsSteps*

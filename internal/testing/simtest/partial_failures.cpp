@@ -1,5 +1,7 @@
 // Links that fail in part, and the scenario "lasting": one fault that stays until the end of a run,
 // while the oracle checks that the connected majority goes on delivering.
+#include "internal/messages/backlog/stored_backlog.h"
+#include "internal/testing/simtest/disks.h"
 #include "internal/testing/simtest/parts.h"
 #include "pkg/base/text.h"
 
@@ -13,8 +15,9 @@ constexpr Nanos kDeliveredWithin = 5s;
 constexpr Nanos kTransition = 4s;
 constexpr std::size_t kSmallChunkBytes = 1'000;
 constexpr const char* kLastingFaults[] = {
-    "link",          "one_way",   "link_no_calls", "no_calls_in", "no_calls_out", "link_small",
-    "small_packets", "two_links", "flapping",      "dead_pair",   "bad_acks"};
+    "link",       "one_way",       "link_no_calls", "no_calls_in", "no_calls_out",
+    "link_small", "small_packets", "two_links",     "flapping",    "dead_pair",
+    "bad_acks",   "restored",      "last_acks"};
 
 }  // namespace
 
@@ -26,10 +29,11 @@ sim::Plan lasting_plan_of(std::uint64_t seed) {
   sim::Plan plan;
   plan.scenario = kReplicationScenario;
   plan.seed = seed;
-  plan.options = {{"lasting", 1},   {"nodes", nodes},
-                  {"factor", 3},    {"min_in_sync", 2},
-                  {"seconds", 18},  {"founded", 1},
-                  {"last_stop", 0}, {"dead_marks", kind == "dead_pair" ? 1 : 0}};
+  plan.options = {
+      {"lasting", 1},   {"nodes", nodes},
+      {"factor", 3},    {"min_in_sync", 2},
+      {"seconds", 18},  {"founded", 1},
+      {"last_stop", 0}, {"dead_marks", kind == "dead_pair" || kind == "restored" ? 1 : 0}};
   if (random.below(3) == 0) plan.options["zones"] = 3;
   const auto draw = [&](std::int64_t below) {
     return static_cast<std::int64_t>(random.below(static_cast<std::uint64_t>(below)));
@@ -91,6 +95,14 @@ bool World::apply_lasting(const sim::Fault& fault) {
     remove_when_both_dead(node, other, sim_.now() + 10s);
     return true;
   }
+  if (kind == "restored") {
+    restore_beside_dead_owner(number);
+    return true;
+  }
+  if (kind == "last_acks") {
+    restart_after_last_acks(node, number);
+    return true;
+  }
   if (kind == "link" || kind == "two_links") {
     for (const int peer : {other, nth_other(fault.number + (kind == "link" ? 0 : 1))}) {
       net_.block(node, peer);
@@ -133,6 +145,50 @@ void World::remove_when_both_dead(int node, int other, Nanos until) {
     break;
   }
   later(500ms, [this, node, other, until] { remove_when_both_dead(node, other, until); });
+}
+
+// One follower misses some commits. The other is then restored to before them, as the owner dies.
+void World::restore_beside_dead_owner(std::uint64_t number) {
+  look();
+  const Assignment* row = ownership_.newest()->assignment("orders", PartitionId(0));
+  if (row == nullptr) return;
+  std::vector<int> followers;
+  for (const PartitionReplica& replica : row->replicas) {
+    if (replica.node != row->owner_node) followers.push_back(node_of(replica.node));
+  }
+  if (number % 2 == 0) std::ranges::reverse(followers);
+  apply({0, "outage", followers.front(), 4'000});
+  later(2'500ms, [this, second = followers.back()] { roll_back_later(second, 1'400ms, false); });
+  later(3'900ms, [this, owner = node_of(row->owner_node)] { apply({0, "outage", owner, 8'000}); });
+}
+
+// The producers stop, and a node restarts before it has stored the last acks that it has received.
+void World::restart_after_last_acks(int node, std::uint64_t number) {
+  producers_stopped_ = true;
+  later(std::chrono::milliseconds(400 + number / 2),
+        [this, node] { machine(node).kill(sim::Machine::Kill::process_exit); });
+  later(11s, [this] { check_stored_acks(); });
+}
+
+void World::check_stored_acks() {
+  look();
+  const metastore::TopicRowPtr topic = ownership_.newest()->topics.get("orders");
+  for (std::uint32_t p = 0; topic && p < topic->assignments.size(); ++p) {
+    const Assignment& row = topic->assignments[p];
+    const datadir::Disk disk{"", "/data", ""};
+    const std::string directory = datadir::partition_path(disk, {"orders", PartitionId(p)});
+    std::set<Offset> positions;
+    for (const PartitionReplica& replica : row.in_sync) {
+      const auto stored =
+          backlog::read_stored_backlog(*image_of(machine(node_of(replica.node)).disk()), directory,
+                                       row, {}, backlog::Tail::scan);
+      if (stored) positions.insert(stored.value().figures.first_unacked);
+    }
+    if (positions.size() <= 1) continue;
+    oracle_.violation(cat("the replicas of the quiet partition orders/", p,
+                          " have stored acks up to ", *positions.begin(), " and up to ",
+                          *positions.rbegin()));
+  }
 }
 
 void World::watch_progress(Nanos fault_at) {

@@ -224,6 +224,9 @@ class World {
   bool apply_lasting(const sim::Fault& fault);
   void flap(int node, int other, std::uint64_t number);
   void remove_when_both_dead(int node, int other, Nanos until);
+  void restore_beside_dead_owner(std::uint64_t number);
+  void restart_after_last_acks(int node, std::uint64_t number);
+  void check_stored_acks();
   void watch_progress(Nanos fault_at);
   void aim(const std::string& role, sim::Fault fault, int looks);
   void within_promise(int node, bool with_raft_log, std::function<void()> lose);
@@ -384,6 +387,7 @@ class World {
   bool replica_lost_ = false;     // at most once per run: Raft cannot survive losing a majority
   std::set<int> raft_logs_lost_;  // in the scenario "replication", since the cluster last healed
   bool had_all_voters_ = false;
+  bool producers_stopped_ = false;
   Nanos replies_lost_until_{0};   // of the owners' proposals
   std::optional<int> unmounted_;  // the node that started without its volume
   bool mounted_again_ = false;

@@ -160,6 +160,8 @@ void World::check_quarantines() {
       const Bytes note = machine->disk().seen_bytes(path).value_or(Bytes());
       // A staged copy is kept if its source, the only other copy, is dead when the move ends.
       if (path.find("/.moves/") != path.npos) continue;
+      // A partition with one copy has moved on while its former owner was away.
+      if (as_chars(note).find("got its records from node") != path.npos) continue;
       if (!damaged_.empty() && as_chars(note).find("damaged at the owner") != path.npos) continue;
       oracle_.violation(cat(machine->host(), " keeps ", parent_path(path),
                             ", although nothing was lost: ", as_chars(note)));
