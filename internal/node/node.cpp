@@ -43,6 +43,7 @@
 #include "internal/storage/datadir/quarantine.h"
 #include "internal/storage/partitions/clock_watch.h"
 #include "internal/storage/partitions/disk_upkeep.h"
+#include "internal/storage/partitions/expiry.h"
 #include "internal/storage/partitions/own_disks.h"
 #include "internal/storage/partitions/retention.h"
 #include "internal/storage/partitions/storage_watch.h"
@@ -140,6 +141,7 @@ struct Node::Impl {
   std::unique_ptr<placement::SingleNode> alone;  // null on a node with peers
   std::unique_ptr<MoveParts> moves;              // outlives the partitions, which use its gates
   std::unique_ptr<storage::Partitions> partitions;
+  std::unique_ptr<storage::Expiry> expiry;
   std::unique_ptr<tiering::Service> tiering;
   std::unique_ptr<metastore::Proposer> wrapped_metastore;
   std::unique_ptr<replication::Service> replicas;  // null on a node without peers
@@ -433,6 +435,9 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.dispatched = [this](OriginId origin, Sequence sequence) {
     return ingress && ingress->dispatched().covers(origin, sequence);
   };
+  partition_options.segment_is_old = [this](const TopicPartition& id, UnixMillis since) {
+    return expiry->segment_is_old(id, since);
+  };
   partition_options.opened = [this](const storage::OpenPartition& partition) {
     if (restore) restore->on_opened(partition);
     if (fanout) fanout->opened(partition);
@@ -469,6 +474,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   co_await start_clock();
   moves = std::make_unique<MoveParts>(env, config, *data, *metastore, plane.get(), options.moves);
   partitions = std::make_unique<storage::Partitions>(env, partitions_options(), *data, *metastore);
+  expiry = std::make_unique<storage::Expiry>(env, *partitions, *metastore, *clock);
   NARAD_CO_TRY(tiering, open_tiering(env, config, options,
                                      {*metastore, *partitions, *clock, registry,
                                       [this] { return metadata_is_stale(); }}));
@@ -477,9 +483,8 @@ Task<Result<void>> Node::Impl::open_parts() {
   open_monitor();
   disks = std::make_unique<admin::Disks>(env, *data, *metastore, *partitions, peers());
   if (plane) disks->add_route(plane->server());
-  // A stale copy that was written while the clock was behind may not be as old as it looks.
   moves->attach(
-      *partitions, [this] { return clock->trusted() && clock->misdated().by == Nanos(0); },
+      *partitions, [this] { return clock->files_are_dated(); },
       [this] { return clock->misdated(); }, store_check(*tiering));
   // A single node is its own quorum and sweeps at once. Other nodes sweep in the background.
   if (plane || !co_await cleanup->sweep(*partitions)) {
@@ -539,14 +544,20 @@ void Node::Impl::open_queues() {
   dead_letters = std::make_unique<deadletter::Service>(
       env, node_id, deadletter::Service::Uses{*metastore, *local, *broker, registry},
       options.wrap_dead_letter_target);
-  const queue_admin::Service::Uses uses{*metastore, *broker, *local,
-                                        plane ? &plane->owners() : nullptr, *wal_wait};
+  const queue_admin::Service::Uses uses{*metastore,
+                                        *broker,
+                                        *local,
+                                        plane ? &plane->owners() : nullptr,
+                                        *wal_wait,
+                                        fanout->range_reader(),
+                                        std::bind_front(&FanoutParts::lag, fanout.get())};
   queues = std::make_unique<queue_admin::Service>(env, node_id, uses, options.delayed_messages_max);
 }
 
 void Node::Impl::open_replication() {
   const replication::Options how{config.replication.failover_after,
                                  config.moves.max_bytes_per_second, config.replication.return_after,
+                                 [this] { return clock->files_are_dated(); },
                                  [this](const TopicPartition& id) { moves->sweep_old_copy(id); }};
   if (options.wrap_replica_metastore)
     wrapped_metastore = options.wrap_replica_metastore(*metastore);
@@ -738,6 +749,7 @@ void Node::Impl::start_loops() {
   retention.interval = config.timing.retention_check;
   retention.metadata_is_stale = [this] { return metadata_is_stale(); };
   retention.closed_interval = std::chrono::milliseconds(config.storage.cold_retention_walk_ms);
+  tasks.spawn("expiry", expiry->run(retention));
   tasks.spawn("retention", storage::retention_loop(env, *data, *partitions, *metastore, *clock,
                                                    std::move(retention)));
   const auto count_closed = [this](std::size_t closed) { publisher.idle_closed(closed); };

@@ -1,5 +1,6 @@
 #include "internal/security/audit.h"
 
+#include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
@@ -34,7 +35,7 @@ std::string audit_line(const AuditEvent& e) {
   w.member("outcome", outcome_of(e)).member("status", e.status);
   if (!e.error.empty()) w.member("error", shortened(e.error, kTextMax, "..."));
   w.end_object();
-  return w.take();
+  return printable_json(w.take());
 }
 
 struct Audit::Line {

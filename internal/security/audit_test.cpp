@@ -60,6 +60,11 @@ TEST(Audit, Line_SaysWhoFromWhereWhatAndHow) {
   EXPECT_NE(audit_line(event("x", 503)).find(R"("outcome":"failed")"), std::string::npos);
 }
 
+TEST(Audit, CharactersThatSteerATerminal_AreEscaped) {
+  EXPECT_NE(audit_line(event("\xc2\x9b \xe2\x80\xa8 \xc3\xa9")).find("\\u009b \\u2028 \xc3\xa9"),
+            std::string::npos);
+}
+
 TEST(Audit, Lines_AreAppendedInOrderAndSurviveAPowerCut) {
   AuditFixture w;
   ASSERT_TRUE(w.open());

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "pkg/base/text.h"
+
 namespace narad::security {
 namespace {
 
@@ -32,6 +34,28 @@ bool may(const Caller& caller, GrantAction action, std::string_view topic) {
 bool may_manage(const Caller& caller, const Topic* topic) {
   if (topic == nullptr || is_admin(caller)) return true;
   return !topic->owner.empty() && topic->owner == caller->username;
+}
+
+Result<void> check_link_reveals_nothing(const Caller& caller, std::string_view from,
+                                        std::string_view to) {
+  if (may(caller, GrantAction::consume, from) || !may(caller, GrantAction::consume, to))
+    return ok();
+  return Error(Errc::forbidden,
+               cat("user ", name_of(caller), " has no consume grant on ", from,
+                   ", and could read its messages through ", to, ": ask an admin to link them"));
+}
+
+std::string link_maker(const Caller& caller, const metastore::State& state) {
+  return std::string(state.feature_level >= kFairQueueFeatureLevel ? name_of(caller) : "");
+}
+
+LinkStanding link_standing(const metastore::State& state, const Topic& source) {
+  const bool known = !source.dead_letter_user.empty();
+  const std::string& name = known ? source.dead_letter_user : source.owner;
+  if (source.dead_letter_incarnation == Incarnation(0) || name.empty()) return LinkStanding::good;
+  const Caller user = state.users.get(name);
+  if (user && may(user, GrantAction::produce, source.dead_letter_topic)) return LinkStanding::good;
+  return known ? LinkStanding::revoked : LinkStanding::doubtful;
 }
 
 bool may_assign_grants(const Caller& caller, const std::vector<Grant>& grants) {

@@ -4,6 +4,7 @@
 
 #include "internal/cluster/metastore/state.h"
 #include "internal/core/model/topic.h"
+#include "pkg/base/result.h"
 
 namespace narad::security {
 
@@ -22,6 +23,20 @@ bool may(const Caller& caller, GrantAction action, std::string_view topic);
 // Returns whether the caller may change or delete the topic, as an admin or as its owner. Returns
 // true for a null `topic` (it does not exist), so that the caller gets 404 instead of 403.
 bool may_manage(const Caller& caller, const Topic* topic);
+// Returns forbidden if a link that carries messages from one topic to another would let the caller
+// read what it may not consume.
+Result<void> check_link_reveals_nothing(const Caller& caller, std::string_view from,
+                                        std::string_view to);
+// Returns the value for RetryPatch::dead_letter_user.
+std::string link_maker(const Caller& caller, const metastore::State& state);
+
+enum class LinkStanding : std::uint8_t {
+  good,      // also if there is no link
+  revoked,   // its maker may no longer produce to the dead-letter topic, so it is not used
+  doubtful,  // its maker is not known, and the topic's owner may not produce there
+};
+LinkStanding link_standing(const metastore::State& state, const Topic& source);
+
 // Returns whether the caller may assign these grants to a user. Only root may assign admin grants;
 // any admin may assign the others.
 bool may_assign_grants(const Caller& caller, const std::vector<Grant>& grants);

@@ -52,6 +52,14 @@ groups:
         annotations:
           summary: "A message of {{ $labels.topic }} has been unacked for {{ $value | humanizeDuration }}."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradconsumersbehind
+      - alert: NaradMessagesExpiringSoon
+        expr: max by (job, topic) (narad_retention_used_ratio) > 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An unacked message of {{ $labels.topic }} has used {{ $value | humanizePercentage }} of its retention."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradmessagesexpiringsoon
       - alert: NaradMessagesExpiredUnacked
         expr: |
           sum by (job, topic) (narad_consumer_dropped_messages) > 0

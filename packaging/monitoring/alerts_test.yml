@@ -50,6 +50,16 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradConsumersBehind",alertstate="firing",severity="warning",job="narad",topic="orders"}', value: 1}
+  - name: NaradMessagesExpiringSoon
+    interval: 1m
+    input_series:
+      - {series: 'narad_retention_used_ratio{job="narad",instance="n1",topic="orders"}', values: 0.7 0.81 0.82 0.83}
+      - {series: 'narad_retention_used_ratio{job="narad",instance="n1",topic="audit"}', values: 0.7x3}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMessagesExpiringSoon",alertstate="firing",severity="warning",job="narad",topic="orders"}', value: 1}
   - name: NaradMessagesExpiredUnacked
     interval: 1m
     input_series:

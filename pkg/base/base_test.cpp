@@ -225,6 +225,12 @@ TEST(Quoting, ShellWord_IsQuotedOnlyIfNecessaryAndStaysPrintable) {
   EXPECT_EQ(shell_path("-rf"), "./-rf");
 }
 
+TEST(Quoting, CharactersThatReverseText_AreEscaped) {
+  const std::string reverse{'\xe2', '\x80', '\xae'};
+  EXPECT_EQ(printable(cat("a", reverse, "\xe2\x82\xac"), false), "a\\u202e\xe2\x82\xac");
+  EXPECT_EQ(printable_json(cat("[\"", reverse, "\x7f\"]\n")), "[\"\\u202e\\u007f\"]\n");
+}
+
 TEST(Quoting, Command_KeepsEachOperandOneWordThatIsNoFlag) {
   EXPECT_EQ(shell_command("ls", {"a", "3"}), "ls a 3");
   EXPECT_EQ(shell_command("ls", {"rack 1;n3"}, "--all"), "ls 'rack 1;n3' --all");

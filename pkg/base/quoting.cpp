@@ -4,21 +4,51 @@
 
 namespace narad {
 
+namespace {
+
+// Appends the escape of the character at `text[i]` if it is an unsafe one beyond ASCII, and then
+// leaves `i` at its last byte. REQUIRES: the text is UTF-8.
+bool escape_unicode(std::string_view text, std::size_t& i, std::string& out) {
+  const auto byte = [&](std::size_t n) -> unsigned {
+    return static_cast<unsigned char>(text[i + n]);
+  };
+  if (byte(0) != 0xc2 && byte(0) != 0xd8 && byte(0) != 0xe2) return false;
+  const std::size_t more = byte(0) == 0xe2 ? 2 : 1;
+  unsigned code = byte(0) & (more == 2 ? 0x0fu : 0x1fu);
+  for (std::size_t n = 1; n <= more; ++n) code = code << 6 | (byte(n) & 0x3fu);
+  const bool unsafe = code < 0xa0 || code == 0x061c || code == 0x200e || code == 0x200f ||
+                      (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+  if (!unsafe) return false;
+  out += cat("\\u", to_hex16(code).substr(12));
+  i += more;
+  return true;
+}
+
+}  // namespace
+
 std::string printable(std::string_view text, bool keep_lines) {
   std::string out;
   out.reserve(text.size());
   const bool utf8 = is_utf8(text);
   for (std::size_t i = 0; i < text.size(); ++i) {
+    if (utf8 && escape_unicode(text, i, out)) continue;
     auto byte = static_cast<unsigned char>(text[i]);
     bool line = keep_lines && (byte == '\n' || byte == '\t');
-    bool c1 = utf8 && byte == 0xc2 && static_cast<unsigned char>(text[i + 1]) < 0xa0;
-    if (c1) {
-      out += cat("\\u00", to_hex(as_bytes(text.substr(++i, 1))));
-    } else if ((byte < 0x20 && !line) || byte == 0x7f || (byte >= 0x80 && !utf8)) {
+    if ((byte < 0x20 && !line) || byte == 0x7f || (byte >= 0x80 && !utf8)) {
       out += cat("\\x", to_hex(as_bytes(text.substr(i, 1))));
     } else {
       out += text[i];
     }
+  }
+  return out;
+}
+
+std::string printable_json(std::string_view json) {
+  if (!is_utf8(json)) return printable(json, true);
+  std::string out;
+  out.reserve(json.size());
+  for (std::size_t i = 0; i < json.size(); ++i) {
+    if (!escape_unicode(json, i, out)) out += json[i] == 0x7f ? "\\u007f" : json.substr(i, 1);
   }
   return out;
 }

@@ -7,9 +7,13 @@
 namespace narad {
 
 // Returns `text` made safe for a terminal. Control characters, which could move the cursor, change
-// colours or worse, become \xHH (\u00HH for Unicode C1 controls). `keep_lines` preserves line feeds
+// colours or worse, become \xHH. Those of Unicode, and the characters that change the
+// direction of text or end a line, become \uHHHH. `keep_lines` preserves line feeds
 // and tabs. If `text` is not valid UTF-8, all its non-ASCII bytes are escaped too.
 std::string printable(std::string_view text, bool keep_lines);
+
+// The same for JSON text, which stays valid and keeps its meaning.
+std::string printable_json(std::string_view json);
 
 // Returns `text` as one word of a shell command. It is quoted only if necessary. Text with control
 // characters uses the $'...' form of bash and zsh, so that the result is also printable.

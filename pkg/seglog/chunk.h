@@ -13,6 +13,9 @@ struct Chunk {
   // them as they are.
   bool damaged = false;
   Bytes bytes;
+  // The file time of the sender's segment, which the copy gets so that both expire together. 0:
+  // now.
+  UnixMillis modified{0};
 
   Position to() const { return {from.segment, from.byte + bytes.size(), end}; }
 };

@@ -144,7 +144,7 @@ struct Large {
 
   Large(sim::Rng& rng, Left left) {
     Knobs knobs;
-    knobs.segment_bytes = 4u << 20;
+    knobs.segment_bytes = knobs.frame_raw_bytes = 4u << 20;
     auto log = open_log(*fs, knobs);
     while (log->view()->active.bytes < (3u << 20)) {
       const std::uint64_t at = log->view()->active.bytes;

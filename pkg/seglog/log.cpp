@@ -68,7 +68,7 @@ std::string SegmentedLog::path(Offset base, std::string_view suffix) const {
 // ---- appending ---------------------------------------------------------------------------------
 
 Result<std::vector<AppendOutcome>> SegmentedLog::stage(const std::vector<AppendBatch>& batches,
-                                                       UnixMillis now) {
+                                                       UnixMillis now, bool new_segment) {
   NARAD_ASSERT(!staged_);
   if (closed_) return Error(Errc::unavailable, "the log is closed");
   if (latched_) return *latched_;
@@ -78,7 +78,7 @@ Result<std::vector<AppendOutcome>> SegmentedLog::stage(const std::vector<AppendB
   staged_.emplace();
   staged_->commit_time = std::max(now, last_commit_);
   std::vector<AppendOutcome> outcomes = encode(batches);
-  auto written = buffer_.empty() ? Result<void>(ok()) : write_staged();
+  auto written = buffer_.empty() ? Result<void>(ok()) : write_staged(new_segment);
   if (!written) {
     ++stats_.failed_commits;
     staged_.reset();
@@ -152,13 +152,13 @@ std::vector<AppendOutcome> SegmentedLog::encode(const std::vector<AppendBatch>& 
   return outcomes;
 }
 
-Result<void> SegmentedLog::write_staged() {
+Result<void> SegmentedLog::write_staged(bool new_segment) {
   if (clean_on_disk_) {
     // Clear the clean mark before the first write, or after a crash it would cover unsynced bytes.
     NARAD_TRY(write_hwm(false));
   }
-  const bool full = active_.bytes + buffer_.size() > knobs_.segment_bytes && hwm_ > active_.base;
-  if (rolling_ || full) {
+  const bool full = new_segment || active_.bytes + buffer_.size() > knobs_.segment_bytes;
+  if (rolling_ || (full && hwm_ > active_.base)) {
     NARAD_TRY(roll(hwm_));
   }
   NARAD_TRY(write_frames(buffer_));
@@ -220,6 +220,7 @@ void SegmentedLog::publish() {
       hwm_ = frame.end();
     }
     last_commit_ = staged_->commit_time;
+    if (!active_since_) active_since_ = last_commit_;
     active_.bytes += staged_->bytes;
     active_.end = hwm_;
     ++stats_.commits;
@@ -336,6 +337,7 @@ Result<void> SegmentedLog::begin_segment(Offset base, ByteView content) {
   NARAD_TRY(create_fresh(fs_, frame, path(base, kFreshSuffix), name));
   NARAD_TRY(file_, fs_.open(name, OpenMode::read_write));
   active_ = SegmentInfo{};
+  active_since_.reset();
   active_.base = active_.end = base;
   active_.bytes = frame.size();
   active_.generation = ++generations_;
@@ -495,6 +497,7 @@ LogStats SegmentedLog::stats() const {
   s.hwm = hwm_;
   s.oldest_mtime = sealed_->empty() ? UnixMillis(0) : sealed_->front().mtime;
   s.last_commit = last_commit_;
+  s.active_since = active_since_;
   s.origins = table_.size();
   s.origins_dropped = table_.dropped() - dropped_at_open_;
   return s;

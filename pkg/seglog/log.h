@@ -43,8 +43,9 @@ inline constexpr std::size_t kRecordBytesMax = kFrameBytesMax - kHeaderBytes;  /
 
 struct Knobs {
   std::uint64_t segment_bytes = 64u << 20;  // a segment rolls before it would grow past this
-  std::size_t frame_raw_bytes = 4u << 20;   // a batch is split into frames of about this size
-  std::size_t index_bytes_max = 1u << 20;   // sparse indexes of one partition
+  // A batch is split into frames of about this size. Reading one record costs its whole frame.
+  std::size_t frame_raw_bytes = 64u << 10;
+  std::size_t index_bytes_max = 1u << 20;  // sparse indexes of one partition
   Compression compression;
 };
 
@@ -99,6 +100,7 @@ struct LogStats {
   Offset hwm{0};
   UnixMillis oldest_mtime{0};  // of the oldest sealed segment; 0 if there is none
   UnixMillis last_commit{0};
+  std::optional<UnixMillis> active_since;  // the first commit in the active segment, if it has one
   std::size_t origins = 0;
   // Since the log was opened.
   std::uint64_t origins_dropped = 0;
@@ -149,8 +151,11 @@ class SegmentedLog {
   // Errors: invalid_argument (sequences do not ascend), too_large (a record over 16 MiB),
   // unavailable (latched, disk full or failing), or the file system's error.
   //
+  // With `new_segment`, an active segment that has records counts as full.
+  //
   // REQUIRES: nothing staged.
-  Result<std::vector<AppendOutcome>> stage(const std::vector<AppendBatch>& batches, UnixMillis now);
+  Result<std::vector<AppendOutcome>> stage(const std::vector<AppendBatch>& batches, UnixMillis now,
+                                           bool new_segment = false);
   // Makes the staged frames part of the log: the high watermark and the origin table advance
   // together. Does not block. The records may be acknowledged once it returns.
   void publish();
@@ -162,7 +167,8 @@ class SegmentedLog {
 
   // ---- Only for replicated logs. REQUIRES: nothing staged.
 
-  // Durably appends the marker of a new epoch. Fails with conflict unless the epoch is the latest.
+  // Durably appends the marker of a new epoch, which leaves the segment's age as it is. Fails with
+  // conflict unless the epoch is the latest.
   Result<void> append_marker(RaftIndex epoch);
   // Durably appends bytes of another replica. Fails with conflict if they do not continue this log,
   // and with invalid_argument if they do not verify.
@@ -231,7 +237,7 @@ class SegmentedLog {
 
   SegmentedLog(FileSystem& fs, OpenOptions options);
   std::vector<AppendOutcome> encode(const std::vector<AppendBatch>& batches);
-  Result<void> write_staged();
+  Result<void> write_staged(bool new_segment);
   Result<void> write_frames(ByteView frames);
   Result<void> verify_written(ByteView frames);
   Result<void> check_writable() const;
@@ -266,6 +272,7 @@ class SegmentedLog {
   bool closed_ = false;
   Offset hwm_{0};
   UnixMillis last_commit_{0};
+  std::optional<UnixMillis> active_since_;
   OriginTable table_;
   Offset committed_{0};
   std::shared_ptr<const Markers> markers_ = std::make_shared<const Markers>();

@@ -303,12 +303,18 @@ class SegmentedLog::Opener {
     FileSource source(file, kScanWindow, active.bytes);
     SegmentScanner scanner(source, scan_options(active, verify_from));
     Recovery recovery(active.base, persisted_, std::move(table), last_commit, options_.replicated);
+    std::optional<UnixMillis> first_commit;
     while (true) {
       NARAD_TRY(bool more, scanner.next());
       if (!more) break;
-      NARAD_TRY(recovery.feed(scanner.item(), log_->id_));
+      const ScanItem& item = scanner.item();
+      if (!first_commit && item.kind == ScanItem::Kind::frame && !item.header.is_control())
+        first_commit = item.header.commit_time;
+      NARAD_TRY(recovery.feed(item, log_->id_));
     }
     RecoveryPlan plan = recovery.finish(active.bytes);
+    log_->active_since_.reset();
+    if (plan.hwm > active.base) log_->active_since_ = first_commit.value_or(plan.last_commit);
     if (plan.markers.empty()) plan.markers = std::move(markers);
     return plan;
   }

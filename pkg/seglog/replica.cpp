@@ -28,6 +28,11 @@ Result<void> remove_sum(FileSystem& fs, const std::string& directory, Offset seg
   return removed || removed.error().code() == Errc::not_found ? ok() : removed;
 }
 
+// If this fails, or a crash undoes it, the segment only expires later.
+void backdate(FileSystem& fs, const std::string& path, UnixMillis modified) {
+  if (modified != UnixMillis(0)) (void)fs.set_mtime(path, modified);
+}
+
 }  // namespace
 
 Result<void> scan_chunk(const Chunk& chunk, LogId log,
@@ -89,6 +94,7 @@ Result<Chunk> read_chunk(FileSystem& fs, const std::string& directory, const Log
   chunk.damaged |= chunk.end != scanner.expected();
   chunk.bytes.resize(static_cast<std::size_t>(scanner.position() - from.byte));
   NARAD_TRY(read_up_to(*file, chunk.bytes, from.byte));  // missing bytes were seen as damage
+  if (const auto stat = fs.stat(options.name)) chunk.modified = stat.value().mtime;
   return chunk;
 }
 
@@ -105,6 +111,7 @@ Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId 
   }
   NARAD_TRY(create_fresh(fs, first.bytes, file_of(directory, base, kFreshSuffix),
                          file_of(directory, base, kSegmentSuffix)));
+  backdate(fs, file_of(directory, base, kSegmentSuffix), first.modified);
   // Recovery keeps damage only below the high watermark.
   const HwmValue value{first.damaged ? first.end : base, log};
   return replace_file(fs, join_path(directory, kHwmName), encode_hwm_file(1, value));
@@ -210,6 +217,11 @@ Result<void> SegmentedLog::append_chunk(const Chunk& chunk) {
   if (clean_on_disk_) {
     NARAD_TRY(write_hwm(false));
   }
+  UnixMillis modified = chunk.modified;
+  if (!starts_segment && chunk.end == hwm_) {  // only a marker
+    const auto stat = fs_.stat(path(active_.base, kSegmentSuffix));
+    if (stat) modified = stat.value().mtime;
+  }
   if (starts_segment) {
     NARAD_TRY(roll(from.segment, chunk.bytes));
   } else {
@@ -217,7 +229,9 @@ Result<void> SegmentedLog::append_chunk(const Chunk& chunk) {
     active_.bytes += chunk.bytes.size();
     if (digester_) digester_->update(chunk.bytes);
   }
+  backdate(fs_, path(active_.base, kSegmentSuffix), modified);
   for (const ScanItem& frame : frames) {
+    if (!active_since_ && !frame.header.is_control()) active_since_ = frame.header.commit_time;
     last_commit_ = std::max(last_commit_, frame.header.commit_time);
     table_.advance(frame.header);
     if (!frame.header.is_control()) continue;

@@ -7,6 +7,7 @@
 #include "cmd/narad/common/operator.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
+#include "pkg/http/query.h"
 
 namespace narad::cli {
 namespace {
@@ -31,6 +32,14 @@ Task<Result<doctor::Facts>> collect_facts(Session& s) {
                     cat("cannot read the server's response: ", layout.error().text()));
   }
   facts.topics = std::move(layout.value().topics);
+  for (std::string token;;) {
+    const std::string target =
+        cat("/v1/backlog?limit=1000&page_token=", http::encode_component(token));
+    NARAD_CO_TRY(auto page, co_await s.client.call(client::kOk, kGet, target));
+    NARAD_CO_TRY(std::string next, doctor::read_queue_facts(std::move(page.body), facts));
+    if (next <= token) break;
+    token = std::move(next);
+  }
   co_return facts;
 }
 
@@ -82,7 +91,13 @@ CommandSpec doctor_command() {
               "- clock_skew: a clock is 2 seconds from the median. Critical from 5 minutes.\n"
               "- quarantined_copies: a node keeps quarantined copies.\n"
               "- mixed_versions: the nodes run different versions.\n"
-              "- previous_secret: a node still accepts the previous cluster secret.\n\n"
+              "- previous_secret: a node still accepts the previous cluster secret.\n"
+              "- expiring_messages: an unacked message has used 80 % of its retention.\n"
+              "- overdue_messages: unacked messages were past their retention at the upgrade to "
+              "0.13.0.\n"
+              "- ack_limit: max_acked_ahead_per_partition holds back ready messages.\n"
+              "- dead_letter_link: the maker of a dead-letter link, or the topic's owner, may not "
+              "produce to its target.\n\n"
               "Nodes before release 0.12.0 do not report their clocks and certificates. In JSON, "
               "each of the findings has severity, check, problem, affected and remedy.\n\n"
               "Exit status:\n\n"

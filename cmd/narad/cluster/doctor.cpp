@@ -286,6 +286,44 @@ void check_topics(const Facts& facts, Findings& out) {
   }
 }
 
+void check_queue(const QueueFacts& q, Findings& out) {
+  const std::string expiry = format_rfc3339(UnixMillis(q.expires_s * 1000));
+  if (q.overdue) {
+    out.add(
+        {critical, "overdue_messages",
+         "Unacked messages were past their retention at the upgrade, and are kept only for now.",
+         "Consume them, or run narad topic edit TOPIC --retention DURATION."},
+        cat(q.topic, ": until ", expiry));
+  } else if (q.expires_s != 0) {
+    out.add(
+        {warning, "expiring_messages", "Unacked messages are close to the end of their retention.",
+         "Consume them, or run narad topic edit TOPIC --retention DURATION."},
+        cat(q.topic, ": from ", expiry));
+  }
+  if (q.partitions_at_ack_limit > 0) {
+    out.add({warning, "ack_limit",
+             "Ready messages wait behind an unacked one, because the limit on acks ahead of it is "
+             "reached.",
+             "Run narad topic edit TOPIC --max-acked-ahead 100000000 for each."},
+            cat(q.topic, ": ", counted(q.partitions_at_ack_limit, "partition")));
+  }
+  if (q.dead_letter_link == "revoked") {
+    out.add(
+        {warning, "dead_letter_link",
+         "Dead letters stay in their topics, because the user who named the dead-letter topic may "
+         "no longer produce to it.",
+         "Restore that grant, or run narad topic edit TOPIC --dead-letter-topic NAME as a user who "
+         "has it."},
+        q.topic);
+  } else if (!q.dead_letter_link.empty()) {
+    out.add({warning, "dead_letter_link",
+             "Topics send dead letters to a topic that their owner may not produce to.",
+             "Confirm each link with narad topic edit TOPIC --dead-letter-topic NAME, or remove it "
+             "with --max-deliveries 0."},
+            q.topic);
+  }
+}
+
 std::string_view severity_name(Severity severity) {
   return severity == critical ? "critical" : "warning";
 }
@@ -304,6 +342,7 @@ std::vector<Finding> diagnose(const Facts& facts) {
   }
   for (const DiskFacts& disk : facts.disks) check_disk(disk, out);
   check_topics(facts, out);
+  for (const QueueFacts& queue : facts.queues) check_queue(queue, out);
   return std::move(out).worst_first();
 }
 

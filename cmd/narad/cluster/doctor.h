@@ -39,28 +39,41 @@ struct DiskFacts {
   std::uint64_t available_bytes = 0;
 };
 
+// One entry of GET /v1/backlog.
+struct QueueFacts {
+  std::string topic;
+  std::uint64_t partitions_at_ack_limit = 0;
+  std::string dead_letter_link = {};
+  std::int64_t expires_s = 0;  // 0: no unacked message is close to it
+  bool overdue = false;
+};
+
 struct Facts {
   std::int64_t now_s = 0;
   std::string leader = {};
   std::vector<MemberFacts> members = {};
   std::vector<DiskFacts> disks = {};
   std::vector<plans::LayoutTopic> topics = {};
+  std::vector<QueueFacts> queues = {};
 };
 
 // These add the responses of GET /v1/cluster/members?detail=1 and /v1/cluster/disks to `facts`.
 Result<void> read_member_facts(std::string body, Facts& facts);
 Result<void> read_disk_facts(std::string body, Facts& facts);
+// The same for a page of /v1/backlog. Returns the token of the next page, or an empty string.
+Result<std::string> read_queue_facts(std::string body, Facts& facts);
 
 enum class Severity : std::uint8_t { critical, warning };
 
 // The names of the checks, which scripts rely on. Findings of one severity are in this order.
-inline constexpr std::array<std::string_view, 16> kChecks = {
-    "no_leader",      "partitions_offline", "node_dead",
-    "disk_fault",     "missing_replicas",   "certificate_expiring",
-    "disk_filling",   "node_silent",        "broken_link",
-    "one_copy",       "shared_zone",        "even_voters",
-    "clock_skew",     "quarantined_copies", "mixed_versions",
-    "previous_secret"};
+inline constexpr std::array<std::string_view, 20> kChecks = {
+    "no_leader",       "partitions_offline", "node_dead",
+    "disk_fault",      "missing_replicas",   "certificate_expiring",
+    "disk_filling",    "node_silent",        "broken_link",
+    "one_copy",        "shared_zone",        "even_voters",
+    "clock_skew",      "quarantined_copies", "mixed_versions",
+    "previous_secret", "overdue_messages",   "expiring_messages",
+    "ack_limit",       "dead_letter_link"};
 
 struct Finding {
   Severity severity = Severity::warning;

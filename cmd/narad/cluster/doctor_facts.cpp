@@ -59,4 +59,17 @@ Result<void> read_disk_facts(std::string body, Facts& facts) {
   return ok();
 }
 
+Result<std::string> read_queue_facts(std::string body, Facts& facts) {
+  const Error unreadable(Errc::data_loss, "the server's response is not a list of backlogs");
+  NARAD_TRY(const json::Document document, read_object(std::move(body), unreadable));
+  const Fields root(document.root());
+  const auto topics = root.objects("topics");
+  if (!topics) return unreadable;
+  for (const Fields& f : *topics) {
+    facts.queues.push_back({f.text("name"), f.count("partitions_at_ack_limit"),
+                            f.text("dead_letter_link"), f.time("expires_at"), f.flag("overdue")});
+  }
+  return root.text("next_page_token");
+}
+
 }  // namespace narad::cli::doctor

@@ -147,5 +147,19 @@ TEST(Doctor, ManyAffected_AreShortenedOnlyInText) {
   EXPECT_THAT(findings_json(diagnose(facts)), HasSubstr(R"("t9"],"remedy":)"));
 }
 
+TEST(Doctor, TopicsAtRisk_AreNamed) {
+  Facts facts = healthy_facts();
+  EXPECT_EQ(read_queue_facts(R"({"next_page_token":"e","topics":[{"name":"a"},
+      {"name":"b","partitions_at_ack_limit":2},{"name":"c","expires_at":60},
+      {"name":"d","expires_at":60,"overdue":true},{"name":"e","dead_letter_link":"revoked"}]})",
+                             facts)
+                .value(),
+            "e");
+  EXPECT_THAT(diagnosis(facts),
+              ElementsAre(HasSubstr("! overdue_messages [d: until 1970-01-01T00:01:00"),
+                          HasSubstr("expiring_messages [c: from 1970"),
+                          "ack_limit [b: 2 partitions]", "dead_letter_link [e]"));
+}
+
 }  // namespace
 }  // namespace narad::cli::doctor

@@ -218,6 +218,15 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
     EXPECT_EQ(get("/v1/topics/tasks").at("redelivery_backoff_multiplier"), 1.5);
   }
 
+  void expect_topics() {
+    const json::value* topics = expected_.as_object().if_contains("topics");
+    if (topics == nullptr) return;
+    for (const auto& [name, fields] : topics->as_object()) {
+      const json::value topic = get(cat("/v1/topics/", std::string(name)));
+      for (const auto& [field, value] : fields.as_object()) EXPECT_EQ(topic.at(field), value);
+    }
+  }
+
   // The stored key still signs, and each stored request has the same response.
   void expect_sqs() {
     const json::value* sqs = expected_.as_object().if_contains("sqs");
@@ -282,6 +291,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   expect_tiered();
   ASSERT_NO_FATAL_FAILURE(finish_replica_move());
   expect_queue();
+  expect_topics();
   expect_sqs();
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 

@@ -310,6 +310,7 @@ std::string edit_body(const Arguments& args, std::string_view schema, DefaultRet
   if (args.given("replication-factor"))
     w.member("replication_factor", args.integer("replication-factor"));
   if (args.given("min-in-sync")) w.member("min_in_sync", args.integer("min-in-sync"));
+  if (args.given("owner")) w.member("owner", args.text("owner"));
   write_schema_and_retries(w, args, schema);
   if (args.given("schema-base-version")) {
     w.member("schema_base_version", args.integer("schema-base-version"));
@@ -562,6 +563,8 @@ CommandSpec topic_edit_command() {
             "maximum number of delivered but unacked messages per partition", 1},
            {"max-acked-ahead", 0, integer, "0", "N",
             "maximum number of acks per partition that are ahead of the oldest unacked message", 1},
+           {"owner", 0, text, "", "USER",
+            "give the topic to this user, or to nobody if it is empty; needs an admin"},
            kSchema,
            kStrictSchema,
            {"schema-base-version", 0, integer, "0", "N",

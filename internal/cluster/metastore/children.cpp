@@ -93,6 +93,17 @@ Task<Result<Topic>> attach_child(Env& env, Proposer& proposer, RangeReader read_
                       std::move(make_command));
 }
 
+Task<Result<Topic>> skip_uncopied(Env& env, Proposer& proposer, RangeReader read_ranges,
+                                  const Topic& child) {
+  LinkCommand make_command = [name = child.name, incarnation = child.incarnation,
+                              epoch = child.attach_epoch](const Topic&, NewLink made) {
+    return Command(AttachChild{name, incarnation, std::move(made), epoch});
+  };
+  return propose_link(env, proposer, std::move(read_ranges),
+                      {child.parent, Incarnation(0), child.fanout_delay_ms},
+                      std::move(make_command));
+}
+
 Task<Result<void>> detach_child(Proposer& proposer, std::string parent, std::string child) {
   const ViewPtr view = proposer.view();
   if (!view->topics.contains(parent)) co_return parent_not_found(parent);

@@ -50,6 +50,11 @@ Task<Result<Topic>> create_child(Env& env, Proposer& proposer, RangeReader read_
 Task<Result<Topic>> attach_child(Env& env, Proposer& proposer, RangeReader read_ranges,
                                  std::string child, Incarnation incarnation, LinkSpec link);
 
+// Makes the child's link begin again at the parent's high watermarks, so that the child never gets
+// the records that it has not got yet. Errors: as for create_child().
+Task<Result<Topic>> skip_uncopied(Env& env, Proposer& proposer, RangeReader read_ranges,
+                                  const Topic& child);
+
 // Ends the link that this node's view shows between the two topics. Errors: not_found (also if they
 // are not linked), and those of Proposer::propose.
 Task<Result<void>> detach_child(Proposer& proposer, std::string parent, std::string child);

@@ -27,6 +27,7 @@ struct Summary {
   bool moves_paused = false;
   std::uint64_t feature_level = 0;  // 0: the base level, which is not written
   std::uint64_t store_id = 0;
+  UnixMillis expiry_since{0};
 };
 
 void describe(Summary& s, json::Table& f) {
@@ -44,6 +45,7 @@ void describe(Summary& s, json::Table& f) {
   f.optional("moves_paused", s.moves_paused);
   f.optional("feature_level", s.feature_level);
   f.optional_hex("store_id", s.store_id);
+  f.optional("expiry_since_ms", s.expiry_since);
 }
 
 void describe(DecodedTopic& row, json::Table& f) {
@@ -78,6 +80,7 @@ void describe(DecodedTopic& row, json::Table& f) {
   f.optional("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms);
   f.optional_objects("redrives", t.redrives, describe);
   f.optional_objects("annotations", t.annotations, describe);
+  f.optional("dead_letter_user", t.dead_letter_user);
   f("changed_at", row.changed_at);
 }
 
@@ -203,7 +206,7 @@ Result<T> decode(std::string_view what, std::string_view text) {
 std::string encode_summary(const State& s) {
   return encode(Summary{s.cluster_id, s.applied, s.versions, s.placed, s.move_rate, s.moves_gentle,
                         s.moves_paused, s.feature_level == kBaseFeatureLevel ? 0 : s.feature_level,
-                        s.store_id});
+                        s.store_id, s.expiry_since});
 }
 std::string encode_topic(const Topic& topic, RaftIndex changed_at) {
   return encode(DecodedTopic{topic, changed_at});
@@ -228,6 +231,7 @@ Result<void> decode_summary(std::string_view text, State& out) {
   out.moves_gentle = s.moves_gentle;
   out.moves_paused = s.moves_paused;
   out.store_id = s.store_id;
+  out.expiry_since = s.expiry_since;
   out.feature_level = s.feature_level == 0 ? kBaseFeatureLevel : s.feature_level;
   return check_supported(out.feature_level);
 }

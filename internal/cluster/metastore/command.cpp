@@ -119,6 +119,8 @@ constexpr std::string_view kOp<SetRemoteLog> = "set_remote_log";
 template <>
 constexpr std::string_view kOp<ForgetObjects> = "forget_objects";
 template <>
+constexpr std::string_view kOp<StartExpiry> = "start_expiry";
+template <>
 constexpr std::string_view kOp<StartRedrive> = "start_redrive";
 template <>
 constexpr std::string_view kOp<AdvanceRedrive> = "advance_redrive";
@@ -252,6 +254,7 @@ void describe(SetRemoteLog& c, json::Table& f) {
   describe(c.remote, f);
 }
 void describe(ForgetObjects& c, json::Table& f) { f("deleted_id", c.deleted_id); }
+void describe(StartExpiry& c, json::Table& f) { f("now_ms", c.now); }
 void describe(SetMoveRate& c, json::Table& f) {
   f("bytes_per_second", c.bytes_per_second);
   f.optional("gentle", c.gentle);
@@ -288,6 +291,7 @@ void describe(RetryPatch& c, json::Table& f) {
   f("dead_letter_topic", c.dead_letter_topic);
   f("redelivery_backoff_percent", c.redelivery_backoff_percent);
   f("redelivery_backoff_max_ms", c.redelivery_backoff_max_ms);
+  f.optional("dead_letter_user", c.dead_letter_user);
 }
 
 void describe(CreateTopic& c, json::Table& f) {
@@ -323,6 +327,7 @@ void describe(AttachChild& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
   describe(c.link, f);
+  f.optional("replaces", c.replaces);
 }
 
 void describe(CreateChild& c, json::Table& f) {
@@ -352,6 +357,7 @@ void describe(UpdateTopic& c, json::Table& f) {
   f("local_retention_ms", c.local_retention_ms);
   f.optional_objects("annotations", c.annotations.set, describe);
   f.optional("removed_annotations", c.annotations.removed);
+  f("owner", c.owner);
 }
 
 void describe(DeleteTopic& c, json::Table& f) {

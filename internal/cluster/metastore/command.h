@@ -36,6 +36,8 @@ struct RetryPatch {
   // These two need feature level 10.
   std::optional<std::uint32_t> redelivery_backoff_percent = {};
   std::optional<std::int64_t> redelivery_backoff_max_ms = {};
+  // Who names the dead-letter topic. Needs feature level 12.
+  std::string dead_letter_user = {};
 
   bool shapes_backoff() const { return redelivery_backoff_percent || redelivery_backoff_max_ms; }
   bool empty() const {
@@ -87,6 +89,12 @@ struct UpdateTopic {
   std::optional<std::uint32_t> replication_factor = {};
   std::optional<std::int64_t> local_retention_ms = {};  // needs feature level 9
   AnnotationPatch annotations = {};                     // needs feature level 11
+  std::optional<std::string> owner = {};  // a user, or empty for none; needs feature level 12
+};
+
+// Sets State::expiry_since, unless it is set. Needs feature level 12.
+struct StartExpiry {
+  UnixMillis now{0};  // by the proposer's trusted clock
 };
 
 struct DeleteTopic {
@@ -126,6 +134,9 @@ struct AttachChild {
   std::string name;
   Incarnation incarnation{0};
   NewLink link;
+  // The epoch of the child's present link to that parent, which the new one replaces. Needs feature
+  // level 12.
+  std::string replaces = {};
 };
 
 // Creates a topic as a child, or changes nothing. Each partition is placed on another node than the
@@ -464,7 +475,7 @@ using CommandVariant = std::variant<
     RaiseFeatureLevel, ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
     RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan, SetPlanRate, SetPins,
     ChangeReplicas, PromoteReplica, SetStoreId, SetRemoteLog, ForgetObjects, StartRedrive,
-    AdvanceRedrive, CancelRedrive, AddAccessKey, RemoveAccessKey,
+    AdvanceRedrive, CancelRedrive, AddAccessKey, RemoveAccessKey, StartExpiry,
     // Unsupported stays last.
     Unsupported>;
 

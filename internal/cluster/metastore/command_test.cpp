@@ -44,6 +44,9 @@ std::vector<Command> one_of_each() {
   tiered.local_retention_ms = 3'600'000;
   UpdateTopic untiered = update;
   untiered.local_retention_ms = 0;
+  UpdateTopic handed_over = update;
+  handed_over.owner = "svc";
+  handed_over.retries = {.dead_letter_topic = "dead", .dead_letter_user = "admin"};
   const RemoteLog remote{
       RaftIndex(95), RaftIndex(70), Offset(10), Offset(500), 0xfedcba9876543210u, 2, 4096};
   const PartitionReplica one{"narad-1", "d1"}, two{"narad-2", "d3"};
@@ -128,7 +131,10 @@ std::vector<Command> one_of_each() {
                      "narad-2", "d3", LogId(1), "reset", "lost", UnixMillis(5), true},
       ForgetObjects{"orders@0000000000000001"},
       AddAccessKey{"svc", RaftIndex(9), {"NKIA1", "5eed", "c0de", UnixMillis(5)}},
-      RemoveAccessKey{"svc", "NKIA1"}};
+      RemoveAccessKey{"svc", "NKIA1"},
+      StartExpiry{UnixMillis(5)},
+      AttachChild{"audit", Incarnation(2), link, "00000000000000aa"},
+      handed_over};
 }
 
 TEST(Command, Encoding_RoundTrips) {

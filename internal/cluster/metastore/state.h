@@ -224,6 +224,7 @@ struct State {
   // Identifies the cluster's part of the object store; 0 until a topic is tiered. Unlike the
   // cluster id, it survives a quorum recovery.
   std::uint64_t store_id = 0;
+  UnixMillis expiry_since{0};  // from when active segments expire too; 0: not yet
   RowMap<TopicRow> topics;
   RowMap<Member> members;
   RowMap<Tombstone> tombstones;

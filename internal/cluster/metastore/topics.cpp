@@ -64,6 +64,7 @@ Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch
   c.partitions = patch.partitions;
   c.retries = std::move(patch.retries);
   c.annotations = std::move(patch.annotations);
+  c.owner = std::move(patch.owner);
   // A topic that keeps one copy needs no feature level.
   if (row->topic.replicated() || patch.min_in_sync > 1u || patch.replication_factor > 1u) {
     c.min_in_sync = patch.min_in_sync;

@@ -39,6 +39,7 @@ struct TopicPatch {
   std::optional<std::uint32_t> replication_factor = {};
   std::optional<std::int64_t> local_retention_ms = {};
   AnnotationPatch annotations = {};
+  std::optional<std::string> owner = {};
 };
 
 // Returns the command that creates the topic, with a random incarnation and the current time.

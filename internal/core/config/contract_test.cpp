@@ -52,7 +52,7 @@ constexpr Row kRows[] = {
     {"topic.default_max_in_flight_per_partition", "NARAD_TOPIC_DEFAULT_MAX_IN_FLIGHT_PER_PARTITION",
      "1024"},
     {"topic.default_max_acked_ahead_per_partition",
-     "NARAD_TOPIC_DEFAULT_MAX_ACKED_AHEAD_PER_PARTITION", "1024"},
+     "NARAD_TOPIC_DEFAULT_MAX_ACKED_AHEAD_PER_PARTITION", "100000000"},
     {"topic.default_replication_factor", "NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR", "1"},
     {"replication.failover_after", "NARAD_REPLICATION_FAILOVER_AFTER", "1.5s"},
     {"replication.replace_after", "NARAD_REPLICATION_REPLACE_AFTER", "15m0s"},

@@ -106,7 +106,8 @@ constexpr Meaning kMeanings[] = {
      "The longest time for which an ack may stay unsynced. After a power loss, such messages are "
      "delivered again. From 10 to 60000."},
     {"storage.cold_retention_walk_ms",
-     "How often retention is applied to closed partitions. From 60000 to a year, or 0 to apply it "
+     "How often the file times of all closed partitions are checked for retention. From 60000 to a "
+     "year, or 0 to apply it "
      "only to open partitions."},
     {"storage.ingress_wal_prealloc", "Accepted for compatibility and ignored, with a warning."},
     {"ingress.max_backlog_bytes",
@@ -233,7 +234,8 @@ constexpr Meaning kMeanings[] = {
     {"audit.file",
      "File that receives one JSON line for each administrative change. SIGHUP reopens it. Empty "
      "disables the audit log."},
-    {"timing.retention_check", "Interval between retention passes."},
+    {"timing.retention_check",
+     "Interval between the passes that check the file times of all open partitions for retention."},
     {"timing.idle_check", "Interval between checks for idle partitions."},
     {"timing.hwm_sync", "Accepted for compatibility. Has no effect."},
     {"timing.dispatch_retry",

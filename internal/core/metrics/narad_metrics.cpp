@@ -93,8 +93,17 @@ std::vector<Family> narad_families() {
       "for the slowest I/O thread.",
       {"loop"});
   add("narad_oldest_unconsumed_message_age_seconds", gauge,
-      "Time since the oldest unacked message was committed; 0 if there is none.", tp);
+      "Time since the oldest unacked message was committed or became due; 0 if there is none. "
+      "Messages that wait for a delay or a backoff do not count.",
+      tp);
   families.back().merge = Family::Merge::max;
+  add("narad_retention_used_ratio", gauge,
+      "Age of the topic's oldest unacked message that is due, as a share of its retention.",
+      {"topic"});
+  families.back().merge = Family::Merge::max;
+  add("narad_ready_messages", gauge, "Messages that wait for a consumer.", {"topic"});
+  add("narad_leased_messages", gauge, "Messages that consumers hold.", {"topic"});
+  add("narad_delayed_messages", gauge, "Messages that wait for a delay or a backoff.", {"topic"});
   add("narad_inflight_size", gauge, "Messages that are leased to consumers and not yet acked.", tp);
   add("narad_acked_ahead_size", gauge, "Acks held for messages after the oldest unacked message.",
       tp);

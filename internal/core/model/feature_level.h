@@ -14,7 +14,9 @@
 //   9  tiered storage
 //  10  message ids, headers and delays, leases of any length, rejects, purges and redrives
 //  11  access keys, and the annotations of topics
-//  12  probes of the links between nodes, and the record of members that were removed while dead
+//  12  probes of the links between nodes, the record of members that were removed while dead,
+//  expiry
+//      of active segments, the makers of dead-letter links, and changes of a topic's owner
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -34,6 +36,7 @@ inline constexpr std::uint64_t kTieringFeatureLevel = 9;
 inline constexpr std::uint64_t kQueueFeatureLevel = 10;
 inline constexpr std::uint64_t kSqsFeatureLevel = 11;
 inline constexpr std::uint64_t kPartialFailuresFeatureLevel = 12;
+inline constexpr std::uint64_t kFairQueueFeatureLevel = 12;
 inline constexpr std::uint64_t kSupportedFeatureLevel = 12;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;

@@ -31,7 +31,7 @@ struct Topic {
   std::int64_t max_in_flight_per_partition = 0;
   std::int64_t max_acked_ahead_per_partition = 0;
   std::int64_t created_at_s = 0;  // Unix seconds
-  std::string owner;              // creator's username, or empty
+  std::string owner;              // a username, at first the creator's; or empty
   TopicRole role = TopicRole::standalone;
   std::vector<std::string> children;  // parents only, attach order
   std::string parent;                 // children only
@@ -82,6 +82,9 @@ struct Topic {
   // The latest redrives of this topic's messages, oldest first. Only the last can be running.
   std::vector<Redrive> redrives = {};
   Annotations annotations = {};
+  // The user who named the dead-letter topic, and whose right to produce to it counts. Empty if
+  // that is not known, as below feature level 12 and without security.
+  std::string dead_letter_user = {};
 
   Backoff backoff() const {
     return {redelivery_backoff_ms, redelivery_backoff_percent, redelivery_backoff_max_ms};

@@ -23,6 +23,8 @@ void describe(PartitionBacklog& m, json::Table& t) {
   t("age_ms", m.oldest_age_ms);
   t.optional("delayed", m.delayed);
   t.optional("exhausted", m.exhausted);
+  t.optional("stored_ms", m.stored_for_ms);
+  t.optional("at_ack_limit", m.at_ack_limit);
 }
 
 void describe(TopicBacklog& m, json::Table& t) {

@@ -28,8 +28,10 @@ struct PartitionBacklog {
   std::uint64_t in_flight = 0;
   std::uint64_t size_bytes = 0;
   std::uint64_t oldest_age_ms = 0;  // by the owner's clock; 0 if there are no messages
-  std::uint64_t delayed = 0;        // these two are left out of the JSON while they are 0
+  std::uint64_t delayed = 0;        // the rest are left out of the JSON while they are 0
   std::uint64_t exhausted = 0;
+  std::uint64_t stored_for_ms = 0;  // since the commit of that oldest message
+  bool at_ack_limit = false;        // max_acked_ahead_per_partition holds back ready messages
   friend bool operator==(const PartitionBacklog&, const PartitionBacklog&) = default;
 };
 

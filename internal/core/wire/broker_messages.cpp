@@ -209,7 +209,7 @@ Result<ConsumeCall> decode_consume(std::string_view body) {
   return call;
 }
 
-std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limits) {
+std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limits, bool attended) {
   Out out;
   std::size_t bytes = 16;
   for (const LeasedRecord& r : records) bytes += weight(r.record) + 24;
@@ -221,15 +221,18 @@ std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limi
   }
   if (!records.empty() && records.front().delivery_count != 0) {
     for (const LeasedRecord& r : records) out.number(r.delivery_count);
-    if (std::ranges::any_of(records, [](const LeasedRecord& r) { return !r.record.id.empty(); })) {
+    if (attended ||
+        std::ranges::any_of(records, [](const LeasedRecord& r) { return !r.record.id.empty(); })) {
       for (const LeasedRecord& r : records) put_id_and_attributes(out, r.record);
     }
   }
-  if (records.empty() && limits != 0) out.u8(limits);
+  if (records.empty() && (limits != 0 || attended)) out.u8(limits);
+  if (attended && (records.empty() || records.front().delivery_count != 0)) out.u8(1);
   return out.take();
 }
 
-Result<std::vector<LeasedRecord>> decode_leased(std::string_view body, DeliveryLimits* limits) {
+Result<std::vector<LeasedRecord>> decode_leased(std::string_view body, DeliveryLimits* limits,
+                                                bool* attended) {
   In in("leased records", body);
   std::vector<LeasedRecord> records;
   const std::size_t count = in.count(kHandleBytesMin + kRecordBytesMin);
@@ -245,8 +248,10 @@ Result<std::vector<LeasedRecord>> decode_leased(std::string_view body, DeliveryL
   }
   if (in.has_trailer()) {
     for (LeasedRecord& r : records) take_id_and_attributes(in, r.record);
-    if (records.empty() && limits != nullptr) *limits |= in.u8();
+    const DeliveryLimits reached = records.empty() ? in.u8() : 0;
+    if (limits != nullptr) *limits |= reached;
   }
+  if (attended != nullptr) *attended = in.has_trailer() && in.u8() != 0;
   NARAD_TRY(in.finish());
   return records;
 }
@@ -513,6 +518,12 @@ std::string encode(const WakeCall& call) {
     out.string(t.name);
     out.number(t.records);
   }
+  if (std::ranges::any_of(call.topics, [](const auto& t) { return t.partition.has_value(); })) {
+    for (const WakeCall::Topic& t : call.topics) {
+      out.u8(t.partition ? 1 : 0);
+      if (t.partition) out.number(t.partition->value());
+    }
+  }
   return out.take();
 }
 
@@ -526,6 +537,11 @@ Result<WakeCall> decode_wake(std::string_view body) {
     topic.name = in.topic();
     topic.records = in.number();
     call.topics.push_back(std::move(topic));
+  }
+  if (in.has_trailer()) {
+    for (WakeCall::Topic& topic : call.topics) {
+      if (in.flag()) topic.partition = in.partition();
+    }
   }
   NARAD_TRY(in.finish());
   return call;

@@ -47,9 +47,12 @@ struct LeasedRecord {
 std::string encode(const ConsumeCall& call);
 Result<ConsumeCall> decode_consume(std::string_view body);
 // `limits` travel only with an empty list. The decoder adds them to `*limits`, if that is not null.
-std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limits = 0);
+// `attended` (level 12) says that clients of the owner's own node are consuming the topic.
+std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limits = 0,
+                   bool attended = false);
 Result<std::vector<LeasedRecord>> decode_leased(std::string_view body,
-                                                DeliveryLimits* limits = nullptr);
+                                                DeliveryLimits* limits = nullptr,
+                                                bool* attended = nullptr);
 
 struct SettleCall {
   std::string topic;
@@ -111,6 +114,7 @@ struct WakeCall {
   struct Topic {
     std::string name;
     std::uint64_t records = 0;
+    std::optional<PartitionId> partition = {};  // nullopt: unknown; a topic may be listed for each
   };
   std::vector<Topic> topics;
 };

@@ -92,6 +92,28 @@ TEST(BrokerMessages, UploadLag_IsATrailerThatOnlyALaggingPartitionAdds) {
   EXPECT_EQ(decode_stats_answer(encode(stats)).value(), stats);
 }
 
+TEST(BrokerMessages, PartitionOfAWakeUp_IsATrailer) {
+  WakeCall call{{{"a", 1}, {"b", 2}}};
+  const std::string without = encode(call);
+  call.topics[1].partition = PartitionId(7);
+  EXPECT_EQ(encode(call), without + std::string("\0\1\7", 3));
+  const WakeCall back = decode_wake(encode(call)).value();
+  EXPECT_EQ(back.topics[0].partition, std::nullopt);
+  EXPECT_EQ(back.topics[1].partition, PartitionId(7));
+}
+
+TEST(BrokerMessages, AttendedOwner_SaysSoWithAndWithoutRecords) {
+  std::vector<LeasedRecord> one(1);
+  one[0].delivery_count = 1;
+  for (const auto& records : {std::vector<LeasedRecord>(), one}) {
+    for (const bool sent : {false, true}) {
+      bool attended = !sent;
+      ASSERT_TRUE(decode_leased(encode(records, 0, sent), nullptr, &attended));
+      EXPECT_EQ(attended, sent);
+    }
+  }
+}
+
 TEST(BrokerMessages, Commit_ComesBackWhole) {
   const CommitCall call = commit_call();
   auto read = decode_commit(encode(call));

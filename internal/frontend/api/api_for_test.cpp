@@ -74,6 +74,7 @@ Task<Result<Topic>> FakeBroker::alter_topic(std::string name, metastore::TopicPa
   c.max_acked_ahead_per_partition = patch.max_acked_ahead_per_partition;
   c.partitions = patch.partitions;
   c.retries = patch.retries;
+  c.owner = patch.owner;
   co_return topic_of(apply(c));
 }
 

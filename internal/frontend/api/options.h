@@ -30,7 +30,7 @@ struct Options {
   std::int64_t default_retention_ms = 604'800'000;  // 0 = keep for ever
   std::int64_t default_visibility_timeout_ms = 30'000;
   std::int64_t default_max_in_flight = 1024;
-  std::int64_t default_max_acked_ahead = 1024;
+  std::int64_t default_max_acked_ahead = 100'000'000;
   std::uint32_t default_replication_factor = 1;
   Nanos max_consume_wait = std::chrono::seconds(10);  // 0: kWaitCeiling
   std::uint64_t max_batch_bytes = std::uint64_t{16} << 20;

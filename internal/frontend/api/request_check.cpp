@@ -1,6 +1,7 @@
 #include "internal/frontend/api/request_check.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <optional>
 #include <span>
@@ -30,6 +31,23 @@ constexpr std::size_t kReportedNameBytesMax = 64;
 // parameters and body fields, when misspelled or misplaced, need no entry.
 constexpr std::string_view kProduceHazards[] = {"key",      "partition",        "partition_key",
                                                 "encoding", "payload_encoding", "routing_key"};
+// Behaviours that other brokers offer for a message, in a parameter or a header field.
+constexpr std::string_view kScheduleHazards[] = {
+    "delay",    "deliver_at",   "deliver_after", "run_at", "run_after", "process_at",
+    "schedule", "scheduled_at", "not_before",    "eta",    "countdown"};
+constexpr std::string_view kMessageHazards[] = {
+    "ttl",      "time_to_live", "expires_at",       "expires_in",      "expiration", "expiry",
+    "priority", "dedup",        "deduplication_id", "idempotency_key", "group_id"};
+// With these, a client asks to destroy less than the route does.
+constexpr std::string_view kNarrowingHazards[] = {
+    "id",    "ids",     "key",        "limit",  "count",   "max",      "state",   "filter", "where",
+    "only",  "except",  "exclude",    "keep",   "match",   "prefix",   "pattern", "after",  "since",
+    "until", "offsets", "partitions", "topics", "message", "messages", "grant",   "version"};
+// These refuse every unknown parameter but kTraceParameter. A new route that destroys something
+// belongs here.
+constexpr std::string_view kStrictRoutes[] = {"POST /v1/topics/{topic}/purge",
+                                              "POST /v1/topics/{topic}/redrives"};
+constexpr std::string_view kTraceParameter = "trace_id";
 constexpr std::string_view kLeaseHazards[] = {
     "ack",   "auto_ack", "nack",           "extend",  "mode",
     "delay", "handle",   "receipt_handle", "handles", "receipt_handles"};
@@ -176,6 +194,49 @@ bool is_stray_reason(std::string_view name, const http::Request& request) {
   return name == "reason" && http::Query(request.query()).first("mode") != "reject";
 }
 
+bool destroys(std::string_view pattern) {
+  constexpr std::string_view kEndings[] = {"/remove",  "/reset",  "/reset-partitions",
+                                           "/promote", "/forget", "/decommission",
+                                           "/abort",   "/cancel"};
+  return pattern.starts_with("DELETE ") ||
+         std::ranges::any_of(kEndings, [&](auto ending) { return pattern.ends_with(ending); });
+}
+
+bool is_among(const Spelling& name, std::span<const std::string_view> words) {
+  return std::ranges::any_of(words, [&name](auto word) { return name.resembles(word); });
+}
+
+// Returns the reason to refuse a produce that asks for `name`, which is shown as `shown`.
+std::optional<std::string> objection_to_behaviour(const Spelling& name, std::string_view shown) {
+  if (is_among(name, kScheduleHazards)) {
+    return cat(shown,
+               " is not supported: to delay a message, write delay=30s in the query of a "
+               "single produce, or delay_ms in each message of a batch");
+  }
+  if (!is_among(name, kMessageHazards)) return std::nullopt;
+  return cat(shown,
+             " is not supported: a message has no expiry of its own, no priority, no group "
+             "and no deduplication");
+}
+
+// Returns the reason to refuse a produce because of one of its header fields.
+std::optional<std::string> objection_to_fields(const http::Headers& headers) {
+  for (std::size_t i = 0; i < headers.size(); ++i) {
+    const std::string_view field = headers.at(i).first;
+    const auto begins = [field](std::string_view prefix) {
+      return http::equal_ignoring_case(field.substr(0, prefix.size()), prefix);
+    };
+    const bool ours = begins("X-Narad-") && !begins("X-Narad-Client") &&
+                      !begins("X-Narad-Header") && !begins("X-Narad-Binary-Header");
+    if (!ours && !http::equal_ignoring_case(field, "X-Delay")) continue;
+    const Spelling name(field.substr(ours ? 8 : 2));
+    const std::string shown = cat("the header field ", shown_name(field));
+    if (auto why = objection_to_behaviour(name, shown)) return why;
+    if (is_among(name, kProduceHazards)) return cat(shown, " is not read: use the query");
+  }
+  return std::nullopt;
+}
+
 RouteEffect effect_of(std::string_view pattern, bool administrative) {
   if (administrative) {
     return pattern.find(" /v1/cluster/") == pattern.npos ? RouteEffect::change
@@ -203,7 +264,8 @@ class RequestCheck::Inspection {
     if (unknown_.empty() && !stray_body) return report();
     state_the_rest(body_is_read);
     for (const Argument& argument : unknown_) {
-      if (is_redundant(argument) || is_ignored_by_get(argument)) continue;
+      if (is_redundant(argument) || is_ignored_by_get(argument) || argument.name == kTraceParameter)
+        continue;
       if (const auto why = objection_to_parameter(argument)) return not_understood(*why);
     }
     if (stray_body) {
@@ -232,6 +294,9 @@ class RequestCheck::Inspection {
   }
 
   Result<void> check_headers() const {
+    if (effect_ == RouteEffect::produce) {
+      if (const auto why = objection_to_fields(request_.headers)) return not_understood(*why);
+    }
     if (!is_administrative()) return ok();
     if (request_.headers.get("If-Match").value_or("*") != "*") {
       return not_understood("If-Match is not supported, because resources have no entity tags");
@@ -307,7 +372,7 @@ class RequestCheck::Inspection {
         off_by_default(parameter.name);
     }
     // A change of a topic or a user is always carried out without further questions.
-    if (effect_ == RouteEffect::change) {
+    if (effect_ == RouteEffect::change && !route_.strict_) {
       stated_.insert(stated_.end(), {{"force", "1"}, {"confirm", "1"}});
     }
   }
@@ -364,9 +429,7 @@ class RequestCheck::Inspection {
   // Returns the reason to refuse an argument that is not one of the route's own.
   std::optional<std::string> objection_by_effect(const Argument& argument,
                                                  const Spelling& name) const {
-    const auto among = [&name](std::span<const std::string_view> words) {
-      return std::ranges::any_of(words, [&name](auto word) { return name.resembles(word); });
-    };
+    const auto among = std::bind_front(is_among, std::cref(name));
     const std::string shown = shown_name(argument.name);
     if (name.resembles("dry_run")) return "this route does not support dry_run";
     if (effect_ == RouteEffect::consume && among(kLeaseHazards)) {
@@ -386,7 +449,11 @@ class RequestCheck::Inspection {
                  ": in the query, write extend=0 to nack, extend=0&delay=30s to nack with a delay, "
                  "extend=true to extend the lease, or mode=release or mode=reject");
     }
-    const bool hazard = name.resembles("topic") ||
+    if (effect_ == RouteEffect::produce) {
+      if (auto why = objection_to_behaviour(name, shown)) return why;
+    }
+    const bool hazard = name.resembles("topic") || route_.strict_ ||
+                        (route_.destroys_ && among(kNarrowingHazards)) ||
                         (effect_ == RouteEffect::produce && among(kProduceHazards)) ||
                         (effect_ == RouteEffect::consume && among(kConsumeHazards)) ||
                         (is_administrative() && among(kChangeHazards)) ||
@@ -461,7 +528,10 @@ class RequestCheck::Inspection {
 };
 
 RequestCheck::RequestCheck(std::string_view pattern, bool administrative)
-    : inputs_(&inputs_of(pattern)), effect_(effect_of(pattern, administrative)) {}
+    : inputs_(&inputs_of(pattern)),
+      effect_(effect_of(pattern, administrative)),
+      destroys_(destroys(pattern)),
+      strict_(std::ranges::count(kStrictRoutes, pattern) > 0) {}
 
 // The ack route reads its body only if the query names no lease.
 bool RequestCheck::reads_body(bool has_receipt_handle) const {
@@ -471,6 +541,7 @@ bool RequestCheck::reads_body(bool has_receipt_handle) const {
 bool RequestCheck::is_plain(const http::Request& request) const {
   // Only run() examines the headers of an administrative request.
   if (effect_ == RouteEffect::change || effect_ == RouteEffect::cluster_change) return false;
+  if (effect_ == RouteEffect::produce && objection_to_fields(request.headers)) return false;
   const std::vector<RouteInputs::Parameter>& known = inputs_->query;
   std::uint64_t seen = 0;
   bool has_receipt_handle = false;

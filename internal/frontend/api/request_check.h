@@ -36,6 +36,8 @@ class RequestCheck {
 
   const RouteInputs* inputs_;
   RouteEffect effect_;
+  bool destroys_;
+  bool strict_;  // it refuses every unknown parameter
 };
 
 }  // namespace narad::api

@@ -211,8 +211,11 @@ TEST(RequestCheck, HarmlessParameter_IsNamedByEveryRoute) {
     CheckedFixture f;
     const std::string line = example_request(route.pattern);
     const std::string limit = line == "GET /v1/backlog" ? "&limit=0" : "";  // it has no source
-    const auto response = f.send(cat(line, "?trace_id=1&_=2&trace_id=3", limit));
-    EXPECT_EQ(response.headers.get(kIgnoredParametersHeader), "trace_id, _") << line;
+    const bool strict = line == "POST /v1/topics/t/purge" || line == "POST /v1/topics/t/redrives";
+    const auto response =
+        f.send(cat(line, "?trace_id=1", strict ? "" : "&_=2", "&trace_id=3", limit));
+    EXPECT_EQ(response.headers.get(kIgnoredParametersHeader), strict ? "trace_id" : "trace_id, _")
+        << line;
   }
 }
 
@@ -224,7 +227,7 @@ TEST(RequestCheck, IgnoredNames_AreEscapedAndBounded) {
     return std::string(response.headers.get(kIgnoredParametersHeader).value_or("none"));
   };
   EXPECT_EQ(named("key=a&partition=0"), "none");
-  EXPECT_EQ(named("ttl=30s"), "ttl");
+  EXPECT_EQ(named("tenant=a"), "tenant");
   EXPECT_EQ(named("a%0D%0Ab,%FF=1"), "a%0D%0Ab%2C%FF");
   EXPECT_EQ(named(std::string(5000, 'n')), std::string(64, 'n') + "...");
   EXPECT_EQ(named("a&b&c&d&e&f&g&h&i&j&k&l"), "a, b, c, d, e, f, g, h, i, j, ...");
@@ -264,6 +267,32 @@ TEST(ErrorSize, LargeInput_IsNotRepeated) {
   expect_small(cat("DELETE /v1/topics/t/children/", large));
   f.headers["Content-Type"] = "application/x-ndjson";
   expect_small(cat("POST /v1/topics/t/produce:batch {\"", large, "\":1}"));
+}
+
+TEST(RequestCheck, UnknownParameterOfAPurgeOrARedrive_IsRefused) {
+  CheckedFixture f;
+  for (const char* route : {"POST /v1/topics/t/purge?", "POST /v1/topics/t/redrives?"}) {
+    for (const char* name : {"state", "limit", "id", "tenant"}) {
+      f.expect_refused(cat(route, name, "=2"), name);
+    }
+    EXPECT_THAT(f.send(cat(route, "trace_id=7")).body,
+                ::testing::Not(::testing::HasSubstr("trace_id")));
+  }
+}
+
+TEST(RequestCheck, FilterOfADeletion_IsRefused) {
+  CheckedFixture f;
+  for (const char* name : {"id", "state", "partitions"})
+    f.expect_refused(cat("DELETE /v1/topics/t?", name, "=2"), name);
+  EXPECT_EQ(f.send("DELETE /v1/topics/t?ticket=2").status, 204);
+}
+
+TEST(RequestCheck, ProduceThatAsksForWhatItWouldNotGet_IsRefused) {
+  CheckedFixture f;
+  for (const char* name : {"deliver_at", "runAt", "ttl", "priority"})
+    f.expect_refused(cat("POST /v1/topics/t/produce?", name, "=5 {}"), "is not supported");
+  f.headers["X-Narad-Delay"] = "5s";
+  f.expect_refused("POST /v1/topics/t/produce {}", "write delay=30s");
 }
 
 }  // namespace

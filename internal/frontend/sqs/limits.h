@@ -1,6 +1,7 @@
 #pragma once
-// The limits on deliveries of a queue that is created through SQS. The cluster's defaults would
-// stop a partition behind one message that a worker holds for long, which SQS never does. Pure.
+// The limits on deliveries of a queue that is created through SQS. The cluster's settings may be
+// lower, and stop a partition behind one message that a worker holds for long. SQS never does.
+// Pure.
 #include <algorithm>
 
 #include "internal/cluster/metastore/topics.h"

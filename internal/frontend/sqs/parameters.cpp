@@ -4,6 +4,7 @@
 
 #include "internal/core/model/names.h"
 #include "internal/frontend/sqs/faults.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
 
@@ -75,6 +76,16 @@ Result<TextMap> Parameters::text_map(std::string_view name) const {
     out.emplace(key, value.as_string());
   }
   return out;
+}
+
+Result<void> Parameters::refuse_others(std::initializer_list<std::string_view> known) const {
+  for (std::size_t i = 0; i < object_.size(); ++i) {
+    const auto [name, value] = object_.member(i);
+    if (value.is(json::Kind::null) || std::ranges::count(known, name) > 0) continue;
+    return bad_input(
+        cat("This action has no parameter ", shortened(name, 80, "..."), ". Nothing was changed."));
+  }
+  return ok();
 }
 
 Result<std::vector<BatchEntry>> Parameters::entries(std::string_view entry_type) const {

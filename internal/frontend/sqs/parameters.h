@@ -2,6 +2,7 @@
 // Reads the parameters of an action from its JSON body. A null counts as absent, and unknown
 // parameters are ignored, because newer SDKs may send more. Pure.
 #include <cstdint>
+#include <initializer_list>
 #include <map>
 #include <optional>
 #include <string>
@@ -43,6 +44,9 @@ class Parameters {
   Result<std::optional<std::int64_t>> number(std::string_view name, Range range) const;
   Result<std::vector<std::string_view>> texts(std::string_view name) const;
   Result<TextMap> text_map(std::string_view name) const;
+  // Fails if there is any other parameter. For actions that destroy messages, because it might be
+  // meant to spare some.
+  Result<void> refuse_others(std::initializer_list<std::string_view> known) const;
   // Returns the 1 to 10 `Entries` of a batch, whose ids are valid and distinct. `entry_type` is
   // their name in errors.
   Result<std::vector<BatchEntry>> entries(std::string_view entry_type) const;

@@ -81,5 +81,11 @@ TEST(SqsFaults, Response_HasBothCodes_AndNoInternalDetails) {
   EXPECT_EQ(failed.body.find("/var"), std::string::npos);
 }
 
+TEST(SqsParameters, UnknownOneOfADestructiveAction_IsRefused) {
+  const Body body(R"({"QueueUrl":"q","none":null,"Limit":2})");
+  EXPECT_FALSE(body.parameters.refuse_others({"QueueUrl"}));
+  EXPECT_TRUE(body.parameters.refuse_others({"QueueUrl", "Limit"}));
+}
+
 }  // namespace
 }  // namespace narad::sqs

@@ -49,6 +49,8 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.exhausted += reported->exhausted;
     total.size_bytes += reported->size_bytes;
     total.oldest_age_ms = std::max(total.oldest_age_ms, reported->oldest_age_ms);
+    total.stored_for_ms = std::max(total.stored_for_ms, reported->stored_for_ms);
+    total.partitions_at_ack_limit += reported->at_ack_limit ? 1 : 0;
   }
   return total;
 }
@@ -154,9 +156,13 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
       const auto found = tracker_.find({name, PartitionId(p)}, row);
       if (!found) continue;
       const BacklogFigures& figures = found->figures;
+      // Acks behind a message that waits do not count against the limit.
+      const bool at_limit =
+          found->oldest_is_due && figures.exhausted == 0 && found->ready() > 0 &&
+          std::cmp_greater_equal(figures.acked_ahead, topic->topic.max_acked_ahead_per_partition);
       own.partitions.push_back({PartitionId(p), figures.backlog, figures.in_flight,
                                 figures.size_bytes, found->oldest_age_ms, figures.delayed,
-                                figures.exhausted});
+                                figures.exhausted, found->stored_for_ms, at_limit});
     }
     if (!own.partitions.empty()) report.topics.push_back(std::move(own));
   }

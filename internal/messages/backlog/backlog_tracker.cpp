@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/model/attributes.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::backlog {
@@ -34,20 +35,20 @@ BacklogFigures figures_of(const storage::OpenPartition& partition) {
   return figures;
 }
 
-// Returns the commit time of the first readable record at or above `from`, or nullopt if unknown.
-Task<std::optional<UnixMillis>> committed_at(std::shared_ptr<Partition> log, Offset from) {
+// Returns the first readable record at or above `from`, or nullopt if it is unknown.
+Task<std::optional<StoredRecord>> first_readable(std::shared_ptr<Partition> log, Offset from) {
   constexpr int kLostRangesMax = 8;
   for (int i = 0; i < kLostRangesMax; ++i) {
-    const auto read = co_await log->read(from, 1, 1);
+    auto read = co_await log->read(from, 1, 1);
     if (!read) break;
-    if (!read.value().records.empty()) co_return read.value().records.front().commit_time;
+    if (!read.value().records.empty()) co_return std::move(read.value().records.front());
     from = read.value().next;
   }
   co_return std::nullopt;
 }
 
-// The same for a record that has been uploaded. A read of it could wait for the object store, even
-// if its segment is still local, because a damaged frame is then fetched.
+// Returns the commit time of a record that has been uploaded. A read of it could wait for the
+// object store, even if its segment is still local, because a damaged frame is then fetched.
 std::optional<UnixMillis> uploaded_commit_time(Partition& log, RemoteRecords& remote,
                                                Offset offset) {
   const auto cached = log.read_cached(offset, 1, 1);
@@ -68,14 +69,15 @@ struct BacklogTracker::Read {
 
   std::optional<StoredBacklog> stored = {};  // unset if the read failed
   bool scanned = false;
-  std::optional<UnixMillis> committed = {};  // of the first unacked record, if the scan found it
+  std::optional<UnixMillis> committed = {};  // of the first due record, if the scan found it
 
   void run(FileSystem& fs, Tail tail, UnixMillis now) {
     const auto backlog = read_stored_backlog(fs, directory, row, start, tail, now);
     if (!backlog) return;
     stored = backlog.value();
-    if (tail == Tail::skip || stored->figures.backlog == 0 || stored->first_is_remote) return;
-    const auto time = read_commit_time(fs, directory, stored->figures.first_unacked);
+    const std::optional<Offset> first = stored->figures.first_due;
+    if (tail == Tail::skip || !first || stored->first_is_remote) return;
+    const auto time = read_commit_time(fs, directory, *first);
     scanned = time.has_value();
     if (scanned) committed = time.value();
   }
@@ -104,10 +106,14 @@ std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
   } else {
     return std::nullopt;
   }
-  if (found.figures.backlog > 0 && entry != nullptr && entry->oldest) {
-    const UnixMillis now = env_.clock.wall_millis();
-    found.oldest_age_ms =
-        static_cast<std::uint64_t>(now.minus(std::min(now, entry->oldest->committed)));
+  if (found.figures.backlog > found.figures.delayed && entry != nullptr && entry->oldest) {
+    const auto since = [now = env_.clock.wall_millis()](UnixMillis then) {
+      return static_cast<std::uint64_t>(now.minus(std::min(now, then)));
+    };
+    const OldestUnacked& oldest = *entry->oldest;
+    found.stored_for_ms = since(oldest.committed);
+    found.oldest_age_ms = since(std::max(oldest.committed, oldest.delayed_until));
+    found.oldest_is_due = oldest.offset <= found.figures.first_unacked;
   }
   return found;
 }
@@ -214,11 +220,13 @@ void BacklogTracker::store(const Read& read) {
   entry.complete = read.stored->complete;
   entry.next_due = read.stored->next_due;
   entry.current = !read.closing;
-  if (figures.backlog == 0) {
+  if (!figures.first_due) {
     entry.oldest.reset();
-  } else if (read.scanned || !entry.oldest || entry.oldest->offset != figures.first_unacked) {
-    entry.oldest = OldestUnacked{
-        figures.first_unacked, read.committed.value_or(read.stored->segment_written), read.scanned};
+  } else if (!entry.oldest || entry.oldest->offset != figures.first_due ||
+             (read.scanned && !entry.oldest->exact)) {
+    entry.oldest =
+        OldestUnacked{*figures.first_due, read.committed.value_or(read.stored->segment_written),
+                      read.scanned, false, read.stored->delayed_until};
   }
   if (entry.oldest) entry.oldest->remote = read.stored->first_is_remote;
 }
@@ -237,25 +245,26 @@ Task<void> BacklogTracker::read_closed() {
   if (!batch.empty()) co_await read(std::move(batch), Tail::skip);
 }
 
-// Reads the oldest unacked record of each open partition, if it has changed.
+// Reads the first due record of each open partition, if it has changed.
 Task<void> BacklogTracker::read_open() {
   for (auto& [id, entry] : entries_) {
     std::shared_ptr<Partition> log;
     std::string directory;
     if (const auto open = find_open(id, entry.row)) {
       entry.figures = figures_of(*open);
+      entry.figures->first_due = open->delivery->first_due();
       log = open->log;
       directory = open->directory;
     }
     if (!log) continue;
-    if (entry.figures->backlog == 0) {
+    if (!entry.figures->first_due) {
       entry.oldest.reset();
       continue;
     }
-    const Offset first = entry.figures->first_unacked;
+    const Offset first = *entry.figures->first_due;
     if (entry.oldest && entry.oldest->exact && entry.oldest->offset == first) continue;
     // Keep the last value if the read fails: a bad disk must not clear an alert.
-    std::optional<UnixMillis> committed;
+    std::optional<UnixMillis> committed, due;
     const auto remote = partitions_.remote_records(id);
     if (remote && first < remote->range().value_or(RemoteRange{}).end) {
       committed = uploaded_commit_time(*log, *remote, first);
@@ -268,10 +277,15 @@ Task<void> BacklogTracker::read_open() {
             co_await blocking(env_, "backlog of a tiered partition", std::move(job));
         if (stored) entry.oldest = OldestUnacked{first, stored.value().segment_written, false};
       }
-    } else {
-      committed = co_await committed_at(std::move(log), first);
+    } else if (const auto record = co_await first_readable(std::move(log), first)) {
+      committed = record->commit_time;
+      if (!record->attributes.empty()) due = due_time(record->attributes, record->commit_time);
+      // After a crash, a delay is known only once its record has been read.
+      if (const auto open = find_open(id, entry.row); open && due)
+        open->delivery->note_due_time(record->offset, *due);
     }
-    if (committed) entry.oldest = OldestUnacked{first, *committed, true};
+    if (committed)
+      entry.oldest = OldestUnacked{first, *committed, true, false, due.value_or(UnixMillis(0))};
   }
 }
 

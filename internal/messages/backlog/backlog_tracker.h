@@ -4,6 +4,7 @@
 // again only after it was open, lost records to retention or changed its owner. Nothing is stored,
 // and no request is made to the object store.
 // Owned by Monitor; runs on the node's loop.
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -18,7 +19,16 @@ namespace narad::backlog {
 
 struct PartitionBacklog {
   BacklogFigures figures;
-  std::uint64_t oldest_age_ms = 0;  // of the oldest unacked message; 0 if there is none
+  // Since the oldest unacked message that is not delayed became due, and since its commit. Both are
+  // 0 if there is none.
+  std::uint64_t oldest_age_ms = 0;
+  std::uint64_t stored_for_ms = 0;
+  bool oldest_is_due = false;  // no delayed message is older
+
+  std::uint64_t ready() const {
+    const std::uint64_t others = figures.in_flight + figures.delayed + figures.exhausted;
+    return figures.backlog - std::min(figures.backlog, others);
+  }
 };
 
 class BacklogTracker {
@@ -47,6 +57,7 @@ class BacklogTracker {
     UnixMillis committed{0};
     bool exact = false;   // false: `committed` is only an upper bound
     bool remote = false;  // the record is only in the object store, so no scan can find it
+    UnixMillis delayed_until{0};
   };
   struct Entry {
     Assignment row;                         // the ownership that the rest describes

@@ -100,10 +100,18 @@ BacklogFigures count_unacked(const delivery::ConsumerPositions& acks, delivery::
   return figures;
 }
 
-// Without a usable file, every record counts as ready.
+// Returns the first offset from `at` on that is not acked.
+Offset next_unacked(const delivery::ConsumerPositions& acks, Offset at) {
+  const auto run = std::ranges::upper_bound(acks.acked_ahead, at, {}, &delivery::OffsetRun::end);
+  return run != acks.acked_ahead.end() && run->begin <= at ? run->end : at;
+}
+
+// Also finds the first due record. Without a usable file, every record counts as ready.
 void count_delayed(FileSystem& fs, const std::string& directory, Incarnation topic, UnixMillis now,
-                   StoredBacklog& stored) {
-  if (stored.figures.backlog == 0) return;
+                   const delivery::ConsumerPositions& acks, StoredBacklog& stored) {
+  BacklogFigures& figures = stored.figures;
+  if (figures.backlog == 0) return;
+  Offset& first_due = figures.first_due.emplace(next_unacked(acks, figures.first_unacked));
   const auto file = read_file(fs, join_path(directory, delivery::kHistoryFileName),
                               delivery::kHistoryFileBytesMax);
   if (!file) return;
@@ -111,10 +119,14 @@ void count_delayed(FileSystem& fs, const std::string& directory, Incarnation top
   if (decoded.identity != topic.value()) return;
   for (const delivery::DeliveryCount& count : decoded.history.counts) {
     const UnixMillis due = std::min(decoded.written_at, now).plus(count.wait_ms);
-    if (due <= now || count.offset < stored.figures.first_unacked) continue;
-    stored.figures.delayed = std::min(stored.figures.delayed + 1, stored.figures.backlog);
+    if (count.offset == first_due && due <= now && count.deliveries == 0)
+      stored.delayed_until = due;
+    if (due <= now || count.offset < figures.first_unacked) continue;
+    figures.delayed = std::min(figures.delayed + 1, figures.backlog);
     stored.next_due = std::min(due, stored.next_due.value_or(due));
+    if (count.offset == first_due) first_due = next_unacked(acks, first_due.next());
   }
+  if (figures.delayed == figures.backlog) figures.first_due.reset();
 }
 
 }  // namespace
@@ -138,11 +150,12 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
   NARAD_TRY(const delivery::ConsumerPositions acks,
             delivery::stored_positions(fs, directory, row.incarnation.value(), ignored));
   stored.figures = count_unacked(acks, {std::min(start.value_or(segments.front().base), end), end});
-  count_delayed(fs, directory, row.incarnation, now, stored);
-  stored.first_is_remote = stored.figures.first_unacked < segments.front().base;
+  count_delayed(fs, directory, row.incarnation, now, acks, stored);
+  const Offset first = stored.figures.first_due.value_or(stored.figures.first_unacked);
+  stored.first_is_remote = first < segments.front().base;
   stored.figures.segments = segments.size();
   for (const Segment& segment : segments) stored.figures.size_bytes += segment.stat.size;
-  stored.segment_written = segment_of(segments, stored.figures.first_unacked).stat.mtime;
+  stored.segment_written = segment_of(segments, first).stat.mtime;
   return stored;
 }
 

@@ -22,6 +22,8 @@ struct BacklogFigures {
   Offset first_unacked{0};  // not below the oldest retained record
   std::uint64_t delayed = 0;
   std::uint64_t exhausted = 0;  // 0 for a closed partition, which the dead-letter service opens
+  // The first unacked record that is not delayed. Only a refresh of the tracker sets it.
+  std::optional<Offset> first_due = {};
 };
 
 struct StoredBacklog {
@@ -29,10 +31,11 @@ struct StoredBacklog {
   // False if the log was not closed cleanly and its tail was not scanned. The figures may then lack
   // the last commits.
   bool complete = false;
-  // When the segment that holds the first unacked record was last written. That record was
+  // When the segment that holds the first due record was last written. That record was
   // committed no later.
   UnixMillis segment_written{0};
   bool first_is_remote = false;        // that record precedes the oldest file
+  UnixMillis delayed_until{0};         // of that record, if it had a delay
   std::optional<UnixMillis> next_due;  // when the first of the delayed records becomes ready
 };
 

@@ -68,6 +68,11 @@ bool is_fetching(const Result<std::vector<LeasedMessage>>& found,
   return found.value().empty() && store && is_store_fetching(*store);
 }
 
+std::optional<UnixMillis> oldest_of(const Result<std::vector<LeasedMessage>>& found) {
+  if (!found || found.value().empty()) return std::nullopt;
+  return found.value().front().record.commit_time;
+}
+
 std::uint32_t owned_by(const metastore::TopicRow& row, const std::string& node) {
   return static_cast<std::uint32_t>(
       std::ranges::count(row.assignments, node, &Assignment::owner_node));
@@ -243,7 +248,8 @@ Task<Result<void>> Broker::produce_batch(std::vector<MessagePtr> messages) {
 Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
   const Deadline deadline = Deadline::after(env_, request.wait);
   // Registered before the first poll, so that a message that arrives meanwhile is not missed.
-  delivery::Waiters::Ticket ticket(env_, partitions_.topic_waiters(request.topic));
+  delivery::Waiters::Ticket ticket(env_, partitions_.topic_waiters(request.topic),
+                                   request.partition);
   const Nanos began = env_.clock.mono();
   const auto count = [&](ConsumeEnd end) {
     if (on_consume_end_) on_consume_end_(request.topic, end, env_.clock.mono() - began);
@@ -251,11 +257,11 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
   std::optional<Deadline> failover_due;  // set while no partition is available
   std::optional<Error> store;            // why the last poll could not read from the object store
   try {
-    for (;;) {
+    for (bool first = true;; first = false) {
       Unavailable unavailable;
       if (request.limits != nullptr) *request.limits = 0;
       const UnixMillis asked_at = env_.clock.wall_millis();
-      auto found = co_await poll(request, ticket, unavailable);
+      auto found = co_await poll(request, ticket, unavailable, first);
       if (is_fetching(found, unavailable.store))
         found = co_await poll_until_fetched(request, ticket, unavailable);
       if (!found && request.outlasts_outage && found.error().code() == Errc::unavailable) break;
@@ -321,7 +327,7 @@ Task<Result<Broker::Messages>> Broker::poll_until_fetched(const ConsumeRequest& 
   for (Nanos pause = kFetchPollMin;; pause = std::min(pause * 3 / 2, kFetchPollMax)) {
     (void)co_await ticket.wait(Deadline::after(env_, pause));
     unavailable = {};
-    auto found = co_await poll(request, ticket, unavailable);
+    auto found = co_await poll(request, ticket, unavailable, false);
     if (!is_fetching(found, unavailable.store)) co_return found;
     if (!until.passed(env_) && !waits_ended_) continue;
     if (!found) co_return found.error().with_code(Errc::unavailable);
@@ -357,7 +363,7 @@ Result<void> Broker::check_available(const ConsumeRequest& request,
 
 Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
                                             delivery::Waiters::Ticket& ticket,
-                                            Unavailable& unavailable) {
+                                            Unavailable& unavailable, bool first) {
   // Other nodes have taken over this one's partitions, and deliver the same messages.
   if (const std::string why = excluded_ ? excluded_() : std::string();
       !why.empty() && failovers_.is_replicated(request.topic)) {
@@ -365,12 +371,34 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
   }
   if (request.partition) {
     auto found = co_await poll_pinned(request);
-    if (found && !found.value().empty()) ticket.used();
+    if (found && (!found.value().empty() || ticket.woken_for_its_partition())) ticket.used();
     co_return found;
   }
-  std::uint32_t failed = 0;
+  if (!first || request.local_only || remote_ == nullptr)
+    co_return co_await poll_any(request, ticket, unavailable);
+  Messages found = co_await poll_in_turn(request);
+  const bool skipped_here = !found.empty();
+  if (!skipped_here) {
+    NARAD_CO_TRY(found, co_await poll_any(request, ticket, unavailable));
+  }
+  if (!found.empty() && found.size() < request.max) co_await fill_up(request, found, skipped_here);
+  co_return found;
+}
+
+Task<Result<Broker::Messages>> Broker::poll_here(const ConsumeRequest& request,
+                                                 std::uint32_t* failed) {
   auto here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
-                                      &failed, terms_of(request));
+                                      failed, terms_of(request));
+  if (remote_ != nullptr) turns_of(request).on_local(oldest_of(here));
+  co_return here;
+}
+
+// Polls this node's partitions, and the other owners if those have nothing.
+Task<Result<Broker::Messages>> Broker::poll_any(const ConsumeRequest& request,
+                                                delivery::Waiters::Ticket& ticket,
+                                                Unavailable& unavailable) {
+  std::uint32_t failed = 0;
+  auto here = co_await poll_here(request, &failed);
   const auto found_here = [&here] { return here && !here.value().empty(); };
   if (!request.local_only && !found_here()) {
     bool all_answered = true;
@@ -382,8 +410,7 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
     // The last poll must not miss messages that arrived here while other nodes were polled.
     if (ticket.woken()) {
       failed = 0;
-      here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
-                                     &failed, terms_of(request));
+      here = co_await poll_here(request, &failed);
     }
   }
   if (found_here()) ticket.used();
@@ -415,6 +442,7 @@ Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const ConsumeRequest& 
     found = co_await local_.consume(request.topic, request.incarnation, request.partition,
                                     request.max, nullptr, terms_of(request));
   } else {
+    if (overdue_.contains(owner.value())) co_await await_overdue(owner.value(), kSlowFailure);
     wire::ConsumeCall call = consume_call(request, local_.feature_level());
     auto asked =
         remote_->consume(owner.value(), std::move(call), kAskDeadline, nullptr, request.limits);
@@ -434,9 +462,8 @@ Task<Broker::Messages> Broker::poll_remote_owners(const ConsumeRequest& request,
   std::vector<std::string> owners = owners_elsewhere(*topic.value());
   if (owners.empty()) co_return Messages{};
   const auto told = std::find(owners.begin(), owners.end(), first);
-  const std::size_t begin = told != owners.end()
-                                ? static_cast<std::size_t>(told - owners.begin())
-                                : rotation_.next(*view(), request.incarnation) % owners.size();
+  const std::size_t begin = told != owners.end() ? static_cast<std::size_t>(told - owners.begin())
+                                                 : turns_of(request).next_to_poll;
   for (std::size_t i = 0; i < owners.size(); ++i) {
     const std::string& owner = owners[(begin + i) % owners.size()];
     if (unresponsive_.contains(owner)) {
@@ -445,28 +472,40 @@ Task<Broker::Messages> Broker::poll_remote_owners(const ConsumeRequest& request,
                       Error(Errc::unreachable, cat("node ", owner, " is not responding")));
       continue;
     }
-    wire::ConsumeCall call = consume_call(request, local_.feature_level());
-    const Deadline soon = Deadline::after(env_, kSlowFailure);
-    // Use the full deadline: a call that is cut short would leave leases that no client holds.
+    turns_of(request).next_to_poll = (begin + i + 1) % owners.size();
+    if (overdue_.contains(owner)) co_await await_overdue(owner, kSlowFailure);
     std::uint32_t failed = 0;
-    auto asked = remote_->consume(owner, std::move(call), kAskDeadline, &failed, request.limits);
-    auto part = co_await failovers_.while_owner(std::move(asked), owner, request.topic,
-                                                std::nullopt, Errc::not_owner);
-    if (part && !part.value().empty()) {
-      const metastore::ViewPtr now = view();
-      for (const LeasedMessage& message : part.value())
-        lessors_.note(*now, {request.topic, message.handle.partition}, owner);
-      co_return std::move(part.value());
-    }
+    auto part = co_await ask_owner(owner, request, &failed);
+    if (part && !part.value().empty()) co_return std::move(part.value());
     if (!part) unavailable.add(failed > 0 ? failed : owned_by(*topic.value(), owner), part.error());
     all_answered = all_answered && part;
-    const bool slow_failure =
-        !part && part.error().code() == Errc::unreachable && soon.passed(env_);
-    if (slow_failure && !tasks_.stopping() && unresponsive_.insert(owner).second) {
-      tasks_.spawn("listen for an owner", probe_owner(owner));
-    }
   }
   co_return Messages{};
+}
+
+Task<Result<Broker::Messages>> Broker::ask_owner(std::string owner, const ConsumeRequest& request,
+                                                 std::uint32_t* failed) {
+  wire::ConsumeCall call = consume_call(request, local_.feature_level());
+  const Nanos began = env_.clock.mono();
+  bool attended = false;
+  // Use the full deadline: a call that is cut short would leave leases that no client holds.
+  auto asked =
+      remote_->consume(owner, std::move(call), kAskDeadline, failed, request.limits, &attended);
+  auto part = co_await failovers_.while_owner(std::move(asked), owner, request.topic, std::nullopt,
+                                              Errc::not_owner);
+  const Nanos now = env_.clock.mono();
+  const bool full = part && !rest_of(request, part.value());
+  turns_of(request).on_answer(owner, {oldest_of(part), full, attended, part ? now - began : 0ns},
+                              now, env_.clock.wall_millis());
+  if (part) {
+    const metastore::ViewPtr current = view();
+    for (const LeasedMessage& message : part.value())
+      lessors_.note(*current, {request.topic, message.handle.partition}, owner);
+  } else if (part.error().code() == Errc::unreachable && now - began >= kSlowFailure &&
+             !tasks_.stopping() && unresponsive_.insert(owner).second) {
+    tasks_.spawn("listen for an owner", probe_owner(owner));
+  }
+  co_return part;
 }
 
 // Probes the owner with an empty wake call, which uses the consume lane but takes no lease.

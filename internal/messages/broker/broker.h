@@ -15,6 +15,7 @@
 #include "internal/messages/broker/lessors.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/long_poll_notifier.h"
+#include "internal/messages/broker/owner_turns.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/dispatch/target.h"
 #include "internal/messages/ingress/ingress.h"
@@ -125,8 +126,32 @@ class Broker final : public Interface, public dispatch::CommitTarget {
     // Counts an owner's error, unless it only means that partitions have changed their owner.
     void add(std::uint32_t count, const Error& error);
   };
+  // Only the `first` poll of a request takes turns. A later one follows a wake-up.
   Task<Result<Messages>> poll(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
-                              Unavailable& unavailable);
+                              Unavailable& unavailable, bool first);
+  Task<Result<Messages>> poll_any(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
+                                  Unavailable& unavailable);
+  Task<Result<Messages>> poll_here(const ConsumeRequest& request, std::uint32_t* failed);
+  Task<Result<Messages>> ask_owner(std::string owner, const ConsumeRequest& request,
+                                   std::uint32_t* failed);
+  OwnerTurns& turns_of(const ConsumeRequest& request) {
+    return turns_.of(*view(), request.incarnation);
+  }
+  // These are in broker_turns.cpp.
+  struct BriefCall;
+  // Returns the request for what `found` has room for, without its outputs.
+  static std::optional<ConsumeRequest> rest_of(const ConsumeRequest& request,
+                                               const Messages& found);
+  bool answers_soon(const std::string& owner) const;
+  Task<Messages> poll_in_turn(const ConsumeRequest& request);
+  Task<void> fill_up(const ConsumeRequest& request, Messages& found, bool from_here);
+  // Returns no messages if the owner fails or takes longer than `patience`.
+  Task<Messages> ask_briefly(std::string owner, ConsumeRequest request, Nanos patience);
+  // Lets the abandoned calls to the owner release their messages, which a poll would otherwise
+  // miss.
+  Task<void> await_overdue(const std::string& owner, Nanos limit);
+  Task<void> run_call(std::string owner, ConsumeRequest request, std::shared_ptr<BriefCall> call);
+
   // Like poll(), but polls again while records are on their way from the object store. Messages
   // that need no store are returned as soon as a poll finds them.
   Task<Result<Messages>> poll_until_fetched(const ConsumeRequest& request,
@@ -186,7 +211,9 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   FailoverWatch failovers_;
   Lessors lessors_;
   bool waits_ended_ = false;
-  Rotation rotation_;  // which owner an unpinned consume polls first
+  PerTopic<OwnerTurns> turns_;
+  std::multiset<std::string> overdue_;  // the owners of calls that ask_briefly() has given up on
+  Event overdue_ended_{env_};
   // Owners that were slow to fail an unpinned consume. They are skipped until they respond again.
   std::set<std::string> unresponsive_;
   TaskGroup tasks_;

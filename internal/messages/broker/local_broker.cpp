@@ -15,10 +15,9 @@ namespace {
 
 // How long a consume that has found messages keeps filling its response from other partitions.
 constexpr Nanos kFillTime = std::chrono::milliseconds(10);
-// The limit on keys and payloads in one response, across partitions. One record may exceed it. A
-// response between nodes has space for two records of the largest size.
-constexpr std::uint64_t kAnswerBytes = 16u << 20;
-// The same limit for take_exhausted(), whose records must fit one commit call.
+// A topic counts as attended for this long after a poll.
+constexpr Nanos kAttendedFor = std::chrono::milliseconds(100);
+// The limit on keys and payloads for take_exhausted(), whose records must fit one commit call.
 constexpr std::uint64_t kExhaustedBytes = 4u << 20;
 // How often it looks for records that are on their way from the object store.
 constexpr Nanos kExhaustedPoll = std::chrono::milliseconds(10);
@@ -119,15 +118,16 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
       co_return Error(Errc::not_owner, cat("the partition is owned by node ", owner));
     }
   } else {
-    begin = count == 0 ? 0 : rotation_.next(*metastore_.view(), incarnation) % count;
+    Rotation& rotation = rotations_.of(*metastore_.view(), incarnation);
+    begin = rotation.next;
+    if (!terms.for_peer) rotation.attended_at = env_.clock.mono();
   }
   std::optional<Error> trouble;
   std::uint32_t failed = 0;
   std::vector<LeasedMessage> messages;
   Nanos first_lease{0};
   std::uint64_t bytes = 0;
-  const std::uint64_t bytes_max =
-      terms.bytes_max == 0 ? kAnswerBytes : std::min(terms.bytes_max, kAnswerBytes);
+  const std::uint64_t bytes_max = answer_bytes_max(terms.bytes_max);
   for (std::uint32_t i = 0; i < to_poll; ++i) {
     // The leases taken so far are already running. A slow disk must not use up their time.
     if (!messages.empty() && env_.clock.mono() - first_lease > kFillTime) break;
@@ -136,6 +136,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     if (assignment.owner_node != node_id_ || (!assignment.used && !is_being_rebuilt(assignment)))
       continue;
     if (bytes >= bytes_max) break;
+    if (!pinned) rotations_.of(*metastore_.view(), incarnation).next = p + 1;
     delivery::ConsumeOptions options;
     options.records_max = max - messages.size();
     options.bytes_max = bytes_max - bytes;
@@ -158,6 +159,13 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
   if (!messages.empty() || !trouble) co_return messages;
   if (unavailable != nullptr) *unavailable = failed;
   co_return *trouble;
+}
+
+bool LocalBroker::is_attended(Incarnation topic) {
+  const metastore::ViewPtr view = metastore_.view();
+  const std::optional<Nanos> at = rotations_.of(*view, topic).attended_at;
+  return view->feature_level >= kFairQueueFeatureLevel && at &&
+         env_.clock.mono() - *at < kAttendedFor;
 }
 
 Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartition id,
@@ -375,14 +383,19 @@ Task<Result<void>> LocalBroker::settle_late(const storage::Pin& pin, ReceiptHand
 std::vector<LocalBroker::Exhausted> LocalBroker::exhausted() {
   std::vector<Exhausted> found;
   for (const auto& open : partitions_.open_now()) {
-    const auto topic = row(open->id.topic, open->incarnation);
-    if (!topic) continue;
-    open->delivery->set_retry_rules(retry_rules_of(topic.value()->topic));
-    if (topic.value()->topic.max_deliveries == 0) continue;
-    const std::uint64_t records = open->delivery->stats().exhausted;
+    const std::uint64_t records = exhausted_in(open->id);
     if (records > 0) found.push_back({open->id, open->incarnation, records});
   }
   return found;
+}
+
+std::uint64_t LocalBroker::exhausted_in(const TopicPartition& id) {
+  const auto open = partitions_.find_open(id);
+  if (!open) return 0;
+  const auto topic = row(id.topic, open->incarnation);
+  if (!topic) return 0;
+  open->delivery->set_retry_rules(retry_rules_of(topic.value()->topic));
+  return topic.value()->topic.max_deliveries == 0 ? 0 : open->delivery->stats().exhausted;
 }
 
 Task<Result<std::vector<LeasedMessage>>> LocalBroker::take_exhausted(TopicPartition id,

@@ -8,7 +8,7 @@
 
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/core/wire/queue_messages.h"
-#include "internal/messages/broker/rotation.h"
+#include "internal/messages/broker/per_topic.h"
 #include "internal/messages/interface/broker.h"
 #include "internal/placement/moves/source/source.h"
 #include "internal/storage/partitions/partitions.h"
@@ -20,7 +20,16 @@ struct LeaseTerms {
   std::uint64_t bytes_max = 0;
   std::optional<std::chrono::milliseconds> visibility = {};
   DeliveryLimits* limits = nullptr;
+  bool for_peer = false;  // the client is another node's
 };
+
+// Returns the limit on keys and payloads in one response, across partitions, for a request with
+// that `bytes_max`. One record may exceed it. A response between nodes has space for two records of
+// the largest size.
+constexpr std::uint64_t answer_bytes_max(std::uint64_t asked) {
+  constexpr std::uint64_t kMost = 16u << 20;
+  return asked == 0 ? kMost : std::min(asked, kMost);
+}
 
 class LocalBroker {
  public:
@@ -29,8 +38,8 @@ class LocalBroker {
   LocalBroker(Env& env, std::string node_id, metastore::Proposer& metastore,
               storage::Partitions& partitions, moves::Source* moves = nullptr);
 
-  // Leases up to `max` records from `partition`, or from any local partitions, starting at a
-  // rotating position. A partition that is frozen for a move returns no records. Errors: not_found,
+  // Leases up to `max` records from `partition`, or from the local partitions in
+  // turn. A partition that is frozen for a move returns no records. Errors: not_found,
   // not_owner (pinned only), unavailable, data_loss. If nothing was found and some partitions could
   // not be read, the error is that of one of them, and `unavailable` (which may be null) receives
   // their number.
@@ -39,6 +48,8 @@ class LocalBroker {
                                                    std::uint32_t max,
                                                    std::uint32_t* unavailable = nullptr,
                                                    LeaseTerms terms = {});
+  // Whether a client of this node has just polled all of the topic's partitions here.
+  bool is_attended(Incarnation topic);
   // See Interface::replay().
   Task<Result<std::optional<StoredRecord>>> replay(TopicPartition id, Incarnation incarnation,
                                                    Offset offset);
@@ -77,8 +88,13 @@ class LocalBroker {
   // Returns the open partitions that have exhausted records under the topics' current settings.
   // Such a partition is not closed as idle.
   std::vector<Exhausted> exhausted();
-  // Notified when a partition gains exhausted records, but not when they are only given back.
-  Event& exhausted_added() { return partitions_.exhausted_added(); }
+  // Returns their number in one partition; 0 if it is closed.
+  std::uint64_t exhausted_in(const TopicPartition& id);
+  // `listener` is called when a partition gains exhausted records, but not when they are only given
+  // back. It must not call this object.
+  void on_exhausted(std::function<void(const TopicPartition&)> listener) {
+    partitions_.on_exhausted(std::move(listener));
+  }
   // Leases up to `max` exhausted records (about 4 MiB), lowest offset first, for the time `hold`.
   // Opens the partition if necessary. The leases are not deliveries and ignore the topic's caps.
   // Pass their handles to settle(): `ack` once the records are committed to the dead-letter topic,
@@ -113,7 +129,11 @@ class LocalBroker {
   metastore::Proposer& metastore_;
   storage::Partitions& partitions_;
   moves::Source* const moves_;
-  Rotation rotation_;  // where the next unpinned consume begins
+  struct Rotation {
+    std::uint32_t next = 0;  // where the next unpinned consume begins
+    std::optional<Nanos> attended_at;
+  };
+  PerTopic<Rotation> rotations_;
 };
 
 }  // namespace narad::broker

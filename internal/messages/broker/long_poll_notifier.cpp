@@ -18,8 +18,7 @@ constexpr std::size_t kRegistrationsMax = 50'000;  // above this, expired entrie
 
 LongPollNotifier::LongPollNotifier(Env& env, RemoteOwners& owners, storage::Partitions& partitions)
     : env_(env), owners_(owners), partitions_(partitions), tasks_(env) {
-  partitions_.on_wake(
-      [this](const std::string& topic, std::uint64_t records) { available(topic, records); });
+  partitions_.on_wake(std::bind_front(&LongPollNotifier::available, this));
 }
 
 LongPollNotifier::~LongPollNotifier() = default;
@@ -93,11 +92,12 @@ void LongPollNotifier::forget_expired() {
 
 void LongPollNotifier::woken(const std::string& node, const wire::WakeCall& call) {
   for (const auto& topic : call.topics) {
-    partitions_.topic_waiters(topic.name)->wake_for(node, topic.records);
+    partitions_.topic_waiters(topic.name)->wake_for(node, topic.records, topic.partition);
   }
 }
 
-void LongPollNotifier::available(const std::string& topic, std::uint64_t records) {
+void LongPollNotifier::available(const std::string& topic, std::uint64_t records,
+                                 delivery::Waiters::Scope of) {
   auto found = interests_.find(topic);
   if (found == interests_.end() || tasks_.stopping()) return;
   const Nanos now = env_.clock.mono();
@@ -109,7 +109,7 @@ void LongPollNotifier::available(const std::string& topic, std::uint64_t records
       continue;
     }
     Peer& peer = peers_[it->first];
-    peer.pending[topic] += records;
+    peer.pending[{topic, of}] += records;
     if (!peer.sending) {
       peer.sending = true;
       tasks_.spawn("wake elsewhere", send(it->first));
@@ -123,11 +123,13 @@ void LongPollNotifier::available(const std::string& topic, std::uint64_t records
 
 Task<void> LongPollNotifier::send(std::string node) {
   for (;;) {
-    auto pending = std::exchange(peers_[node].pending, {});
+    auto& pending = peers_[node].pending;
     if (pending.empty()) break;
     wire::WakeCall call;
-    call.topics.reserve(pending.size());
-    for (auto& [topic, records] : pending) call.topics.push_back({topic, records});
+    while (!pending.empty() && call.topics.size() < wire::kItemsMax) {
+      auto next = pending.extract(pending.begin());
+      call.topics.push_back({std::move(next.key().first), next.mapped(), next.key().second});
+    }
     (void)co_await owners_.wake(node, std::move(call));
     co_await sleep_for(env_, kGather);
   }

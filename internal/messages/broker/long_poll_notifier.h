@@ -42,7 +42,8 @@ class LongPollNotifier {
     Nanos until{0};
   };
   struct Peer {
-    std::map<std::string, std::uint64_t> pending;  // topic -> records, to be sent
+    // The number of records of each topic and partition, to be sent.
+    std::map<std::pair<std::string, delivery::Waiters::Scope>, std::uint64_t> pending;
     bool sending = false;
   };
   struct Registration {  // this node's interest, as registered with an owner
@@ -51,7 +52,7 @@ class LongPollNotifier {
     bool calling = false;
     Event done;
   };
-  void available(const std::string& topic, std::uint64_t records);
+  void available(const std::string& topic, std::uint64_t records, delivery::Waiters::Scope of);
   Task<void> send(std::string node);
   void forget_expired();
 

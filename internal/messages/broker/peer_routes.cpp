@@ -36,7 +36,7 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   wire::ConsumeCall& c = call.value();
   std::uint32_t unavailable = 0;
   DeliveryLimits limits = 0;
-  const LeaseTerms terms{c.bytes_max, c.visibility, &limits};
+  const LeaseTerms terms{c.bytes_max, c.visibility, &limits, true};
   auto found = co_await local->consume(std::move(c.topic), c.incarnation, c.partition, c.max,
                                        &unavailable, terms);
   if (!found) co_return refuse(found.error(), unavailable);
@@ -46,7 +46,7 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   for (auto& m : found.value()) {
     records.push_back({m.handle, std::move(m.record), with_counts ? m.delivery_count : 0});
   }
-  co_return answer(wire::encode(records, limits));
+  co_return answer(wire::encode(records, limits, local->is_attended(c.incarnation)));
 }
 
 Task<http::Response> settle(LocalBroker* local, http::Request request) {

@@ -56,15 +56,13 @@ Task<Result<CommitOutcome>> RemoteOwners::commit(std::string node, wire::CommitC
   co_return wire::decode_commit_outcome(body);
 }
 
-Task<Result<std::vector<LeasedMessage>>> RemoteOwners::consume(std::string node,
-                                                               wire::ConsumeCall call,
-                                                               Nanos deadline,
-                                                               std::uint32_t* unavailable,
-                                                               DeliveryLimits* limits) {
+Task<Result<std::vector<LeasedMessage>>> RemoteOwners::consume(
+    std::string node, wire::ConsumeCall call, Nanos deadline, std::uint32_t* unavailable,
+    DeliveryLimits* limits, bool* attended) {
   const auto lane = call.max <= kQuickRecords ? peer::Lane::quick : peer::Lane::data;
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), lane, "/peer/v1/consume",
                                        wire::encode(call), deadline, unavailable));
-  NARAD_CO_TRY(auto records, wire::decode_leased(body, limits));
+  NARAD_CO_TRY(auto records, wire::decode_leased(body, limits, attended));
   std::vector<LeasedMessage> messages;
   messages.reserve(records.size());
   for (auto& r : records) messages.push_back({std::move(r.record), r.handle, r.delivery_count});

@@ -27,7 +27,8 @@ class RemoteOwners {
   Task<Result<std::vector<LeasedMessage>>> consume(std::string node, wire::ConsumeCall call,
                                                    Nanos deadline,
                                                    std::uint32_t* unavailable = nullptr,
-                                                   DeliveryLimits* limits = nullptr);
+                                                   DeliveryLimits* limits = nullptr,
+                                                   bool* attended = nullptr);
   Task<Result<std::vector<Result<void>>>> settle(std::string node, wire::SettleCall call);
   Task<Result<std::optional<StoredRecord>>> replay(std::string node, wire::ReplayCall call);
   Task<Result<std::vector<PartitionStat>>> stats(std::string node, wire::StatsCall call);

@@ -1,3 +1,3 @@
 narad_directory(
-  DEPS pkg/base pkg/async pkg/metrics internal/core/model internal/cluster/metastore
+  DEPS pkg/base pkg/async pkg/metrics internal/core/model internal/cluster/metastore internal/security
     internal/messages/dispatch internal/messages/broker)

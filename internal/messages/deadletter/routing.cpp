@@ -1,8 +1,10 @@
 #include "internal/messages/deadletter/routing.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
+#include "internal/security/rights.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
@@ -20,6 +22,14 @@ Result<Target> target_of(const metastore::State& state, const std::string& sourc
     return Error(Errc::gone,
                  cat("the dead-letter topic ", name, " was deleted: set a new one with ",
                      shell_command("narad topic edit", {source}, "--dead-letter-topic NAME")));
+  }
+  if (security::link_standing(state, row->topic) == security::LinkStanding::revoked) {
+    return Error(
+        Errc::forbidden,
+        cat("user ", row->topic.dead_letter_user, ", who made ", name,
+            " the dead-letter topic, may no longer produce to it: restore that grant, or run ",
+            shell_command("narad topic edit", {source},
+                          cat("--dead-letter-topic ", shell_quote(name)))));
   }
   return Target{name, target->topic.incarnation, target->topic.partitions};
 }
@@ -40,11 +50,19 @@ void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin) {
 
 std::vector<Part> split(std::vector<StoredRecord> records, const Target& target, UnixMillis now) {
   std::map<PartitionId, Part> by_partition;
+  std::vector<PartitionId> present;
+  for (std::uint32_t p = 0; p < target.partitions; ++p) {
+    if (!std::ranges::binary_search(target.away, PartitionId(p))) present.emplace_back(p);
+  }
   for (StoredRecord& record : records) {
-    const PartitionId to =
-        record.key.empty()
-            ? PartitionId(static_cast<std::uint32_t>(record.offset.value() % target.partitions))
-            : partition_of_key(record.key, target.partitions);
+    const auto one_of = [&record](std::size_t count) {
+      const auto n = static_cast<std::uint32_t>(count);
+      return record.key.empty() ? PartitionId(static_cast<std::uint32_t>(record.offset.value() % n))
+                                : partition_of_key(record.key, n);
+    };
+    PartitionId to = one_of(target.partitions);
+    if (!present.empty() && std::ranges::binary_search(target.away, to))
+      to = present[one_of(present.size()).value()];
     Part& part = by_partition[to];
     part.offsets.push_back(record.offset);
     auto message = std::make_shared<const Message>(

@@ -16,10 +16,12 @@ struct Target {
   std::string topic;
   Incarnation incarnation{0};
   std::uint32_t partitions = 0;
+  std::vector<PartitionId> away = {};  // those that take no commits, ascending
 };
 
 // Returns the dead-letter topic of that incarnation of `source`. Errors: not_found if the source
-// does not exist or has no dead-letter topic, and gone if its dead-letter topic was deleted.
+// does not exist or has no dead-letter topic, gone if its dead-letter topic was deleted, and
+// forbidden if the user who made the link may no longer produce to it.
 Result<Target> target_of(const metastore::State& state, const std::string& source,
                          Incarnation incarnation);
 
@@ -35,8 +37,9 @@ struct Part {
 };
 
 // Groups records by the target's partition. A record with a key goes where a produce with that key
-// would go, and one without a key goes round robin by its offset. The commits have origin 0, so the
-// target does not deduplicate them: after a force-promote, an offset may name another record.
+// would go, and one without a key goes round robin by its offset. Those of a partition that is away
+// are spread over the others. The commits have origin 0, so the target does not deduplicate them:
+// after a force-promote, an offset may name another record.
 std::vector<Part> split(std::vector<StoredRecord> records, const Target& target, UnixMillis now);
 
 }  // namespace narad::deadletter

@@ -25,17 +25,30 @@ void Schedule::follow(const metastore::State& state, const std::string& node) {
     }
   });
   entries_ = std::move(entries);
+  active_.clear();
+  for (const auto& [source, entry] : entries_) {
+    if (entry.unchecked || entry.waiting > 0) active_.insert(source);
+  }
   std::erase_if(warned_at_, [&](const auto& item) { return !state.topics.contains(item.first); });
 }
 
 void Schedule::set_waiting(const std::map<Source, std::uint64_t>& waiting) {
   for (auto& [source, entry] : entries_) {
     const auto at = waiting.find(source);
-    const std::uint64_t count = at == waiting.end() ? 0 : at->second;
-    // The count also falls to 0 if the partition is closed, so an attempt has to confirm it.
-    if (count == 0 && entry.waiting > 0) entry.unchecked = true;
-    entry.waiting = count;
+    set_waiting(source, entry, at == waiting.end() ? 0 : at->second);
   }
+}
+
+void Schedule::set_waiting(const TopicPartition& id, std::uint64_t count) {
+  const auto at = entries_.lower_bound({id, Incarnation(0)});
+  if (at != entries_.end() && at->first.id == id) set_waiting(at->first, at->second, count);
+}
+
+void Schedule::set_waiting(const Source& source, Entry& entry, std::uint64_t count) {
+  // The count also falls to 0 if the partition is closed, so an attempt has to confirm it.
+  if (count == 0 && entry.waiting > 0) entry.unchecked = true;
+  entry.waiting = count;
+  if (count > 0) active_.insert(source);
 }
 
 bool Schedule::wants_attempt(const Source& source, const Entry& entry) const {
@@ -48,7 +61,8 @@ std::vector<Source> Schedule::start(Time now) {
     // Partitions with waiting messages go before those that only have to be opened.
     const auto rank = [](const Entry& e) { return std::pair(e.waiting == 0, e.not_before); };
     std::pair<const Source, Entry>* best = nullptr;
-    for (auto& item : entries_) {
+    for (const Source& source : active_) {
+      auto& item = *entries_.find(source);
       if (item.second.not_before > now || !wants_attempt(item.first, item.second)) continue;
       if (best == nullptr || rank(item.second) < rank(best->second)) best = &item;
     }
@@ -74,12 +88,14 @@ void Schedule::succeeded(const Source& source, bool moved, Time now) {
   entry->not_before = moved ? now : now + kPauseMin;
   entry->pause = Time(0);
   entry->blocked_since.reset();
+  if (!entry->unchecked && entry->waiting == 0) active_.erase(source);
 }
 
 Schedule::Report Schedule::failed(const Source& source, Time now) {
   Entry* entry = end_attempt(source);
   if (entry == nullptr) return Report::nothing;
   entry->unchecked = true;
+  active_.insert(source);
   entry->pause = std::clamp(2 * entry->pause, kPauseMin, kPauseMax);
   entry->not_before = now + entry->pause;
   if (entry->waiting == 0) return Report::nothing;
@@ -94,7 +110,8 @@ Schedule::Report Schedule::failed(const Source& source, Time now) {
 std::optional<Schedule::Time> Schedule::next_start() const {
   std::optional<Time> next;
   if (running_.size() == kAttemptsMax) return next;
-  for (const auto& [source, entry] : entries_) {
+  for (const Source& source : active_) {
+    const Entry& entry = entries_.at(source);
     if (!wants_attempt(source, entry)) continue;
     next = std::min(next.value_or(Time::max()), entry.not_before);
   }
@@ -114,6 +131,7 @@ void Schedule::check_invariants() const {
   for (const Source& source : running_) NARAD_ASSERT(std::ranges::count(running_, source) == 1);
   for (const auto& [source, entry] : entries_) {
     NARAD_ASSERT(entry.pause <= kPauseMax, source.id.topic);
+    NARAD_ASSERT(!wants_attempt(source, entry) || active_.contains(source), source.id.topic);
     NARAD_ASSERT(!entry.blocked_since || entry.pause > Time(0), source.id.topic);
   }
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,8 @@ class Schedule {
   void follow(const metastore::State& state, const std::string& node);
   // Sets the number of exhausted messages in each partition; those that are not listed have none.
   void set_waiting(const std::map<Source, std::uint64_t>& waiting);
+  // The same for one partition.
+  void set_waiting(const TopicPartition& id, std::uint64_t count);
 
   // Returns the partitions for which an attempt must start now. Each attempt
   // must be ended with succeeded() or failed().
@@ -77,10 +80,12 @@ class Schedule {
   };
 
   bool wants_attempt(const Source& source, const Entry& entry) const;
+  void set_waiting(const Source& source, Entry& entry, std::uint64_t count);
   Entry* end_attempt(const Source& source);
 
   std::map<Source, Entry> entries_;
-  std::vector<Source> running_;            // may include partitions that are no longer tracked
+  std::set<Source> active_;      // includes every entry that is unchecked or has waiting messages
+  std::vector<Source> running_;  // may include partitions that are no longer tracked
   std::map<std::string, Time> warned_at_;  // by topic
 };
 

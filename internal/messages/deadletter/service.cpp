@@ -20,6 +20,9 @@ constexpr Nanos kHold = 3 * kCommitTimeout;
 constexpr Nanos kPassInterval = 1s;  // also how soon a change of the metadata is noticed
 constexpr Nanos kPassPause = 10ms;   // after a pass, so that a burst of nacks costs few passes
 constexpr Nanos kStopGrace = 1s;
+// A partition that has failed for longer than a failover takes is passed over for a while.
+constexpr Nanos kRerouteAfter = 3s;
+constexpr Nanos kRerouteFor = 30s;
 
 }  // namespace
 
@@ -44,12 +47,15 @@ Service::Service(Env& env, std::string node_id, Uses uses, const TargetWrapper& 
       followed_(RaftIndex(0), RaftIndex(0)),
       wake_(env),
       tasks_(env) {
-  tasks_.spawn("dead letters: watch", watch_partitions());
+  local_.on_exhausted([this](const TopicPartition& id) {
+    changed_.insert(id);
+    wake();
+  });
   tasks_.spawn("dead letters: schedule", schedule_loop());
 }
 
 Task<void> Service::stop() {
-  stopping_ = true;
+  if (!std::exchange(stopping_, true)) local_.on_exhausted({});
   const Deadline end = Deadline::after(env_, kStopGrace);
   while (attempts_ > 0 && !end.passed(env_)) (void)co_await wake_.wait_for(end.left(env_));
   co_await tasks_.stop();
@@ -63,13 +69,6 @@ void Service::wake() {
   wake_.notify_all();
 }
 
-Task<void> Service::watch_partitions() {
-  for (;;) {
-    co_await local_.exhausted_added().wait();
-    wake();
-  }
-}
-
 Task<void> Service::schedule_loop() {
   while (!stopping_) {
     woken_ = false;
@@ -78,10 +77,11 @@ Task<void> Service::schedule_loop() {
       ++attempts_;
       tasks_.spawn("dead letters: attempt", attempt(std::move(source)));
     }
-    publish_blocked();
+    if (std::exchange(blocked_changed_, false)) publish_blocked();
     if (!schedule_.empty()) co_await sleep_for(env_, kPassPause);
     const Nanos now = env_.clock.mono();
-    const Nanos wait = std::min(schedule_.next_start().value_or(Nanos::max()) - now, kPassInterval);
+    const Nanos wait =
+        std::min(schedule_.next_start().value_or(Nanos::max()), full_pass_due_) - now;
     if (!woken_ && wait > 0ns) (void)co_await wake_.wait_for(wait);
   }
 }
@@ -93,7 +93,15 @@ void Service::refresh_schedule() {
   if (followed_ != versions && metastore_.caught_up()) {
     followed_ = versions;
     schedule_.follow(*view, node_id_);
+    full_pass_due_ = 0ns;
   }
+  const Nanos now = env_.clock.mono();
+  for (const TopicPartition& id : std::exchange(changed_, {}))
+    schedule_.set_waiting(id, local_.exhausted_in(id));
+  if (now < full_pass_due_) return;
+  full_pass_due_ = now + kPassInterval;
+  blocked_changed_ = true;
+  std::erase_if(failing_, [now](const auto& item) { return now - item.second.last > kRerouteFor; });
   if (schedule_.empty()) return;
   std::map<Source, std::uint64_t> waiting;
   for (const auto& partition : local_.exhausted()) {
@@ -121,6 +129,9 @@ void Service::publish_blocked() {
 Task<void> Service::attempt(Source source) {
   const Result<bool> moved = co_await move_batch(source);
   --attempts_;
+  changed_.insert(source.id);
+  const auto shown = published_.find(source.id.topic);
+  if (!moved || (shown != published_.end() && shown->second > 0)) blocked_changed_ = true;
   wake();
   if (moved) co_return schedule_.succeeded(source, moved.value(), env_.clock.mono());
   refresh_schedule();  // the failure may be due to a move, a deletion or new settings
@@ -140,6 +151,19 @@ Result<Target> Service::current_target(const Source& source) const {
   return target_of(*metastore_.view(), source.id.topic, source.incarnation);
 }
 
+std::vector<PartitionId> Service::partitions_away(const Target& target) {
+  std::vector<PartitionId> away;
+  for (std::uint32_t p = 0; p < target.partitions; ++p) {
+    const TopicPartition id{target.topic, PartitionId(p)};
+    const auto failing = failing_.find(id);
+    if (target_.route(id, target.incarnation).owner == dispatch::OwnerState::dead ||
+        (failing != failing_.end() && env_.clock.mono() - failing->second.since >= kRerouteAfter)) {
+      away.push_back(id.partition);
+    }
+  }
+  return away;
+}
+
 Task<Result<bool>> Service::move_batch(Source source) {
   // Without a target, one record is taken all the same. That opens the partition, so that its
   // exhausted messages are counted as blocked.
@@ -148,7 +172,7 @@ Task<Result<bool>> Service::move_batch(Source source) {
                co_await local_.take_exhausted(source.id, source.incarnation, wanted, kHold));
   // A node that is not caught up may refuse to lease, so finding nothing proves nothing there.
   if (taken.empty() && metastore_.caught_up()) co_return false;
-  const Result<Target> target = current_target(source);
+  Result<Target> target = current_target(source);
   if (!target) {
     std::vector<ReceiptHandle> handles;
     for (const broker::LeasedMessage& message : taken) handles.push_back(message.handle);
@@ -172,6 +196,7 @@ Task<Result<bool>> Service::move_batch(Source source) {
     }
     records.push_back(std::move(message.record));
   }
+  target.value().away = partitions_away(target.value());
   for (Part& part : split(std::move(records), target.value(), env_.clock.wall_millis())) {
     ++commits->left;
     tasks_.spawn("dead letters: commit", move_part(std::move(part), commits));
@@ -183,11 +208,14 @@ Task<Result<bool>> Service::move_batch(Source source) {
 
 Task<void> Service::move_part(Part part, std::shared_ptr<Commits> commits) {
   const Source& source = commits->source;
+  const Nanos began = env_.clock.mono();
   const Result<void> committed = co_await commit(part.to, std::move(part.commit));
   if (committed) {
+    failing_.erase(part.to);
     registry_.counter("narad_dead_letter_messages_total", {source.id.topic})
         .add(static_cast<double>(part.offsets.size()));
   } else {
+    failing_.try_emplace(part.to, Failing{began}).first->second.last = env_.clock.mono();
     commits->outcome = committed.error().with_context(cat("committing to ", to_string(part.to)));
   }
   std::vector<ReceiptHandle> handles;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -52,12 +53,14 @@ class Service {
   struct Commits;
 
   void wake();
-  Task<void> watch_partitions();
   Task<void> schedule_loop();
+  // Looks at all partitions if that is due or the metadata has changed, and otherwise at
+  // `changed_`.
   void refresh_schedule();
   void publish_blocked();
   Task<void> attempt(Source source);
   Result<Target> current_target(const Source& source) const;
+  std::vector<PartitionId> partitions_away(const Target& target);
   // Returns false if there was nothing to move.
   Task<Result<bool>> move_batch(Source source);
   Task<void> move_part(Part part, std::shared_ptr<Commits> commits);
@@ -75,6 +78,14 @@ class Service {
   std::pair<RaftIndex, RaftIndex> followed_;  // the versions of topics and assignments in schedule_
   std::map<std::string, std::uint64_t> published_;  // Schedule::blocked(), as the gauge shows it
   std::size_t attempts_ = 0;                        // in progress
+  std::set<TopicPartition> changed_;                // in their number of exhausted records
+  Nanos full_pass_due_{0};
+  bool blocked_changed_ = false;
+  struct Failing {
+    Nanos since{0};
+    Nanos last{0};
+  };
+  std::map<TopicPartition, Failing> failing_;  // partitions of dead-letter topics
   bool woken_ = false;
   bool stopping_ = false;
   Event wake_;

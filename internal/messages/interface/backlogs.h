@@ -22,6 +22,8 @@ struct TopicBacklog {
   std::uint64_t oldest_age_ms = 0;  // the maximum
   std::uint64_t delayed = 0;
   std::uint64_t exhausted = 0;
+  std::uint64_t stored_for_ms = 0;  // the maximum
+  std::uint64_t partitions_at_ack_limit = 0;
 
   std::uint64_t ready() const {
     return messages - std::min(messages, in_flight + delayed + exhausted);

@@ -23,7 +23,7 @@ namespace narad::broker {
 struct ConsumeRequest {
   std::string topic;
   Incarnation incarnation{0};            // of the topic row that the handler checked
-  std::optional<PartitionId> partition;  // if unset, any partition, from a rotating start
+  std::optional<PartitionId> partition;  // if unset, the partitions take turns
   std::uint32_t max = 1;                 // 1 to api::kConsumeMax
   Nanos wait{0};                         // long-poll timeout, already clamped
   bool local_only = false;               // read only this node's partitions and never wait

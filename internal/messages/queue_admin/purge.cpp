@@ -15,6 +15,7 @@ constexpr std::chrono::milliseconds kWalWait = std::chrono::seconds(10);
 // A dry run waits only for the messages that are on their way.
 constexpr std::chrono::milliseconds kDryRunWalWait = std::chrono::seconds(1);
 constexpr Nanos kPurgeRetryTimeout = std::chrono::seconds(10);
+constexpr Nanos kCursorWait = std::chrono::seconds(5);
 constexpr std::size_t kObstaclesShownMax = 5;
 
 void add_report(messages::PurgeReport& report, messages::PurgeReport more) {
@@ -86,6 +87,49 @@ Task<messages::PurgeReport> Service::count_backlog(const Topic& topic) {
   co_return report;
 }
 
+// Waits until the cursors of the child's present link run. Those of earlier links have ended then.
+Task<Result<std::uint64_t>> Service::count_delayed(const Topic& child) {
+  for (const Deadline until = Deadline::after(env_, kCursorWait);;) {
+    const std::vector<ChildLag> lags = co_await uses_.lags(uses_.metastore.view(), child.parent);
+    const auto lag = std::ranges::find(lags, child.name, &ChildLag::child);
+    if (lag == lags.end()) co_return std::uint64_t{0};  // it was detached
+    if (lag->complete()) co_return lag->messages();
+    const Error silent(Errc::not_owner, "not all of its owners report");
+    if (!co_await may_retry(silent, until)) co_return silent;
+  }
+}
+
+Task<messages::PurgeReport> Service::purge_delayed(const Topic& child,
+                                                   messages::PurgeRequest request) {
+  const metastore::TopicRowPtr parent = uses_.metastore.view()->topics.get(child.parent);
+  if (child.fanout_delay_ms == 0 || !parent) co_return messages::PurgeReport();
+  messages::PurgeReport report =
+      co_await empty_wals(parent->topic, request.dry_run ? kDryRunWalWait : kWalWait);
+  const auto stopped_by = [&](const Error& why) {
+    report.obstacles.push_back(
+        cat("messages may wait in the parent ", child.parent, " (", why.text(), ")"));
+    return std::move(report);
+  };
+  if (!request.dry_run) report.messages = 0;
+  if (auto current = co_await uses_.broker.catch_up(); !current)
+    co_return stopped_by(current.error());
+  const Result<std::uint64_t> waiting = co_await count_delayed(child);
+  if (!waiting) co_return stopped_by(waiting.error());
+  if (waiting.value() > 0 && uses_.metastore.view()->feature_level < kFairQueueFeatureLevel) {
+    co_return stopped_by(
+        Error(Errc::unavailable, cat("purging them needs feature level ", kFairQueueFeatureLevel)));
+  }
+  const bool refused = !request.partial && !report.obstacles.empty();
+  if (request.dry_run) report.messages += waiting.value();
+  if (request.dry_run || refused || waiting.value() == 0) co_return report;
+  const auto skipped =
+      co_await metastore::skip_uncopied(env_, uses_.metastore, uses_.read_ranges, child);
+  if (!skipped) co_return stopped_by(skipped.error());
+  report.messages = waiting.value();
+  const Result<std::uint64_t> restarted = co_await count_delayed(child);
+  co_return restarted ? std::move(report) : stopped_by(restarted.error());
+}
+
 Task<Result<std::uint64_t>> Service::purge_at_owner(const Topic& topic, PartitionId partition) {
   NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
   if (!row.used && !row.remote.active()) co_return std::uint64_t{0};
@@ -117,6 +161,12 @@ Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
   if (refuses && !report.obstacles.empty()) co_return refused_purge(report.obstacles);
   report = co_await empty_wals(topic, request.dry_run ? kDryRunWalWait : kWalWait);
   if (refuses && !report.obstacles.empty()) co_return refused_purge(report.obstacles);
+  if (!request.dry_run) report.messages = 0;
+  const metastore::TopicRowPtr linked = uses_.metastore.view()->topics.get(topic.name);
+  if (linked && linked->topic.incarnation == topic.incarnation)
+    add_report(report, co_await purge_delayed(linked->topic, request));
+  if (refuses && !report.obstacles.empty())
+    co_return incomplete_purge(report.obstacles, "the child's own partitions were not purged");
   NARAD_CO_TRY(co_await uses_.broker.catch_up());
   const metastore::TopicRowPtr now = uses_.metastore.view()->topics.get(topic.name);
   if (!now || now->topic.incarnation != topic.incarnation) {
@@ -134,7 +184,6 @@ Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
     answers.push_back(calls.add(purge_partition(topic, PartitionId(p))));
   }
   co_await calls.run();
-  report.messages = 0;
   for (std::size_t p = 0; p < answers.size(); ++p) {
     const Result<std::uint64_t>& purged = answers[p]->value();
     if (purged) {

@@ -10,7 +10,6 @@
 namespace narad::queue_admin {
 namespace {
 
-constexpr std::uint64_t kRedriveBatchMax = 1000;
 constexpr std::uint64_t kRedriveStepsPerSecond = 5;  // of a redrive with a rate
 
 const Topic* find_incarnation(const metastore::State& state, const std::string& name,

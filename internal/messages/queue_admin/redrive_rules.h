@@ -9,6 +9,8 @@
 
 namespace narad::queue_admin {
 
+inline constexpr std::uint32_t kRedriveBatchMax = 1000;
+
 // Returns the topic's running redrive if `node` owns its current partition, and otherwise null.
 const Redrive* redrive_due_on(const metastore::TopicRow& row, const std::string& node);
 

@@ -45,6 +45,8 @@ struct Redriver::Step {
   std::map<TopicPartition, Part> parts = {};
   std::uint64_t bytes = 0;  // of the parts
   RedriveTally staying = {};
+  bool looks_ahead = false;           // reads more records than it may move, because many stay
+  std::optional<Offset> cut_at = {};  // the first record that was read but not examined
 
   TopicPartition source() const { return {row->topic.name, PartitionId(redrive.partition)}; }
 };
@@ -77,6 +79,7 @@ Task<void> Redriver::watch() {
 }
 
 Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
+  bool some_stayed = false;
   for (Nanos pause = kRedrivePauseMin;;) {
     const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(topic);
     const bool same_topic = row && row->topic.incarnation == incarnation;
@@ -89,7 +92,9 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     }
     const Nanos began = env_.clock.mono();
     Step step{row, *redrive, {topic, incarnation, redrive->id, redrive->steps, redrive->next}};
+    step.looks_ahead = some_stayed;
     const Result<void> taken = co_await take_step(step);
+    some_stayed = step.report.tally.refused + step.report.tally.skipped > 0;
     const std::uint64_t moved = step.report.tally.moved;
     if (!taken) step.report.problem = stored_text(taken.error().text());
     if (taken || moved > 0 || step.report.failed || step.report.problem != redrive->problem) {
@@ -113,7 +118,7 @@ Task<Result<void>> Redriver::take_step(Step& step) {
   }
 
   const bool rate_limited = uses_.rates && uses_.rates->limited() && !redrive.order.user.empty();
-  PeekRange range{redrive.next, redrive_batch_size(redrive)};
+  PeekRange range{redrive.next, step.looks_ahead ? kRedriveBatchMax : redrive_batch_size(redrive)};
   if (rate_limited) {
     co_await wait_for_rate_limits(step);
     range.bytes_max = kRateLimitedBatchBytes;
@@ -137,7 +142,7 @@ Task<Result<void>> Redriver::take_step(Step& step) {
   NARAD_CO_TRY(outcome);
   step.staying.moved = step.report.tally.moved;
   step.report.tally = std::move(step.staying);
-  step.report.next = page.next.value_or(end);
+  step.report.next = step.cut_at.value_or(page.next.value_or(end));
   co_return ok();
 }
 
@@ -155,7 +160,12 @@ Task<Result<void>> Redriver::sort_out(Step& step, std::vector<PeekedRecord> reco
   const metastore::ViewPtr view = uses_.metastore.view();
   NARAD_CO_TRY(check_redrive(*view, step.row->topic, step.redrive.order));
   const PartitionId partition = step.source().partition;
+  std::uint32_t room = redrive_batch_size(step.redrive);
   for (PeekedRecord& peeked : records) {
+    if (room == 0) {
+      step.cut_at = peeked.record.offset;
+      break;
+    }
     if (peeked.state != MessageState::ready) {
       ++step.staying.skipped;
       continue;
@@ -174,6 +184,7 @@ Task<Result<void>> Redriver::sort_out(Step& step, std::vector<PeekedRecord> reco
       continue;
     }
     Step::Part& part = step.parts[{message->topic, message->partition}];
+    --room;
     part.handles.push_back(handle);
     part.commit.incarnation = message->incarnation;
     // The sequence only has to ascend: the owner ignores it for origin 0.

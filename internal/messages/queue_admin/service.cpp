@@ -21,8 +21,8 @@ Task<Result<Topic>> propose_for_redrive(metastore::Proposer& metastore,
 Service::Service(Env& env, std::string node_id, Uses uses, std::uint64_t delayed_max)
     : env_(env),
       node_id_(std::move(node_id)),
-      uses_(uses),
-      delay_limit_(env, uses.broker, delayed_max) {}
+      uses_(std::move(uses)),
+      delay_limit_(env, uses_.broker, delayed_max) {}
 
 Result<Assignment> Service::assignment(const Topic& topic, PartitionId partition) const {
   const metastore::ViewPtr view = uses_.metastore.view();

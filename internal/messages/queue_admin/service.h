@@ -1,9 +1,12 @@
 #pragma once
 // Service implements messages::Queues by calling the owners of a topic's partitions. Owned by the
 // node; runs on its loop. It stores nothing itself.
+#include <functional>
 #include <string>
 
+#include "internal/cluster/metastore/children.h"
 #include "internal/cluster/metastore/metastore.h"
+#include "internal/core/model/child_lag.h"
 #include "internal/messages/interface/queues.h"
 #include "internal/messages/queue_admin/delay_limit.h"
 #include "internal/messages/queue_admin/wal_wait.h"
@@ -25,6 +28,8 @@ class Service final : public messages::Queues {
     broker::LocalBroker& local;
     broker::RemoteOwners* remote;
     WalWait& wal;
+    metastore::RangeReader read_ranges;
+    std::function<Task<std::vector<ChildLag>>(metastore::ViewPtr, std::string parent)> lags;
   };
   Service(Env& env, std::string node_id, Uses uses, std::uint64_t delayed_max);
 
@@ -58,6 +63,10 @@ class Service final : public messages::Queues {
   Task<messages::PurgeReport> empty_wals(const Topic& topic, std::chrono::milliseconds wait);
   // Counts the backlog of the partitions, and notes those whose owners do not report.
   Task<messages::PurgeReport> count_backlog(const Topic& topic);
+  // Counts the messages that wait in the parent of a delay child. Unless it is a dry run, it drops
+  // them too.
+  Task<messages::PurgeReport> purge_delayed(const Topic& child, messages::PurgeRequest request);
+  Task<Result<std::uint64_t>> count_delayed(const Topic& child);
   Task<Result<std::uint64_t>> purge_partition(const Topic& topic, PartitionId partition);
   Task<Result<std::uint64_t>> purge_at_owner(const Topic& topic, PartitionId partition);
 

@@ -191,32 +191,51 @@ void NodeMetrics::publish_unused(const metastore::TopicRow& topic, const std::st
     if (row.used || row.owner_node != self) continue;
     publish_gauges({topic.topic.name, PartitionId(p)}, PartitionBacklog{});
   }
-  publish_topic_bytes(topic, self, std::nullopt);
+  publish_sums(topic, self, std::nullopt);
 }
 
 void NodeMetrics::publish_used(const metastore::State& state, const std::string& self,
                                const backlog::BacklogTracker& backlog) {
-  std::vector<std::pair<const metastore::TopicRow*, std::optional<std::uint64_t>>> sums;
+  std::vector<std::pair<const metastore::TopicRow*, std::optional<TopicSums>>> sums;
   used_.for_each(state, [&](const auto& topic, PartitionId p, const Assignment& row) {
     if (row.owner_node != self) return;
     const TopicPartition id{topic.topic.name, p};
     const std::optional<PartitionBacklog> found = backlog.find(id, row);
     publish_gauges(id, found);
     if (sums.empty() || sums.back().first != &topic) sums.emplace_back(&topic, std::nullopt);
-    std::optional<std::uint64_t>& bytes = sums.back().second;
-    if (found) bytes = bytes.value_or(0) + found->figures.size_bytes;
+    if (!found) return;
+    std::optional<TopicSums>& known = sums.back().second;
+    TopicSums& sum = known ? *known : known.emplace(TopicSums{});
+    sum.bytes += found->figures.size_bytes;
+    sum.ready += found->ready();
+    sum.leased += found->figures.in_flight;
+    sum.delayed += found->figures.delayed;
+    sum.stored_for_ms = std::max(sum.stored_for_ms, found->stored_for_ms);
   });
-  for (const auto& [topic, bytes] : sums) publish_topic_bytes(*topic, self, bytes);
+  for (const auto& [topic, sum] : sums) publish_sums(*topic, self, sum);
 }
 
 // The topic has the series if the size of any of its partitions on this node is known.
-void NodeMetrics::publish_topic_bytes(const metastore::TopicRow& topic, const std::string& self,
-                                      std::optional<std::uint64_t> of_used) {
+void NodeMetrics::publish_sums(const metastore::TopicRow& topic, const std::string& self,
+                               std::optional<TopicSums> of_used) {
   const auto is_empty = [&](const Assignment& a) { return !a.used && a.owner_node == self; };
-  if (of_used || std::ranges::any_of(topic.assignments, is_empty)) {
-    registry_.gauge("narad_topic_bytes", {topic.topic.name}).set(d(of_used.value_or(0)));
-  } else {
-    registry_.remove("narad_topic_bytes", {topic.topic.name});
+  const bool known = of_used || std::ranges::any_of(topic.assignments, is_empty);
+  const TopicSums sums = of_used.value_or(TopicSums{});
+  const auto retention_ms = static_cast<double>(topic.topic.retention_ms);
+  using Series = std::pair<std::string_view, double>;
+  const Series gauges[] = {Series{"narad_topic_bytes", d(sums.bytes)},
+                           Series{"narad_ready_messages", d(sums.ready)},
+                           Series{"narad_leased_messages", d(sums.leased)},
+                           Series{"narad_delayed_messages", d(sums.delayed)},
+                           Series{"narad_retention_used_ratio",
+                                  retention_ms > 0 ? d(sums.stored_for_ms) / retention_ms : 0}};
+  const metrics::LabelValues labels{topic.topic.name};
+  for (const auto& [name, value] : gauges) {
+    if (known) {
+      registry_.gauge(name, labels).set(value);
+    } else {
+      registry_.remove(name, labels);
+    }
   }
 }
 

@@ -53,6 +53,10 @@ class NodeMetrics {
     std::array<metrics::Histogram*, 4> waits{};  // by ConsumeEnd
     metrics::Counter* empty = nullptr;
   };
+  struct TopicSums {  // over the topic's partitions on this node
+    std::uint64_t bytes = 0, ready = 0, leased = 0, delayed = 0;
+    std::uint64_t stored_for_ms = 0;  // the maximum
+  };
   using Gauges = std::array<double, 7>;          // a partition's values, one per family
   using Totals = std::array<std::uint64_t, 11>;  // likewise, since it was opened
 
@@ -67,8 +71,8 @@ class NodeMetrics {
   void publish_unused(const metastore::TopicRow& topic, const std::string& self);
   void publish_used(const metastore::State& state, const std::string& self,
                     const backlog::BacklogTracker& backlog);
-  void publish_topic_bytes(const metastore::TopicRow& topic, const std::string& self,
-                           std::optional<std::uint64_t> of_used);
+  void publish_sums(const metastore::TopicRow& topic, const std::string& self,
+                    std::optional<TopicSums> of_used);
   void remove_departed(const metastore::State& state, const std::string& self);
 
   metrics::Registry& registry_;

@@ -31,6 +31,8 @@ struct Options {
   std::uint64_t bytes_per_second = 0;
   // How long the preferred replica must be in sync before it gets its partition back. 0: never.
   Nanos return_after = std::chrono::minutes(1);
+  // Whether the ages of this node's files can be relied on.
+  std::function<bool()> files_are_dated = [] { return false; };
   // Has the sweep delete or quarantine a copy that is in the way of a new replica.
   std::function<void(const TopicPartition&)> sweep_old_copy = [](const TopicPartition&) {};
 };

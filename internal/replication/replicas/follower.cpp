@@ -142,6 +142,10 @@ Task<Result<ReplicaState>> Followers::append(std::string caller, AppendCall call
   NARAD_CO_TRY(const auto lock, co_await admit(caller, call.to));
   auto guard = co_await lock->lock();
   const std::size_t bytes = call.chunk ? call.chunk->bytes.size() : 0;
+  if (const std::int64_t now = context_.env.clock.wall_millis().value();
+      call.chunk && call.chunk_age_ms != 0 && std::cmp_less(call.chunk_age_ms, now)) {
+    call.chunk->modified = UnixMillis(now - static_cast<std::int64_t>(call.chunk_age_ms));
+  }
   NARAD_CO_TRY(auto pin, co_await match(caller, call));
   if (!pin) co_return ReplicaState{.end = {}, .failing = context_.failed_recently(call.to.id)};
   NARAD_CO_TRY(const ReplicaState state, co_await apply(caller, call, std::move(*pin)));

@@ -9,6 +9,7 @@ namespace {
 constexpr std::uint8_t kBodyVersion = 1;
 constexpr int kAsksConsumers = 1;
 constexpr int kStoresConsumers = 2;
+constexpr int kHasChunkAge = 4;
 
 void write_text(ByteWriter& out, std::string_view text) {
   out.varint(text.size());
@@ -103,9 +104,13 @@ std::string encode(const AppendCall& call) {
   write_text(out, call.consumers);
   out.u8(call.chunk ? 1 : 0);
   // Releases up to 0.12.0 ignore these flags, which come last.
-  const int flags =
-      (call.asks_consumers ? kAsksConsumers : 0) | (call.stores_consumers ? kStoresConsumers : 0);
-  const std::string trailer(flags != 0 ? 1 : 0, static_cast<char>(flags));
+  const int flags = (call.asks_consumers ? kAsksConsumers : 0) |
+                    (call.stores_consumers ? kStoresConsumers : 0) |
+                    (call.chunk_age_ms != 0 ? kHasChunkAge : 0);
+  Bytes last;
+  if (flags != 0) ByteWriter(last).u8(static_cast<std::uint8_t>(flags));
+  if (call.chunk_age_ms != 0) ByteWriter(last).varint(call.chunk_age_ms);
+  const std::string trailer = to_text(last);
   if (!call.chunk) return to_text(bytes) + trailer;
   write_position(out, call.chunk->from);
   out.varint(call.chunk->end.value());
@@ -137,6 +142,7 @@ Result<AppendCall> decode_append(std::string_view body) {
   const std::uint8_t flags = in.ok() && in.remaining() > 0 ? in.u8() : 0;
   call.asks_consumers = (flags & kAsksConsumers) != 0;
   call.stores_consumers = (flags & kStoresConsumers) != 0;
+  if ((flags & kHasChunkAge) != 0) call.chunk_age_ms = in.varint();
   const bool own_epoch_last = call.markers.empty() || call.markers.back().epoch == call.to.epoch;
   if (call.to.epoch == RaftIndex(0) || call.log == LogId(0) || !own_epoch_last) in.fail();
   return if_well_formed(in, std::move(call));

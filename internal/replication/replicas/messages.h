@@ -55,9 +55,10 @@ struct AppendCall {
   seglog::Markers markers;  // the owner's; left out once the follower has the last of them
   std::optional<seglog::Chunk> chunk;
   bool throttled = false;
-  std::string consumers;          // a copy of the consumer state (consumer_copy.h), or empty
-  bool asks_consumers = false;    // the follower is to return its own
-  bool stores_consumers = false;  // the follower is to make its copy durable before it responds
+  std::string consumers;           // a copy of the consumer state (consumer_copy.h), or empty
+  bool asks_consumers = false;     // the follower is to return its own
+  bool stores_consumers = false;   // the follower is to make its copy durable before it responds
+  std::uint64_t chunk_age_ms = 0;  // travels in place of Chunk::modified, so clocks may differ
 };
 
 std::string encode(const ReplicaRef& ref);

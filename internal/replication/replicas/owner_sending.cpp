@@ -24,6 +24,14 @@ constexpr Nanos kStorageDelay = std::chrono::milliseconds(1250);
 // Frames and a copy that would not fit into one call together are sent one after the other.
 constexpr std::size_t kCallContentBytesMax = peer::call_bytes_max(peer::Lane::replica) - (1 << 20);
 
+// Returns 0 for bytes that are new, or whose age is in doubt.
+std::uint64_t age_ms_of(const seglog::Chunk& chunk, const Context& context) {
+  if (chunk.modified == UnixMillis(0) || !context.options.files_are_dated()) return 0;
+  const UnixMillis now = context.env.clock.wall_millis();
+  return chunk.modified.plus(1000) < now ? static_cast<std::uint64_t>(now.minus(chunk.modified))
+                                         : 0;
+}
+
 }  // namespace
 
 Task<void> Owner::send_to(std::size_t follower) {
@@ -98,6 +106,7 @@ Task<Result<void>> Owner::send_once(std::size_t follower) {
                    co_await read_older(
                        from, call.throttled ? context_.sending.at_once(bytes_max) : bytes_max));
     }
+    call.chunk_age_ms = age_ms_of(*call.chunk, context_);
     if (call.throttled) co_await context_.sending.take(call.chunk->bytes.size());
     if (moves) move_->copied(call.chunk->bytes.size());
     context_.stats.bytes_sent += call.chunk->bytes.size();

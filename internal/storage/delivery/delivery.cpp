@@ -96,27 +96,29 @@ struct Delivery::Impl::Taken {
   explicit Taken(Impl& i) : impl(i) { ++impl.calls; }
   Taken(const Taken&) = delete;
   ~Taken() {
-    if (!returned) {
-      for (std::size_t n = 0; n < next; ++n) (void)impl.table.release(impl.now(), leases[n]);
-    }
+    const std::size_t in_result = returned ? 0 : next;
     release_rest();
+    for (std::size_t n = in_result; n-- > 0;) (void)impl.table.release(impl.now(), leases[n]);
+    if (in_result > 0) impl.offer_and_arm();
     if (--impl.calls == 0) impl.call_ended.notify_all();
   }
   bool done() const { return next == leases.size(); }
+  // Goes backwards, so that the first of them is next.
   void release_rest() {
-    while (!done()) release_next();
+    for (std::size_t n = leases.size(); n-- > next;) release(leases[n]);
+    next = leases.size();
     impl.offer_and_arm();
   }
+  void release_next() { release(leases[next++]); }
   // No consumer has seen the lease, so it is not a delivery even if it has expired.
-  void release_next() {
-    const Lease lease = leases[next++];
+  void release(Lease lease) {
     if (impl.table.release(impl.now(), lease) == SettleStatus::stale && !exhausted) {
       impl.table.discount(lease);
     }
   }
 
   Impl& impl;
-  std::vector<Lease> leases;  // ascending
+  std::vector<Lease> leases;  // in the order of their turns
   std::size_t next = 0;       // earlier leases are in the result, or lost
   std::uint64_t bytes = 0;    // of the records in the result
   bool exhausted = false;     // ConsumeOptions::exhausted
@@ -174,6 +176,9 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   }
   taken.returned = true;
   if (options.exhausted) co_return out;
+  const auto by_offset = [](const LeasedRecord& leased) { return leased.record.offset; };
+  if (!std::ranges::is_sorted(out.records, {}, by_offset))
+    std::ranges::sort(out.records, {}, by_offset);
   out.limits = me.limits_of(out.outcome);
   for (const LeasedRecord& leased : out.records) {
     me.counters.delivered_bytes_total += leased.record.payload.size();
@@ -283,9 +288,10 @@ Result<void> Delivery::Impl::accept(Taken& taken, ReadBatch batch, ConsumeOption
   if (!batch.lost.empty()) skip_lost(taken, batch.lost);
   const Nanos at = now();
   std::size_t n = 0;  // of the batch
-  while (!taken.done() && taken.leases[taken.next].offset < batch.next) {
+  for (Offset last{0}; !taken.done() && taken.leases[taken.next].offset < batch.next;) {
     if (!out.records.empty() && taken.bytes >= options.bytes_max) break;
     const Lease lease = taken.leases[taken.next];
+    if (lease.offset < std::exchange(last, lease.offset)) break;
     if (!table.is_live(at, lease)) {  // lost, or expired during the read
       taken.release_next();
       continue;
@@ -405,7 +411,7 @@ SettleStatus Delivery::Impl::settle(const Settlement& how, Lease lease, Nanos vi
       if (status == SettleStatus::done) ++counters.nacked_total;
       break;
     case SettleMode::release:
-      status = table.release(at, lease);
+      status = table.pass(at, lease);
       break;
     case SettleMode::reject:
       status = table.reject(at, lease, how.reason);
@@ -502,6 +508,24 @@ void Delivery::note_due_time(Offset offset, UnixMillis due) {
   if (me.closing || !until || offset >= me.source->bounds().hwm) return;
   me.table.delay(offset, *until);
   me.offer_and_arm();
+}
+
+std::optional<Offset> Delivery::first_due() {
+  Impl& me = *impl_;
+  me.table.expire(me.now());
+  const LogBounds bounds = me.source->bounds();
+  const std::optional<Offset> first = me.table.first_due(bounds.hwm);
+  if (!first || *first >= bounds.oldest) return first;
+  const Offset retained = me.table.next_unsettled(bounds.oldest);
+  return retained < bounds.hwm ? std::optional(retained) : std::nullopt;
+}
+
+void Delivery::expire_below(Offset end) {
+  Impl& me = *impl_;
+  if (me.closing || me.table.advance_to(std::min(end, me.source->bounds().hwm)) == 0) return;
+  me.log_dropped();
+  me.note_unsaved();
+  me.offer();
 }
 
 bool Delivery::was_acked(Offset offset) const { return impl_->table.was_acked(offset); }

@@ -126,7 +126,7 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   ~Delivery();
   Delivery(const Delivery&) = delete;
 
-  // Leases and reads up to `records_max` records, lowest offset first, without waiting for new
+  // Leases and reads up to `records_max` records, each in its turn, without waiting for new
   // messages. Unreadable records are skipped and counted. If the source fails, the unread records'
   // leases are released, and the call returns the records already read or, if there are none, the
   // error. Fails with unavailable when closing, and with busy while the next record is being
@@ -168,6 +168,10 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Call for a committed record that has a due time, so that it counts as delayed before a consumer
   // reaches it. Without this call it is still not delivered early.
   void note_due_time(Offset offset, UnixMillis due);
+  // Returns the oldest retained record that is neither settled nor delayed.
+  std::optional<Offset> first_due();
+  // Drops the records below `end`, as if retention had deleted them. REQUIRES (proof): it may.
+  void expire_below(Offset end);
   // Returns true if a consumer is known to have acked the record.
   bool was_acked(Offset offset) const;
   // Call with the topic's current settings before consuming or settling. Cheap if they are the

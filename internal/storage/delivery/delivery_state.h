@@ -106,7 +106,7 @@ struct Delivery::Impl {
     const std::uint64_t more = count - std::min(count, offered);
     offered = count;
     waiters->wake(more);
-    if (topic_waits) config.topic_waiters->wake(more);
+    if (topic_waits) config.topic_waiters->wake(more, config.partition.partition);
   }
   // Like offer(), but also wakes the expiry task if a lease or a delay ends before its timer.
   void offer_and_arm() {

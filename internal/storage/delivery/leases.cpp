@@ -89,14 +89,14 @@ ReserveOutcome LeaseTable::reserve(Nanos now, LogBounds bounds, LeaseCaps caps, 
                                    std::size_t count, std::vector<Lease>& out) {
   NARAD_ASSERT(count > 0);
   follow(now, bounds);
-  std::uint64_t limit = 0;
-  const ReserveOutcome outcome = check_caps(bounds, caps, limit);
+  Allowance allowed;
+  const ReserveOutcome outcome = check_caps(bounds, caps, allowed);
   if (outcome != ReserveOutcome::leased) return outcome;
-  limit = std::min<std::uint64_t>(limit, count);
+  const std::uint64_t limit = std::min<std::uint64_t>(allowed.records, count);
   const Nanos expiry = now + visibility;
   for (std::uint64_t n = 0; n < limit; ++n) {
-    const std::optional<Offset> offset = lowest_free(bounds.hwm);
-    if (!offset || too_many_wait(*offset)) break;
+    const std::optional<Offset> offset = next_in_turn(bounds.hwm, allowed);
+    if (!offset) break;
     lease(*offset, expiry, out);
   }
   return ReserveOutcome::leased;
@@ -122,14 +122,17 @@ ReserveOutcome LeaseTable::reserve_exhausted(Nanos now, LogBounds bounds, Nanos 
 
 std::uint64_t LeaseTable::ready(Nanos now, LogBounds bounds, LeaseCaps caps) {
   follow(now, bounds);
-  std::uint64_t limit = 0;
-  if (check_caps(bounds, caps, limit) != ReserveOutcome::leased) return 0;
+  Allowance allowed;
+  if (check_caps(bounds, caps, allowed) != ReserveOutcome::leased) return 0;
   const std::uint64_t fresh = bounds.hwm > fresh_ ? bounds.hwm.minus(fresh_) : 0;
-  return std::min(limit, returned_.size() + fresh);
+  return std::min(allowed.records, returned_.size() + fresh);
 }
 
 std::optional<Offset> LeaseTable::next_to_lease(Nanos now, LogBounds bounds, LeaseCaps caps) {
-  return ready(now, bounds, caps) > 0 ? lowest_free(bounds.hwm) : std::nullopt;
+  follow(now, bounds);
+  Allowance allowed;
+  if (check_caps(bounds, caps, allowed) != ReserveOutcome::leased) return std::nullopt;
+  return next_in_turn(bounds.hwm, allowed);
 }
 
 void LeaseTable::follow(Nanos now, LogBounds bounds) {
@@ -137,17 +140,17 @@ void LeaseTable::follow(Nanos now, LogBounds bounds) {
   advance_to(std::min(bounds.oldest, bounds.hwm));
 }
 
-ReserveOutcome LeaseTable::check_caps(LogBounds bounds, LeaseCaps caps, std::uint64_t& limit) {
+ReserveOutcome LeaseTable::check_caps(LogBounds bounds, LeaseCaps caps, Allowance& allowed) {
   if (in_flight() >= caps.in_flight_max) return ReserveOutcome::cap;
   if (frontier_ >= bounds.hwm) return ReserveOutcome::empty;
   if (caps.in_flight_max == 1 && retries_.backing_off() > 0) return ReserveOutcome::keeping_order;
-  limit = caps.in_flight_max - in_flight();
+  allowed = {caps.in_flight_max - in_flight(), caps.in_flight_max == 1};
   const std::optional<Offset> lowest = lowest_free(bounds.hwm);
   if (ahead_full(caps)) {
     // Only the record at the frontier may be delivered. Live leases can still be acked, so the set
     // exceeds the cap by at most their number and that of the exhausted records.
     if (lowest != frontier_) return ReserveOutcome::ahead_full;
-    limit = 1;
+    allowed = {1, true};
   }
   if (!lowest) return ReserveOutcome::all_reserved;
   return too_many_wait(*lowest) ? ReserveOutcome::too_many_wait : ReserveOutcome::leased;
@@ -158,12 +161,22 @@ bool LeaseTable::too_many_wait(Offset offset) const {
          offset != frontier_ && !retries_.find(offset);
 }
 
+std::optional<Offset> LeaseTable::next_in_turn(Offset hwm, Allowance allowed) {
+  if (allowed.lowest_first) return lowest_free(hwm);
+  std::optional<Offset> fresh = first_fresh(hwm);
+  if (fresh && too_many_wait(*fresh)) fresh.reset();
+  const std::optional<Offset> next = returned_.next(fresh);
+  return next && *next < hwm ? next : std::nullopt;
+}
+
 std::optional<Offset> LeaseTable::lowest_free(Offset hwm) {
   // All returned offsets are below fresh_.
-  if (!returned_.empty()) {
-    const Offset lowest = returned_.first();
-    return lowest < hwm ? std::optional(lowest) : std::nullopt;
-  }
+  const std::optional<Offset> lowest = returned_.lowest();
+  if (!lowest) return first_fresh(hwm);
+  return *lowest < hwm ? lowest : std::nullopt;
+}
+
+std::optional<Offset> LeaseTable::first_fresh(Offset hwm) {
   for (;;) {
     Offset past = lost_.run_end(acked_.run_end(fresh_));
     if (!retries_.empty()) past = exhausted_.run_end(retries_.delayed_end(past));
@@ -174,12 +187,8 @@ std::optional<Offset> LeaseTable::lowest_free(Offset hwm) {
 }
 
 void LeaseTable::lease(Offset offset, Nanos expiry, std::vector<Lease>& out) {
-  if (offset == fresh_) {
-    fresh_ = fresh_.next();
-  } else {
-    const std::uint64_t taken = returned_.erase(offset);
-    NARAD_ASSERT(taken == 1);
-  }
+  if (offset == fresh_) fresh_ = fresh_.next();
+  returned_.take(offset);
   std::uint32_t deliveries = 1;
   if (offset < retries_.end()) {
     deliveries = std::min(stored_deliveries(offset) + 1, RetryIndex::kDeliveriesMax);
@@ -265,10 +274,11 @@ SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
 void LeaseTable::return_fresh(Offset end) {
   if (end <= fresh_) return;
   for (const OffsetRun& unacked : acked_.gaps_in({fresh_, end})) {
-    for (const OffsetRun& run : lost_.gaps_in(unacked)) returned_.insert(run);
+    for (const OffsetRun& run : lost_.gaps_in(unacked))
+      returned_.insert(run, Returned::Kind::unseen);
   }
   retries_.for_each({fresh_, end}, [this](Offset offset, RetryIndex::Entry entry) {
-    if (entry.due || exhausted_.contains(offset)) returned_.erase(offset);
+    if (entry.due || exhausted_.contains(offset)) returned_.erase({offset, offset.next()});
   });
   fresh_ = end;
 }
@@ -294,7 +304,21 @@ SettleStatus LeaseTable::nack(Nanos now, Lease lease, std::optional<Nanos> delay
 SettleStatus LeaseTable::release(Nanos now, Lease lease) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
-  take_back(it, std::nullopt);
+  if (take_back(it, std::nullopt)) {
+    returned_.erase({lease.offset, lease.offset.next()});
+    returned_.put_in_front(lease.offset, Returned::after(stored_deliveries(lease.offset)));
+  }
+  return SettleStatus::done;
+}
+
+SettleStatus LeaseTable::pass(Nanos now, Lease lease) {
+  auto it = find_live(now, lease);
+  if (it == leases_.end()) return SettleStatus::stale;
+  if (take_back(it, std::nullopt)) {
+    const OffsetRun record{lease.offset, lease.offset.next()};
+    returned_.erase(record);
+    returned_.insert(record, Returned::Kind::repeated);
+  }
   return SettleStatus::done;
 }
 
@@ -306,13 +330,14 @@ SettleStatus LeaseTable::postpone(Nanos now, Lease lease, Nanos due) {
   return SettleStatus::done;
 }
 
-void LeaseTable::take_back(Leases::iterator it, std::optional<Nanos> due) {
+bool LeaseTable::take_back(Leases::iterator it, std::optional<Nanos> due) {
   const Offset offset = it->first;
   const std::uint32_t held = it->second.deliveries;
   const std::uint32_t deliveries = held == 0 ? stored_deliveries(offset) : held - 1;
   erase_lease(it);
   put_back(offset, deliveries, due);
   compact_slots();
+  return offset < fresh_ && !is_waiting(offset);
 }
 
 void LeaseTable::delay(Offset offset, Nanos due) {
@@ -383,7 +408,7 @@ void LeaseTable::put_back(Offset offset, std::uint32_t deliveries, std::optional
     exhausted_.insert(offset);
     due.reset();
   } else if (!due && offset < fresh_) {
-    returned_.insert(offset);
+    returned_.insert({offset, offset.next()}, Returned::after(deliveries));
   }
   retries_.put(offset, {deliveries, due, ran_out});
 }
@@ -488,7 +513,8 @@ std::uint64_t LeaseTable::expire(Nanos now) {
   }
   if (expired > 0) compact_slots();
   while (const std::optional<Offset> due = retries_.pop_due(now)) {
-    if (*due < fresh_) returned_.insert(*due);
+    if (*due < fresh_)
+      returned_.insert({*due, due->next()}, Returned::after(stored_deliveries(*due)));
   }
   return expired;
 }

@@ -6,8 +6,8 @@
 //
 // Every offset at or above the frontier is in exactly one state: acked ahead, lost (unreadable),
 // leased, returned (expired or nacked), delayed (not due yet), exhausted (it has used up its
-// deliveries, or was rejected), or fresh (not delivered since the table was created). The lowest
-// returned or fresh offset is delivered first. Delayed and exhausted records are "waiting".
+// deliveries, or was rejected), or fresh (not delivered since the table was created). Returned and
+// fresh records take turns (returned.h). Delayed and exhausted records are "waiting".
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -18,6 +18,7 @@
 
 #include "internal/storage/delivery/offset_set.h"
 #include "internal/storage/delivery/retry_index.h"
+#include "internal/storage/delivery/returned.h"
 #include "pkg/base/text.h"
 
 namespace narad::delivery {
@@ -38,7 +39,7 @@ class LeaseTable {
   void set_rules(RetryRules rules);
   const RetryRules& rules() const { return rules_; }
 
-  // Leases up to `count` records, lowest first, until `now + visibility`, and appends them to
+  // Leases up to `count` records, each in its turn, until `now + visibility`, and appends them to
   // `out`. First expires overdue leases and skips records that retention deleted (dropped_total).
   // Never leases an offset at or above the HWM. REQUIRES: count > 0.
   ReserveOutcome reserve(Nanos now, LogBounds bounds, LeaseCaps caps, Nanos visibility,
@@ -62,8 +63,11 @@ class LeaseTable {
   // Ends the lease. Unless the record is exhausted, it can be delivered again after `delay`, or
   // after the backoff if there is none.
   SettleStatus nack(Nanos now, Lease lease, std::optional<Nanos> delay = {});
-  // Ends a lease that no consumer has seen. It does not count as a delivery and causes no delay.
+  // Ends a lease that no consumer has seen. It does not count as a delivery and causes no delay,
+  // and the record is next.
   SettleStatus release(Nanos now, Lease lease);
+  // The same at a consumer's request. The record takes turns with those that came back.
+  SettleStatus pass(Nanos now, Lease lease);
   // Like release(), for a record that proved not to be due before `due`.
   SettleStatus postpone(Nanos now, Lease lease, Nanos due);
   // Delays a fresh record until `due`. Does nothing for any other, or if too many records wait.
@@ -147,6 +151,8 @@ class LeaseTable {
   // Whether some record would be delivered if no limit applied.
   bool has_free(Offset hwm) { return lowest_free(hwm).has_value(); }
 
+  // Returns the lowest record that is neither settled nor delayed.
+  std::optional<Offset> first_due(Offset hwm);
   // Returns the first offset from `at` on that is not settled.
   Offset next_unsettled(Offset at) const;
   // Describes a record without its content. REQUIRES: it is not settled; expire(now) was called.
@@ -178,11 +184,17 @@ class LeaseTable {
   };
   using Leases = std::unordered_map<Offset, Held>;
 
-  // Returns why reserve() would lease nothing, or `leased` with `limit` set to the most that the
-  // caps allow.
-  ReserveOutcome check_caps(LogBounds bounds, LeaseCaps caps, std::uint64_t& limit);
+  struct Allowance {
+    std::uint64_t records = 0;
+    bool lowest_first = false;  // records do not take turns
+  };
+  // Returns why reserve() would lease nothing, or `leased` with what the caps allow.
+  ReserveOutcome check_caps(LogBounds bounds, LeaseCaps caps, Allowance& allowed);
+  std::optional<Offset> next_in_turn(Offset hwm, Allowance allowed);
   void follow(Nanos now, LogBounds bounds);
-  // Returns the lowest deliverable offset below `hwm`. Advances fresh_ over settled records.
+  // Advances fresh_ over settled and waiting records, and returns it if it is below `hwm`.
+  std::optional<Offset> first_fresh(Offset hwm);
+  // Returns the lowest deliverable offset below `hwm`.
   std::optional<Offset> lowest_free(Offset hwm);
   // Returns true if leasing this free record could let the waiting records grow without bound.
   bool too_many_wait(Offset offset) const;
@@ -197,8 +209,8 @@ class LeaseTable {
   void note_acked(Offset offset);
   // Makes the fresh records below `end` returned ones.
   void return_fresh(Offset end);
-  // Ends a lease without counting it.
-  void take_back(Leases::iterator it, std::optional<Nanos> due);
+  // Ends a lease without counting it. Returns true if the record is now a returned one.
+  bool take_back(Leases::iterator it, std::optional<Nanos> due);
   void lease(Offset offset, Nanos expiry, std::vector<Lease>& out);
   void hold(Offset offset, Nanos expiry, std::uint32_t deliveries, std::vector<Lease>& out);
   Leases::iterator find_live(Nanos now, Lease lease);
@@ -232,7 +244,7 @@ class LeaseTable {
   Offset fresh_{0};  // no offset at or above it is returned or held by a consumer
   OffsetSet acked_;
   OffsetSet lost_;
-  OffsetSet returned_;
+  Returned returned_;
   OffsetSet exhausted_;
   RetryIndex retries_;
   std::map<Offset, std::string> rejected_;  // with their reasons

@@ -77,19 +77,28 @@ PeekedRecord LeaseTable::describe(Nanos now, Offset offset) const {
   return out;
 }
 
+std::optional<Offset> LeaseTable::first_due(Offset hwm) {
+  if (frontier_ >= hwm) return std::nullopt;
+  if (!retries_.find(frontier_).value_or(RetryIndex::Entry()).due) return frontier_;
+  Offset first = lowest_free(hwm).value_or(hwm);
+  if (!exhausted_.empty()) first = std::min(first, exhausted_.first());
+  for (const auto& [offset, held] : leases_) first = std::min(first, offset);
+  return first < hwm ? std::optional(first) : std::nullopt;
+}
+
 void LeaseTable::check_invariants() const {
   NARAD_ASSERT(acked_.invariants_hold());
   NARAD_ASSERT(lost_.invariants_hold());
-  NARAD_ASSERT(returned_.invariants_hold());
+  const OffsetSet returned = returned_.all();
   NARAD_ASSERT(frontier_ <= fresh_);
   NARAD_ASSERT(!acked_.contains(frontier_), "the frontier is settled");
   NARAD_ASSERT(!lost_.contains(frontier_), "the frontier is settled");
   NARAD_ASSERT(acked_.empty() || acked_.first() > frontier_);
   NARAD_ASSERT(lost_.empty() || lost_.first() > frontier_);
-  NARAD_ASSERT(returned_.empty() || returned_.first() >= frontier_);
-  NARAD_ASSERT(returned_.empty() || returned_.last() < fresh_);
+  NARAD_ASSERT(returned.empty() || returned.first() >= frontier_);
+  NARAD_ASSERT(returned.empty() || returned.last() < fresh_);
   for (const OffsetRun& run : acked_.runs()) NARAD_ASSERT(lost_.count_in(run) == 0);
-  for (const OffsetRun& run : returned_.runs()) {
+  for (const OffsetRun& run : returned.runs()) {
     NARAD_ASSERT(acked_.count_in(run) == 0);
     NARAD_ASSERT(lost_.count_in(run) == 0);
   }
@@ -104,7 +113,7 @@ void LeaseTable::check_invariants() const {
                           : exhausted_.contains(offset));
     NARAD_ASSERT(!acked_.contains(offset));
     NARAD_ASSERT(!lost_.contains(offset));
-    NARAD_ASSERT(!returned_.contains(offset));
+    NARAD_ASSERT(!returned.contains(offset));
   }
   retries_.check_invariants();
   std::uint64_t exhausted_seen = 0, delayed_known = 0;
@@ -112,7 +121,7 @@ void LeaseTable::check_invariants() const {
     const bool exhausted = exhausted_.contains(offset);
     NARAD_ASSERT(!is_settled(offset) && !(entry.due && exhausted));
     NARAD_ASSERT(exhausted == is_exhausted(offset, entry.deliveries) || leases_.contains(offset));
-    NARAD_ASSERT(returned_.contains(offset) == (offset < fresh_ && !entry.due && !exhausted));
+    NARAD_ASSERT(returned.contains(offset) == (offset < fresh_ && !entry.due && !exhausted));
     exhausted_seen += exhausted ? 1 : 0;
     delayed_known += entry.due && offset < fresh_ ? 1 : 0;
   });
@@ -121,7 +130,7 @@ void LeaseTable::check_invariants() const {
   // Below fresh_ every offset is in exactly one place.
   if (frontier_ < fresh_) {
     const OffsetRun known{frontier_, fresh_};
-    NARAD_ASSERT(acked_.count_in(known) + lost_.count_in(known) + returned_.size() + delayed_known +
+    NARAD_ASSERT(acked_.count_in(known) + lost_.count_in(known) + returned.size() + delayed_known +
                      exhausted_.count_in(known) + in_flight() ==
                  known.count());
   }

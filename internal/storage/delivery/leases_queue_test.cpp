@@ -1,4 +1,5 @@
 // LeaseTable: waiting records, late settlements, rejects and purges.
+#include <algorithm>
 #include <array>
 
 #include "internal/storage/delivery/consumer_state.h"
@@ -170,19 +171,21 @@ class QueueModel {
   };
 
   void take() {
-    Offsets expected;
-    for (std::uint64_t at = 0; at < cells_.size() && expected.size() < 3; ++at) {
+    Offsets available;
+    for (std::uint64_t at = 0; at < cells_.size(); ++at) {
       const Cell& cell = cells_[at];
       const bool free =
           !cell.settled && !cell.rejected && std::max(cell.leased_until, cell.due) <= b_.now;
-      if (free) expected.push_back(at);
+      if (free) available.push_back(at);
     }
     Offsets taken;
     for (const Lease& lease : b_.take(3, 2s)) {
       taken.push_back(lease.offset.value());
       cells_[taken.back()] = {lease, b_.now + 2s};
     }
-    ASSERT_EQ(taken, expected);
+    ASSERT_EQ(taken.size(), std::min<std::size_t>(available.size(), 3));
+    std::ranges::sort(taken);
+    ASSERT_TRUE(std::ranges::includes(available, taken));
   }
 
   void purge(Offset end) {

@@ -85,12 +85,12 @@ TEST(LeaseTable, Expiry_IsAtTheDeadlineNotBefore) {
   EXPECT_EQ(b.table.next_expiry(), std::nullopt);
 }
 
-TEST(LeaseTable, Expiry_LowestExpiredOffsetGoesOutFirst) {
+TEST(LeaseTable, Expiry_LowestExpiredOffsetsAlternateWithFreshOnes) {
   Bench b(10);
   const auto leases = b.take(5);
   ASSERT_EQ(b.table.nack(b.now, leases[4]), SettleStatus::done);
   b.now = kVisibility;
-  EXPECT_EQ(b.offsets(3), (Offsets{0, 1, 2}));
+  EXPECT_EQ(b.offsets(4), (Offsets{0, 5, 1, 6}));
 }
 
 TEST(LeaseTable, Ack_InOrder_AdvancesTheFrontier) {
@@ -335,6 +335,7 @@ TEST(LeaseTable, LargeCaps_SettleOutOfOrderAndExpireAtOnce) {
   b.now = kVisibility;
   EXPECT_EQ(b.table.expire(b.now), 100'000u);
   leases.clear();
+  b.bounds.hwm = Offset(200'000);
   ASSERT_EQ(b.table.reserve(b.now, b.bounds, b.caps, kVisibility, 100'000, leases),
             ReserveOutcome::leased);
   for (const Lease& lease : leases) {
@@ -355,8 +356,8 @@ TEST(LeaseTable, Backoff_FollowsNackAndExpiryUnlessADelayReplacesIt) {
   ASSERT_EQ(b.table.release(b.now, leases[2]), SettleStatus::done);
   const auto at_once = b.take(5);
   ASSERT_EQ(at_once.size(), 3u);
-  EXPECT_EQ(at_once[0].deliveries, 2u);
-  EXPECT_EQ(at_once[1].deliveries, 1u);
+  EXPECT_EQ(at_once[0].deliveries, 1u);
+  EXPECT_EQ(at_once[1].deliveries, 2u);
   EXPECT_EQ(at_once[2].offset, Offset(4));
   b.now = seconds(10) - Nanos(1);
   EXPECT_TRUE(b.take(5).empty());
@@ -517,8 +518,10 @@ struct Naive {
     return lease.offset.value() >= frontier && cell.state == State::leased &&
            cell.nonce == lease.nonce.value();
   }
+  // Takes `chosen` if the rules allow it, and otherwise the lowest. returned_test.cpp tests the
+  // turns.
   ReserveOutcome reserve(Nanos now, std::uint64_t oldest, std::uint64_t hwm, LeaseCaps caps,
-                         Nanos visibility, std::vector<Lease>& out) {
+                         Nanos visibility, std::uint64_t chosen, std::vector<Lease>& out) {
     expire(now);
     advance(std::min(oldest, hwm));
     if (count(State::leased) >= caps.in_flight_max) return ReserveOutcome::cap;
@@ -526,6 +529,9 @@ struct Naive {
     const bool full = ahead() >= caps.acked_ahead_max;
     for (std::uint64_t at = frontier; at < (full ? frontier + 1 : hwm); ++at) {
       if (cells[at].state != State::free) continue;
+      if (!full && caps.in_flight_max > 1 && chosen > at && chosen < hwm &&
+          cells[chosen].state == State::free)
+        at = chosen;
       cells[at] = {State::leased, nonce, now + visibility};
       out.push_back({Offset(at), LeaseNonce(nonce++)});
       return ReserveOutcome::leased;
@@ -569,7 +575,9 @@ void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
           table.reserve(now, {Offset(oldest), Offset(hwm)}, caps, visibility, count, mine);
       ReserveOutcome expected = ReserveOutcome::leased;
       for (std::size_t n = 0; n < count; ++n) {
-        const ReserveOutcome each = naive.reserve(now, oldest, hwm, caps, visibility, theirs);
+        const ReserveOutcome each =
+            naive.reserve(now, oldest, hwm, caps, visibility,
+                          n < mine.size() ? mine[n].offset.value() : 0, theirs);
         if (n == 0) expected = each;
         if (each != ReserveOutcome::leased) break;
       }

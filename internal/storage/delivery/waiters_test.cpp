@@ -26,7 +26,8 @@ using testing::LogData;
 class WaitersTest : public ::testing::Test {
  protected:
   struct Poll {
-    Poll(Env& env, std::shared_ptr<Waiters> waiters) : ticket(env, std::move(waiters)) {}
+    Poll(Env& env, std::shared_ptr<Waiters> waiters, Waiters::Scope scope = {})
+        : ticket(env, std::move(waiters), scope) {}
     Waiters::Ticket ticket;
     bool sleeps = false;
     bool woken = false;
@@ -53,7 +54,7 @@ class WaitersTest : public ::testing::Test {
   sim::Solo solo;
   std::vector<std::uint64_t> told;  // what was told to other nodes
   std::shared_ptr<Waiters> waiters =
-      std::make_shared<Waiters>([this](std::uint64_t count) { told.push_back(count); });
+      std::make_shared<Waiters>([this](std::uint64_t count, auto) { told.push_back(count); });
 };
 
 TEST_F(WaitersTest, MessagesHere_OnlyWhatNobodyHereSleepsForIsToldElsewhere) {
@@ -80,6 +81,22 @@ TEST_F(WaitersTest, MessagesHere_OnlyWhatNobodyHereSleepsForIsToldElsewhere) {
   doze(*one);
   solo.sim.run_for(seconds(11));
   EXPECT_FALSE(one->sleeps || one->woken);
+}
+
+TEST_F(WaitersTest, WaiterForOnePartition_SleepsThroughTheMessagesOfOthers) {
+  Poll pinned(solo.env(), waiters, PartitionId(1));
+  doze(pinned);
+  auto any = poll();
+  doze(*any);
+  waiters->wake(5, PartitionId(0));
+  settle();
+  EXPECT_TRUE(woken(*any));
+  any.reset();  // passes its wake-up on
+  settle();
+  EXPECT_TRUE(pinned.sleeps);
+  waiters->wake_for("n2", 1, PartitionId(1));
+  settle();
+  EXPECT_TRUE(woken(pinned));
 }
 
 // It looks at another node, perhaps, and may be long about it.

@@ -309,8 +309,10 @@ Task<void> Partition::commit_group() {
     owners.push_back(request->batch);
   }
   const UnixMillis now = env_.clock.wall_millis();
-  auto job = [log = log_, batches = std::move(batches), owners = std::move(owners), now] {
-    return log->stage(batches, now);
+  const std::optional<UnixMillis> since = active_since();
+  const bool rolls = since && options_.segment_is_old && options_.segment_is_old(*since);
+  auto job = [log = log_, batches = std::move(batches), owners = std::move(owners), now, rolls] {
+    return log->stage(batches, now, rolls);
   };
   writing_since_ = env_.clock.mono();
   auto staged = co_await blocking(env_, "partition.commit", std::move(job));

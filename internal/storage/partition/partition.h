@@ -91,6 +91,8 @@ struct PartitionOptions {
   Nanos hwm_interval = std::chrono::seconds(5);
   Nanos repair_interval = std::chrono::seconds(10);
   DiskTimer timed;  // may be empty
+  // Returns whether an active segment with a record from that time takes no more. May be empty.
+  std::function<bool(UnixMillis active_since)> segment_is_old;
   bool replicated = false;
   SegmentRepair repair;                   // may be empty
   std::shared_ptr<RemoteRecords> remote;  // null: the log is never tiered
@@ -221,6 +223,8 @@ class Partition {
   Incarnation incarnation() const { return options_.incarnation; }
   const std::string& directory() const { return options_.directory; }
   LogId id() const;
+  // The first commit in the active segment, if it has one.
+  std::optional<UnixMillis> active_since() const { return log_stats_.active_since; }
   // The monotonic time of the last read or commit, and whether any work is in progress. Used to
   // close idle partitions.
   Nanos last_used() const { return last_used_; }

@@ -147,6 +147,8 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
     const seglog::LogViewPtr view = view_;
     seglog::ReadRequest request = read_ahead_request(from, limits);
     request.position = cache_.position_for(from);
+    // Single records, such as delayed ones that have become due, are scattered over the log.
+    if (!request.position && limits.records_max == 1) request.records_soft_max = 1;
     request.index = cache_.index_for(segment_of(*view, from).base);
     auto job = [fs = &env_.fs, directory = options_.directory, view, request, hwm = hwm()] {
       return read_run(request.from, hwm, [&](const seglog::RecordSink& sink) {

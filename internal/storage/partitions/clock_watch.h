@@ -32,6 +32,8 @@ class ClockWatch {
   Task<void> start(bool has_topics);
   // Checks the clocks. Returns true if the wall clock may be used to expire data.
   bool trusted();
+  // Whether, in addition, no file was written while the clock was behind, and so looks older.
+  bool files_are_dated() { return trusted() && misdated().by == Nanos(0); }
   // Returns the wall time to report to other members, or 0 if this node cannot vouch for it.
   UnixMillis reported_time();
   const TrustedClock::Misdated& misdated() const { return clock_.misdated(); }

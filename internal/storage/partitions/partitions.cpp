@@ -112,7 +112,6 @@ Partitions::Partitions(Env& env, PartitionsOptions options, const datadir::DataD
       read_ahead_(std::make_shared<delivery::ReadAheadBudget>(options_.read_ahead_bytes)),
       cache_(std::make_shared<CacheBudget>(options_.cache_bytes)),
       marked_(env),
-      exhausted_added_(env),
       shield_(env) {}
 
 Partitions::~Partitions() = default;
@@ -120,8 +119,9 @@ Partitions::~Partitions() = default;
 std::shared_ptr<Partitions::TopicSlot> Partitions::topic_slot(const std::string& topic) {
   if (const auto at = topics_.find(topic); at != topics_.end()) return at->second;
   forget_topics();
-  auto notify = [listener = wake_listener_, topic](std::uint64_t records) {
-    if (*listener) (*listener)(topic, records);
+  auto notify = [listener = wake_listener_, topic](std::uint64_t records,
+                                                   delivery::Waiters::Scope of) {
+    if (*listener) (*listener)(topic, records, of);
   };
   auto slot = std::make_shared<TopicSlot>(env_, std::move(notify));
   topics_.emplace(topic, slot);
@@ -442,6 +442,8 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   options.knobs = options_.log;
   options.cache = cache_;
   options.timed = options_.timed;
+  if (options_.segment_is_old)
+    options.segment_is_old = std::bind_front(options_.segment_is_old, id);
   options.remote = remote_records(id);
   auto log = co_await Partition::open(env_, std::move(options));
   if (!log) {
@@ -488,6 +490,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     co_return opened;
   }
 
+  opened->end_at_open = opened->log->view()->hwm;
   delivery::DeliveryConfig config;
   config.partition = id;
   config.directory = opened->directory;
@@ -498,7 +501,9 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   config.may_store_history = [this] {
     return metastore_.view()->feature_level >= kClientsFeatureLevel;
   };
-  config.on_exhausted = [this] { exhausted_added_.notify_all(); };
+  config.on_exhausted = [this, id] {
+    if (on_exhausted_) on_exhausted_(id);
+  };
   config.may_use_full_history = [this] {
     return metastore_.view()->feature_level >= kQueueFeatureLevel;
   };

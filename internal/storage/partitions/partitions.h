@@ -66,6 +66,7 @@ struct OpenPartition {
   std::shared_ptr<Partition> log;
   std::shared_ptr<delivery::Delivery> delivery;  // null on a follower
   std::shared_ptr<ReplicaRole> role;             // null without replicas, and once closed
+  Offset end_at_open{0};                         // of the log; set only on an owner
   Nanos last_used{0};
   std::uint32_t pins = 0;
   // True while the metastore entry that marks its first use is pending. It is not usable until
@@ -110,6 +111,8 @@ struct PartitionsOptions {
   SegmentRepair repair;  // PartitionOptions::repair, for replicated partitions
   // Returns PartitionOptions::remote for the log that the applied state names. May be empty.
   std::function<std::shared_ptr<RemoteRecords>(const TopicPartition&)> remote;
+  // PartitionOptions::segment_is_old for that partition. May be empty.
+  std::function<bool(const TopicPartition&, UnixMillis active_since)> segment_is_old;
   // Called when the files of a partition have been opened, before any commit. May be empty.
   std::function<void(const OpenPartition&)> opened;
   // Called once for each call of `opened`, when the partition has been closed. May be empty.
@@ -194,11 +197,15 @@ class Partitions {
 
   // `listener` is called when messages become available here and no local consumer waits for them.
   // Pass an empty function to remove it.
-  using WakeListener = std::function<void(const std::string& topic, std::uint64_t records)>;
+  using WakeListener = std::function<void(const std::string& topic, std::uint64_t records,
+                                          delivery::Waiters::Scope of)>;
   void on_wake(WakeListener listener) { *wake_listener_ = std::move(listener); }
 
-  // Notified when an open partition gains records that have used up their deliveries.
-  Event& exhausted_added() { return exhausted_added_; }
+  // `listener` is called when an open partition gains records that have used up their deliveries.
+  // Pass an empty function to remove it.
+  void on_exhausted(std::function<void(const TopicPartition&)> listener) {
+    on_exhausted_ = std::move(listener);
+  }
 
   // Checks a topic directory against the metastore. The directory is kept if it belongs to the
   // current incarnation, deleted if the metastore records the deletion of its incarnation, and
@@ -246,6 +253,10 @@ class Partitions {
   Task<Result<std::vector<Retained>>> apply_retention(UnixMillis now, bool trusted,
                                                       const TrustedClock::Misdated& misdated = {},
                                                       bool closed_too = true);
+
+  // The same for one partition. It reports its outcome to the hooks in the options.
+  Task<Result<seglog::RetentionOutcome>> retain_one(TopicPartition id, Assignment row,
+                                                    seglog::RetentionRule rule);
 
   // Removes the local segments of a tiered partition that end at or below `end`. `uploaded` says
   // that their records have not expired. Does nothing unless this node still has the log that `row`
@@ -362,7 +373,7 @@ class Partitions {
   std::map<TopicPartition, Assignment> missing_;
   bool closing_ = false;
   Event marked_;  // after each attempt to mark a first use
-  Event exhausted_added_;
+  std::function<void(const TopicPartition&)> on_exhausted_;
   Shield shield_;
 };
 

@@ -26,13 +26,8 @@ Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
       if (closed && !closed_too) continue;
       const std::int64_t retention_ms = row->topic.retention_ms;
       const seglog::RetentionRule rule{misdated.age_at(now, retention_ms), retention_ms, trusted};
-      const Nanos began = env_.clock.mono();
-      auto outcome = co_await retain(id, assignment, rule);
-      if (outcome && options_.retained) {
-        options_.retained(id, outcome.value(), env_.clock.mono() - began);
-      }
+      auto outcome = co_await retain_one(id, assignment, rule);
       if (!outcome) {
-        if (options_.retention_failed) options_.retention_failed(id);
         if (!trouble) trouble = outcome.error().with_context(to_string(id));
       } else if (outcome.value().segments > 0) {
         removed.push_back({id, outcome.value(), closed});
@@ -41,6 +36,17 @@ Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
   }
   if (trouble) co_return *trouble;
   co_return removed;
+}
+
+Task<Result<seglog::RetentionOutcome>> Partitions::retain_one(TopicPartition id, Assignment row,
+                                                              seglog::RetentionRule rule) {
+  const Nanos began = env_.clock.mono();
+  auto outcome = co_await retain(id, std::move(row), rule);
+  if (outcome && options_.retained) {
+    options_.retained(id, outcome.value(), env_.clock.mono() - began);
+  }
+  if (!outcome && options_.retention_failed) options_.retention_failed(id);
+  co_return outcome;
 }
 
 Task<Result<seglog::RetentionOutcome>> Partitions::retain(TopicPartition id, Assignment row,

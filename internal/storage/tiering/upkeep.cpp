@@ -64,10 +64,22 @@ Task<Result<void>> Upkeep::visit(Place place, State& state) {
   if (!place.owned) co_return ok();
   if (place.awaits_search()) co_return ok();  // any record would end the search
   if (place.topic().tiered()) {
-    if (local.sealed_at(remote.end) != nullptr) uploader_.request(place.id);
+    if (local.sealed_at(remote.end) != nullptr && is_worth_uploading(place, local))
+      uploader_.request(place.id);
     context_.report("roll", to_string(place.id), co_await roll(place, local, state));
   }
   co_return co_await expire(std::move(place), local);
+}
+
+// A short retention seals small segments often. They would expire before their upload is due.
+bool Upkeep::is_worth_uploading(const Place& place, const LocalLog& local) const {
+  constexpr std::uint64_t kBytesMin = 1u << 20;
+  const std::int64_t retention_ms = place.topic().retention_ms;
+  if (retention_ms == 0 ||
+      retention_ms >= context_.options.roll_after / std::chrono::milliseconds(1))
+    return true;
+  return local.sealed_at(place.remote().end)->bytes >= kBytesMin ||
+         local.view->sealed->back().bytes >= kBytesMin;
 }
 
 Task<Result<void>> Upkeep::expire(Place place, LocalLog local) {

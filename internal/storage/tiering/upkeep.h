@@ -25,6 +25,7 @@ class Upkeep {
   };
 
   Task<Result<void>> visit(Place place, State& state);
+  bool is_worth_uploading(const Place& place, const LocalLog& local) const;
   Task<Result<void>> expire(Place place, LocalLog local);
   Task<Result<void>> roll(Place place, LocalLog local, State& state);
   void publish(const Place& place, const LocalLog& local);

@@ -143,5 +143,37 @@ TEST_F(DeadLetters, SourceMovesWhileTheTargetsOwnerIsDown_NewOwnerSendsThemWitho
   EXPECT_EQ(unacked(), 0U);
 }
 
+TEST_F(DeadLetters, MakerOfTheLinkLosesItsGrant_MessagesWaitUntilItIsRestored) {
+  begin(1);
+  const auto propose = [&](metastore::Command command) {
+    ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(std::move(command))).value().done());
+  };
+  propose(metastore::CreateUser{"ann", "$2b$04$" + std::string(53, 'h'), {}, false, UnixMillis(1)});
+  set({.dead_letter_topic = "dead", .dead_letter_user = "ann"});
+  produce(2);
+  fail(2);
+  c.sim.run_for(10s);
+  EXPECT_EQ(blocked(), 2);
+  EXPECT_TRUE(received(dead).empty());
+  propose(metastore::SetUserGrants{"ann",
+                                   c.broker(1).view()->users.find("ann")->changed_at,
+                                   {{GrantAction::produce, {"dead"}}},
+                                   UnixMillis(2)});
+  c.sim.run_for(6s);
+  EXPECT_EQ(received(dead), numbers(0, 2));
+}
+
+TEST_F(DeadLetters, OnePartitionOfTheTargetRefuses_TheOthersTakeItsShare) {
+  begin(1);
+  const Topic wide = c.on(1, c.broker(1).create_topic(topic_spec("wide", 3))).value();
+  set({{}, {}, "wide"});
+  script.refuse = [](const TopicPartition& to) { return to.partition == PartitionId(1); };
+  produce(30);
+  fail(2);
+  c.sim.run_for(10s);
+  EXPECT_EQ(unacked(), 0U);
+  EXPECT_EQ(received(wide, 0).size() + received(wide, 2).size(), 30U);
+}
+
 }  // namespace
 }  // namespace narad::node

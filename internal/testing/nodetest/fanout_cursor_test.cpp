@@ -210,12 +210,14 @@ TEST_F(FanoutCursor, ExpiredRecords_AreSkippedAndCounted) {
   disk().fail_call(sim::FsCall::pwrite, 1, true, ENOSPC, "fanout-");
   padding = 300;
   for (int i = 0; i < 10; ++i) produce(4);
-  c.sim.run_for(65min);
+  c.sim.run_for(30min);
+  produce(4);
+  c.sim.run_for(35min);
   const int oldest = received(parent).at(0);
   ASSERT_GT(oldest, 0);
   disk().clear_failures();
   catch_up();
-  EXPECT_EQ(received(child), numbers(oldest, 40));
+  EXPECT_EQ(received(child), numbers(oldest, 44));
   EXPECT_EQ(counter(1, kDropped, child), oldest);
 }
 

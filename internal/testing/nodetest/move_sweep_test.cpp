@@ -99,15 +99,16 @@ TEST_F(RoutineMove, BackWhileTheSweepCannotDecide_WaitsAndSaysWhy) {
   expect_only_the_owners_copy();
 }
 
-TEST_F(RoutineMove, SweepNeverDecides_TheNextMoveWaitsOneMinute_AndTheCopyIsKept) {
+TEST_F(RoutineMove, SweepNeverDecides_TheNextMoveWaitsOneMinute_AndTheCopyStaysUnread) {
   ASSERT_NO_FATAL_FAILURE(move_and_hold_up_the_sweep());
   order_move(c, topic, 1);
   c.sim.run_for(58s);
   EXPECT_EQ(report(1).blocked, "awaiting_sweep");
   ASSERT_TRUE(c.sim.run_until([&] { return owner_of(c, topic) == 1; }, 5s));
-  c.machine(2).disk().clear_failures();
   c.sim.run_for(1min);
-  EXPECT_FALSE(segments_in(c.machine(2), "quarantine").empty());
+  EXPECT_TRUE(has_copy(2));
+  c.machine(2).disk().clear_failures();
+  expect_only_the_owners_copy();  // the copy came from node 1, which has all of its bytes
 }
 
 TEST_F(RoutineMove, OldSourceRestartsBeforeItsSweep_TheNextMoveWaitsForIt) {

@@ -158,10 +158,10 @@ TEST_F(Measured, Storage_IsCountedFromTheWriteToTheDeletion) {
       r.histogram("narad_storage_high_watermark_persist_duration_seconds", {"orders", "0", "ok"})
           .count(),
       0u);
-  EXPECT_NEAR(age_after(890s), 900, 6) << "of the one that is left";
+  EXPECT_EQ(age_after(890s), 0) << "all have expired";
   EXPECT_EQ(
       r.counter("narad_storage_retention_messages_deleted_total", {"orders", "0", "age"}).value(),
-      6);
+      7);
   EXPECT_GT(r.histogram("narad_storage_retention_run_duration_seconds", kPartition).count(), 1u);
 }
 
@@ -215,9 +215,11 @@ TEST_F(Measured, ClosedPartition_FollowsRetentionAndALaterUse) {
   sim.run_for(10s);
   restart(true);
   sim.run_for(20min);
-  EXPECT_EQ(gauge("narad_consumer_dropped_messages"), 6);
+  EXPECT_EQ(gauge("narad_consumer_dropped_messages"), 7);
   EXPECT_EQ(gauge("narad_segments"), 1);
   EXPECT_GE(registry().counter("narad_cold_retention_swept_total").value(), 1);
+  produce(1);
+  sim.run_for(1s);
   ack(1);
   EXPECT_EQ(age_after(5s), 0);
   EXPECT_EQ(gauge("narad_consumer_lag_messages"), 0);

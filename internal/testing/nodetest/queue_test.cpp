@@ -194,5 +194,54 @@ TEST_F(WorkQueue, Purge_SurvivesAFailoverAndNeedsEveryNodeUnlessItIsPartial) {
   EXPECT_THAT(report.obstacles, ::testing::ElementsAre(HasSubstr("node n2")));
 }
 
+TEST_F(WorkQueue, PurgeOfADelayChild_DropsWhatWaitsInTheParentAndNothingElse) {
+  begin(3);
+  const Topic later = create_child("later", 60'000);
+  const Topic other = create_child("other", 60'000);
+  accept(parent, 3);
+  EXPECT_EQ(c.on(1, queues().purge(row_of(later), {.dry_run = true})).value().messages, 3u);
+  EXPECT_EQ(c.on(1, queues().purge(row_of(later), {})).value().messages, 3u);
+  accept(parent, 1);
+  restart(2, false);
+  c.sim.run_for(90s);
+  EXPECT_EQ(consume_all(c, 1, later), std::set<std::string>{"3"});
+  EXPECT_EQ(consume_all(c, 1, other).size(), 4u);
+  EXPECT_EQ(consume_all(c, 1, parent).size(), 4u);
+}
+
+TEST_F(WorkQueue, ShortBatch_FillsUpFromOtherOwners) {
+  begin(3, 3);
+  for (std::uint32_t p = 0; p < 3; ++p) accept(parent, 2, {}, p);
+  c.sim.run_for(2s);
+  EXPECT_EQ(take(parent, 10).size(), 6u);
+}
+
+TEST_F(WorkQueue, OwnerTooSlowToFillABatch_StillDeliversBeforeAConsumeIsEmpty) {
+  begin(3, 3);
+  for (std::uint32_t p = 0; p < 3; ++p) accept(parent, 2, {}, p);
+  c.sim.run_for(2s);
+  for (const int node : {2, 3}) restart(node, true);
+  c.sim.run_for(5s);
+  for (const int node : {2, 3}) c.machine(node).disk().faults.call_latency = 3ms;
+  EXPECT_EQ(consume_all(c, 1, parent).size(), 6u);
+}
+
+TEST_F(WorkQueue, Gauges_CountADelayedMessageAsDelayedAndNotAsLate) {
+  options.serve_http = true;
+  begin(1);
+  accept(parent, 1, delayed_by(10min));
+  c.sim.run_for(5min);
+  accept(parent, 3);
+  take(parent, 1);
+  c.sim.run_for(30s);
+  metrics::Registry& registry = c.running(1).node.metrics();
+  EXPECT_EQ(registry.gauge("narad_delayed_messages", {"orders"}).value(), 1);
+  EXPECT_EQ(registry.gauge("narad_leased_messages", {"orders"}).value(), 1);
+  EXPECT_EQ(registry.gauge("narad_ready_messages", {"orders"}).value(), 2);
+  EXPECT_NEAR(
+      registry.gauge("narad_oldest_unconsumed_message_age_seconds", {"orders", "0"}).value(), 25,
+      10);
+}
+
 }  // namespace
 }  // namespace narad::node

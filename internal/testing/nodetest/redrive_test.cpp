@@ -154,5 +154,17 @@ TEST_F(Redrives, DeletedTarget_FailsIt) {
   EXPECT_GE(progress(dead).backlog, 9u);
 }
 
+TEST_F(Redrives, CountOfOneBehindManyThatStay_TakesFewRaftEntries) {
+  begin_with_dead_letters(1);
+  accept(dead, 500);  // they have no source
+  accept(parent, 2);
+  reject_all(parent);
+  const RaftIndex before = c.broker(1).view()->applied;
+  const RedriveTally tally = redrive({.to = "", .count = 1}).tally;
+  EXPECT_EQ(std::tuple(tally.moved, tally.refused), std::tuple(1u, 500u));
+  EXPECT_LT(c.broker(1).view()->applied.value() - before.value(), 10u);
+  EXPECT_EQ(progress(dead).backlog, 501u);
+}
+
 }  // namespace
 }  // namespace narad::node

@@ -398,7 +398,7 @@ TEST_F(Tiering, Retention_RemovesObjectsAndOrphansAlsoAfterAnOutage) {
 
 TEST_F(Tiering, Retention_KeepsTheYoungerObjects) {
   create_tiered({"n2"});
-  const Offset old_end = row().remote.end;
+  const Offset old_end(sent.size());
   sim.run_for(2min);
   produce(80);
   ASSERT_TRUE(alter({}, 60'000));

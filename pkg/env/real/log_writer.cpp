@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/thread.h"
@@ -101,7 +102,8 @@ std::string format_text(const LogRecord& record, const std::string& time) {
 
 std::string format_log_line(const LogRecord& record, LogOptions::Format format, UnixMillis now) {
   const std::string time = format_rfc3339(now);
-  return format == LogOptions::Format::json ? format_json(record, time) : format_text(record, time);
+  return printable_json(format == LogOptions::Format::json ? format_json(record, time)
+                                                           : format_text(record, time));
 }
 
 LogWriter::LogWriter(const LogOptions& options, const Clock& clock)

@@ -17,6 +17,7 @@ namespace narad::metastore::commands {
 // apply_topics.cpp
 CommandResult run(State& state, RaftIndex index, const CreateTopic& c);
 CommandResult run(State& state, RaftIndex index, const UpdateTopic& c);
+CommandResult run(State& state, RaftIndex index, const StartExpiry& c);
 CommandResult run(State& state, RaftIndex index, const DeleteTopic& c);
 CommandResult run(State& state, RaftIndex index, const PutSchema& c);
 CommandResult run(State& state, RaftIndex index, const AssignPartition& c);

@@ -7,6 +7,22 @@
 namespace narad::metastore::commands {
 namespace {
 
+std::optional<CommandResult> refuse_offsets(const TopicRow& parent, const NewLink& link) {
+  if (link.offsets.size() != link.owned_by_move.size() ||
+      link.offsets.size() > parent.assignments.size()) {
+    return invalid("a link needs one offset and one ownership for each partition of the parent");
+  }
+  // After a reset or a force-promote, new records may lie below an offset that was read before it,
+  // and a cursor that began there would skip them.
+  for (std::size_t p = 0; p < link.offsets.size(); ++p) {
+    if (link.offsets[p] == Offset(0)) continue;
+    if (parent.assignments[p].owned_by_move == link.owned_by_move[p]) continue;
+    return refuse(ResultCode::conflict,
+                  cat(link.parent, "/", p, " changed its owner after its offsets were read"));
+  }
+  return std::nullopt;
+}
+
 // Returns why the link cannot be made from `parent`, which may be null, to `child`.
 std::optional<CommandResult> refuse_link(const State& state, const TopicRow* parent,
                                          const TopicRow& child, const NewLink& link) {
@@ -20,19 +36,7 @@ std::optional<CommandResult> refuse_link(const State& state, const TopicRow* par
   }
   const auto kept = check_link_keeps_dead_letters(state, parent->topic, child.topic, link.delay_ms);
   if (!kept) return refuse(kept.error());
-  if (link.offsets.size() != link.owned_by_move.size() ||
-      link.offsets.size() > parent->assignments.size()) {
-    return invalid("a link needs one offset and one ownership for each partition of the parent");
-  }
-  // After a reset or a force-promote, new records may lie below an offset that was read before it,
-  // and a cursor that began there would skip them.
-  for (std::size_t p = 0; p < link.offsets.size(); ++p) {
-    if (link.offsets[p] == Offset(0)) continue;
-    if (parent->assignments[p].owned_by_move == link.owned_by_move[p]) continue;
-    return refuse(ResultCode::conflict,
-                  cat(link.parent, "/", p, " changed its owner after its offsets were read"));
-  }
-  return std::nullopt;
+  return refuse_offsets(*parent, link);
 }
 
 // Fills in the child's side of the link. The caller stores the child.
@@ -109,6 +113,20 @@ CommandResult run(State& state, RaftIndex index, const AttachChild& c) {
   if (parent != nullptr && old->topic.parent == c.link.parent &&
       old->topic.attach_epoch == to_hex16(c.link.epoch)) {
     return done(parent->topic);
+  }
+  if (!c.replaces.empty()) {
+    if (parent == nullptr || parent->topic.incarnation != c.link.parent_incarnation ||
+        old->topic.parent != c.link.parent || old->topic.attach_epoch != c.replaces) {
+      return refuse(ResultCode::conflict, cat("the link of ", c.name, " has changed meanwhile"));
+    }
+    if (c.link.delay_ms != old->topic.fanout_delay_ms) return invalid("the delay cannot change");
+    if (auto refusal = refuse_offsets(*parent, c.link)) return std::move(*refusal);
+    Topic unchanged = parent->topic;
+    TopicRow child = *old;
+    link_child(state, index, *parent, child, c.link);
+    state.versions.topics = index;
+    store(state, std::move(child), index);
+    return done(std::move(unchanged));
   }
   if (auto refusal = refuse_link(state, parent, *old, c.link)) return std::move(*refusal);
   TopicRow child = *old;

@@ -231,6 +231,10 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
   if (c.max_acked_ahead_per_partition) {
     row.topic.max_acked_ahead_per_partition = *c.max_acked_ahead_per_partition;
   }
+  if (c.owner && !c.owner->empty() && !state.users.contains(*c.owner)) {
+    return invalid("the new owner is not a user: create it first");
+  }
+  row.topic.owner = c.owner.value_or(row.topic.owner);
   if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());
   if (auto set = annotate(row.topic, c.annotations); !set) return refuse(set.error());
   if (auto set = set_replication(state, *old, c, row.topic); !set) return refuse(set.error());
@@ -265,6 +269,11 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
   if (other_factor) follow_factor(state, index, c.name);
   if (c.partitions) grow_replicas(state, index, c.name);
   return done(state.topics.find(c.name)->topic);
+}
+
+CommandResult run(State& state, RaftIndex, const StartExpiry& c) {
+  if (state.expiry_since == UnixMillis(0)) state.expiry_since = c.now;
+  return done();
 }
 
 CommandResult run(State& state, RaftIndex index, const DeleteTopic& c) {

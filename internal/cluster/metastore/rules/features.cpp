@@ -45,6 +45,14 @@ bool moves_replicas(const Command& command) {
          });
 }
 
+bool uses_fair_queue_features(const Command& command) {
+  if (const CreateTopic* c = created_topic(command)) return !c->retries.dead_letter_user.empty();
+  if (const auto* c = std::get_if<UpdateTopic>(&command))
+    return c->owner || !c->retries.dead_letter_user.empty();
+  if (const auto* c = std::get_if<AttachChild>(&command)) return !c->replaces.empty();
+  return is_one_of<StartExpiry>(command);
+}
+
 bool uses_sqs_features(const Command& command) {
   if (const CreateTopic* create = created_topic(command)) return !create->annotations.empty();
   if (const auto* c = std::get_if<UpdateTopic>(&command)) return !c->annotations.empty();
@@ -78,6 +86,7 @@ bool uses_replication(const Command& command) {
 std::uint64_t level_needed(const Command& command) {
   const auto* member = std::get_if<RegisterMember>(&command);
   if (member != nullptr && member->outlived != RaftIndex(0)) return kPartialFailuresFeatureLevel;
+  if (uses_fair_queue_features(command)) return kFairQueueFeatureLevel;
   if (uses_sqs_features(command)) return kSqsFeatureLevel;
   if (uses_queue_features(command)) return kQueueFeatureLevel;
   if (uses_tiering(command)) return kTieringFeatureLevel;

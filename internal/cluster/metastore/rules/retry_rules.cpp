@@ -101,6 +101,7 @@ Result<void> set_retries(const State& state, const RetryPatch& patch, Topic& top
   if (patch.max_deliveries == 0U || patch.dead_letter_topic == "") {
     topic.max_deliveries = 0;
     topic.dead_letter_topic.clear();
+    topic.dead_letter_user.clear();
     topic.dead_letter_incarnation = Incarnation(0);
   }
   const Backoff before = patch.redelivery_backoff_ms == 0 ? Backoff() : topic.backoff();
@@ -110,6 +111,7 @@ Result<void> set_retries(const State& state, const RetryPatch& patch, Topic& top
   topic.max_deliveries = patch.max_deliveries.value_or(topic.max_deliveries);
   if (patch.dead_letter_topic && !patch.dead_letter_topic->empty()) {
     NARAD_TRY(bind_target(state, *patch.dead_letter_topic, topic));
+    topic.dead_letter_user = patch.dead_letter_user;
   }
   return check_settings(topic);
 }

@@ -1,6 +1,7 @@
 // GET /v1/backlog: the backlog of a page of topics.
 #include "internal/messages/interface/backlogs.h"
 
+#include "internal/core/model/expiry.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
@@ -9,7 +10,29 @@
 namespace narad::api {
 namespace {
 
-std::string backlog_body(const std::vector<metastore::TopicRowPtr>& rows,
+// Writes the members that are present only if the topic needs attention.
+void write_risks(json::Writer& w, const metastore::State& state, const Topic& topic,
+                 const messages::TopicBacklog& backlog, UnixMillis now) {
+  if (backlog.partitions_at_ack_limit > 0)
+    w.member("partitions_at_ack_limit", backlog.partitions_at_ack_limit);
+  const security::LinkStanding link = security::link_standing(state, topic);
+  if (link != security::LinkStanding::good)
+    w.member("dead_letter_link", link == security::LinkStanding::revoked ? "revoked" : "doubtful");
+  const auto stored_ms =
+      static_cast<std::int64_t>(std::min<std::uint64_t>(backlog.stored_for_ms, INT64_MAX / 2));
+  if (topic.retention_ms == 0 || stored_ms < topic.retention_ms - topic.retention_ms / 5) return;
+  const UnixMillis committed(now.value() - stored_ms);
+  const UnixMillis since = state.expiry_since == UnixMillis(0) ? now : state.expiry_since;
+  const auto grace = overdue_kept_until(committed, topic.retention_ms, since);
+  if (grace && *grace > now) {
+    w.member("overdue", true).member("expires_at", grace->value() / 1000);
+  } else {
+    w.member("expires_at", (committed.value() + topic.retention_ms) / 1000);
+  }
+}
+
+std::string backlog_body(const metastore::State& state, UnixMillis now,
+                         const std::vector<metastore::TopicRowPtr>& rows,
                          const messages::BacklogSummary& summary,
                          std::string_view next_page_token) {
   json::Writer w;
@@ -28,8 +51,9 @@ std::string backlog_body(const std::vector<metastore::TopicRowPtr>& rows,
         .member("ready", backlog.ready())
         .member("delayed", backlog.delayed)
         .member("exhausted", backlog.exhausted)
-        .member("complete", backlog.partitions_unavailable == 0)
-        .end_object();
+        .member("complete", backlog.partitions_unavailable == 0);
+    write_risks(w, state, rows[i]->topic, backlog, now);
+    w.end_object();
   }
   w.end_array().key("unavailable_nodes").begin_array();
   for (const auto& [node, error] : summary.unavailable_nodes) {
@@ -59,7 +83,9 @@ Task<http::Response> list_backlog(Context& context, http::Request request) {
     return !may_read(context.options, call_of(request).caller, row->topic);
   });
   const messages::BacklogSummary summary = co_await context.options.backlogs->summarize(rows);
-  co_return http::json_response(200, backlog_body(rows, summary, next));
+  co_return http::json_response(
+      200,
+      backlog_body(*context.broker.view(), context.env.clock.wall_millis(), rows, summary, next));
 }
 
 }  // namespace narad::api

@@ -18,7 +18,7 @@ struct FakeBacklogs final : messages::Backlogs {
     asked.clear();
     for (const metastore::TopicRowPtr& row : topics) {
       asked.push_back(row->topic.name);
-      summary.topics.push_back({1, 500, 2, 4096, 12'900});
+      summary.topics.push_back(each);
     }
     summary.unavailable_nodes["n3"] = "the node is dead";
     co_return summary;
@@ -29,6 +29,7 @@ struct FakeBacklogs final : messages::Backlogs {
     return how;
   }
   std::vector<std::string> asked;
+  messages::TopicBacklog each{1, 500, 2, 4096, 12'900};
 };
 
 TEST(Backlog, Topics_ArePagedWithTheirTotalsAndTheSilentNodes) {
@@ -65,6 +66,21 @@ TEST(Backlog, Contract3_ShowsOnlyTopicsThatTheCallerMayRead) {
   f.headers["Authorization"] = security::basic_header("worker", "pw");
   EXPECT_THAT(f.get("/v1/backlog").body, HasSubstr(R"("topics":[{"name":"orders",)"));
   EXPECT_THAT(backlogs.asked, ElementsAre("orders"));
+}
+
+TEST(Backlog, TopicAtRisk_SaysWhy) {
+  FakeBacklogs backlogs;
+  Fixture f(backlogs.options());
+  f.topic("a", R"(,"retention_ms":10000000)");
+  const auto body_at = [&](std::uint64_t stored_for_ms) {
+    backlogs.each.stored_for_ms = stored_for_ms;
+    return f.get("/v1/backlog").body;
+  };
+  EXPECT_THAT(body_at(7'900'000), HasSubstr(R"("complete":false})"));
+  EXPECT_THAT(body_at(8'100'000), HasSubstr(R"("complete":false,"expires_at":)"));
+  EXPECT_THAT(body_at(20'000'000), HasSubstr(R"("overdue":true,"expires_at":)"));
+  backlogs.each.partitions_at_ack_limit = 2;
+  EXPECT_THAT(body_at(0), HasSubstr(R"("partitions_at_ack_limit":2})"));
 }
 
 }  // namespace

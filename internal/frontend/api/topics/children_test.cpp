@@ -239,5 +239,33 @@ TEST(Children, BelowFeatureLevel4_CannotBeLinked) {
   EXPECT_EQ(f.get("/v1/topics/orders/children").status, 200);
 }
 
+TEST(Children, OwnerWhoMayNotConsumeTheParent_CannotReadItThroughAChild) {
+  Children f;
+  f.add("eve", {{GrantAction::create, {"*"}}, {GrantAction::consume, {"kid", "audit"}}});
+  f.give("orders", "eve");
+  f.give("audit", "eve");
+  f.as("eve");
+  EXPECT_THAT(f.create(R"("parent":"orders")"), refused(403, "no consume grant on orders"));
+  EXPECT_THAT(f.attach(R"({"child":"audit"})"), refused(403, "no consume grant on orders"));
+}
+
+TEST(Children, NewOwner_IsSetOnlyByAnAdminAndTakesOverTheRights) {
+  Children f;
+  f.broker.apply(
+      metastore::RaiseFeatureLevel{kFairQueueFeatureLevel, f.broker.view()->versions.members});
+  for (const char* user : {"ann", "eve"}) f.add(user, {{GrantAction::create, {"*"}}});
+  f.give("orders", "eve");
+  f.as("eve");
+  EXPECT_EQ(f.patch("/v1/topics/orders", R"({"owner":"ann"})").status, 403);
+  f.as("admin");
+  EXPECT_EQ(f.patch("/v1/topics/orders", R"({"owner":"nobody"})").status, 400);
+  EXPECT_THAT(f.patch("/v1/topics/orders", R"({"owner":"ann"})").body,
+              HasSubstr(R"("owner":"ann")"));
+  f.as("eve");
+  EXPECT_THAT(f.create(R"("parent":"orders")"), StartsWith("403 "));
+  f.as("ann");
+  EXPECT_THAT(f.create(R"("parent":"orders")"), StartsWith("201 "));
+}
+
 }  // namespace
 }  // namespace narad::api

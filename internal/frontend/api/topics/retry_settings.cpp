@@ -107,12 +107,18 @@ Result<metastore::RetryPatch> resolve_new_retries(RetryFields fields) {
 }
 
 Task<std::optional<http::Response>> refuse_retries(Context& context, const Call& call,
-                                                   metastore::RetryPatch patch) {
+                                                   std::string topic,
+                                                   metastore::RetryPatch& patch) {
   if (patch.empty()) co_return std::nullopt;
   const std::string target = patch.dead_letter_topic.value_or("");
   if (!target.empty() && !security::may(call.caller, GrantAction::produce, target)) {
     co_return forbidden(cat("user ", security::name_of(call.caller), " has no produce grant on ",
                             target, ", which is needed to make it a dead-letter topic"));
+  }
+  if (!target.empty()) {
+    const Result<void> safe = security::check_link_reveals_nothing(call.caller, topic, target);
+    if (!safe) co_return forbidden(safe.error().text());
+    patch.dead_letter_user = security::link_maker(call.caller, *context.broker.view());
   }
   co_return co_await refuse_below_level(
       context, patch.shapes_backoff() ? kQueueFeatureLevel : kClientsFeatureLevel);
@@ -123,6 +129,7 @@ void write_retry_fields(json::Writer& w, const Topic& topic) {
   if (topic.max_deliveries == 0) return;
   w.member("max_deliveries", topic.max_deliveries)
       .member("dead_letter_topic", topic.dead_letter_topic);
+  if (!topic.dead_letter_user.empty()) w.member("dead_letter_user", topic.dead_letter_user);
   if (topic.dead_letter_topic_deleted()) w.member("dead_letter_topic_deleted", true);
 }
 

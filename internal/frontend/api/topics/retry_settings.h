@@ -32,10 +32,11 @@ Result<metastore::RetryPatch> resolve_retry_change(RetryFields fields);
 Result<metastore::RetryPatch> resolve_new_retries(RetryFields fields);
 
 // Returns a 403 response if the patch names a dead-letter topic to which the caller may not
-// produce, or a 409 response if the cluster's feature level is too low for it. `call` outlives the
-// task.
+// produce, or through which it could read `topic` without a grant. Returns a 409 response if the
+// cluster's feature level is too low. Otherwise it notes in the patch who makes the link. `call`
+// and `patch` outlive the task.
 Task<std::optional<http::Response>> refuse_retries(Context& context, const Call& call,
-                                                   metastore::RetryPatch patch);
+                                                   std::string topic, metastore::RetryPatch& patch);
 
 // Adds the settings that are turned on to an open topic object, and a warning if retention would
 // delete a message before its retries have ended.

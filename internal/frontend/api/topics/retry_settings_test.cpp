@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/frontend/api/api_for_test.h"
+#include "internal/security/rights.h"
 
 namespace narad::api {
 namespace {
@@ -83,6 +84,30 @@ TEST(RetrySettings, BelowFeatureLevel5_CannotBeTurnedOn) {
   EXPECT_THAT(f.create(kLimit), answers(409, "feature level 5"));
   EXPECT_THAT(f.create(R"("max_deliveries":0,"dead_letter_topic":"")"), StartsWith("201 "));
   EXPECT_THAT(f.change(R"("redelivery_backoff_ms":1)"), answers(409, "feature level 5"));
+}
+
+TEST(RetrySettings, Link_RecordsItsMakerAndMustNotRevealTheSource) {
+  Retries f(kFairQueueFeatureLevel);
+  f.add("ann", {{GrantAction::create, {"*"}}, {GrantAction::produce, {"dead"}}});
+  f.add("eve", {{GrantAction::create, {"*"}},
+                {GrantAction::produce, {"dead"}},
+                {GrantAction::consume, {"dead"}}});
+  f.as("eve");
+  EXPECT_THAT(f.create(kLimit), answers(403, "could read its messages through dead"));
+  f.as("ann");
+  ASSERT_THAT(f.create(kLimit), StartsWith("201 "));
+  const auto standing = [&f] {
+    return security::link_standing(*f.broker.view(), f.broker.view()->topics.find("jobs")->topic);
+  };
+  EXPECT_EQ(standing(), security::LinkStanding::good);
+  f.as("admin");
+  ASSERT_EQ(f.remove("/v1/users/ann").status, 204);
+  EXPECT_EQ(standing(), security::LinkStanding::revoked);
+  f.broker.edit("jobs").dead_letter_user.clear();  // as an earlier release stored it
+  f.broker.store_edit();
+  EXPECT_EQ(standing(), security::LinkStanding::doubtful);
+  ASSERT_THAT(f.change(R"("dead_letter_topic":"dead")"), StartsWith("200 "));
+  EXPECT_EQ(standing(), security::LinkStanding::good);
 }
 
 }  // namespace

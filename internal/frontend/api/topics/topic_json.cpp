@@ -349,7 +349,8 @@ Result<Attachment> parse_attach(std::string parent, std::string body) {
 bool TopicChange::has_settings() const {
   return settings.retention_ms || settings.local_retention_ms || settings.visibility_timeout_ms ||
          settings.max_in_flight_per_partition || settings.max_acked_ahead_per_partition ||
-         !settings.retries.empty() || settings.min_in_sync || settings.replication_factor;
+         !settings.retries.empty() || settings.min_in_sync || settings.replication_factor ||
+         settings.owner;
 }
 
 Result<TopicChange> parse_change(std::string body, const Options& options, bool contract_3) {
@@ -369,6 +370,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
       .field("max_acked_ahead_per_partition", acked_ahead)
       .field("replication_factor", factor)
       .field("min_in_sync", min_in_sync)
+      .field("owner", change.settings.owner)
       .raw("schema", change.schema)
       .field("schema_base_version", change.schema_base_version);
   read_retry_fields(d, retries);
@@ -409,7 +411,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
         "nothing to change: give partitions, retention_ms, local_retention_ms, "
         "visibility_timeout_ms, "
         "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
-        "max_deliveries, dead_letter_topic, replication_factor, min_in_sync or schema");
+        "max_deliveries, dead_letter_topic, replication_factor, min_in_sync, owner or schema");
   }
   return change;
 }

@@ -60,8 +60,9 @@ struct Inherited {
   }
 };
 
-// Returns the feature level that the change of the tiering or the replication needs, or 0.
+// Returns the feature level that a change of the owner, the tiering or the replication needs, or 0.
 std::uint64_t level_for_change(const metastore::TopicPatch& patch, const Topic& old) {
+  if (patch.owner) return kFairQueueFeatureLevel;
   if (patch.local_retention_ms > 0) return kTieringFeatureLevel;
   const bool moves_replicas =
       patch.replication_factor && (*patch.replication_factor > 1 || old.replicated());
@@ -114,7 +115,7 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   if (auto refusal = co_await prepare_first_schema(context, request, settings)) {
     co_return std::move(*refusal);
   }
-  if (auto refusal = co_await refuse_retries(context, call, settings.retries)) {
+  if (auto refusal = co_await refuse_retries(context, call, settings.name, settings.retries)) {
     co_return std::move(*refusal);
   }
   if (const bool tiered = settings.local_retention_ms > 0;
@@ -199,7 +200,9 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   const bool contract_3 = uses_contract_3(context, request);
   auto parsed = parse_change(std::move(request.body), context.options, contract_3);
   if (!parsed) co_return fail(context.env.log, "alter topic", parsed.error());
-  const TopicChange change = std::move(parsed.value());
+  TopicChange change = std::move(parsed.value());
+  if (change.settings.owner && !security::is_admin(call.caller))
+    co_return forbidden("only an admin can give a topic to another owner");
   std::optional<NewSchema> schema;
   if (change.schema) {
     // Only a caller who may change the topic may make the node compile a schema.
@@ -228,7 +231,7 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
     const Result<void> allowed = metastore::check_a_member_stays(*before);
     if (!allowed) co_return fail(context.env.log, "alter topic", allowed.error());
   }
-  if (auto refusal = co_await refuse_retries(context, call, change.settings.retries)) {
+  if (auto refusal = co_await refuse_retries(context, call, name, change.settings.retries)) {
     co_return std::move(*refusal);
   }
   if (schema) {

@@ -8,7 +8,7 @@ namespace {
 constexpr const char* kOrders =
     R"({"name":"orders","id":"0000000000000065","partitions":3,"retention_ms":604800000,)"
     R"("visibility_timeout_ms":30000,)"
-    R"("max_in_flight_per_partition":1024,"max_acked_ahead_per_partition":1024,)"
+    R"("max_in_flight_per_partition":1024,"max_acked_ahead_per_partition":100000000,)"
     R"("created_at":1783615000,"role":"standalone"})";
 
 TEST(CreateTopic, WithDefaults_AnswersTheTopicObject) {

@@ -57,6 +57,8 @@ void write_move_task(json::Writer& w, const Call& call, const std::string& sourc
 }  // namespace
 
 Task<Reply> start_message_move_task(Call& call) {
+  NARAD_CO_TRY(call.parameters.refuse_others(
+      {"SourceArn", "DestinationArn", "MaxNumberOfMessagesPerSecond"}));
   NARAD_CO_TRY(call.queue, co_await queue_by_arn(call, "SourceArn", Access::consume));
   const Topic& source = call.topic();
   call.audit_as(source.name);

@@ -53,12 +53,15 @@ Reply list_reply(const Call& call, std::string_view member,
   return w.end_array().end_object().take();
 }
 
-// Checks the dead-letter queue that `retries` gives to the queue `source`, if any.
+// Checks the dead-letter queue that `retries` gives to the queue `source`, if any, and notes who
+// does so.
 Result<void> check_dead_letter_queue(const Call& call, std::string_view source,
-                                     const metastore::RetryPatch& retries) {
+                                     metastore::RetryPatch& retries) {
   const std::string name = retries.dead_letter_topic.value_or("");
   if (name.empty()) return ok();
   NARAD_TRY(require_grant(call, GrantAction::produce, name));
+  NARAD_TRY(security::check_link_reveals_nothing(call.caller(), source, name));
+  retries.dead_letter_user = security::link_maker(call.caller(), *call.context.broker.view());
   const metastore::TopicRowPtr target = call.context.broker.view()->topics.get(name);
   if (target == nullptr) {
     return invalid_parameter("RedrivePolicy", name, "Dead letter target does not exist");
@@ -185,6 +188,7 @@ Task<Reply> create_queue(Call& call) {
 }
 
 Task<Reply> delete_queue(Call& call) {
+  NARAD_CO_TRY(call.parameters.refuse_others({"QueueUrl"}));
   NARAD_CO_TRY(co_await call.context.broker.delete_topic(call.topic().name));
   co_return empty_reply();
 }
@@ -235,6 +239,7 @@ Task<Reply> set_queue_attributes(Call& call) {
 }
 
 Task<Reply> purge_queue(Call& call) {
+  NARAD_CO_TRY(call.parameters.refuse_others({"QueueUrl"}));
   if (call.shared.purging->contains(call.topic().incarnation)) {
     co_return fault(Fault::purge_queue_in_progress,
                     cat("A purge of ", call.topic().name, " is still in progress."));

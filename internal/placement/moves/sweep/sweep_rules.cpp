@@ -53,8 +53,8 @@ Classification quarantine_because(std::string why) {
   return {SweepVerdict::quarantine, std::move(why)};
 }
 
-// Whether a move copied it from the owner, and never flipped. The caller compares the bytes, which
-// an owner of an older release cannot do.
+// Whether a move copied it from the owner, and no move brought it back there. The caller compares
+// the bytes, which an owner of an older release cannot do.
 bool is_leftover_install(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
   return !copy.copied_from.empty() && copy.copied_from == terms.owner && owner.opening != 0 &&
          (!owner.marker || owner.marker->source != terms.self);

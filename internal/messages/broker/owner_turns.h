@@ -1,0 +1,68 @@
+#pragma once
+// OwnerTurns decides when a consume of one topic asks another owner although this node has messages
+// too. Pure.
+//
+// Local messages are cheaper, so they go first while the other owners have consumers of their own
+// and keep up. Each of those is still asked now and then. One that turns out to be behind gets a
+// turn for each of its partitions, like this node, until it no longer is.
+#include <chrono>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/core/model/topic.h"
+
+namespace narad::broker {
+
+class OwnerTurns {
+ public:
+  using Time = std::chrono::nanoseconds;  // of the monotonic clock
+  using Rows = std::vector<Assignment>;
+  using Usable = std::function<bool(const std::string& owner)>;
+
+  // An owner is asked after this many turns of others, or this time, whichever comes first.
+  static constexpr std::uint64_t kTurnsMax = 64;
+  static constexpr Time kAskEvery = std::chrono::milliseconds(100);
+  // The longest that a batch with messages waits to be filled up.
+  static constexpr Time kFillWait = std::chrono::milliseconds(10);
+
+  // Returns the other owner whose turn it is, or nullopt if it is this node's.
+  std::optional<std::string> take_turn(const Rows& rows, const std::string& self, Time now,
+                                       const Usable& usable);
+  // Returns whether the owner is worth asking for the rest of a batch, and if so notes that it is.
+  bool take_fill(const std::string& owner, Time now);
+  // Returns how long a turn waits for the owner.
+  Time patience(const std::string& owner) const;
+
+  // `oldest` is the commit time of the first message, if there was one.
+  void on_local(std::optional<UnixMillis> oldest);
+  struct Answer {
+    std::optional<UnixMillis> oldest;
+    bool full = false;      // it had as many messages as were asked for
+    bool attended = false;  // clients of its own node consume the topic
+    Time took{0};
+  };
+  void on_answer(const std::string& owner, const Answer& answer, Time now, UnixMillis wall);
+
+  // Where a poll of all other owners begins.
+  std::size_t next_to_poll = 0;
+
+ private:
+  struct Owner {
+    std::optional<Time> asked_at;
+    std::uint64_t asked_at_turn = 0;
+    bool behind = false;
+    bool attended = false;
+    Time took{0};
+  };
+  void note_asked(Owner& owner, Time now) const;
+
+  std::map<std::string, Owner> owners_;
+  std::size_t slot_ = 0;  // the partition whose owner is next
+  std::uint64_t turns_ = 0;
+  std::optional<UnixMillis> local_oldest_;  // nullopt: the last local poll found nothing
+};
+
+}  // namespace narad::broker

@@ -1,0 +1,71 @@
+#include "internal/messages/broker/owner_turns.h"
+
+#include <gtest/gtest.h>
+
+namespace narad::broker {
+namespace {
+
+using namespace std::chrono_literals;
+
+// This node is "a". It has one partition, whose messages are a second old, and "b" has two.
+struct TwoOwners {
+  TwoOwners() {
+    for (const char* owner : {"a", "b", "b"}) {
+      rows.emplace_back().owner_node = owner;
+      rows.back().used = true;
+    }
+  }
+  // Returns how many of `consumes` go to "b".
+  int asked(int consumes, OwnerTurns::Answer answer, OwnerTurns::Time each = 0ns) {
+    int count = 0;
+    for (; consumes > 0; --consumes, now += each) {
+      if (turns.take_turn(rows, "a", now, [this](const std::string&) { return usable; })) {
+        turns.on_answer("b", answer, now, kWall);
+        ++count;
+      } else {
+        turns.on_local(kWall.plus(-1000));
+      }
+    }
+    return count;
+  }
+
+  static constexpr UnixMillis kWall{1'000'000};
+  OwnerTurns turns;
+  OwnerTurns::Rows rows;
+  OwnerTurns::Time now{0};
+  bool usable = true;
+};
+
+TEST(OwnerTurns, OwnerWithoutConsumers_GetsATurnForEachPartition) {
+  EXPECT_NEAR(TwoOwners().asked(300, {TwoOwners::kWall, true, false}), 200, 2);
+}
+
+TEST(OwnerTurns, OwnerWhoseConsumersKeepUp_IsAskedOnlyNowAndThen) {
+  const OwnerTurns::Answer as_old{TwoOwners::kWall.plus(-1500), true, true};
+  EXPECT_EQ(TwoOwners().asked(650, as_old), 10);
+  EXPECT_NEAR(TwoOwners().asked(100, as_old, 10ms), 10, 1);
+}
+
+TEST(OwnerTurns, OwnerWhoseConsumersAreBehind_GetsTurnsUntilItRunsEmpty) {
+  TwoOwners t;
+  EXPECT_NEAR(t.asked(300, {TwoOwners::kWall.plus(-3000), true, true}), 200, 2);
+  EXPECT_EQ(t.asked(60, {}), 1);
+}
+
+TEST(OwnerTurns, UnusableOwner_GetsNoTurn) {
+  TwoOwners t;
+  t.usable = false;
+  EXPECT_EQ(t.asked(300, {}, 1s), 0);
+}
+
+TEST(OwnerTurns, SlowOwner_FillsNoBatchForAWhile) {
+  OwnerTurns turns;
+  EXPECT_TRUE(turns.take_fill("b", 0s));
+  turns.on_answer("b", {TwoOwners::kWall, true, false, 50ms}, 50ms, TwoOwners::kWall);
+  EXPECT_FALSE(turns.take_fill("b", 200ms));
+  EXPECT_TRUE(turns.take_fill("b", 1s));
+  EXPECT_EQ(turns.patience("b"), 200ms);
+}
+
+}  // namespace
+}  // namespace narad::broker

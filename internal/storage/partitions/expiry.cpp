@@ -1,0 +1,231 @@
+#include "internal/storage/partitions/expiry.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/core/model/expiry.h"
+#include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/text.h"
+#include "pkg/seglog/closed_log.h"
+
+namespace narad::storage {
+namespace {
+
+constexpr Nanos kExpiryTick = std::chrono::seconds(2);
+constexpr Nanos kEpochWait = std::chrono::seconds(1);
+constexpr std::size_t kVisitsAtOnce = 8;
+// After a failure, or while the log waits for its owner.
+constexpr std::int64_t kLookAgainMs = 5'000;
+constexpr UnixMillis kNeverDue{INT64_MAX};
+
+UnixMillis after_retention(UnixMillis written, std::int64_t retention_ms) {
+  const std::int64_t from = std::max<std::int64_t>(written.value(), 0);
+  return UnixMillis(from + std::min(retention_ms, INT64_MAX - from - 1) + 1);
+}
+
+}  // namespace
+
+struct Expiry::Ages {
+  Offset expired_below{0};  // the end of the consecutive segments that have expired
+  bool active_expired = false;
+  UnixMillis next_written{0};  // of the first segment that has not expired, or the present
+};
+
+Task<void> Expiry::run(RetentionOptions options) {
+  for (;;) {
+    co_await sleep_for(env_, std::min(options.interval, kExpiryTick));
+    if (options.metadata_is_stale() || !clock_.trusted()) continue;
+    if (metastore_.view()->expiry_since == UnixMillis(0)) {
+      co_await start_in_cluster();
+      continue;
+    }
+    const std::vector<Place> due = find_due(options.closed_interval > Nanos(0));
+    for (std::size_t first = 0; first < due.size(); first += kVisitsAtOnce) {
+      ConcurrentTasks visits(env_);
+      std::vector<ConcurrentTasks::Slot<Result<UnixMillis>>> results;
+      for (std::size_t i = first; i < std::min(first + kVisitsAtOnce, due.size()); ++i)
+        results.push_back(visits.add(visit(due[i])));
+      co_await visits.run();
+      for (std::size_t i = 0; i < results.size(); ++i) {
+        // The periodic pass of retention reports what keeps failing.
+        const Result<UnixMillis>& next = results[i]->value();
+        const UnixMillis at = next ? next.value() : env_.clock.wall_millis().plus(kLookAgainMs);
+        next_[due[first + i].id].due = at;
+        earliest_ = std::min(earliest_, at);
+      }
+    }
+  }
+}
+
+Task<void> Expiry::start_in_cluster() {
+  const metastore::ViewPtr view = metastore_.view();
+  if (view->feature_level < kFairQueueFeatureLevel || !metastore_.leader().is_self) co_return;
+  bool needed = false;
+  view->topics.for_each([&](const auto& row) { needed = needed || row->topic.retention_ms > 0; });
+  if (!needed) co_return;
+  metastore::Command start = metastore::StartExpiry{env_.clock.wall_millis()};
+  (void)co_await metastore_.propose(std::move(start));  // the next tick tries again
+}
+
+std::vector<Expiry::Place> Expiry::find_due(bool closed_too) {
+  const metastore::ViewPtr view = metastore_.view();
+  const UnixMillis now = env_.clock.wall_millis();
+  const std::pair versions(view->versions.topics, view->versions.assignments);
+  std::vector<Place> due;
+  if (std::exchange(versions_, versions) == versions && now < earliest_) return due;
+  const std::string& self = partitions_.data().identity().node_id;
+  std::map<TopicPartition, Next> known = std::exchange(next_, {});
+  earliest_ = kNeverDue;
+  view->topics.for_each([&](const metastore::TopicRowPtr& topic) {
+    const std::int64_t retention_ms = topic->topic.retention_ms;
+    for (std::uint32_t p = 0; retention_ms > 0 && p < topic->assignments.size(); ++p) {
+      const Assignment& row = topic->assignments[p];
+      if (!row.used || row.disk_on(self) == nullptr) continue;
+      const TopicPartition id{topic->topic.name, PartitionId(p)};
+      auto old = known.extract(id);
+      Next& next = old ? next_.insert(next_.end(), std::move(old))->second : next_[id];
+      if (next.row_changed_at != row.changed_at || next.retention_ms != retention_ms)
+        next = {row.changed_at, retention_ms};
+      if (next.due <= now && (closed_too || partitions_.find_replica(id))) {
+        due.push_back({id, row, retention_ms});
+      } else {
+        earliest_ = std::min(earliest_, next.due);
+      }
+    }
+  });
+  return due;
+}
+
+Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now) {
+  const datadir::DataDir& data = partitions_.data();
+  const datadir::Disk* disk = data.disk(*place.row.disk_on(data.identity().node_id));
+  if (disk == nullptr || !disk->missing.empty()) co_return Error(Errc::unavailable, "no disk");
+  const auto open = partitions_.find_replica(place.id);
+  const std::optional<seglog::LogStats> stats =
+      open ? std::optional(open->log->stats().log) : std::nullopt;
+  auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, place.id), now, stats,
+              retention_ms = place.retention_ms,
+              tiered = place.row.remote.active()]() -> Result<Ages> {
+    NARAD_TRY(const seglog::ClosedLog log, seglog::view_closed(fs, directory));
+    Ages ages;
+    const auto has_expired = [&](seglog::SegmentTimes times) {
+      ages.next_written = seglog::written_at(times, now);
+      return after_retention(ages.next_written, retention_ms) <= now;
+    };
+    // The sealed segments of a tiered log expire through the metastore.
+    for (std::size_t i = 0; !tiered && i < log.view.sealed->size(); ++i) {
+      const seglog::SegmentInfo& segment = (*log.view.sealed)[i];
+      NARAD_TRY(const seglog::SegmentTimes times, seglog::times_of(fs, directory, segment));
+      if (!has_expired(times)) return ages;
+      ages.expired_below = segment.end;
+    }
+    const seglog::SegmentInfo& active = log.view.active;
+    const bool empty = stats ? !stats->active_since : log.clean && active.end == active.base;
+    if (!empty && !has_expired({active.mtime, stats ? stats->last_commit : UnixMillis(0)}))
+      return ages;
+    ages.active_expired = !empty;
+    ages.next_written = now;
+    return ages;
+  };
+  co_return co_await blocking(env_, "ages of segments", std::move(job));
+}
+
+Task<Result<UnixMillis>> Expiry::visit(Place place) {
+  const UnixMillis wall = env_.clock.wall_millis();
+  const UnixMillis now = clock_.misdated().age_at(wall, place.retention_ms);
+  NARAD_CO_TRY(Ages ages, co_await read_ages(place, now));
+  UnixMillis next = after_retention(ages.next_written, place.retention_ms);
+  const bool owns = place.row.owner_node == partitions_.data().identity().node_id;
+  if (const auto open = partitions_.find_open(place.id)) (void)grace_of(*open, place.retention_ms);
+  if (ages.active_expired && owns) {
+    const auto grace = co_await seal(place, now);
+    if (grace && !grace.value()) {
+      NARAD_CO_TRY(ages, co_await read_ages(place, now));
+      next = after_retention(ages.next_written, place.retention_ms);
+    } else {
+      // The grace ends early once the overdue messages are acked.
+      next = wall.plus(grace ? std::min(segment_span_ms(place.retention_ms) + kLookAgainMs,
+                                        grace.value()->minus(wall))
+                             : kLookAgainMs);
+    }
+  }
+  if (ages.expired_below == Offset(0)) co_return next;
+
+  const metastore::TopicRowPtr topic = metastore_.view()->topics.get(place.id.topic);
+  if (!topic || topic->topic.retention_ms != place.retention_ms || !clock_.trusted())
+    co_return wall;
+  const auto removed =
+      co_await partitions_.retain_one(place.id, place.row, {now, place.retention_ms, true});
+  const bool complete = removed && removed.value().oldest >= ages.expired_below;
+  if (const auto open = partitions_.find_open(place.id);
+      open && open->incarnation == place.row.incarnation) {
+    // Proof: these segments have expired, and stay only because they cannot be deleted yet.
+    if (!removed) open->delivery->expire_below(ages.expired_below);
+    if (open->role) open->role->call_followers();
+  }
+  if (removed && removed.value().segments > 0) {
+    NARAD_LOG_INFO(env_.log, "retention deleted segments", {"partition", to_string(place.id)},
+                   {"segments", removed.value().segments}, {"bytes", removed.value().bytes},
+                   {"oldest", removed.value().oldest});
+  }
+  co_return complete ? next : std::min(next, wall.plus(kLookAgainMs));
+}
+
+Task<Result<std::optional<UnixMillis>>> Expiry::seal(const Place& place, UnixMillis now) {
+  NARAD_CO_TRY(const Pin pin,
+               co_await partitions_.open(place.id, place.row.incarnation, OpenFor::read));
+  if (const auto grace = grace_of(*pin.shared(), place.retention_ms)) co_return grace;
+  if (const auto role = pin->role; role && !pin->log->accepts_commits())
+    (void)co_await with_timeout(env_, kEpochWait, role->wait_until_shared());
+  // A record may have arrived meanwhile, and only the open log knows its last commit.
+  const Offset end = pin->log->hwm();
+  NARAD_CO_TRY(const Ages ages, co_await read_ages(place, now));
+  const metastore::TopicRowPtr topic = metastore_.view()->topics.get(place.id.topic);
+  if (!ages.active_expired || !topic || topic->topic.incarnation != place.row.incarnation ||
+      topic->topic.retention_ms != place.retention_ms || !clock_.trusted()) {
+    co_return std::optional<UnixMillis>();
+  }
+  // The destination of a move expects no new segment after the freeze.
+  const Assignment& row = topic->assignments[place.id.partition.value()];
+  Result<void> sealed = Error(Errc::unavailable, "the partition is moving, or takes no commits");
+  if (row.target_node.empty() && pin->log->accepts_commits()) sealed = co_await pin->log->seal();
+  if (!sealed) {
+    // Proof: the active segment has expired, and so have those before it.
+    pin->delivery->expire_below(end);
+    co_return sealed.error();
+  }
+  if (pin->role) pin->role->call_followers();
+  co_return std::optional<UnixMillis>();
+}
+
+std::optional<UnixMillis> Expiry::grace_of(const OpenPartition& partition,
+                                           std::int64_t retention_ms) {
+  const std::optional<UnixMillis> since = partition.log->active_since();
+  if (!since) return std::nullopt;
+  const auto until = overdue_kept_until(*since, retention_ms, metastore_.view()->expiry_since);
+  if (!until || (*until <= env_.clock.wall_millis() && clock_.trusted()) ||
+      partition.delivery->stats().frontier >= partition.end_at_open) {
+    return std::nullopt;
+  }
+  if (named_.insert(partition.id.topic).second) {
+    NARAD_LOG_WARN(env_.log,
+                   "a topic has unacked messages that were past their retention at the upgrade; "
+                   "consume them, or raise the retention",
+                   {"topic", partition.id.topic}, {"kept_until", format_rfc3339(*until)});
+  }
+  return until;
+}
+
+bool Expiry::segment_is_old(const TopicPartition& id, UnixMillis active_since) {
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::TopicRow* topic = view->topics.find(id.topic);
+  const std::int64_t retention_ms = topic != nullptr ? topic->topic.retention_ms : 0;
+  if (retention_ms == 0 || view->expiry_since == UnixMillis(0) ||
+      env_.clock.wall_millis().value() - active_since.value() <= segment_span_ms(retention_ms)) {
+    return false;
+  }
+  const auto open = partitions_.find_open(id);
+  return open && !grace_of(*open, retention_ms);
+}
+
+}  // namespace narad::storage
