@@ -49,14 +49,19 @@ void World::step_clock(std::size_t node, Nanos by) {
 
 void World::watch_expiry(std::size_t node) {
   machines_[node]->disk().set_watch([this, node](sim::FsCall call, const std::string& path) {
-    if (call != sim::FsCall::pwrite && call != sim::FsCall::remove) return;
+    using enum sim::FsCall;
+    if (call != pwrite && call != remove && call != set_mtime) return;
     const std::string topic = topic_of_segment(path);
     if (topic.empty() || !expires_after_.contains(topic)) return;
-    if (call == sim::FsCall::pwrite) {
+    if (call == pwrite) {
       auto& writes = written_[{node, path}];
       const std::uint64_t size = machines_[node]->disk().seen_size(path);
       writes.erase(writes.upper_bound(size), writes.end());
       writes[size] = {sim_.now(), clock_error(node)};
+    } else if (call == set_mtime) {
+      // The last write was a marker, or a copy of older bytes.
+      auto& writes = written_[{node, path}];
+      if (!writes.empty()) writes.erase(std::prev(writes.end()));
     } else {
       check_expiry(node, path, expires_after_.at(topic));
     }

@@ -226,6 +226,8 @@ Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan) {
   k.config.moves.force_promote_after = 1h;
   k.config.replication.return_after = r.below(2) == 0 ? Nanos(0) : Nanos(1s);
   k.config.replication.replace_after = r.below(3) == 0 ? Nanos(0) : Nanos(2s);
+  // An owner that responds slowly misses turns.
+  if (plan.option("fair_workers", 0) != 0) k.slow_disk_max = Nanos(0);
   if (plan.option("lasting", 0) != 0) {
     const Config defaults;
     k.config.replication = defaults.replication;

@@ -551,6 +551,13 @@ class App {
   Task<void> fanout_operator(std::uint32_t topic);
   Task<void> create_or_attach(Rng& random, std::string name);
   Task<void> change_fanout_topic(Rng& random, Topic topic);
+  // These are in fairness.cpp.
+  struct FairRun;
+  Task<void> fairness_workload();
+  Task<bool> send_jobs(FairRun& run);
+  Task<bool> work_on_jobs(FairRun& run);
+  std::vector<Offset> ends_of_jobs(FairRun& run);
+
   Task<void> replication_operator();
   Task<void> tiering_operator();
   Task<void> replica_mover();

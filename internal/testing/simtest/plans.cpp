@@ -405,6 +405,7 @@ const std::vector<ScenarioInfo>& scenarios() {
       {kPlansScenario, plans_plan_of},
       {kReplicationScenario, replication_plan_of},
       {kLastingScenario, lasting_plan_of},
+      {kFairnessScenario, fairness_plan_of},
       {kTieringScenario, tiering_plan_of},
       {kWalkScenario, [](std::uint64_t seed) { return walk_plan(seed); }},
   };
@@ -431,6 +432,7 @@ sim::Plan scripted_plan(std::uint64_t seed, std::uint64_t call, bool torn) {
 std::vector<std::string> required_marks(std::string_view scenario) {
   if (scenario == kRecoveryScenario) return recovery_marks();
   if (scenario == kLastingScenario) return lasting_marks();
+  if (scenario == kFairnessScenario) return fairness_marks();
   if (scenario == kDisksScenario) return disk_marks();
   if (scenario == kFanoutScenario) return fanout_marks();
   if (scenario == kRetriesScenario) return retry_marks();

@@ -68,12 +68,18 @@ inline constexpr const char* kReplicationScenario = "replication";
 sim::Plan replication_plan_of(std::uint64_t seed);
 sim::Plan replica_moves_plan_of(std::uint64_t seed);  // always has that option
 
-// A run of "replication", "cluster", "fanout", "recovery" or "retries" in which an operator tiers
-// the topics, and a simulated S3 has faults. The option "tiering" turns that on.
 // A run of "replication" with default timing and one lasting fault, in which progress is checked.
 inline constexpr const char* kLastingScenario = "lasting";
 sim::Plan lasting_plan_of(std::uint64_t seed);
 std::vector<std::string> lasting_marks();
+
+// A run of "replication" without faults, in which the turns of one topic's messages are checked.
+inline constexpr const char* kFairnessScenario = "fairness";
+sim::Plan fairness_plan_of(std::uint64_t seed);
+std::vector<std::string> fairness_marks();
+
+// A run of "replication", "cluster", "fanout", "recovery" or "retries" in which an operator tiers
+// the topics, and a simulated S3 has faults. The option "tiering" turns that on.
 inline constexpr const char* kTieringScenario = "tiering";
 sim::Plan tiering_plan_of(std::uint64_t seed);
 
