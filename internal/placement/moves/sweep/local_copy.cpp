@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "internal/placement/moves/destination/install.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
 #include "pkg/seglog/copied_file.h"
@@ -10,7 +11,6 @@
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/replica.h"
-#include "internal/placement/moves/destination/install.h"
 
 namespace narad::moves {
 namespace {
