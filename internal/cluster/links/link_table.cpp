@@ -68,6 +68,11 @@ std::vector<Route> LinkTable::routes_to_probe(const std::string& node, Time now)
   return routes;
 }
 
+bool LinkTable::probes_are_large(const std::string& node, Time now) const {
+  const Member& member = members_.at(node);
+  return member.link.probes_are_large() || said(member, self_, now).has_value();
+}
+
 wire::LinkReport LinkTable::report(Time now) const {
   wire::LinkReport report;
   for (const auto& [id, member] : members_) {
@@ -86,6 +91,8 @@ wire::LinkReport LinkTable::report(Time now) const {
 bool LinkTable::on_report(const std::string& from, wire::LinkReport report, Time now) {
   const auto sender = members_.find(from);
   if (sender == members_.end()) return false;
+  if (said(sender->second, self_, now) != LinkStatus::excluded)
+    sender->second.excluding_since = now;
   sender->second.report = std::move(report);
   sender->second.reported_at = now;
   // Whoever has trouble with this node may not be the only one.
@@ -120,7 +127,11 @@ bool LinkTable::should_offer(const std::string& node, Time now) const {
 
 std::string LinkTable::why_excluded(Time now) const {
   for (const auto& [id, member] : members_) {
-    if (said(member, self_, now) != LinkStatus::excluded) continue;
+    // The first reports after a repair are out of date, and this node's next probe shows that.
+    if (said(member, self_, now) != LinkStatus::excluded || !member.link.searches(now) ||
+        now - member.excluding_since < patience_) {
+      continue;
+    }
     return cat("the cluster serves without this node, because ", id,
                " and a majority of the voters cannot exchange full packets with it (check its "
                "MTU and its firewall)");

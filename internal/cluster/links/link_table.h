@@ -25,6 +25,8 @@ class LinkTable {
   // Returns the routes on which to probe the member now.
   std::vector<Route> routes_to_probe(const std::string& node, Time now) const;
 
+  bool probes_are_large(const std::string& node, Time now) const;
+
   wire::LinkReport report(Time now) const;
   // Returns true if the report is a reason to probe sooner.
   bool on_report(const std::string& from, wire::LinkReport report, Time now);
@@ -45,6 +47,7 @@ class LinkTable {
     Link link;
     wire::LinkReport report = {};  // its last
     Time reported_at{0};
+    Time excluding_since{0};  // when its reports began to exclude this node
   };
   // Returns what the member has recently said about its link to `node`.
   std::optional<wire::LinkStatus> said(const Member& member, const std::string& node,

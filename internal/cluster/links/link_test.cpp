@@ -108,12 +108,26 @@ TEST_F(SteppedLinks, NodeWithoutARoute_IsExcludedOnlyIfItStillCallsAndAMajorityA
 }
 
 TEST_F(SteppedLinks, ReportsAboutThisNode_CountOnlyWhileTheyAreFresh) {
-  table.on_report("b", {{{"a", LinkStatus::excluded}}}, now);
-  EXPECT_NE(table.why_excluded(now), "");
-  EXPECT_TRUE(table.should_offer("b", now));
-  EXPECT_EQ(table.why_excluded(now + 5s), "");
   table.on_report("b", {{{"a", LinkStatus::relayed}}}, now);
   EXPECT_FALSE(table.should_offer("b", now));
+  table.on_report("b", {{{"a", LinkStatus::excluded}}}, now);
+  EXPECT_TRUE(table.should_offer("b", now));
+  EXPECT_TRUE(table.probes_are_large("b", now));
+  working.clear();
+  run_for(1200ms);
+  EXPECT_NE(table.why_excluded(now), "");
+  EXPECT_EQ(table.why_excluded(now + 5s), "");
+}
+
+TEST_F(SteppedLinks, ExclusionThatIsLearnedAfterTheRepair_IsNeverBelieved) {
+  working.clear();
+  run_for(4s);
+  working = {direct};
+  for (int i = 0; i < 80; ++i) {
+    table.on_report("b", {{{"a", LinkStatus::excluded}}}, now);
+    ASSERT_EQ(table.why_excluded(now), "") << i;
+    run_for(25ms);
+  }
 }
 
 }  // namespace

@@ -107,7 +107,7 @@ void LinkWatch::look(const std::string& node, Link& link) {
     }
   }
   judge(node);
-  const std::size_t bytes = link.probes_are_large() ? kLargeProbeBytes : kProbeBytes;
+  const std::size_t bytes = table_.probes_are_large(node, now) ? kLargeProbeBytes : kProbeBytes;
   for (const Route& route : table_.routes_to_probe(node, now)) {
     link.on_probe_sent(route, now);
     if (probing_.emplace(node, route).second)
