@@ -26,6 +26,7 @@ class AddressCheck {
   // A member calls this node. Its stored address is accepted if nothing answers there, as behind a
   // broken link. Otherwise the caller may be a copy of the node that does.
   void heard_from(const std::string& node);
+  bool is_copy() const { return is_copy_; }
   bool pending() const { return !in_doubt_.empty() && !is_copy_; }
   // Asks at each address that is in doubt. `own_addr` is the one that this node advertises.
   Task<void> run(std::string own_addr, Nanos deadline);

@@ -173,6 +173,7 @@ Standing Membership::standing() const {
   s.bootstrap_entry = !view->cluster_id.empty();
   const metastore::Member* own = view->members.find(node_);
   s.dead = own != nullptr && own->status == metastore::MemberStatus::dead;
+  s.is_copy = address_check_.is_copy();
   if (leaderless_since_) s.without_leader = env_.clock.mono() - *leaderless_since_;
   s.heartbeat = heartbeater_.trouble();
   if (!s.leader.empty() || !leaderless_since_) return s;

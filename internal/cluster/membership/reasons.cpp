@@ -41,6 +41,12 @@ std::vector<std::string> why_not_ready(const Standing& s) {
     case Phase::member:
       break;
   }
+  if (s.leader.empty() && s.is_copy) {
+    return {
+        "membership: this node is a copy of one that is running, so it calls only the addresses in "
+        "cluster.peers: "
+        "to rehearse a restore, start copies of a majority of the voters, and list them there"};
+  }
   if (s.leader.empty()) {
     out.push_back(
         cat("cluster", which, " has had no leader for ",

@@ -28,6 +28,7 @@ struct Standing {
   bool caught_up = false;
   bool bootstrap_entry = false;  // the local metastore has applied the cluster id
   bool dead = false;             // this node's own member row is marked dead
+  bool is_copy = false;          // of a node that is running elsewhere
   Nanos without_leader{0};       // how long no leader has been known
   std::string heartbeat;         // why the last heartbeat failed; empty if it succeeded
   // Set only while no leader is known to this node or to the peers that it reaches.

@@ -282,6 +282,10 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
                co_await partitions_.open(id, row->topic.incarnation, storage::OpenFor::read));
   if (is_being_rebuilt(assignment, pin->log->view()->hwm))
     co_return with_records_in_store(stat, assignment.remote);
+  // Until the followers' acks are merged, a damaged consumer state makes the backlog too high.
+  if (const auto role = pin->role;
+      role && role->doubts_consumers() && pin->delivery->stats().state_unreadable_total > 0)
+    co_await role->gather_consumers();
   const seglog::LogStats log = pin->log->stats().log;
   stat.segments = log.segments;
   stat.oldest_offset = log.oldest;

@@ -143,6 +143,16 @@ TEST_F(ConsumerFailover, SuccessorsAcksAndCursorAreDamaged_ItTakesThoseOfTheOthe
   EXPECT_EQ(received(child), numbers(0, 5));
 }
 
+TEST_F(ConsumerFailover, SuccessorsAcksAreDamaged_TheFirstStatisticsShowNoBacklog) {
+  produce(5);
+  EXPECT_EQ(consume_all(c, 2, parent).size(), 5u);
+  c.sim.run_for(5s);
+  damage(3, "consumer.");
+  lose_owner();
+  const auto stats = c.on(3, c.broker(3).partition_stats("orders", std::nullopt)).value();
+  EXPECT_EQ(stats.at(0).consumers.value().backlog, 0u);
+}
+
 TEST_F(ConsumerFailover, DamagedAcks_AreReportedByAComparisonAndRepairedByItOrTheScrub) {
   produce(5);
   EXPECT_EQ(consume_all(c, 2, parent).size(), 5u);
