@@ -24,18 +24,21 @@ bool may(const Caller& caller, GrantAction action, std::string_view topic);
 // true for a null `topic` (it does not exist), so that the caller gets 404 instead of 403.
 bool may_manage(const Caller& caller, const Topic* topic);
 // Returns forbidden if a link that carries messages from one topic to another would let the caller
-// read what it may not consume.
-Result<void> check_link_reveals_nothing(const Caller& caller, std::string_view from,
-                                        std::string_view to);
+// read what it may not consume: in that topic, or in one that it passes messages on to.
+Result<void> check_link_reveals_nothing(const metastore::State& state, const Caller& caller,
+                                        std::string_view from, std::string_view to);
 // Returns the value for RetryPatch::dead_letter_user.
 std::string link_maker(const Caller& caller, const metastore::State& state);
 
+// A user may have a dead-letter link if it may produce to the target, and the link reveals nothing.
 enum class LinkStanding : std::uint8_t {
   good,      // also if there is no link
-  revoked,   // its maker may no longer produce to the dead-letter topic, so it is not used
-  doubtful,  // its maker is not known, and the topic's owner may not produce there
+  revoked,   // its maker may no longer have it, so it is not used
+  doubtful,  // its maker is not known, and the topic's owner may not have it
 };
 LinkStanding link_standing(const metastore::State& state, const Topic& source);
+// Returns whether the owner of a child can read through it what it may not consume in the parent.
+bool reveals_parent(const metastore::State& state, const Topic& child);
 
 // Returns whether the caller may assign these grants to a user. Only root may assign admin grants;
 // any admin may assign the others.

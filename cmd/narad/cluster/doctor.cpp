@@ -289,11 +289,10 @@ void check_topics(const Facts& facts, Findings& out) {
 void check_queue(const QueueFacts& q, Findings& out) {
   const std::string expiry = format_rfc3339(UnixMillis(q.expires_s * 1000));
   if (q.overdue) {
-    out.add(
-        {critical, "overdue_messages",
-         "Unacked messages were past their retention at the upgrade, and are kept only for now.",
-         "Consume them, or run narad topic edit TOPIC --retention DURATION."},
-        cat(q.topic, ": until ", expiry));
+    out.add({critical, "overdue_messages",
+             "Unacked messages were past their retention at the upgrade, and will be deleted.",
+             "Consume them, or run narad topic edit TOPIC --retention DURATION."},
+            cat(q.topic, ": kept until ", expiry));
   } else if (q.expires_s != 0) {
     out.add(
         {warning, "expiring_messages", "Unacked messages are close to the end of their retention.",
@@ -311,16 +310,23 @@ void check_queue(const QueueFacts& q, Findings& out) {
     out.add(
         {warning, "dead_letter_link",
          "Dead letters stay in their topics, because the user who named the dead-letter topic may "
-         "no longer produce to it.",
+         "no longer produce to it, or no longer consume the source.",
          "Restore that grant, or run narad topic edit TOPIC --dead-letter-topic NAME as a user who "
          "has it."},
         q.topic);
   } else if (!q.dead_letter_link.empty()) {
     out.add({warning, "dead_letter_link",
-             "Topics send dead letters to a topic that their owner may not produce to.",
+             "Topics have a dead-letter link that their owner's grants would not allow.",
              "Confirm each link with narad topic edit TOPIC --dead-letter-topic NAME, or remove it "
              "with --max-deliveries 0."},
             q.topic);
+  }
+  if (!q.parent_link.empty()) {
+    out.add(
+        {warning, "child_link", "Children let their owner read a parent that it may not consume.",
+         "Detach each with narad topic detach PARENT CHILD. If the link is intended, run narad "
+         "topic edit CHILD --owner admin."},
+        q.topic);
   }
 }
 

@@ -46,6 +46,7 @@ struct QueueFacts {
   std::string dead_letter_link = {};
   std::int64_t expires_s = 0;  // 0: no unacked message is close to it
   bool overdue = false;
+  std::string parent_link = {};
 };
 
 struct Facts {
@@ -66,14 +67,14 @@ Result<std::string> read_queue_facts(std::string body, Facts& facts);
 enum class Severity : std::uint8_t { critical, warning };
 
 // The names of the checks, which scripts rely on. Findings of one severity are in this order.
-inline constexpr std::array<std::string_view, 20> kChecks = {
+inline constexpr std::array<std::string_view, 21> kChecks = {
     "no_leader",       "partitions_offline", "node_dead",
     "disk_fault",      "missing_replicas",   "certificate_expiring",
     "disk_filling",    "node_silent",        "broken_link",
     "one_copy",        "shared_zone",        "even_voters",
     "clock_skew",      "quarantined_copies", "mixed_versions",
     "previous_secret", "overdue_messages",   "expiring_messages",
-    "ack_limit",       "dead_letter_link"};
+    "ack_limit",       "dead_letter_link",   "child_link"};
 
 struct Finding {
   Severity severity = Severity::warning;

@@ -67,7 +67,8 @@ Result<std::string> read_queue_facts(std::string body, Facts& facts) {
   if (!topics) return unreadable;
   for (const Fields& f : *topics) {
     facts.queues.push_back({f.text("name"), f.count("partitions_at_ack_limit"),
-                            f.text("dead_letter_link"), f.time("expires_at"), f.flag("overdue")});
+                            f.text("dead_letter_link"), f.time("expires_at"), f.flag("overdue"),
+                            f.text("parent_link")});
   }
   return root.text("next_page_token");
 }

@@ -151,14 +151,15 @@ TEST(Doctor, TopicsAtRisk_AreNamed) {
   Facts facts = healthy_facts();
   EXPECT_EQ(read_queue_facts(R"({"next_page_token":"e","topics":[{"name":"a"},
       {"name":"b","partitions_at_ack_limit":2},{"name":"c","expires_at":60},
-      {"name":"d","expires_at":60,"overdue":true},{"name":"e","dead_letter_link":"revoked"}]})",
+      {"name":"d","expires_at":60,"overdue":true},{"name":"e","dead_letter_link":"revoked"},
+      {"name":"f","parent_link":"doubtful"}]})",
                              facts)
                 .value(),
             "e");
   EXPECT_THAT(diagnosis(facts),
-              ElementsAre(HasSubstr("! overdue_messages [d: until 1970-01-01T00:01:00"),
+              ElementsAre(HasSubstr("! overdue_messages [d: kept until 1970-01-01T00:01:00"),
                           HasSubstr("expiring_messages [c: from 1970"),
-                          "ack_limit [b: 2 partitions]", "dead_letter_link [e]"));
+                          "ack_limit [b: 2 partitions]", "dead_letter_link [e]", "child_link [f]"));
 }
 
 }  // namespace

@@ -280,12 +280,11 @@ TEST_F(Commands, SubWhoseOutputEnds_LeavesWhatNobodyReadToOthers) {
   for (const char* output : {">/dev/full", "--no-ack >/dev/full", ">&-", "| sleep 0.3"}) {
     EXPECT_EQ(sh(cat("set -o pipefail; narad sub t ", output)).exit.code, 1) << output;
   }
-  std::string read = good("narad sub t --raw | head -1");
-  read += good("set -o pipefail; narad sub t --raw --count 2 | head -2");
+  // Messages that were given back take turns.
+  EXPECT_EQ(good("narad sub t --raw | head -1"), "1\n");
+  EXPECT_EQ(good("set -o pipefail; narad sub t --raw --count 2 | head -2"), "3\n2\n");
   // No further message arrives, so the command must notice by itself that its reader has gone.
-  read += good("narad sub t --raw | head -1");
-  std::ranges::sort(read);  // messages that were given back take turns
-  EXPECT_EQ(read, "\n\n\n\n1234");
+  EXPECT_EQ(good("narad sub t --raw | head -1"), "4\n");
   EXPECT_THAT(good("narad topic info t"), HasSubstr(R"("committed_offset": 4)"));
 }
 

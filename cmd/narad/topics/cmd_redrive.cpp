@@ -144,6 +144,7 @@ class RedriveCommand {
       print_out(s_.terminal,
                 cat("redrive ", id, cancelled ? " is cancelled: " : " had already ended: ",
                     redrive_summary(ended.value())));
+      if (cancelled) print_err(s_.terminal, "a batch that was under way may still be moved");
       co_return cancelled ? 0 : 1;
     }
   }

@@ -34,10 +34,11 @@ constexpr std::string_view kProduceHazards[] = {"key",      "partition",        
 // Behaviours that other brokers offer for a message, in a parameter or a header field.
 constexpr std::string_view kScheduleHazards[] = {
     "delay",    "deliver_at",   "deliver_after", "run_at", "run_after", "process_at",
-    "schedule", "scheduled_at", "not_before",    "eta",    "countdown"};
+    "schedule", "scheduled_at", "not_before",    "eta",    "countdown", "after"};
 constexpr std::string_view kMessageHazards[] = {
-    "ttl",      "time_to_live", "expires_at",       "expires_in",      "expiration", "expiry",
-    "priority", "dedup",        "deduplication_id", "idempotency_key", "group_id"};
+    "ttl",      "time_to_live", "expires_at", "expires_in",       "expiration",
+    "expiry",   "priority",     "dedup",      "deduplication_id", "idempotency_key",
+    "group_id", "retention",    "message_id"};
 // With these, a client asks to destroy less than the route does.
 constexpr std::string_view kNarrowingHazards[] = {
     "id",    "ids",     "key",        "limit",  "count",   "max",      "state",   "filter", "where",
@@ -215,8 +216,8 @@ std::optional<std::string> objection_to_behaviour(const Spelling& name, std::str
   }
   if (!is_among(name, kMessageHazards)) return std::nullopt;
   return cat(shown,
-             " is not supported: a message has no expiry of its own, no priority, no group "
-             "and no deduplication");
+             " is not supported: a producer cannot set a message's id, expiry, priority or group, "
+             "or have it deduplicated");
 }
 
 // Returns the reason to refuse a produce because of one of its header fields.
@@ -233,6 +234,20 @@ std::optional<std::string> objection_to_fields(const http::Headers& headers) {
     const std::string shown = cat("the header field ", shown_name(field));
     if (auto why = objection_to_behaviour(name, shown)) return why;
     if (is_among(name, kProduceHazards)) return cat(shown, " is not read: use the query");
+  }
+  return std::nullopt;
+}
+
+// The same for an administrative request, which no field makes a dry run or narrows.
+std::optional<std::string> objection_to_fields_of_change(const http::Headers& headers) {
+  for (std::size_t i = 0; i < headers.size(); ++i) {
+    const std::string_view field = headers.at(i).first;
+    const Spelling name(field);
+    const bool ours = http::equal_ignoring_case(field.substr(0, 8), "X-Narad-");
+    if (name.resembles("dry_run") ||
+        (ours && (is_among(name, kChangeHazards) || is_among(name, kNarrowingHazards)))) {
+      return cat("the header field ", shown_name(field), " is not read: use the query or the body");
+    }
   }
   return std::nullopt;
 }
@@ -298,6 +313,8 @@ class RequestCheck::Inspection {
       if (const auto why = objection_to_fields(request_.headers)) return not_understood(*why);
     }
     if (!is_administrative()) return ok();
+    if (const auto why = objection_to_fields_of_change(request_.headers))
+      return not_understood(*why);
     if (request_.headers.get("If-Match").value_or("*") != "*") {
       return not_understood("If-Match is not supported, because resources have no entity tags");
     }

@@ -287,9 +287,25 @@ TEST(RequestCheck, FilterOfADeletion_IsRefused) {
   EXPECT_EQ(f.send("DELETE /v1/topics/t?ticket=2").status, 204);
 }
 
+TEST(RequestCheck, RedriveToAnEmptyName_IsRefused) {
+  CheckedFixture f;
+  f.broker.apply(
+      metastore::RaiseFeatureLevel{kQueueFeatureLevel, f.broker.view()->versions.members});
+  EXPECT_THAT(f.send(R"(POST /v1/topics/t/redrives {"to":""})").body,
+              ::testing::HasSubstr("to is empty"));
+}
+
+TEST(RequestCheck, DryRunOrFilterInAHeaderField_IsRefused) {
+  for (const char* field : {"X-Narad-Dry-Run", "X-Dry-Run", "Dry-Run", "X-Narad-Limit"}) {
+    CheckedFixture f;
+    f.headers[field] = "1";
+    f.expect_refused("DELETE /v1/topics/t", field);
+  }
+}
+
 TEST(RequestCheck, ProduceThatAsksForWhatItWouldNotGet_IsRefused) {
   CheckedFixture f;
-  for (const char* name : {"deliver_at", "runAt", "ttl", "priority"})
+  for (const char* name : {"deliver_at", "runAt", "ttl", "priority", "after", "message_id"})
     f.expect_refused(cat("POST /v1/topics/t/produce?", name, "=5 {}"), "is not supported");
   f.headers["X-Narad-Delay"] = "5s";
   f.expect_refused("POST /v1/topics/t/produce {}", "write delay=30s");

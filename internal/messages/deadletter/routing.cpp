@@ -24,12 +24,12 @@ Result<Target> target_of(const metastore::State& state, const std::string& sourc
                      shell_command("narad topic edit", {source}, "--dead-letter-topic NAME")));
   }
   if (security::link_standing(state, row->topic) == security::LinkStanding::revoked) {
-    return Error(
-        Errc::forbidden,
-        cat("user ", row->topic.dead_letter_user, ", who made ", name,
-            " the dead-letter topic, may no longer produce to it: restore that grant, or run ",
-            shell_command("narad topic edit", {source},
-                          cat("--dead-letter-topic ", shell_quote(name)))));
+    return Error(Errc::forbidden,
+                 cat("user ", row->topic.dead_letter_user, ", who made ", name,
+                     " the dead-letter topic, may no longer produce to it, or no longer consume ",
+                     source, ": restore that grant, or run ",
+                     shell_command("narad topic edit", {source},
+                                   cat("--dead-letter-topic ", shell_quote(name)))));
   }
   return Target{name, target->topic.incarnation, target->topic.partitions};
 }

@@ -192,7 +192,10 @@ struct Ingress::Impl {
     return stored != checkpoint || deletable() || (stalled_bytes != 0 && stored_end != durable_end);
   }
   bool can_shrink() const { return checkpoint == durable_end && active.bytes > kIdleBytesMax; }
-  bool wants_shrink() const { return state == State::open && can_shrink(); }
+  // Whether the active segment has dispatched records, and no earlier segment keeps it on the disk.
+  bool ages() const { return state == State::open && checkpoint > active.first; }
+  bool is_old() const { return ages() && env.clock.mono() >= seal_at; }
+  bool wants_shrink() const { return is_old() || (state == State::open && can_shrink()); }
   std::uint64_t disk_bytes() const { return sealed_bytes + active.bytes; }
 
   // -- compacting, reading back
@@ -243,6 +246,7 @@ struct Ingress::Impl {
   std::uint64_t recent_bytes = 0;
   ReadPosition read_position;
   bool shrink_due = false;
+  Nanos seal_at{0};  // when the active segment becomes old
   std::uint64_t accepted_before = 0;
   bool checkpoint_failing = false;
 
@@ -401,7 +405,10 @@ Task<Result<Sequence>> Ingress::accept_batch(std::vector<MessagePtr> messages) {
 
 Task<void> Ingress::Impl::write_loop() {
   while (!ended) {
-    if (!open_group->messages.empty()) {
+    if (shrink_due && !closing && is_old()) {
+      shrink_due = false;
+      co_await shrink();
+    } else if (!open_group->messages.empty()) {
       co_await gather();
       co_await write_group();
     } else if (closing) {
@@ -479,6 +486,8 @@ bool Ingress::Impl::absorb(WriterState now) {
     sealed.push_back(segment);
   }
   if (!now.sealed.empty()) maintenance.notify_all();
+  if (active.first == active.end || active.first != now.active.first)
+    seal_at = env.clock.mono() + o.segment_age_max;
   active = now.active;
   free_bytes = now.free_bytes.value_or(free_bytes);
   if (now.health == WalWriter::Health::sync_failed) end_after_failed_sync();
@@ -561,11 +570,13 @@ Task<void> Ingress::Impl::probe() {
   if (state != State::refusing) co_return;
   state = State::open;
   stats.reason.clear();
+  maintenance.notify_all();
   NARAD_LOG_INFO(env.log, "ingress accepts messages again", {"directory", o.directory});
 }
 
-// Begins a new segment, so that the old, fully dispatched one can be deleted.
+// Begins a new segment, so that the old one can be deleted once it is dispatched.
 Task<void> Ingress::Impl::shrink() {
+  seal_at = env.clock.mono() + o.segment_age_max;  // in case this fails
   struct Done {
     Result<void> rolled;
     WriterState writer;
@@ -651,12 +662,16 @@ Task<void> Ingress::Impl::open_loop() {
 Task<void> Ingress::Impl::maintain_loop() {
   while (!closing && !ended) {
     if (!wants_checkpoint() && !wants_shrink() && !wants_compaction()) {
-      co_await maintenance.wait();
+      if (ages()) {
+        (void)co_await maintenance.wait_for(seal_at - env.clock.mono());
+      } else {
+        co_await maintenance.wait();
+      }
       continue;
     }
     if (wants_checkpoint()) co_await store_checkpoint();
     if (wants_compaction()) co_await compact();
-    if (wants_shrink() && accepted_before == stats.accepted) {
+    if (is_old() || (wants_shrink() && accepted_before == stats.accepted)) {
       shrink_due = true;
       work.notify_all();
     }

@@ -42,6 +42,9 @@ struct Options {
   // Minimum time between checkpoint writes. An idle, fully dispatched WAL shrinks below 1 MiB after
   // two intervals.
   Nanos checkpoint_interval = std::chrono::seconds(1);
+  // A segment with dispatched records is sealed at this age, so that they leave the disk before any
+  // retention ends.
+  Nanos segment_age_max = std::chrono::seconds(30);
   // Receives, on the loop, how long each group took to write and sync. May be empty.
   std::function<void(Nanos)> timed = {};
   // Copies records to other nodes. May be null. No write waits for it, only the accept() of a
@@ -69,7 +72,7 @@ struct Stats {
   std::uint64_t refused = 0;       // records refused with an error
   std::uint64_t groups = 0;        // syncs that made records durable
   std::uint64_t disk_reads = 0;    // jobs that read records back from disk
-  std::uint64_t shrinks = 0;       // times an idle WAL was shrunk below 1 MiB
+  std::uint64_t shrinks = 0;       // segments sealed because they were idle or old
   std::uint64_t compactions = 0;   // compacted segments written
   std::uint64_t checkpoint_failures = 0;
 };

@@ -503,6 +503,21 @@ TEST_F(IngressTest, IdleWal_IsBelowAMebibyte) {
   EXPECT_GT(wal_bytes(), 0u);
 }
 
+TEST_F(IngressTest, DispatchedRecord_LeavesTheDiskWithinAMinuteWhetherOrNotMoreArrive) {
+  with_ingress([this](Env& env, Ingress& ingress) -> Task<void> {
+    for (const bool busy : {false, true}) {
+      const Sequence first = ingress.durable_end();
+      for (int i = 0; i < 200; ++i) {
+        if (busy || i == 0) EXPECT_TRUE(co_await ingress.accept(message("secret")));
+        if (i == 0) EXPECT_TRUE(exists(disk(), segment_path(kDir, first)).value());
+        ingress.advance_checkpoint(ingress.durable_end());
+        co_await sleep_for(env, 200ms);
+      }
+      EXPECT_FALSE(exists(disk(), segment_path(kDir, first)).value()) << busy;
+    }
+  });
+}
+
 Task<void> check_room_comes_back(Env& env, Ingress& ingress) {
   while (co_await ingress.accept_batch(messages(1, 100'000))) {
     ingress.advance_checkpoint(ingress.durable_end());
@@ -548,7 +563,7 @@ TEST_F(IngressTest, IdleAndHandedOver_RunsNothing) {
   with_ingress([](Env& env, Ingress& i) -> Task<void> {
     co_await accept_numbered(i, 10);
     i.advance_checkpoint(i.durable_end());
-    co_await sleep_for(env, 10s);
+    co_await sleep_for(env, 40s);
   });
   solo.sim.run_for(10s);  // the end of the run itself
   const auto events = solo.sim.events();

@@ -20,7 +20,10 @@ constexpr std::size_t kObstaclesShownMax = 5;
 
 void add_report(messages::PurgeReport& report, messages::PurgeReport more) {
   report.messages += more.messages;
-  std::ranges::move(more.obstacles, std::back_inserter(report.obstacles));
+  for (std::string& obstacle : more.obstacles) {
+    if (std::ranges::count(report.obstacles, obstacle) == 0)
+      report.obstacles.push_back(std::move(obstacle));
+  }
 }
 
 Error incomplete_purge(const std::vector<std::string>& obstacles, std::string_view outcome) {

@@ -555,7 +555,7 @@ DeliveryStats Delivery::stats() {
   me.table.expire(me.now());
   const LogBounds bounds = me.source->bounds();
   DeliveryStats out = me.counters;
-  out.in_flight = me.table.in_flight();
+  out.in_flight = me.table.in_flight_from(bounds.oldest);
   out.acked_ahead = me.table.acked_ahead();
   out.delayed = me.table.delayed();
   out.exhausted = me.table.exhausted();

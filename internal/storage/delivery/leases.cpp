@@ -623,6 +623,13 @@ void LeaseTable::compact_slots() {
   std::make_heap(slots_.begin(), slots_.end(), Later{});
 }
 
+std::uint64_t LeaseTable::in_flight_from(Offset oldest) const {
+  std::uint64_t count = in_flight();
+  for (const Offset gone : leased_in({frontier_, oldest}))
+    count -= leases_.at(gone).deliveries > 0 ? 1 : 0;
+  return count;
+}
+
 std::vector<Offset> LeaseTable::leased_in(OffsetRun range) const {
   std::vector<Offset> out;
   if (range.begin >= range.end || leases_.empty()) return out;

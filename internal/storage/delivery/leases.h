@@ -130,6 +130,8 @@ class LeaseTable {
   ConsumerPositions positions() const { return {frontier_, acked_.runs()}; }
   // Returns the number of consumers' leases. has_leases() includes those of reserve_exhausted().
   std::uint64_t in_flight() const { return leases_.size() - exhausted_leases_; }
+  // The same without those of records that retention has deleted.
+  std::uint64_t in_flight_from(Offset oldest) const;
   bool has_leases() const { return !leases_.empty(); }
   std::uint64_t delayed() const { return retries_.delayed(); }
   std::uint64_t exhausted() const { return exhausted_.size(); }

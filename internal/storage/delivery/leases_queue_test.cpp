@@ -131,6 +131,11 @@ class QueueModel {
 
   void step() {
     b_.now += std::chrono::milliseconds(random_.below(400));
+    // A restored record counts as fresh, unless the table has passed it while it was delayed.
+    for (std::uint64_t i = 0; i < b_.table.fresh().value(); ++i) {
+      if (cells_[i].delayed) cells_[i].restored = false;
+    }
+    for (Cell& each : cells_) each.delayed = each.due > b_.now;
     const Offset at(random_.below(cells_.size()));
     Cell& cell = cells_[at.value()];
     const bool live = b_.now < cell.leased_until;
@@ -150,11 +155,16 @@ class QueueModel {
       const bool may = !cell.settled && !live && !cell.rejected && cell.due <= b_.now;
       const Lease lease{at, LeaseNonce(++late_nonces_)};
       ASSERT_EQ(b_.table.extend_late(b_.now, lease, 2s) == SettleStatus::done, may);
-      if (may) cell = {lease, b_.now + 2s};
+      if (may) cell = {lease, b_.now + 2s, cell.deliveries + (cell.leased_until > 0s ? 0 : 1)};
     } else if (dice < 98) {
       b_.table.expire(b_.now);
       reopen_table(b_);
-      for (Cell& each : cells_) each.leased_until = 0s;
+      for (Cell& each : cells_) {
+        // A lease that is lost with the table does not count.
+        if (b_.now < std::exchange(each.leased_until, 0s)) --each.deliveries;
+        each.restored = true;
+      }
+      turns_ = {};
     } else {
       purge(Offset(at.value() / 4));
     }
@@ -165,27 +175,34 @@ class QueueModel {
   struct Cell {
     Lease lease{Offset(1000)};
     Nanos leased_until{0};
+    std::uint32_t deliveries = 0;
     Nanos due{0};
     bool rejected = false;
     bool settled = false;
+    bool restored = false;  // by the last reopening, and not delivered since
+    bool delayed = false;   // during the last step
   };
 
   void take() {
-    Offsets available;
+    TurnModel::Free free;
     for (std::uint64_t at = 0; at < cells_.size(); ++at) {
       const Cell& cell = cells_[at];
-      const bool free =
-          !cell.settled && !cell.rejected && std::max(cell.leased_until, cell.due) <= b_.now;
-      if (free) available.push_back(at);
+      if (!cell.settled && !cell.rejected && std::max(cell.leased_until, cell.due) <= b_.now)
+        free[at] = cell.restored ? 0 : cell.deliveries;
+    }
+    Offsets expected;
+    while (!free.empty() && expected.size() < 3) {
+      expected.push_back(turns_.next(free));
+      turns_.take(free, expected.back());
+      free.erase(expected.back());
     }
     Offsets taken;
     for (const Lease& lease : b_.take(3, 2s)) {
       taken.push_back(lease.offset.value());
-      cells_[taken.back()] = {lease, b_.now + 2s};
+      Cell& cell = cells_[taken.back()];
+      cell = {lease, b_.now + 2s, cell.deliveries + 1};
     }
-    ASSERT_EQ(taken.size(), std::min<std::size_t>(available.size(), 3));
-    std::ranges::sort(taken);
-    ASSERT_TRUE(std::ranges::includes(available, taken));
+    ASSERT_EQ(taken, expected);
   }
 
   void purge(Offset end) {
@@ -199,6 +216,7 @@ class QueueModel {
   sim::Rng random_;
   std::array<Cell, 40> cells_{};
   Bench b_{40};
+  TurnModel turns_;
   std::uint64_t late_nonces_ = 0;
 };
 

@@ -476,7 +476,9 @@ struct Naive {
     State state = State::free;
     std::uint64_t nonce = 0;
     Nanos expiry{0};
+    std::uint32_t deliveries = 0;
   };
+  TurnModel turns;
   std::vector<Cell> cells{512};
   std::uint64_t frontier = 0;
   std::uint64_t nonce = 0;
@@ -487,9 +489,10 @@ struct Naive {
       if (cell.state == State::leased && cell.expiry <= now) cell.state = State::free;
     }
   }
-  std::uint64_t count(State state) const {
+  std::uint64_t count(State state, std::uint64_t from = 0) const {
     std::uint64_t n = 0;
-    for (std::uint64_t at = frontier; at < cells.size(); ++at) n += cells[at].state == state;
+    for (std::uint64_t at = std::max(frontier, from); at < cells.size(); ++at)
+      n += cells[at].state == state;
     return n;
   }
   std::uint64_t ahead() const {  // a run of lost records counts once
@@ -518,25 +521,25 @@ struct Naive {
     return lease.offset.value() >= frontier && cell.state == State::leased &&
            cell.nonce == lease.nonce.value();
   }
-  // Takes `chosen` if the rules allow it, and otherwise the lowest. returned_test.cpp tests the
-  // turns.
   ReserveOutcome reserve(Nanos now, std::uint64_t oldest, std::uint64_t hwm, LeaseCaps caps,
-                         Nanos visibility, std::uint64_t chosen, std::vector<Lease>& out) {
+                         Nanos visibility, std::vector<Lease>& out) {
     expire(now);
     advance(std::min(oldest, hwm));
     if (count(State::leased) >= caps.in_flight_max) return ReserveOutcome::cap;
     if (frontier >= hwm) return ReserveOutcome::empty;
     const bool full = ahead() >= caps.acked_ahead_max;
-    for (std::uint64_t at = frontier; at < (full ? frontier + 1 : hwm); ++at) {
-      if (cells[at].state != State::free) continue;
-      if (!full && caps.in_flight_max > 1 && chosen > at && chosen < hwm &&
-          cells[chosen].state == State::free)
-        at = chosen;
-      cells[at] = {State::leased, nonce, now + visibility};
-      out.push_back({Offset(at), LeaseNonce(nonce++)});
-      return ReserveOutcome::leased;
+    TurnModel::Free free;
+    for (std::uint64_t at = frontier; at < hwm; ++at) {
+      if (cells[at].state == State::free) free[at] = cells[at].deliveries;
     }
-    return full ? ReserveOutcome::ahead_full : ReserveOutcome::all_reserved;
+    if (full && !free.contains(frontier)) return ReserveOutcome::ahead_full;
+    if (free.empty()) return ReserveOutcome::all_reserved;
+    const std::uint64_t at =
+        full || caps.in_flight_max == 1 ? free.begin()->first : turns.next(free);
+    turns.take(free, at);
+    cells[at] = {State::leased, nonce, now + visibility, cells[at].deliveries + 1};
+    out.push_back({Offset(at), LeaseNonce(nonce++)});
+    return ReserveOutcome::leased;
   }
   SettleStatus ack(Nanos now, Lease lease) {
     expire(now);
@@ -575,9 +578,7 @@ void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
           table.reserve(now, {Offset(oldest), Offset(hwm)}, caps, visibility, count, mine);
       ReserveOutcome expected = ReserveOutcome::leased;
       for (std::size_t n = 0; n < count; ++n) {
-        const ReserveOutcome each =
-            naive.reserve(now, oldest, hwm, caps, visibility,
-                          n < mine.size() ? mine[n].offset.value() : 0, theirs);
+        const ReserveOutcome each = naive.reserve(now, oldest, hwm, caps, visibility, theirs);
         if (n == 0) expected = each;
         if (each != ReserveOutcome::leased) break;
       }
@@ -631,7 +632,7 @@ void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
       bool forgot = naive.frontier > to;
       for (std::uint64_t at = to; at < naive.cells.size(); ++at) {
         forgot |= at >= naive.frontier && naive.cells[at].state == Naive::State::acked;
-        naive.cells[at].state = Naive::State::free;
+        naive.cells[at] = {};
       }
       naive.frontier = std::min(naive.frontier, to);
       oldest = std::min(oldest, to);
@@ -655,7 +656,9 @@ void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
           if (naive.cells[at].state == Naive::State::lost) {
             naive.cells[at].state = Naive::State::free;  // lost ones ahead are found again
           }
+          naive.cells[at].deliveries = 0;
         }
+        naive.turns = {};
         table = LeaseTable(positions, LeaseNonce(naive.nonce));
         // The reference has no waiting records, so the first check must not suspect one.
         (void)table.ready(now, {Offset(0), Offset(hwm)}, {1000, 1000});
@@ -670,6 +673,7 @@ void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
     ASSERT_EQ(table.acked_ahead(), naive.count(Naive::State::acked)) << "step " << step;
     ASSERT_EQ(table.lost_ahead(), naive.count(Naive::State::lost)) << "step " << step;
     ASSERT_EQ(table.in_flight(), naive.count(Naive::State::leased)) << "step " << step;
+    ASSERT_EQ(table.in_flight_from(Offset(oldest)), naive.count(Naive::State::leased, oldest));
   }
 }
 

@@ -11,6 +11,7 @@
 namespace narad::storage {
 namespace {
 
+// The due times are wall-clock times, which can jump, and the clock's trust has no event.
 constexpr Nanos kExpiryTick = std::chrono::seconds(2);
 constexpr Nanos kEpochWait = std::chrono::seconds(1);
 constexpr std::size_t kVisitsAtOnce = 8;
@@ -136,7 +137,7 @@ Task<Result<UnixMillis>> Expiry::visit(Place place) {
   NARAD_CO_TRY(Ages ages, co_await read_ages(place, now));
   UnixMillis next = after_retention(ages.next_written, place.retention_ms);
   const bool owns = place.row.owner_node == partitions_.data().identity().node_id;
-  if (const auto open = partitions_.find_open(place.id)) (void)grace_of(*open, place.retention_ms);
+  if (const auto open = partitions_.find_open(place.id)) warn_of_grace(*open, place.retention_ms);
   if (ages.active_expired && owns) {
     const auto grace = co_await seal(place, now);
     if (grace && !grace.value()) {
@@ -174,6 +175,7 @@ Task<Result<UnixMillis>> Expiry::visit(Place place) {
 Task<Result<std::optional<UnixMillis>>> Expiry::seal(const Place& place, UnixMillis now) {
   NARAD_CO_TRY(const Pin pin,
                co_await partitions_.open(place.id, place.row.incarnation, OpenFor::read));
+  warn_of_grace(*pin.shared(), place.retention_ms);
   if (const auto grace = grace_of(*pin.shared(), place.retention_ms)) co_return grace;
   if (const auto role = pin->role; role && !pin->log->accepts_commits())
     (void)co_await with_timeout(env_, kEpochWait, role->wait_until_shared());
@@ -199,7 +201,7 @@ Task<Result<std::optional<UnixMillis>>> Expiry::seal(const Place& place, UnixMil
 }
 
 std::optional<UnixMillis> Expiry::grace_of(const OpenPartition& partition,
-                                           std::int64_t retention_ms) {
+                                           std::int64_t retention_ms) const {
   const std::optional<UnixMillis> since = partition.log->active_since();
   if (!since) return std::nullopt;
   const auto until = overdue_kept_until(*since, retention_ms, metastore_.view()->expiry_since);
@@ -207,13 +209,17 @@ std::optional<UnixMillis> Expiry::grace_of(const OpenPartition& partition,
       partition.delivery->stats().frontier >= partition.end_at_open) {
     return std::nullopt;
   }
-  if (named_.insert(partition.id.topic).second) {
+  return until;
+}
+
+void Expiry::warn_of_grace(const OpenPartition& partition, std::int64_t retention_ms) {
+  const std::optional<UnixMillis> until = grace_of(partition, retention_ms);
+  if (until && named_.insert(partition.id.topic).second) {
     NARAD_LOG_WARN(env_.log,
                    "a topic has unacked messages that were past their retention at the upgrade; "
                    "consume them, or raise the retention",
                    {"topic", partition.id.topic}, {"kept_until", format_rfc3339(*until)});
   }
-  return until;
 }
 
 bool Expiry::segment_is_old(const TopicPartition& id, UnixMillis active_since) {

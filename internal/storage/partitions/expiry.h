@@ -46,7 +46,9 @@ class Expiry {
   Task<Result<Ages>> read_ages(const Place& place, UnixMillis now);
   // Returns the end of the grace if the active segment has one, and otherwise seals it.
   Task<Result<std::optional<UnixMillis>>> seal(const Place& place, UnixMillis now);
-  std::optional<UnixMillis> grace_of(const OpenPartition& partition, std::int64_t retention_ms);
+  std::optional<UnixMillis> grace_of(const OpenPartition& partition,
+                                     std::int64_t retention_ms) const;
+  void warn_of_grace(const OpenPartition& partition, std::int64_t retention_ms);
 
   Env& env_;
   Partitions& partitions_;

@@ -104,9 +104,7 @@ std::vector<Offset> App::ends_of_jobs(FairRun& run) {
   for (std::uint32_t p = 0; p < run.topic.partitions; ++p) {
     const auto open =
         world_.open_at_owner({{run.topic.name, PartitionId(p)}, run.topic.incarnation});
-    // A partition's first use reaches this node a moment later, with the metadata.
-    const bool delivers = open && open->role && open->role->grants_leases() &&
-                          node_.broker().view()->assignment(run.topic.name, PartitionId(p))->used;
+    const bool delivers = open && open->role && open->role->grants_leases();
     ends.push_back(delivers ? open->log->hwm() : Offset(0));
   }
   return ends;

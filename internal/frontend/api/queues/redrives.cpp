@@ -15,9 +15,12 @@ Result<messages::RedriveRequest> parse_redrive_request(std::string body) {
   if (body.empty()) return out;
   std::optional<std::int64_t> count, rate;
   NARAD_TRY(const auto document, json::parse_body(std::move(body)));
+  std::optional<std::string> to;
   json::Decoder d(document.root());
-  d.field("to", out.to).field("count", count).field("rate", rate);
+  d.field("to", to).field("count", count).field("rate", rate);
   NARAD_TRY(d.finish());
+  if (to == "") return bad_input("to is empty: leave it out to move messages to their sources");
+  out.to = to.value_or("");
   if (const auto valid = validate_topic_name(out.to); !out.to.empty() && !valid) {
     return valid.error().with_context("to");
   }

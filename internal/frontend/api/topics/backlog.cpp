@@ -18,6 +18,7 @@ void write_risks(json::Writer& w, const metastore::State& state, const Topic& to
   const security::LinkStanding link = security::link_standing(state, topic);
   if (link != security::LinkStanding::good)
     w.member("dead_letter_link", link == security::LinkStanding::revoked ? "revoked" : "doubtful");
+  if (security::reveals_parent(state, topic)) w.member("parent_link", "doubtful");
   const auto stored_ms =
       static_cast<std::int64_t>(std::min<std::uint64_t>(backlog.stored_for_ms, INT64_MAX / 2));
   if (topic.retention_ms == 0 || stored_ms < topic.retention_ms - topic.retention_ms / 5) return;

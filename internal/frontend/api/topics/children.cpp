@@ -48,7 +48,7 @@ Task<http::Response> create_child(Context& context, const Call& call, metastore:
   if (auto denied = check_manage(call.caller, *view, name)) co_return std::move(*denied);
   const metastore::TopicRow* parent = view->topics.find(name);
   if (parent == nullptr) co_return no_parent(name);
-  const auto safe = security::check_link_reveals_nothing(call.caller, name, spec.topic.name);
+  const auto safe = security::check_link_reveals_nothing(*view, call.caller, name, spec.topic.name);
   if (!safe) co_return forbidden(safe.error().text());
   spec.link.parent_incarnation = parent->topic.incarnation;
   if (auto refusal = co_await check_level(context)) co_return std::move(*refusal);
@@ -74,7 +74,7 @@ Task<http::Response> attach_child(Context& context, http::Request request) {
   if (parent == nullptr) co_return no_parent(wanted.link.parent);
   if (child == nullptr) co_return no_child(wanted.child);
   const auto safe =
-      security::check_link_reveals_nothing(call.caller, wanted.link.parent, wanted.child);
+      security::check_link_reveals_nothing(*view, call.caller, wanted.link.parent, wanted.child);
   if (!safe) co_return forbidden(safe.error().text());
   wanted.link.parent_incarnation = parent->topic.incarnation;
   if (auto refusal = co_await check_level(context)) co_return std::move(*refusal);

@@ -116,7 +116,8 @@ Task<std::optional<http::Response>> refuse_retries(Context& context, const Call&
                             target, ", which is needed to make it a dead-letter topic"));
   }
   if (!target.empty()) {
-    const Result<void> safe = security::check_link_reveals_nothing(call.caller, topic, target);
+    const Result<void> safe =
+        security::check_link_reveals_nothing(*context.broker.view(), call.caller, topic, target);
     if (!safe) co_return forbidden(safe.error().text());
     patch.dead_letter_user = security::link_maker(call.caller, *context.broker.view());
   }

@@ -110,5 +110,31 @@ TEST(RetrySettings, Link_RecordsItsMakerAndMustNotRevealTheSource) {
   EXPECT_EQ(standing(), security::LinkStanding::good);
 }
 
+TEST(RetrySettings, Link_MustNotRevealTheSourceFurtherOnOrLater) {
+  Retries f(kFairQueueFeatureLevel);
+  f.topic("last");
+  ASSERT_THAT(f.change(R"("max_deliveries":1,"dead_letter_topic":"last")", "dead"),
+              StartsWith("200 "));
+  f.add("eve", {{GrantAction::create, {"*"}},
+                {GrantAction::produce, {"dead"}},
+                {GrantAction::consume, {"last"}}});
+  f.as("eve");
+  EXPECT_THAT(f.create(kLimit), answers(403, "could read its messages through last"));
+
+  f.as("admin");
+  ASSERT_THAT(f.create(kLimit), StartsWith("201 "));
+  // As if the user had made these links before it lost its grant on the source.
+  f.broker.edit("jobs").dead_letter_user = "eve";
+  f.broker.store_edit();
+  const metastore::ViewPtr view = f.broker.view();
+  EXPECT_EQ(security::link_standing(*view, view->topics.find("jobs")->topic),
+            security::LinkStanding::revoked);
+  Topic child = view->topics.find("last")->topic;
+  child.parent = "jobs";
+  EXPECT_FALSE(security::reveals_parent(*view, child));
+  child.owner = "eve";
+  EXPECT_TRUE(security::reveals_parent(*view, child));
+}
+
 }  // namespace
 }  // namespace narad::api

@@ -60,7 +60,8 @@ Result<void> check_dead_letter_queue(const Call& call, std::string_view source,
   const std::string name = retries.dead_letter_topic.value_or("");
   if (name.empty()) return ok();
   NARAD_TRY(require_grant(call, GrantAction::produce, name));
-  NARAD_TRY(security::check_link_reveals_nothing(call.caller(), source, name));
+  NARAD_TRY(security::check_link_reveals_nothing(*call.context.broker.view(), call.caller(), source,
+                                                 name));
   retries.dead_letter_user = security::link_maker(call.caller(), *call.context.broker.view());
   const metastore::TopicRowPtr target = call.context.broker.view()->topics.get(name);
   if (target == nullptr) {
