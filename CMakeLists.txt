@@ -125,8 +125,8 @@ include(packaging/cmake/directory.cmake)
 set(NARAD_CONTROL_PLANE
   cmd/narad cmd/narad-demo cmd/narad-docs internal/core/config internal/placement/plans internal/placement/moves
   internal/placement/moves/host internal/messages/backlog internal/messages/queue_admin internal/offline/quorum_recovery
-  internal/offline/repair internal/operations/admin internal/operations/monitor internal/operations/quarantine
-  internal/operations/rollback_watch)
+  internal/offline/repair internal/operations/admin internal/operations/findings internal/operations/monitor
+  internal/operations/quarantine internal/operations/rollback_watch)
 
 # A directory comes after its dependencies. docs/architecture.md describes the folders of internal/.
 foreach(dir
@@ -146,7 +146,7 @@ foreach(dir
     internal/replication/replicas internal/replication/scrub internal/replication/mirror
     internal/offline/salvage internal/offline/fsck internal/offline/repair internal/offline/quorum_recovery
     internal/operations/interface internal/operations/quarantine internal/operations/rollback_watch
-    internal/operations/admin internal/operations/monitor
+    internal/operations/admin internal/operations/findings internal/operations/monitor
     internal/frontend/ui internal/frontend/api internal/frontend/sqs
     internal/node
     internal/testing/nodetest internal/testing/simtest internal/testing/tidy

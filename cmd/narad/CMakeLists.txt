@@ -2,13 +2,12 @@ narad_directory(
   DEPS pkg/base pkg/reasons pkg/json pkg/env pkg/async pkg/env/real pkg/http pkg/client pkg/objstore
     internal/core/model internal/core/config internal/cluster/metastore internal/security
     internal/storage/datadir internal/placement/plans internal/offline/salvage internal/offline/fsck
-    internal/offline/repair internal/offline/quorum_recovery internal/operations/monitor internal/node
-    cmd/narad/loadgen
+    internal/offline/repair internal/offline/quorum_recovery internal/operations/findings
+    internal/operations/monitor internal/node cmd/narad/loadgen
   EXT asio openssl
   TEST_DEPS internal/core/metrics internal/frontend/api
   EXCLUDE main.cpp
   ALONE cmd_version.cpp)
-narad_embed(cmd_narad ${CMAKE_SOURCE_DIR}/packaging/monitoring/alerts.yml narad::cli::setup alert_rules)
 set_source_files_properties(cmd_version.cpp PROPERTIES COMPILE_DEFINITIONS NARAD_VERSION="${NARAD_VERSION}")
 add_custom_target(narad_commit_source BYPRODUCTS commit.cpp VERBATIM
   COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/commit.cpp

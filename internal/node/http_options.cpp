@@ -22,6 +22,7 @@ std::size_t body_budget(const Config& config, const NodeOptions& node) {
 api::Options api_options(const Config& config, const NodeOptions& node) {
   api::Options options;
   options.response_bytes_max = node.response_bytes;
+  options.has_store = !config.tiering.store.empty();
   options.decompressed_bytes_max = body_budget(config, node);
   options.default_partitions = config.topic.default_partitions;
   options.max_partitions = config.topic.max_partitions;

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "internal/core/config/shared_settings.h"
 #include "internal/core/metrics/narad_metrics.h"
 #include "internal/frontend/api/api.h"
 #include "internal/messages/broker/broker.h"
@@ -103,6 +104,9 @@ struct Node::Impl {
     r.host = monitor::host_status(env.clock.wall_millis(), options.certificates,
                                   !config.cluster.previous_secret.empty());
     if (plane) r.host->broken_links = plane->links().broken_links();
+    if (broker) r.host->troubles = monitor::fit_for_report(readiness().waiting_for);
+    r.host->alerts = monitor::fit_for_report(monitor->alerts());
+    r.host->settings = settings_to_share;
     return r;
   }
   std::string why_unfit() const;
@@ -117,6 +121,8 @@ struct Node::Impl {
 
   Env& env;
   Config config;
+  const std::vector<std::string> settings_to_share =
+      monitor::fit_for_report(shared_settings(config));
   NodeOptions options;
   metrics::Registry registry;
   monitor::NodeMetrics publisher{registry};
@@ -708,6 +714,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   how.disks = disks.get();
   how.replicas = replica_admin.get();
   how.backlogs = &monitor->backlogs();
+  how.answer_proxy = [this] { return drain->answer_proxy(); };
   if (!config.http.metrics_addr.empty()) {
     metrics_listener = std::make_unique<MetricsListener>(
         env, config, registry,
@@ -884,6 +891,7 @@ Task<void> Node::Impl::stop() {
   }
   shutting_down = true;
   NARAD_LOG_INFO(env.log, "node stopping");
+  if (drain) co_await drain->wait_for_proxies();
   if (replicas) co_await replicas->hand_over_all();
   if (broker) broker->end_waits();  // long polls would delay the stop for their whole wait
   if (plane) co_await plane->transfer_leadership();

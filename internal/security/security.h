@@ -72,10 +72,11 @@ class Security {
   Task<Result<User>> delete_user(metastore::UserPtr user);
   Task<Result<NewAccessKey>> add_access_key(metastore::UserPtr user);
   Task<Result<User>> remove_access_key(std::string username, std::string id);
+  // Proposes any command that changes a user.
+  Task<Result<User>> propose(metastore::Command command);
 
  private:
   Task<Result<std::string>> hash(std::string password);
-  Task<Result<User>> propose(metastore::Command command);
   Task<void> seed_loop();
   Task<Result<User>> seed(std::string password, std::string& hashed);
   void announce_root(const std::string& password);

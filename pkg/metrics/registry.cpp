@@ -117,6 +117,17 @@ void Histogram::observe(double value) {
   sum_ += value;
 }
 
+std::string_view Sample::label(std::string_view name) const {
+  const auto at = static_cast<std::size_t>(std::ranges::find(labels, name) - labels.begin());
+  return at < values.size() ? std::string_view(values[at]) : std::string_view();
+}
+
+std::uint64_t Histogram::count_above(double bound) const {
+  std::uint64_t n = counts_.back();
+  for (std::size_t i = 0; i < bounds_->size(); ++i) n += (*bounds_)[i] > bound ? counts_[i] : 0;
+  return n;
+}
+
 std::uint64_t Histogram::count() const {
   std::uint64_t n = 0;
   for (std::uint64_t c : counts_) n += c;
@@ -228,6 +239,18 @@ void Registry::clear(std::string_view name) {
   auto it = families_.find(name);
   NARAD_ASSERT(it != families_.end(), name);
   it->second.series.clear();
+}
+
+void Registry::for_each(std::string_view name,
+                        const std::function<void(const Sample&)>& visit) const {
+  const auto it = families_.find(name);
+  NARAD_ASSERT(it != families_.end(), name);
+  const Entry& family = it->second;
+  for (const auto& [values, series] : family.series) {
+    const double value =
+        family.type == Type::counter ? series->counter.value() : series->gauge.value();
+    visit({family.labels, values, value, series->histogram.get()});
+  }
 }
 
 void Registry::expose_series(const Entry& family, std::string& out) {

@@ -68,6 +68,8 @@ class Histogram {
       : bounds_(&bounds), counts_(bounds.size() + 1) {}
   void observe(double value);
   std::uint64_t count() const;
+  // Counts the values in the buckets whose upper bound exceeds `bound`.
+  std::uint64_t count_above(double bound) const;
   double sum() const { return sum_; }
   const std::vector<std::uint64_t>& counts() const { return counts_; }  // per bucket, +Inf last
 
@@ -78,6 +80,17 @@ class Histogram {
 };
 
 using LabelValues = std::vector<std::string>;  // one per label of the family, in its order
+
+// One series, for the duration of a visit.
+struct Sample {
+  const std::vector<std::string>& labels;
+  const LabelValues& values;
+  double value = 0;                      // of a counter or a gauge
+  const Histogram* histogram = nullptr;  // of a histogram
+
+  // Returns "" if the family has no such label.
+  std::string_view label(std::string_view name) const;
+};
 
 class Registry {
  public:
@@ -113,6 +126,9 @@ class Registry {
   void remove_unless(std::string_view label, const std::function<bool(const std::string&)>& keep);
   // Removes all series of one family (gauges that are set anew as a whole).
   void clear(std::string_view name);
+
+  // Visits the series of one family. REQUIRES: it is declared; `visit` changes no series.
+  void for_each(std::string_view name, const std::function<void(const Sample&)>& visit) const;
 
   // The exposition, families and series in byte order. It is always UTF-8: a byte of a label value
   // that is not appears as the four characters \xHH.

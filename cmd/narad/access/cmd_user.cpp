@@ -65,7 +65,7 @@ Result<std::string> new_password(const Arguments& args, Terminal& terminal) {
   NARAD_TRY(password, read_password(terminal, cat("New password of ", args.operand(0), ": ")));
   if (!can_prompt(terminal)) return password;
   NARAD_TRY(const std::string repeated, read_password(terminal, "Repeat it: "));
-  if (repeated != password) return refuse("the two passwords differ; no user was created");
+  if (repeated != password) return refuse("the two passwords differ; nothing was changed");
   return password;
 }
 
@@ -81,6 +81,44 @@ Task<Result<int>> add_user(Session& s) {
   std::string body = w.take();
   co_return co_await print_response(s, client::kCreated, Method::post, "/v1/users",
                                     std::move(body));
+}
+
+// Saves the password in the contexts that log in to this cluster as that user. Returns their
+// number.
+Result<std::size_t> save_password(const Session& s, const std::string& password) {
+  NARAD_TRY(const std::string path, context_path());
+  NARAD_TRY(ContextStore store, load_contexts(path));
+  const std::map<std::string, Connection> others = other_contexts(s.args);
+  const std::string server = resolve_connection(s.args).server;
+  std::size_t changed = 0;
+  for (auto& [name, context] : store.contexts) {
+    if (context.user != s.args.operand(0) || context.password.empty()) continue;
+    if (!others.contains(name) && !same_server(context.server, server)) continue;
+    context.password = password;
+    ++changed;
+  }
+  if (changed > 0) {
+    NARAD_TRY(save_contexts(path, store));
+  }
+  return changed;
+}
+
+Task<Result<int>> change_password(Session& s) {
+  NARAD_CO_TRY(const std::string password, new_password(s.args, s.terminal));
+  json::Writer w;
+  w.begin_object().member("new_password", password);
+  if (s.login.user == s.args.operand(0)) w.member("current_password", s.login.password);
+  std::string body = w.end_object().take();
+  NARAD_CO_TRY(co_await print_response(s, client::kNoContent, Method::put,
+                                       user_path(s.args.operand(0), "/password"), std::move(body)));
+  const Result<std::size_t> saved = save_password(s, password);
+  if (!saved)
+    complain(s.terminal, cat("warning: the password is changed, but no context was updated: ",
+                             saved.error().text()));
+  if (saved && saved.value() > 0)
+    print_err(s.terminal,
+              cat("note: saved the new password in ", counted(saved.value(), "context"), "\n"));
+  co_return 0;
 }
 
 Task<Result<int>> grant(Session& s) {
@@ -136,8 +174,27 @@ int key_ls(const Arguments& a, Terminal& t) { return run_session(a, t, list_keys
 int key_rm(const Arguments& a, Terminal& t) { return run_session(a, t, remove_key); }
 int user_add(const Arguments& a, Terminal& t) { return run_session(a, t, add_user); }
 int user_grant(const Arguments& a, Terminal& t) { return run_session(a, t, grant); }
+int user_passwd(const Arguments& a, Terminal& t) { return run_session(a, t, change_password); }
 int user_ls(const Arguments& a, Terminal& t) { return run_session(a, t, list_users); }
 int user_rm(const Arguments& a, Terminal& t) { return run_session(a, t, remove_user); }
+
+CommandSpec passwd_command() {
+  using enum FlagKind;
+  return {.name = "passwd",
+          .operands = "USERNAME",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Change the password of a user",
+          .details =
+              "Users can change their own password, and admins those of others. Your contexts for "
+              "this cluster that hold the user's password get the new one.",
+          .flags = {{"user-password", 0, text, "", "PASSWORD",
+                     "the new password; on a terminal, the default is to ask for it"},
+                    {"user-password-stdin", 0, boolean, "false", "",
+                     "read the new password from a line of standard input"}},
+          .connects = true,
+          .run = user_passwd};
+}
 
 CommandSpec key_group() {
   CommandSpec group = {.name = "key", .summary = "Manage access keys for the SQS endpoint"};
@@ -219,6 +276,7 @@ CommandSpec user_group() {
        .flags = {grant},
        .connects = true,
        .run = user_grant},
+      passwd_command(),
       key_group(),
       {.name = "ls", .summary = "List users as JSON", .connects = true, .run = user_ls},
       {.name = "rm",

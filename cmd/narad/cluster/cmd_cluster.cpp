@@ -54,6 +54,8 @@ CommandSpec cluster_group() {
   group.children = {
       cluster_init_command(),
       doctor_command(),
+      export_command(),
+      import_command(),
       members_command(),
       moves_group(),
       plan_group(),

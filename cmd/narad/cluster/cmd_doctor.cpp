@@ -3,11 +3,11 @@
 
 #include "cmd/narad/cluster/commands.h"
 #include "cmd/narad/cluster/doctor.h"
+#include "cmd/narad/cluster/proxy_certificate.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
-#include "pkg/http/query.h"
 
 namespace narad::cli {
 namespace {
@@ -32,34 +32,35 @@ Task<Result<doctor::Facts>> collect_facts(Session& s) {
                     cat("cannot read the server's response: ", layout.error().text()));
   }
   facts.topics = std::move(layout.value().topics);
-  for (std::string token;;) {
-    const std::string target =
-        cat("/v1/backlog?limit=1000&page_token=", http::encode_component(token));
-    NARAD_CO_TRY(auto page, co_await s.client.call(client::kOk, kGet, target));
-    NARAD_CO_TRY(std::string next, doctor::read_queue_facts(std::move(page.body), facts));
-    if (next <= token) break;
-    token = std::move(next);
-  }
   co_return facts;
+}
+
+Task<Result<std::vector<doctor::Finding>>> fetch_findings(Session& s) {
+  auto answer = co_await s.client.call(client::kOk, http::Method::get, "/v1/cluster/findings");
+  if (answer) co_return doctor::read_findings(std::move(answer.value().body));
+  if (answer.error().code() != Errc::not_found) co_return answer.error();
+  NARAD_CO_TRY(const doctor::Facts facts, co_await collect_facts(s));
+  co_return findings::diagnose(facts);
 }
 
 Task<Result<int>> examine_cluster(Session& s) {
   const std::vector<std::string> ignored = s.args.list("ignore");
   for (const std::string& check : ignored) {
-    if (std::ranges::count(doctor::kChecks, check) != 0) continue;
+    if (std::ranges::count(findings::kChecks, check) != 0) continue;
     co_return usage(
-        s, cat("--ignore: unknown check \"", check, "\"; use one of ", joined(doctor::kChecks)));
+        s, cat("--ignore: unknown check \"", check, "\"; use one of ", joined(findings::kChecks)));
   }
-  NARAD_CO_TRY(const doctor::Facts facts, co_await collect_facts(s));
-  std::vector<doctor::Finding> findings = doctor::diagnose(facts);
-  std::erase_if(findings, [&](const auto& f) { return std::ranges::count(ignored, f.check) != 0; });
+  NARAD_CO_TRY(std::vector<doctor::Finding> found, co_await fetch_findings(s));
+  const std::vector<findings::MemberFacts> seen = co_await read_proxy_certificates(s);
+  findings::add_proxy_findings(seen, s.env.clock.wall_millis().value() / 1000, found);
+  std::erase_if(found, [&](const auto& f) { return std::ranges::count(ignored, f.check) != 0; });
   if (wants_text(s)) {
-    print_out(s.terminal, doctor::findings_text(findings));
+    print_out(s.terminal, doctor::findings_text(found));
   } else {
-    print_json(s.terminal, doctor::findings_json(findings));
+    print_json(s.terminal, findings::findings_json(found));
   }
-  const bool fails = !findings.empty() && (s.args.text("fail-on") == "warning" ||
-                                           findings.front().severity == doctor::Severity::critical);
+  const bool fails = !found.empty() && (s.args.text("fail-on") == "warning" ||
+                                        found.front().severity == findings::Severity::critical);
   co_return fails ? kRefused : 0;
 }
 
@@ -78,6 +79,13 @@ CommandSpec doctor_command() {
               "these checks:\n\n"
               "- no_leader, node_dead, node_silent: there is no leader, or a node is down or does "
               "not report.\n"
+              "- data_lost: a node was restored, found damage, or lost records in another way.\n"
+              "- metastore_fault, ingress_fault, commits_refused: a node cannot write its metadata "
+              "or its WAL, or a partition takes no commits.\n"
+              "- node_trouble: a node lists another trouble in /readyz.\n"
+              "- settings_differ: the nodes differ in a setting that they should share. Only "
+              "admins see this.\n"
+              "- node_held: a node is held for a stop.\n"
               "- broken_link: two running nodes cannot call each other directly.\n"
               "- partitions_offline: no running node has a current copy of a partition.\n"
               "- missing_replicas: replicas are down or out of sync. Critical if one is left.\n"
@@ -86,7 +94,8 @@ CommandSpec doctor_command() {
               "- even_voters: the number of voters is even.\n"
               "- disk_fault: a disk does not work, or files are missing.\n"
               "- disk_filling: a disk is 80 % full. Critical from 90 %.\n"
-              "- certificate_expiring: a node's certificate or CA expires within 30 days. Critical "
+              "- certificate_expiring: a node's certificate or CA, or the proxy's certificate, "
+              "expires within 30 days. Critical "
               "within 7.\n"
               "- clock_skew: a clock is 2 seconds from the median. Critical from 5 minutes.\n"
               "- quarantined_copies: a node keeps quarantined copies.\n"
@@ -98,8 +107,13 @@ CommandSpec doctor_command() {
               "- ack_limit: max_acked_ahead_per_partition holds back ready messages.\n"
               "- dead_letter_link: the grants of a dead-letter link's maker, or of the topic's "
               "owner, do not allow the link.\n"
-              "- child_link: the owner of a child may consume it, but not its parent.\n\n"
-              "Nodes before release 0.12.0 do not report their clocks and certificates. In JSON, "
+              "- child_link: the owner of a child may consume it, but not its parent.\n"
+              "- messages_expired, consumers_behind, new_dead_letters, dead_letters_stuck, "
+              "dispatch_behind, fanout_behind, move_blocked, store_failing, leader_unstable, "
+              "server_errors, slow_node: the condition of an alert holds on a node. The finding "
+              "names the alert.\n\n"
+              "Nodes before release 0.13.0 do not report their troubles, alerts and settings, and "
+              "those before 0.12.0 not their clocks and certificates. In JSON, "
               "each of the findings has severity, check, problem, affected and remedy.\n\n"
               "Exit status:\n\n"
               "- 0: nothing was found, or only warnings with --fail-on critical.\n"

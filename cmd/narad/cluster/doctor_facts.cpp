@@ -1,4 +1,4 @@
-// Reads the responses that `narad cluster doctor` examines.
+// Reads the responses from which `narad cluster doctor` diagnoses an earlier release.
 #include <algorithm>
 
 #include "cmd/narad/cluster/doctor.h"
@@ -7,6 +7,9 @@
 
 namespace narad::cli::doctor {
 namespace {
+
+using findings::DiskFacts;
+using findings::MemberFacts;
 
 // Differences between offsets cannot overflow.
 constexpr std::int64_t kClockOffsetMsMax = INT64_MAX / 4;
@@ -57,20 +60,6 @@ Result<void> read_disk_facts(std::string body, Facts& facts) {
     facts.disks.push_back(std::move(disk));
   }
   return ok();
-}
-
-Result<std::string> read_queue_facts(std::string body, Facts& facts) {
-  const Error unreadable(Errc::data_loss, "the server's response is not a list of backlogs");
-  NARAD_TRY(const json::Document document, read_object(std::move(body), unreadable));
-  const Fields root(document.root());
-  const auto topics = root.objects("topics");
-  if (!topics) return unreadable;
-  for (const Fields& f : *topics) {
-    facts.queues.push_back({f.text("name"), f.count("partitions_at_ack_limit"),
-                            f.text("dead_letter_link"), f.time("expires_at"), f.flag("overdue"),
-                            f.text("parent_link")});
-  }
-  return root.text("next_page_token");
 }
 
 }  // namespace narad::cli::doctor

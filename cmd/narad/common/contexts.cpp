@@ -50,6 +50,7 @@ std::string encode_contexts(const ContextStore& store) {
     if (!c.user.empty()) w.member("user", c.user);
     if (!c.password.empty()) w.member("password", c.password);
     if (!c.ca_file.empty()) w.member("cafile", c.ca_file);
+    if (!c.cluster.empty()) w.member("cluster", c.cluster);
     w.end_object();
   }
   w.end_object().end_object();
@@ -69,9 +70,12 @@ Result<ContextStore> decode_contexts(std::string text) {
   }
   for (std::size_t i = 0; i < contexts->unique_size(); ++i) {
     json::Member m = contexts->unique_member(i);
-    store.contexts[std::string(m.name)] = {
-        text_member(m.value, "server"), text_member(m.value, "user"),
-        text_member(m.value, "password"), text_member(m.value, "cafile")};
+    store.contexts[std::string(m.name)] = {text_member(m.value, "server"),
+                                           text_member(m.value, "user"),
+                                           text_member(m.value, "password"),
+                                           text_member(m.value, "cafile"),
+                                           false,
+                                           text_member(m.value, "cluster")};
   }
   return store;
 }
@@ -130,6 +134,19 @@ Connection resolve_connection(const Arguments& args, const std::string& password
   c.user = pick(args.text("user"), "NARAD_USER", c.login_withheld ? "" : stored.user, "");
   c.ca_file = pick(args.text("cafile"), "NARAD_CAFILE", stored.ca_file, "");
   return c;
+}
+
+std::map<std::string, Connection> other_contexts(const Arguments& args) {
+  const auto path = context_path();
+  if (!path || args.given("server") || !environment("NARAD_ADDR").empty()) return {};
+  auto loaded = load_contexts(path.value());
+  if (!loaded) return {};
+  ContextStore& store = loaded.value();
+  const auto own = store.contexts.extract(args.given("ctx") ? args.text("ctx") : store.current);
+  if (!own || own.mapped().cluster.empty()) return {};
+  std::erase_if(store.contexts,
+                [&](const auto& item) { return item.second.cluster != own.mapped().cluster; });
+  return std::move(store.contexts);
 }
 
 Result<void> check_named_context(const Arguments& args) {

@@ -15,6 +15,7 @@ struct Connection {
   std::string password;
   std::string ca_file = {};     // verifies an https:// server; empty uses the system's CAs
   bool login_withheld = false;  // the current context has a login, but for another server
+  std::string cluster = {};     // equal in the contexts of one cluster; empty if unknown
 };
 
 // Returns whether two URLs have the same scheme, host, port and base path.
@@ -43,6 +44,9 @@ Result<ContextStore> decode_contexts(std::string text);
 // not empty replaces
 // --password.
 Connection resolve_connection(const Arguments& args, const std::string& password = {});
+
+// Returns the other contexts of the cluster whose context gives the command its server, by name.
+std::map<std::string, Connection> other_contexts(const Arguments& args);
 
 // Fails if --ctx names no context, or if an environment variable would override its server or
 // login.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cmd/narad/common/contexts.h"
+#include "cmd/narad/common/fallback.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/passwords.h"
 #include "pkg/base/quoting.h"
@@ -94,6 +95,12 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
   runtime_options.log.level = LogLevel::error;
   runtime_options.log.format = LogOptions::Format::text;
   runtime_options.log.fd = 2;
+  if (!other_contexts(args).empty()) {
+    RuntimeOptions probing = runtime_options;
+    probing.handle_signals = false;
+    Runtime probes(probing);
+    probes.run(fall_back_if_down(probes.env(), args, terminal, connection));
+  }
   Runtime runtime(runtime_options);
   client::ClientOptions client_options;
   client_options.pool.idle_max = options.connections;
@@ -121,7 +128,8 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
   }
   Env env = tls ? with_net(runtime.env(), *tls) : runtime.env();
   Client client(env, connection.server, connection.user, connection.password, client_options);
-  return runtime.run(run_body(Session{args, terminal, runtime.env(), client}, body, connection));
+  return runtime.run(
+      run_body(Session{args, terminal, runtime.env(), client, connection}, body, connection));
 }
 
 void print_json(Terminal& terminal, std::string_view body) {

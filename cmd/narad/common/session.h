@@ -3,6 +3,7 @@
 // and a client. run_session() owns the loop and the client, which live until the command returns.
 #include <string>
 
+#include "cmd/narad/common/contexts.h"
 #include "cmd/narad/common/terminal.h"
 #include "cmd/narad/parsing/parser.h"
 #include "pkg/client/client.h"
@@ -18,6 +19,7 @@ struct Session {
   Terminal& terminal;
   Env& env;
   Client& client;
+  const Connection& login;  // the server and the login that the client uses
 };
 
 struct SessionOptions {

@@ -95,12 +95,78 @@ TEST_F(ClusterSetup, LaterRuns_ReplaceNoFile) {
               ::testing::Not(::testing::HasSubstr("server n2")));
 }
 
+TEST_F(ClusterSetup, LaterRun_IsCompleteAndKeepsTheDescriptionAndTheContexts) {
+  succeeds(update({"--sqs", "--set", "http.contract=3", "--days", "2"}));
+  std::string contexts = read_text(dir_ / "prod/current/contexts.json");
+  const std::string password = read_text(dir_ / "prod/admin-password").substr(0, 32);
+  while (contexts.find(password) != contexts.npos)
+    contexts.replace(contexts.find(password), 32, "changed");
+  write_text(dir_ / "prod/current/contexts.json", contexts);
+  succeeds(update({"--remove", "n3", "--add", "--node", "n4=127.0.0.3"}));
+  EXPECT_EQ(std::filesystem::read_symlink(dir_ / "prod/current"), "update-2");
+  using ::testing::AllOf, ::testing::HasSubstr, ::testing::Not;
+  for (const std::string node : {"n1", "n4"}) {
+    EXPECT_THAT(read_text(dir_ / "prod/current/" + node + "/narad.json"),
+                AllOf(HasSubstr(":7944"), HasSubstr(R"("contract": 3)")));
+  }
+  EXPECT_THAT(read_text(dir_ / "prod/current/haproxy/haproxy.cfg"),
+              HasSubstr("server n4 127.0.0.3:7944"));
+  EXPECT_THAT(read_text(dir_ / "prod/current/cluster.json"), HasSubstr(R"("days": 2)"));
+  EXPECT_THAT(read_text(dir_ / "prod/current/contexts.json"),
+              AllOf(HasSubstr(R"("n4")"), Not(HasSubstr(R"("n3")")), Not(HasSubstr(password))));
+}
+
+TEST_F(ClusterSetup, ChangedDescription_IsInstalledBesideTheOperatorsSettings) {
+  const auto installs = [this](const char* said) {
+    EXPECT_THAT(narad(install("prod/current/n1")).out, ::testing::HasSubstr(said));
+  };
+  const auto shown = [this](const char* key) {
+    return narad({"config", "show", key, "--config", config_}).out;
+  };
+  installs("Start the node");
+  installs("changes nothing");
+  std::string own = read_text(config_) + "// mine\n";
+  write_text(config_, own.replace(own.find(R"("info")"), 6, R"("warn")"));
+  succeeds(update({"--renew"}));
+  installs("needs a reload");
+  succeeds(update({"--set", "log.level=debug", "--set", "topic.default_partitions=6"}));
+  installs(
+      "kept for log.level. --replace-config installs the bundle's.\nA running node needs a restart "
+      "for topic.default_partitions.");
+  EXPECT_EQ(shown("log.level") + shown("topic.default_partitions"), "warn\n6\n");
+  succeeds(update({"--unset", "topic.default_partitions"}));
+  installs("needs a restart");
+  EXPECT_EQ(shown("topic.default_partitions"), "3\n");
+  EXPECT_THAT(read_text(config_), ::testing::EndsWith("// mine\n"));
+  std::filesystem::permissions(dir_ / "root/etc/narad/node.key",
+                               std::filesystem::perms::others_read,
+                               std::filesystem::perm_options::add);
+  EXPECT_THAT(narad({"config", "check", "--config", config_}).err,
+              ::testing::HasSubstr("other users can read"));
+}
+
+TEST_F(ClusterSetup, EditedDescription_MayHaveCommentsButNoOtherId) {
+  const std::string path = dir_ / "prod/cluster.json", first = read_text(path);
+  const auto edit = [&](const std::string& from, const std::string& to) {
+    write_text(path, std::string(first).replace(first.find(from), from.size(), to));
+  };
+  edit("n2=", "n9=");
+  changes_nothing(update({"--renew"}), "the id of a node cannot change");
+  edit("n2=127.0.0.2", "n2=a b");
+  changes_nothing(update({"--renew"}), "line 5");
+  edit(R"("added": [],)", R"("added": [], // none)");
+  succeeds(update({"--renew"}));
+}
+
 TEST_F(ClusterSetup, InitThatCannotWork_WritesNothing) {
   changes_nothing(creation("prod"), "already holds a cluster");
   write_text(dir_ / "ca.key", "the user's");
   changes_nothing(creation("."), "./ca.key exists");
   changes_nothing(update({"--add", "--node", "n1=127.0.0.9"}), "already has a node n1");
   changes_nothing(update({"--remove", "n1"}), "at least three");
+  changes_nothing(update({"--set", "http.contrat=3"}), "no setting");
+  changes_nothing(update({"--set", "http.contract=three"}), "http.contract: expected");
+  changes_nothing(update({"--set", "sqs.addr=:1"}), "is generated");
   changes_nothing(update({"--finish-rotation"}), "no rotation");
   changes_nothing(update({"--renew", "--trusted-proxy", "lb"}), "write an IP address");
   changes_nothing(update({"--renew", "--add"}), "only one of", 2);

@@ -1,6 +1,7 @@
 // `narad config check` and `narad config show`, which read a node's settings without running it.
 #include <algorithm>
 #include <filesystem>
+#include <set>
 
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/session.h"
@@ -86,6 +87,16 @@ std::vector<std::string> warnings_of(const Config& config) {
     warnings.emplace_back("the cluster secret is short; generate one with: openssl rand -hex 32");
   }
   std::error_code ec;
+  const Config::Security& security = config.security;
+  for (const std::string& file :
+       std::set{http.tls_key_file, security.cluster_tls_key_file, config.cluster.secret_file,
+                config.cluster.previous_secret_file, security.admin_password_file,
+                security.access_key_secret_file, config.tiering.credentials_file}) {
+    const std::filesystem::file_status status = std::filesystem::status(file, ec);
+    if (!ec && (status.permissions() & std::filesystem::perms::others_read) !=
+                   std::filesystem::perms::none)
+      warnings.push_back(cat("other users can read ", file, "; run chmod o-r on it"));
+  }
   const auto audit = std::filesystem::path(config.audit.file).parent_path();
   if (!audit.empty() && !std::filesystem::is_directory(audit, ec)) {
     warnings.push_back(

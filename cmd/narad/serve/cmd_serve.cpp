@@ -127,6 +127,7 @@ struct Serving {
         certificates(c),
         sources(std::move(l)),
         greeting(std::move(g)),
+        started_with(config),
         node(env, std::move(config), std::move(options)),
         loops(env, node.metrics(), executors_of(runtime.io_loops())),
         ended(env),
@@ -136,6 +137,7 @@ struct Serving {
   Certificates& certificates;
   SettingSources sources;
   Greeting greeting;
+  const Config started_with;
   node::Node node;
   monitor::LoopWatch loops;
   const ServiceManager manager{
@@ -174,6 +176,10 @@ Task<void> reload(Serving& s) {
   co_await s.certificates.reload(fresh.value());
   if (auto reloaded = co_await s.node.reload(); !reloaded) {
     NARAD_LOG_ERROR(s.env.log, "reload is incomplete", {"error", reloaded.error()});
+  }
+  for (const std::string& setting : changes_that_need_a_restart(s.started_with, fresh.value())) {
+    NARAD_LOG_WARN(s.env.log, "a changed setting was not applied; it needs a restart",
+                   {"setting", setting});
   }
   NARAD_LOG_INFO(s.env.log, "settings reloaded", {"log_level", fresh.value().log.level});
 }

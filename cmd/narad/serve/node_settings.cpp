@@ -40,4 +40,24 @@ Result<Config> SettingSources::load(std::vector<SettingValue>* values) const {
   return load_config(all, values);
 }
 
+std::vector<std::string> changes_that_need_a_restart(const Config& running, const Config& fresh) {
+  std::vector<std::string> names;
+  const std::vector<SettingInfo> before = describe_settings(running),
+                                 after = describe_settings(fresh);
+  for (std::size_t i = 0; i < before.size(); ++i) {
+    const std::string &name = before[i].path, &was = before[i].default_value,
+                      &is = after[i].default_value;
+    // A reload replaces certificates, but turns no TLS on or off.
+    const bool certificate = name.find("tls_") != name.npos || name == "tiering.ca_file";
+    if (was != is && name != "log.level" && (!certificate || was.empty() || is.empty()))
+      names.push_back(name);
+  }
+  if (running.cluster.secret != fresh.cluster.secret) names.emplace_back("the cluster secret");
+  if (running.cluster.previous_secret != fresh.cluster.previous_secret)
+    names.emplace_back("the previous cluster secret");
+  if (running.security.access_key_secret != fresh.security.access_key_secret)
+    names.emplace_back("the master secret of access keys");
+  return names;
+}
+
 }  // namespace narad::cli

@@ -17,4 +17,7 @@ struct SettingSources {
   ConfigInput input;
 };
 
+// Returns the settings and secrets that differ, apart from those that a reload applies. Pure.
+std::vector<std::string> changes_that_need_a_restart(const Config& running, const Config& fresh);
+
 }  // namespace narad::cli

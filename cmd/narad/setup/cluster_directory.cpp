@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <set>
@@ -51,6 +52,37 @@ Result<void> create_private_directory(const std::string& path) {
   return create_private_directory(path);
 }
 
+// An operator may have saved a password in the file of any run.
+Result<ContextStore> newest_contexts(const std::vector<std::string>& runs) {
+  std::string newest;
+  auto newest_time = std::filesystem::file_time_type::min();
+  for (const std::string& run : runs) {
+    std::error_code ec;
+    const auto time = std::filesystem::last_write_time(run + "/contexts.json", ec);
+    if (ec || time < newest_time) continue;
+    newest = run;
+    newest_time = time;
+  }
+  return newest.empty() ? ContextStore() : load_contexts(newest + "/contexts.json");
+}
+
+// Each node got a bundle in the run that added it. The proxy's file names it even if that was moved
+// away.
+Result<void> check_ids(const Description& cluster, const std::vector<std::string>& runs) {
+  for (const NodeDescription& node : cluster.nodes) {
+    const auto has_it = [&](const std::string& run) {
+      const auto proxy = read_whole(run + "/haproxy/haproxy.cfg", kStateFileBytesMax);
+      return is_taken(cat(run, '/', node.id)) ||
+             (proxy && proxy.value().find(cat("server ", node.id, ' ')) != std::string::npos);
+    };
+    if (std::ranges::any_of(runs, has_it)) continue;
+    return bad_input(
+        cat("no run has written a node ", node.id,
+            ", and the id of a node cannot change: restore the file, and use --add and --remove"));
+  }
+  return ok();
+}
+
 }  // namespace
 
 std::string secret_text(const std::string& secret) { return secret.empty() ? "" : secret + "\n"; }
@@ -62,16 +94,20 @@ Result<ClusterState> read_cluster_state(const std::string& out) {
         cat(out,
             " has no cluster.json and ca.pem; give the --out of the first narad cluster init"));
   }
-  std::string latest = out;
+  std::vector<std::string> runs{out};
   NARAD_TRY(const auto numbers, update_numbers(out));
   for (const std::uint32_t number : numbers) {
     std::string update = update_directory(out, number);
-    if (is_taken(update + "/cluster.json")) latest = std::move(update);
+    if (is_taken(update + "/cluster.json")) runs.push_back(std::move(update));
   }
-  NARAD_TRY(std::string text, read_whole(latest + "/cluster.json", kStateFileBytesMax));
-  auto description = decode_description(std::move(text));
+  const std::string& latest = runs.back();
+  NARAD_TRY(const std::string text, read_whole(latest + "/cluster.json", kStateFileBytesMax));
+  auto description = decode_description(text);
   if (!description) return description.error().with_context(latest + "/cluster.json");
+  if (auto known = check_ids(description.value(), runs); !known)
+    return known.error().with_context(latest + "/cluster.json");
   ClusterState state{std::move(description).value()};
+  NARAD_TRY(state.contexts, newest_contexts(runs));
   NARAD_TRY(state.authority.certificate, read_whole(out + "/ca.pem", kStateFileBytesMax));
   NARAD_TRY(state.authority.key, read_whole(out + "/ca.key", kStateFileBytesMax));
   NARAD_TRY(state.admin_password, stored_secret(out + "/admin-password"));
@@ -92,8 +128,8 @@ std::string update_directory(const std::string& out, std::uint64_t number) {
 
 Result<void> write_run(const std::string& directory, const ClusterState& state, bool first,
                        std::vector<NewFile> files) {
+  files.push_back({"ca.pem", state.authority.certificate});
   if (first) {
-    files.push_back({"ca.pem", state.authority.certificate});
     files.push_back({"ca.key", state.authority.key, true});
     files.push_back({"admin-password", secret_text(state.admin_password), true});
     files.push_back({"access-key-secret", secret_text(state.access_key_secret), true});
@@ -121,6 +157,20 @@ Result<void> write_run(const std::string& directory, const ClusterState& state, 
     NARAD_TRY(create_file(path, file.content, {file.secret ? 0600u : 0644u}));
   }
   return ok();
+}
+
+Result<std::string> link_current(const std::string& out, std::uint64_t update) {
+  const std::string link = out + "/current", temporary = out + "/.current";
+  std::error_code ec;
+  if (is_taken(link) && !std::filesystem::is_symlink(link, ec))
+    return update == 0 ? out : update_directory(out, update);
+  if (std::filesystem::is_symlink(temporary, ec)) std::filesystem::remove(temporary, ec);
+  std::filesystem::create_directory_symlink(update == 0 ? "." : cat(kUpdatePrefix, update),
+                                            temporary, ec);
+  if (!ec) std::filesystem::rename(temporary, link, ec);
+  if (ec) return Error::system(ec.value(), cat("create ", link));
+  NARAD_TRY(sync_parent_directory(link));
+  return link;
 }
 
 }  // namespace narad::cli::setup

@@ -1,9 +1,11 @@
 #pragma once
 // Reads and writes the directory of `narad cluster init --out`. The first run writes into the
-// directory itself, and each later one into a new subdirectory, update-N. All calls block.
+// directory itself, and each later one into a new subdirectory, update-N. The link `current` names
+// the newest. All calls block.
 #include <string>
 #include <vector>
 
+#include "cmd/narad/common/contexts.h"
 #include "cmd/narad/setup/authority.h"
 #include "cmd/narad/setup/description.h"
 
@@ -19,6 +21,7 @@ struct ClusterState {
   // These two are stored by each run. The previous secret is empty except during a rotation.
   std::string secret = {};
   std::string previous_secret = {};
+  ContextStore contexts = {};  // of the contexts.json that was changed last, in any run
 };
 
 struct NewFile {
@@ -40,5 +43,8 @@ std::string update_directory(const std::string& out, std::uint64_t number);
 // nothing if one of the names is taken. `first` says that this is the cluster's first run.
 Result<void> write_run(const std::string& directory, const ClusterState& state, bool first,
                        std::vector<NewFile> files);
+// Points `current` at that update, or at `out` itself for 0. Returns the link's path, or the
+// update's if something else has that name.
+Result<std::string> link_current(const std::string& out, std::uint64_t update);
 
 }  // namespace narad::cli::setup

@@ -8,16 +8,18 @@
 #include "cmd/narad/setup/cluster_directory.h"
 #include "cmd/narad/setup/commands.h"
 #include "cmd/narad/setup/generated_files.h"
+#include "internal/operations/findings/alert_watch.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/env/real/system.h"
+#include "pkg/objstore/sha256.h"
 
 namespace narad::cli {
 namespace setup {
 namespace {
 
-enum class InitMode : std::uint8_t { create, add, remove, renew, rotate, finish_rotation };
+enum class InitMode : std::uint8_t { create, change, add, remove, renew, rotate, finish_rotation };
 
 constexpr std::pair<InitMode, std::string_view> kInitModeFlags[] = {
     {InitMode::add, "add"},
@@ -39,25 +41,24 @@ struct InitRun {
   std::vector<NodeDescription> given_nodes;
   ClusterState state;
   UnixMillis now{0};
-  std::chrono::days lifetime{0};
   UnixMillis expires{0};  // of the new certificates
-
-  std::vector<NodeDescription> bundled_nodes() const {
-    const bool only_given = mode == InitMode::add || mode == InitMode::remove;
-    return only_given ? given_nodes : state.description.nodes;
-  }
+  std::string current;    // the path under which the newest run is found
 };
 
 Result<InitRun> read_init_arguments(const Arguments& args) {
   InitRun run;
   for (const auto& [mode, flag] : kInitModeFlags) {
     if (mode == InitMode::remove ? !args.given(flag) : !args.flag(flag)) continue;
+    if (run.mode == InitMode::add && mode == InitMode::remove) continue;  // a replacement
     if (run.mode != InitMode::create) {
       return refuse(
-          "give only one of --add, --remove, --renew, --rotate-secret and --finish-rotation");
+          "give only one of --add or --remove, --renew, --rotate-secret and --finish-rotation");
     }
     run.mode = mode;
   }
+  if (run.mode == InitMode::create && !args.given("node") &&
+      (args.given("set") || args.given("unset") || args.given("sqs")))
+    run.mode = InitMode::change;
   run.out = args.text("out");
   if (run.out.empty()) return refuse("--out is required: name the directory for the files");
   while (run.out.size() > 1 && run.out.ends_with('/')) run.out.pop_back();
@@ -79,7 +80,6 @@ Result<InitRun> read_init_arguments(const Arguments& args) {
     run.given_nodes.push_back(std::move(node));
   }
   run.now = RealClock().wall_millis();
-  run.lifetime = std::chrono::days(args.integer("days"));
   return run;
 }
 
@@ -98,11 +98,11 @@ Result<void> update_state(InitRun& run, const Arguments& args) {
   NARAD_TRY(run.update, next_update(run.out));
   run.directory = update_directory(run.out, run.update);
   ClusterState& state = run.state;
-  for (const NodeDescription& node : run.given_nodes) {
-    NARAD_TRY(add_node(state.description, node));
-  }
   for (const std::string& id : args.list("remove")) {
     NARAD_TRY(remove_node(state.description, id));
+  }
+  for (const NodeDescription& node : run.given_nodes) {
+    NARAD_TRY(add_node(state.description, node));
   }
   if (run.mode == InitMode::rotate) {
     if (!state.previous_secret.empty()) {
@@ -119,14 +119,29 @@ Result<void> update_state(InitRun& run, const Arguments& args) {
   return ok();
 }
 
+// Keeps the logins and the further contexts that the operator has saved.
 ContextStore contexts_of(const InitRun& run) {
-  const std::string ca_file = std::filesystem::absolute(run.out + "/ca.pem");
-  const auto connection = [&](const HostPort& at) {
-    return Connection{cat("https://", at.text()), "admin", run.state.admin_password, ca_file};
-  };
   const Description& cluster = run.state.description;
-  ContextStore store{cluster.nodes.front().id, {{"proxy", connection(cluster.proxy)}}};
-  for (const NodeDescription& node : cluster.nodes) store.contexts[node.id] = connection(node.http);
+  ContextStore store = run.state.contexts;
+  Connection login{"", "admin", run.state.admin_password};
+  std::map<std::string, HostPort> servers{{"proxy", cluster.proxy}};
+  for (const NodeDescription& node : cluster.nodes) servers[node.id] = node.http;
+  const bool selects_own =
+      servers.contains(store.current) || std::ranges::count(cluster.removed, store.current) > 0;
+  if (selects_own && store.contexts.contains(store.current)) login = store.contexts[store.current];
+  for (const std::string& id : cluster.removed) store.contexts.erase(id);
+  const std::string ca_file = std::filesystem::absolute(run.out + "/ca.pem");
+  const std::string id =
+      objstore::to_hex(objstore::sha256(as_bytes(run.state.authority.certificate)));
+  for (const auto& [name, at] : servers) {
+    Connection& context = store.contexts.try_emplace(name, login).first->second;
+    context.server = cat("https://", at.text());
+    context.cluster = id.substr(0, 16);
+    // The operator's own CA stays, but not the path of a directory that has moved.
+    std::error_code ec;
+    if (!std::filesystem::exists(context.ca_file, ec)) context.ca_file = ca_file;
+  }
+  if (!store.contexts.contains(store.current)) store.current = cluster.nodes.front().id;
   return store;
 }
 
@@ -134,9 +149,10 @@ Result<std::vector<NewFile>> files_of_run(InitRun& run) {
   const ClusterState& state = run.state;
   const Description& cluster = state.description;
   const std::string& ca = state.authority.certificate;
+  const std::chrono::days lifetime(cluster.days);
   NARAD_TRY(const Issued proxy,
             issue_certificate(state.authority,
-                              {"Narad proxy", proxy_hosts(cluster), false, run.lifetime}, run.now));
+                              {"Narad proxy", proxy_hosts(cluster), false, lifetime}, run.now));
   run.expires = proxy.expires;
   std::vector<NewFile> files = {
       {"contexts.json", encode_contexts(contexts_of(run)), true},
@@ -144,12 +160,12 @@ Result<std::vector<NewFile>> files_of_run(InitRun& run) {
       {"haproxy/narad-proxy.pem", proxy.pair.certificate + proxy.pair.key, true},
       {"haproxy/narad-ca.pem", ca},
       {"prometheus/prometheus.yml", prometheus_config(cluster)},
-      {"prometheus/narad-alerts.yml", std::string(alert_rules())},
+      {"prometheus/narad-alerts.yml", std::string(findings::alert_rules())},
       {"prometheus/narad-ca.pem", ca}};
-  for (const NodeDescription& node : run.bundled_nodes()) {
-    NARAD_TRY(const Issued issued,
-              issue_certificate(state.authority, {node.id, node_hosts(node), true, run.lifetime},
-                                run.now));
+  for (const NodeDescription& node : cluster.nodes) {
+    NARAD_TRY(
+        const Issued issued,
+        issue_certificate(state.authority, {node.id, node_hosts(node), true, lifetime}, run.now));
     const std::string& id = node.id;
     files.insert(files.end(),
                  {{id + "/narad.json", node_config(cluster, node)},
@@ -166,17 +182,18 @@ Result<std::vector<NewFile>> files_of_run(InitRun& run) {
 }
 
 std::string steps_on_each_node(const InitRun& run) {
-  const auto nodes = run.bundled_nodes();
-  if (nodes.empty()) return "";
-  const bool restarts = run.mode == InitMode::rotate || run.mode == InitMode::finish_rotation;
-  std::string text =
-      cat("\nCopy each bundle to its machine, and run there",
-          restarts ? ", one node at a time" : "", ":\n", "  sudo narad config install ",
-          nodes.size() == 1 ? nodes.front().id : "BUNDLE", "\n  sudo systemctl ",
-          restarts                      ? "restart"
-          : run.mode == InitMode::renew ? "reload"
-                                        : "enable --now",
-          " narad\n");
+  if (run.mode == InitMode::remove) return "";
+  const bool adds = run.mode == InitMode::add;
+  const bool restarts = run.mode != InitMode::create && !adds && run.mode != InitMode::renew;
+  std::string text = cat("\nCopy ", adds ? "the bundle of each new node" : "each bundle",
+                         " to its machine, and run there", restarts ? ", one node at a time" : "",
+                         ":\n", "  sudo narad config install ",
+                         run.given_nodes.size() == 1 ? run.given_nodes.front().id : "BUNDLE",
+                         "\n  sudo systemctl ",
+                         restarts                      ? "restart"
+                         : run.mode == InitMode::renew ? "reload"
+                                                       : "enable --now",
+                         " narad\n");
   if (run.mode == InitMode::rotate) {
     text += cat("\nWhen every node has restarted:\n  narad cluster init --finish-rotation --out ",
                 shell_path(run.out), "\n");
@@ -187,37 +204,50 @@ std::string steps_on_each_node(const InitRun& run) {
 std::string init_summary(const InitRun& run) {
   const Description& cluster = run.state.description;
   std::vector<std::string> ids;
-  for (const NodeDescription& node : run.bundled_nodes()) ids.push_back(node.id);
-  std::string text = cat("Wrote to ", run.directory, ":\n");
-  if (!ids.empty())
-    text += cat(ids.size() == 1 ? "  the bundle " : "  the bundles ", joined(ids), "\n");
-  text += cat(
-      "  haproxy, which serves https://", cluster.proxy.text(),
-      "\n  prometheus\n  contexts.json, for the CLI\n",
-      ids.empty() ? "The proxy's new certificate expires on " : "The new certificates expire on ",
-      format_rfc3339(run.expires).substr(0, 10), ".\n", steps_on_each_node(run));
-  if (run.mode == InitMode::create) {
-    text += cat("\nThen, on this machine:\n  export NARAD_CONFIG_DIR=",
-                shell_quote(std::filesystem::absolute(run.out).string()),
-                "\n  narad cluster doctor\n\nKeep ", run.out,
-                " private, and back it up. It holds the CA's key and the admin's password.\n");
-  } else if (run.mode == InitMode::renew) {
-    text += "\nIf you use HAProxy, give it its new files too, and reload it.\n";
-  } else if (run.mode == InitMode::add || run.mode == InitMode::remove) {
-    text += "\nGive HAProxy and Prometheus their new files, and reload them. For the CLI:\n";
-    text += cat("  export NARAD_CONFIG_DIR=",
-                shell_quote(std::filesystem::absolute(run.directory).string()), '\n');
+  ids.reserve(cluster.nodes.size());
+  for (const NodeDescription& node : cluster.nodes) ids.push_back(node.id);
+  std::string text =
+      cat("Wrote to ", run.directory, ":\n  the bundles ", joined(ids),
+          "\n  haproxy, which serves https://", cluster.proxy.text(),
+          cluster.sqs ? cat(", and SQS at https://", cluster.sqs_proxy().text()) : "",
+          "\n  prometheus\n  contexts.json, for the CLI\nThe new certificates expire on ",
+          format_rfc3339(run.expires).substr(0, 10), ".\n", steps_on_each_node(run));
+  const std::string use_contexts = cat(
+      "  export NARAD_CONFIG_DIR=", shell_quote(std::filesystem::absolute(run.current).string()),
+      '\n');
+  if (run.mode != InitMode::create)
+    return cat(text,
+               "\nGive HAProxy and Prometheus their new files, and reload them. For the CLI:\n",
+               use_contexts);
+  return cat(text, "\nThen, on this machine:\n", use_contexts, "  narad cluster doctor\n\nKeep ",
+             run.out,
+             " private, and back it up. It holds the CA's key and the admin's password.\n");
+}
+
+Result<void> apply_settings(Description& cluster, const Arguments& args) {
+  if (args.given("sqs")) cluster.sqs = args.flag("sqs");
+  if (args.given("days")) cluster.days = static_cast<std::uint32_t>(args.integer("days"));
+  for (const std::string& key : args.list("unset")) {
+    NARAD_TRY(unset_setting(cluster, key));
   }
-  return text;
+  for (const std::string& assignment : args.list("set")) {
+    if (auto set = set_setting(cluster, assignment); !set)
+      return set.error().with_context(cat("--set ", assignment));
+  }
+  return ok();
 }
 
 Result<void> carry_out_init(InitRun& run, const Arguments& args) {
   const bool first = run.mode == InitMode::create;
   NARAD_TRY(first ? create_state(run) : update_state(run, args));
   NARAD_TRY(set_proxy(run.state.description, args.text("proxy"), args.list("trusted-proxy")));
+  NARAD_TRY(apply_settings(run.state.description, args));
   NARAD_TRY(check_description(run.state.description));
+  NARAD_TRY(check_settings(run.state.description));
   NARAD_TRY(std::vector<NewFile> files, files_of_run(run));
-  return write_run(run.directory, run.state, first, std::move(files));
+  NARAD_TRY(write_run(run.directory, run.state, first, std::move(files)));
+  NARAD_TRY(run.current, link_current(run.out, run.update));
+  return ok();
 }
 
 int cluster_init(const Arguments& args, Terminal& terminal) {
@@ -238,14 +268,12 @@ int cluster_init(const Arguments& args, Terminal& terminal) {
                            " has a port below 1024, which the systemd service may open only if you "
                            "give it CAP_NET_BIND_SERVICE"));
   }
+  if (const std::string warning = zone_warning(run.state.description); !warning.empty())
+    complain(terminal, cat("warning: ", warning));
   if (args.given("proxy") && run.state.description.trusted_proxies.empty()) {
     complain(terminal,
              "notice: the nodes will see the proxy's address instead of each client's, because its "
              "IP address is unknown; name it in http.trusted_proxies, or with --trusted-proxy");
-  } else if (run.mode == InitMode::renew && (args.given("proxy") || args.given("trusted-proxy"))) {
-    complain(terminal,
-             "notice: a node keeps its narad.json; to change http.trusted_proxies, install with "
-             "--replace-config and restart it");
   }
   return 0;
 }
@@ -269,11 +297,14 @@ CommandSpec cluster_init_command() {
               "follow, each after a comma:\n\n"
               "- zone=ZONE: the node's rack or availability zone.\n"
               "- cluster-port=PORT: the port for other nodes. The default is the one after PORT.\n"
+              "- sqs-port=PORT: the port for SQS. The default is the one after the cluster port.\n"
               "- name=HOST: a further name or address for its certificate. It can be repeated.\n\n"
               "No file is ever replaced. A later run with the same --out, and with --add, "
-              "--remove, --renew, --rotate-secret or --finish-rotation, writes to a new directory "
-              "in it: update-1, update-2 and so on. Every bundle is complete, so a node needs only "
-              "its newest one. The CA's key is in no bundle.",
+              "--remove, --renew, --rotate-secret, --finish-rotation, --sqs, --set or --unset, "
+              "writes a complete set to a new directory in it: update-1, update-2 and so on. The "
+              "link current names the newest. "
+              "A later run keeps the passwords and contexts that you have saved. The CA's key is "
+              "in no bundle.",
           .flags = {{"out", 0, text, "", "DIR", "directory of the cluster's files (required)"},
                     {"node", 0, list, "", "ID=HOST",
                      "a node; give at least three, or with --add the new ones"},
@@ -283,10 +314,18 @@ CommandSpec cluster_init_command() {
                     {"trusted-proxy", 0, list, "", "ADDRESS",
                      "IP address or network from which a proxy calls the nodes (default: that of "
                      "--proxy, if it is an IP address)"},
-                    {"days", 0, integer, "365", "N", "lifetime of the new certificates", 1, 3650},
+                    {"sqs", 0, boolean, "false", "",
+                     "serve SQS on every node, and on the port after that of the proxy; later runs "
+                     "keep this until --sqs=false"},
+                    {"set", 0, list, "", "KEY=VALUE",
+                     "give every node this setting; later runs keep it"},
+                    {"unset", 0, list, "", "KEY", "remove a setting of an earlier --set"},
+                    {"days", 0, integer, "365", "N",
+                     "lifetime of the new certificates; later runs keep it", 1, 3650},
                     {"add", 0, boolean, "false", "", "write bundles for further nodes"},
                     {"remove", 0, list, "", "ID",
-                     "leave a decommissioned node out of the generated files"},
+                     "leave a dead or decommissioned node out of the generated files; with --add, "
+                     "a new node may take its address"},
                     {"renew", 0, boolean, "false", "", "write bundles with new certificates"},
                     {"rotate-secret", 0, boolean, "false", "",
                      "write bundles with a new cluster secret, which also accept the current one"},

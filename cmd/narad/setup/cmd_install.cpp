@@ -13,6 +13,7 @@
 #include "cmd/narad/serve/config_check.h"
 #include "cmd/narad/serve/node_settings.h"
 #include "cmd/narad/setup/commands.h"
+#include "cmd/narad/setup/config_merge.h"
 #include "cmd/narad/setup/generated_files.h"
 #include "cmd/narad/setup/install_rules.h"
 #include "internal/storage/datadir/identity_file.h"
@@ -52,11 +53,13 @@ struct Installation {
   std::string config_text;  // of the bundle, as it was written
   Config config;            // of the bundle, with the paths that it will have
   bool keeps_config = false;
-  bool config_differs = false;  // the one that is kept, from the bundle's
+  std::optional<MergedConfig> merged;  // if the node's own configuration is kept
   SharedFiles installed, offered;
 
   std::string directory() const { return cat(root, kConfigDirectory); }
   std::string config_path() const { return directory() + "/narad.json"; }
+  // The configuration of the installed bundle, from which the operator's changes are told.
+  std::string former_path() const { return directory() + "/narad.json.bundle"; }
   // Returns the bundle's configuration, with the bundle's files in `files_directory`.
   std::string config_with(const std::string& files_directory) const {
     std::vector<PathChange> changes;
@@ -140,6 +143,21 @@ Result<void> read_bundle(Installation& in) {
   return refuse(cat("the bundle cannot work on this machine: ", joined(problems, "; ")));
 }
 
+Result<void> merge_with_own(Installation& in, const std::string& own) {
+  NARAD_TRY(const std::string former, read_if_present(in.former_path()));
+  auto merged = merge_config(own, former.empty() ? std::nullopt : std::optional(former),
+                             in.config_with(in.directory()));
+  const auto config =
+      merged ? load_with_bundle(in, merged.value().text, in.config_path()) : merged.error();
+  if (!config) {
+    return refuse(cat("the bundle's settings do not fit the node's own: ", config.error().text(),
+                      ". To replace the file, give --replace-config"));
+  }
+  in.config = config.value();
+  in.merged = std::move(merged).value();
+  return ok();
+}
+
 // Decides what becomes of the node's narad.json. One without peers is taken for the package's.
 Result<void> examine_config(Installation& in, bool replace) {
   NARAD_TRY(const std::string text, read_if_present(in.config_path()));
@@ -155,9 +173,7 @@ Result<void> examine_config(Installation& in, bool replace) {
         return refuse(cat("cannot keep ", in.config_path(), ": ", why,
                           ". To replace the file, give --replace-config"));
       }
-      in.config = installed.value();
-      in.config_differs = true;
-      return ok();
+      return merge_with_own(in, text);
     }
   }
   return ok();
@@ -224,9 +240,46 @@ Result<void> write_installation(const Installation& in, Terminal& terminal) {
     }
     NARAD_TRY(replace_file(path, in.files.at(file.name), file.secret ? secret : FileAccess{0644}));
   }
-  if (in.keeps_config) return ok();
-  NARAD_TRY(save_former(in.config_path(), secret, terminal));
-  return replace_file(in.config_path(), in.config_with(in.directory()), {0644});
+  const std::string offered = in.config_with(in.directory());
+  if (!in.keeps_config || (in.merged && !in.merged->changed.empty())) {
+    if (!in.merged) {
+      NARAD_TRY(save_former(in.config_path(), secret, terminal));
+    }
+    NARAD_TRY(replace_file(in.config_path(), in.merged ? in.merged->text : offered, {0644}));
+  }
+  // This comes last, so that an interrupted installation applies its changes when it is repeated.
+  return replace_file(in.former_path(), offered, {0644});
+}
+
+// Says what has changed, and what a running node needs in order to use it.
+std::string next_step(const Installation& in, bool new_certificate) {
+  if (in.installed.ca.empty()) return "Start the node.\n";
+  std::string text;
+  std::vector<std::string> restart_for;
+  bool reload = new_certificate;
+  if (in.merged && !in.merged->changed.empty())
+    text += cat("Changed in narad.json: ", joined(in.merged->changed), ".\n");
+  if (in.merged && !in.merged->kept.empty()) {
+    text += cat("The node's own values were kept for ", joined(in.merged->kept),
+                ". --replace-config installs the bundle's.\n");
+  }
+  for (const std::string& key : in.merged ? in.merged->changed : std::vector<std::string>()) {
+    reload = reload || key == "log.level";
+    // A member learns of the other members from the cluster.
+    if (key != "log.level" && !key.starts_with("cluster.peers") &&
+        key != "cluster.initial_members" && key != "cluster.advertise_addr")
+      restart_for.push_back(key);
+  }
+  if (!in.keeps_config) restart_for.emplace_back("the new narad.json");
+  if (in.installed.secret != in.offered.secret ||
+      in.installed.previous_secret != in.offered.previous_secret ||
+      in.installed.access_key_secret != in.offered.access_key_secret) {
+    restart_for.emplace_back("the secrets");
+  }
+  if (!restart_for.empty())
+    return cat(text, "A running node needs a restart for ", joined(restart_for), ".\n");
+  return cat(text, reload ? "A running node needs a reload.\n"
+                          : "This changes nothing for a running node.\n");
 }
 
 Result<void> prepare_installation(Installation& in, const Arguments& args) {
@@ -260,6 +313,8 @@ int config_install(const Arguments& args, Terminal& terminal) {
     complain(terminal, "nothing was changed");
     return kRefused;
   }
+  const auto certificate = read_if_present(in.directory() + "/node.pem");
+  const bool new_certificate = !certificate || certificate.value() != in.files["node.pem"];
   if (const auto written = write_installation(in, terminal); !written) {
     complain(terminal, cat(written.error().text(), "; correct that, and install the bundle again"));
     return kRefused;
@@ -269,11 +324,7 @@ int config_install(const Arguments& args, Terminal& terminal) {
       terminal,
       cat("Installed the ", update == 0 ? "first " : "", "bundle of ", in.config.cluster.node_id,
           update == 0 ? "" : cat(" from update-", update), " in ", in.directory(), ".\n"));
-  if (in.config_differs) {
-    print_out(terminal,
-              "The node's own narad.json was kept. It differs from the bundle's, which "
-              "--replace-config installs.\n");
-  }
+  print_out(terminal, next_step(in, new_certificate));
   return check_config_file(in.config_path(), terminal);
 }
 
@@ -293,7 +344,10 @@ CommandSpec config_install_command() {
           "narad config check. Only root and the node's user can read the secrets. A running node "
           "loads new certificates on SIGHUP, and a new cluster secret when it restarts.\n\n"
           "A narad.json that already configures this node as a member of a cluster is kept, with "
-          "your changes. One without peers, such as the package's, is replaced, and saved as "
+          "your changes and comments. It gets the settings that have changed since the last "
+          "bundle, unless you have changed them too. The command says whether a running node needs "
+          "a reload or a restart. A file without peers, such as the package's, is replaced, and "
+          "saved as "
           "narad.json.old-N.\n\n"
           "Nothing is changed if the bundle belongs to another cluster or node, if it is older "
           "than the installed one or does not accept the node's current cluster secret, or if the "

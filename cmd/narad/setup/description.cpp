@@ -5,10 +5,11 @@
 #include <map>
 #include <set>
 
+#include "internal/core/config/config.h"
 #include "internal/core/config/names.h"
 #include "pkg/base/ip_address.h"
 #include "pkg/base/text.h"
-#include "pkg/json/fields.h"
+#include "pkg/json/relaxed.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
@@ -18,7 +19,19 @@ namespace {
 constexpr std::uint16_t kNodePortDefault = 7942;
 constexpr std::size_t kNodesMin = 3;
 constexpr std::size_t kIdBytesMax = 64;  // of a zone, and of the common name of a certificate
-constexpr std::uint64_t kDescriptionVersion = 1;
+// Version 2 is written only if it is needed, because an earlier release would drop its members.
+constexpr std::uint64_t kDescriptionVersionMax = 2;
+constexpr std::uint32_t kDaysMax = 3650;
+
+// These follow from the nodes and from the files of a bundle. An entry matches as a prefix.
+constexpr std::string_view kGeneratedKeys[] = {"http.addr",
+                                               "http.tls_",
+                                               "http.trusted_proxies",
+                                               "sqs.addr",
+                                               "cluster.",
+                                               "security.cluster_tls_",
+                                               "security.admin_password_file",
+                                               "security.access_key_secret_file"};
 
 // A node's id is the name of its bundle and of its context, so it must differ from these.
 constexpr std::array<std::string_view, 11> kReservedIds = {
@@ -89,15 +102,18 @@ Result<void> apply_node_option(NodeDescription& node, std::string_view option) {
     node.names.push_back(std::move(name));
   } else if (key == "cluster-port" && node.cluster_port == 0) {
     NARAD_TRY(node.cluster_port, parse_port(value));
+  } else if (key == "sqs-port" && node.sqs_port == 0) {
+    NARAD_TRY(node.sqs_port, parse_port(value));
   } else if (key == "zone" && node.zone.empty()) {
     if (!is_plain_word(value, "._-")) {
       return bad_input("a zone has up to 64 letters, digits, '.', '_' or '-', such as eu-west-1a");
     }
     node.zone = value;
   } else {
-    return bad_input(cat("\"", option,
-                         "\" is unknown or repeated; the options are zone=ZONE, cluster-port=PORT "
-                         "and name=HOST, and each node needs a --node of its own"));
+    return bad_input(cat(
+        "\"", option,
+        "\" is unknown or repeated; the options are zone=ZONE, cluster-port=PORT, sqs-port=PORT "
+        "and name=HOST, and each node needs a --node of its own"));
   }
   return ok();
 }
@@ -129,6 +145,7 @@ Result<NodeDescription> parse_node_parts(std::string_view text) {
 
 std::string node_argument(const NodeDescription& node) {
   std::string text = cat(node.id, '=', node.http.text(), ",cluster-port=", node.cluster_port);
+  if (node.sqs_port != 0) text += cat(",sqs-port=", node.sqs_port);
   if (!node.zone.empty()) text += cat(",zone=", node.zone);
   for (const std::string& name : node.names) text += cat(",name=", name);
   return text;
@@ -138,6 +155,52 @@ void write_texts(json::Writer& w, std::string_view name, const std::vector<std::
   w.key(name).begin_array();
   for (const std::string& text : texts) w.value(text);
   w.end_array();
+}
+
+Result<void> read_texts(json::Value value, std::vector<std::string>& out) {
+  for (std::size_t i = 0; value.is(json::Kind::array) && i < value.size(); ++i) {
+    if (value.element(i).is(json::Kind::string)) out.emplace_back(value.element(i).as_string());
+  }
+  if (value.is(json::Kind::array) && out.size() == value.size()) return ok();
+  return bad_input("expected an array of strings");
+}
+
+// On an error, `at` is the value that caused it.
+Result<void> read_description_member(Description& cluster, const json::Member& m, json::Value& at) {
+  const json::Value v = m.value;
+  const auto number = v.is(json::Kind::number) ? v.as_uint64().value_or(0) : 0;
+  if (m.name == "added") return read_texts(v, cluster.added);
+  if (m.name == "removed") return read_texts(v, cluster.removed);
+  if (m.name == "trusted_proxies") return read_texts(v, cluster.trusted_proxies);
+  if (m.name == "version") {
+    if (number == 0 || number > kDescriptionVersionMax)
+      return bad_input("it is unknown; use the release that wrote the file");
+  } else if (m.name == "days") {
+    if (number == 0 || number > kDaysMax)
+      return bad_input(cat("expected a number from 1 to ", kDaysMax));
+    cluster.days = static_cast<std::uint32_t>(number);
+  } else if (m.name == "sqs") {
+    if (!v.is(json::Kind::boolean)) return bad_input("expected true or false");
+    cluster.sqs = v.as_bool();
+  } else if (m.name == "proxy") {
+    if (!v.is(json::Kind::string)) return bad_input("expected a string");
+    NARAD_TRY(cluster.proxy, parse_host_port(v.as_string(), kProxyPortDefault));
+  } else if (m.name == "nodes" || m.name == "settings") {
+    std::vector<std::string> texts;
+    NARAD_TRY(read_texts(v, texts));
+    for (std::size_t i = 0; i < texts.size(); ++i) {
+      at = v.element(i);
+      if (m.name == "settings") {
+        NARAD_TRY(set_setting(cluster, texts[i]));
+        continue;
+      }
+      NARAD_TRY(NodeDescription node, parse_node_parts(texts[i]));
+      cluster.nodes.push_back(std::move(node));
+    }
+  } else {
+    return bad_input("there is no such key");
+  }
+  return ok();
 }
 
 }  // namespace
@@ -154,7 +217,10 @@ bool HostPort::is_loopback() const {
 Result<NodeDescription> parse_node(std::string_view text) {
   auto node = parse_node_parts(text);
   if (!node) return node.error().with_context(cat("--node ", text));
-  return node;
+  // An earlier release allowed this id, so a stored description may have it.
+  if (lower_case(node.value().id) != "current") return node;
+  return bad_input(
+      cat("--node ", text, ": this id is the name of a generated file; choose another"));
 }
 
 Result<void> set_proxy(Description& cluster, std::string_view address,
@@ -172,6 +238,25 @@ Result<void> set_proxy(Description& cluster, std::string_view address,
   }
   if (!trusted.empty()) cluster.trusted_proxies = trusted;
   return ok();
+}
+
+Result<void> set_setting(Description& cluster, std::string_view assignment) {
+  const std::size_t equals = assignment.find('=');
+  if (equals == assignment.npos || !is_utf8(assignment))
+    return bad_input("write KEY=VALUE, such as http.contract=3");
+  const std::string key = lower_case(assignment.substr(0, equals));
+  if (std::ranges::count(describe_settings(), key, &SettingInfo::path) == 0)
+    return bad_input(cat("there is no setting ", json::quote(key), "; man narad.json lists them"));
+  if (std::ranges::any_of(kGeneratedKeys,
+                          [&](std::string_view start) { return key.starts_with(start); }))
+    return bad_input(cat(key, " is generated; see --node, --sqs and --trusted-proxy"));
+  cluster.settings[key] = assignment.substr(equals + 1);
+  return ok();
+}
+
+Result<void> unset_setting(Description& cluster, const std::string& key) {
+  if (cluster.settings.erase(lower_case(key)) > 0) return ok();
+  return bad_input(cat("--unset ", key, ": the cluster's description has no such setting"));
 }
 
 Result<void> add_node(Description& cluster, NodeDescription node) {
@@ -200,18 +285,23 @@ Result<void> check_description(const Description& cluster) {
   }
   std::set<std::string> ids;
   std::map<std::string, std::string> users = {{cluster.proxy.text(), "the proxy"}};
+  if (cluster.sqs) users.emplace(cluster.sqs_proxy().text(), "the SQS port of the proxy");
   for (const NodeDescription& node : cluster.nodes) {
     if (!ids.insert(lower_case(node.id)).second) {
       return bad_input(cat("the cluster already has a node ", node.id, "; each needs its own id"));
     }
-    for (const auto& [address, user] :
-         {std::pair(node.http.text(), node.id),
-          std::pair(node.cluster().text(), cat("the cluster port of ", node.id))}) {
+    std::vector addresses{std::pair(node.http.text(), node.id),
+                          std::pair(node.cluster().text(), cat("the cluster port of ", node.id))};
+    if (cluster.sqs) addresses.emplace_back(node.sqs().text(), cat("the SQS port of ", node.id));
+    if (cluster.sqs && (node.sqs().port == 0 || cluster.sqs_proxy().port == 0))
+      return bad_input("there is no next port for SQS; choose lower ports");
+    for (const auto& [address, user] : addresses) {
       const auto [at, fresh] = users.emplace(address, user);
       if (fresh) continue;
       return bad_input(cat(at->second, " and ", user, " would both use ", address,
                            "; give one another port. A node uses PORT and, unless cluster-port is "
-                           "set, the next one"));
+                           "set, the next one. SQS takes the port after the cluster port, unless "
+                           "sqs-port is set, and that after the proxy's"));
     }
     if (node.http.is_loopback() != cluster.nodes.front().http.is_loopback()) {
       return bad_input(cat("only one of ", cluster.nodes.front().id, " and ", node.id,
@@ -227,38 +317,55 @@ Result<void> check_description(const Description& cluster) {
   return ok();
 }
 
+std::string zone_warning(const Description& cluster) {
+  std::map<std::string, std::size_t> named;
+  std::size_t zones = 0;
+  for (const NodeDescription& node : cluster.nodes) {
+    if (node.zone.empty() || ++named[node.zone] == 1) ++zones;
+  }
+  if (zones >= kNodesMin) return {};
+  const auto largest =
+      std::ranges::max_element(named, {}, [](const auto& item) { return item.second; });
+  return cat("the nodes are in fewer than three zones, so the loss of zone ", largest->first,
+             " can stop the cluster and lose messages; put a node in a further zone");
+}
+
 std::string encode_description(const Description& cluster) {
   json::Writer w;
-  w.begin_object().member("version", kDescriptionVersion).key("nodes").begin_array();
+  w.begin_object()
+      .member("version", cluster.sqs || !cluster.settings.empty() ? 2 : 1)
+      .key("nodes")
+      .begin_array();
   for (const NodeDescription& node : cluster.nodes) w.value(node_argument(node));
   w.end_array();
   write_texts(w, "added", cluster.added);
   write_texts(w, "removed", cluster.removed);
   w.member("proxy", cluster.proxy.text());
   write_texts(w, "trusted_proxies", cluster.trusted_proxies);
-  w.end_object();
+  w.member("sqs", cluster.sqs).member("days", cluster.days).key("settings").begin_array();
+  for (const auto& [key, value] : cluster.settings) w.value(cat(key, '=', value));
+  w.end_array().end_object();
   return cat(json::pretty(w.take()).value_or("{}"), "\n");
 }
 
-Result<Description> decode_description(std::string text) {
-  NARAD_TRY(const auto document, json::Document::parse(std::move(text), json::kBodyDepthMax));
-  if (json::get<std::uint64_t>(document.root(), "version") != kDescriptionVersion) {
-    return bad_input("its version is unknown; use the release that wrote it");
-  }
+Result<Description> decode_description(std::string_view text) {
+  NARAD_TRY(const auto document, json::parse_relaxed(text, json::kBodyDepthMax));
+  const json::Value root = document.root();
+  if (!root.is(json::Kind::object) || !root.find("version"))
+    return bad_input(R"(line 1: expected an object with a "version")");
   Description cluster;
-  std::vector<std::string> nodes;
-  std::string proxy;
-  json::Fields f(document.root());
-  f.field("nodes", nodes).field("added", cluster.added).field("removed", cluster.removed);
-  f.field("proxy", proxy).field("trusted_proxies", cluster.trusted_proxies);
-  NARAD_TRY(f.finish());
-  for (const std::string& argument : nodes) {
-    NARAD_TRY(NodeDescription node, parse_node(argument));
-    cluster.nodes.push_back(std::move(node));
+  for (std::size_t i = 0; i < root.size(); ++i) {
+    const json::Member member = root.member(i);
+    json::Value at = member.value;
+    const Result<void> read = read_description_member(cluster, member, at);
+    if (!read)
+      return read.error().with_context(
+          cat(json::position_of(document, at), ": ", json::quote(member.name)));
   }
-  NARAD_TRY(cluster.proxy, parse_host_port(proxy, kProxyPortDefault));
-  NARAD_TRY(check_description(cluster));
-  return cluster;
+  const Result<void> checked = check_description(cluster);
+  if (checked) return cluster;
+  return checked.error().with_context(
+      json::position_of(document, root.find("nodes").value_or(root)));
 }
 
 }  // namespace narad::cli::setup

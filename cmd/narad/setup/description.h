@@ -2,6 +2,7 @@
 // The description of a cluster, from which `narad cluster init` generates its files. Pure. Errors
 // are invalid_argument, and say what to write instead.
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,7 +26,11 @@ struct NodeDescription {
   std::uint16_t cluster_port = 0;
   std::string zone = {};
   std::vector<std::string> names = {};  // further hosts for its certificate
+  std::uint16_t sqs_port = 0;           // 0: the one after the cluster port
 
+  HostPort sqs() const {
+    return {http.host, sqs_port != 0 ? sqs_port : static_cast<std::uint16_t>(cluster_port + 1)};
+  }
   HostPort cluster() const { return {http.host, cluster_port}; }
   friend bool operator==(const NodeDescription&, const NodeDescription&) = default;
 };
@@ -38,10 +43,16 @@ struct Description {
   std::vector<std::string> removed = {};  // ids that can never be used again
   HostPort proxy = {"127.0.0.1", kProxyPortDefault};
   std::vector<std::string> trusted_proxies = {};
+  bool sqs = false;                                  // whether the nodes and the proxy serve SQS
+  std::map<std::string, std::string> settings = {};  // of every node, as a variable would give them
+  std::uint32_t days = 365;                          // the lifetime of new certificates
+
+  HostPort sqs_proxy() const { return {proxy.host, static_cast<std::uint16_t>(proxy.port + 1)}; }
   friend bool operator==(const Description&, const Description&) = default;
 };
 
-// Parses ID=HOST[:PORT], followed by any of ",zone=ZONE", ",cluster-port=PORT" and ",name=HOST".
+// Parses ID=HOST[:PORT], followed by any of ",zone=ZONE", ",cluster-port=PORT", ",sqs-port=PORT"
+// and ",name=HOST".
 Result<NodeDescription> parse_node(std::string_view text);
 
 // Sets the proxy to HOST[:PORT], unless `address` is empty. The nodes trust `trusted` or, if that
@@ -49,14 +60,22 @@ Result<NodeDescription> parse_node(std::string_view text);
 Result<void> set_proxy(Description& cluster, std::string_view address,
                        const std::vector<std::string>& trusted);
 
+// Sets KEY=VALUE for all nodes, or removes KEY. A setting that follows from the nodes is refused.
+Result<void> set_setting(Description& cluster, std::string_view assignment);
+Result<void> unset_setting(Description& cluster, const std::string& key);
+
 Result<void> add_node(Description& cluster, NodeDescription node);
 Result<void> remove_node(Description& cluster, const std::string& id);
 
 // Checks that the nodes are enough, differ in ids and addresses, and can reach each other.
 Result<void> check_description(const Description& cluster);
 
-// The content of cluster.json. Decoding validates it like the flags.
+// Returns a warning if the loss of one zone could stop the cluster, or "".
+std::string zone_warning(const Description& cluster);
+
+// The content of cluster.json. Decoding accepts comments and trailing commas, validates it like the
+// flags, and names the line of an error.
 std::string encode_description(const Description& cluster);
-Result<Description> decode_description(std::string text);
+Result<Description> decode_description(std::string_view text);
 
 }  // namespace narad::cli::setup

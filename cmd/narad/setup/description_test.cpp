@@ -112,6 +112,25 @@ TEST(GeneratedConfig, EveryNode_GetsValidSettingsAndAnAddedOneOnlyJoins) {
   EXPECT_TRUE(generated_config(cluster, 2));
 }
 
+TEST(GeneratedConfig, EverySettingThatMayBeSet_KeepsItsValue) {
+  for (const SettingInfo& setting : describe_settings()) {
+    Description cluster = described({"a=f", "b=g", "c=h"});
+    if (setting.path.starts_with("timing.") ||
+        !set_setting(cluster, cat(setting.path, '=', setting.default_value)))
+      continue;
+    const auto config = generated_config(cluster, 0);
+    ASSERT_TRUE(config) << config.error().text();
+    const auto values = describe_settings(config.value());
+    EXPECT_EQ(std::ranges::find(values, setting.path, &SettingInfo::path)->default_value,
+              setting.default_value);
+  }
+}
+
+TEST(ClusterDescription, FewerThanThreeZones_AreWarnedOf) {
+  EXPECT_EQ(zone_warning(described({"a=f", "b=g", "c=h,zone=x"})), "");
+  EXPECT_THAT(zone_warning(described({"a=f,zone=y", "b=g,zone=y", "c=h"})), HasSubstr("zone y"));
+}
+
 TEST(GeneratedConfig, Paths_AreChangedOnceAndStayText) {
   EXPECT_EQ(with_paths(R"(["/a/x", "/b", "/ab", "/x/a"])", {{"/a", "/b/\"q"}, {"/b", "/a"}}),
             R"(["/b/\"q/x", "/a", "/ab", "/x/a"])");

@@ -1,7 +1,9 @@
 #include "cmd/narad/setup/generated_files.h"
 
 #include <algorithm>
+#include <ranges>
 
+#include "internal/core/config/config.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
@@ -25,18 +27,85 @@ std::string listen_address(const HostPort& at) {
 }
 
 // A node that is missing from its own list of peers only joins, and can never start a second
-// cluster. That list needs three entries.
+// cluster. That list needs three entries, so a smaller cluster names its initial members instead.
 std::string peer_settings(const Description& cluster, const NodeDescription& self) {
   const bool joins = std::ranges::count(cluster.added, self.id) != 0 && cluster.nodes.size() > 3;
   std::string text;
   if (joins) text = cat("    \"advertise_addr\": ", json_string(self.cluster().text()), ",\n");
-  std::vector<std::string> peers;
+  std::vector<std::string> peers, founders;
   for (const NodeDescription& node : cluster.nodes) {
+    if (node.id != self.id) founders.push_back(node.id);
     if (joins && node.id == self.id) continue;
     peers.push_back(cat("      {\"id\": ", json_string(node.id),
                         ", \"addr\": ", json_string(node.cluster().text()), '}'));
   }
+  if (!joins && std::ranges::count(cluster.added, self.id) != 0)
+    text = cat("    \"initial_members\": ", json_strings(founders), ",\n");
   return cat(text, "    \"peers\": [\n", joined(peers, ",\n"), "\n    ],\n");
+}
+
+// Returns the value in the JSON type of the setting, which its default shows.
+std::string json_value(const SettingInfo& setting, const std::string& value) {
+  const bool is_list = setting.path == "http.trusted_origins" ||
+                       setting.path == "storage.data_dirs" || setting.path == "storage.lost_disks";
+  if (is_list) {
+    std::vector<std::string> items;
+    for (const auto item : std::views::split(value, ','))
+      items.emplace_back(item.begin(), item.end());
+    return json_strings(std::move(items));
+  }
+  const std::string& usual = setting.default_value;
+  if ((usual == "true" || usual == "false") && (value == "true" || value == "false")) return value;
+  const auto number = parse_number<std::int64_t>(value);
+  const bool is_number = setting.path == "http.io_threads" || parse_number<std::int64_t>(usual);
+  return is_number && number ? cat(*number) : json_string(value);
+}
+
+// Returns the description's settings, with those that a new cluster gets unless it names them.
+std::map<std::string, std::string> settings_of(const Description& cluster) {
+  std::map<std::string, std::string> settings = cluster.settings;
+  settings.insert({{"topic.default_replication_factor", "3"},
+                   {"storage.data_dir", std::string(kDataDirectory)},
+                   {"audit.file", cat(kLogDirectory, "/audit.log")},
+                   {"log.level", "info"},
+                   {"log.format", "text"}});
+  // Prometheus needs no login under either contract, and the proxy does not pass /metrics on.
+  if (settings.contains("http.contract") && settings["http.contract"] == "3")
+    settings.emplace("http.metrics_unauthenticated", "true");
+  return settings;
+}
+
+// Returns the lines of one section's settings, each with a comma.
+std::string setting_lines(const Description& cluster, std::string_view section) {
+  const std::map<std::string, std::string> settings = settings_of(cluster);
+  std::string text;
+  for (const SettingInfo& setting : describe_settings()) {
+    const auto given = settings.find(setting.path);
+    if (given == settings.end() || !setting.path.starts_with(cat(section, '.'))) continue;
+    text += cat("    ", json_string(setting.path.substr(section.size() + 1)), ": ",
+                json_value(setting, given->second), ",\n");
+  }
+  return text;
+}
+
+std::string other_sections(const Description& cluster, const NodeDescription& node) {
+  std::map<std::string, std::string> sections;
+  for (const auto& [key, value] : settings_of(cluster)) sections[key.substr(0, key.find('.'))];
+  if (cluster.sqs)
+    sections["sqs"] = cat("    \"addr\": ", json_string(listen_address(node.sqs())), ",\n");
+  std::vector<std::string> texts;
+  for (auto& [section, lines] : sections) {
+    if (section == "http" || section == "security") continue;
+    lines += setting_lines(cluster, section);
+    texts.push_back(
+        cat("  ", json_string(section), ": {\n", lines.substr(0, lines.size() - 2), "\n  }"));
+  }
+  return joined(texts, ",\n");
+}
+
+std::string bind_address(const HostPort& at) {
+  const bool ipv6 = !at.is_loopback() && at.host.find(':') != std::string::npos;
+  return ipv6 ? cat("[::]:", at.port, " v4v6") : listen_address(at);
 }
 
 std::vector<std::string> without_repeats(const std::vector<std::string>& hosts) {
@@ -61,6 +130,23 @@ std::vector<std::string> proxy_hosts(const Description& cluster) {
 }
 
 // clang-format off
+static std::string haproxy_sqs_config(const Description& cluster) {
+  std::string text = cat(R"(
+# SQS requests are signed, so their Host and path must stay as they are.
+frontend narad_sqs
+    bind )", bind_address(cluster.sqs_proxy()), R"( ssl crt narad-proxy.pem
+    http-request set-header X-Forwarded-For %[src]
+    default_backend narad_sqs_nodes
+
+backend narad_sqs_nodes
+    balance roundrobin
+    default-server init-addr libc,none ssl verify required ca-file narad-ca.pem verifyhost )", kCommonNodeName, "\n");
+  for (const NodeDescription& node : cluster.nodes) {
+    text += cat("    server ", node.id, ' ', node.sqs().text(), " track narad_nodes/", node.id, '\n');
+  }
+  return text;
+}
+
 std::string node_config(const Description& cluster, const NodeDescription& node) {
   return cat(
 R"(// The configuration of a Narad node. `man narad.json` lists every setting.
@@ -68,8 +154,8 @@ R"(// The configuration of a Narad node. `man narad.json` lists every setting.
 {
   "http": {
     "addr": )", json_string(listen_address(node.http)), R"(,
-    "trusted_proxies": )", json_strings(cluster.trusted_proxies), R"(,
-    "tls_cert_file": "/etc/narad/node.pem",
+    "trusted_proxies": )", json_strings(cluster.trusted_proxies), ",\n", setting_lines(cluster, "http"),
+R"(    "tls_cert_file": "/etc/narad/node.pem",
     "tls_key_file": "/etc/narad/node.key"
   },
   "cluster": {
@@ -80,26 +166,17 @@ R"(    "secret_file": "/etc/narad/cluster-secret",
     "previous_secret_file": "/etc/narad/previous-cluster-secret"
   },
   "security": {
-    "admin_password_file": "/etc/narad/admin-password",
+)", setting_lines(cluster, "security"),
+R"(    "admin_password_file": "/etc/narad/admin-password",
     "access_key_secret_file": "/etc/narad/access-key-secret",
     "cluster_tls_cert_file": "/etc/narad/node.pem",
     "cluster_tls_key_file": "/etc/narad/node.key",
     "cluster_tls_ca_file": "/etc/narad/ca.pem"
   },
-  "topic": {"default_replication_factor": 3},
-  "storage": {"data_dir": "/var/lib/narad"},
-  "audit": {"file": "/var/log/narad/audit.log"},
-  "log": {"level": "info", "format": "text"}
-}
-)");
+)", other_sections(cluster, node), "\n}\n");
 }
 
 std::string haproxy_config(const Description& cluster) {
-  const HostPort& proxy = cluster.proxy;
-  std::string bind = listen_address(proxy);
-  if (!proxy.is_loopback() && proxy.host.find(':') != std::string::npos) {
-    bind = cat("[::]:", proxy.port, " v4v6");
-  }
   std::string text = cat(
 R"(# HAProxy 2.4 or later in front of a Narad cluster. Keep narad-proxy.pem and narad-ca.pem beside this file.
 global
@@ -128,9 +205,14 @@ defaults
     retries 3
     retry-on conn-failure
     option redispatch 1
+.if version_atleast(2.6)
+    # A reload does not close a connection on which a client may just be sending.
+    option idle-close-on-response
+.endif
 
 frontend narad
-    bind )", bind, R"( ssl crt narad-proxy.pem
+    bind )", bind_address(cluster.proxy), R"( ssl crt narad-proxy.pem
+    http-request return status 404 if { path,url_dec -m end /metrics } !{ path_beg /v1/ }
     http-request set-header X-Forwarded-For %[src]
     http-request del-header X-Forwarded-Host
     http-request del-header X-Forwarded-Prefix
@@ -138,35 +220,55 @@ frontend narad
 
 backend narad_nodes
     balance roundrobin
-    option httpchk GET /readyz
-    default-server check inter 1s fall 2 rise 1 init-addr libc,none ssl verify required ca-file narad-ca.pem verifyhost )",
+    # Before a planned stop, a node fails this check, and then serves for three more seconds.
+    option httpchk GET /readyz?for=proxy
+    default-server check inter 1s fastinter 250ms fall 2 rise 1 init-addr libc,none ssl verify required ca-file narad-ca.pem verifyhost )",
     kCommonNodeName, "\n");
   for (const NodeDescription& node : cluster.nodes) {
     text += cat("    server ", node.id, ' ', node.http.text(), '\n');
   }
-  return text;
+  return cluster.sqs ? text + haproxy_sqs_config(cluster) : text;
 }
 
 std::string prometheus_config(const Description& cluster) {
-  std::string text =
+  std::map<std::string, std::string> settings = settings_of(cluster);
+  const std::string& own_listener = settings["http.metrics_addr"];
+  const auto port = parse_number<std::uint16_t>(own_listener.substr(own_listener.rfind(':') + 1));
+  const bool login = !port && settings["http.contract"] == "3" && settings["http.metrics_unauthenticated"] != "true";
+  std::string text = cat(
 R"(# Scrapes a Narad cluster. Keep narad-ca.pem and narad-alerts.yml beside this file.
 rule_files:
   - narad-alerts.yml
 scrape_configs:
   - job_name: narad
     scrape_interval: 15s
-    scheme: https
+)", port ? "" : R"(    scheme: https
     tls_config:
       ca_file: narad-ca.pem
-    static_configs:
+)", !login ? "" : R"(    # Create this user, which needs no grant, and put its password beside this file.
+    basic_auth:
+      username: prometheus
+      password_file: narad-password
+)", R"(    static_configs:
       - targets:
-)";
+)");
   for (const NodeDescription& node : cluster.nodes) {
-    text += cat("          - ", json_string(node.http.text()), '\n');
+    text += cat("          - ", json_string(HostPort{node.http.host, port.value_or(node.http.port)}.text()), '\n');
   }
   return text;
 }
 // clang-format on
+
+Result<void> check_settings(const Description& cluster) {
+  ConfigInput input;
+  input.file_name = "the generated narad.json";
+  input.read_file = [](const std::string& path) { return Result<std::string>(cat(path, path)); };
+  for (const NodeDescription& node : cluster.nodes) {
+    input.file_text = node_config(cluster, node);
+    NARAD_TRY(load_config(input));
+  }
+  return ok();
+}
 
 std::string with_paths(std::string_view config, const std::vector<PathChange>& changes) {
   std::string out;

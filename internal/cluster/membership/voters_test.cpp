@@ -253,6 +253,8 @@ TEST(Reasons, EachPhase_SaysWhatIsMissing) {
   EXPECT_EQ(why_not_ready(s).at(0),
             "cluster 00000000000000c1 has had no leader for 12s: a majority of its voters must be "
             "up and reach each other");
+  s.is_copy = true;
+  EXPECT_TRUE(why_not_ready(s).at(0).starts_with("membership: this node is a copy"));
   s.leader = "n2";
   EXPECT_EQ(why_not_ready(s).at(0), "catching up with the metadata of leader n2");
   s.caught_up = true;

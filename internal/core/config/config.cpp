@@ -650,9 +650,8 @@ std::uint32_t consume_limit(const Config& config) {
                                                                                            : 0);
 }
 
-std::vector<SettingInfo> describe_settings() {
-  Config config;
-  Schema schema(config);
+std::vector<SettingInfo> describe_settings(Config defaults) {
+  Schema schema(defaults);
   std::vector<SettingInfo> infos;
   for (const Setting& s : schema.all()) {
     infos.push_back({s.path, s.env, s.initial_value, std::string(meaning_of_setting(s.path))});

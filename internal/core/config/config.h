@@ -236,6 +236,7 @@ struct SettingInfo {
   std::string default_value;
   std::string meaning;
 };
-std::vector<SettingInfo> describe_settings();
+// `defaults` supplies each `default_value`.
+std::vector<SettingInfo> describe_settings(Config defaults = {});
 
 }  // namespace narad

@@ -92,6 +92,9 @@ void describe(MoveReports& m, json::Table& t) {
     t("previous_secret", host->previous_secret);
     t.objects("certificates", host->certificates, describe, kCertificateUsesMax);
     t.optional("broken_links", host->broken_links, kFreeTextBytesMax);
+    t.optional("troubles", host->troubles, kFreeTextBytesMax);
+    t.optional("alerts", host->alerts, kFreeTextBytesMax);
+    t.optional("settings", host->settings, kFreeTextBytesMax);
   }
 }
 

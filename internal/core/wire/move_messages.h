@@ -97,12 +97,15 @@ struct ExpiringCertificate {
   UnixMillis expires{0};
   friend bool operator==(const ExpiringCertificate&, const ExpiringCertificate&) = default;
 };
-// The clock and the credentials of a node.
+// The clock, the credentials and the problems of a node.
 struct HostStatus {
   UnixMillis time{0};  // when the report was made
   std::vector<ExpiringCertificate> certificates = {};
   bool previous_secret = false;                // the node still accepts a previous cluster secret
   std::vector<std::string> broken_links = {};  // one sentence for each
+  std::vector<std::string> troubles = {};      // as in /readyz
+  std::vector<std::string> alerts = {};    // "NAME: DETAIL", for each alert whose condition holds
+  std::vector<std::string> settings = {};  // "KEY=VALUE", for those that all nodes should share
   friend bool operator==(const HostStatus&, const HostStatus&) = default;
 };
 struct MoveReports {

@@ -2,6 +2,7 @@
 #include "internal/frontend/api/forwarded.h"
 #include "internal/frontend/api/routes.h"
 #include "pkg/base/assert.h"
+#include "pkg/http/query.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
@@ -12,8 +13,14 @@ Task<http::Response> healthz(Context& context, http::Request) {
       leaving ? 503 : 200, leaving ? "{\"status\":\"shutting down\"}\n" : "{\"status\":\"ok\"}\n");
 }
 
-Task<http::Response> readyz(Context& context, http::Request) {
-  const Readiness readiness = context.broker.readiness();
+Task<http::Response> readyz(Context& context, http::Request request) {
+  Readiness readiness = context.broker.readiness();
+  const bool for_proxy = http::Query(request.query()).first("for") == "proxy";
+  if (for_proxy && readiness.ready && !readiness.shutting_down && context.options.answer_proxy) {
+    std::string why = context.options.answer_proxy();
+    readiness.ready = why.empty();
+    if (!readiness.ready) readiness.waiting_for.push_back(std::move(why));
+  }
   json::Writer w;
   if (readiness.ready && !readiness.shutting_down) {
     // The node stays ready despite these problems. Taking it out of service for a full disk would

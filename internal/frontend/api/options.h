@@ -2,6 +2,7 @@
 // The API's fixed limits and its configurable options. The options are set once, at startup.
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -49,7 +50,9 @@ struct Options {
   messages::Backlogs* backlogs = nullptr;    // outlives the Api; null: /v1/backlog responds 503
   operations::Replicas* replicas = nullptr;  // outlives the Api; null on a node without peers
   messages::Queues* queues =
-      nullptr;  // outlives the Api; null: peeks, purges and redrives respond 503
+      nullptr;             // outlives the Api; null: peeks, purges and redrives respond 503
+  bool has_store = false;  // tiering.store is set
+  std::function<std::string()> answer_proxy = {};  // see broker::Drain; may be empty
 };
 
 inline constexpr Nanos kWaitCeiling = std::chrono::seconds(30);

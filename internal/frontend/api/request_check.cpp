@@ -46,8 +46,8 @@ constexpr std::string_view kNarrowingHazards[] = {
     "until", "offsets", "partitions", "topics", "message", "messages", "grant",   "version"};
 // These refuse every unknown parameter but kTraceParameter. A new route that destroys something
 // belongs here.
-constexpr std::string_view kStrictRoutes[] = {"POST /v1/topics/{topic}/purge",
-                                              "POST /v1/topics/{topic}/redrives"};
+constexpr std::string_view kStrictRoutes[] = {
+    "POST /v1/topics/{topic}/purge", "POST /v1/topics/{topic}/redrives", "POST /v1/cluster/import"};
 constexpr std::string_view kTraceParameter = "trace_id";
 constexpr std::string_view kLeaseHazards[] = {
     "ack",   "auto_ack", "nack",           "extend",  "mode",

@@ -211,7 +211,8 @@ TEST(RequestCheck, HarmlessParameter_IsNamedByEveryRoute) {
     CheckedFixture f;
     const std::string line = example_request(route.pattern);
     const std::string limit = line == "GET /v1/backlog" ? "&limit=0" : "";  // it has no source
-    const bool strict = line == "POST /v1/topics/t/purge" || line == "POST /v1/topics/t/redrives";
+    const bool strict = line == "POST /v1/topics/t/purge" || line == "POST /v1/topics/t/redrives" ||
+                        line == "POST /v1/cluster/import";
     const auto response =
         f.send(cat(line, "?trace_id=1", strict ? "" : "&_=2", "&trace_id=3", limit));
     EXPECT_EQ(response.headers.get(kIgnoredParametersHeader), strict ? "trace_id" : "trace_id, _")

@@ -7,6 +7,7 @@ namespace narad::api {
 namespace {
 
 constexpr std::uint64_t kJsonBodyMax = kMessageBytesMax;
+constexpr std::uint64_t kDefinitionsBytesMax = 64u << 20;
 
 http::RouteOptions body_of(std::uint64_t bytes_max) {
   http::RouteOptions options;
@@ -146,6 +147,10 @@ std::vector<RouteSpec> route_table(const Options& options) {
       {"GET /v1/cluster/features", get_features, json, Right::any_user},
       {"POST /v1/cluster/features/raise", raise_features, json, Right::admin,
        "cluster.features.raise"},
+      {"GET /v1/cluster/findings", list_findings, json, Right::any_user},
+      {"POST /v1/cluster/export", export_definitions, json, Right::admin, "cluster.export"},
+      {"POST /v1/cluster/import", import_definitions, body_of(kDefinitionsBytesMax), Right::admin,
+       "cluster.import", kFairQueueFeatureLevel},
       {"GET /v1/whoami", whoami, json, Right::any_user},
       {"GET /ui", redirect_to_status_page, json, Right::anybody},
       {"GET /ui/", status_page, json, Right::anybody},

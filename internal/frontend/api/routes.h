@@ -72,6 +72,11 @@ Task<http::Response> start_redrive(Context& context, http::Request request);
 Task<http::Response> list_redrives(Context& context, http::Request request);
 Task<http::Response> get_redrive(Context& context, http::Request request);
 Task<http::Response> cancel_redrive(Context& context, http::Request request);
+// definitions/
+Task<http::Response> export_definitions(Context& context, http::Request request);
+Task<http::Response> import_definitions(Context& context, http::Request request);
+// findings.cpp
+Task<http::Response> list_findings(Context& context, http::Request request);
 // cluster.cpp
 Task<http::Response> list_members(Context& context, http::Request request);
 // features.cpp

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "internal/storage/datadir/names.h"
+#include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/env/fs.h"
 
@@ -65,28 +66,43 @@ RaftIndex Drain::hold() const {
   return hold_id_ == earlier_hold_ ? RaftIndex(0) : hold_id_;
 }
 
-Result<Drain::Admitted> Drain::admit() {
-  if (!refusing_ && hold().value() != 0) {
-    return Error(Errc::unavailable, cat("node ", node_id_,
-                                        " is about to be stopped and takes no messages now: "
-                                        "produce to another node"));
+std::string Drain::why_leaving() const {
+  if (refusing_) {
+    return cat("node ", node_id_,
+               " is being decommissioned and takes no messages any more: produce to another node");
   }
-  if (!refusing_) return Admitted(this);
-  return Error(Errc::unavailable,
-               cat("node ", node_id_,
-                   " is being decommissioned and takes no messages any more: produce to another "
-                   "node"));
+  if (hold().value() == 0) return {};
+  return cat("node ", node_id_,
+             " is about to be stopped and takes no messages now: produce to another node");
+}
+
+Result<Drain::Admitted> Drain::admit() {
+  std::string why = why_leaving();
+  if (why.empty() || !proxies_know()) return Admitted(this);
+  return Error(Errc::unavailable, std::move(why));
+}
+
+std::string Drain::answer_proxy() {
+  // The generated HAProxy configuration needs 1.25 s to take a node out.
+  constexpr Nanos kProxyGrace = std::chrono::seconds(3);
+  std::string why = why_leaving();
+  if (why.empty()) promised_until_ = env_.clock.mono() + kProxyGrace;
+  return why;
+}
+
+Task<void> Drain::wait_for_proxies() {
+  if (!proxies_know()) co_await sleep_for(env_, promised_until_ - env_.clock.mono());
 }
 
 wire::DrainStatus Drain::status() const {
   wire::DrainStatus s;
   if (refusing_) s.drain_id = drain_id_;
-  s.refuses_produce = refusing_ && durable_;
+  s.refuses_produce = refusing_ && durable_ && proxies_know();
   s.unanswered = unanswered_;
   const std::optional<std::uint64_t> left = backlog_();
   s.wal_open = left.has_value();
   s.wal_records = left.value_or(0);
-  s.hold_id = hold();
+  if (proxies_know()) s.hold_id = hold();
   return s;
 }
 

@@ -9,6 +9,9 @@
 // directory. A process that finds the file refuses from the start, before it has contacted any
 // other node. The file names the drain, and is removed once the applied state shows that this drain
 // has ended.
+//
+// A proxy that asks for the node's health is told first: the node refuses, and stops, only once
+// such a proxy has had time to send its clients elsewhere.
 #include <functional>
 #include <string>
 
@@ -59,7 +62,16 @@ class Drain {
   // Returns the drain status. The backlog is reported even if the node is not draining.
   wire::DrainStatus status() const;
 
+  // Returns why a proxy must avoid this node. If that is empty, the node goes on accepting for a
+  // few seconds, whatever happens.
+  std::string answer_proxy();
+  // Waits for the end of those seconds.
+  Task<void> wait_for_proxies();
+
  private:
+  // Returns why the node refuses, or soon will.
+  std::string why_leaving() const;
+  bool proxies_know() const { return env_.clock.mono() >= promised_until_; }
   // Returns the id of the stop hold that was granted to this process, or 0.
   RaftIndex hold() const;
   Task<void> follow();
@@ -77,6 +89,7 @@ class Drain {
   bool durable_ = false;   // the file names drain_id_
   bool file_ = false;      // the file may exist
   std::uint64_t unanswered_ = 0;
+  Nanos promised_until_{0};
   std::string trouble_;  // the last write error that was logged
   // hold_id_ caches the member's hold as of members_seen_. earlier_hold_ is the hold found at
   // start-up, which was granted to an earlier process.

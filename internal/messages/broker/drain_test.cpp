@@ -205,6 +205,20 @@ TEST_F(Draining, FileThatCannotBeRead_RefusesUntilItIsKnownBetter) {
   EXPECT_TRUE(drain->admit());
 }
 
+TEST_F(Draining, ProxyThatWasJustAnswered_LearnsOfItBeforeAnyRefusalOrReport) {
+  EXPECT_EQ(drain->answer_proxy(), "");
+  const RaftIndex id = begin_drain();
+  for (int i = 0; i < 5; ++i) {
+    wait(500ms);
+    EXPECT_THAT(drain->answer_proxy(), HasSubstr("being decommissioned"));
+    EXPECT_TRUE(drain->admit());
+    EXPECT_FALSE(drain->status().empty_under(id));
+  }
+  solo.run([this](Env&) { return drain->wait_for_proxies(); });
+  EXPECT_FALSE(drain->admit());
+  EXPECT_TRUE(drain->status().empty_under(id));
+}
+
 TEST_F(Draining, WithoutTheFile_ItRefusesButNeverSaysSo) {
   solo.machine.disk().fail_call(sim::FsCall::rename, 1, true, 5, "draining");
   const RaftIndex id = begin_drain();

@@ -4,4 +4,5 @@ narad_directory(
     internal/storage/datadir internal/storage/partitions internal/placement/balancer
     internal/placement/moves/host internal/messages/ingress internal/messages/dispatch
     internal/messages/broker internal/messages/backlog internal/replication/replicas
+    internal/operations/findings
   TEST_DEPS pkg/sim)

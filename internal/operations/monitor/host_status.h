@@ -8,5 +8,7 @@ namespace narad::monitor {
 // `certificates` may be empty.
 wire::HostStatus host_status(UnixMillis now, const CertificateSource& certificates,
                              bool previous_secret);
+// Limits the number and the lengths of the troubles, alerts or settings in a HostStatus.
+std::vector<std::string> fit_for_report(std::vector<std::string> texts);
 
 }  // namespace narad::monitor

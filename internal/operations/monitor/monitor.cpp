@@ -10,6 +10,7 @@
 #include "internal/core/metrics/narad_metrics.h"
 #include "internal/messages/dispatch/dispatcher.h"
 #include "internal/messages/ingress/ingress.h"
+#include "internal/operations/findings/alert_watch.h"
 #include "internal/operations/monitor/balance_metrics.h"
 #include "internal/operations/monitor/gauge_values.h"
 #include "internal/operations/monitor/node_metrics.h"
@@ -226,6 +227,7 @@ Task<void> Monitor::vitals_loop() {
   BalanceMetrics balance(parts_.registry, options_.contract_3);
   ReplicaMetrics replicas(parts_.registry, data_.identity().node_id);
   CertificateExpiry expiry(env_, parts_.registry);
+  findings::AlertWatch alerts;
   for (;;) {
     {
       const metastore::ViewPtr view = parts_.metastore.view();
@@ -247,6 +249,8 @@ Task<void> Monitor::vitals_loop() {
       set("narad_auth_verify_queued", d(sources_.security->authenticator().queued()));
     }
     polled("vitals");
+    if (options_.scraped) alerts.look(parts_.registry, env_.clock.mono(), env_.clock.wall_millis());
+    alerts_ = alerts.firing();
     co_await sleep_for(env_, interval_);
   }
 }

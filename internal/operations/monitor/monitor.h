@@ -92,6 +92,9 @@ class Monitor {
   // Returns the use of the data directory's disk, as last measured.
   const wire::DiskUse& disk_use() const { return disk_use_; }
 
+  // Returns the alerts whose conditions hold on this node.
+  const std::vector<std::string>& alerts() const { return alerts_; }
+
   // The callbacks of storage::PartitionsOptions with the same names.
   void opened(const storage::OpenPartition& partition);
   void retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome, Nanos took);
@@ -118,6 +121,7 @@ class Monitor {
   backlog::BacklogTracker tracker_;
   backlog::BacklogQueries queries_;
   wire::DiskUse disk_use_;
+  std::vector<std::string> alerts_;
   TaskGroup tasks_;
 };
 

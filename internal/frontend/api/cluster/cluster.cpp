@@ -4,6 +4,7 @@
 
 #include "internal/cluster/metastore/rules/fault_rules.h"
 #include "internal/core/model/replica_moves.h"
+#include "internal/frontend/api/cluster/findings.h"
 #include "internal/frontend/api/cluster/node_status.h"
 #include "internal/frontend/api/cluster/operation_json.h"
 #include "internal/frontend/api/cluster/replica_json.h"
@@ -99,15 +100,18 @@ struct ReportPeriod {
   UnixMillis begin, end;
 };
 
+// A slow response must not look like a wrong clock, so only the distance from the period counts.
+std::int64_t clock_offset_ms(const wire::HostStatus& host, ReportPeriod period) {
+  const UnixMillis reported = std::clamp(host.time, UnixMillis(0), UnixMillis(INT64_MAX / 4));
+  return reported.value() - std::min(std::max(reported, period.begin), period.end).value();
+}
+
 void write_host_of(json::Writer& w, const std::string& node,
                    const operations::ReportsByNode& reports, ReportPeriod period) {
   const auto at = reports.find(node);
   if (at == reports.end() || !at->second || !at->second.value().host) return;
   const wire::HostStatus& host = *at->second.value().host;
-  // A slow response must not look like a wrong clock, so only the distance from the period counts.
-  const UnixMillis reported = std::max(host.time, UnixMillis(0));
-  const UnixMillis nearest = std::min(std::max(reported, period.begin), period.end);
-  w.member("clock_offset_ms", reported.value() - nearest.value());
+  w.member("clock_offset_ms", clock_offset_ms(host, period));
   if (host.previous_secret) w.member("previous_secret", true);
   if (!host.broken_links.empty()) {
     w.key("broken_links").begin_array();
@@ -155,7 +159,43 @@ std::map<std::string_view, MemberLoad> member_loads(const metastore::State& stat
   return loads;
 }
 
+void add_report(findings::MemberFacts& facts, const wire::MoveReports& report,
+                ReportPeriod period) {
+  facts.version = report.release.version;
+  facts.partitions_data_missing = report.partitions_missing;
+  if (!report.host) return;
+  const wire::HostStatus& host = *report.host;
+  facts.clock_offset_ms = clock_offset_ms(host, period);
+  for (const wire::ExpiringCertificate& c : host.certificates)
+    facts.certificates.push_back({c.subject, c.expires.value() / 1000});
+  facts.previous_secret = host.previous_secret;
+  facts.broken_links = host.broken_links;
+  facts.troubles = host.troubles;
+  facts.alerts = host.alerts;
+  facts.settings = host.settings;
+}
+
 }  // namespace
+
+Task<std::vector<findings::MemberFacts>> collect_member_facts(Context& context) {
+  const UnixMillis asked = context.env.clock.wall_millis();
+  const Reported reported = co_await ask_members(context, true);
+  const ReportPeriod period{asked, context.env.clock.wall_millis()};
+  const operations::ClusterInfo info = context.admin.cluster_info();
+  std::vector<findings::MemberFacts> all;
+  context.broker.view()->members.for_each([&](const auto& m) {
+    findings::MemberFacts facts{m->id, m->status != metastore::MemberStatus::dead,
+                                info.is_voter(m->id), m->zone, m->version};
+    if (m->held()) facts.held_until_s = m->held_until().value() / 1000;
+    const auto report = answer_of(reported.reports, *m);
+    const auto kept = answer_of(reported.quarantined, *m);
+    if (report) add_report(facts, *report.value(), period);
+    if (kept) facts.quarantined_copies = kept.value()->copies.size() + kept.value()->left_out;
+    if (!report || !kept) facts.status_error = (report ? kept.error() : report.error()).text();
+    all.push_back(std::move(facts));
+  });
+  co_return all;
+}
 
 Task<http::Response> list_members(Context& context, http::Request request) {
   const auto detail = parse_members_query(http::Query(request.query()));

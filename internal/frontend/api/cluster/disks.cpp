@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
+#include "internal/frontend/api/cluster/findings.h"
 #include "internal/frontend/api/cluster/operation_json.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
@@ -61,10 +62,29 @@ std::string_view state_of(const Member& member, const DiskRow& row) {
   return unassigned && row.report != nullptr && row.report->drained ? "drained" : "draining";
 }
 
+std::string_view path_of(const Member& member, const DiskRow& row) {
+  const std::string_view path = metastore::disk_path(member, row.id);
+  return path.empty() && row.report != nullptr ? std::string_view(row.report->path) : path;
+}
+
+findings::DiskFacts facts_of(const Member& member, const DiskRow& row) {
+  findings::DiskFacts disk{member.id, std::string(path_of(member, row)),
+                           std::string(fault_of(member, row))};
+  if (disk.path.empty()) disk.path = row.id;
+  if (disk.fault.empty() && state_of(member, row) == "unavailable")
+    disk.fault = disk_fault::kUnavailable;
+  if (row.report != nullptr && row.report->problem.empty()) {
+    disk.total_bytes = row.report->total_bytes;
+    disk.available_bytes = row.report->available_bytes;
+  }
+  return disk;
+}
+
 void write_disk(json::Writer& w, const Member& member, const DiskRow& row) {
-  std::string_view path = metastore::disk_path(member, row.id);
-  if (path.empty() && row.report != nullptr) path = row.report->path;
-  w.begin_object().member("node", member.id).member("id", row.id).member("path", path);
+  w.begin_object()
+      .member("node", member.id)
+      .member("id", row.id)
+      .member("path", path_of(member, row));
   w.member("state", state_of(member, row)).member("first", row.id == member.disks.front());
   if (const std::string_view fault = fault_of(member, row); !fault.empty())
     w.member("fault", fault);
@@ -195,6 +215,19 @@ Task<http::Response> change_drain(Context& context, http::Request request, bool 
 }
 
 }  // namespace
+
+Task<std::vector<findings::DiskFacts>> collect_disk_facts(Context& context) {
+  std::vector<std::string> nodes;
+  context.broker.view()->members.for_each([&](const auto& m) { nodes.push_back(m->id); });
+  const operations::DisksByNode reports = co_await ask(context, std::move(nodes));
+  const metastore::ViewPtr view = context.broker.view();
+  metastore::DiskLoads loads = metastore::disk_loads(*view);
+  std::vector<findings::DiskFacts> all;
+  view->members.for_each([&](const auto& m) {
+    for (const DiskRow& row : rows_of(*m, loads, reports)) all.push_back(facts_of(*m, row));
+  });
+  co_return all;
+}
 
 Task<http::Response> list_disks(Context& context, http::Request request) {
   auto only = parse_quarantine_query(http::Query(request.query()));

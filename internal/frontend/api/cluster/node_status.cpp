@@ -37,17 +37,6 @@ void write_quarantine(json::Writer& w, const QuarantinedCopies& kept) {
   w.end_array().end_object();
 }
 
-// Returns the node's answer, or the reason why there is none.
-template <class T>
-Result<const T*> answer_of(const std::map<std::string, Result<T>>& answers,
-                           const metastore::Member& member) {
-  const auto at = answers.find(member.id);
-  if (at != answers.end() && at->second) return &at->second.value();
-  if (at != answers.end()) return at->second.error();
-  const bool dead = member.status == metastore::MemberStatus::dead;
-  return Error(Errc::unavailable, cat("node ", member.id, dead ? " is dead" : " was not queried"));
-}
-
 // Writes nothing if it returns an error.
 Result<void> write_status(json::Writer& w, const metastore::State& state,
                           const metastore::Member& member, const operations::ReportsByNode& reports,

@@ -5,6 +5,7 @@
 
 #include "internal/cluster/metastore/state.h"
 #include "internal/operations/interface/admin.h"
+#include "pkg/base/text.h"
 
 namespace narad::json {
 class Writer;
@@ -14,6 +15,17 @@ namespace narad::api {
 
 // A node's status lists at most this many of its quarantined copies, and counts all of them.
 inline constexpr std::size_t kQuarantinedInStatus = 100;
+
+// Returns the node's answer, or the reason why there is none.
+template <class T>
+Result<const T*> answer_of(const std::map<std::string, Result<T>>& answers,
+                           const metastore::Member& member) {
+  const auto at = answers.find(member.id);
+  if (at != answers.end() && at->second) return &at->second.value();
+  if (at != answers.end()) return at->second.error();
+  const bool dead = member.status == metastore::MemberStatus::dead;
+  return Error(Errc::unavailable, cat("node ", member.id, dead ? " is dead" : " was not queried"));
+}
 
 // Writes the object for the worker that carries out a move on node `target`.
 void write_worker(json::Writer& w, const metastore::State& state, const std::string& target,

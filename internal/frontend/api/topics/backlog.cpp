@@ -2,6 +2,7 @@
 #include "internal/messages/interface/backlogs.h"
 
 #include "internal/core/model/expiry.h"
+#include "internal/frontend/api/cluster/findings.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
@@ -10,26 +11,34 @@
 namespace narad::api {
 namespace {
 
-// Writes the members that are present only if the topic needs attention.
-void write_risks(json::Writer& w, const metastore::State& state, const Topic& topic,
-                 const messages::TopicBacklog& backlog, UnixMillis now) {
-  if (backlog.partitions_at_ack_limit > 0)
-    w.member("partitions_at_ack_limit", backlog.partitions_at_ack_limit);
+findings::QueueFacts risks_of(const metastore::State& state, const Topic& topic,
+                              const messages::TopicBacklog& backlog, UnixMillis now) {
+  findings::QueueFacts risks{topic.name, backlog.partitions_at_ack_limit};
   const security::LinkStanding link = security::link_standing(state, topic);
   if (link != security::LinkStanding::good)
-    w.member("dead_letter_link", link == security::LinkStanding::revoked ? "revoked" : "doubtful");
-  if (security::reveals_parent(state, topic)) w.member("parent_link", "doubtful");
+    risks.dead_letter_link = link == security::LinkStanding::revoked ? "revoked" : "doubtful";
+  if (security::reveals_parent(state, topic)) risks.parent_link = "doubtful";
   const auto stored_ms =
       static_cast<std::int64_t>(std::min<std::uint64_t>(backlog.stored_for_ms, INT64_MAX / 2));
-  if (topic.retention_ms == 0 || stored_ms < topic.retention_ms - topic.retention_ms / 5) return;
+  if (topic.retention_ms == 0 || stored_ms < topic.retention_ms - topic.retention_ms / 5)
+    return risks;
   const UnixMillis committed(now.value() - stored_ms);
   const UnixMillis since = state.expiry_since == UnixMillis(0) ? now : state.expiry_since;
   const auto grace = overdue_kept_until(committed, topic.retention_ms, since);
-  if (grace && *grace > now) {
-    w.member("overdue", true).member("expires_at", grace->value() / 1000);
-  } else {
-    w.member("expires_at", (committed.value() + topic.retention_ms) / 1000);
-  }
+  risks.overdue = grace && *grace > now;
+  risks.expires_s =
+      (risks.overdue ? grace->value() : committed.value() + topic.retention_ms) / 1000;
+  return risks;
+}
+
+// Writes the members that are present only if the topic needs attention.
+void write_risks(json::Writer& w, const findings::QueueFacts& risks) {
+  if (risks.partitions_at_ack_limit > 0)
+    w.member("partitions_at_ack_limit", risks.partitions_at_ack_limit);
+  if (!risks.dead_letter_link.empty()) w.member("dead_letter_link", risks.dead_letter_link);
+  if (!risks.parent_link.empty()) w.member("parent_link", risks.parent_link);
+  if (risks.overdue) w.member("overdue", true);
+  if (risks.expires_s != 0) w.member("expires_at", risks.expires_s);
 }
 
 std::string backlog_body(const metastore::State& state, UnixMillis now,
@@ -53,7 +62,7 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
         .member("delayed", backlog.delayed)
         .member("exhausted", backlog.exhausted)
         .member("complete", backlog.partitions_unavailable == 0);
-    write_risks(w, state, rows[i]->topic, backlog, now);
+    write_risks(w, risks_of(state, rows[i]->topic, backlog, now));
     w.end_object();
   }
   w.end_array().key("unavailable_nodes").begin_array();
@@ -65,6 +74,25 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
 }
 
 }  // namespace
+
+Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context,
+                                                            security::Caller caller) {
+  constexpr std::size_t kPageTopics = 1000;
+  std::vector<findings::QueueFacts> all;
+  for (std::string after; context.options.backlogs != nullptr;) {
+    const metastore::ViewPtr view = context.broker.view();
+    const auto rows = view->topics.after(after, kPageTopics);
+    if (rows.empty()) break;
+    const messages::BacklogSummary summary = co_await context.options.backlogs->summarize(rows);
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      if (may_read(context.options, caller, rows[i]->topic))
+        all.push_back(
+            risks_of(*view, rows[i]->topic, summary.topics[i], context.env.clock.wall_millis()));
+    }
+    after = rows.back()->topic.name;
+  }
+  co_return all;
+}
 
 Task<http::Response> list_backlog(Context& context, http::Request request) {
   auto query = parse_list_query(http::Query(request.query()));

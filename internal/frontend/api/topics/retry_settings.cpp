@@ -24,14 +24,6 @@ Result<std::uint32_t> parse_multiplier(const std::string& text) {
   return rounded == 100 ? 0 : rounded;
 }
 
-// Returns "1.5" for 150.
-std::string format_percent(std::uint32_t percent) {
-  std::string text = cat(percent / 100, '.', percent / 10 % 10, percent % 10);
-  while (text.back() == '0') text.pop_back();
-  if (text.back() == '.') text.pop_back();
-  return text;
-}
-
 // Returns the sum of a message's backoffs. Without a limit on deliveries, retention always ends the
 // retries, and only the longest backoff counts.
 std::int64_t longest_backoff_wait(const Topic& topic) {
@@ -63,6 +55,13 @@ void write_backoff_fields(json::Writer& w, const Topic& topic) {
 }
 
 }  // namespace
+
+std::string format_percent(std::uint32_t percent) {
+  std::string text = cat(percent / 100, '.', percent / 10 % 10, percent % 10);
+  while (text.back() == '0') text.pop_back();
+  if (text.back() == '.') text.pop_back();
+  return text;
+}
 
 void read_retry_fields(json::Decoder& decoder, RetryFields& out) {
   decoder.raw("redelivery_backoff_multiplier", out.multiplier)

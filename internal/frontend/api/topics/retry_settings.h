@@ -25,6 +25,8 @@ struct RetryFields {
   std::optional<std::int64_t> backoff_max_ms = {};
 };
 void read_retry_fields(json::Decoder& decoder, RetryFields& out);
+// Returns "1.5" for 150.
+std::string format_percent(std::uint32_t percent);
 
 // These validate the fields of a PATCH and of a create request. For a new topic, settings that are
 // off are left out, so that they need no feature level. Errors: invalid_argument.

@@ -125,6 +125,14 @@ Task<EarlyResponse> check_schema_preconditions(Context& context, const Call& cal
   co_return std::nullopt;
 }
 
+Task<Result<bool>> compare_schema(Context& context, metastore::TopicRowPtr row, NewSchema schema) {
+  const Mutex::Guard turn = co_await context.schemas.take_registration_turn();
+  auto job = [row, previous = context.schemas.find(*row), schema = std::move(schema)] {
+    return is_compatible_change(*row, previous, schema);
+  };
+  co_return co_await blocking(context.env, "schema comparison", std::move(job));
+}
+
 Task<Result<void>> add_schema(Context& context, std::string topic, NewSchema schema) {
   for (int attempt = 1;; ++attempt) {
     const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
@@ -136,12 +144,7 @@ Task<Result<void>> add_schema(Context& context, std::string topic, NewSchema sch
     NARAD_CO_TRY(check_base_version(*row, schema));
     if (row->schema() != nullptr) {
       if (row->schema()->text == schema.text) co_return ok();
-      const Mutex::Guard turn = co_await context.schemas.take_registration_turn();
-      auto job = [row, previous = context.schemas.find(*row), schema] {
-        return is_compatible_change(*row, previous, schema);
-      };
-      NARAD_CO_TRY(const bool changed,
-                   co_await blocking(context.env, "schema comparison", std::move(job)));
+      NARAD_CO_TRY(const bool changed, co_await compare_schema(context, row, schema));
       if (!changed) co_return ok();
     }
     NARAD_CO_TRY(

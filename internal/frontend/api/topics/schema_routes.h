@@ -1,6 +1,6 @@
 #pragma once
 // The schema steps of the topic routes: checking a schema that a request brings, and adding it as a
-// version. Private to this directory. References must outlive the tasks.
+// version. References must outlive the tasks.
 #include <optional>
 #include <string>
 
@@ -35,6 +35,10 @@ Task<std::optional<http::Response>> prepare_first_schema(Context& context,
 Task<std::optional<http::Response>> check_schema_preconditions(Context& context, const Call& call,
                                                                const std::string& topic,
                                                                const NewSchema& schema);
+
+// Returns whether `schema` differs from the latest version in `row` in more than annotations, or
+// invalid_argument if it may not follow that version. REQUIRES: the topic has a schema.
+Task<Result<bool>> compare_schema(Context& context, metastore::TopicRowPtr row, NewSchema schema);
 
 // Adds the schema as the topic's next version, unless it differs from the current one only in
 // annotations. If another request adds a version first, the schema is checked against that one.

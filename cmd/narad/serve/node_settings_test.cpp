@@ -1,0 +1,40 @@
+#include "cmd/narad/serve/node_settings.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "internal/core/config/shared_settings.h"
+
+namespace narad::cli {
+namespace {
+
+TEST(NodeSettings, ChangesThatAReloadDoesNotApply_AreNamed) {
+  Config running;
+  running.http.tls_cert_file = "old.pem";
+  Config fresh = running;
+  fresh.log.level = "debug";
+  fresh.http.tls_cert_file = "new.pem";
+  EXPECT_THAT(changes_that_need_a_restart(running, fresh), ::testing::IsEmpty());
+  fresh.sqs.addr = ":1";
+  fresh.security.cluster_tls_cert_file = "first.pem";
+  fresh.cluster.secret = "s";
+  EXPECT_THAT(
+      changes_that_need_a_restart(running, fresh),
+      ::testing::ElementsAre("sqs.addr", "security.cluster_tls_cert_file", "the cluster secret"));
+}
+
+TEST(NodeSettings, SharedOnes_DifferWithASecretButNotWithAnAddress) {
+  Config one;
+  one.sqs.addr = ":1";
+  one.security.access_key_secret = "master";
+  Config other = one;
+  other.sqs.addr = other.http.addr = ":2";
+  EXPECT_EQ(shared_settings(one), shared_settings(other));
+  other.security.access_key_secret = "other";
+  EXPECT_NE(shared_settings(one), shared_settings(other));
+  EXPECT_THAT(shared_settings(one),
+              ::testing::Each(::testing::Not(::testing::HasSubstr("master"))));
+}
+
+}  // namespace
+}  // namespace narad::cli

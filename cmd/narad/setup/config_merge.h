@@ -1,0 +1,24 @@
+#pragma once
+// Carries the changes between two bundles' narad.json into a node's own, and keeps its comments and
+// the operator's settings. Pure.
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "pkg/base/result.h"
+
+namespace narad::cli::setup {
+
+struct MergedConfig {
+  std::string text;
+  std::vector<std::string> changed = {};  // keys that got the bundle's value
+  std::vector<std::string> kept =
+      {};  // keys in which the node's own value stands against a new one
+};
+
+// `former` is the configuration of the bundle that was installed before. If that is unknown, only
+// the settings that `own` lacks are added. Fails if a text is not a JSON object.
+Result<MergedConfig> merge_config(std::string_view own, const std::optional<std::string>& former,
+                                  std::string_view offered);
+
+}  // namespace narad::cli::setup

@@ -1,0 +1,38 @@
+// GET /v1/cluster/findings: what puts the cluster at risk. It needs no leader.
+#include "internal/frontend/api/cluster/findings.h"
+
+#include "internal/frontend/api/status.h"
+#include "internal/placement/plans/service.h"
+#include "internal/placement/plans/status.h"
+#include "pkg/async/concurrent_tasks.h"
+
+namespace narad::api {
+
+Task<http::Response> list_findings(Context& context, http::Request request) {
+  const security::Caller caller = call_of(request).caller;
+  ConcurrentTasks queries(context.env);
+  const auto members = queries.add(collect_member_facts(context));
+  const auto disks = queries.add(collect_disk_facts(context));
+  const auto queues = queries.add(collect_queue_facts(context, caller));
+  co_await queries.run();
+  auto facts = std::make_shared<findings::Facts>(
+      findings::Facts{context.env.clock.wall_millis().value() / 1000,
+                      context.admin.cluster_info().leader,
+                      std::move(members->value()),
+                      std::move(disks->value()),
+                      {},
+                      std::move(queues->value())});
+  if (!security::is_admin(caller)) {
+    for (findings::MemberFacts& member : facts->members) member.settings.clear();
+  }
+  // The layout lists every partition.
+  plans::Service::Reader reader = [facts](const metastore::State& state) -> Result<std::string> {
+    facts->topics = plans::current_layout(state, nullptr).topics;
+    return findings::findings_json(findings::diagnose(*facts));
+  };
+  auto body = co_await context.plans->read(plans::Service::Freshness::local, std::move(reader));
+  if (!body) co_return fail(context.env.log, "list findings", body.error());
+  co_return http::json_response(200, std::move(body).value() + '\n');
+}
+
+}  // namespace narad::api

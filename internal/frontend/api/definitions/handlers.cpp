@@ -1,0 +1,101 @@
+// POST /v1/cluster/export and POST /v1/cluster/import.
+#include "internal/frontend/api/definitions/importer.h"
+#include "internal/frontend/api/definitions/rehearsal.h"
+#include "internal/frontend/api/status.h"
+#include "pkg/base/words.h"
+#include "pkg/env/blocking.h"
+#include "pkg/http/query.h"
+#include "pkg/json/writer.h"
+#include "pkg/reasons/reasons.h"
+
+namespace narad::api {
+namespace {
+
+// Clients and proxies wait longer than this for a response.
+constexpr Nanos kImportTimeMax = std::chrono::seconds(15);
+
+Result<bool> read_switch(const http::Request& request, std::string_view name) {
+  const std::string value = http::Query(request.query()).first(name).value_or("false");
+  if (value == "true" || value == "1") return true;
+  if (value == "false" || value == "0") return false;
+  return bad_input(cat(name, " must be true or false"));
+}
+
+http::Response import_response(const ImportReport& report, bool dry_run) {
+  json::Writer w;
+  w.begin_object().member("dry_run", dry_run).member("complete", report.complete);
+  for (const auto& [name, texts] :
+       {std::pair("changes", &report.changes), std::pair("notes", &report.notes)}) {
+    w.key(name).begin_array();
+    for (const std::string& text : *texts) w.value(text);
+    w.end_array();
+  }
+  return http::json_response(200, w.end_object().take() + '\n');
+}
+
+Task<Result<ImportReport>> rehearse_import(Context& context, security::Caller caller,
+                                           const Definitions& wanted) {
+  auto start = std::make_shared<metastore::State>(*context.broker.view());
+  // The first tiered topic registers the node's store.
+  if (start->store_id == 0 && context.options.has_store) start->store_id = 1;
+  Rehearsal rehearsal(context.env, std::move(start));
+  Importer importer(context, std::move(caller), &rehearsal);
+  NARAD_CO_TRY(co_await importer.run(wanted, std::nullopt));
+  co_return importer.report();
+}
+
+}  // namespace
+
+Task<http::Response> export_definitions(Context& context, http::Request request) {
+  const Call& call = call_of(request);
+  const Result<bool> secrets = read_switch(request, "secrets");
+  if (!secrets) co_return fail(context.env.log, "export", secrets.error());
+  call.target = secrets.value() ? "definitions with secrets" : "definitions";
+  if (secrets.value() && !security::is_root(call.caller))
+    co_return forbidden("only root can export password hashes and access keys");
+  if (auto current = co_await context.broker.catch_up(); !current)
+    co_return fail(context.env.log, "export", current.error());
+  auto job = [view = context.broker.view(), with = secrets.value()] {
+    return encode_definitions(*view, with);
+  };
+  std::string body = co_await blocking(context.env, "export", std::move(job));
+  http::Response response = http::json_response(200, std::move(body));
+  response.no_store = true;
+  co_return response;
+}
+
+Task<http::Response> import_definitions(Context& context, http::Request request) {
+  const Call& call = call_of(request);
+  const auto refused = [&](const Error& error) {
+    const Errc code = error.code() == Errc::forbidden ? Errc::forbidden : Errc::invalid_argument;
+    return fail(context.env.log, "import",
+                Error(code, cat(error.text(), "; nothing was changed"))
+                    .with_reason(reasons::kNothingChanged));
+  };
+  const Result<bool> dry_run = read_switch(request, "dry_run");
+  if (!dry_run) co_return refused(dry_run.error());
+  call.target = dry_run.value() ? "definitions (dry run)" : "definitions";
+  auto job = [text = std::move(request.body)] { return decode_definitions(text); };
+  const Result<Definitions> wanted =
+      co_await blocking(context.env, "read definitions", std::move(job));
+  if (!wanted) co_return refused(wanted.error());
+  if (auto current = co_await context.broker.catch_up(); !current)
+    co_return fail(context.env.log, "import", current.error());
+  const Result<ImportReport> rehearsed =
+      co_await rehearse_import(context, call.caller, wanted.value());
+  if (!rehearsed) co_return refused(rehearsed.error());
+  if (dry_run.value()) co_return import_response(rehearsed.value(), true);
+
+  Importer importer(context, call.caller, nullptr);
+  const Result<void> done =
+      co_await importer.run(wanted.value(), Deadline::after(context.env, kImportTimeMax));
+  const std::string made = counted(importer.report().changes.size(), "change");
+  call.target = cat("definitions (", made, ")");
+  if (done) co_return import_response(importer.report(), false);
+  co_return fail_operation(
+      context, call, "import",
+      done.error().with_text(
+          cat(done.error().text(), "; the import stopped after ", made, ", and can be repeated")));
+}
+
+}  // namespace narad::api

@@ -1,0 +1,53 @@
+#pragma once
+// Importer makes a cluster match its definitions. It creates and changes, but deletes no topic,
+// user, key, schema or child link. Runs on the node's event loop.
+#include "internal/frontend/api/definitions/definitions.h"
+#include "internal/frontend/api/routes.h"
+#include "pkg/async/timeout.h"
+
+namespace narad::api {
+
+struct ImportReport {
+  std::vector<std::string> changes = {};
+  std::vector<std::string> notes = {};  // what the operator still has to do, or should know
+  bool complete = true;                 // false if the time ran out
+};
+
+class Importer {
+ public:
+  // Changes `rehearsal` instead of the cluster, unless it is null. The arguments outlive the
+  // object.
+  Importer(Context& context, security::Caller caller, metastore::Proposer* rehearsal)
+      : context_(context), caller_(std::move(caller)), rehearsal_(rehearsal) {}
+
+  // Stops at the first error, which names the entry's line, and begins no entry after `deadline`.
+  Task<Result<void>> run(const Definitions& wanted, std::optional<Deadline> deadline);
+  const ImportReport& report() const { return report_; }
+
+ private:
+  metastore::ViewPtr view() const {
+    return rehearsal_ ? rehearsal_->view() : context_.broker.view();
+  }
+
+  Task<Result<void>> match_user(const UserDefinition& wanted);
+  Task<Result<void>> create_user(const UserDefinition& wanted);
+  Task<Result<void>> add_keys(const UserDefinition& wanted);
+  Task<Result<void>> change_user(metastore::Command command, std::string description);
+
+  // The steps for a topic. Each is done for all topics before the next begins.
+  Task<Result<void>> create_plain(const TopicDefinition& wanted);
+  Task<Result<void>> match_schemas(const TopicDefinition& wanted);
+  Task<Result<void>> match_settings(const TopicDefinition& wanted);
+  Task<Result<void>> match_parent(const TopicDefinition& wanted);
+  Task<Result<void>> match_dead_letters(const TopicDefinition& wanted);
+
+  Result<metastore::TopicSpec> spec_of(const TopicDefinition& wanted) const;
+  Task<Result<void>> alter(std::string name, metastore::TopicPatch patch, std::string description);
+
+  Context& context_;
+  const security::Caller caller_;
+  metastore::Proposer* const rehearsal_;
+  ImportReport report_;
+};
+
+}  // namespace narad::api

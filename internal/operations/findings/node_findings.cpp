@@ -1,0 +1,93 @@
+#include "internal/operations/findings/node_findings.h"
+
+#include <map>
+
+#include "internal/operations/findings/alert_watch.h"
+#include "pkg/base/text.h"
+#include "pkg/base/words.h"
+
+namespace narad::findings {
+namespace {
+
+constexpr Kind kOtherTrouble{Severity::warning, "node_trouble", "Nodes report troubles.",
+                             "Look up each text in the manual's page on troubleshooting."};
+constexpr Kind kDiskTrouble{
+    Severity::critical, "disk_fault", "Nodes cannot use a disk or the files on it.",
+    "Repair or mount it, and look up each text in the manual's page on troubleshooting."};
+
+// By the start of the text in /readyz.
+constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
+    {"restored:",
+     {Severity::critical, "data_lost",
+      "Nodes run on older data than they once had, so messages are lost.",
+      "If the newer data still exists, stop the node and put it back, or salvage it. Otherwise "
+      "tell the producers. See the manual's page on backups."}},
+    {"metastore",
+     {Severity::critical, "metastore_fault", "Nodes cannot write their metastore.",
+      "Free or repair the disk of the data directory. Restart a node whose replica has stopped."}},
+    {"ingress:",
+     {Severity::critical, "ingress_fault",
+      "Nodes refuse messages, because their ingress WAL is full or fails.",
+      "Free or repair the disk, and start the owners that the WAL's messages wait for."}},
+    {"partition ",
+     {Severity::critical, "commits_refused", "Partitions refuse commits after a failed sync.",
+      "Check the disk, and restart the node."}},
+    {"dispatch:",
+     {Severity::warning, "dispatch_behind", "Accepted messages do not reach their partitions.",
+      "Start or repair the owners of those partitions."}},
+    {"https:",
+     {Severity::critical, "certificate_expiring",
+      "Nodes serve clients with an expired certificate.", "Replace it, and reload the node."}},
+    {"disk", kDiskTrouble},
+    {"data directory:", kDiskTrouble},
+    {"data_missing:", kDiskTrouble}};
+
+const Kind& kind_of_trouble(std::string_view trouble) {
+  for (const auto& [start, kind] : kTroubleKinds) {
+    if (trouble.starts_with(start)) return kind;
+  }
+  return kOtherTrouble;
+}
+
+}  // namespace
+
+void check_reports(const MemberFacts& member, Collector& out) {
+  for (const std::string& trouble : member.troubles) {
+    const auto is_this_link = [&](const std::string& link) { return trouble == "link: " + link; };
+    if (std::ranges::any_of(member.broken_links, is_this_link)) continue;
+    out.add(kind_of_trouble(trouble), cat(member.id, ": ", trouble));
+  }
+  for (const std::string& alert : member.alerts) {
+    // A later release may report an alert that this one does not know.
+    const Kind* kind = kind_of_alert(std::string_view(alert).substr(0, alert.find(':')));
+    out.add(kind != nullptr ? *kind : kOtherTrouble, cat(member.id, ": ", alert));
+  }
+}
+
+void check_settings(const std::vector<MemberFacts>& members, Collector& out) {
+  std::map<std::string, std::map<std::string, std::vector<std::string>>> nodes;  // by key and value
+  for (const MemberFacts& member : members) {
+    for (const std::string& setting : member.settings) {
+      const std::size_t equals = setting.find('=');
+      if (equals != std::string::npos)
+        nodes[setting.substr(0, equals)][setting.substr(equals + 1)].push_back(member.id);
+    }
+  }
+  for (const auto& [key, by_value] : nodes) {
+    if (by_value.size() < 2) continue;
+    std::vector<std::string> groups;
+    for (const auto& [value, ids] : by_value)
+      groups.push_back(cat(value.empty() ? "empty" : value, " on ", joined(ids)));
+    const bool splits = key.starts_with("security.") || key == "tiering.store";
+    out.add({splits ? Severity::critical : Severity::warning, "settings_differ",
+             splits ? "The nodes differ in their security or their object store, so requests fail "
+                      "on some of them."
+                    : "The nodes differ in settings, so the result of a request depends on the "
+                      "node that gets it.",
+             "Give all nodes the same value, with narad cluster init --set or in each narad.json, "
+             "and restart those that change."},
+            cat(key, " is ", joined(groups, "; ")));
+  }
+}
+
+}  // namespace narad::findings
