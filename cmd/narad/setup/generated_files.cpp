@@ -195,6 +195,7 @@ defaults
     mode http
     log global
     timeout connect 2s
+    timeout check 5s
     timeout http-request 10s
     # These two must be longer than a long poll (http.max_consume_wait).
     timeout client 2m
