@@ -175,7 +175,10 @@ TEST_F(WorkQueue, Purge_SettlesWhatWasAcceptedEvenInAWalAndSurvivesACrash) {
   accept(parent, 1);
   restart(2, false);
   c.sim.run_for(10s);
-  EXPECT_EQ(consume_all(c, 1, parent), std::set<std::string>{"7"});
+  // After the power cut, the first consume may find a dead connection.
+  std::set<std::string> delivered = consume_all(c, 1, parent);
+  delivered.merge(consume_all(c, 1, parent));
+  EXPECT_EQ(delivered, std::set<std::string>{"7"});
 }
 
 TEST_F(WorkQueue, Purge_SurvivesAFailoverAndNeedsEveryNodeUnlessItIsPartial) {
