@@ -8,6 +8,7 @@
 
 #include "cmd/narad/common/contexts.h"
 #include "cmd/narad/common/fallback.h"
+#include "pkg/base/text.h"
 
 namespace narad::cli {
 namespace {

@@ -1,6 +1,7 @@
 #include "cmd/narad/common/fallback.h"
 
 #include "cmd/narad/common/session.h"
+#include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
 #include "pkg/env/real/tls.h"
 

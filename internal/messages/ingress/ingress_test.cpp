@@ -503,19 +503,21 @@ TEST_F(IngressTest, IdleWal_IsBelowAMebibyte) {
   EXPECT_GT(wal_bytes(), 0u);
 }
 
-TEST_F(IngressTest, DispatchedRecord_LeavesTheDiskWithinAMinuteWhetherOrNotMoreArrive) {
-  with_ingress([this](Env& env, Ingress& ingress) -> Task<void> {
-    for (const bool busy : {false, true}) {
-      const Sequence first = ingress.durable_end();
-      for (int i = 0; i < 200; ++i) {
-        if (busy || i == 0) EXPECT_TRUE(co_await ingress.accept(message("secret")));
-        if (i == 0) EXPECT_TRUE(exists(disk(), segment_path(kDir, first)).value());
-        ingress.advance_checkpoint(ingress.durable_end());
-        co_await sleep_for(env, 200ms);
-      }
-      EXPECT_FALSE(exists(disk(), segment_path(kDir, first)).value()) << busy;
+Task<void> check_old_segments_go(Env& env, Ingress& ingress) {
+  for (const bool busy : {false, true}) {
+    const std::string path = segment_path(kDir, ingress.durable_end());
+    for (int i = 0; i < 200; ++i) {
+      if (busy || i == 0) EXPECT_TRUE(co_await ingress.accept(message("secret")));
+      if (i == 0) EXPECT_TRUE(exists(env.fs, path).value());
+      ingress.advance_checkpoint(ingress.durable_end());
+      co_await sleep_for(env, 200ms);
     }
-  });
+    EXPECT_FALSE(exists(env.fs, path).value()) << busy;
+  }
+}
+
+TEST_F(IngressTest, DispatchedRecord_LeavesTheDiskWithinAMinuteWhetherOrNotMoreArrive) {
+  with_ingress(check_old_segments_go);
 }
 
 Task<void> check_room_comes_back(Env& env, Ingress& ingress) {
