@@ -26,19 +26,20 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       reopen_(std::move(reopen)),
       core_(context.options.silence, context.env.clock.mono()),
       capture_(context.env, opened),
-      doubts_consumers_(!context.is_complete(id_, own_state()) ||
-                        delivery_->stats().state_unreadable_total > 0),
+      lacks_acks_(delivery_->stats().state_unreadable_total > 0),
+      doubts_consumers_(lacks_acks_ || !context.is_complete(id_, own_state())),
       decide_(context.env),
       news_(context.env),
       activity_(context.env),
       progress_(context.env),
       capture_due_(context.env),
       tasks_(context.env) {
-  if (delivery_->stats().state_unreadable_total > 0) delivery_->rewrite();
+  if (lacks_acks_) delivery_->rewrite();
   log_->observe_writes(this);
   tasks_.spawn("replica owner", run());
   tasks_.spawn("replica owner: watch", watch());
   tasks_.spawn("replica owner: consumer state", capture_consumers());
+  if (lacks_acks_) tasks_.spawn("replica owner: await acks", await_acks());
   follow_move();
 }
 

@@ -34,7 +34,7 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   bool doubts_consumers() const override { return doubts_consumers_; }
   Task<void> gather_consumers() override;
   std::string why_waiting() const override { return core_.refusal(); }
-  bool grants_leases() const override { return core_.handing() == Handing::no; }
+  bool grants_leases() const override { return core_.handing() == Handing::no && !lacks_acks_; }
   void call_followers() override;
   bool busy() const override;
   Task<void> stop() override;
@@ -108,6 +108,8 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   Task<bool> capture_now(Deadline deadline);
   // Takes the consumer state that a follower has offered.
   void take_offer(std::string_view bytes);
+  // Withholds leases until a follower has replaced the damaged consumer state, for a limited time.
+  Task<void> await_acks();
   Task<void> merge_offers();
   Task<void> merge(ConsumerCopy offer);
 
@@ -131,6 +133,7 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   ConsumerCapture capture_;
   int awaiting_capture_ = 0;         // calls of capture_now()
   std::deque<ConsumerCopy> offers_;  // that wait to be merged
+  bool lacks_acks_;                  // its own consumer state was damaged
   bool doubts_consumers_;
 
   Event decide_;       // wakes run()

@@ -83,6 +83,20 @@ Task<void> Owner::gather_consumers() {
   doubts_consumers_ = false;
 }
 
+// Without the acks, the whole partition is delivered again. That is worth a wait for an election or
+// for a follower's restart.
+Task<void> Owner::await_acks() {
+  const Deadline deadline = Deadline::after(context_.env, 20 * context_.options.silence);
+  while (!deadline.passed(context_.env)) {
+    if (const Row row = current(); row && core_.consumers_gathered(*row) && core_.refusal().empty())
+      break;
+    (void)co_await progress_.wait_for(
+        std::min(deadline.left(context_.env), context_.options.silence));
+  }
+  lacks_acks_ = false;
+  context_.partitions.wake_topic(id_.topic);
+}
+
 void Owner::take_offer(std::string_view bytes) {
   if (bytes.empty()) return;
   Result<ConsumerCopy> offer = decode_consumer_copy(bytes, incarnation_);

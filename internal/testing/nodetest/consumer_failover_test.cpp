@@ -153,6 +153,23 @@ TEST_F(ConsumerFailover, SuccessorsAcksAreDamaged_TheFirstStatisticsShowNoBacklo
   EXPECT_EQ(stats.at(0).consumers.value().backlog, 0u);
 }
 
+TEST_F(ConsumerFailover, OwnerWithDamagedAcksStartsBeforeItsFollowers_ItWaitsForTheirs) {
+  produce(5);
+  EXPECT_EQ(consume_all(c, 2, parent).size(), 5u);
+  c.sim.run_for(5s);
+  damage(2, "consumer.");
+  for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  c.machine(2).boot();
+  for (int second = 1; second <= 20; ++second) {
+    c.sim.run_for(1s);
+    if (second == 8) c.machine(1).boot();
+    const auto leased = consume_once(c, 2, parent);
+    EXPECT_TRUE(!leased || leased.value().empty()) << second;
+  }
+  produce(1);
+  EXPECT_EQ(deliveries(), (Counts{{5, 1}}));
+}
+
 TEST_F(ConsumerFailover, DamagedAcks_AreReportedByAComparisonAndRepairedByItOrTheScrub) {
   produce(5);
   EXPECT_EQ(consume_all(c, 2, parent).size(), 5u);

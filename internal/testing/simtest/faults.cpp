@@ -20,6 +20,12 @@ void World::went_down(int node) {
     const auto owner = owner_of(log);
     return !owner || *owner == node;
   });
+  if (consumers_rotted_.erase(node) != 0) {
+    // So may those that it has appended to a damaged file, if no follower has them.
+    each_log(ownership_.newest().get(), [&](const LogName& log, const Topic&, const Assignment&) {
+      if (owner_of(log) == node) oracle_.moved(log, Nanos(0), -1);
+    });
+  }
   const auto at = static_cast<std::size_t>(node);
   went_down_at_[at] = sim_.now();
   sim::Machine& machine = *machines_[at];

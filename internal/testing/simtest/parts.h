@@ -373,11 +373,12 @@ class World {
   bool clean_stop_ = false;
   int read_backs_done_ = 0;
   bool drained_ = false;
-  std::set<int> wiped_;     // the nodes that lost their disks
-  std::string wiped_disk_;  // the contents of the last one's disk.id
-  std::set<int> damaged_;   // the nodes whose disks lost a part of their data
-  std::set<int> off_;       // machines that do not boot by themselves
-  std::set<int> former_;    // running members of an epoch that has ended
+  std::set<int> wiped_;             // the nodes that lost their disks
+  std::string wiped_disk_;          // the contents of the last one's disk.id
+  std::set<int> consumers_rotted_;  // the nodes that have not restarted since
+  std::set<int> damaged_;           // the nodes whose disks lost a part of their data
+  std::set<int> off_;               // machines that do not boot by themselves
+  std::set<int> former_;            // running members of an epoch that has ended
   // The disks of nodes that stay off. The operator salvages them offline.
   std::vector<std::unique_ptr<sim::SimFs>> retired_disks_;
   int command_crashes_ = 0;
@@ -518,6 +519,8 @@ class App {
   void start_read_back();
   // Returns true if the node's state may be read.
   bool started() const { return ready_ && !stopping_; }
+  // A node that is stopping still commits.
+  bool may_commit() const { return ready_ && !stopped_; }
   void propose(metastore::Command command);
   void propose_after(Nanos delay, metastore::Command command);
   void start_aborting();

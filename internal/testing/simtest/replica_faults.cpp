@@ -281,6 +281,7 @@ void World::rot_consumers(int node, std::uint64_t number) {
     // Damage to the snapshot also makes the journal useless.
     if (fsck_) fsck_->stays_damaged(path.substr(0, path.rfind('.') + 1).substr(path.find('/', 1)));
   }
+  consumers_rotted_.insert(node);
   note_disk_lost(node, "consumer state rotted");
 }
 

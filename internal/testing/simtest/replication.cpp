@@ -140,9 +140,11 @@ void World::watch_replicas() {
   sim_.set_step_observer([this](sim::NodeId node) {
     if (node >= knobs_.nodes) return;  // the object store
     sim::Machine& stepped = machine(node);
-    if (!stepped.up() || !stepped.component<App>().started()) return;
+    if (!stepped.up() || !stepped.component<App>().may_commit()) return;
     node::Node& running = stepped.component<App>().node();
-    if (running.broker().view() != shown_[static_cast<std::size_t>(node)]) look();
+    if (stepped.component<App>().started() &&
+        running.broker().view() != shown_[static_cast<std::size_t>(node)])
+      look();
     const auto is_stopping = [](const auto& m) {
       return m->up() && m->template component<App>().stopping();
     };
