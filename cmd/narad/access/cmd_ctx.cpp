@@ -8,6 +8,7 @@
 #include "cmd/narad/common/session.h"
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
+#include "pkg/json/writer.h"
 
 namespace narad::cli {
 namespace {
@@ -66,9 +67,20 @@ int ctx_select(const Arguments& args, Terminal& terminal) {
                     });
 }
 
+std::string contexts_as_json(const ContextStore& store) {
+  json::Writer w;
+  w.begin_array();
+  for (const auto& [name, c] : store.contexts) {
+    w.begin_object().member("name", name).member("server", c.server).member("user", c.user);
+    w.member("cafile", c.ca_file).member("current", name == store.current).end_object();
+  }
+  return w.end_array().take() + '\n';
+}
+
 int ctx_ls(const Arguments& args, Terminal& terminal) {
   return with_store(
       args, terminal, [&](const std::string&, ContextStore& store) -> Result<std::string> {
+        if (args.text("output") == "json") return contexts_as_json(store);
         if (store.contexts.empty()) {
           return std::string("no contexts; add one: narad ctx add NAME --server URL\n");
         }
@@ -133,7 +145,10 @@ CommandSpec ctx_group() {
        .operands_max = 1,
        .summary = "Make a context the current one",
        .run = ctx_select},
-      {.name = "ls", .summary = "List contexts and mark the current one", .run = ctx_ls},
+      {.name = "ls",
+       .summary = "List contexts and mark the current one",
+       .flags = {kTextOutput},
+       .run = ctx_ls},
       {.name = "rm",
        .operands = "NAME",
        .operands_min = 1,

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "cmd/narad/access/commands.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
 #include "pkg/base/shorten.h"
@@ -203,19 +204,21 @@ CommandSpec key_group() {
        .operands = "USERNAME",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "Make an access key, and print it as JSON",
+       .summary = "Make an access key, and print it",
        .details =
            "The key signs requests to the SQS endpoint, and has the grants of its user. Give "
            "access_key_id and secret_access_key to the SDK. The secret is shown only once.\n\n"
            "Users can manage their own keys, and admins those of others. A user has at most "
            "10.",
+       .flags = {kJsonOutput},
        .connects = true,
        .run = key_add},
       {.name = "ls",
        .operands = "USERNAME",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "List the access keys of a user as JSON, without their secrets",
+       .summary = "List the access keys of a user, without their secrets",
+       .flags = {kJsonOutput},
        .connects = true,
        .run = key_ls},
       {.name = "rm",
@@ -263,7 +266,8 @@ CommandSpec user_group() {
                   "password of the new user; on a terminal, the default is to ask for it"},
                  {"user-password-stdin", 0, boolean, "false", "",
                   "read the password of the new user from a line of standard input"},
-                 grant},
+                 grant,
+                 kJsonOutput},
        .connects = true,
        .run = user_add},
       {.name = "grant",
@@ -273,12 +277,16 @@ CommandSpec user_group() {
        .summary = "Replace the grants of a user",
        .details = "The grants that you give replace all existing ones. Without --grant, the user "
                   "loses all grants. For the syntax, see narad help user add.",
-       .flags = {grant},
+       .flags = {grant, kJsonOutput},
        .connects = true,
        .run = user_grant},
       passwd_command(),
       key_group(),
-      {.name = "ls", .summary = "List users as JSON", .connects = true, .run = user_ls},
+      {.name = "ls",
+       .summary = "List users",
+       .flags = {kJsonOutput},
+       .connects = true,
+       .run = user_ls},
       {.name = "rm",
        .operands = "USERNAME",
        .operands_min = 1,

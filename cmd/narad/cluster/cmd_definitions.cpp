@@ -84,7 +84,8 @@ CommandSpec export_command() {
               "The output is sorted and has no ids or times of topics, so it suits version "
               "control. It has no messages.",
           .flags = {{"with-secrets", 0, FlagKind::boolean, "false", "",
-                     "include password hashes and the seeds of access keys; needs root"}},
+                     "include password hashes and the seeds of access keys; needs root"},
+                    kJsonOutput},
           .connects = true,
           .exit_style = ExitCodeStyle::operators,
           .run = cluster_export};

@@ -13,6 +13,14 @@ inline constexpr std::int64_t kPartitionMax = INT32_MAX;
 inline constexpr FlagSpec kTextOutput = {"output", 'o',         FlagKind::choice,
                                          "text",   "text|json", "output format"};
 
+inline constexpr FlagSpec kJsonOutput = {"output", 'o',         FlagKind::choice,
+                                         "json",   "text|json", "output format"};
+
+inline constexpr FlagSpec kYes = {"yes",   'y', FlagKind::boolean,
+                                  "false", "",  "do not ask for confirmation"};
+inline constexpr FlagSpec kForceAsYes = {"force", 'f', FlagKind::boolean,
+                                         "false", "",  "the same as --yes"};
+
 inline constexpr FlagSpec kOutput = {
     "output", 'o',         FlagKind::choice,
     "",       "text|json", "output format (default: text on a terminal, otherwise json)"};

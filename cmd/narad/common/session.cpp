@@ -5,6 +5,7 @@
 #include "cmd/narad/common/contexts.h"
 #include "cmd/narad/common/fallback.h"
 #include "cmd/narad/common/format.h"
+#include "cmd/narad/common/outline.h"
 #include "cmd/narad/common/passwords.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -35,10 +36,35 @@ Result<void> complete_login(Connection& connection, const Arguments& args, Termi
   return ok();
 }
 
+// The server says which kind of thing is missing. This adds its name, from the command's operands.
+Error with_missing_name(const Error& error, const Arguments& args) {
+  struct Kind {
+    std::string_view text, operands;  // how the command's operands begin
+    std::size_t operand = 0;
+  };
+  constexpr Kind kKinds[] = {{"topic not found", "TOPIC"},
+                             {"topic not found", "[TOPIC"},
+                             {"topic not found", "NAME"},
+                             {"topic not found", "PARENT"},
+                             {"topic not found", "DLQ"},
+                             {"user not found", "USERNAME"},
+                             {"access key not found", "USERNAME ACCESS_KEY_ID", 1}};
+  for (const Kind& kind : kKinds) {
+    std::string text = error.text();
+    const std::size_t at = text.find(kind.text), end = at + kind.text.size();
+    if (at == text.npos || text.compare(end, 1, ":") == 0) continue;
+    if (!args.command().operands.starts_with(kind.operands) || kind.operand >= args.operand_count())
+      continue;
+    return error.with_text(text.insert(end, cat(": ", args.operand(kind.operand))));
+  }
+  return error;
+}
+
 Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&), Connection connection) {
   auto result = co_await body(session);
   if (result) co_return result.value();
-  const int status = report(session.terminal, result.error(), session.args.command().exit_style);
+  const int status = report(session.terminal, with_missing_name(result.error(), session.args),
+                            session.args.command().exit_style);
   if (result.error().has(kCertificateRejected)) {
     complain(session.terminal,
              connection.ca_file.empty()
@@ -138,12 +164,19 @@ void print_json(Terminal& terminal, std::string_view body) {
   print_out(terminal, pretty ? cat(*pretty, "\n") : std::string(body));
 }
 
+void print_data(Session& s, std::string_view body) {
+  const bool as_text = s.args.given("output") && s.args.text("output") == "text";
+  const auto text = as_text ? outline(std::string(body)) : std::nullopt;
+  if (text) return print_out(s.terminal, *text);
+  print_json(s.terminal, body);
+}
+
 Task<Result<int>> print_response(Session& s, client::Success success, http::Method method,
                                  std::string target, std::string body) {
   std::string type = body.empty() ? "" : "application/json";
   NARAD_CO_TRY(auto answer, co_await s.client.call(success, method, std::move(target),
                                                    std::move(body), std::move(type)));
-  print_json(s.terminal, answer.body);
+  print_data(s, answer.body);
   if (!answer.unconfirmed_nodes.empty()) {
     print_err(s.terminal,
               cat("warning: these nodes did not confirm the change, and may accept the user's "

@@ -48,7 +48,10 @@ int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style);
 // unchanged, and nothing for an empty body.
 void print_json(Terminal& terminal, std::string_view body);
 
-// Sends one request and prints the JSON response.
+// Like print_json(), but prints an outline of `body` if the command was given --output text.
+void print_data(Session& s, std::string_view body);
+
+// Sends one request and prints the response with print_data().
 Task<Result<int>> print_response(Session& s, client::Success success, http::Method method,
                                  std::string target, std::string body = {});
 

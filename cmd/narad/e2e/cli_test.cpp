@@ -78,7 +78,7 @@ TEST_F(Cli, TopicLifeCycle_PrintsWhatReleaseTwoPrints) {
 TEST_F(Cli, Failures_AnswerOneAndSayWhy) {
   Ran missing = narad({"topic", "info", "nowhere"});
   EXPECT_EQ(missing.exit.code, 1);
-  EXPECT_EQ(missing.err, "narad: http 404: topic not found\n");
+  EXPECT_EQ(missing.err, "narad: http 404: topic not found: nowhere\n");
   good({"topic", "add", "orders"});
   Ran twice = narad({"topic", "add", "orders"});
   EXPECT_EQ(twice.exit.code, 1);
@@ -89,6 +89,45 @@ TEST_F(Cli, Failures_AnswerOneAndSayWhy) {
   Ran unknown = narad({"frobnicate"});
   EXPECT_EQ(unknown.exit.code, 1);
   EXPECT_THAT(unknown.err, StartsWith("narad: unknown command \"frobnicate\""));
+}
+
+TEST_F(Cli, AddIfNotExists_LeavesAnExistingTopicAsItIs) {
+  good({"topic", "add", "orders", "--partitions", "4", "--if-not-exists"});
+  const Ran again = narad({"topic", "add", "orders", "--partitions", "6", "--if-not-exists"});
+  EXPECT_EQ(again.exit.code, 0);
+  EXPECT_EQ(json::parse(again.out).at("partitions"), 4);
+  EXPECT_EQ(again.err, "narad: notice: topic orders exists; its settings are unchanged\n");
+  EXPECT_THAT(narad({"topic", "add", "child", "--parent", "nope", "--if-not-exists"}).err,
+              EndsWith("parent topic not found: nope\n"));
+}
+
+TEST_F(Cli, CommandsThatPrintData_TakeBothFormats) {
+  EXPECT_EQ(good({"topic", "ls", "-o", "json"}), "[]\n");
+  EXPECT_THAT(good({"topic", "add", "orders", "-o", "text"}), StartsWith("name: orders\n"));
+  good({"topic", "add", "copy", "--parent", "orders"});
+  const std::vector<std::vector<std::string>> commands = {
+      {"topic", "ls"},
+      {"topic", "ls", "--backlog"},
+      {"topic", "info", "orders"},
+      {"topic", "edit", "orders", "--visibility", "1m"},
+      {"topic", "schema", "orders"},
+      {"topic", "children", "orders"},
+      {"topic", "purge", "orders", "--yes"},
+      {"topic", "redrive", "copy", "--to", "orders"},
+      {"topic", "redrive", "copy", "--status"},
+      {"server", "report"},
+      {"cluster", "export"},
+      {"cluster", "plan", "generate", "--all"},
+      {"ctx", "ls"},
+      {"version"}};
+  for (std::vector<std::string> words : commands) {
+    SCOPED_TRACE(::testing::PrintToString(words));
+    words.insert(words.end(), {"-o", "json"});
+    EXPECT_TRUE(json::parse(good(words)).is_structured());
+    words.back() = "text";
+    EXPECT_THAT(good(words), ContainsRegex("^[A-Za-z]"));
+  }
+  EXPECT_EQ(good({"topic", "rm", "copy", "--yes"}), "deleted copy\n");
 }
 
 TEST_F(Cli, NoBroker_IsATransportError) {
@@ -204,7 +243,7 @@ TEST_F(Cli, SubOfAMissingTopic_EndsWithTheError) {
     flags.insert(flags.begin(), {"sub", "nowhere"});
     Ran ran = narad(flags);
     EXPECT_EQ(ran.exit.code, 1);
-    EXPECT_THAT(ran.err, EndsWith("narad: http 404: topic not found\n"));
+    EXPECT_THAT(ran.err, EndsWith("narad: http 404: topic not found: nowhere\n"));
   }
   good({"topic", "add", "t"});
   Ran partition = narad({"sub", "t", "--partition", "7"});
@@ -233,7 +272,7 @@ TEST_F(Cli, SubOfABrokerThatGoesAway_ComesBackWithIt) {
   auto exit = sub.wait(std::chrono::seconds(20));
   ASSERT_TRUE(exit);
   EXPECT_EQ(exit->code, 1) << "the topic is gone for good";
-  EXPECT_THAT(sub.err(), EndsWith("narad: http 404: topic not found\n"));
+  EXPECT_THAT(sub.err(), EndsWith("narad: http 404: topic not found: t\n"));
 }
 
 TEST_F(Cli, EditToZero_AsksForTheServersDefault) {
@@ -307,7 +346,7 @@ TEST_F(Cli, ABT_1_OrdersAboutMoves_AnswerByTheirManners) {
   };
   refused(1, {"abort", "orders", "0"},
           "http 409: no move of orders/0 is in progress: its owner is " + node);
-  refused(1, {"abort", "nope", "0"}, "topic not found; see narad cluster moves --topic nope");
+  refused(1, {"abort", "nope", "0"}, "topic not found: nope; see narad cluster moves --topic nope");
   refused(1, {"start", "orders", "0", "--to", "n9"}, "no member is called n9");
   refused(1, {"show", "9999"}, "http 404: no move 9999 is known");
   refused(2, {"start", "orders", "0"}, "--to NODE is required");

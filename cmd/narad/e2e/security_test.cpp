@@ -329,7 +329,7 @@ TEST_F(Security, UserCommands_PrintWhatReleaseTwoPrints) {
   EXPECT_EQ(ran.exit.code, 0) << ran.err;
   EXPECT_EQ(ran.out, "");
   ran = narad(broker, {"user", "rm", "svc"}, root);
-  EXPECT_EQ(ran.err, "narad: http 404: user not found\n");
+  EXPECT_EQ(ran.err, "narad: http 404: user not found: svc\n");
 }
 
 TEST_F(Security, KeyCommands_AddListAndRevoke) {
@@ -345,7 +345,7 @@ TEST_F(Security, KeyCommands_AddListAndRevoke) {
   EXPECT_EQ(removed.exit.code, 0);
   EXPECT_EQ(removed.err, "");
   EXPECT_EQ(narad(broker, {"user", "key", "rm", "admin", id}, root).err,
-            "narad: http 404: access key not found\n");
+            "narad: http 404: access key not found: " + id + "\n");
 }
 
 TEST_F(Security, ClientCommands_LogInWithFlagsEnvironmentAndContext) {

@@ -440,7 +440,7 @@ CommandSpec moves_abort_command() {
                  "abort the move only if this node is its destination"},
                 {"all", 0, boolean, "false", "", "abort all moves in progress"},
                 {"node", 0, text, "", "NODE", "abort all moves from or to this node"},
-                {"yes", 'y', boolean, "false", "", "do not ask for confirmation"},
+                kYes,
                 kOutput},
       .connects = true,
       .exit_style = ExitCodeStyle::operators,

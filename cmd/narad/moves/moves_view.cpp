@@ -682,7 +682,8 @@ std::string history_table(const std::vector<EndedMoveView>& moves) {
   std::vector<Row> rows;
   for (const EndedMoveView& m : moves) {
     rows.push_back({time_text(m.ended_at), cat(m.id), name_of(m), source_of(m), destination_of(m),
-                    m.outcome, m.took_ms ? span_text(*m.took_ms) : "-",
+                    m.outcome == "cleared" ? "aborted" : m.outcome,
+                    m.took_ms ? span_text(*m.took_ms) : "-",
                     m.receipt ? short_bytes(m.receipt->bytes) : "-",
                     m.receipt ? span_text(m.receipt->frozen_ms) : "-",
                     m.why.empty() ? m.reason : cat(m.reason, "; ", m.why)});

@@ -365,7 +365,7 @@ TEST(HistoryTable, OneLineEach) {
       history_table({ended(), cleared}),
       "ENDED                 MOVE  PARTITION  FROM  TO  OUTCOME   TOOK   BYTES  FROZEN  WHY\n"
       "2026-07-09T16:38:50Z  4711  orders/3   n1    n4  moved    2m10s  3.4GiB    12ms  joined\n"
-      "2026-07-09T16:38:50Z  4711  orders/3   n1    n4  cleared  2m10s       -       -  joined; "
+      "2026-07-09T16:38:50Z  4711  orders/3   n1    n4  aborted  2m10s       -       -  joined; "
       "aborted by ann\n");
   EXPECT_EQ(history_table({}), "no moves have ended\n");
 }

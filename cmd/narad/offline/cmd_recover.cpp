@@ -1,4 +1,5 @@
 // `narad recover`: offline recovery of a node's data directory.
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/offline/commands.h"
 #include "cmd/narad/offline/offline.h"
@@ -81,8 +82,7 @@ CommandSpec recover_group() {
           "The earlier node.json and metastore are kept in DATA_DIR/before-recovery. If the "
           "command "
           "is interrupted, run it again. It exits 1 if it is refused, is not confirmed or fails.",
-      .flags = {{"yes", 'y', FlagKind::boolean, "false", "", "do not ask for confirmation"},
-                kAuditFileFlag},
+      .flags = {kYes, kAuditFileFlag},
       .exit_style = ExitCodeStyle::operators,
       .run = recover_quorum};
   return {.name = "recover",

@@ -182,6 +182,7 @@ void print_plan(Session& s, PlanFile file) {
     file.computed_from.time = format_rfc3339(s.env.clock.wall_millis());
   }
   say(s, "notice", file.notices);
+  if (s.args.text("output") == "text") return print_data(s, write_plan_file(file));
   print_out(s.terminal, write_plan_file(file));
 }
 

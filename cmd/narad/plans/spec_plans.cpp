@@ -61,7 +61,8 @@ CommandSpec plan_generate_command() {
                 {"move-pinned", 0, boolean, "false", "", "also move pinned partitions"},
                 {"ignore-zones", 0, boolean, "false", "", "do not spread replicas over zones"},
                 {"format", 0, choice, "narad", "narad|kafka", "form of the plan file"},
-                kMap},
+                kMap,
+                kJsonOutput},
       .run = cluster_plan_generate};
 }
 
@@ -138,6 +139,7 @@ CommandSpec plan_revert_command() {
               "Kafka file or an ID, it leads to where they were when the plan was executed. It "
               "restores pins, but does not undo --change-replicas.\n\n"
               "  narad cluster plan revert plan.json | narad cluster plan execute -",
+          .flags = {kJsonOutput},
           .run = cluster_plan_revert};
 }
 

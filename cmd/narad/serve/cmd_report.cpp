@@ -1,10 +1,12 @@
 // `narad server report`: messages and bytes of every topic.
 #include <set>
 
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/serve/commands.h"
 #include "pkg/base/text.h"
+#include "pkg/json/writer.h"
 
 namespace narad::cli {
 namespace {
@@ -32,7 +34,8 @@ std::string with_note(std::string_view role, std::uint64_t unavailable, std::uin
              " partitions unavailable]");
 }
 
-std::string report_row(const client::TopicInfo& topic, Totals& totals) {
+// Returns the topic's line of text, and writes its figures into the open object of `w`.
+std::string report_row(const client::TopicInfo& topic, Totals& totals, json::Writer& w) {
   std::uint64_t messages = 0;
   std::uint64_t bytes = 0;
   std::uint64_t unavailable = 0;
@@ -50,6 +53,8 @@ std::string report_row(const client::TopicInfo& topic, Totals& totals) {
   totals.bytes += bytes;
   totals.unavailable += unavailable;
   totals.owners.insert(owners.begin(), owners.end());
+  w.member("messages", messages).member("size_bytes", bytes).member("owners", owners.size());
+  w.member("role", topic.role).member("partitions_unavailable", unavailable);
   return row(topic.name, cat(topic.partitions), cat(messages), short_bytes(bytes),
              cat(owners.size()), with_note(topic.role, unavailable, topic.partitions));
 }
@@ -62,22 +67,32 @@ Task<Result<int>> run_report(Session& s) {
                              " topics"));
     topics.resize(kTopicsMax);
   }
-  if (topics.empty()) {
+  const bool as_json = s.args.text("output") == "json";
+  if (topics.empty() && !as_json) {
     s.terminal.out("no topics\n");
     co_return 0;
   }
   std::string header = row("TOPIC", "PARTS", "MESSAGES", "SIZE", "OWNERS", "ROLE");
   std::string out;
   Totals totals;
+  json::Writer w;
+  w.begin_array();
   for (const client::TopicInfo& listed : topics) {
     totals.partitions += listed.partitions;
     auto topic = co_await s.client.topic(listed.name);
+    w.begin_object().member("name", listed.name).member("partitions", listed.partitions);
     if (topic) {
-      out += report_row(topic.value(), totals);
+      out += report_row(topic.value(), totals, w);
     } else {
       totals.unavailable += listed.partitions;
       out += cat(left(listed.name, 28), " (stats unavailable: ", topic.error().text(), ")\n");
+      w.member("partitions_unavailable", listed.partitions).member("error", topic.error().text());
     }
+    w.end_object();
+  }
+  if (as_json) {
+    print_json(s.terminal, w.end_array().take());
+    co_return 0;
   }
   out += row("total", cat(totals.partitions), cat(totals.messages), short_bytes(totals.bytes),
              cat(totals.owners.size()), with_note("", totals.unavailable, totals.partitions));
@@ -97,6 +112,7 @@ CommandSpec server_report_command() {
               "MESSAGES counts every message ever written to the topic, including those that "
               "were acked or have expired. Partitions whose owner is down are left out, and "
               "the row says how many. At most 1000 topics are listed.",
+          .flags = {kTextOutput},
           .connects = true,
           .run = server_report};
 }

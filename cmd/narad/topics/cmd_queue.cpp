@@ -124,26 +124,39 @@ Task<Result<client::Purged>> request_purge(Session& s, client::PurgeOptions opti
   }
 }
 
+// Returns the exit status.
+int report_purge(Session& s, const client::Purged& purged, std::string_view text) {
+  if (s.args.text("output") == "json") {
+    json::Writer w;
+    w.begin_object().member("topic", s.args.operand(0)).member("dry_run", s.args.flag("dry-run"));
+    w.member("messages", purged.messages).member("complete", purged.complete());
+    print_json(s.terminal, w.end_object().take());
+  } else {
+    print_out(s.terminal, text);
+  }
+  return purged.complete() ? 0 : 1;
+}
+
 Task<Result<int>> purge_topic(Session& s) {
   const std::string& name = s.args.operand(0);
   const bool dry_run = s.args.flag("dry-run");
-  if (dry_run || !s.args.flag("force")) {
+  if (dry_run || !(s.args.flag("yes") || s.args.flag("force"))) {
     NARAD_CO_TRY(const client::Purged found, co_await request_purge(s, {.dry_run = true}));
     const std::string what = cat(found.complete() ? "" : "at least ",
                                  counted(found.messages, "message"), " from ", name);
     if (dry_run) {
-      print_out(s.terminal, cat("would purge ", what, "\n"));
-      co_return found.complete() ? 0 : 1;
+      co_return report_purge(s, found, cat("would purge ", what, "\n"));
     }
-    print_out(s.terminal, cat("purge ", what, ", and any that arrive before you answer? [y/N] "));
+    (s.args.text("output") == "json" ? print_err : print_out)(
+        s.terminal, cat("purge ", what, ", and any that arrive before you answer? [y/N] "));
     const std::string answer = s.terminal.read_line();
     if (answer != "y" && answer != "Y" && answer != "yes") co_return refuse("aborted");
   }
   const client::PurgeOptions options{.partial = s.args.flag("partial")};
   NARAD_CO_TRY(const client::Purged purged, co_await request_purge(s, options));
-  print_out(s.terminal, cat("purged ", counted(purged.messages, "message"), " from ", name,
-                            purged.complete() ? "" : "; the purge is incomplete", "\n"));
-  co_return purged.complete() ? 0 : 1;
+  co_return report_purge(s, purged,
+                         cat("purged ", counted(purged.messages, "message"), " from ", name,
+                             purged.complete() ? "" : "; the purge is incomplete", "\n"));
 }
 
 int topic_peek(const Arguments& a, Terminal& t) { return run_session(a, t, peek_topic); }
@@ -194,10 +207,12 @@ CommandSpec topic_purge_command() {
               "If a node that may hold messages is down, nothing is purged unless you give "
               "--partial.\n\n"
               "The exit status is 1 if the purge, or the count of a dry run, is incomplete.",
-          .flags = {{"force", 'f', boolean, "false", "", "do not ask for confirmation"},
+          .flags = {kYes,
+                    kForceAsYes,
                     {"dry-run", 0, boolean, "false", "", "only count the messages"},
                     {"partial", 0, boolean, "false", "",
-                     "purge what can be reached, and name the rest"}},
+                     "purge what can be reached, and name the rest"},
+                    kTextOutput},
           .connects = true,
           .run = topic_purge};
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/topics/commands.h"
@@ -49,7 +50,7 @@ class RedriveCommand {
     if (s_.args.flag("status") || s_.args.flag("cancel")) co_return co_await act_on_latest();
     NARAD_CO_TRY(co_await start());
     if (!s_.args.flag("detach")) co_return co_await follow();
-    print_out(s_.terminal, cat("started redrive ", redrive_->id, " of ", from_, "\n"));
+    show(*redrive_, cat("started redrive ", redrive_->id, " of ", from_, "\n"));
     s_.terminal.err(cat("note: ", how_to_continue(), "\n"));
     co_return 0;
   }
@@ -60,7 +61,7 @@ class RedriveCommand {
     if (redrive_) {
       complain(s_.terminal,
                cat("redrive ", redrive_->id, " continues in the cluster; ", how_to_continue()));
-      print_out(s_.terminal, redrive_summary(*redrive_));
+      show(*redrive_, redrive_summary(*redrive_));
     } else if (starting_) {
       complain(s_.terminal, cat("the redrive may have started; see ", command_with("--status")));
     }
@@ -77,9 +78,10 @@ class RedriveCommand {
   }
   Deadline rate_wait_end() const { return Deadline::after(s_.env, kRedriveRateWaitMax); }
 
-  // The server's text does not say which topic it did not find.
-  Error with_topic(const Error& error) const {
-    return error.has(reasons::kTopicNotFound) ? error.with_context(from_) : error;
+  bool wants_json() const { return s_.args.text("output") == "json"; }
+  void show(const client::Redrive& redrive, std::string_view text) {
+    if (wants_json()) return print_json(s_.terminal, redrive_json(redrive));
+    print_out(s_.terminal, text);
   }
 
   Task<Result<void>> start() {
@@ -106,7 +108,7 @@ class RedriveCommand {
     if (error.has(reasons::kRedriveRunning)) {
       return error.with_text(cat(error.text(), "; see ", command_with("--status")));
     }
-    if (!client::may_have_taken_effect(error)) return with_topic(error);
+    if (!client::may_have_taken_effect(error)) return error;
     return error.with_text(
         cat(error.text(), "; the redrive may have started, see ", command_with("--status")));
   }
@@ -115,7 +117,7 @@ class RedriveCommand {
     for (const Deadline end = rate_wait_end();;) {
       auto all = co_await s_.client.redrives(from_);
       if (all) co_return all;
-      if (!co_await waited_out(s_, all.error(), end)) co_return with_topic(all.error());
+      if (!co_await waited_out(s_, all.error(), end)) co_return all.error();
     }
   }
 
@@ -127,7 +129,7 @@ class RedriveCommand {
       co_return co_await cancel(all.front().id);
     }
     if (!s_.args.flag("wait")) {
-      print_out(s_.terminal, redrive_table(all));
+      print_out(s_.terminal, wants_json() ? redrives_json(all) : redrive_table(all));
       co_return 0;
     }
     if (all.empty()) co_return refuse(cat(from_, " has had no redrive"));
@@ -139,12 +141,12 @@ class RedriveCommand {
     for (const Deadline end = rate_wait_end();;) {
       const auto ended = co_await s_.client.cancel_redrive(from_, id);
       if (!ended && co_await waited_out(s_, ended.error(), end)) continue;
-      if (!ended) co_return with_topic(ended.error());
+      if (!ended) co_return ended.error();
       const bool cancelled = ended.value().state == "cancelled";
-      print_out(s_.terminal,
-                cat("redrive ", id, cancelled ? " is cancelled: " : " had already ended: ",
-                    redrive_summary(ended.value())));
-      if (cancelled) print_err(s_.terminal, "a batch that was under way may still be moved");
+      show(ended.value(),
+           cat("redrive ", id, cancelled ? " is cancelled: " : " had already ended: ",
+               redrive_summary(ended.value())));
+      if (cancelled) print_err(s_.terminal, "a batch that was under way may still be moved\n");
       co_return cancelled ? 0 : 1;
     }
   }
@@ -160,8 +162,7 @@ class RedriveCommand {
       }
       const Error& error = now.error();
       if (co_await waited_out(s_, error, rate_end)) continue;
-      if (!is_retryable(error) || (outage_end && outage_end->passed(s_.env)))
-        co_return with_topic(error);
+      if (!is_retryable(error) || (outage_end && outage_end->passed(s_.env))) co_return error;
       if (!outage_end) {
         complain(s_.terminal, cat(error.text(), "; trying again"));
         outage_end = Deadline::after(s_.env, kRetryTimeout);
@@ -205,7 +206,7 @@ class RedriveCommand {
         stuck = Deadline::after(s_.env, kRedriveProblemMax);
     }
     for (const std::string& line : redrive_problems(*redrive_)) complain(s_.terminal, line);
-    print_out(s_.terminal, redrive_summary(*redrive_));
+    show(*redrive_, redrive_summary(*redrive_));
     co_return redrive_->succeeded() ? 0 : 1;
   }
 
@@ -265,7 +266,8 @@ CommandSpec topic_redrive_command() {
                  "list the latest redrives instead of starting one"},
                 {"wait", 0, boolean, "false", "",
                  "with --status, follow the latest redrive to its end"},
-                {"cancel", 0, boolean, "false", "", "cancel the running redrive"}},
+                {"cancel", 0, boolean, "false", "", "cancel the running redrive"},
+                kTextOutput},
       .connects = true,
       .run = topic_redrive};
 }

@@ -153,6 +153,17 @@ void print_topic_warnings(Session& s, std::string topic_json) {
   if (topic) s.terminal.err(topic_warnings(topic.value()));
 }
 
+Task<Result<int>> handle_refused_creation(Session& s, Error refusal) {
+  if (refusal.code() != Errc::conflict || !s.args.flag("if-not-exists")) co_return refusal;
+  // Other conflicts leave no such topic.
+  const auto existing = co_await s.client.topic_json(s.args.operand(0));
+  if (!existing) co_return existing.error().code() == Errc::not_found ? refusal : existing.error();
+  print_data(s, existing.value());
+  complain(s.terminal,
+           cat("notice: topic ", s.args.operand(0), " exists; its settings are unchanged"));
+  co_return 0;
+}
+
 Task<Result<int>> add_topic(Session& s) {
   NARAD_CO_TRY(check_delay_flag(s.args));
   NARAD_CO_TRY(check_setting_flags(s.args));
@@ -184,10 +195,11 @@ Task<Result<int>> add_topic(Session& s) {
   }
   std::string body = w.take();
   std::string target = cat("/v1/topics", s.args.flag("strict-schema") ? kStrictSchemaQuery : "");
-  NARAD_CO_TRY(auto answer,
-               co_await s.client.call(client::kCreated, Method::post, std::move(target),
-                                      std::move(body), "application/json"));
-  print_json(s.terminal, answer.body);
+  auto created = co_await s.client.call(client::kCreated, Method::post, std::move(target),
+                                        std::move(body), "application/json");
+  if (!created) co_return co_await handle_refused_creation(s, created.error());
+  client::Answer& answer = created.value();
+  print_data(s, answer.body);
   print_topic_warnings(s, answer.body);
   if (factor == 0) s.terminal.err(co_await one_copy_note(s.client, answer.body));
   if (s.args.flag("replica") && s.args.text("from") != "earliest") {
@@ -212,7 +224,6 @@ std::string topic_row(std::string_view name, std::string_view partitions,
 }
 
 std::string topics_json(const std::vector<client::TopicInfo>& topics) {
-  if (topics.empty()) return "null\n";
   json::Writer w;
   w.begin_array();
   for (const client::TopicInfo& t : topics) {
@@ -227,17 +238,22 @@ std::string topics_json(const std::vector<client::TopicInfo>& topics) {
   return cat(w.take(), "\n");
 }
 
+bool lists_as_json(const Arguments& args) {
+  return args.flag("json") || args.text("output") == "json";
+}
+
 Task<Result<int>> list_backlogs(Session& s) {
   NARAD_CO_TRY(const auto backlogs, co_await s.client.backlogs());
-  print_out(s.terminal, s.args.flag("json") ? backlogs_json(backlogs) : backlog_table(backlogs));
+  print_out(s.terminal, lists_as_json(s.args) ? backlogs_json(backlogs) : backlog_table(backlogs));
   co_return 0;
 }
 
 Task<Result<int>> list_topics(Session& s) {
   if (s.args.flag("backlog")) co_return co_await list_backlogs(s);
   NARAD_CO_TRY(auto topics, co_await s.client.all_topics());
-  if (s.args.flag("json")) {
-    print_out(s.terminal, topics_json(topics));
+  if (lists_as_json(s.args)) {
+    // Scripts rely on the "null" of --json.
+    print_out(s.terminal, topics.empty() && s.args.flag("json") ? "null\n" : topics_json(topics));
     co_return 0;
   }
   if (topics.empty()) {
@@ -258,7 +274,7 @@ Task<Result<int>> list_topics(Session& s) {
 // The notes go to standard error, so that standard output is only the server's JSON.
 Task<Result<int>> info(Session& s) {
   NARAD_CO_TRY(auto body, co_await s.client.topic_json(s.args.operand(0)));
-  print_json(s.terminal, body);
+  print_data(s, body);
   NARAD_CO_TRY(const auto topic, client::decode_topic(std::move(body)));
   for (const client::PartitionStats& p : topic.stats) {
     if (!p.available()) complain(s.terminal, unavailable_text(topic.name, p));
@@ -283,7 +299,7 @@ Task<Result<int>> show_schema(Session& s) {
                                       topic_path(s.args.operand(0), "/schema"));
   }
   NARAD_CO_TRY(const auto versions, co_await s.client.schema_history(s.args.operand(0)));
-  print_json(s.terminal, versions.empty() ? "no schema\n" : versions.back().schema);
+  print_data(s, versions.empty() ? "no schema\n" : versions.back().schema);
   co_return 0;
 }
 
@@ -340,7 +356,7 @@ Task<Result<int>> edit(Session& s) {
     answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
   }
   if (!answer) co_return answer.error();
-  print_json(s.terminal, answer.value().body);
+  print_data(s, answer.value().body);
   print_topic_warnings(s, answer.value().body);
   if (s.args.given("retention")) {
     s.terminal.err(co_await shorter_replicas_note(s.client, std::move(answer.value().body)));
@@ -351,7 +367,7 @@ Task<Result<int>> edit(Session& s) {
 Task<Result<int>> remove_topic(Session& s) {
   const std::string& name = s.args.operand(0);
   s.terminal.err(co_await dependants_note(s.client, name));
-  if (!s.args.flag("force")) {
+  if (!s.args.flag("yes") && !s.args.flag("force")) {
     s.terminal.err(co_await children_note(s.client, name));
     s.terminal.out(cat("delete topic ", name, " and all its messages? [y/N] "));
     std::string answer = s.terminal.read_line();
@@ -531,7 +547,10 @@ CommandSpec topic_add_command() {
             "default)"},
            {"max-acked-ahead", 0, integer, "0", "N",
             "maximum number of acks per partition that are ahead of the oldest unacked message (0 "
-            "= the server's default)"}},
+            "= the server's default)"},
+           {"if-not-exists", 0, boolean, "false", "",
+            "if the topic exists, print it and succeed; its settings are not compared or changed"},
+           kJsonOutput},
       .connects = true,
       .run = topic_add};
 }
@@ -576,7 +595,8 @@ CommandSpec topic_edit_command() {
            kBackoffMax,
            {"replication-factor", 0, integer, "0", "N", "new number of copies of each partition", 1,
             kReplicationFactorMax},
-           kMinInSync},
+           kMinInSync,
+           kJsonOutput},
       .connects = true,
       .run = topic_edit};
 }
@@ -586,7 +606,7 @@ CommandSpec topic_info_command() {
           .operands = "NAME",
           .operands_min = 1,
           .operands_max = 1,
-          .summary = "Show the settings and partitions of a topic as JSON",
+          .summary = "Show the settings and partitions of a topic",
           .details =
               "The settings include the schema version and any retry settings. A partition "
               "whose owner is down has the status owner_unavailable and zeros for its figures, "
@@ -600,6 +620,7 @@ CommandSpec topic_info_command() {
               "If the topic has replica children or is one, each partition lists its copies "
               "with their "
               "nodes and lag.",
+          .flags = {kJsonOutput},
           .connects = true,
           .run = topic_info};
 }
@@ -610,9 +631,10 @@ CommandSpec topic_schema_command() {
           .operands = "NAME",
           .operands_min = 1,
           .operands_max = 1,
-          .summary = "Show the versions of the schema of a topic as JSON",
+          .summary = "Show the versions of the schema of a topic",
           .flags = {{"current", 0, boolean, "false", "",
-                     "print only the newest schema, or \"no schema\""}},
+                     "print only the newest schema, or \"no schema\""},
+                    kJsonOutput},
           .connects = true,
           .run = topic_schema};
 }
@@ -629,7 +651,9 @@ CommandSpec topic_group() {
        .summary = "List topics",
        .flags = {{"backlog", 0, boolean, "false", "",
                   "show how many messages are ready, leased and delayed, instead of the settings"},
-                 {"json", 0, boolean, "false", "", "print the list as one line of JSON"}},
+                 {"json", 0, boolean, "false", "",
+                  "like --output json, but an empty list of topics is null"},
+                 kTextOutput},
        .connects = true,
        .run = topic_ls},
       topic_info_command(),
@@ -645,7 +669,7 @@ CommandSpec topic_group() {
        .summary = "Delete a topic and all its messages",
        .details = "Before it asks, the command names the topic's children, the topic of which it "
                   "is a replica, and the topics that send their dead letters to it.",
-       .flags = {{"force", 'f', boolean, "false", "", "do not ask for confirmation"}},
+       .flags = {kYes, kForceAsYes},
        .connects = true,
        .run = topic_rm},
       {.name = "attach",
@@ -657,7 +681,7 @@ CommandSpec topic_group() {
                   "CHILD, at least once. Prints the parent as JSON.\n\n"
                   "With --delay, the retention of PARENT must be at least an hour longer than the "
                   "delay, and producers can no longer write to CHILD.",
-       .flags = {kDelay, kFrom},
+       .flags = {kDelay, kFrom, kJsonOutput},
        .connects = true,
        .run = topic_attach},
       {.name = "detach",
@@ -676,6 +700,7 @@ CommandSpec topic_group() {
        .summary = "List the fan-out children of a topic with their lag",
        .details = "Prints JSON. lag_messages counts the messages that have not been copied yet. "
                   "lag_complete is false while a partition of PARENT has not reported.",
+       .flags = {kJsonOutput},
        .connects = true,
        .run = topic_children},
   };

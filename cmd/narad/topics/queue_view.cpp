@@ -150,6 +150,23 @@ std::vector<std::string> redrive_problems(const client::Redrive& r) {
   return lines;
 }
 
+std::string redrive_json(const client::Redrive& r) {
+  json::Writer w;
+  w.begin_object().member("id", r.id).member("topic", r.topic).member("state", r.state);
+  w.member("to", r.options.to).member("started_at_ms", r.started_at_ms).member("total", r.total);
+  w.member("moved", r.moved).member("refused", r.refused).member("skipped", r.skipped);
+  w.key("problems").begin_array();
+  for (const std::string& problem : redrive_problems(r)) w.value(problem);
+  return w.end_array().end_object().take();
+}
+
+std::string redrives_json(const std::vector<client::Redrive>& redrives) {
+  json::Writer w;
+  w.begin_array();
+  for (const client::Redrive& r : redrives) w.raw(redrive_json(r));
+  return w.end_array().take() + '\n';
+}
+
 std::string redrive_table(const std::vector<client::Redrive>& redrives) {
   if (redrives.empty()) return "no redrives\n";
   std::vector<Row> rows;

@@ -30,6 +30,9 @@ std::string peeked_json(const client::Peeked& peeked);
 std::string redrive_summary(const client::Redrive& redrive);
 // Returns the reasons why a redrive waits or has left messages behind, without newlines.
 std::vector<std::string> redrive_problems(const client::Redrive& redrive);
+// Returns one JSON object, without a newline.
+std::string redrive_json(const client::Redrive& redrive);
+std::string redrives_json(const std::vector<client::Redrive>& redrives);
 // Returns a table of the redrives, followed by the problems of the first.
 std::string redrive_table(const std::vector<client::Redrive>& redrives);
 

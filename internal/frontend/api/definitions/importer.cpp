@@ -88,7 +88,8 @@ Task<Result<void>> Importer::run(const Definitions& wanted, std::optional<Deadli
     const Result<void> done = co_await match_user(user);
     if (!done) co_return done.error().with_context(cat(user.where, ": user ", user.username));
   }
-  // A replica is created with its link, so its settings follow that.
+  // Settings are matched twice: a link may need the parent's new retention, and a replica exists
+  // only once it has its link.
   for (const auto step :
        {&Importer::create_plain, &Importer::match_schemas, &Importer::match_settings,
         &Importer::match_parent, &Importer::match_settings, &Importer::match_dead_letters}) {

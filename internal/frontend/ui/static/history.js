@@ -8,6 +8,9 @@ import {badge, disclosure, empty, facts, muted, note, searchBox, section, showFi
 /** @type {Record<string, Tone>} */
 const TONES = {moved: 'good', given: 'good', promoted: 'warn', reset: 'bad'};
 
+/** @param {EndedMove} move */
+const outcome = move => (move.outcome === 'cleared' ? 'aborted' : move.outcome);
+
 let filter = '';
 /** @type {Set<number>} The ids of the moves whose details are shown. */
 const opened = new Set();
@@ -54,7 +57,7 @@ const COLUMNS = [
     cell: move => disclosure(partitionName(move), opened.has(move.id), () => opened.delete(move.id) || opened.add(move.id)),
   },
   {title: 'Route', cell: route},
-  {title: 'Outcome', cell: move => badge(TONES[move.outcome] || 'plain', move.outcome)},
+  {title: 'Outcome', cell: move => badge(TONES[move.outcome] || 'plain', outcome(move))},
   {title: 'Why', class: 'wide', cell: why},
   {title: 'Copied', class: 'number', cell: move => (move.receipt ? bytes(move.receipt.bytes) : muted('–'))},
   {title: 'Took', class: 'number', cell: move => (move.took_ms === undefined ? muted('–') : millis(move.took_ms))},
@@ -70,7 +73,7 @@ export function historySection({sources}) {
   });
   return section({id: 'history', title: 'History', what: 'the history', source: sources.history, tools}, ({history}) => {
     if (history.length === 0) return empty('No move has ended yet.');
-    const rows = history.filter(m => `${partitionName(m)} ${route(m)} ${m.outcome} ${why(m)}`.toLowerCase().includes(filter));
+    const rows = history.filter(m => `${partitionName(m)} ${route(m)} ${outcome(m)} ${why(m)}`.toLowerCase().includes(filter));
     return [
       rows.length === 0
         ? empty('No move matches the filter.')

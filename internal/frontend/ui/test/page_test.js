@@ -201,7 +201,7 @@ step('an admin aborts the move, after a confirmation', async () => {
   await browser.click(labelled('Abort'));
   await save('abort');
   await confirm('Abort move');
-  await browser.shows(row('history', move.id), 'cleared joined: aborted by admin');
+  await browser.shows(row('history', move.id), 'aborted joined: aborted by admin');
   await until('the row to go', async () => await browser.count(row('moves', move.id)) === 0);
   assert.equal(await moveInCluster(), undefined);
   assert.ok(await browser.hasFocus('#moves'));
@@ -430,7 +430,7 @@ step('the filters find what is shown, and say when nothing matches', async () =>
   await browser.shows(row('history', 1), 'given');
   await browser.click('[aria-label="Filter history"]');
   await browser.press('aborted by ann');
-  await browser.shows('#history tbody', /^orders\/0 n1 → n3 cleared joined: aborted by ann[ –]*$/);
+  await browser.shows('#history tbody', /^orders\/0 n1 → n3 aborted joined: aborted by ann[ –]*$/);
   await browser.click('[aria-label="Highlight topics"]');
   await browser.press('zzz');
   await browser.shows('#partitions', 'No topic matches.');
