@@ -3,7 +3,7 @@ narad_directory(
     internal/core/metrics internal/cluster/raftnode internal/cluster/metastore internal/cluster/peer
     internal/cluster/membership internal/cluster/links
     internal/security internal/storage/datadir internal/storage/partitions
-    internal/storage/tiering internal/placement/balancer internal/placement/plans internal/placement/moves
+    internal/storage/tiering internal/operations/store_admin internal/placement/balancer internal/placement/plans internal/placement/moves
     internal/placement/moves/host internal/messages/interface internal/messages/ingress
     internal/messages/dispatch internal/messages/broker internal/messages/fanout internal/messages/deadletter
     internal/messages/queue_admin internal/replication/replicas internal/replication/scrub

@@ -245,6 +245,7 @@ wire::MemberInfo ClusterPlane::member_info() const {
     info.disk_paths.push_back(metastore::reported_disk_path(disk.path));
   }
   if (outlived_) info.outlived = outlived_();
+  if (store_fault_) info.store_fault = store_fault_();
   if (disk_faults_) info.disk_faults = disk_faults_();
   return info;
 }

@@ -60,6 +60,7 @@ class ClusterPlane final : public raftnode::Transport,
   void report_disk_faults(std::function<std::vector<std::string>()> faults) {
     disk_faults_ = std::move(faults);
   }
+  void report_store_fault(std::function<std::string()> fault) { store_fault_ = std::move(fault); }
   // Sets the source of Member::outlived.
   void report_outlived(std::function<RaftIndex()> outlived) { outlived_ = std::move(outlived); }
   metastore::Forwarder& forwarder() { return forwarder_; }
@@ -113,6 +114,7 @@ class ClusterPlane final : public raftnode::Transport,
   const NodeRelease release_;
   std::function<std::vector<std::string>()> disk_faults_;
   std::function<RaftIndex()> outlived_;
+  std::function<std::string()> store_fault_;
   metastore::Metastore* metastore_ = nullptr;
   std::unique_ptr<cluster::RaftConsensus> consensus_;  // from attach() on
   std::map<std::string, Endpoint> configured_;         // peer addresses from cluster.peers

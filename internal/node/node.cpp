@@ -34,6 +34,7 @@
 #include "internal/operations/quarantine/service.h"
 #include "internal/operations/rollback_watch/missing_wal.h"
 #include "internal/operations/rollback_watch/restore_watch.h"
+#include "internal/operations/store_admin/store_admin.h"
 #include "internal/placement/balancer/single_node.h"
 #include "internal/placement/plans/service.h"
 #include "internal/replication/mirror/service.h"
@@ -128,6 +129,7 @@ struct Node::Impl {
   monitor::NodeMetrics publisher{registry};
   const std::string& node_id() const { return data->identity().node_id; }
 
+  std::string unapplied;  // the settings that wait for a restart
   bool ready = false;
   bool belongs = false;  // has bootstrapped or joined a cluster with peers
   bool shutting_down = false;
@@ -149,6 +151,7 @@ struct Node::Impl {
   std::unique_ptr<storage::Partitions> partitions;
   std::unique_ptr<storage::Expiry> expiry;
   std::unique_ptr<tiering::Service> tiering;
+  std::optional<store_admin::StoreAdmin> store_admin;
   std::unique_ptr<metastore::Proposer> wrapped_metastore;
   std::unique_ptr<replication::Service> replicas;  // null on a node without peers
   std::unique_ptr<scrub::Repairer> repairer;       // likewise
@@ -195,6 +198,7 @@ api::Broker& Node::broker() { return *impl_->broker; }
 operations::Admin& Node::admin() { return *impl_->admin; }
 plans::Service& Node::plans() { return *impl_->plans; }
 messages::Backlogs& Node::backlogs() { return impl_->monitor->backlogs(); }
+operations::Store& Node::store() { return *impl_->store_admin; }
 operations::Disks& Node::disks() { return *impl_->disks; }
 messages::Queues& Node::queues() { return *impl_->queues; }
 operations::Replicas& Node::replicas() { return *impl_->replica_admin; }
@@ -245,6 +249,10 @@ Result<Endpoint> http_endpoint(Env& env, const Config& config) {
 }
 
 }  // namespace
+
+void Node::await_restart(const std::vector<std::string>& settings) {
+  impl_->unapplied = joined(settings);
+}
 
 Task<Result<void>> Node::reload() {
   // Hold a reference: a start that fails meanwhile drops its own.
@@ -483,7 +491,12 @@ Task<Result<void>> Node::Impl::open_parts() {
   expiry = std::make_unique<storage::Expiry>(env, *partitions, *metastore, *clock);
   NARAD_CO_TRY(tiering, open_tiering(env, config, options,
                                      {*metastore, *partitions, *clock, registry,
-                                      [this] { return metadata_is_stale(); }}));
+                                      [this] { return metadata_is_stale(); },
+                                      [this] {
+                                        if (plane) plane->membership().heartbeats().send_soon();
+                                      }}));
+  store_admin.emplace(tiering->context());
+  if (plane) plane->report_store_fault([this] { return tiering->fault(); });
   if (plane) open_replication();
   storage = std::make_unique<storage::StorageWatch>(env, *data, *partitions, *metastore);
   open_monitor();
@@ -712,6 +725,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   api::Options how = api_options(config, options);
   how.queues = queues.get();
   how.disks = disks.get();
+  how.store = &*store_admin;
   how.replicas = replica_admin.get();
   how.backlogs = &monitor->backlogs();
   how.answer_proxy = [this] { return drain->answer_proxy(); };
@@ -881,6 +895,8 @@ api::Readiness Node::Impl::readiness() const {
     for (std::string& trouble : storage->troubles()) r.waiting_for.push_back(std::move(trouble));
     std::ranges::move(partitions->health().troubles(), std::back_inserter(r.waiting_for));
   }
+  if (!unapplied.empty()) r.waiting_for.push_back("restart: needed for " + unapplied);
+  if (tiering) std::ranges::move(tiering->troubles(), std::back_inserter(r.waiting_for));
   return r;
 }
 

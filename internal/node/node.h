@@ -28,6 +28,7 @@ class IoLoops;
 
 namespace narad::operations {
 class Disks;
+class Store;
 class Replicas;
 }  // namespace narad::operations
 
@@ -105,6 +106,8 @@ class Node {
 
   // Reopens the audit file (on SIGHUP). If that fails, the old file stays in use.
   Task<Result<void>> reload();
+  // Sets the changed settings that only a restart applies, which the node reports as a trouble.
+  void await_restart(const std::vector<std::string>& settings);
 
   // REQUIRES: start() has succeeded.
   api::Broker& broker();
@@ -114,6 +117,7 @@ class Node {
   messages::Backlogs& backlogs();
   messages::Queues& queues();
   operations::Disks& disks();
+  operations::Store& store();
   operations::Replicas& replicas();  // REQUIRES: the node has peers
   // Returns the addresses on which HTTP listens; empty if serve_http is off.
   std::vector<Endpoint> http_endpoints() const;

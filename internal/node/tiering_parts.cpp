@@ -12,7 +12,7 @@ Result<std::unique_ptr<tiering::Service>> open_tiering(Env& env, const Config& c
   std::unique_ptr<objstore::Store> store;
   if (!given.store.empty()) {
     NARAD_TRY(store, objstore::open_store(options.store_env != nullptr ? *options.store_env : env,
-                                          store_settings(config)));
+                                          store_settings(config), &env));
   }
   const tiering::Options how{given.cache_bytes,
                              options.store_chunk_bytes,
@@ -20,7 +20,11 @@ Result<std::unique_ptr<tiering::Service>> open_tiering(Env& env, const Config& c
                              given.upload_bytes_per_second,
                              given.roll_after,
                              config.timing.tiering_check,
-                             config.timing.tiering_recheck};
+                             config.timing.tiering_recheck,
+                             config.timing.tiering_pulse > Nanos(0)
+                                 ? config.timing.tiering_pulse
+                                 : 10 * config.timing.tiering_check,
+                             given.read_only};
   return std::make_unique<tiering::Service>(env, how, std::move(uses), std::move(store));
 }
 

@@ -14,6 +14,22 @@ namespace {
 
 using Wire = std::shared_ptr<BufferedStream>;
 
+// Returns once the exchange has made no step for `limit`.
+Task<void> stall_of(Env& env, std::shared_ptr<const Exchange> progress, Nanos limit) {
+  constexpr int kLooks = 4;
+  for (int idle = 0; idle < kLooks;) {
+    const std::uint64_t before = progress->steps;
+    co_await sleep_for(env, limit / kLooks);
+    idle = progress->steps == before ? idle + 1 : 0;
+  }
+}
+
+Task<void> run_until_stalled(Env& env, Task<void> exchanging,
+                             std::shared_ptr<const Exchange> progress, Nanos limit) {
+  auto stall = stall_of(env, std::move(progress), limit);
+  (void)co_await finishes_before(std::move(exchanging), std::move(stall));
+}
+
 }  // namespace
 
 struct Client::State {
@@ -123,14 +139,19 @@ Task<Result<ClientResponse>> Client::request(Endpoint to, ClientRequest request,
   const Nanos left = deadline.left(state->env);
   auto progress = std::make_shared<Exchange>();
   if (left > Nanos(0)) {
+    const std::optional<Nanos> stall_limit = request.stall_limit;
     auto shared = std::make_shared<const ClientRequest>(std::move(request));
     auto exchanging = exchange(state, to, std::move(shared), progress);
-    (void)co_await finishes_within(state->env, left, std::move(exchanging));
+    auto limited =
+        stall_limit ? run_until_stalled(state->env, std::move(exchanging), progress, *stall_limit)
+                    : std::move(exchanging);
+    (void)co_await finishes_within(state->env, left, std::move(limited));
   }
   if (progress->response) co_return std::move(*progress->response);
   if (progress->error) co_return std::move(*progress->error);
   co_return Error(progress->sent ? Errc::unknown_outcome : Errc::unavailable,
-                  cat("no answer from ", to_string(to), " before the deadline"));
+                  cat("no answer from ", to_string(to), " before the deadline"))
+      .with_reason(kTimedOut);
 }
 
 void Client::close_idle() { state_->close_idle(); }

@@ -13,6 +13,7 @@ namespace narad::http {
 
 // Reasons of the errors of Client::request(), besides kCertificateRejected.
 inline constexpr ErrorReason kCannotConnect{"cannot_connect"};
+inline constexpr ErrorReason kTimedOut{"timed_out"};
 inline constexpr ErrorReason kClosedWithoutAnswer{"closed_without_answer"};
 
 struct ClientOptions {
@@ -39,6 +40,8 @@ struct ClientRequest {
   // If set, this replaces ClientOptions::body_bytes_max. The caller expects a body of about this
   // size, so its memory is reserved at once and the body is not moved while it arrives.
   std::optional<std::uint64_t> response_bytes_max;
+  // If set, the request also ends, as at its deadline, once no byte has moved for about this long.
+  std::optional<Nanos> stall_limit;
 };
 
 struct ClientResponse {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/asio/this_coro.hpp>
 #include <boost/system/system_error.hpp>
+#include <utility>
 
 #include "pkg/base/text.h"
 #include "pkg/http/response_parser.h"
@@ -49,7 +50,7 @@ Error response_too_large(const Endpoint& to, std::uint64_t limit) {
 }
 
 Task<bool> read_sized_body(BufferedStream& wire, std::string& body, std::size_t bytes,
-                           std::size_t reserved_max) {
+                           std::size_t reserved_max, Exchange& progress) {
   std::size_t filled = std::min(bytes, wire.buffer().data().size());
   body.assign(wire.buffer().data().substr(0, filled));
   wire.buffer().consume(filled);
@@ -62,6 +63,7 @@ Task<bool> read_sized_body(BufferedStream& wire, std::string& body, std::size_t 
         co_await read_some(wire.stream(), asio::buffer(body.data() + filled, body.size() - filled));
     if (ec) co_return false;
     filled += n;
+    ++progress.steps;
   }
   co_return true;
 }
@@ -81,6 +83,7 @@ Task<Reading> read_chunked_body(BufferedStream& wire, ResponseParser& parser, co
       co_return Reading::failed;
     }
     if (co_await wire.fill()) co_return Reading::lost;
+    ++progress.steps;
   }
 }
 
@@ -96,6 +99,7 @@ Task<Reading> read_body_to_end(BufferedStream& wire, std::string& body, const En
     const error_code ec = co_await wire.fill();
     if (ec == asio::error::eof) co_return Reading::done;
     if (ec) co_return Reading::lost;
+    ++progress.steps;
   }
 }
 
@@ -134,7 +138,7 @@ Task<Reading> read_response(BufferedStream& wire, const ClientOptions& options, 
         }
         const bool whole =
             co_await read_sized_body(wire, response.body, static_cast<std::size_t>(bytes),
-                                     request.response_bytes_max.value_or(kReservedMax));
+                                     request.response_bytes_max.value_or(kReservedMax), progress);
         if (!whole) reading = Reading::lost;
       } else {
         reading = co_await read_body_to_end(wire, response.body, to, limit, progress);
@@ -167,9 +171,16 @@ Task<void> exchange_on(std::shared_ptr<BufferedStream> wire, ClientOptions optio
   if (!progress.sent) progress.write_error = write_error;
   if (!write_error && written < all.bytes()) {
     const std::size_t of_head = std::min(written, head.size());
-    const std::string_view head_rest = std::string_view(head).substr(of_head);
-    const std::string_view body_rest = body_of(*request).substr(written - of_head);
-    write_error = co_await write_all(wire->stream(), buffers_of(head_rest, body_rest));
+    std::string_view head_rest = std::string_view(head).substr(of_head);
+    std::string_view body_rest = body_of(*request).substr(written - of_head);
+    const std::size_t step = request->stall_limit ? kBodyStep : body_rest.size();
+    do {
+      const std::string_view part = body_rest.substr(0, step);
+      write_error =
+          co_await write_all(wire->stream(), buffers_of(std::exchange(head_rest, {}), part));
+      body_rest.remove_prefix(part.size());
+      ++progress.steps;
+    } while (!write_error && !body_rest.empty());
   }
   // A server that rejects a large body responds before it has read all of it, so read a response
   // even if the request was only partly written.

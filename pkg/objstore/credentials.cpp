@@ -62,6 +62,11 @@ Result<Credentials> parse_credentials(std::string_view text, std::string_view pr
     if (line[0] == '[') {
       inside = without_blanks(line.substr(1, mark - 1)) == profile;
       found = found || inside;
+    } else if (inside &&
+               http::equal_ignoring_case(without_blanks(line.substr(0, mark)), "role_arn")) {
+      return bad_input(cat("line ", number, ": the profile [", printable(profile, false),
+                           "] has role_arn, and assuming a role is not supported: use a profile "
+                           "with that role's keys, or an instance role"));
     } else if (std::string* field = field_named(credentials, without_blanks(line.substr(0, mark)));
                inside && field != nullptr) {
       *field = without_blanks(line.substr(mark + 1));

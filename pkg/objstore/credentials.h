@@ -19,6 +19,7 @@ struct Credentials {
 Result<void> check_credentials(const Credentials& credentials);
 
 // Returns the checked credentials of one profile. Other profiles and unknown names are ignored.
+// A profile with role_arn is refused, because its keys would be those of another identity.
 //
 //   [default]
 //   aws_access_key_id = ...

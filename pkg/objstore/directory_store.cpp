@@ -231,12 +231,12 @@ class DirectoryStore final : public Store {
     co_return std::move(bytes);
   }
 
-  Task<Result<std::uint64_t>> size_of(std::string key) override {
+  Task<Result<Head>> head(std::string key) override {
     NARAD_CO_TRY(check_key(key));
     auto job = [files = files_, key] { return files.size_of(key); };
     const auto size = co_await reads_.run("size object", limit_for(0), std::move(job));
     if (!size) co_return read_failed(key, size.error());
-    co_return size;
+    co_return Head{size.value()};
   }
 
   Task<Result<void>> remove(std::string key) override {

@@ -88,7 +88,26 @@ Result<bool> uses_virtual_host(const Settings& settings, const S3Target& target)
   return true;
 }
 
+Result<void> check_encryption(const Settings& settings) {
+  const bool kms = settings.encryption == "aws:kms" || settings.encryption == "aws:kms:dsse";
+  if (!kms && !settings.encryption.empty() && settings.encryption != "AES256") {
+    return bad_input(cat("the encryption \"", printable(settings.encryption, false),
+                         "\" is unknown: use AES256, aws:kms or aws:kms:dsse"));
+  }
+  if (settings.kms_key_id.empty()) return ok();
+  if (!kms) return bad_input("a KMS key needs the encryption aws:kms or aws:kms:dsse");
+  if (is_name_with(settings.kms_key_id, ":/_-.")) return ok();
+  return bad_input("the KMS key is not valid: use its id, its ARN or an alias");
+}
+
 }  // namespace
+
+Result<HostAndPort> parse_metadata_service(std::string_view url) {
+  S3Target parsed;
+  if (!parse_endpoint_url(url, parsed) || parsed.tls)
+    return bad_input("the metadata service must be http://HOST or http://HOST:PORT");
+  return HostAndPort{parsed.host, parsed.port};
+}
 
 Result<Location> parse_location(std::string_view store) {
   if (store.starts_with('/')) {
@@ -126,6 +145,9 @@ Result<S3Target> s3_target(const Settings& settings) {
   S3Target target;
   target.bucket = std::move(location.bucket);
   target.prefix = std::move(location.prefix);
+  NARAD_TRY(check_encryption(settings));
+  target.encryption = settings.encryption;
+  target.kms_key_id = settings.kms_key_id;
   target.region = settings.region.empty() ? "us-east-1" : settings.region;
   if (!is_name_with(target.region, "-_")) {
     return bad_input(cat("the region \"", printable(target.region, false),
@@ -154,6 +176,10 @@ Result<void> validate(const Settings& settings) {
   NARAD_TRY(const Location location, parse_location(settings.store));
   if (!location.is_s3()) return ok();
   NARAD_TRY(s3_target(settings));
+  if (!settings.metadata_service.empty()) {
+    NARAD_TRY(parse_metadata_service(settings.metadata_service));
+    return ok();
+  }
   if (!settings.credentials_file.empty()) return ok();
   if (settings.access_key_id.empty() && settings.secret_access_key.empty()) {
     return bad_input(

@@ -23,6 +23,10 @@ struct Settings {
   std::string access_key_id = {};
   std::string secret_access_key = {};
   std::string session_token = {};
+  std::string encryption = {};  // server-side: "AES256", "aws:kms" or "aws:kms:dsse"
+  std::string kms_key_id = {};  // if empty, AWS's key for S3
+  // "http://host[:port]" of an instance metadata service. If set, it gives the credentials.
+  std::string metadata_service = {};
   friend bool operator==(const Settings&, const Settings&) = default;
 };
 
@@ -46,12 +50,21 @@ struct S3Target {
   std::string region;
   std::string bucket;
   std::string prefix;
+  std::string encryption = {};
+  std::string kms_key_id = {};
 };
+
+struct HostAndPort {
+  std::string host;
+  std::uint16_t port = 0;
+};
+// Parses Settings::metadata_service.
+Result<HostAndPort> parse_metadata_service(std::string_view url);
 
 // Fails for a directory store. Does not look at the credentials.
 Result<S3Target> s3_target(const Settings& settings);
 
-// Checks everything that needs no I/O. An S3 store must have a credentials file or both keys.
+// Checks everything that needs no I/O. An S3 store must have a source of credentials.
 Result<void> validate(const Settings& settings);
 
 }  // namespace narad::objstore

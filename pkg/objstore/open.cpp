@@ -19,38 +19,39 @@ Error misbehaves(const Store& store, std::string_view how) {
                                  "; use a store with consistent reads, and no cache before it")};
 }
 
-Task<Result<void>> read_probe_back(Store& store, std::string prefix, std::string key,
+Task<Result<Head>> read_probe_back(Store& store, std::string prefix, std::string key,
                                    std::string text) {
   const ByteRange range{3, text.size() - 5};
   NARAD_CO_TRY(const std::string part, co_await store.get(key, range));
   if (part != text.substr(range.at, range.bytes))
     co_return misbehaves(store, "returned other bytes than were written");
-  NARAD_CO_TRY(const std::uint64_t size, co_await store.size_of(key));
+  NARAD_CO_TRY(const Head head, co_await store.head(key));
+  const std::uint64_t size = head.bytes;
   if (size != text.size()) co_return misbehaves(store, "reported a wrong size for a new object");
   NARAD_CO_TRY(const Page page, co_await store.list(prefix, ""));
   if (std::ranges::find(page.objects, Object{key, size}) == page.objects.end())
     co_return misbehaves(store, "did not list a new object");
-  co_return ok();
+  co_return head;
 }
 
 }  // namespace
 
-Result<std::unique_ptr<Store>> open_store(Env& env, const Settings& settings) {
+Result<std::unique_ptr<Store>> open_store(Env& env, const Settings& settings, Env* plain) {
   NARAD_TRY(validate(settings));
   NARAD_TRY(Location location, parse_location(settings.store));
   if (!location.is_s3()) return make_directory_store(env, std::move(location.directory));
   NARAD_TRY(S3Target target, s3_target(settings));
-  return make_s3_store(env, std::move(target), settings);
+  return make_s3_store(env, plain != nullptr ? *plain : env, std::move(target), settings);
 }
 
-Task<Result<void>> probe(Store& store, Random& random) {
+Task<Result<void>> probe(Store& store, Random& random, std::optional<Expiry>* expiry) {
   const std::string prefix = cat("probe/", random_digits(random), '/');
   const std::string key = prefix + "object";
   const std::string text =
       cat("A test of the store, which may be deleted: ", random_digits(random));
-  const Content content{std::make_shared<const std::string>(text), sha256(as_bytes(text))};
-  NARAD_CO_TRY(co_await store.put(key, content));
+  NARAD_CO_TRY(co_await store.put(key, content_of(text)));
   const auto read = co_await read_probe_back(store, prefix, key, text);
+  if (read && expiry != nullptr) *expiry = read.value().expiry;
   // Proof: this call has created the object, under a random key.
   const auto removed = co_await store.remove(key);
   if (!read)

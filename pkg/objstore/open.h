@@ -9,10 +9,12 @@ namespace narad::objstore {
 
 // Returns the errors of validate(), and does no I/O. `env` must outlive the store. If
 // s3_target(settings) has `tls`, env.net must be a TlsNet that expects the target's `host`.
-Result<std::unique_ptr<Store>> open_store(Env& env, const Settings& settings);
+// If `env` uses TLS, a metadata service is reached through `plain`.
+Result<std::unique_ptr<Store>> open_store(Env& env, const Settings& settings, Env* plain = nullptr);
 
 // Writes, reads, sizes, lists and removes a small object with a random key below "probe/". Returns
 // unavailable with the cause of the first failure.
-Task<Result<void>> probe(Store& store, Random& random);
+// Sets `expiry` to the rule that the bucket announces for the object, if any.
+Task<Result<void>> probe(Store& store, Random& random, std::optional<Expiry>* expiry = nullptr);
 
 }  // namespace narad::objstore

@@ -18,6 +18,11 @@ http::ClientRequest signed_request(const S3Call& call, const S3Target& target,
   if (!credentials.session_token.empty()) {
     parts.headers.emplace_back("x-amz-security-token", credentials.session_token);
   }
+  if (!call.content_md5.empty()) parts.headers.emplace_back("Content-MD5", call.content_md5);
+  if (call.content && !target.encryption.empty())
+    parts.headers.emplace_back("x-amz-server-side-encryption", target.encryption);
+  if (call.content && !target.kms_key_id.empty())
+    parts.headers.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", target.kms_key_id);
   if (call.range) {
     parts.headers.emplace_back(
         "Range", cat("bytes=", call.range->at, '-', call.range->at + call.range->bytes - 1));

@@ -16,6 +16,7 @@ struct S3Call {
   sigv4::Pairs query = {};
   std::optional<ByteRange> range = {};
   std::optional<Content> content = {};
+  std::string content_md5 = {};  // of `content`
 };
 
 // The request shares the call's content, and may be sent twice.

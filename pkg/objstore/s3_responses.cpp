@@ -1,6 +1,7 @@
 #include "pkg/objstore/s3_responses.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
@@ -30,6 +31,15 @@ constexpr Cause kDenied = {
     " AccessDenied AllAccessDisabled ", Failure::Kind::permanent, "permission is denied",
     "allow s3:PutObject, s3:GetObject and s3:DeleteObject on the prefix, and s3:ListBucket on the "
     "bucket, without which a missing object also gives this error"};
+constexpr Cause kKmsRefusal = {
+    "", Failure::Kind::permanent, "KMS refused the key",
+    "check that the key exists in the bucket's region and is enabled, and allow "
+    "kms:GenerateDataKey and kms:Decrypt on it"};
+constexpr Cause kKmsThrottled = {
+    " KMS.ThrottlingException ThrottlingException KMS.KMSInternalException "
+    "KMS.DependencyTimeoutException KMS.KeyUnavailableException ",
+    Failure::Kind::transient, "KMS is busy",
+    "if this persists, turn on the bucket key, or raise the account's quota of KMS requests"};
 constexpr Cause kThrottled = {" SlowDown SlowDownRead SlowDownWrite TooManyRequests ",
                               Failure::Kind::transient, "the store limits the rate of requests",
                               "if this persists, lower its load"};
@@ -39,12 +49,18 @@ constexpr Cause kStoreFailing = {
 constexpr Cause kOtherRefusal = {
     "", Failure::Kind::permanent, "the store refused the request",
     "check that the endpoint is an S3 service, and check the addressing style"};
+constexpr Cause kBadRequest = {
+    " InvalidRequest InvalidArgument NotImplemented ", Failure::Kind::permanent,
+    "the store does not accept the request",
+    "check the bucket's settings and the encryption against its message"};
 
 constexpr Cause kCauses[] = {
     kWrongRegion,
+    kBadRequest,
     kStoreFull,
     kDenied,
     kThrottled,
+    kKmsThrottled,
     kStoreFailing,
     {" NoSuchKey ", Failure::Kind::missing_object, "the object does not exist", ""},
     {" InvalidRange ", Failure::Kind::past_the_end, "the object ends before the requested range",
@@ -68,6 +84,8 @@ constexpr Cause kCauses[] = {
 
 const Cause& cause_of(const S3Error& error) {
   const std::string code = cat(' ', error.code, ' ');
+  if (error.code == "AccessDenied" && error.message.find("kms:") != std::string::npos)
+    return kKmsRefusal;
   for (const Cause& cause : kCauses) {
     if (error.code.find(' ') == std::string::npos &&
         cause.codes.find(code) != std::string_view::npos)
@@ -77,6 +95,7 @@ const Cause& cause_of(const S3Error& error) {
       error.message.find("region") != std::string::npos) {
     return kWrongRegion;
   }
+  if (error.code.starts_with("KMS.")) return kKmsRefusal;
   if (error.status == 301 || error.status == 307) return kWrongRegion;
   if (error.status == 403) return kDenied;
   if (error.status == 429) return kThrottled;
@@ -144,6 +163,32 @@ std::optional<ContentRange> parse_content_range(std::string_view value) {
   return ContentRange{*first, *last, *total};
 }
 
+Expiry parse_expiration(std::string_view value) {
+  const auto field = [&](std::string_view name) -> std::string_view {
+    const std::size_t at = value.find(cat(name, "=\""));
+    if (at == std::string_view::npos) return {};
+    const std::string_view rest = value.substr(at + name.size() + 2);
+    return rest.substr(0, rest.find('"'));
+  };
+  const std::string rule = http::decode_query(field("rule-id")).value_or("");
+  Expiry expiry{UnixMillis(0), printable(shortened(rule, 100, "..."), false)};
+  // Rules act at midnight, so the day is enough.
+  const std::string_view date = field("expiry-date");  // Fri, 23 Dec 2027 00:00:00 GMT
+  if (date.size() < 16) return expiry;
+  const std::size_t month =
+      std::string_view("JanFebMarAprMayJunJulAugSepOctNovDec").find(date.substr(8, 3));
+  const std::chrono::year_month_day day(
+      std::chrono::year(parse_number<int>(date.substr(12, 4)).value_or(0)),
+      std::chrono::month(month == std::string_view::npos ? 0
+                                                         : static_cast<unsigned>(month / 3 + 1)),
+      std::chrono::day(parse_number<unsigned>(date.substr(5, 2)).value_or(0)));
+  if (day.ok() && day.year() >= std::chrono::year(1970)) {
+    const std::chrono::milliseconds since = std::chrono::sys_days(day).time_since_epoch();
+    expiry.at = UnixMillis(since.count());
+  }
+  return expiry;
+}
+
 S3Error parse_s3_error(int status, std::string_view body) {
   constexpr std::size_t kErrorBytesMax = 64 * 1024;
   S3Error error;
@@ -157,7 +202,7 @@ S3Error parse_s3_error(int status, std::string_view body) {
   return error;
 }
 
-Failure explain(const S3Error& error, const Credentials& used) {
+Failure explain(const S3Error& error, const Credentials& used, std::string_view action) {
   const Cause& cause = cause_of(error);
   std::string text = cat(cause.what, " (HTTP ", error.status);
   if (!error.code.empty()) text += cat(' ', quotable(error.code, used));
@@ -166,8 +211,16 @@ Failure explain(const S3Error& error, const Credentials& used) {
   }
   // Only these causes are too general to act on without the store's own words.
   const bool general = cause.what == kOtherRefusal.what || cause.what == kDenied.what ||
-                       cause.what == kStoreFailing.what;
+                       cause.what == kStoreFailing.what || cause.what == kBadRequest.what ||
+                       cause.what == kKmsRefusal.what;
   if (general && !error.message.empty()) text += cat(", \"", quotable(error.message, used), '"');
+  if (cause.what == kDenied.what && !action.empty() && action != "s3:GetObject") {
+    return {cause.kind, cat(text, "); allow ", action,
+                            action == "s3:ListBucket" ? " on the bucket" : " on the prefix",
+                            action == "s3:PutObject"
+                                ? ", and check whether the bucket's policy demands an encryption"
+                                : "")};
+  }
   return {cause.kind, cat(text, ')', cause.advice.empty() ? "" : "; ", cause.advice)};
 }
 

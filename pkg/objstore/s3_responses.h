@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "pkg/objstore/credentials.h"
-#include "pkg/objstore/keys.h"
+#include "pkg/objstore/store.h"
 
 namespace narad::objstore {
 
@@ -30,6 +30,9 @@ struct ContentRange {
 
 // Parses "bytes 0-9/443". Returns nullopt unless first <= last < total.
 std::optional<ContentRange> parse_content_range(std::string_view value);
+
+// Parses x-amz-expiration: expiry-date="Fri, 23 Dec 2027 00:00:00 GMT", rule-id="tidy".
+Expiry parse_expiration(std::string_view value);
 
 // An error document. Its fields are empty if the body is something else.
 struct S3Error {
@@ -57,7 +60,7 @@ struct Failure {
 };
 
 // Explains an error. The text is printable, and has none of the `used` credentials even if the
-// store has repeated them.
-Failure explain(const S3Error& error, const Credentials& used);
+// store has repeated them. `action` is the permission that the request needs, such as s3:GetObject.
+Failure explain(const S3Error& error, const Credentials& used, std::string_view action = {});
 
 }  // namespace narad::objstore

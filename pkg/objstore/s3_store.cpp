@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "pkg/base/text.h"
+#include "pkg/env/blocking.h"
 #include "pkg/objstore/credentials_source.h"
 #include "pkg/objstore/s3_request.h"
 #include "pkg/objstore/s3_responses.h"
@@ -14,6 +15,7 @@ namespace {
 
 constexpr int kAttemptsMax = 4;
 constexpr Nanos kFirstBackoff = std::chrono::milliseconds(100);
+constexpr std::size_t kDigestOnLoopBytesMax = 64 << 10;
 constexpr int kEmptyPagesMax = 1000;
 constexpr std::size_t kIdleConnectionsMax = 32;
 
@@ -22,6 +24,7 @@ struct Answer {
   std::string bytes = {};          // of a ranged GET, which ends early if the object does
   std::uint64_t object_bytes = 0;  // of a ranged GET or a HEAD
   Listing listing = {};
+  std::optional<Expiry> expiry = {};  // of a HEAD
 };
 using Outcome = std::variant<Answer, Failure>;
 
@@ -39,7 +42,9 @@ std::string_view query_value(const S3Call& call, std::string_view name) {
 }
 
 Outcome read_range_response(ByteRange wanted, http::ClientResponse& response) {
-  if (response.status != 206) return invalid_response("it ignores the range");
+  // Some stores send the range with status 200.
+  if (response.status != 206 && !response.headers.get("Content-Range"))
+    return invalid_response("it ignores the range");
   const auto range = parse_content_range(response.headers.get("Content-Range").value_or(""));
   if (!range || range->first != wanted.at ||
       range->last != std::min(wanted.at + wanted.bytes, range->total) - 1) {
@@ -57,7 +62,10 @@ Outcome read_success(const S3Call& call, http::ClientResponse& response) {
     const auto bytes =
         parse_number<std::uint64_t>(response.headers.get("Content-Length").value_or(""));
     if (!bytes) return invalid_response("it has no Content-Length");
-    return Answer{{}, *bytes};
+    const auto expiration = response.headers.get("x-amz-expiration");
+    const bool expires = expiration && expiration->find("expiry-date") != std::string_view::npos;
+    return Answer{
+        {}, *bytes, {}, expires ? std::optional(parse_expiration(*expiration)) : std::nullopt};
   }
   if (call.method == http::Method::get) {
     auto listing =
@@ -67,6 +75,12 @@ Outcome read_success(const S3Call& call, http::ClientResponse& response) {
   }
   if (!response.body.empty()) return invalid_response("it has an unexpected body");
   return Answer{};
+}
+
+std::string_view action_of(const S3Call& call) {
+  if (call.method == http::Method::put) return "s3:PutObject";
+  if (call.method == http::Method::delete_) return "s3:DeleteObject";
+  return call.key.empty() ? "s3:ListBucket" : "s3:GetObject";
 }
 
 Outcome read_outcome(const S3Call& call, http::ClientResponse& response, const Credentials& used) {
@@ -80,7 +94,7 @@ Outcome read_outcome(const S3Call& call, http::ClientResponse& response, const C
   S3Error error = parse_s3_error(response.status, response.body);
   if (invalid && error.code.empty()) return std::move(*invalid);
   if (error.region.empty()) error.region = response.headers.get("x-amz-bucket-region").value_or("");
-  return explain(error, used);
+  return explain(error, used, action_of(call));
 }
 
 // Explains an error of http::Client that came before the deadline.
@@ -107,9 +121,10 @@ bool is_worth_retrying(const Failure& failure) {
   return failure.kind == Failure::Kind::transient || failure.kind == Failure::Kind::lost_connection;
 }
 
-Nanos attempt_limit(const S3Call& call) {
-  if (call.content) return time_allowed(call.content->bytes->size());
-  return time_allowed(call.range ? call.range->bytes : 0);
+// The network's buffers take the last megabytes of an upload at once, and then show no progress.
+Nanos stall_limit(const S3Call& call) {
+  const std::size_t sent = call.content ? call.content->bytes->size() : 0;
+  return std::chrono::seconds(10 + std::min<std::size_t>(sent >> 16, 50));
 }
 
 S3Call first_byte_of(std::string key) { return {.key = std::move(key), .range = ByteRange{0, 1}}; }
@@ -124,15 +139,15 @@ http::ClientOptions pool_options() {
 
 class S3Store final : public Store {
  public:
-  S3Store(Env& env, S3Target target, const Settings& settings)
+  S3Store(Env& env, Env& plain, S3Target target, const Settings& settings)
       : env_(env),
         target_(std::move(target)),
-        credentials_(env, settings),
+        credentials_(plain, settings),
         client_(env, pool_options()) {}
 
   Task<Result<void>> put(std::string key, Content content) override;
   Task<Result<std::string>> get(std::string key, ByteRange range) override;
-  Task<Result<std::uint64_t>> size_of(std::string key) override;
+  Task<Result<Head>> head(std::string key) override;
   Task<Result<void>> remove(std::string key) override;
   Task<Result<Page>> list(std::string prefix, std::string after) override;
   std::string name() const override { return url_of(""); }
@@ -168,12 +183,17 @@ Task<Outcome> S3Store::attempt(const S3Call& call, const Credentials& credential
       signed_request(call, target_, credentials, env_.clock.wall_millis());
   if (call.range)
     request.response_bytes_max = std::max<std::uint64_t>(call.range->bytes, kXmlBytesMax);
-  const Nanos limit = attempt_limit(call);
-  const Deadline deadline = Deadline::after(env_, limit);
+  const Nanos limit = stall_limit(call);
+  request.stall_limit = limit;
+  // Only a transfer may take longer, down to a rate of 1 KiB/s.
+  const std::uint64_t bytes =
+      call.content ? call.content->bytes->size() : call.range.value_or(ByteRange{0, 0}).bytes;
+  const Deadline deadline = Deadline::after(env_, limit + std::chrono::seconds(bytes >> 10));
   Endpoint to{target_.host, target_.port};
   auto response = co_await client_.request(std::move(to), std::move(request), deadline);
   if (response) co_return read_outcome(call, response.value(), credentials);
-  if (!deadline.passed(env_)) co_return explain_transport(response.error(), target_.tls);
+  if (!response.error().has(http::kTimedOut))
+    co_return explain_transport(response.error(), target_.tls);
   co_return Failure{Failure::Kind::transient,
                     cat("timeout: the store did not respond within ", format_duration(limit),
                         "; check its health, the endpoint and the network")};
@@ -181,7 +201,7 @@ Task<Outcome> S3Store::attempt(const S3Call& call, const Credentials& credential
 
 Task<Outcome> S3Store::perform(const S3Call& call) {
   // No attempt starts after this, so a store that never responds gets two attempts.
-  const Deadline last_start = Deadline::after(env_, attempt_limit(call) * 3 / 2);
+  const Deadline last_start = Deadline::after(env_, stall_limit(call) * 3 / 2);
   for (int attempts = 1;; ++attempts) {
     const auto credentials = co_await credentials_.current();
     if (!credentials) co_return Failure{Failure::Kind::permanent, credentials.error().text()};
@@ -204,7 +224,14 @@ Task<Outcome> S3Store::perform(const S3Call& call) {
 
 Task<Result<void>> S3Store::put(std::string key, Content content) {
   NARAD_CO_TRY(check_key(key));
-  const S3Call call{.method = http::Method::put, .key = key, .content = std::move(content)};
+  // A bucket with Object Lock demands a checksum. This is the one that every S3 server knows.
+  auto digest = [bytes = content.bytes] { return content_md5(as_bytes(*bytes)); };
+  S3Call call{.method = http::Method::put, .key = key, .content = content};
+  if (content.bytes->size() <= kDigestOnLoopBytesMax) {
+    call.content_md5 = digest();
+  } else {
+    call.content_md5 = co_await blocking(env_, "digest an object", std::move(digest));
+  }
   const Outcome outcome = co_await perform(call);
   const auto* failure = std::get_if<Failure>(&outcome);
   if (failure == nullptr) co_return ok();
@@ -238,7 +265,7 @@ Task<Result<std::string>> S3Store::get(std::string key, ByteRange range) {
   co_return std::move(answer.bytes);
 }
 
-Task<Result<std::uint64_t>> S3Store::size_of(std::string key) {
+Task<Result<Head>> S3Store::head(std::string key) {
   NARAD_CO_TRY(check_key(key));
   S3Call call{.method = http::Method::head, .key = key};
   Outcome outcome = co_await perform(call);
@@ -249,8 +276,9 @@ Task<Result<std::uint64_t>> S3Store::size_of(std::string key) {
     outcome = co_await perform(call);
   }
   const auto* failure = std::get_if<Failure>(&outcome);
-  if (failure == nullptr) co_return std::get<Answer>(outcome).object_bytes;
-  if (failure->kind == Failure::Kind::past_the_end) co_return std::uint64_t{0};
+  if (failure == nullptr)
+    co_return Head{std::get<Answer>(outcome).object_bytes, std::get<Answer>(outcome).expiry};
+  if (failure->kind == Failure::Kind::past_the_end) co_return Head{0};
   co_return read_failed(key, *failure);
 }
 
@@ -296,8 +324,9 @@ Task<Result<Page>> S3Store::list(std::string prefix, std::string after) {
 
 }  // namespace
 
-std::unique_ptr<Store> make_s3_store(Env& env, S3Target target, const Settings& settings) {
-  return std::make_unique<S3Store>(env, std::move(target), settings);
+std::unique_ptr<Store> make_s3_store(Env& env, Env& plain, S3Target target,
+                                     const Settings& settings) {
+  return std::make_unique<S3Store>(env, plain, std::move(target), settings);
 }
 
 }  // namespace narad::objstore

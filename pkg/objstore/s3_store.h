@@ -9,6 +9,7 @@
 namespace narad::objstore {
 
 // Takes the credentials from `settings`. Does no I/O. `env` must outlive the store.
-std::unique_ptr<Store> make_s3_store(Env& env, S3Target target, const Settings& settings);
+std::unique_ptr<Store> make_s3_store(Env& env, Env& plain, S3Target target,
+                                     const Settings& settings);
 
 }  // namespace narad::objstore

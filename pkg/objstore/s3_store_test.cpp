@@ -1,4 +1,6 @@
 #include "pkg/env/real/test_certificates.h"
+#include "pkg/objstore/s3_request.h"
+#include "pkg/objstore/s3_responses.h"
 #include "pkg/objstore/test_stores.h"
 
 namespace narad::objstore {
@@ -14,6 +16,102 @@ TEST(S3Store, CallsInTurn_ShareOneConnectionAndSendOneRequestEach) {
   EXPECT_THAT(t.every_call(), ::testing::ElementsAre("ok", "x", "1", "ok", ""));
   EXPECT_EQ(t.bucket.connections, 1u);
   EXPECT_EQ(t.bucket.requests.total(), 5u);
+}
+
+// An instance metadata service that gives the keys of `bucket`, and only for a token.
+class MetadataService {
+ public:
+  MetadataService(Env& env, const sim::Bucket& bucket)
+      : bucket_(bucket),
+        listener_(env.net.listen(Endpoint{"", 80}).value()),
+        http_(
+            env, {}, [](http::Request&) { return http::Admission{}; },
+            [this](http::Request&& request) { return answer(std::move(request)); }),
+        tasks_(env) {
+    tasks_.spawn("accept", serve());
+  }
+
+ private:
+  Task<void> serve() {
+    for (;;) http_.serve(co_await accept(*listener_), nullptr);
+  }
+  Task<http::Response> answer(http::Request request) {
+    if (request.method == http::Method::put &&
+        request.headers.get("X-aws-ec2-metadata-token-ttl-seconds"))
+      co_return http::json_response(200, "token");
+    if (request.headers.get("X-aws-ec2-metadata-token") != "token")
+      co_return http::empty_response(401);
+    if (!request.target.ends_with("/web")) co_return http::json_response(200, "web\n");
+    const Credentials& keys = bucket_.credentials;
+    co_return http::json_response(
+        200, cat(R"({"AccessKeyId":")", keys.access_key_id, R"(","SecretAccessKey":")",
+                 keys.secret_access_key, R"(","Token":")", keys.session_token, "\"}"));
+  }
+
+  const sim::Bucket& bucket_;
+  std::unique_ptr<Listener> listener_;
+  http::Server http_;
+  TaskGroup tasks_;
+};
+
+TEST(S3Store, InstanceRole_FollowsRotatedKeysAndOutlastsAnOutageOfTheService) {
+  SimulatedS3 t;
+  narad::sim::Machine service(t.solo.sim, t.solo.net, 2, "metadata");
+  t.settings.access_key_id = t.settings.secret_access_key = "";
+  t.settings.metadata_service = "http://metadata";
+  t.open();
+  EXPECT_THAT(t.put("k", "x"), IsUnavailable("the instance metadata service gave no credentials"));
+  service.boot([&](Env& env) { return std::make_shared<MetadataService>(env, t.bucket); });
+  for (const char* token : {"first", "second"}) {
+    t.bucket.credentials.session_token = token;
+    t.solo.sim.run_for(seconds(2));
+    EXPECT_EQ(t.put("k", "x"), "ok") << token;
+  }
+  service.kill(narad::sim::Machine::Kill::process_exit);
+  t.solo.sim.run_for(seconds(120));
+  EXPECT_EQ(t.put("k", "x"), "ok");
+}
+
+TEST(S3Store, Encryption_IsAskedForAndSignedOnlyInAPut) {
+  Settings settings = sim::Bucket{}.settings("s3");
+  settings.kms_key_id = "alias/narad";
+  EXPECT_THAT(outcome(validate(settings)), ::testing::HasSubstr("needs the encryption aws:kms"));
+  settings.encryption = "aws:kms";
+  const auto headers = [&](const S3Call& call) {
+    return signed_request(call, s3_target(settings).value(), sim::Bucket{}.credentials,
+                          UnixMillis(0))
+        .headers;
+  };
+  const auto put = headers({.method = http::Method::put, .key = "k", .content = content_of("x")});
+  EXPECT_EQ(put.get("x-amz-server-side-encryption"), "aws:kms");
+  EXPECT_EQ(put.get("x-amz-server-side-encryption-aws-kms-key-id"), "alias/narad");
+  EXPECT_THAT(std::string(put.get("Authorization").value_or("")),
+              ::testing::HasSubstr("-kms-key-id"));
+  EXPECT_EQ(headers({.key = "k"}).get("x-amz-server-side-encryption"), std::nullopt);
+}
+
+TEST(S3Store, KmsErrors_AreRetriedOnlyIfKmsIsBusy) {
+  EXPECT_EQ(explain({400, "KMS.ThrottlingException", "", ""}, {}).kind, Failure::Kind::transient);
+  for (const S3Error& error : {S3Error{400, "KMS.DisabledException", "", ""},
+                               S3Error{403, "AccessDenied", "not allowed: kms:Decrypt", ""}}) {
+    EXPECT_EQ(explain(error, {}).kind, Failure::Kind::permanent);
+    EXPECT_THAT(explain(error, {}).text, ::testing::HasSubstr("allow kms:GenerateDataKey"));
+  }
+}
+
+TEST(S3Store, ExpiryRule_IsReportedWithItsDay) {
+  SimulatedS3 t;
+  t.bucket.objects["k"] = "x";
+  const auto expiry = [&](std::string header) {
+    t.bucket.expiration = std::move(header);
+    return t.run(t.store->head("k")).value().expiry;
+  };
+  EXPECT_FALSE(expiry(""));
+  EXPECT_FALSE(expiry("NotImplemented"));
+  EXPECT_EQ(
+      expiry(R"(expiry-date="Thu, 23 Dec 2027 00:00:00 GMT", rule-id="a%20b")").value().text(),
+      "the bucket's rule \"a b\" will delete it on 2027-12-23");
+  EXPECT_EQ(expiry(R"(expiry-date="soon")").value().at, UnixMillis(0));
 }
 
 TEST(S3Store, VirtualHostAddressing_ReachesTheBucket) {
@@ -103,12 +201,12 @@ TEST(S3Store, StoreThatHangs_TimesOutAfterTwoAttempts) {
 
 TEST(S3Store, LargeTransferOnASlowLink_GetsMoreTime) {
   SimulatedS3 t;
-  t.solo.net.link.bytes_per_second = 500'000;
+  t.solo.net.link.bytes_per_second = 100'000;
   t.prepare_for_large_objects();
   const std::string bytes = patterned(8u << 20);
   ASSERT_EQ(t.put("k", bytes), "ok");
   EXPECT_TRUE(t.get("k", {0, bytes.size()}) == bytes);
-  EXPECT_GT(t.solo.sim.now(), 2 * time_allowed(0));
+  EXPECT_GT(t.solo.sim.now(), 2 * time_allowed(bytes.size()));
 }
 
 TEST(S3Store, WrongOrTruncatedRange_IsNeverReturned) {
@@ -121,6 +219,13 @@ TEST(S3Store, WrongOrTruncatedRange_IsNeverReturned) {
                   AnyOf(IsUnavailable("invalid response"), IsUnavailable("connection was lost")));
     }
   }
+}
+
+TEST(S3Store, RightRangeWithStatus200_IsAccepted) {
+  SimulatedS3 t;
+  t.bucket.objects["k"] = "0123456789";
+  t.bucket.ranges_with_200 = true;
+  EXPECT_EQ(t.get("k", {2, 3}), "234");
 }
 
 TEST(S3Store, CorruptedBody_FailsTheProbe) {
@@ -211,6 +316,11 @@ TEST_F(CredentialsFile, MissingFile_IsNamedDespiteStaticKeys) {
   EXPECT_EQ(t.bucket.requests.total(), 0u);
   write(t.bucket.credentials);
   EXPECT_EQ(t.try_out(), "ok");
+}
+
+TEST_F(CredentialsFile, ProfileThatAssumesARole_IsRefusedByName) {
+  write("[narad]\nrole_arn = arn:aws:iam::1:role/r\naws_access_key_id=A\naws_secret_access_key=b");
+  EXPECT_THAT(t.put("k", "x"), IsUnavailable("the profile [narad] has role_arn"));
 }
 
 TEST_F(CredentialsFile, RejectedCredentials_AreRereadWithinTheCall) {

@@ -61,6 +61,14 @@ Sha256 hmac_sha256(ByteView key, std::string_view message) {
   return digest;
 }
 
+std::string content_md5(ByteView bytes) {
+  std::array<std::uint8_t, 16> digest{};
+  const int done =
+      EVP_Digest(bytes.data(), bytes.size(), digest.data(), nullptr, EVP_md5(), nullptr);
+  NARAD_ASSERT(done == 1, "OpenSSL has no MD5");
+  return to_base64(std::as_bytes(std::span(digest)));
+}
+
 std::string to_hex(const Sha256& digest) { return narad::to_hex(std::as_bytes(std::span(digest))); }
 
 std::optional<Sha256> parse_sha256(std::string_view hex) {

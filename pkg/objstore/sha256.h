@@ -16,6 +16,9 @@ using Sha256 = std::array<std::uint8_t, 32>;
 Sha256 sha256(ByteView bytes);
 Sha256 hmac_sha256(ByteView key, std::string_view message);
 
+// Returns the value of a Content-MD5 header.
+std::string content_md5(ByteView bytes);
+
 // Returns 64 lower-case hex digits.
 std::string to_hex(const Sha256& digest);
 // Parses exactly 64 lower-case hex digits, so that a digest has only one spelling.

@@ -3,7 +3,7 @@
 // directory. A store is used on a single loop, and must outlive its calls. Any number of calls may
 // run at once, and each may be cancelled.
 //
-// Every call has a deadline that grows with its size, and returns one of two errors:
+// Every call ends if it makes no progress, and returns one of two errors:
 //   not_found    the store works, and does not have the object
 //   unavailable  anything else, including a missing bucket or root; the text names the cause
 //
@@ -11,9 +11,11 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "pkg/async/task.h"
+#include "pkg/base/ids.h"
 #include "pkg/objstore/keys.h"
 #include "pkg/objstore/sha256.h"
 
@@ -22,6 +24,19 @@ namespace narad::objstore {
 struct Content {
   std::shared_ptr<const std::string> bytes;  // not null
   Sha256 sha256;                             // of `bytes`; the caller computes it off the loop
+};
+
+// A rule of the bucket that will delete an object.
+struct Expiry {
+  UnixMillis at{0};  // 0 if the store's date cannot be read
+  std::string rule;
+  // Returns a clause such as: the bucket's rule "tidy" will delete it on 2027-01-02.
+  std::string text() const;
+};
+
+struct Head {
+  std::uint64_t bytes = 0;
+  std::optional<Expiry> expiry = {};
 };
 
 class Store {
@@ -33,7 +48,8 @@ class Store {
   virtual Task<Result<void>> put(std::string key, Content content) = 0;
   // Returns exactly the bytes of `range`, or an error. It does not detect damaged content.
   virtual Task<Result<std::string>> get(std::string key, ByteRange range) = 0;
-  virtual Task<Result<std::uint64_t>> size_of(std::string key) = 0;
+  virtual Task<Result<Head>> head(std::string key) = 0;
+  Task<Result<std::uint64_t>> size_of(std::string key);
   // Succeeds also if the object is missing.
   virtual Task<Result<void>> remove(std::string key) = 0;
   // Returns the first objects, at any depth, whose keys begin with `prefix` and are greater than
@@ -42,6 +58,9 @@ class Store {
   // Describes the store for messages. It contains no secret.
   virtual std::string name() const = 0;
 };
+
+// Hashes `text` at once, so it must be short.
+Content content_of(std::string text);
 
 // Returns the time that a transfer may take: ten seconds, and two more for each MiB.
 inline Nanos time_allowed(std::uint64_t bytes) {

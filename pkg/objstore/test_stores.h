@@ -20,11 +20,6 @@
 
 namespace narad::objstore {
 
-inline Content content_of(std::string bytes) {
-  const Sha256 digest = sha256(as_bytes(bytes));
-  return {std::make_shared<const std::string>(std::move(bytes)), digest};
-}
-
 // Returns bytes in which a misplaced range is noticed.
 inline std::string patterned(std::size_t size) {
   std::string bytes(size, '\0');

@@ -80,6 +80,8 @@ CommandSpec cluster_group() {
       reset_partition_command(),
       promote_replica_command(),
       verify_replicas_command(),
+      store_group(),
+      adopt_store_command(),
       {.name = "explain",
        .operands = "TOPIC PARTITION",
        .operands_min = 2,

@@ -66,7 +66,7 @@ Task<Result<int>> verify_cluster(Session& s) {
     co_return usage(s, "TOPIC must not be empty: omit it to compare all topics");
   const Result<VerifyReport> found = co_await verify_topics(s);
   if (!found) {
-    complain(s.terminal, found.error().text());
+    complain(s.terminal, with_missing_name(found.error(), s.args).text());
     co_return kUnknown;
   }
   if (wants_text(s)) {

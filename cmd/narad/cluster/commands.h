@@ -10,6 +10,8 @@ CommandSpec decommission_command();
 CommandSpec safe_to_stop_command();
 CommandSpec disks_command();
 CommandSpec doctor_command();
+CommandSpec store_group();
+CommandSpec adopt_store_command();
 CommandSpec export_command();
 CommandSpec import_command();
 CommandSpec features_group();

@@ -37,9 +37,11 @@ Task<std::vector<findings::MemberFacts>> read_proxy_certificates(Session& s) {
   std::vector<findings::MemberFacts> all;
   for (const Connection& server : servers) {
     findings::MemberFacts seen{server.server};
-    (void)co_await ask_readiness(s.env, server, [&seen](void* context) {
+    const Result<void> asked = co_await ask_readiness(s.env, server, [&seen](void* context) {
       SSL_CTX_set_cert_verify_callback(static_cast<SSL_CTX*>(context), note_certificate, &seen);
     });
+    if (!asked && seen.certificates.empty() && &server != &servers.front())
+      complain(s.terminal, cat("notice: the proxy was not checked: ", asked.error().text()));
     if (!seen.certificates.empty()) all.push_back(std::move(seen));
   }
   co_return all;

@@ -36,30 +36,6 @@ Result<void> complete_login(Connection& connection, const Arguments& args, Termi
   return ok();
 }
 
-// The server says which kind of thing is missing. This adds its name, from the command's operands.
-Error with_missing_name(const Error& error, const Arguments& args) {
-  struct Kind {
-    std::string_view text, operands;  // how the command's operands begin
-    std::size_t operand = 0;
-  };
-  constexpr Kind kKinds[] = {{"topic not found", "TOPIC"},
-                             {"topic not found", "[TOPIC"},
-                             {"topic not found", "NAME"},
-                             {"topic not found", "PARENT"},
-                             {"topic not found", "DLQ"},
-                             {"user not found", "USERNAME"},
-                             {"access key not found", "USERNAME ACCESS_KEY_ID", 1}};
-  for (const Kind& kind : kKinds) {
-    std::string text = error.text();
-    const std::size_t at = text.find(kind.text), end = at + kind.text.size();
-    if (at == text.npos || text.compare(end, 1, ":") == 0) continue;
-    if (!args.command().operands.starts_with(kind.operands) || kind.operand >= args.operand_count())
-      continue;
-    return error.with_text(text.insert(end, cat(": ", args.operand(kind.operand))));
-  }
-  return error;
-}
-
 Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&), Connection connection) {
   auto result = co_await body(session);
   if (result) co_return result.value();
@@ -97,6 +73,29 @@ void print_err(Terminal& terminal, std::string_view text) {
 
 void complain(Terminal& terminal, std::string_view text) {
   print_err(terminal, cat("narad: ", text, "\n"));
+}
+
+Error with_missing_name(const Error& error, const Arguments& args) {
+  struct Kind {
+    std::string_view text, operands;  // how the command's operands begin
+    std::size_t operand = 0;
+  };
+  constexpr Kind kKinds[] = {{"topic not found", "TOPIC"},
+                             {"topic not found", "[TOPIC"},
+                             {"topic not found", "NAME"},
+                             {"topic not found", "PARENT"},
+                             {"topic not found", "DLQ"},
+                             {"user not found", "USERNAME"},
+                             {"access key not found", "USERNAME ACCESS_KEY_ID", 1}};
+  for (const Kind& kind : kKinds) {
+    std::string text = error.text();
+    const std::size_t at = text.find(kind.text), end = at + kind.text.size();
+    if (at == text.npos || text.compare(end, 1, ":") == 0) continue;
+    if (!args.command().operands.starts_with(kind.operands) || kind.operand >= args.operand_count())
+      continue;
+    return error.with_text(text.insert(end, cat(": ", args.operand(kind.operand))));
+  }
+  return error;
 }
 
 int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style) {

@@ -40,6 +40,9 @@ void print_err(Terminal& terminal, std::string_view text);
 // Prints "narad: text" and a newline to standard error, with the same escaping.
 void complain(Terminal& terminal, std::string_view text);
 
+// The server says which kind of thing is missing. This adds its name, from the command's operands.
+Error with_missing_name(const Error& error, const Arguments& args);
+
 // Prints the error and returns the exit status: 1, or kUnknown if the style is not classic and the
 // error leaves the result unknown.
 int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style);

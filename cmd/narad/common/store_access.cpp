@@ -6,7 +6,7 @@
 
 #include "internal/core/config/store_settings.h"
 #include "pkg/base/text.h"
-#include "pkg/env/real/tls.h"
+#include "pkg/env/blocking.h"
 #include "pkg/objstore/open.h"
 
 namespace narad::cli {
@@ -44,9 +44,19 @@ Result<void> StoreEnv::open(const Config& config) {
   if (!target.tls) return ok();
   const auto context = TlsContext::trust({target.host, config.tiering.ca_file});
   if (!context) return context.error().with_context("tiering.ca_file");
+  host_ = target.host;
   tls_ = std::make_unique<TlsNet>(plain_.net, plain_.executor, context.value());
   with_tls_.emplace(with_net(plain_, *tls_));
   return ok();
+}
+
+Task<Result<void>> StoreEnv::reload(Config fresh) {
+  if (!tls_) co_return ok();
+  auto job = [trust = TlsTrust{host_, fresh.tiering.ca_file}] { return TlsContext::trust(trust); };
+  const auto context = co_await blocking(plain_, "load the store's CA", std::move(job));
+  if (!context) co_return context.error().with_context("tiering.ca_file");
+  tls_->replace(context.value());
+  co_return ok();
 }
 
 Result<void> StoreAccess::open(const Config& config) {
@@ -56,7 +66,7 @@ Result<void> StoreAccess::open(const Config& config) {
                  "set NARAD_TIERING_STORE");
   }
   NARAD_TRY(env_.open(config));
-  NARAD_TRY(store_, objstore::open_store(env_.get(), store_settings(config)));
+  NARAD_TRY(store_, objstore::open_store(env_.get(), store_settings(config), &env_.plain()));
   return ok();
 }
 

@@ -6,6 +6,7 @@
 
 #include "internal/core/config/config.h"
 #include "pkg/env/env.h"
+#include "pkg/env/real/tls.h"
 #include "pkg/objstore/store.h"
 
 namespace narad::cli {
@@ -18,11 +19,15 @@ class StoreEnv {
   // Loads the CA certificates, and checks that a directory store is outside the data directories.
   // Blocks, and makes no request. Does nothing without a store. Errors name the setting.
   Result<void> open(const Config& config);
+  // Loads the CA certificates again, from the file that `fresh` names. New connections use them.
+  Task<Result<void>> reload(Config fresh);
+  Env& plain() { return plain_; }
   Env& get() { return with_tls_ ? *with_tls_ : plain_; }
 
  private:
   Env& plain_;
-  std::unique_ptr<Net> tls_;
+  std::string host_;  // that the store's certificate must name
+  std::unique_ptr<TlsNet> tls_;
   std::optional<Env> with_tls_;
 };
 

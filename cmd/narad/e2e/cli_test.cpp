@@ -127,6 +127,8 @@ TEST_F(Cli, CommandsThatPrintData_TakeBothFormats) {
     words.back() = "text";
     EXPECT_THAT(good(words), ContainsRegex("^[A-Za-z]"));
   }
+  EXPECT_EQ(json::parse(good({"pub", "orders", "7", "-o", "json"})).at("accepted"), 1);
+  EXPECT_EQ(json::parse(good({"sub", "orders", "--count", "1", "-o", "json"})).at("payload"), 7);
   EXPECT_EQ(good({"topic", "rm", "copy", "--yes"}), "deleted copy\n");
 }
 
@@ -346,7 +348,7 @@ TEST_F(Cli, ABT_1_OrdersAboutMoves_AnswerByTheirManners) {
   };
   refused(1, {"abort", "orders", "0"},
           "http 409: no move of orders/0 is in progress: its owner is " + node);
-  refused(1, {"abort", "nope", "0"}, "topic not found: nope; see narad cluster moves --topic nope");
+  refused(1, {"abort", "nope", "0"}, "topic not found: nope\n");
   refused(1, {"start", "orders", "0", "--to", "n9"}, "no member is called n9");
   refused(1, {"show", "9999"}, "http 404: no move 9999 is known");
   refused(2, {"start", "orders", "0"}, "--to NODE is required");

@@ -45,6 +45,7 @@ Task<Result<int>> run_pub(Session& s) {
     NARAD_CO_TRY(co_await s.client.produce(topic, message, options));
     s.terminal.err(cat("accepted (", message.size(), " bytes)",
                        id.empty() ? "" : cat(" id=", id.text()), "\n"));
+    print_accepted(s, 1, id.empty() ? "" : id.text());
     co_return 0;
   }
   std::int64_t rate = s.args.integer("rate");
@@ -62,6 +63,7 @@ Task<Result<int>> run_pub(Session& s) {
   Nanos took = s.env.clock.mono() - start;
   s.terminal.err(cat("accepted ", count, " messages in ", short_duration(took), " (",
                      rate_text(static_cast<std::uint64_t>(count), took), " msg/s)\n"));
+  print_accepted(s, static_cast<std::uint64_t>(count), "");
   co_return 0;
 }
 
@@ -93,20 +95,24 @@ CommandSpec pub_command() {
           "lines were accepted.\n\n"
           "  narad pub orders --lines --file orders.jsonl\n"
           "  tail -f app.log | narad pub logs --lines",
-      .flags =
-          {{"key", 'k', text, "", "KEY",
-            "message key; messages with the same key go to the same partition and keep "
-            "their order, unless that partition is unavailable"},
-           {"partition", 0, integer, "-1", "N", "produce to this partition", kNone, kPartitionMax},
-           {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
-           {"binary-header", 0, list, "", "NAME=BASE64", "add a binary header; may be repeated"},
-           {"delay", 0, duration, "0", "DURATION",
-            "deliver the message only after this time, up to 7d"},
-           {"file", 'f', text, "", "PATH", "read the message from this file"},
-           {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
-           {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
-           {"rate", 0, integer, "0", "N",
-            "with --count or --lines, send N messages per second (0 = no limit)", 0, kRateMax}},
+      .flags = {{"key", 'k', text, "", "KEY",
+                 "message key; messages with the same key go to the same partition and keep "
+                 "their order, unless that partition is unavailable"},
+                {"partition", 0, integer, "-1", "N", "produce to this partition", kNone,
+                 kPartitionMax},
+                {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
+                {"binary-header", 0, list, "", "NAME=BASE64",
+                 "add a binary header; may be repeated"},
+                {"delay", 0, duration, "0", "DURATION",
+                 "deliver the message only after this time, up to 7d"},
+                {"file", 'f', text, "", "PATH", "read the message from this file"},
+                {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
+                {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
+                {"rate", 0, integer, "0", "N",
+                 "with --count or --lines, send N messages per second (0 = no limit)", 0, kRateMax},
+                {"output", 'o', choice, "text", "text|json",
+                 "with json, also print the number of accepted messages, and the id of a single "
+                 "one, on standard output"}},
       .connects = true,
       .run = pub};
 }

@@ -38,7 +38,7 @@ class Printer {
   Printer(const Session& s, std::uint64_t count_max)
       : terminal_(s.terminal),
         raw_(s.args.flag("raw")),
-        json_(s.args.text("output") == "jsonl"),
+        json_(s.args.text("output").starts_with("json")),
         with_handle_(s.args.given("no-ack") && s.args.flag("no-ack")),
         count_max_(count_max),
         utc_offset_s_(local_utc_offset_s()) {}
@@ -71,8 +71,8 @@ class Printer {
 };
 
 Result<void> check_format(const Arguments& args) {
-  if (args.flag("raw") && args.text("output") == "jsonl") {
-    return refuse("--raw and -o jsonl cannot be combined");
+  if (args.flag("raw") && args.text("output").starts_with("json")) {
+    return refuse(cat("--raw and -o ", args.text("output"), " cannot be combined"));
   }
   return ok();
 }
@@ -493,14 +493,14 @@ int replay(const Arguments& a, Terminal& t) { return run_session(a, t, run_repla
 constexpr FlagSpec kRaw = {
     "raw",   0,  FlagKind::boolean,
     "false", "", "print only the payloads; text that is not JSON is printed as a JSON string"};
-constexpr FlagSpec kMessageOutput = {
-    "output",
-    'o',
-    FlagKind::choice,
-    "text",
-    "text|jsonl",
-    "output format; jsonl prints each message as a line of JSON with the fields of the HTTP API, "
-    "and compacts a JSON payload of several lines"};
+constexpr FlagSpec kMessageOutput = {"output",
+                                     'o',
+                                     FlagKind::choice,
+                                     "text",
+                                     "text|json|jsonl",
+                                     "output format; json and jsonl print each message as a line "
+                                     "of JSON with the fields of the HTTP API, "
+                                     "and compacts a JSON payload of several lines"};
 
 }  // namespace
 

@@ -14,6 +14,7 @@
 #include "cmd/narad/messages/line_splitter.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
+#include "pkg/json/writer.h"
 
 namespace narad::cli {
 namespace {
@@ -71,6 +72,7 @@ class LineSender {
     }
     const Nanos took = s_.env.clock.mono() - started_;
     const std::uint64_t empty = splitter_.empty_lines();
+    print_accepted(s_, accepted_, "");
     s_.terminal.err(cat("accepted ", counted(accepted_, "message"), " in ", short_duration(took),
                         " (", rate_text(accepted_, took), " msg/s)",
                         empty == 0 ? "" : cat("; skipped ", counted(empty, "empty line")), "\n"));
@@ -232,6 +234,14 @@ Task<Result<int>> pub_lines(Session& s, client::ProduceOptions options) {
   const int status = co_await sender.run();
   if (from_file) ::close(fd);
   co_return status;
+}
+
+void print_accepted(Session& s, std::uint64_t messages, std::string_view id) {
+  if (s.args.text("output") != "json") return;
+  json::Writer w;
+  w.begin_object().member("accepted", messages);
+  if (!id.empty()) w.member("id", id);
+  s.terminal.out(w.end_object().take() + '\n');
 }
 
 }  // namespace narad::cli

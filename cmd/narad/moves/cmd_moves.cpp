@@ -13,6 +13,7 @@
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 #include "pkg/json/writer.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::cli {
 namespace {
@@ -24,6 +25,7 @@ constexpr std::int64_t kMovesMax = 1000;  // per response
 // Adds to a conflict or not-found error the command that shows the current state.
 Error with_hint(Error error, std::string_view command) {
   if (error.code() != Errc::conflict && error.code() != Errc::not_found) return error;
+  if (error.has(reasons::kTopicNotFound)) return error;
   return error.with_text(cat(error.text(), "; see ", command));
 }
 

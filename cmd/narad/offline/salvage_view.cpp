@@ -168,7 +168,8 @@ std::string SalvageReport::text() const {
       " from before the other copy's first segment, which have expired or are in the object "
       "store, and may have been delivered");
   add(tally.selected_detached, "Included ",
-      " from outside the log (see narad fsck dump), which may also have been stored elsewhere");
+      " from outside the log or from another history (see narad fsck dump), which may also have "
+      "been stored elsewhere");
   if (tally.mixed_incarnations) {
     out += "The topic was deleted and created again; records from before that are included.\n";
   }

@@ -105,13 +105,26 @@ std::vector<std::string> warnings_of(const Config& config) {
   return warnings;
 }
 
-Task<int> probe_store(objstore::Store& store, Random& random, Result<void>& outcome) {
-  outcome = co_await objstore::probe(store, random);
+Task<int> probe_store(objstore::Store& store, Random& random, bool read_only, Terminal& terminal,
+                      Result<void>& outcome) {
+  if (read_only) {
+    const auto listed = co_await store.list("", "");
+    outcome = listed ? ok() : Result<void>(listed.error());
+    co_return 0;
+  }
+  std::optional<objstore::Expiry> expiry;
+  outcome = co_await objstore::probe(store, random, &expiry);
+  if (expiry) {
+    complain(terminal,
+             cat("warning: tiering.store: the store says of a new object that ", expiry->text(),
+                 ". Remove the rule, because an object may be the only copy of its messages"));
+  }
   co_return 0;
 }
 
-// Writes, reads and removes a small object. Returns the name of the store.
-Result<std::string> try_store(const Config& config) {
+// Writes, reads and removes a small object, or only lists a read-only store. Returns the name of
+// the store.
+Result<std::string> try_store(const Config& config, Terminal& terminal) {
   RuntimeOptions options;
   options.log.level = LogLevel::error;
   options.log.format = LogOptions::Format::text;
@@ -120,7 +133,8 @@ Result<std::string> try_store(const Config& config) {
   StoreAccess access(runtime.env());
   NARAD_TRY(access.open(config));
   Result<void> tried = Error(Errc::unavailable, "the test of the store was interrupted");
-  runtime.run(probe_store(access.store(), runtime.env().random, tried));
+  runtime.run(
+      probe_store(access.store(), runtime.env().random, config.tiering.read_only, terminal, tried));
   runtime.shutdown();
   if (tried) return access.store().name();
   std::string text = cat("tiering.store: ", tried.error().text());
@@ -197,7 +211,7 @@ int check_config_file(const std::string& file, Terminal& terminal) {
   std::vector<std::string> problems = start_up_problems(*config, tls);
   std::string store;
   if (!config->tiering.store.empty()) {
-    const auto tried = try_store(*config);
+    const auto tried = try_store(*config, terminal);
     if (tried) {
       store = tried.value();
     } else {

@@ -120,11 +120,12 @@ std::vector<LoopExecutor> executors_of(IoLoops* loops) {
 
 // One run of a node. Lives in serve_until_stopped()'s frame, which waits for its tasks.
 struct Serving {
-  Serving(Runtime& r, Env& e, Certificates& c, SettingSources l, Greeting g, Config config,
-          node::NodeOptions options)
+  Serving(Runtime& r, Env& e, Certificates& c, StoreEnv& s, SettingSources l, Greeting g,
+          Config config, node::NodeOptions options)
       : runtime(r),
         env(e),
         certificates(c),
+        store_env(s),
         sources(std::move(l)),
         greeting(std::move(g)),
         started_with(config),
@@ -135,6 +136,7 @@ struct Serving {
   Runtime& runtime;
   Env& env;
   Certificates& certificates;
+  StoreEnv& store_env;
   SettingSources sources;
   Greeting greeting;
   const Config started_with;
@@ -174,10 +176,16 @@ Task<void> reload(Serving& s) {
   }
   s.runtime.set_log_level(level_of(fresh.value().log.level));
   co_await s.certificates.reload(fresh.value());
+  if (auto reloaded = co_await s.store_env.reload(fresh.value()); !reloaded) {
+    NARAD_LOG_ERROR(s.env.log, "reload is incomplete", {"error", reloaded.error()});
+  }
   if (auto reloaded = co_await s.node.reload(); !reloaded) {
     NARAD_LOG_ERROR(s.env.log, "reload is incomplete", {"error", reloaded.error()});
   }
-  for (const std::string& setting : changes_that_need_a_restart(s.started_with, fresh.value())) {
+  const std::vector<std::string> unapplied =
+      changes_that_need_a_restart(s.started_with, fresh.value());
+  s.node.await_restart(unapplied);
+  for (const std::string& setting : unapplied) {
     NARAD_LOG_WARN(s.env.log, "a changed setting was not applied; it needs a restart",
                    {"setting", setting});
   }
@@ -296,7 +304,7 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   node_options.cluster_env = certificates.cluster_env();
   node_options.store_env = &store_env.get();
   node_options.certificates = std::bind_front(&Certificates::in_use, &certificates);
-  Serving serving(runtime, env, certificates, std::move(sources), std::move(greeting),
+  Serving serving(runtime, env, certificates, store_env, std::move(sources), std::move(greeting),
                   config.value(), std::move(node_options));
   serving.bad_config_status = bad_config_status;
   return runtime.run(serve_until_stopped(serving));

@@ -40,6 +40,11 @@ Result<Config> SettingSources::load(std::vector<SettingValue>* values) const {
   return load_config(all, values);
 }
 
+bool is_only_for_joining(std::string_view setting) {
+  return setting.starts_with("cluster.peers") || setting == "cluster.initial_members" ||
+         setting == "cluster.advertise_addr";
+}
+
 std::vector<std::string> changes_that_need_a_restart(const Config& running, const Config& fresh) {
   std::vector<std::string> names;
   const std::vector<SettingInfo> before = describe_settings(running),
@@ -48,8 +53,9 @@ std::vector<std::string> changes_that_need_a_restart(const Config& running, cons
     const std::string &name = before[i].path, &was = before[i].default_value,
                       &is = after[i].default_value;
     // A reload replaces certificates, but turns no TLS on or off.
-    const bool certificate = name.find("tls_") != name.npos || name == "tiering.ca_file";
-    if (was != is && name != "log.level" && (!certificate || was.empty() || is.empty()))
+    const bool certificate = name.find("tls_") != name.npos;
+    if (was != is && !is_only_for_joining(name) && name != "log.level" &&
+        name != "tiering.ca_file" && (!certificate || was.empty() || is.empty()))
       names.push_back(name);
   }
   if (running.cluster.secret != fresh.cluster.secret) names.emplace_back("the cluster secret");

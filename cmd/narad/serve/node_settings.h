@@ -17,6 +17,9 @@ struct SettingSources {
   ConfigInput input;
 };
 
+// Whether a running member has no use for the setting, because it learns of the members from the
+// cluster.
+bool is_only_for_joining(std::string_view setting);
 // Returns the settings and secrets that differ, apart from those that a reload applies. Pure.
 std::vector<std::string> changes_that_need_a_restart(const Config& running, const Config& fresh);
 

@@ -66,6 +66,17 @@ Result<ContextStore> newest_contexts(const std::vector<std::string>& runs) {
   return newest.empty() ? ContextStore() : load_contexts(newest + "/contexts.json");
 }
 
+// The margin allows for a directory that was copied without its file times.
+std::string edited_after_latest(const std::vector<std::string>& runs) {
+  std::error_code ec;
+  const auto latest = std::filesystem::last_write_time(runs.back() + "/cluster.json", ec);
+  for (const std::string& run : runs) {
+    const auto time = std::filesystem::last_write_time(run + "/cluster.json", ec);
+    if (!ec && time > latest + std::chrono::seconds(1)) return run + "/cluster.json";
+  }
+  return {};
+}
+
 // Each node got a bundle in the run that added it. The proxy's file names it even if that was moved
 // away.
 Result<void> check_ids(const Description& cluster, const std::vector<std::string>& runs) {
@@ -107,6 +118,7 @@ Result<ClusterState> read_cluster_state(const std::string& out) {
   if (auto known = check_ids(description.value(), runs); !known)
     return known.error().with_context(latest + "/cluster.json");
   ClusterState state{std::move(description).value()};
+  state.edited_too_old = edited_after_latest(runs);
   NARAD_TRY(state.contexts, newest_contexts(runs));
   NARAD_TRY(state.authority.certificate, read_whole(out + "/ca.pem", kStateFileBytesMax));
   NARAD_TRY(state.authority.key, read_whole(out + "/ca.key", kStateFileBytesMax));

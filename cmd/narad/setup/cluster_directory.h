@@ -21,7 +21,8 @@ struct ClusterState {
   // These two are stored by each run. The previous secret is empty except during a rotation.
   std::string secret = {};
   std::string previous_secret = {};
-  ContextStore contexts = {};  // of the contexts.json that was changed last, in any run
+  ContextStore contexts = {};       // of the contexts.json that was changed last, in any run
+  std::string edited_too_old = {};  // the cluster.json of an earlier run, if it was changed last
 };
 
 struct NewFile {

@@ -185,15 +185,16 @@ std::string steps_on_each_node(const InitRun& run) {
   if (run.mode == InitMode::remove) return "";
   const bool adds = run.mode == InitMode::add;
   const bool restarts = run.mode != InitMode::create && !adds && run.mode != InitMode::renew;
-  std::string text = cat("\nCopy ", adds ? "the bundle of each new node" : "each bundle",
-                         " to its machine, and run there", restarts ? ", one node at a time" : "",
-                         ":\n", "  sudo narad config install ",
-                         run.given_nodes.size() == 1 ? run.given_nodes.front().id : "BUNDLE",
-                         "\n  sudo systemctl ",
-                         restarts                      ? "restart"
-                         : run.mode == InitMode::renew ? "reload"
-                                                       : "enable --now",
-                         " narad\n");
+  std::string text = cat(
+      "\nCopy ", adds ? "the bundle of each new node" : "each bundle",
+      " to its machine, and run there", restarts ? ", one node at a time" : "", ":\n",
+      "  sudo narad config install ",
+      run.given_nodes.size() == 1 ? run.given_nodes.front().id : "BUNDLE", "\n  sudo systemctl ",
+      restarts                      ? "restart"
+      : run.mode == InitMode::renew ? "reload"
+                                    : "enable --now",
+      " narad",
+      run.mode == InitMode::renew ? "    # or restart, if the installation says so\n" : "\n");
   if (run.mode == InitMode::rotate) {
     text += cat("\nWhen every node has restarted:\n  narad cluster init --finish-rotation --out ",
                 shell_path(run.out), "\n");
@@ -262,6 +263,11 @@ int cluster_init(const Arguments& args, Terminal& terminal) {
     return kRefused;
   }
   print_out(terminal, init_summary(run));
+  if (!run.state.edited_too_old.empty()) {
+    complain(terminal, cat("warning: ", run.state.edited_too_old,
+                           " was changed after a later run, and was not read; edit ", run.current,
+                           "/cluster.json"));
+  }
   for (const NodeDescription& node : run.given_nodes) {
     if (std::min(node.http.port, node.cluster_port) >= kUnprivilegedPortMin) continue;
     complain(terminal, cat("notice: ", node.id,

@@ -265,10 +265,7 @@ std::string next_step(const Installation& in, bool new_certificate) {
   }
   for (const std::string& key : in.merged ? in.merged->changed : std::vector<std::string>()) {
     reload = reload || key == "log.level";
-    // A member learns of the other members from the cluster.
-    if (key != "log.level" && !key.starts_with("cluster.peers") &&
-        key != "cluster.initial_members" && key != "cluster.advertise_addr")
-      restart_for.push_back(key);
+    if (key != "log.level" && !is_only_for_joining(key)) restart_for.push_back(key);
   }
   if (!in.keeps_config) restart_for.emplace_back("the new narad.json");
   if (in.installed.secret != in.offered.secret ||

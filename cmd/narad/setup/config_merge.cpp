@@ -56,7 +56,7 @@ Result<MergedConfig> merge_config(std::string_view own, const std::optional<std:
   for (const auto& [key, setting] : wanted.settings) {
     const WrittenSetting& present = mine.settings[key];
     const std::string& was = before.settings[key].value;
-    if (setting.value == was || setting.value == present.value) continue;
+    if (setting.value == present.value) continue;
     (present.value == was ? out.changed : out.kept).push_back(key);
     if (present.value != was) continue;
     if (present.bytes > 0) {

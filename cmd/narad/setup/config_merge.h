@@ -13,7 +13,7 @@ struct MergedConfig {
   std::string text;
   std::vector<std::string> changed = {};  // keys that got the bundle's value
   std::vector<std::string> kept =
-      {};  // keys in which the node's own value stands against a new one
+      {};  // keys in which the node's own value stands against the bundle's
 };
 
 // `former` is the configuration of the bundle that was installed before. If that is unknown, only

@@ -250,7 +250,11 @@ Result<void> set_setting(Description& cluster, std::string_view assignment) {
   if (std::ranges::any_of(kGeneratedKeys,
                           [&](std::string_view start) { return key.starts_with(start); }))
     return bad_input(cat(key, " is generated; see --node, --sqs and --trusted-proxy"));
-  cluster.settings[key] = assignment.substr(equals + 1);
+  const std::string_view value = assignment.substr(equals + 1);
+  const std::string_view host = value.substr(0, value.rfind(':'));
+  if (key == "http.metrics_addr" && !host.empty() && host != "0.0.0.0" && host != "[::]")
+    return bad_input("every node gets this address, so give only a port, such as :9100");
+  cluster.settings[key] = value;
   return ok();
 }
 

@@ -177,6 +177,8 @@ R"(    "admin_password_file": "/etc/narad/admin-password",
 }
 
 std::string haproxy_config(const Description& cluster) {
+  const auto poll = parse_duration(settings_of(cluster)["http.max_consume_wait"]);
+  const auto minutes = 1 + std::chrono::ceil<std::chrono::minutes>(std::max<Nanos>(poll ? poll.value() : Nanos(0), Nanos(1))).count();
   std::string text = cat(
 R"(# HAProxy 2.4 or later in front of a Narad cluster. Keep narad-proxy.pem and narad-ca.pem beside this file.
 global
@@ -198,8 +200,8 @@ defaults
     timeout check 5s
     timeout http-request 10s
     # These two must be longer than a long poll (http.max_consume_wait).
-    timeout client 2m
-    timeout server 2m
+    timeout client )", minutes, R"(m
+    timeout server )", minutes, R"(m
     # Ends a long poll when its client leaves, so that no message is leased to nobody.
     option abortonclose
     # Only a request that has reached no node is sent to another.

@@ -97,7 +97,10 @@ Task<Result<int>> peek_topic(Session& s) {
   PeekPrinter printer(s);
   do {
     options.limit = printer.page_size();
-    NARAD_CO_TRY(const client::PeekPage page, co_await peek_page(s, options));
+    const Result<client::PeekPage> read = co_await peek_page(s, options);
+    if (!read && options.partition && read.error().code() == Errc::invalid_argument)
+      co_return read.error().with_context(cat(s.args.operand(0), '/', *options.partition));
+    NARAD_CO_TRY(const client::PeekPage page, read);
     if (!printer.print(page)) break;
     options.page_token = page.next_page_token;
   } while (!options.page_token.empty());

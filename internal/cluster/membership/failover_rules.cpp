@@ -38,6 +38,7 @@ class FailoverPlanner {
                                       const Assignment& row) {
     row_ = &row;
     min_in_sync_ = topic.min_in_sync;
+    needs_store_ = metastore::needs_store(topic, row);
     change_ = metastore::unchanged_replicas({topic.name, partition}, row);
     reason_.reset();
     take_back_disks();
@@ -127,12 +128,13 @@ class FailoverPlanner {
     return ChangeReason::owner_disk_faulty;
   }
 
-  // Prefers a member that is up to date and will stay, then the one that has been given the fewest
-  // partitions in this plan, and then the order of the replicas.
+  // Prefers a member that has the store, is up to date and will stay, then the one that has been
+  // given the fewest partitions in this plan, and then the order of the replicas.
   const PartitionReplica* successor() {
     const auto rank = [&](const PartitionReplica& r) {
-      const bool stays = state_.members.find(r.node)->receives();
-      return std::tuple(presence(r.node), !stays, given_[r.node]);
+      const metastore::Member& member = *state_.members.find(r.node);
+      return std::tuple(needs_store_ && member.lacks_store(), presence(r.node), !member.receives(),
+                        given_[r.node]);
     };
     const PartitionReplica* best = nullptr;
     for (const PartitionReplica& replica : change_.replicas) {
@@ -181,6 +183,7 @@ class FailoverPlanner {
   // The partition that is being decided.
   const Assignment* row_ = nullptr;
   std::size_t min_in_sync_ = 1;
+  bool needs_store_ = false;
   metastore::ReplicaChange change_;
   std::optional<std::pair<ChangeReason, std::string>> reason_;
 };

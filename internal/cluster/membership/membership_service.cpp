@@ -36,6 +36,10 @@ RaftIndex storable_outlived(const metastore::State& state, const wire::MemberInf
   return state.feature_level >= kPartialFailuresFeatureLevel ? info.outlived : RaftIndex(0);
 }
 
+std::string storable_store_fault(const metastore::State& state, const wire::MemberInfo& info) {
+  return state.feature_level >= kStoreWriterFeatureLevel ? info.store_fault : "";
+}
+
 bool needs_update(const metastore::State& state, const metastore::Member& m,
                   const wire::MemberInfo& info) {
   metastore::RegisterMember stored;
@@ -47,6 +51,7 @@ bool needs_update(const metastore::State& state, const metastore::Member& m,
   if (m.disk_paths != stored.disk_paths || m.disk_faults != stored.disk_faults) return true;
   metastore::set_zone(stored, state, info.zone);
   if (m.zone != stored.zone || m.outlived < storable_outlived(state, info)) return true;
+  if (m.store_fault != storable_store_fault(state, info)) return true;
   if (m.version != stored.version || m.feature_level != stored.feature_level) return true;
   return m.status == metastore::MemberStatus::dead || m.http_addr != info.http_addr ||
          m.cluster_addr != info.cluster_addr || m.boot_id != info.boot_id || m.disks != info.disks;
@@ -144,6 +149,7 @@ Task<Result<metastore::Member>> MembershipService::registered(const wire::Member
   metastore::set_disk_faults(entry, *consensus_.view(), info.disk_faults);
   metastore::set_zone(entry, *consensus_.view(), info.zone);
   entry.outlived = storable_outlived(*consensus_.view(), info);
+  entry.store_fault = storable_store_fault(*consensus_.view(), info);
   metastore::Command command = std::move(entry);
   NARAD_CO_TRY(auto result,
                metastore::require_done(co_await consensus_.propose(std::move(command))));

@@ -28,7 +28,14 @@ struct Summary {
   std::uint64_t feature_level = 0;  // 0: the base level, which is not written
   std::uint64_t store_id = 0;
   UnixMillis expiry_since{0};
+  StoreWriter store_writer;
 };
+
+void describe(StorePulse& p, json::Table& f) {
+  f("serial", p.serial);
+  f.hex("token", p.token);
+  f("index", p.index);
+}
 
 void describe(Summary& s, json::Table& f) {
   f("cluster_id", s.cluster_id);
@@ -46,6 +53,11 @@ void describe(Summary& s, json::Table& f) {
   f.optional("feature_level", s.feature_level);
   f.optional_hex("store_id", s.store_id);
   f.optional("expiry_since_ms", s.expiry_since);
+  f.optional_objects("store_pulses", s.store_writer.pulses, describe);
+  f.optional("store_quiet_pulses", s.store_writer.quiet);
+  f.optional("store_sole_after", s.store_writer.sole_after);
+  f.optional("store_doubt", s.store_writer.doubt);
+  f.optional_hex("store_excused", s.store_writer.excused);
 }
 
 void describe(DecodedTopic& row, json::Table& f) {
@@ -144,6 +156,7 @@ void describe(Member& m, json::Table& f) {
   f.optional("disk_faults", m.disk_faults);
   f.optional("zone", m.zone);
   f.optional("outlived", m.outlived);
+  f.optional("store_fault", m.store_fault);
   f("changed_at", m.changed_at);
 }
 
@@ -206,7 +219,7 @@ Result<T> decode(std::string_view what, std::string_view text) {
 std::string encode_summary(const State& s) {
   return encode(Summary{s.cluster_id, s.applied, s.versions, s.placed, s.move_rate, s.moves_gentle,
                         s.moves_paused, s.feature_level == kBaseFeatureLevel ? 0 : s.feature_level,
-                        s.store_id, s.expiry_since});
+                        s.store_id, s.expiry_since, s.store_writer});
 }
 std::string encode_topic(const Topic& topic, RaftIndex changed_at) {
   return encode(DecodedTopic{topic, changed_at});
@@ -231,6 +244,7 @@ Result<void> decode_summary(std::string_view text, State& out) {
   out.moves_gentle = s.moves_gentle;
   out.moves_paused = s.moves_paused;
   out.store_id = s.store_id;
+  out.store_writer = std::move(s.store_writer);
   out.expiry_since = s.expiry_since;
   out.feature_level = s.feature_level == 0 ? kBaseFeatureLevel : s.feature_level;
   return check_supported(out.feature_level);

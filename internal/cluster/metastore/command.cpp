@@ -119,6 +119,12 @@ constexpr std::string_view kOp<SetRemoteLog> = "set_remote_log";
 template <>
 constexpr std::string_view kOp<ForgetObjects> = "forget_objects";
 template <>
+constexpr std::string_view kOp<PulseStore> = "pulse_store";
+template <>
+constexpr std::string_view kOp<ClaimStore> = "claim_store";
+template <>
+constexpr std::string_view kOp<AdoptTopic> = "adopt_topic";
+template <>
 constexpr std::string_view kOp<StartExpiry> = "start_expiry";
 template <>
 constexpr std::string_view kOp<StartRedrive> = "start_redrive";
@@ -254,6 +260,17 @@ void describe(SetRemoteLog& c, json::Table& f) {
   describe(c.remote, f);
 }
 void describe(ForgetObjects& c, json::Table& f) { f("deleted_id", c.deleted_id); }
+void describe(PulseStore& c, json::Table& f) {
+  f("after", c.after);
+  f("serial", c.serial);
+  f.hex("token", c.token);
+  f("quiet", c.quiet);
+  f.optional("doubt", c.doubt);
+}
+void describe(ClaimStore& c, json::Table& f) {
+  f.hex("id", c.id);
+  f.hex("excused", c.excused);
+}
 void describe(StartExpiry& c, json::Table& f) { f("now_ms", c.now); }
 void describe(SetMoveRate& c, json::Table& f) {
   f("bytes_per_second", c.bytes_per_second);
@@ -337,6 +354,11 @@ void describe(CreateChild& c, json::Table& f) {
   f.optional("nodes", c.nodes);
 }
 
+void describe(AdoptTopic& c, json::Table& f) {
+  describe(c.topic, f);
+  f.objects("logs", c.logs, describe);
+}
+
 void describe(DetachChild& c, json::Table& f) {
   f("name", c.name);
   f.hex("incarnation", c.incarnation);
@@ -400,6 +422,7 @@ void describe(RegisterMember& c, json::Table& f) {
   f.optional("disk_faults", c.disk_faults);
   f.optional("zone", c.zone);
   f.optional("outlived", c.outlived);
+  f.optional("store_fault", c.store_fault);
 }
 
 void describe(SetDiskDraining& c, json::Table& f) {

@@ -92,6 +92,13 @@ struct UpdateTopic {
   std::optional<std::string> owner = {};  // a user, or empty for none; needs feature level 12
 };
 
+// Creates a topic whose records are in the object store, with one remote log for each partition. A
+// log that has an end becomes active. Needs feature level 12.
+struct AdoptTopic {
+  CreateTopic topic;
+  std::vector<RemoteLog> logs;
+};
+
 // Sets State::expiry_since, unless it is set. Needs feature level 12.
 struct StartExpiry {
   UnixMillis now{0};  // by the proposer's trusted clock
@@ -203,6 +210,7 @@ struct RegisterMember {
   std::vector<std::string> disk_faults = {};
   std::string zone = {};  // needs feature level 8; see set_zone() in features.h
   RaftIndex outlived{0};  // needs feature level 12; a lower value than the stored one is ignored
+  std::string store_fault = {};  // needs feature level 12
 };
 
 // Records a heartbeat for each live member in `ids`. Dead and unknown members are ignored.
@@ -467,17 +475,19 @@ struct Unsupported {
   std::int64_t version = 0;
 };
 
-using CommandVariant = std::variant<
-    BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema, AssignPartition, MarkUsed,
-    RegisterMember, Heartbeats, MarkDead, SetDraining, Leaving, RemoveMember, CreateUser,
-    SetUserGrants, SetUserPassword, DeleteUser, SetTarget, ArmFreeze, VoidFreeze, CompleteMove,
-    ForcePromote, ClearTarget, SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember,
-    RaiseFeatureLevel, ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
-    RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan, SetPlanRate, SetPins,
-    ChangeReplicas, PromoteReplica, SetStoreId, SetRemoteLog, ForgetObjects, StartRedrive,
-    AdvanceRedrive, CancelRedrive, AddAccessKey, RemoveAccessKey, StartExpiry,
-    // Unsupported stays last.
-    Unsupported>;
+using CommandVariant =
+    std::variant<BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema,
+                 AssignPartition, MarkUsed, RegisterMember, Heartbeats, MarkDead, SetDraining,
+                 Leaving, RemoveMember, CreateUser, SetUserGrants, SetUserPassword, DeleteUser,
+                 SetTarget, ArmFreeze, VoidFreeze, CompleteMove, ForcePromote, ClearTarget,
+                 SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel,
+                 ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
+                 RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan,
+                 SetPlanRate, SetPins, ChangeReplicas, PromoteReplica, SetStoreId, SetRemoteLog,
+                 ForgetObjects, StartRedrive, AdvanceRedrive, CancelRedrive, AddAccessKey,
+                 RemoveAccessKey, StartExpiry, PulseStore, ClaimStore, AdoptTopic,
+                 // Unsupported stays last.
+                 Unsupported>;
 
 // Any one of the commands. Copying, moving and destroying a variant of this size takes thousands of
 // template functions, so command.cpp compiles them once.

@@ -134,7 +134,10 @@ std::vector<Command> one_of_each() {
       RemoveAccessKey{"svc", "NKIA1"},
       StartExpiry{UnixMillis(5)},
       AttachChild{"audit", Incarnation(2), link, "00000000000000aa"},
-      handed_over};
+      handed_over,
+      PulseStore{4, 5, 0xab, true, "second_writer"},
+      ClaimStore{0xab, 0xcd},
+      AdoptTopic{tiered, {remote, {}, {}}}};
 }
 
 TEST(Command, Encoding_RoundTrips) {

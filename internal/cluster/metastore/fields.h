@@ -33,6 +33,10 @@ inline void describe(RemoteLog& r, json::Table& f) {
   f.optional_hex("remote_last", r.last);
   f.optional("remote_segments", r.segments);
   f.optional("remote_bytes", r.bytes);
+  f.optional("fork_from", r.fork_from);
+  f.optional("fork_to", r.fork_to);
+  f.optional("fork_released", r.fork_released);
+  f.optional("adopted_acks", r.acked);
 }
 
 inline void describe(AccessKey& k, json::Table& f) {

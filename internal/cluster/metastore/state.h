@@ -14,6 +14,7 @@
 #include "internal/cluster/metastore/row_map.h"
 #include "internal/core/model/disk_fault.h"
 #include "internal/core/model/feature_level.h"
+#include "internal/core/model/store_writer.h"
 #include "internal/core/model/topic.h"
 #include "internal/core/model/user.h"
 
@@ -85,7 +86,11 @@ struct Member {
   // It has dispatched every record that it can have shared with the members that were removed up to
   // this entry. Stored from feature level 12 on.
   RaftIndex outlived{0};
+  // Its fault with the object store (model/store_writer.h), or empty. Stored from feature level 12
+  // on, while a topic is tiered.
+  std::string store_fault = {};
 
+  bool lacks_store() const { return store_fault::refuses(store_fault); }
   std::string_view key() const { return id; }
   bool held() const { return hold_id.value() != 0; }
   UnixMillis held_until() const { return held_at.plus(static_cast<std::int64_t>(hold_ms)); }
@@ -112,6 +117,11 @@ struct Member {
   }
   friend bool operator==(const Member&, const Member&) = default;
 };
+
+// Whether the partition's owner needs the object store.
+inline bool needs_store(const Topic& topic, const Assignment& row) {
+  return topic.tiered() || !row.remote.empty();
+}
 
 // Records a removed member, so that a node with the same id cannot register again.
 struct Tombstone {
@@ -224,6 +234,7 @@ struct State {
   // Identifies the cluster's part of the object store; 0 until a topic is tiered. Unlike the
   // cluster id, it survives a quorum recovery.
   std::uint64_t store_id = 0;
+  StoreWriter store_writer;
   UnixMillis expiry_since{0};  // from when active segments expire too; 0: not yet
   RowMap<TopicRow> topics;
   RowMap<Member> members;

@@ -1,5 +1,5 @@
 #pragma once
-// The commands of tiered storage. They need feature level 9. Pure values.
+// The commands of tiered storage. They need feature level 9, unless they say more. Pure values.
 #include <cstdint>
 #include <string>
 
@@ -34,6 +34,23 @@ inline RaftIndex ownership_of(const Assignment& row) {
 // Records that the objects of a deleted topic have been removed. Repeating it changes nothing.
 struct ForgetObjects {
   std::string deleted_id;  // DeletedTopic::id
+};
+
+// Records the next content of the store's writer object. Refused unless `after` is the serial of
+// the latest pulse, so that a proposer with an old view raises no doubt. Needs feature level 12.
+struct PulseStore {
+  std::uint64_t after = 0;
+  std::uint64_t serial = 0;
+  std::uint64_t token = 0;
+  bool quiet = false;      // the latest pulse has stood for a period
+  std::string doubt = {};  // sets StoreWriter::doubt
+};
+
+// An operator's statement that this cluster is the only writer of the store `id`. It ends the
+// doubt. The store id can change only while no topic needs the store. Needs feature level 12.
+struct ClaimStore {
+  std::uint64_t id = 0;
+  std::uint64_t excused = 0;  // the token that the writer object has now
 };
 
 }  // namespace narad::metastore

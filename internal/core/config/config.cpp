@@ -150,6 +150,12 @@ class Schema {
     text("tiering.addressing", "NARAD_TIERING_ADDRESSING", c.tiering.addressing);
     text("tiering.ca_file", "NARAD_TIERING_CA_FILE", c.tiering.ca_file);
     text("tiering.credentials_file", "NARAD_TIERING_CREDENTIALS_FILE", c.tiering.credentials_file);
+    flag("tiering.instance_role", "NARAD_TIERING_INSTANCE_ROLE", c.tiering.instance_role);
+    text("tiering.metadata_endpoint", "NARAD_TIERING_METADATA_ENDPOINT",
+         c.tiering.metadata_endpoint);
+    text("tiering.encryption", "NARAD_TIERING_ENCRYPTION", c.tiering.encryption);
+    text("tiering.kms_key_id", "NARAD_TIERING_KMS_KEY_ID", c.tiering.kms_key_id);
+    flag("tiering.read_only", "NARAD_TIERING_READ_ONLY", c.tiering.read_only);
     number("tiering.cache_bytes", "NARAD_TIERING_CACHE_BYTES", c.tiering.cache_bytes);
     number("tiering.max_uploads", "NARAD_TIERING_MAX_UPLOADS", c.tiering.max_uploads);
     number("tiering.upload_bytes_per_second", "NARAD_TIERING_UPLOAD_BYTES_PER_SECOND",
@@ -206,6 +212,7 @@ class Schema {
     duration("timing.move_tick", "NARAD_TIMING_MOVE_TICK", c.timing.move_tick);
     duration("timing.freeze_ttl", "NARAD_TIMING_FREEZE_TTL", c.timing.freeze_ttl);
     duration("timing.tiering_check", "NARAD_TIMING_TIERING_CHECK", c.timing.tiering_check);
+    duration("timing.tiering_pulse", "NARAD_TIMING_TIERING_PULSE", c.timing.tiering_pulse);
     duration("timing.tiering_recheck", "NARAD_TIMING_TIERING_RECHECK", c.timing.tiering_recheck);
     duration("timing.move_hold", "NARAD_TIMING_MOVE_HOLD", c.timing.move_hold);
     text("timing.move_hold_phase", "NARAD_TIMING_MOVE_HOLD_PHASE", c.timing.move_hold_phase);
@@ -538,6 +545,7 @@ class Loader {
     fill("tiering.endpoint", t.endpoint, "AWS_ENDPOINT_URL_S3");
     fill("tiering.endpoint", t.endpoint, "AWS_ENDPOINT_URL");
     if (!t.endpoint.starts_with("http://")) fill("tiering.ca_file", t.ca_file, "AWS_CA_BUNDLE");
+    if (t.instance_role) return;
     if (t.credentials_file.empty()) {
       take("AWS_ACCESS_KEY_ID", t.access_key_id, true);
       take("AWS_SECRET_ACCESS_KEY", t.secret_access_key, true);

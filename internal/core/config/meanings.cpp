@@ -165,6 +165,19 @@ constexpr Meaning kMeanings[] = {
      "File with the keys for S3, in the format of AWS's credentials file. AWS_PROFILE selects the "
      "profile. Changes apply without a restart. If empty, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY "
      "and AWS_SESSION_TOKEN apply, or else the file in AWS_SHARED_CREDENTIALS_FILE."},
+    {"tiering.instance_role",
+     "Take the keys for S3 from the machine's role, through its instance metadata service "
+     "(IMDSv2). The keys in the AWS_* variables are then ignored."},
+    {"tiering.metadata_endpoint",
+     "URL of the instance metadata service. It is called only if tiering.instance_role is set."},
+    {"tiering.encryption",
+     "Server-side encryption that uploads ask for: `AES256`, `aws:kms` or `aws:kms:dsse`. If "
+     "empty, the bucket's default applies."},
+    {"tiering.kms_key_id",
+     "Id, ARN or alias of the KMS key for tiering.encryption. If empty, AWS's key for S3 applies."},
+    {"tiering.read_only",
+     "Read from the object store, but never write to it or delete from it. Set this on a copy of a "
+     "cluster, such as the rehearsal of a restore."},
     {"tiering.cache_bytes",
      "Memory for records that were fetched from the object store. At least 32 MiB."},
     {"tiering.max_uploads", "How many segments this node uploads at a time. From 1 to 16."},
@@ -254,6 +267,8 @@ constexpr Meaning kMeanings[] = {
     {"timing.move_tick", "Interval at which the node checks for moves whose destination it is."},
     {"timing.freeze_ttl", "How long a freeze lasts unless the destination renews it."},
     {"timing.tiering_check", "Interval between checks for segments to upload or remove."},
+    {"timing.tiering_pulse",
+     "Interval at which the store's writer object is renewed. 0: ten times timing.tiering_check."},
     {"timing.tiering_recheck",
      "Interval between listings of the object store that look for unused objects."},
     {"timing.move_hold",

@@ -204,7 +204,9 @@ void validate_s3_store(const Config& c, Problems& problems) {
   Settings some{.store = all.store};
   for (const auto& [name, field] :
        {std::pair("region", &Settings::region), std::pair("endpoint", &Settings::endpoint),
-        std::pair("addressing", &Settings::addressing)}) {
+        std::pair("addressing", &Settings::addressing),
+        std::pair("encryption", &Settings::encryption),
+        std::pair("kms_key_id", &Settings::kms_key_id)}) {
     some.*field = all.*field;
     if (const auto target = objstore::s3_target(some); !target) {
       return problems.push_back(cat("tiering.", name, ": ", target.error().text()));
@@ -215,10 +217,18 @@ void validate_s3_store(const Config& c, Problems& problems) {
         "tiering.ca_file: the endpoint does not use TLS; begin it with https://, or remove this "
         "setting");
   }
-  if (all.credentials_file.empty() && all.access_key_id.empty() && all.secret_access_key.empty()) {
+  if (c.tiering.instance_role) {
+    if (const auto service = objstore::parse_metadata_service(all.metadata_service); !service)
+      problems.push_back(cat("tiering.metadata_endpoint: ", service.error().text()));
+    if (!all.credentials_file.empty())
+      problems.emplace_back(
+          "tiering.instance_role: cannot be combined with tiering.credentials_file");
+  } else if (all.credentials_file.empty() && all.access_key_id.empty() &&
+             all.secret_access_key.empty()) {
     problems.emplace_back(
         "tiering.credentials_file: an S3 store needs credentials; name a file in the format of "
-        "AWS's credentials file, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+        "AWS's credentials file, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+        "tiering.instance_role");
   } else if (const auto valid = objstore::validate(all); !valid) {
     problems.push_back(
         cat("AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN: ", valid.error().text()));
@@ -244,7 +254,9 @@ void validate_tiering(const Config& c, Problems& problems) {
   for (const auto& [name, given] :
        {std::pair("endpoint", !t.endpoint.empty()), std::pair("region", !t.region.empty()),
         std::pair("addressing", !one_of(t.addressing, {"", "auto"})),
-        std::pair("ca_file", !t.ca_file.empty()),
+        std::pair("ca_file", !t.ca_file.empty()), std::pair("instance_role", t.instance_role),
+        std::pair("encryption", !t.encryption.empty()),
+        std::pair("kms_key_id", !t.kms_key_id.empty()),
         std::pair("credentials_file", !t.credentials_file.empty())}) {
     if (!given) continue;
     problems.push_back(cat("tiering.", name,

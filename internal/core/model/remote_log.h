@@ -23,7 +23,14 @@ struct RemoteLog {
   std::uint64_t last = 0;  // the id of the object that ends at `end`
   std::uint64_t segments = 0;
   std::uint64_t bytes = 0;
+  // The rest needs feature level 12. Within [fork_from, fork_to), the store also has records of
+  // another history. No object there is deleted until an operator has released the fork.
+  Offset fork_from{0};
+  Offset fork_to{0};
+  bool fork_released = false;
+  Offset acked{0};  // in the cluster from whose store the partition was adopted
 
+  bool keeps_fork() const { return fork_from < fork_to && !fork_released; }
   bool active() const { return version != RaftIndex(0); }
   bool empty() const { return start == end; }
   // Whether the store may have objects of the partition.

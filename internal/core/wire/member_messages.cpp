@@ -4,6 +4,7 @@
 #include <array>
 
 #include "internal/core/model/disk_fault.h"
+#include "internal/core/model/store_writer.h"
 #include "internal/core/wire/shared_fields.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -69,6 +70,7 @@ void describe(MemberInfo& m, json::Table& t) {
   per_disk_field(t, "disk_faults", m, m.disk_faults, disk_fault::kCodeBytesMax);
   t.optional("zone", m.zone, kZoneBytesMax);
   t.optional("outlived", m.outlived);
+  t.optional("store_fault", m.store_fault, store_fault::kCodeBytesMax);
   release_fields(t, m.release);
 }
 

@@ -53,8 +53,9 @@ struct MemberInfo {
   std::vector<std::string> disk_paths = {};
   // The fault of each of `disks` (model/disk_fault.h), or empty if none has one.
   std::vector<std::string> disk_faults = {};
-  std::string zone = {};  // cluster.zone
-  RaftIndex outlived{0};  // see metastore::Member
+  std::string zone = {};         // cluster.zone
+  RaftIndex outlived{0};         // see metastore::Member
+  std::string store_fault = {};  // likewise
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
 };
 

@@ -15,6 +15,7 @@ class Queues;
 }  // namespace narad::messages
 namespace narad::operations {
 class Disks;
+class Store;
 class Replicas;
 }  // namespace narad::operations
 
@@ -48,6 +49,7 @@ struct Options {
   std::uint32_t max_produces_in_flight = 0;
   operations::Disks* disks = nullptr;        // outlives the Api; null: the disk routes respond 503
   messages::Backlogs* backlogs = nullptr;    // outlives the Api; null: /v1/backlog responds 503
+  operations::Store* store = nullptr;        // outlives the Api; null: the store routes respond 503
   operations::Replicas* replicas = nullptr;  // outlives the Api; null on a node without peers
   messages::Queues* queues =
       nullptr;             // outlives the Api; null: peeks, purges and redrives respond 503

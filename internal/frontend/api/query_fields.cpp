@@ -44,13 +44,6 @@ Result<std::optional<std::uint64_t>> produce_partition(const http::Query& query)
   return n;
 }
 
-Result<bool> parse_switch(const http::Query& query, std::string_view name) {
-  const std::string text = given(query, name).value_or("0");
-  if (text == "1" || text == "true") return true;
-  if (text == "0" || text == "false") return false;
-  return bad_input(cat(name, " must be 1 or 0"));
-}
-
 Result<bool> parse_payload_encoding(const http::Query& query) {
   const std::optional<std::string> text = given(query, "encoding");
   if (text && *text != "base64") return bad_input("encoding must be base64");
@@ -108,6 +101,13 @@ Result<bool> parse_strict_switch(const http::Query& query, std::string_view name
 }
 
 }  // namespace
+
+Result<bool> parse_switch(const http::Query& query, std::string_view name) {
+  const std::string text = given(query, name).value_or("0");
+  if (text == "1" || text == "true") return true;
+  if (text == "0" || text == "false") return false;
+  return bad_input(cat(name, " must be 1 or 0"));
+}
 
 Result<ListQuery> parse_list_query(http::Query query) {
   ListQuery out;

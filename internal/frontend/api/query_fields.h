@@ -21,6 +21,9 @@ Result<ListQuery> parse_list_query(http::Query query);
 // Parses `partition` for GET /v1/topics/{topic}. An empty value counts as absent.
 Result<std::optional<std::uint64_t>> parse_stats_query(http::Query query);
 
+// Parses a parameter that is true, 1, false or 0. Returns false if it is absent.
+Result<bool> parse_switch(const http::Query& query, std::string_view name);
+
 struct ProduceQuery {
   std::string key;                         // any bytes; empty if none is given
   std::optional<std::uint64_t> partition;  // not yet checked against the topic

@@ -47,7 +47,13 @@ constexpr std::string_view kNarrowingHazards[] = {
 // These refuse every unknown parameter but kTraceParameter. A new route that destroys something
 // belongs here.
 constexpr std::string_view kStrictRoutes[] = {
-    "POST /v1/topics/{topic}/purge", "POST /v1/topics/{topic}/redrives", "POST /v1/cluster/import"};
+    "POST /v1/topics/{topic}/purge",
+    "POST /v1/topics/{topic}/redrives",
+    "POST /v1/cluster/import",
+    "POST /v1/cluster/store/claim",
+    "POST /v1/cluster/store/adopt",
+    "POST /v1/cluster/partitions/{topic}/{partition}/give-up",
+    "POST /v1/cluster/partitions/{topic}/{partition}/release-fork"};
 constexpr std::string_view kTraceParameter = "trace_id";
 constexpr std::string_view kLeaseHazards[] = {
     "ack",   "auto_ack", "nack",           "extend",  "mode",

@@ -75,6 +75,11 @@ Task<http::Response> cancel_redrive(Context& context, http::Request request);
 // definitions/
 Task<http::Response> export_definitions(Context& context, http::Request request);
 Task<http::Response> import_definitions(Context& context, http::Request request);
+// store.cpp
+Task<http::Response> claim_store(Context& context, http::Request request);
+Task<http::Response> adopt_store(Context& context, http::Request request);
+Task<http::Response> give_up_objects(Context& context, http::Request request);
+Task<http::Response> release_fork(Context& context, http::Request request);
 // findings.cpp
 Task<http::Response> list_findings(Context& context, http::Request request);
 // cluster.cpp

@@ -195,6 +195,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
   if (is_being_rebuilt(assignment, pin->log->view()->hwm)) co_return store_failure(kBeingRebuilt);
   if (const auto role = pin->role; role && role->doubts_consumers())
     co_await role->gather_consumers();
+  if (assignment.remote.acked != Offset(0)) (void)pin->delivery->purge(assignment.remote.acked);
   const auto handing_over = [&pin] { return pin->role && !pin->role->grants_leases(); };
   // A consume that leases nothing would wake the waiting consumers again, without end.
   if (handing_over()) co_return messages;

@@ -74,9 +74,11 @@ Task<Result<messages::PeekedMessages>> Service::peek(metastore::TopicRowPtr topi
   const std::uint32_t first = request.from.partition.value();
   const std::uint32_t end = request.one_partition ? first + 1 : topic->topic.partitions;
   std::map<std::string, std::string> silent;  // owners that did not respond, with the error
+  const Deadline short_page = Deadline::after(env_, std::chrono::seconds(5));
   for (std::uint32_t p = first; p < end && !out.next; ++p, range.from = Offset(0)) {
     const PartitionId partition(p);
-    if (range.records_max == 0 || range.bytes_max == 0) {
+    const bool is_late = p > first && short_page.passed(env_) && !out.messages.empty();
+    if (range.records_max == 0 || range.bytes_max == 0 || is_late) {
       out.next = {partition, Offset(0)};
       break;
     }

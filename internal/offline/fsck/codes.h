@@ -28,7 +28,7 @@ namespace narad::fsck {
   /* Tiered partitions. */                                                                         \
   X(remote_list_damaged) X(remote_list_differs) X(remote_gap) X(remote_ahead_of_log)               \
   X(store_unreachable) X(store_marker_missing) X(object_missing) X(object_damaged)                 \
-  X(object_unused) X(offsets_given_up)                                                             \
+  X(object_unused) X(offsets_given_up) X(history_forked)                                                \
   /* The ingress WAL. */                                                                           \
   X(wal_missing) X(wal_checkpoint_missing) X(wal_checkpoint_damaged) X(wal_header_damaged)         \
   X(wal_corrupt) X(wal_refused) X(wal_remark)                                                      \

@@ -6,6 +6,7 @@
 
 #include "internal/offline/fsck/object_check.h"
 #include "internal/storage/tiering/format/chain.h"
+#include "internal/storage/tiering/format/record_digest.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/env/env.h"
@@ -40,6 +41,7 @@ class ObjectsCheck {
     for (const RemoteSegment& segment : needed_) {
       NARAD_CO_TRY(co_await check_segment(segment));
     }
+    NARAD_CO_TRY(co_await compare_overlaps());
     note_unused();
     co_return ok();
   }
@@ -54,7 +56,7 @@ class ObjectsCheck {
       NARAD_CO_TRY(const objstore::Page page, co_await store_.list(partition_.prefix, after));
       for (const objstore::Object& object : page.objects) {
         const std::string name = object.key.substr(partition_.prefix.size());
-        sizes_[name] = object.bytes;
+        if (name != tiering::kPositionName) sizes_[name] = object.bytes;
         if (const auto segment = tiering::parse_name(name)) present_.push_back(*segment);
       }
       if (!page.more) co_return ok();
@@ -107,10 +109,11 @@ class ObjectsCheck {
 
   // Adds a problem about `offsets`, or a note if an operator has given them up.
   Finding& report_loss(Code code, std::string where, std::string what, OffsetSpan offsets) {
-    const std::string statement = statement_for(offsets);
-    const bool given_up = sizes_.contains(statement);
+    const bool given_up = tiering::is_given_up(offsets, present_);
     if (given_up) {
-      used_.insert(statement);
+      for (const RemoteSegment& s : present_) {
+        if (tiering::is_given_up(offsets, {s})) used_.insert(tiering::name_of(s));
+      }
       what += "; an operator has given up what cannot be read";
     }
     Finding& f =
@@ -119,10 +122,11 @@ class ObjectsCheck {
     f.offsets = span_of(offsets);
     if (given_up) return f;
     f.remedy =
-        cat("restore the object. Otherwise give up what cannot be read by creating an empty "
+        cat("restore the object. Otherwise give up what cannot be read with narad cluster store "
+            "give-up, or by creating an empty "
             "object ",
-            place_of(statement), "; until then, consumers of ", to_string(partition_.id),
-            " wait there unless the owner still has the segment");
+            place_of(statement_for(offsets)), "; until then, consumers of ",
+            to_string(partition_.id), " wait there unless the owner still has the segment");
     return f;
   }
 
@@ -244,11 +248,60 @@ class ObjectsCheck {
     co_return ok();
   }
 
+  // Returns nullopt if the record cannot be read.
+  Task<Result<std::optional<std::uint64_t>>> digest_at(RemoteSegment segment, Offset offset) {
+    const std::string key = partition_.prefix + tiering::name_of(segment);
+    NARAD_CO_TRY(const std::string stored,
+                 co_await store_.get(key, {segment.segment_bytes, segment.index_bytes}));
+    const auto index = tiering::decode_index_of(segment, as_bytes(stored));
+    if (!index) co_return std::nullopt;
+    const tiering::Chunk chunk = index.value().chunks[index.value().chunk_of(offset)];
+    NARAD_CO_TRY(const std::string bytes, co_await store_.get(key, {chunk.at, chunk.bytes}));
+    report_.counters.bytes_read += stored.size() + bytes.size();
+    co_return tiering::digest_in_chunk(as_bytes(bytes), segment.log, chunk, offset);
+  }
+
+  // Compares each object with the earlier one that reaches furthest.
+  Task<Result<void>> compare_overlaps() {
+    const RemoteLog& remote = partition_.remote;
+    OffsetSpan fork =
+        remote.keeps_fork() ? OffsetSpan{remote.fork_from, remote.fork_to} : OffsetSpan{};
+    const RemoteSegment* furthest = nullptr;
+    for (const RemoteSegment& segment : present_) {
+      if (segment.given_up() || segment.index_bytes > kIndexBytesMax ||
+          sizes_.at(tiering::name_of(segment)) != segment.object_bytes())
+        continue;
+      const RemoteSegment* earlier = furthest;
+      if (furthest == nullptr || segment.end > furthest->end) furthest = &segment;
+      if (earlier == nullptr || earlier->end <= segment.base) continue;
+      const Offset last(std::min(earlier->end, segment.end).value() - 1);
+      if (remote.fork_from <= last && last < remote.fork_to) continue;
+      const auto one = co_await digest_at(*earlier, last);
+      const auto other = co_await digest_at(segment, last);
+      for (const auto* read : {&one, &other}) {
+        if (!*read && read->error().code() != Errc::not_found) co_return read->error();
+      }
+      if (!one || !other || !one.value() || !other.value() || one.value() == other.value())
+        continue;
+      fork = {fork.empty() ? segment.base : std::min(fork.from, segment.base),
+              std::max(fork.to, furthest->end)};
+    }
+    if (fork.empty()) co_return ok();
+    Finding& f = report_.problem(
+        Code::history_forked, place_of(""),
+        cat("holds two histories of ", to_string(partition_.id), ", and consumers get only one"));
+    f.offsets = span_of(fork);
+    f.remedy = "download the objects with these offsets, and run narad fsck salvage on them";
+    fork_ = fork;
+    co_return ok();
+  }
+
   // The findings share the partition's place, so that the report limits their number.
   void note_unused() {
     for (const auto& [name, bytes] : sizes_) {
       if (used_.contains(name)) continue;
       const std::optional<Offset> end = tiering::end_in_name(name);
+      if (end && *end > fork_.from && *end <= fork_.to) continue;
       Finding& f = report_.note(
           Code::object_unused, place_of(""),
           cat("holds ", name, " (", format_bytes(bytes), "), which is not part of the remote log"));
@@ -272,7 +325,8 @@ class ObjectsCheck {
   std::map<std::string, std::uint64_t> sizes_;  // of all objects, by name
   std::vector<RemoteSegment> present_;          // those that have a segment's name
   std::vector<RemoteSegment> needed_;           // the segments that a node would read
-  std::set<std::string> used_;                  // the names that have been accounted for
+  OffsetSpan fork_;
+  std::set<std::string> used_;  // the names that have been accounted for
 };
 
 // Returns whether the store is the cluster's, and adds a finding if not.

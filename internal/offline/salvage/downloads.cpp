@@ -114,6 +114,25 @@ Result<std::optional<Copy>> join_downloads(Copy copy) {
   return std::optional(std::move(copy));
 }
 
+// Returns a reader of one file, from the offset `from` on.
+std::unique_ptr<Reader> read_download(FileSystem& fs, const Download& file, CopyReadOptions options,
+                                      std::uint64_t from) {
+  Copy alone;
+  alone.log = file.log;
+  alone.first = file.base;
+  alone.end = file.end;
+  alone.segments = {{file.path, file.base, file.bytes}};
+  options.from = {0, from};
+  return read_copy(fs, std::move(alone), std::move(options));
+}
+
+// The consecutive offsets that were taken from one file.
+struct Taken {
+  std::size_t file = 0;
+  Range offsets;
+};
+
+// Reads each offset once.
 class DownloadReader final : public Reader {
  public:
   DownloadReader(FileSystem& fs, Copy copy, CopyReadOptions options)
@@ -139,6 +158,8 @@ class DownloadReader final : public Reader {
     return gap;
   }
 
+  const std::vector<Taken>& taken() const { return taken_; }
+
  private:
   // Returns the range of the files that begin at or below next_, without the first finished ones.
   Range candidates() {
@@ -161,15 +182,7 @@ class DownloadReader final : public Reader {
     const std::optional<std::size_t> found = find_file();
     if (!found) return false;
     current_ = *found;
-    const Download& file = copy_.downloads[current_];
-    Copy alone;
-    alone.log = file.log;
-    alone.first = file.base;
-    alone.end = file.end;
-    alone.segments = {{file.path, file.base, file.bytes}};
-    CopyReadOptions options = options_;
-    options.from = {0, next_};
-    reader_ = read_copy(fs_, std::move(alone), std::move(options));
+    reader_ = read_download(fs_, copy_.downloads[current_], options_, next_);
     return true;
   }
 
@@ -201,6 +214,9 @@ class DownloadReader final : public Reader {
     }
     if (const auto* record = std::get_if<Record>(&*item)) {
       next_ = record->number + 1;
+      if (taken_.empty() || taken_.back().file != current_)
+        taken_.push_back({current_, {record->number, 0}});
+      taken_.back().offsets.to = next_;
       return item;
     }
     Gap& gap = std::get<Gap>(*item);
@@ -229,6 +245,90 @@ class DownloadReader final : public Reader {
   std::size_t finished_ = 0;    // the number of leading files that end at or below next_
   std::size_t current_ = 0;
   std::unique_ptr<Reader> reader_;  // of the current file, positioned at next_
+  std::vector<Taken> taken_;
+};
+
+// Reads each offset once, and then the records that other files have instead at the same offsets.
+// These belong to another history of the partition, and are detached.
+class HistoriesReader final : public Reader {
+ public:
+  HistoriesReader(FileSystem& fs, const Copy& copy, const CopyReadOptions& options)
+      : fs_(fs), copy_(copy), from_(options.from), first_(fs, copy, options) {}
+
+  std::optional<Item> next() override {
+    if (!pairs_) {
+      if (std::optional<Item> item = first_.next()) return item;
+      find_overlaps();
+    }
+    while (std::optional<Record> record = next_difference()) {
+      record->position = {1, differences_++};
+      record->detached = true;
+      if (record->position >= from_) return std::move(*record);
+    }
+    return std::nullopt;
+  }
+
+ private:
+  struct Overlap {
+    std::size_t taken = 0, other = 0;  // files
+    Range offsets;
+  };
+
+  void find_overlaps() {
+    pairs_.emplace();
+    const std::vector<Download>& files = copy_.downloads;
+    const auto overlaps = [](const Download& a, const Download& b) { return b.base < a.end; };
+    if (std::ranges::adjacent_find(files, overlaps) == files.end()) return;
+    // A reader that began in the middle does not know where the earlier records came from.
+    DownloadReader whole(fs_, copy_, {});
+    const bool resumed = from_ > Position{0, copy_.first.value()};
+    while (resumed && whole.next()) {
+    }
+    for (const Taken& taken : resumed ? whole.taken() : first_.taken()) {
+      for (std::size_t n = 0; n < files.size(); ++n) {
+        const Range shared{std::max(taken.offsets.from, files[n].base.value()),
+                           std::min(taken.offsets.to, files[n].end.value())};
+        if (n != taken.file && shared.from < shared.to) pairs_->push_back({taken.file, n, shared});
+      }
+    }
+  }
+
+  static std::optional<Record> next_record(Reader& reader) {
+    while (std::optional<Item> item = reader.next()) {
+      if (auto* record = std::get_if<Record>(&*item)) return std::move(*record);
+    }
+    return std::nullopt;
+  }
+
+  std::optional<Record> next_difference() {
+    for (; pair_ < pairs_->size(); ++pair_, other_.reset()) {
+      const Overlap& pair = (*pairs_)[pair_];
+      if (!other_) {
+        ours_ = read_download(fs_, copy_.downloads[pair.taken], {}, pair.offsets.from);
+        other_ = read_download(fs_, copy_.downloads[pair.other], {}, pair.offsets.from);
+        own_ = next_record(*ours_);
+      }
+      for (auto other = next_record(*other_); other && other->number < pair.offsets.to;
+           other = next_record(*other_)) {
+        while (own_ && own_->number < other->number) own_ = next_record(*ours_);
+        const auto content = [](const Record& r) {
+          return std::tie(r.number, r.time, r.key, r.payload);
+        };
+        if (!own_ || content(*own_) != content(*other)) return other;
+      }
+    }
+    return std::nullopt;
+  }
+
+  FileSystem& fs_;
+  const Copy copy_;
+  const Position from_;
+  DownloadReader first_;
+  std::optional<std::vector<Overlap>> pairs_;  // set once `first_` has ended
+  std::size_t pair_ = 0;
+  std::unique_ptr<Reader> ours_, other_;  // of that pair
+  std::optional<Record> own_;             // the latest of `ours_`
+  std::uint64_t differences_ = 0;
 };
 
 // Returns whether the first file that is named like a log's is a download under that name.
@@ -263,7 +363,7 @@ Result<std::optional<Copy>> describe_downloads(FileSystem& fs, const std::string
   for (const std::string& name : names) {
     const std::string path = join_path(directory, name);
     const std::optional<tiering::RemoteSegment> named = tiering::parse_name(name);
-    if (named && named->given_up()) continue;
+    if ((named && named->given_up()) || name == tiering::kPositionName) continue;
     const auto stat = fs.stat(path);
     if (!stat) {
       copy.remarks.push_back(cat(path, " cannot be read: ", stat.error().text()));
@@ -275,6 +375,7 @@ Result<std::optional<Copy>> describe_downloads(FileSystem& fs, const std::string
 }
 
 std::unique_ptr<Reader> read_downloads(FileSystem& fs, Copy copy, CopyReadOptions options) {
+  if (options.detached) return std::make_unique<HistoriesReader>(fs, copy, options);
   return std::make_unique<DownloadReader>(fs, std::move(copy), std::move(options));
 }
 

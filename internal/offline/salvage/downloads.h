@@ -22,7 +22,8 @@ Result<std::optional<Copy>> describe_downloads(FileSystem& fs, const std::string
                                                const std::vector<std::string>& names);
 
 // The part of read_copy() for a copy that has Copy::downloads. Where files overlap, a record comes
-// from the first one in which it is intact.
+// from the first one in which it is intact. Other records with the same offsets follow as detached
+// ones.
 std::unique_ptr<Reader> read_downloads(FileSystem& fs, Copy copy, CopyReadOptions options);
 
 }  // namespace narad::salvage

@@ -110,6 +110,17 @@ TEST_F(Downloads, Directory_IsReadInOffsetOrderWithOverlapsOnce) {
   EXPECT_EQ(read("/in", 33), "33-60");
 }
 
+TEST_F(Downloads, TwoHistoriesOfOneLog_AreBothReadAlsoAfterAResumption) {
+  testing::Fill other{.directory = "/other"};
+  other.later_ms = 1;
+  testing::fill_copy(fs, other);
+  save(object(0), "a");
+  save(object(20), "b");
+  save(testing::object_of(fs, 20, 10, other), "c");
+  EXPECT_EQ(read("/in"), "0-40 20-30");
+  EXPECT_EQ(read("/in", 35), "35-40 20-30");
+}
+
 TEST_F(Downloads, DamageInAnOverlap_IsFilledFromTheOtherFile) {
   Object longer = object(0);
   longer.bytes[testing::kControlBytes + testing::kFrameBytes + 100] ^= 1;

@@ -25,7 +25,7 @@ struct Range {
 // the directory does not change, so a caller can store one and continue from it later.
 struct Position {
   // 0 for the log or WAL itself; n for the nth entry of Copy::detached, counting from 1. In a
-  // mirror, n for the nth file.
+  // mirror, n for the nth file. Among downloads, 1 for the records of other histories.
   std::uint64_t part = 0;
   // In part 0, the offset or sequence. In another part, the number of earlier records in that part.
   std::uint64_t index = 0;

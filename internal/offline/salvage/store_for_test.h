@@ -57,6 +57,7 @@ struct Fill {
   bool clean = true;  // false: `hwm` stays at the base of the last segment or below
   seglog::Codec codec = seglog::Codec::none;
   bool replicated = false;
+  std::int64_t later_ms = 0;  // is added to the commit times
 };
 inline std::unique_ptr<seglog::SegmentedLog> open_copy(FileSystem& fs, const Fill& how) {
   must(make_directories(fs, how.directory));
@@ -69,7 +70,8 @@ inline std::unique_ptr<seglog::SegmentedLog> open_copy(FileSystem& fs, const Fil
   options.replicated = how.replicated;
   return must(seglog::SegmentedLog::open(fs, options));
 }
-inline void append_until(seglog::SegmentedLog& log, std::uint64_t end, char fill = 'x') {
+inline void append_until(seglog::SegmentedLog& log, std::uint64_t end, char fill = 'x',
+                         std::int64_t later_ms = 0) {
   for (std::uint64_t at = log.hwm().value(); at < end; at += 5) {
     std::vector<std::string> payloads;
     payloads.reserve(5);
@@ -77,13 +79,13 @@ inline void append_until(seglog::SegmentedLog& log, std::uint64_t end, char fill
     for (std::uint64_t n = at; n < at + 5; ++n) {
       batch.records.push_back({Sequence(0), {"key", payloads.emplace_back(payload_of(n, fill))}});
     }
-    must(log.stage({batch}, UnixMillis(1'700'000'000'000)));
+    must(log.stage({batch}, UnixMillis(1'700'000'000'000 + later_ms)));
     log.publish();
   }
 }
 inline void fill_copy(FileSystem& fs, const Fill& how = {}) {
   const auto log = open_copy(fs, how);
-  append_until(*log, how.end, how.fill);
+  append_until(*log, how.end, how.fill, how.later_ms);
   if (how.clean) must(log->close());
 }
 

@@ -38,6 +38,36 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
     {"https:",
      {Severity::critical, "certificate_expiring",
       "Nodes serve clients with an expired certificate.", "Replace it, and reload the node."}},
+    {"restart:",
+     {Severity::warning, "restart_needed",
+      "Nodes have changed settings or secrets that a reload does not apply.",
+      "Restart them, one at a time."}},
+    {"object store:",
+     {Severity::critical, "store_failing",
+      "Nodes cannot use the object store, so they neither upload nor read tiered messages.",
+      "Run narad config check on them, which names the cause."}},
+    {"store mismatch:",
+     {Severity::critical, "store_mismatch", "Nodes do not have the cluster's object store.",
+      "Give all nodes the same tiering.store, and restart those that change. Until then, local "
+      "segments may stay."}},
+    {"store writer:",
+     {Severity::critical, "store_writer",
+      "The cluster cannot prove that it alone writes to its object store, so it deletes no "
+      "objects.",
+      "Stop every copy of the cluster, or set tiering.read_only there. Then run narad cluster "
+      "store "
+      "claim."}},
+    {"store fork:",
+     {Severity::critical, "store_fork",
+      "The object store has messages of another history, which no consumer gets.",
+      "Download the objects and salvage them. Then run narad cluster store release-fork."}},
+    {"store rule:",
+     {Severity::critical, "store_expiry_rule", "A lifecycle rule of the bucket deletes objects.",
+      "Remove the rule. Until then, the segments that it would delete too early stay on the "
+      "disks."}},
+    {"store read-only:",
+     {Severity::warning, "store_read_only", "Nodes do not write to the object store.",
+      "Unless this is a rehearsal, remove tiering.read_only and restart them."}},
     {"disk", kDiskTrouble},
     {"data directory:", kDiskTrouble},
     {"data_missing:", kDiskTrouble}};

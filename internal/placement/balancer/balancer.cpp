@@ -19,8 +19,8 @@ namespace {
 bool planner_is_idle(const metastore::State& state, const Capacities& capacities) {
   bool idle = metastore::any_plan_runs(state);
   state.members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
-    idle =
-        idle && !m->draining && !m->held() && m->draining_disks.empty() && m->disk_faults.empty();
+    idle = idle && !m->draining && !m->held() && m->draining_disks.empty() &&
+           m->disk_faults.empty() && !m->lacks_store();
   });
   for (const auto& [node, capacity] : capacities) {
     for (const wire::DiskCapacity& disk : capacity.disks) idle = idle && disk.capacity > 0;

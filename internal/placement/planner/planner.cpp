@@ -157,6 +157,10 @@ class Planner {
         on_draining_disks_.push_back(std::move(item));
         return Verdict::waits;
       }
+      if (!held && lacks_store(item, *it->second.member) && any_receiver_has_store()) {
+        displaced_.push_back(std::move(item));
+        return Verdict::waits;
+      }
       const bool planned = metastore::in_running_plan(state_, *item.row);
       if (!item.row->used && !held && !pinned && !planned &&
           !fits(owner, item.row->owner_disk, 1) && any_receiver_has_space()) {
@@ -184,6 +188,13 @@ class Planner {
     return receivers_.empty() ? Verdict::no_receiver : Verdict::waits;
   }
 
+  static bool lacks_store(const Item& item, const Member& owner) {
+    return owner.lacks_store() && metastore::needs_store(item.topic->topic, *item.row);
+  }
+  bool any_receiver_has_store() const {
+    return std::ranges::any_of(by_index_,
+                               [](const Receiver* r) { return !r->member->lacks_store(); });
+  }
   bool any_receiver_has_space() const {
     return std::any_of(receivers_.begin(), receivers_.end(),
                        [](const auto& r) { return !r.second.disks.empty(); });
@@ -334,6 +345,7 @@ class Planner {
       }
     }
     describe_partitions(problem.partitions);
+    const bool has_store = any_receiver_has_store();
     const auto offer = [&](const Item& item, spread::Freedom freedom) {
       spread::Partition& p = problem.partitions[item.explained];
       p.freedom = freedom;
@@ -341,11 +353,13 @@ class Planner {
       const auto exact = limits_.sizes.find(item.partition);
       if (item.row->used && exact != limits_.sizes.end()) p.takes_bytes = exact->second;
       p.needs_bytes = item.row->used ? p.takes_bytes : kFreeBytesForUnused;
+      p.needs_store = metastore::needs_store(item.topic->topic, *item.row) && has_store;
     };
     for (const Item& item : displaced_) offer(item, spread::Freedom::must_move);
     for (Receiver* r : by_index_) {
       for (const Item& item : r->movable) offer(item, spread::Freedom::may_move);
       spread::Node& node = problem.nodes.emplace_back();
+      node.lacks_store = r->member->lacks_store();
       node.load = static_cast<std::int64_t>(r->count);
       node.share = static_cast<std::int64_t>(r->share);
       for (const std::string& disk : r->disks) {
@@ -390,6 +404,7 @@ class Planner {
     if (owner.draining) return kDraining;
     if (owner.is_draining(item.row->owner_disk)) return kDiskDraining;
     if (disk_fault::refuses(owner.fault_of(item.row->owner_disk))) return kDiskFault;
+    if (lacks_store(item, owner)) return kStoreFault;
     return owner.held() ? kHeld : kDiskFull;
   }
 

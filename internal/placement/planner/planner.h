@@ -37,7 +37,8 @@ inline constexpr std::string_view kJoined = "joined";
 inline constexpr std::string_view kHeld = "held";  // the owner is held for a stop
 // The partition's disk is above moves.max_disk_percent.
 inline constexpr std::string_view kDiskFull = "disk_full";
-inline constexpr std::string_view kDiskFault = "disk_fault";  // its disk refuses partitions
+inline constexpr std::string_view kStoreFault = "store_fault";  // its owner lacks the object store
+inline constexpr std::string_view kDiskFault = "disk_fault";    // its disk refuses partitions
 inline constexpr std::string_view kDiskDraining = "disk_draining";
 // Free bytes that a disk needs in order to receive an unused partition.
 inline constexpr std::uint64_t kFreeBytesForUnused = 64u << 20;

@@ -47,8 +47,8 @@ class ReplicaPlanner {
     if (items_.empty()) return {};
     free_slots_ = free_move_slots(state_, limits_.in_flight_max);
     spread::ReplicaSpread spread(nodes_, sets_, [this](std::size_t set, std::size_t node) {
-      return !(balancing_ && lagging_.contains(members_[node]->id)) &&
-             !has_replica_on(*items_[set].row, members_[node]->id) &&
+      const bool avoided = lagging_.contains(members_[node]->id) || lacks_store(items_[set], node);
+      return !(balancing_ && avoided) && !has_replica_on(*items_[set].row, members_[node]->id) &&
              best_disk(items_[set], *members_[node]) != nullptr;
     });
     start_needed(spread);
@@ -86,7 +86,9 @@ class ReplicaPlanner {
         std::ranges::all_of(row.replicas, [this](const auto& r) { return is_untroubled(r); });
     if (settled) {
       for (const PartitionReplica& r : row.replicas) set.nodes.push_back(index_of_.at(r.node));
-      set.movable = row.in_sync.size() == set.factor && !row.pinned && !is_held(item);
+      set.movable =
+          row.in_sync.size() == set.factor && !row.pinned && !is_held(item) &&
+          std::ranges::none_of(set.nodes, [&](std::size_t n) { return lacks_store(item, n); });
     } else {
       const bool stays = awaits_promotion(row) || (row.moving() && !follow_move(item));
       for (const PartitionReplica& r : stays ? planned_replicas(row) : staying_replicas(item)) {
@@ -100,6 +102,11 @@ class ReplicaPlanner {
     if (!item.reason.empty()) needy_.push_back(items_.size());
     items_.push_back(item);
     sets_.push_back(std::move(set));
+  }
+
+  // Such a node may hold a replica, but balancing could make it the owner.
+  bool lacks_store(const Item& item, std::size_t node) const {
+    return members_[node]->lacks_store() && metastore::needs_store(*item.topic, *item.row);
   }
 
   bool is_held(const Item& item) const {

@@ -27,6 +27,7 @@ const NewHome& next_apart(const std::vector<NewHome>& receivers, std::uint64_t t
 std::vector<metastore::AssignPartition> assign_unassigned(const metastore::State& state,
                                                           std::size_t max) {
   const std::vector<NewHome> receivers = metastore::new_homes(state);
+  const std::vector<NewHome> for_tiered = metastore::with_store(receivers);
   std::vector<metastore::AssignPartition> out;
   if (receivers.empty()) return out;
   std::map<const Assignment*, std::string_view> assigned;  // only looked up, never iterated
@@ -43,7 +44,9 @@ std::vector<metastore::AssignPartition> assign_unassigned(const metastore::State
         }
       }
       const std::uint64_t turn = state.placed + out.size();
-      const NewHome& r = next_apart(receivers, turn, related);
+      const NewHome& r = next_apart(
+          metastore::needs_store(row->topic, row->assignments[p]) ? for_tiered : receivers, turn,
+          related);
       const std::string& disk = r.disks[turn / receivers.size() % r.disks.size()];
       assigned[&row->assignments[p]] = r.member->id;
       out.push_back({row->topic.name, row->topic.incarnation, PartitionId(p), r.member->id, disk});

@@ -65,6 +65,7 @@ Step Arrangement::put(Step step) {
 }
 
 std::optional<std::size_t> Arrangement::disk_for(Step at) const {
+  if (nodes()[at.node].lacks_store && partitions()[at.partition].needs_store) return std::nullopt;
   const std::vector<Disk>& disks = nodes()[at.node].disks;
   std::optional<std::size_t> best;
   for (std::size_t d = 0; d < disks.size(); ++d) {

@@ -21,6 +21,7 @@ struct Node {
   std::int64_t load = 0;
   std::int64_t share = 0;
   std::vector<Disk> disks{};  // those that may receive partitions
+  bool lacks_store = false;
 };
 
 // A topic whose partition p should not share a node with partition p of another topic.
@@ -50,6 +51,7 @@ struct Partition {
   // A disk receives it only with `needs_bytes` free, and then has `takes_bytes` less.
   std::uint64_t needs_bytes = 0;
   std::uint64_t takes_bytes = 0;  // at most needs_bytes
+  bool needs_store = false;
 };
 
 struct Problem {

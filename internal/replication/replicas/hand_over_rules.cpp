@@ -7,19 +7,21 @@
 namespace narad::replication {
 namespace {
 
-bool welcomes_ownership(const metastore::State& state, const PartitionReplica& replica) {
+bool welcomes_ownership(const metastore::State& state, const PartitionReplica& replica,
+                        bool tiered) {
   const metastore::Member& member = *state.members.find(replica.node);
-  return member.receives() && member.receives_on(replica.disk);
+  return member.receives() && member.receives_on(replica.disk) && !(tiered && member.lacks_store());
 }
 
 }  // namespace
 
-std::vector<PartitionReplica> successors_of(const metastore::State& state, const Assignment& row) {
+std::vector<PartitionReplica> successors_of(const metastore::State& state, const Assignment& row,
+                                            bool tiered) {
   std::vector<PartitionReplica> found;
   for (const bool welcome : {true, false}) {
     for (const PartitionReplica& replica : row.replicas) {
       if (replica.node == row.owner_node || !row.is_in_sync(replica)) continue;
-      if (state.can_hold(replica) && welcomes_ownership(state, replica) == welcome)
+      if (state.can_hold(replica) && welcomes_ownership(state, replica, tiered) == welcome)
         found.push_back(replica);
     }
   }
@@ -32,16 +34,18 @@ bool is_settled(const Assignment& row) {
          (!row.used || std::ranges::all_of(row.replicas, in_sync));
 }
 
-std::optional<WantedOwner> wanted_owner(const metastore::State& state, const Assignment& row) {
+std::optional<WantedOwner> wanted_owner(const metastore::State& state, const Assignment& row,
+                                        bool tiered) {
   const metastore::Member* owner = state.members.find(row.owner_node);
   if (row.moving() || owner == nullptr || owner->moves_paused || state.moves_paused)
     return std::nullopt;
-  if (!owner->draining && row.replicas.front().node == row.owner_node) return std::nullopt;
-  for (const PartitionReplica& successor : successors_of(state, row)) {
-    if (!welcomes_ownership(state, successor) || state.members.find(successor.node)->moves_paused)
+  const bool must_go = owner->draining || (tiered && owner->lacks_store());
+  if (!must_go && row.replicas.front().node == row.owner_node) return std::nullopt;
+  for (const PartitionReplica& successor : successors_of(state, row, tiered)) {
+    if (!welcomes_ownership(state, successor, tiered) ||
+        state.members.find(successor.node)->moves_paused)
       continue;
-    if (owner->draining || successor == row.replicas.front())
-      return WantedOwner{successor, owner->draining};
+    if (must_go || successor == row.replicas.front()) return WantedOwner{successor, must_go};
   }
   return std::nullopt;
 }

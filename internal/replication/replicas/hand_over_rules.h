@@ -9,7 +9,8 @@
 namespace narad::replication {
 
 // Returns the in-sync followers that could serve the partition, the best first.
-std::vector<PartitionReplica> successors_of(const metastore::State& state, const Assignment& row);
+std::vector<PartitionReplica> successors_of(const metastore::State& state, const Assignment& row,
+                                            bool tiered = false);
 
 // Whether the partition needs nothing from its owner, unless that is being decommissioned: it does
 // not move, its preferred replica owns it, and no replica lacks records. REQUIRES: it is
@@ -18,13 +19,15 @@ bool is_settled(const Assignment& row);
 
 struct WantedOwner {
   PartitionReplica replica;
-  bool urgent = false;  // the present owner is being decommissioned
+  bool urgent = false;  // the present owner must give it up
   friend bool operator==(const WantedOwner&, const WantedOwner&) = default;
 };
 // Returns the follower that should own the partition instead of its running owner, if there is one:
-// the preferred replica, or any successor of an owner that is being decommissioned. A pause of
-// moves applies. There is none while the partition moves.
-std::optional<WantedOwner> wanted_owner(const metastore::State& state, const Assignment& row);
+// the preferred replica, or any successor of an owner that is being decommissioned or lacks the
+// object store for a `tiered` partition. A pause of moves applies. There is none while the
+// partition moves.
+std::optional<WantedOwner> wanted_owner(const metastore::State& state, const Assignment& row,
+                                        bool tiered = false);
 
 // What the owner does next for the move of a partition's replicas.
 struct MoveStep {

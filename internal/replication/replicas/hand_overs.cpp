@@ -71,7 +71,8 @@ std::vector<HandOvers::Order> HandOvers::take_due() {
   std::vector<Order> due;
   std::size_t open = 0;
   const auto look = [&](const std::string& topic, PartitionId p, const Assignment& row) {
-    const std::optional<WantedOwner> wanted = wanted_owner(*view, row);
+    const std::optional<WantedOwner> wanted =
+        wanted_owner(*view, row, metastore::needs_store(view->topics.find(topic)->topic, row));
     if (!wanted) return;
     const Nanos delay = wanted->urgent ? kUrgentDelay : context_.options.return_after;
     if (delay == Nanos(0)) return;
@@ -86,9 +87,9 @@ std::vector<HandOvers::Order> HandOvers::take_due() {
       waiting.since = known->second.since;
     }
   };
-  // A node that drains gives away its settled partitions too.
+  // A node that drains or lacks the store gives away its settled partitions too.
   const metastore::Member* self = view->members.find(context_.node_id);
-  if (self != nullptr && self->draining) {
+  if (self != nullptr && (self->draining || self->lacks_store())) {
     context_.for_each_owned(*view, look);
   } else {
     context_.for_each_unsettled(*view, look);
@@ -108,7 +109,8 @@ Task<void> HandOvers::give_all_away() {
     std::vector<Order> orders;
     context_.for_each_owned(
         *view, [&](const std::string& topic, PartitionId p, const Assignment& row) {
-          std::vector<PartitionReplica> successors = successors_of(*view, row);
+          std::vector<PartitionReplica> successors = successors_of(
+              *view, row, metastore::needs_store(view->topics.find(topic)->topic, row));
           if (!successors.empty())
             orders.push_back({{topic, p}, row.incarnation, std::move(successors)});
         });

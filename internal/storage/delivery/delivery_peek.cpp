@@ -37,7 +37,10 @@ Task<Result<PeekPage>> Delivery::peek(PeekRange range) {
   std::uint64_t bytes = 0;
   for (PeekedRecord& found : selected.records) {
     const Offset offset = found.record.offset;
-    if (bytes >= range.bytes_max) {
+    // Reads from the object store are slow, and the caller waits only for seconds.
+    const bool is_late =
+        me.now() - began > std::chrono::milliseconds(500) && &found != &selected.records.front();
+    if (bytes >= range.bytes_max || is_late) {
       page.next = offset;
       break;
     }

@@ -280,7 +280,8 @@ std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
     if (options_.gate) may = options_.gate->before_append(*request->batch);
     if (may && latched()) may = Error(Errc::unavailable, latched_text_);
     if (const auto remote = remote_range();
-        may && remote && (view_->hwm < remote->end || remote->may_be_longer)) {
+        may && ((remote && (view_->hwm < remote->end || remote->may_be_longer)) ||
+                (options_.remote && options_.remote->may_append() == Appending::refused))) {
       may = Error(Errc::unavailable,
                   cat("partition ", to_string(name()),
                       " is about to continue its log after its records in the object store"));
@@ -299,6 +300,8 @@ std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
 // frames are written, synced and read back, the gate is checked again, and the high watermark and
 // origin table have advanced.
 Task<void> Partition::commit_group() {
+  if (options_.remote && options_.remote->may_append() == Appending::undecided)
+    co_await options_.remote->decide_appending();
   std::vector<std::shared_ptr<Request>> group = next_group();
   if (group.empty()) co_return;
   std::vector<seglog::AppendBatch> batches;

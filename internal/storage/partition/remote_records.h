@@ -31,12 +31,23 @@ struct RemoteFrames {
   std::shared_ptr<const std::string> bytes;
 };
 
+// Whether the log may take new records, which could get offsets that the store has.
+enum class Appending : std::uint8_t {
+  allowed,
+  undecided,  // the store is being asked
+  refused,    // it has more records than the log
+};
+
 class RemoteRecords {
  public:
   virtual ~RemoteRecords() = default;
 
   // Returns nullopt if the log begins with its oldest local segment. Called often, so it is cheap.
   virtual std::optional<RemoteRange> range() = 0;
+  // Also cheap.
+  virtual Appending may_append() { return Appending::allowed; }
+  // Returns once appending is decided, or after kStoreWaitMax.
+  virtual Task<void> decide_appending() { co_return; }
   // Begins to fetch the frames that hold `offset`, and succeeds if they have arrived. Fails with
   // busy while they are on their way, and with unavailable if they cannot be fetched.
   virtual Result<void> prefetch(Offset offset) = 0;

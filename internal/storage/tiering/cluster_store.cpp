@@ -11,6 +11,9 @@ namespace narad::tiering {
 namespace {
 
 constexpr Nanos kMarkerValid = std::chrono::seconds(10);
+constexpr Nanos kExpiryRuleRemembered = std::chrono::minutes(15);  // longer than any retry pause
+// The text of such an error is "ACTION AND ADDRESS: CAUSE (DETAILS); ADVICE".
+constexpr ErrorReason kNamesStore{"names_store"};
 
 Error not_configured() {
   return store_failure("tiering.store is not set on this node. Give every node the same store");
@@ -19,8 +22,13 @@ Error not_configured() {
 }  // namespace
 
 ClusterStore::ClusterStore(Env& env, std::unique_ptr<objstore::Store> store,
-                           metastore::Proposer& metastore, metrics::Registry& registry)
-    : env_(env), store_(std::move(store)), metastore_(metastore), registry_(registry) {
+                           metastore::Proposer& metastore, metrics::Registry& registry,
+                           bool read_only)
+    : env_(env),
+      store_(std::move(store)),
+      metastore_(metastore),
+      registry_(registry),
+      read_only_(read_only) {
   if (!store_) return;
   // The series exist from the start, so that their first increase shows in a rate.
   for (const char* request : {"put", "get", "head", "delete", "list"}) {
@@ -29,13 +37,34 @@ ClusterStore::ClusterStore(Env& env, std::unique_ptr<objstore::Store> store,
 }
 
 template <class T>
-Result<T> ClusterStore::counted(const char* request, Result<T> result) {
+Result<T> ClusterStore::counted(const char* request, std::string_view key, Result<T> result) {
   registry_.counter("narad_tiering_requests_total", {request}).add();
   if (result) return result;
   if (result.error().code() == Errc::not_found)
-    return store_error(Errc::not_found, result.error().text());
+    return store_error(Errc::not_found, cat("the object ", key, " does not exist"));
   registry_.counter("narad_tiering_request_errors_total", {request}).add();
-  return store_failure(result.error().text());
+  return store_failure(result.error().text()).with_reason(kNamesStore);
+}
+
+Error for_clients(const Error& error) {
+  if (!error.has(kNamesStore)) return error;
+  const std::string text = error.text();
+  std::string_view cause =
+      std::string_view(text).substr(text.find(kStoreErrorMark) + kStoreErrorMark.size());
+  cause.remove_prefix(std::min(cause.find(": "), cause.size() - 2) + 2);
+  cause = cause.substr(0, std::min(cause.find(" ("), cause.find("; ")));
+  // The cause of a directory's error begins with a path.
+  if (cause.find('/') != cause.npos)
+    cause.remove_prefix(std::min(cause.rfind(": "), cause.size() - 2) + 2);
+  const bool is_clean = !cause.empty() && cause.find('/') == cause.npos;
+  return store_failure(
+      cat(is_clean ? cause : "a request failed", "; the node's log has the details"));
+}
+
+Result<void> ClusterStore::check_writable() const {
+  if (!store_) return not_configured();
+  if (read_only_) return store_failure("tiering.read_only is set on this node");
+  return ok();
 }
 
 Task<Result<void>> ClusterStore::prepare() {
@@ -48,13 +77,16 @@ Task<Result<void>> ClusterStore::prepare() {
   if (metastore_.view()->store_id != 0 || metastore_.view()->feature_level < kTieringFeatureLevel)
     co_return ok();
   const std::uint64_t id = std::max<std::uint64_t>(env_.random.next(), 1);
-  auto text = std::make_shared<const std::string>(
+  objstore::Content content = objstore::content_of(
       "A Narad cluster keeps its data beside this object. Do not remove it.\n");
-  objstore::Content content{text, objstore::sha256(as_bytes(*text))};
-  NARAD_CO_TRY(co_await put(marker_key(id), std::move(content)));
+  if (const auto written = co_await put(marker_key(id), std::move(content)); !written) {
+    NARAD_LOG_WARN(env_.log, "tiered storage failed; will retry", {"work", "marker"},
+                   {"for", "the first tiered topic"}, {"error", written.error()});
+    co_return for_clients(written.error());
+  }
   metastore::Command command = metastore::SetStoreId{id};
   NARAD_CO_TRY(metastore::require_done(co_await metastore_.propose(std::move(command))));
-  // Proof: the store id never changes, so nothing refers to the marker of another id.
+  // Proof: the id was not recorded, so nothing refers to its marker.
   if (metastore_.view()->store_id != id) (void)co_await remove(marker_key(id));
   co_return ok();
 }
@@ -70,8 +102,9 @@ Task<Result<void>> ClusterStore::check() {
   }
   if (marker.error().code() != Errc::not_found) co_return marker.error();
   co_return store_failure(
-      cat(store_->name(), " is not this cluster's store, because it lacks ", key,
-          ". Give every node the same tiering.store; a directory must be shared and mounted"));
+      cat("cannot use ", store_->name(), ": it is not this cluster's store (it lacks ", key,
+          "); give every node the same tiering.store, and share and mount a directory"))
+      .with_reason(kNamesStore);
 }
 
 Task<Result<void>> ClusterStore::check_now() {
@@ -80,29 +113,59 @@ Task<Result<void>> ClusterStore::check_now() {
 }
 
 Task<Result<void>> ClusterStore::put(std::string key, objstore::Content content) {
-  if (!store_) co_return not_configured();
-  co_return counted("put", co_await store_->put(std::move(key), std::move(content)));
+  NARAD_CO_TRY(check_writable());
+  co_return counted("put", key, co_await store_->put(key, std::move(content)));
 }
 
 Task<Result<std::string>> ClusterStore::get(std::string key, objstore::ByteRange range) {
   if (!store_) co_return not_configured();
   if (range.bytes == 0) co_return std::string();
-  co_return counted("get", co_await store_->get(std::move(key), range));
+  co_return counted("get", key, co_await store_->get(key, range));
+}
+
+Task<Result<objstore::Head>> ClusterStore::head(std::string key) {
+  if (!store_) co_return not_configured();
+  NARAD_CO_TRY(objstore::Head found, counted("head", key, co_await store_->head(key)));
+  if (!found.expiry) co_return found;
+  if (expiry_rule().empty()) {
+    NARAD_LOG_WARN(env_.log, "a lifecycle rule of the bucket will delete objects", {"key", key},
+                   {"rule", found.expiry->text()});
+  }
+  expiry_rule_ = cat("the store says of an object that ", found.expiry->text());
+  expiry_rule_until_ = env_.clock.mono() + kExpiryRuleRemembered;
+  co_return found;
+}
+
+std::string ClusterStore::expiry_rule() const {
+  return env_.clock.mono() < expiry_rule_until_ ? expiry_rule_ : "";
 }
 
 Task<Result<std::uint64_t>> ClusterStore::size_of(std::string key) {
-  if (!store_) co_return not_configured();
-  co_return counted("head", co_await store_->size_of(std::move(key)));
+  NARAD_CO_TRY(const objstore::Head found, co_await head(std::move(key)));
+  co_return found.bytes;
+}
+
+Task<Result<Pulse>> ClusterStore::read_pulse(std::uint64_t store_id) {
+  const std::string key = writer_key(store_id);
+  const auto text = co_await get(key, {0, kPulseBytes});
+  if (!text && text.error().code() == Errc::not_found) co_return Pulse{};
+  if (!text) {
+    const auto size = co_await size_of(key);
+    if (!size || size.value() >= kPulseBytes) co_return text.error();
+  } else if (const std::optional<Pulse> pulse = decode_pulse(text.value())) {
+    co_return *pulse;
+  }
+  co_return store_error(Errc::data_loss, cat(key, " is damaged"));
 }
 
 Task<Result<void>> ClusterStore::remove(std::string key) {
-  if (!store_) co_return not_configured();
-  co_return counted("delete", co_await store_->remove(std::move(key)));
+  NARAD_CO_TRY(check_writable());
+  co_return counted("delete", key, co_await store_->remove(key));
 }
 
 Task<Result<objstore::Page>> ClusterStore::list(std::string prefix, std::string after) {
   if (!store_) co_return not_configured();
-  co_return counted("list", co_await store_->list(std::move(prefix), std::move(after)));
+  co_return counted("list", prefix, co_await store_->list(prefix, std::move(after)));
 }
 
 Task<Result<std::vector<RemoteSegment>>> ClusterStore::list_segments(std::string prefix,
@@ -146,21 +209,36 @@ Task<Result<std::string>> ClusterStore::get_chunk(std::string prefix, RemoteSegm
                                              chunk.at, " is wrong"));
 }
 
+Offset ClusterStore::end_of_log_at(const std::string& prefix) const {
+  const metastore::ViewPtr view = metastore_.view();
+  Offset found{0};
+  view->topics.for_each([&](const metastore::TopicRowPtr& row) {
+    if (!prefix.starts_with(topic_prefix(view->store_id, row->topic.incarnation))) return;
+    for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
+      const RemoteLog& remote = row->assignments[p].remote;
+      if (partition_prefix(view->store_id, row->topic.incarnation, PartitionId(p), remote) ==
+          prefix)
+        found = remote.end;
+    }
+  });
+  return found;
+}
+
 Task<Result<void>> ClusterStore::given_up(std::string prefix, OffsetSpan offsets, std::string why) {
   NARAD_CO_TRY(co_await check_now());
-  const auto statement = co_await size_of(prefix + name_of({offsets.from, offsets.to}));
-  if (statement) co_return ok();
-  if (statement.error().code() != Errc::not_found) co_return statement.error();
-  co_return loss_error(prefix, offsets, why);
+  NARAD_CO_TRY(const auto listed, co_await list_segments(prefix, Offset(0)));
+  if (is_given_up(offsets, listed)) co_return ok();
+  co_return loss_error(prefix, with_missing_after(offsets, end_of_log_at(prefix), listed), why);
 }
 
 Error ClusterStore::loss_error(const std::string& prefix, OffsetSpan offsets,
                                std::string_view why) const {
   registry_.counter("narad_tiering_request_errors_total", {"get"}).add();
   if (why.starts_with(kStoreErrorMark)) why.remove_prefix(kStoreErrorMark.size());
-  return store_failure(cat(why, ". Restore the object, or give up offsets ", offsets.from, " to ",
-                           offsets.to.value() - 1, " by creating an empty object ", prefix,
-                           name_of({offsets.from, offsets.to}), " in ", store_->name()));
+  return store_failure(cat(why, ". Restore it, or give up offsets ", offsets.from, " to ",
+                           offsets.to.value() - 1,
+                           " with narad cluster store give-up, or by creating an empty object ",
+                           prefix, name_of({offsets.from, offsets.to}), " in the store"));
 }
 
 }  // namespace narad::tiering

@@ -10,6 +10,7 @@
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/storage/tiering/format/chain.h"
 #include "internal/storage/tiering/format/object_index.h"
+#include "internal/storage/tiering/format/pulse.h"
 #include "pkg/objstore/store.h"
 
 namespace narad::metrics {
@@ -22,7 +23,7 @@ class ClusterStore {
  public:
   // `store` is null on a node without tiering.store, where every request fails.
   ClusterStore(Env& env, std::unique_ptr<objstore::Store> store, metastore::Proposer& metastore,
-               metrics::Registry& registry);
+               metrics::Registry& registry, bool read_only);
 
   bool configured() const { return store_ != nullptr; }
   // Gives the cluster a store id, unless it has one. Errors: invalid_argument (no store is
@@ -37,9 +38,15 @@ class ClusterStore {
   // As in objstore::Store: only a missing object gives not_found.
   Task<Result<void>> put(std::string key, objstore::Content content);
   Task<Result<std::string>> get(std::string key, objstore::ByteRange range);
+  Task<Result<objstore::Head>> head(std::string key);
   Task<Result<std::uint64_t>> size_of(std::string key);
   Task<Result<void>> remove(std::string key);
   Task<Result<objstore::Page>> list(std::string prefix, std::string after);
+
+  // Returns a Pulse without a serial if the object is missing, and data_loss if it is damaged.
+  Task<Result<Pulse>> read_pulse(std::uint64_t store_id);
+  // Describes a rule of the bucket that was announced lately, or returns an empty string.
+  std::string expiry_rule() const;
 
   // Lists a partition's segments that begin at or after `from`.
   Task<Result<std::vector<RemoteSegment>>> list_segments(std::string prefix, Offset from);
@@ -47,20 +54,30 @@ class ClusterStore {
   Task<Result<ObjectIndex>> get_index(std::string prefix, RemoteSegment segment);
   Task<Result<std::string>> get_chunk(std::string prefix, RemoteSegment segment, Chunk chunk);
   // Succeeds if an operator has accepted the loss of these offsets. Otherwise returns an error that
-  // says `why` they cannot be read, and how to accept that.
+  // says `why` they cannot be read, and how to accept that for them and the missing ones that
+  // follow.
   Task<Result<void>> given_up(std::string prefix, OffsetSpan offsets, std::string why);
   // Also counts the error.
   Error loss_error(const std::string& prefix, OffsetSpan offsets, std::string_view why) const;
 
  private:
   template <class T>
-  Result<T> counted(const char* request, Result<T> result);
+  Result<T> counted(const char* request, std::string_view key, Result<T> result);
+  Result<void> check_writable() const;
+  // Returns the end of the remote log that has this prefix, or 0.
+  Offset end_of_log_at(const std::string& prefix) const;
 
   Env& env_;
   const std::unique_ptr<objstore::Store> store_;
   metastore::Proposer& metastore_;
   metrics::Registry& registry_;
+  const bool read_only_;
   std::optional<Nanos> checked_at_;
+  std::string expiry_rule_;
+  Nanos expiry_rule_until_{0};
 };
+
+// Returns the error without the store's address, for those who are not its operators.
+Error for_clients(const Error& error);
 
 }  // namespace narad::tiering

@@ -12,10 +12,12 @@ Context::Context(Env& e, Options o, Uses uses, std::unique_ptr<objstore::Store> 
       clock(uses.clock),
       registry(uses.registry),
       metadata_is_stale(std::move(uses.metadata_is_stale)),
-      store(e, std::move(object_store), metastore, registry),
+      fault_changed(std::move(uses.fault_changed)),
+      store(e, std::move(object_store), metastore, registry, options.read_only),
       catalog(e, store, partitions),
       logs(e, partitions, options.recheck),
       cache(e, store, options.cache_bytes),
+      pauses(options.check),
       listings(e) {}
 
 bool Context::has_caught_up() {
@@ -39,6 +41,15 @@ std::vector<TopicPartition> Context::tiered_here() {
   return found;
 }
 
+bool Context::any_tiered() {
+  bool found = false;
+  tiered_.for_each(*metastore.view(), [&](const auto& topic, PartitionId, const Assignment& row) {
+    found = found || metastore::needs_store(topic.topic, row) ||
+            (store.configured() && row.remote.active());
+  });
+  return found;
+}
+
 Task<Result<void>> Context::record(Place place, RemoteLog remote) {
   metastore::Command command = metastore::SetRemoteLog{place.id.topic,
                                                        place.row().incarnation,
@@ -55,6 +66,14 @@ Task<Result<void>> Context::remove_below(Place place, Offset end) {
       co_await partitions.remove_below(place.id, place.row(), end, end > place.remote().start);
   logs.changed(place.id);
   co_return removed;
+}
+
+void Context::report_attempt(const char* work, std::string_view subject,
+                             const Result<void>& outcome) {
+  report(work, subject, outcome);
+  if (outcome) return pauses.succeeded(work, subject);
+  if (is_store_error(outcome.error()) && !is_store_fetching(outcome.error()))
+    pauses.failed(work, subject, env.clock.mono());
 }
 
 void Context::report(const char* work, std::string_view subject, const Result<void>& outcome) {

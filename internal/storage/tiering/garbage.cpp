@@ -8,37 +8,46 @@ Task<void> Garbage::remove_expired() {
   for (;;) {
     co_await sleep_for(context_.env, context_.options.check);
     const std::vector<TopicPartition> ids = context_.tiered_here();
-    // An upload that was under way may arrive after its records have expired, so listings are
-    // repeated.
-    std::erase_if(cleaned_, [&](const auto& entry) {
-      return context_.env.clock.mono() - entry.second.at >= context_.options.recheck;
-    });
+    if (context_.metadata_is_stale()) continue;
+    std::map<std::string, Cleaned> before = std::exchange(cleaned_, {});
     for (const TopicPartition& id : ids) {
       const std::optional<Place> place = context_.here(id);
       if (!place || !place->owned) continue;
-      const Offset start = place->remote().start;
-      const auto last = cleaned_.find(id);
-      if (start == (last == cleaned_.end() ? Offset(0) : last->second.start)) continue;
-      const Result<void> cleaned = co_await clean_partition(*place);
-      context_.report("expiry", to_string(id), cleaned);
-      if (cleaned) cleaned_[id] = {start, context_.env.clock.mono()};
+      const RemoteLog& remote = place->remote();
+      Cleaned& cleaned = cleaned_[place->prefix()] = std::move(before[place->prefix()]);
+      const RaftIndex proven = context_.writer.deletes_through();
+      const Offset start = cleaned.starts.at(proven, remote.start, remote.version);
+      // An upload that was under way may arrive after its records have expired, so listings are
+      // repeated.
+      const bool is_due = start != cleaned.start || cleaned.kept_fork != remote.keeps_fork() ||
+                          context_.env.clock.mono() - cleaned.at >= context_.options.recheck;
+      if (!is_due || start == Offset(0) || proven == RaftIndex(0) ||
+          !context_.reconciler.is_done(*place) || context_.is_paused("expiry", to_string(id)))
+        continue;
+      const Result<void> outcome = co_await clean_partition(*place, start);
+      context_.report_attempt("expiry", to_string(id), outcome);
+      if (!outcome) continue;
+      cleaned.start = start;
+      cleaned.kept_fork = remote.keeps_fork();
+      cleaned.at = context_.env.clock.mono();
     }
   }
 }
 
-Task<Result<void>> Garbage::clean_partition(Place place) {
+Task<Result<void>> Garbage::clean_partition(Place place, Offset start) {
   NARAD_CO_TRY(co_await context_.store.check());
   const std::string prefix = place.prefix();
-  const Offset start = place.remote().start;
+  const RemoteLog& remote = place.remote();
   const std::string first_kept = prefix + name_before(start);
   for (std::string after; after < first_kept;) {
     NARAD_CO_TRY(const objstore::Page page, co_await context_.store.list(prefix, after));
     for (const objstore::Object& object : page.objects) {
-      const std::optional<Offset> end =
-          end_in_name(std::string_view(object.key).substr(prefix.size()));
+      const std::string_view name = std::string_view(object.key).substr(prefix.size());
+      const std::optional<Offset> end = end_in_name(name);
       if (!end || *end > start) continue;
-      // Proof: the metastore has committed `start`, which never falls for this prefix.
-      NARAD_CO_TRY(co_await context_.store.remove(object.key));
+      if (remote.keeps_fork() && *end > remote.fork_from && name < name_before(remote.fork_to))
+        continue;
+      NARAD_CO_TRY(co_await remove(object.key));
     }
     if (!page.more) break;
     after = page.objects.back().key;
@@ -46,19 +55,31 @@ Task<Result<void>> Garbage::clean_partition(Place place) {
   co_return ok();
 }
 
+Task<Result<void>> Garbage::remove(std::string key) {
+  if (context_.writer.deletes_through() == RaftIndex(0))
+    co_return Error(Errc::conflict, "the store may have another writer");
+  // Proof: the metastore has committed the deletion of the key's topic, or a start of its log
+  // beyond the object. This cluster has been the store's only writer for a while since.
+  co_return co_await context_.store.remove(std::move(key));
+}
+
 Task<void> Garbage::remove_deleted() {
   for (;;) {
     co_await sleep_for(context_.env, context_.options.check);
     const metastore::ViewPtr view = context_.metastore.view();
-    if (view->store_id == 0 || !context_.metastore.leader().is_self) {
+    if (view->store_id == 0 || !context_.writer.leads()) {
       empty_since_.clear();
       continue;
     }
     std::vector<std::string> ids;
     view->deleted.for_each([&](const auto& deleted) {
-      if (deleted->has_objects) ids.push_back(deleted->id);
+      if (deleted->has_objects && deleted->deleted_at <= context_.writer.deletes_through())
+        ids.push_back(deleted->id);
     });
-    for (const std::string& id : ids) context_.report("deletion", id, co_await clean_topic(id));
+    for (const std::string& id : ids) {
+      if (!context_.is_paused("deletion", id))
+        context_.report_attempt("deletion", id, co_await clean_topic(id));
+    }
   }
 }
 
@@ -80,8 +101,7 @@ Task<Result<void>> Garbage::clean_topic(std::string deleted_id) {
   }
   empty_since_.erase(deleted_id);
   for (const objstore::Object& object : page.objects) {
-    // Proof: the metastore has committed the deletion of the incarnation that the key names.
-    NARAD_CO_TRY(co_await context_.store.remove(object.key));
+    NARAD_CO_TRY(co_await remove(object.key));
   }
   if (!page.objects.empty()) co_return ok();
   metastore::Command command = metastore::ForgetObjects{deleted_id};

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "internal/storage/tiering/context.h"
+#include "internal/storage/tiering/format/offset_history.h"
 
 namespace narad::tiering {
 
@@ -13,21 +14,24 @@ class Garbage {
  public:
   explicit Garbage(Context& context) : context_(context) {}
 
-  // Both run until they are cancelled. A partition's owner does the first, and the leader the
-  // second.
+  // Both run until they are cancelled. A partition's owner does the first, and the node that leads
+  // (WriterWatch) the second.
   Task<void> remove_expired();
   Task<void> remove_deleted();
 
  private:
   struct Cleaned {
-    Offset start{0};
+    OffsetHistory starts;
+    Offset start{0};  // below which it was last cleaned
+    bool kept_fork = false;
     Nanos at{0};
   };
-  Task<Result<void>> clean_partition(Place place);
+  Task<Result<void>> clean_partition(Place place, Offset start);
   Task<Result<void>> clean_topic(std::string deleted_id);
+  Task<Result<void>> remove(std::string key);
 
   Context& context_;
-  std::map<TopicPartition, Cleaned> cleaned_;
+  std::map<std::string, Cleaned> cleaned_;    // by prefix
   std::map<std::string, Nanos> empty_since_;  // by DeletedTopic::id
 };
 

@@ -1,7 +1,9 @@
 #include "internal/storage/tiering/keeper.h"
 
 #include <algorithm>
+#include <set>
 
+#include "internal/core/model/store_errors.h"
 #include "internal/storage/tiering/upload.h"
 
 namespace narad::tiering {
@@ -10,19 +12,36 @@ namespace {
 // Per partition and pass, so that one long log does not hold up the others.
 constexpr std::size_t kRemovalsMax = 64;
 
+bool expires_early(const objstore::Head& head, const RemoteSegment& segment, const Topic& topic) {
+  return head.expiry && (topic.retention_ms == 0 ||
+                         head.expiry->at.value() - segment.written.value() < topic.retention_ms);
+}
+
 }  // namespace
 
 Task<void> Keeper::run() {
   for (;;) {
     co_await sleep_for(context_.env, context_.options.check);
     const std::vector<TopicPartition> ids = context_.tiered_here();
+    std::set<std::string> prefixes;
     for (const TopicPartition& id : ids) {
       std::optional<Place> place = context_.here(id);
-      if (place) {
-        const char* work = place->awaits_search() ? "rebuild" : "local retention";
-        context_.report(work, to_string(id), co_await visit(std::move(*place)));
+      if (!place) continue;
+      prefixes.insert(place->prefix());
+      const std::string subject = to_string(id);
+      if (place->owned && !place->awaits_search() && !context_.reconciler.is_done(*place)) {
+        if (context_.is_paused("comparison", subject)) continue;
+        context_.report_attempt("comparison", subject,
+                                co_await context_.reconciler.reconcile(*place));
+        place = context_.here(id);
+        if (!place || !context_.reconciler.is_done(*place)) continue;
       }
+      const char* work = place->awaits_search() ? "rebuild" : "local retention";
+      if (!context_.is_paused(work, subject))
+        context_.report_attempt(work, subject, co_await visit(std::move(*place)));
     }
+    if (!context_.metadata_is_stale())
+      std::erase_if(ends_, [&](const auto& entry) { return !prefixes.contains(entry.first); });
   }
 }
 
@@ -108,7 +127,7 @@ Task<Result<void>> Keeper::skip_forward(Place place) {
   if (held.to >= place.remote().end) co_return ok();
   if (!held.empty()) {
     NARAD_CO_TRY(const ChainPtr chain, co_await context_.catalog.listed(place));
-    NARAD_CO_TRY(co_await confirm(place, local, chain, held));
+    NARAD_CO_TRY(co_await confirm(place, local, chain, held, false));
     NARAD_CO_TRY(co_await context_.store.check_now());
   }
   const std::optional<Place> now = context_.here(place.id);
@@ -116,6 +135,7 @@ Task<Result<void>> Keeper::skip_forward(Place place) {
     co_return ok();
   // Proof: the store has every record of the local log, which has taken no commit since.
   NARAD_CO_TRY(co_await pin->log->skip_remote_records());
+  if (place.remote().acked != Offset(0)) (void)pin->delivery->purge(place.remote().acked);
   if (pin->role) pin->role->call_followers();
   NARAD_LOG_INFO(context_.env.log, "the log continues after its records in the object store",
                  {"partition", to_string(place.id)}, {"from", held.to}, {"to", pin->log->hwm()});
@@ -123,25 +143,29 @@ Task<Result<void>> Keeper::skip_forward(Place place) {
 }
 
 Task<Result<void>> Keeper::remove_uploaded(Place place, LocalLog local, ChainPtr chain) {
-  const std::string& node = context_.partitions.data().identity().node_id;
+  const std::string& node = context_.node_id();
   // A replica that is not in sync may hold other records than those that were uploaded.
   const bool in_sync = place.owned || place.row().is_in_sync({node, *place.row().disk_on(node)});
-  if (!place.topic().tiered() || !in_sync) co_return ok();
-  const UnixMillis cutoff(context_.env.clock.wall_millis().value() -
-                          place.topic().local_retention_ms);
+  const RaftIndex proven = context_.writer.removes_through();
+  const Offset shared =
+      ends_[place.prefix()].at(proven, place.remote().end, place.remote().version);
+  if (!place.topic().tiered() || !in_sync || proven == RaftIndex(0)) co_return ok();
+  const UnixMillis cutoff(needs_space(place) ? INT64_MAX
+                                             : context_.env.clock.wall_millis().value() -
+                                                   place.topic().local_retention_ms);
   Offset end = local.view->oldest();
   Result<void> confirmed = ok();
   for (std::size_t n = 0; n < kRemovalsMax && confirmed; ++n) {
     const seglog::SegmentInfo* segment = local.sealed_at(end);
-    if (segment == nullptr || segment->end > place.remote().end) break;
+    if (segment == nullptr || segment->end > shared) break;
     // A copy that has just been made has new file times, so the object's time counts too.
     const RemoteSegment* object = chain->find(Offset(segment->end.value() - 1));
     if (std::min(segment->mtime,
                  object != nullptr && !object->given_up() ? object->written : segment->mtime) >=
         cutoff)
       break;
-    confirmed =
-        co_await confirm(place, local, chain, {std::max(end, place.remote().start), segment->end});
+    confirmed = co_await confirm(place, local, chain,
+                                 {std::max(end, place.remote().start), segment->end}, true);
     if (confirmed) end = segment->end;
   }
   if (end > local.view->oldest()) {
@@ -153,8 +177,14 @@ Task<Result<void>> Keeper::remove_uploaded(Place place, LocalLog local, ChainPtr
   co_return confirmed;
 }
 
-Task<Result<void>> Keeper::confirm(Place place, LocalLog local, ChainPtr chain,
-                                   OffsetSpan offsets) {
+bool Keeper::needs_space(const Place& place) const {
+  const std::string_view fault =
+      context_.partitions.health().fault(*place.row().disk_on(context_.node_id()));
+  return fault == disk_fault::kFull || fault == disk_fault::kNearlyFull;
+}
+
+Task<Result<void>> Keeper::confirm(Place place, LocalLog local, ChainPtr chain, OffsetSpan offsets,
+                                   bool lasting) {
   const std::string prefix = place.prefix();
   while (!offsets.empty()) {
     const RemoteSegment* segment = chain->find(offsets.from);
@@ -170,9 +200,12 @@ Task<Result<void>> Keeper::confirm(Place place, LocalLog local, ChainPtr chain,
     }
     NARAD_CO_TRY(co_await context_.store.check());
     const std::string key = prefix + name_of(*segment);
-    const auto size = co_await context_.store.size_of(key);
-    if (size && size.value() == segment->object_bytes()) continue;
-    if (!size && size.error().code() != Errc::not_found) co_return size.error();
+    const auto head = co_await context_.store.head(key);
+    if (head && lasting && expires_early(head.value(), *segment, place.topic()))
+      co_return store_failure(
+          cat("the local segment of ", key, " stays, because ", head.value().expiry->text()));
+    if (head && head.value().bytes == segment->object_bytes()) continue;
+    if (!head && head.error().code() != Errc::not_found) co_return head.error();
     NARAD_CO_TRY(const bool restored, co_await upload_again(place, local, *segment));
     if (restored) continue;
     NARAD_CO_TRY(co_await context_.store.given_up(prefix, {segment->base, segment->end},
@@ -184,7 +217,9 @@ Task<Result<void>> Keeper::confirm(Place place, LocalLog local, ChainPtr chain,
 // Returns false if this node cannot make the same object.
 Task<Result<bool>> Keeper::upload_again(Place place, LocalLog local, RemoteSegment segment) {
   const seglog::SegmentInfo* sealed = local.sealed_at(segment.base);
-  if (!place.owned || sealed == nullptr || sealed->end != segment.end) co_return false;
+  if (!place.owned || !context_.writer.may_write() || sealed == nullptr ||
+      sealed->end != segment.end)
+    co_return false;
   NARAD_CO_TRY(BuiltObject object, co_await build_object(context_, place, segment.log, *sealed));
   const std::optional<Place> now = context_.here(place.id);
   if (!now || !now->same_log(place) || now->remote().start >= segment.end)

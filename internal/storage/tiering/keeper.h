@@ -2,7 +2,11 @@
 // Keeper does the periodic work on tiered partitions that asks the object store. It begins a
 // partition's remote log, removes the local segments that the store has, and closes a gap between
 // the remote log and the local one. Owned by the Service; runs on the node's loop.
+#include <map>
+#include <string>
+
 #include "internal/storage/tiering/context.h"
+#include "internal/storage/tiering/format/offset_history.h"
 
 namespace narad::tiering {
 
@@ -19,10 +23,14 @@ class Keeper {
   Task<Result<void>> skip_forward(Place place);
   Task<Result<void>> remove_uploaded(Place place, LocalLog local, ChainPtr chain);
   // Succeeds if the store has the objects with these offsets, or an operator has given them up.
-  Task<Result<void>> confirm(Place place, LocalLog local, ChainPtr chain, OffsetSpan offsets);
+  // With `lasting`, it also fails if a rule of the bucket would delete one within its retention.
+  Task<Result<void>> confirm(Place place, LocalLog local, ChainPtr chain, OffsetSpan offsets,
+                             bool lasting);
+  bool needs_space(const Place& place) const;
   Task<Result<bool>> upload_again(Place place, LocalLog local, RemoteSegment segment);
 
   Context& context_;
+  std::map<std::string, OffsetHistory> ends_;  // of the remote logs, by prefix
 };
 
 }  // namespace narad::tiering

@@ -25,8 +25,10 @@ struct Options {
   std::uint32_t max_uploads = 2;
   std::uint64_t upload_bytes_per_second = 0;  // 0: no limit
   Nanos roll_after = std::chrono::hours(1);
-  Nanos check = std::chrono::seconds(1);  // between two passes over the partitions
-  Nanos recheck = std::chrono::hours(1);  // longer than any upload can take
+  Nanos check = std::chrono::seconds(1);   // between two passes over the partitions
+  Nanos recheck = std::chrono::hours(1);   // longer than an upload takes
+  Nanos pulse = std::chrono::seconds(10);  // between two writes of the writer object
+  bool read_only = false;
 };
 
 // The referenced objects must outlive the Service's stop().
@@ -36,6 +38,7 @@ struct Uses {
   storage::ClockWatch& clock;
   metrics::Registry& registry;
   std::function<bool()> metadata_is_stale;
+  std::function<void()> fault_changed = {};  // see Service::fault(); may be empty
 };
 
 }  // namespace narad::tiering

@@ -27,9 +27,20 @@ std::optional<RemoteRange> Reader::range() {
   if (remote.active()) return RemoteRange{remote.start, remote.end, place_.awaits_search()};
   // After a restart, the metadata may be older than the removal of uploaded segments. Their records
   // must not pass as expired.
-  if (context_.store.configured() && !context_.has_caught_up()) return RemoteRange{};
+  if ((context_.store.configured() || place_.store_id != 0) && !context_.has_caught_up())
+    return RemoteRange{};
   return std::nullopt;
 }
+
+Appending Reader::may_append() {
+  follow_metadata();
+  if (!context_.store.configured() || !(place_.topic().tiered() || place_.remote().active()))
+    return Appending::allowed;
+  if (!progress_) progress_ = context_.reconciler.progress_of(place_);
+  return progress_->appending;
+}
+
+Task<void> Reader::decide_appending() { return context_.reconciler.decide_appending(place_); }
 
 Result<RemoteFrames> Reader::find(Offset offset, FetchCache::Use use) {
   follow_metadata();
@@ -43,8 +54,9 @@ Result<RemoteFrames> Reader::find(Offset offset, FetchCache::Use use) {
   if (segment == nullptr) return list_segments();
   if (!object_ || object_->segment != *segment) object_.emplace(place_.prefix(), *segment);
   auto frames = context_.cache.find(*object_, offset, next, use);
-  if (!frames) context_.report("read", to_string(place_.id), frames.error());
-  return frames;
+  if (frames) return frames;
+  context_.report("read", to_string(place_.id), frames.error());
+  return for_clients(frames.error());
 }
 
 Error Reader::list_segments() {
@@ -69,7 +81,7 @@ Task<void> Reader::run_listing(std::shared_ptr<Reader> self) {
   self->listing_.reset();
   if (failure) {
     context.report("read", to_string(self->place_.id), *failure);
-    self->listing_ = Attempt{context.env.clock.mono(), std::move(failure)};
+    self->listing_ = Attempt{context.env.clock.mono(), for_clients(*failure)};
   }
   context.cache.changed().notify_all();
 }

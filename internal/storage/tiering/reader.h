@@ -12,6 +12,8 @@ class Reader final : public RemoteRecords, public std::enable_shared_from_this<R
   Reader(Context& context, Place place) : context_(context), place_(std::move(place)) {}
 
   std::optional<RemoteRange> range() override;
+  Appending may_append() override;
+  Task<void> decide_appending() override;
   Result<void> prefetch(Offset offset) override;
   Task<void> wait_for_store() override;
   Task<Result<RemoteFrames>> fetch(Offset offset) override;
@@ -32,6 +34,7 @@ class Reader final : public RemoteRecords, public std::enable_shared_from_this<R
   RaftIndex seen_{0};                         // the applied index that `place_` was checked against
   std::optional<FetchCache::Object> object_;  // of the last read
   std::optional<Attempt> listing_;
+  std::shared_ptr<const Reconciler::Progress> progress_;
 };
 
 }  // namespace narad::tiering

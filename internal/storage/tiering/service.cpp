@@ -3,6 +3,7 @@
 #include "internal/storage/tiering/copy_check.h"
 #include "internal/storage/tiering/garbage.h"
 #include "internal/storage/tiering/keeper.h"
+#include "internal/storage/tiering/publisher.h"
 #include "internal/storage/tiering/reader.h"
 #include "internal/storage/tiering/upkeep.h"
 
@@ -21,6 +22,8 @@ struct Service::Parts {
         (void)co_await context.metastore.changed().wait_for(context.options.check);
       }
     }
+    tasks.spawn("tiering: writer", context.writer.run());
+    tasks.spawn("tiering: manifests", publisher.run());
     tasks.spawn("tiering: upkeep", upkeep.run());
     tasks.spawn("tiering: local retention", keeper.run());
     tasks.spawn("tiering: expired objects", garbage.remove_expired());
@@ -34,6 +37,9 @@ struct Service::Parts {
   Upkeep upkeep{context, uploader};
   Keeper keeper{context};
   Garbage garbage{context};
+  Publisher publisher{context};
+  metastore::Selection forked{
+      [](const Topic&, const Assignment& a) { return a.remote.keeps_fork(); }};
   TaskGroup tasks;
 };
 
@@ -57,6 +63,25 @@ std::shared_ptr<RemoteRecords> Service::records_of(const TopicPartition& id) {
   std::optional<Place> place = place_of(*context.metastore.view(), context.partitions, id);
   return place ? std::make_shared<Reader>(context, std::move(*place)) : nullptr;
 }
+
+std::string Service::fault() const { return parts_->context.writer.fault(); }
+
+std::vector<std::string> Service::troubles() const {
+  Context& context = parts_->context;
+  const metastore::ViewPtr view = context.metastore.view();
+  if (view->store_id == 0) return {};
+  std::vector<std::string> lines = context.writer.troubles();
+  parts_->forked.for_each(*view, [&](const auto& topic, PartitionId p, const Assignment& row) {
+    if (row.owner_node != context.node_id()) return;
+    lines.push_back(cat("store fork: the store has other messages of ", topic.topic.name, '/', p,
+                        " within offsets ", row.remote.fork_from, " to ",
+                        row.remote.fork_to.value() - 1, ", below ",
+                        partition_prefix(view->store_id, row.incarnation, p, row.remote)));
+  });
+  return lines;
+}
+
+Context& Service::context() { return parts_->context; }
 
 void Service::files_changed(const TopicPartition& id) { parts_->context.logs.changed(id); }
 

@@ -3,6 +3,7 @@
 // decides where a partition's log begins. Owned by the node; runs on its loop.
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "internal/core/model/names.h"
 #include "internal/storage/partition/remote_records.h"
@@ -13,6 +14,8 @@ class Store;
 }
 
 namespace narad::tiering {
+
+struct Context;
 
 class Service {
  public:
@@ -30,6 +33,12 @@ class Service {
   std::shared_ptr<RemoteRecords> records_of(const TopicPartition& id);
   // Call this when a partition has been opened or closed.
   void files_changed(const TopicPartition& id);
+  // Returns the value for Member::store_fault.
+  std::string fault() const;
+  // Returns one line for each problem with the store, for /readyz.
+  std::vector<std::string> troubles() const;
+  // For the operator's commands.
+  Context& context();
   // See copy_check.h.
   Task<Result<std::string>> check_copy(TopicPartition id, std::string directory, LogId log,
                                        Offset base, Offset end);

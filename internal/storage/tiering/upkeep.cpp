@@ -35,6 +35,7 @@ Task<void> Upkeep::run() {
     const std::vector<TopicPartition> ids = context_.tiered_here();
     context_.catalog.keep_only(ids);
     context_.logs.keep_only(ids);
+    context_.reconciler.forget_gone();
     std::erase_if(states_, [&](const auto& entry) {
       const bool gone = !std::ranges::binary_search(ids, entry.first);
       if (gone) unpublish(entry.first);

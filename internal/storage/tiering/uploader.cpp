@@ -2,38 +2,39 @@
 
 #include <algorithm>
 
+#include "internal/core/model/store_errors.h"
 #include "internal/storage/tiering/upload.h"
 
 namespace narad::tiering {
 namespace {
 
 constexpr int kRecordAttempts = 3;
-constexpr int kBackoffChecksMax = 8;
 
 }  // namespace
 
 void Uploader::request(const TopicPartition& id) {
-  if (!taken_.insert(id).second) return;
+  if (context_.is_paused("upload", to_string(id)) || !taken_.insert(id).second) return;
   queue_.push_back(id);
   queued_.notify_all();
 }
 
 Task<void> Uploader::work() {
-  for (int failures = 0;;) {
+  for (;;) {
     while (queue_.empty()) co_await queued_.wait();
     const TopicPartition id = queue_.front();
     queue_.pop_front();
-    const Result<bool> uploaded = co_await upload_next(id);
-    taken_.erase(id);
-    if (uploaded) {
-      failures = 0;
-      if (uploaded.value()) request(id);
+    const std::string subject = to_string(id);
+    if (context_.is_paused("upload", subject)) {
+      taken_.erase(id);
       continue;
     }
-    context_.report("upload", to_string(id), uploaded.error());
-    // Each attempt reads a whole segment, so a store that is down must not cause many.
-    co_await sleep_for(context_.env,
-                       context_.options.check * std::min(failures++, kBackoffChecksMax));
+    const Result<bool> uploaded = co_await upload_next(id);
+    context_.report_attempt("upload", subject, uploaded ? ok() : Result<void>(uploaded.error()));
+    // Each attempt reads a whole segment, so a failing disk must not cause many either.
+    if (!uploaded && !is_store_error(uploaded.error()))
+      co_await sleep_for(context_.env, 2 * context_.options.check);
+    taken_.erase(id);
+    if (uploaded && uploaded.value()) request(id);
   }
 }
 
@@ -48,7 +49,8 @@ Task<void> Uploader::throttle(std::uint64_t bytes) {
 
 Task<Result<bool>> Uploader::upload_next(TopicPartition id) {
   const std::optional<Place> place = context_.here(id);
-  if (!place || !place->owned || !place->topic().tiered() || !place->remote().active())
+  if (!place || !place->owned || !place->topic().tiered() || !place->remote().active() ||
+      !context_.writer.may_write() || !context_.reconciler.is_done(*place))
     co_return false;
   NARAD_CO_TRY(const LocalLog local, co_await context_.logs.look(*place));
   const seglog::SegmentInfo* next = local.sealed_at(place->remote().end);

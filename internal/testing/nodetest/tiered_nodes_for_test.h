@@ -14,6 +14,7 @@ class TieredNodes : public FourNodes {
   void configure(int, Config& config) override {
     const objstore::Settings settings = bucket.settings("s3");
     config.tiering.store = settings.store;
+    config.timing.tiering_pulse = 1s;
     config.tiering.endpoint = settings.endpoint;
     config.tiering.access_key_id = settings.access_key_id;
     config.tiering.secret_access_key = settings.secret_access_key;

@@ -161,7 +161,8 @@ std::vector<std::string> tiering_marks() {
                                  "fault: store_corrupt_body", "fault: store_late_put"};
   for (const char* mark :
        {"turned on", "turned off", "object expired", "new owner of remote records",
-        "reset from the store", "read back from the store"}) {
+        "reset from the store", "read back from the store", "second writer noticed",
+        "node without the store", "node with another store"}) {
     marks.push_back(cat("tiering: ", mark));
   }
   return marks;

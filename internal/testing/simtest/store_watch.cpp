@@ -1,5 +1,8 @@
 #include "internal/testing/simtest/store_watch.h"
 
+#include <set>
+
+#include "internal/storage/tiering/format/pulse.h"
 #include "internal/testing/simtest/disks.h"
 #include "pkg/objstore/sim/server.h"
 
@@ -46,6 +49,7 @@ std::vector<sim::FaultKind> StoreWatch::fault_kinds() {
   std::vector<sim::FaultKind> kinds;
   for (const auto& item : store_switches()) kinds.push_back({item.first, 2, 5'000});
   for (const auto& item : store_chances()) kinds.push_back({item.first, 1, 8'000});
+  kinds.push_back({"store_rival", 2, 12'000});
   return kinds;
 }
 
@@ -57,10 +61,50 @@ bool StoreWatch::apply(const sim::Fault& fault) {
     return true;
   };
   bucket_.faults.slow_max = bucket_.faults.late_max = std::chrono::seconds(4);
+  if (fault.kind == "store_rival") {
+    write_as_rival(sim_.now() + std::chrono::milliseconds(fault.number));
+    return true;
+  }
+  if (fault.kind == "store_setting") {
+    wrong_stores_.erase(fault.node);
+    if (fault.number != 0)
+      wrong_stores_[fault.node] = fault.number == 1 ? "" : settings().store + "/other";
+    return true;
+  }
   if (store_switches().contains(fault.kind))
     return for_a_while(store_switches().at(fault.kind), true);
   return store_chances().contains(fault.kind) &&
          for_a_while(store_chances().at(fault.kind), sim::kAlways / 2);
+}
+
+void StoreWatch::misconfigure(int node, Config& config) const {
+  const auto wrong = wrong_stores_.find(node);
+  if (wrong == wrong_stores_.end()) return;
+  config.tiering.store = wrong->second;
+  reach_.hit(wrong->second.empty() ? "tiering: node without the store"
+                                   : "tiering: node with another store");
+}
+
+// A copy of the cluster renews the writer object as this cluster does.
+void StoreWatch::write_as_rival(Nanos until) {
+  if (sim_.now() >= until) return rival_since_.reset();
+  if (newest_->store_id != 0) {
+    if (!rival_since_) rival_since_ = newest_->applied;
+    std::string& object = bucket_.objects[tiering::writer_key(newest_->store_id)];
+    const std::uint64_t serial =
+        tiering::decode_pulse(object).value_or(tiering::Pulse{}).serial + 1;
+    object = tiering::encode_pulse({serial, static_cast<std::uint64_t>(sim_.now().count())});
+  }
+  sim_.after(kSimulatedPulse, sim::kWorld, "rival pulse",
+             [this, until](bool) { write_as_rival(until); });
+}
+
+std::optional<metastore::ClaimStore> StoreWatch::claim() const {
+  if (newest_->store_writer.doubt.empty()) return std::nullopt;
+  const auto object = bucket_.objects.find(tiering::writer_key(newest_->store_id));
+  const auto pulse =
+      object == bucket_.objects.end() ? std::nullopt : tiering::decode_pulse(object->second);
+  return metastore::ClaimStore{newest_->store_id, pulse ? pulse->token : 0};
 }
 
 std::string StoreWatch::prefix_of(const LogName& log, const Assignment& row) const {
@@ -82,6 +126,11 @@ tiering::Chain StoreWatch::chain_in_store(const LogName& log, const Assignment& 
 void StoreWatch::shown(const metastore::ViewPtr& state, std::optional<UnixMillis> latest_wall) {
   if (state->cluster_id != newest_->cluster_id) excuse_forgotten(*state);
   const metastore::ViewPtr before = std::exchange(newest_, state);
+  if (state->cluster_id != before->cluster_id) rival_since_.reset();
+  if (rival_since_ && state->store_writer.sole_after > *rival_since_)
+    oracle_.violation(
+        "the cluster took itself for the store's only writer while a copy was writing");
+  if (!state->store_writer.doubt.empty()) reach_.hit("tiering: second writer noticed");
   each_log(state.get(), [&](const LogName& log, const Topic& topic, const Assignment& row) {
     const Assignment* was = before->assignment(log.partition.topic, log.partition.partition);
     if (!row.remote.active() ||
@@ -142,17 +191,23 @@ std::string StoreWatch::find_orphan() const {
   if (forgot_objects_) return {};
   std::map<std::string, Offset> starts;  // by prefix
   std::vector<std::string> before_resets;
+  std::set<std::string> manifests;
   each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
-    starts[prefix_of(log, row)] = row.remote.start;
+    starts[prefix_of(log, row)] = row.remote.keeps_fork()
+                                      ? std::min(row.remote.start, row.remote.fork_from)
+                                      : row.remote.start;
+    manifests.insert(
+        cat(tiering::topic_prefix(newest_->store_id, log.incarnation), tiering::kManifestName));
     if (row.remote.series != RaftIndex(0))
       before_resets.push_back(cat(tiering::topic_prefix(newest_->store_id, log.incarnation),
                                   log.partition.partition, '/'));
   });
   for (const auto& [key, bytes] : bucket_.objects) {
     // A marker stays behind if its id was not chosen, and the proposer could not find that out.
-    if (key.ends_with("/marker")) continue;
+    if (key.ends_with("/marker") || key.ends_with("/writer") || manifests.contains(key)) continue;
     const std::size_t name = key.rfind('/') + 1;
     const auto start = starts.find(key.substr(0, name));
+    if (start != starts.end() && key.ends_with(tiering::kPositionName)) continue;
     const auto holds_key = [&key = key](const std::string& prefix) {
       return key.starts_with(prefix);
     };

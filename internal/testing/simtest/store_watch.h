@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
+#include "internal/cluster/metastore/tiering_commands.h"
+#include "internal/core/config/config.h"
 #include "internal/storage/tiering/format/chain.h"
 #include "internal/testing/simtest/oracle.h"
 #include "pkg/objstore/sim/bucket.h"
@@ -15,6 +17,8 @@
 #include "pkg/sim/reach.h"
 
 namespace narad::simtest {
+
+inline constexpr Nanos kSimulatedPulse = std::chrono::seconds(1);
 
 class StoreWatch {
  public:
@@ -27,7 +31,15 @@ class StoreWatch {
   static std::vector<sim::FaultKind> fault_kinds();
   // Returns false if the fault is of another kind.
   bool apply(const sim::Fault& fault);
-  void heal() { bucket_.faults = {}; }
+  void heal() {
+    bucket_.faults = {};
+    rival_since_.reset();
+  }
+  // Makes a node's configuration wrong, if a fault says so.
+  void misconfigure(int node, Config& config) const;
+  // Returns what an operator would propose to end the cluster's doubt about the store, if it has
+  // one.
+  std::optional<metastore::ClaimStore> claim() const;
 
   // Checks a newer state. The store must have every record that it calls remote, and records may
   // expire only by their retention. `latest_wall` is the time of the clock that is furthest ahead,
@@ -43,6 +55,7 @@ class StoreWatch {
   std::string prefix_of(const LogName& log, const Assignment& row) const;
   tiering::Chain chain_in_store(const LogName& log, const Assignment& row) const;
   void read_log(const LogName& log, const Assignment& row, const Found& found) const;
+  void write_as_rival(Nanos until);
   void excuse_forgotten(const metastore::State& recovered);
   void check_expiry(const LogName& log, const Topic& topic, const tiering::Chain& before,
                     const RemoteLog& now, std::optional<UnixMillis> latest_wall);
@@ -54,6 +67,8 @@ class StoreWatch {
   sim::Machine machine_;
   metastore::ViewPtr newest_;
   bool forgot_objects_ = false;
+  std::optional<RaftIndex> rival_since_;          // while a copy of the cluster writes to the store
+  std::map<int, std::string> wrong_stores_;       // by node; empty: it has no store
   std::map<std::string, tiering::Chain> chains_;  // by prefix, as of `newest_`
 };
 

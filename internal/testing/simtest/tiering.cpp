@@ -28,7 +28,20 @@ sim::Plan tiering_plan_of(std::uint64_t seed) {
   shape.duration_ms = plan.option("seconds", 15) * 1000;
   shape.faults_max = 6;
   shape.kinds = StoreWatch::fault_kinds();
-  for (const sim::Fault& fault : sim::draw_plan(shape, sim::derive(seed, "store faults")).faults) {
+  std::vector<sim::Fault> added = sim::draw_plan(shape, sim::derive(seed, "store faults")).faults;
+  // An operator restarts a node without the store or with another one, and later corrects that.
+  if (const std::uint64_t slip = sim::derive(seed, "store setting"); slip % 3 == 0) {
+    const int node = static_cast<int>(slip / 3 % 3);
+    const auto from =
+        static_cast<std::int64_t>(slip / 9 % static_cast<std::uint64_t>(shape.duration_ms / 3));
+    const std::int64_t to = shape.duration_ms - 500;
+    added.insert(added.end(),
+                 {{from, "store_setting", node, static_cast<std::int64_t>(1 + slip / 7 % 2)},
+                  {from, "kill9", node, 0},
+                  {to, "store_setting", node, 0},
+                  {to, "kill9", node, 0}});
+  }
+  for (const sim::Fault& fault : added) {
     plan.faults.insert(std::ranges::upper_bound(plan.faults, fault.at_ms, {}, &sim::Fault::at_ms),
                        fault);
   }
@@ -50,6 +63,7 @@ void World::start_store() {
   tiering.roll_after = random.below(3) == 0 ? Nanos(1h) : Nanos(1'500ms);
   tiering.upload_bytes_per_second = random.below(4) == 0 ? 20'000 : 0;
   knobs_.config.timing.tiering_check = 300ms;
+  knobs_.config.timing.tiering_pulse = kSimulatedPulse;
   knobs_.config.timing.tiering_recheck = 20s;
   knobs_.text += cat(", tiered with a cache of ", tiering.cache_bytes, ", rolls after ",
                      format_duration(tiering.roll_after));
@@ -111,6 +125,10 @@ bool World::await_store() {
   std::string why;
   const auto is_tidy = [&] {
     look();
+    const std::optional<metastore::ClaimStore> claim = store_->claim();
+    const auto ready = std::ranges::find_if(
+        present_, [](sim::Machine* m) { return m->up() && m->component<App>().ready(); });
+    if (claim && ready != present_.end()) (*ready)->component<App>().propose(*claim);
     why = store_->find_orphan();
     if (!why.empty()) why = cat("the store keeps the orphan ", why);
     each_log(ownership_.newest().get(),

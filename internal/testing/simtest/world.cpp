@@ -112,6 +112,7 @@ Config World::config_of(int node) const {
   // The bootstrap members do not know about the node that joins later.
   if (knobs_.joiner && node + 1 < knobs_.nodes) config.cluster.peers.pop_back();
   config.storage.data_dirs = volumes_of(node);
+  if (store_) store_->misconfigure(node, config);
   if (const std::int64_t zones = plan_.option("zones", 0); zones != 0)
     config.cluster.zone = cat("z", node % zones);
   if (const std::int64_t slots = plan_.option("plan_slots", 0); slots != 0) {

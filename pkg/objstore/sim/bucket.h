@@ -21,6 +21,7 @@ struct Faults {
   bool down = false;    // every connection is closed without a response
   bool full = false;    // a PUT gets 507
   bool denied = false;  // every request gets 403 AccessDenied
+  bool keeps = false;   // a DELETE gets 403 AccessDenied
   Ppm slow = 0;         // the request waits for up to `slow_max` before it takes effect
   Nanos slow_max = std::chrono::seconds(5);
   Ppm internal_error = 0;   // 500
@@ -47,6 +48,8 @@ struct Bucket {
   Credentials credentials = {"SIMULATEDKEYID", "simulated/secret+key", ""};
 
   std::map<std::string, std::string> objects;  // by whole key, including a store's prefix
+  std::string expiration;                      // the x-amz-expiration of every object, if set
+  bool ranges_with_200 = false;                // in place of 206
   Faults faults;
   Requests requests;
   std::uint64_t connections = 0;  // accepted so far

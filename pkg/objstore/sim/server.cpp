@@ -73,7 +73,8 @@ Task<void> Server::accept_connections() {
 
 std::optional<http::Response> Server::injected_error(const http::Request& request) {
   const Faults& faults = bucket_.faults;
-  if (faults.denied) return s3_error(403, "AccessDenied");
+  if (faults.denied || (faults.keeps && request.method == http::Method::delete_))
+    return s3_error(403, "AccessDenied");
   if (rng_.chance(faults.internal_error)) return s3_error(500, "InternalError");
   if (rng_.chance(faults.slow_down)) return s3_error(503, "SlowDown");
   if (request.method == http::Method::head || !rng_.chance(faults.error_under_200))
@@ -112,6 +113,8 @@ Task<http::Response> Server::handle(http::Request request) {
 }
 
 http::Response Server::handle_put(http::Request& request, std::string key, Stream& stream) {
+  if (request.headers.get("Content-MD5") != content_md5(as_bytes(request.body)))
+    return s3_error(400, "InvalidRequest");  // as with Object Lock
   if (bucket_.faults.full) return s3_error(507, "InsufficientCapacity");
   if (rng_.chance(bucket_.faults.late_put)) {
     const Nanos delay = draw_delay(rng_, bucket_.faults.late_max);
@@ -133,7 +136,9 @@ Task<http::Response> Server::handle_get(const http::Request& request, std::strin
   if (found == bucket_.objects.end()) co_return s3_error(404, "NoSuchKey");
   const std::string_view range = request.headers.get("Range").value_or("");
   http::Response response = get_object(found->second, range);
+  if (!bucket_.expiration.empty()) response.headers.add("x-amz-expiration", bucket_.expiration);
   if (response.status != 206) co_return response;
+  if (bucket_.ranges_with_200) response.status = 200;
   if (rng_.chance(bucket_.faults.wrong_range)) {
     const std::size_t first = range.starts_with("bytes=0-") ? 1 : 0;
     const bool shifted = first < found->second.size() && rng_.chance(kAlways / 2);

@@ -88,6 +88,9 @@ CommandResult run(State& state, RaftIndex index, const CancelRedrive& c);
 CommandResult run(State& state, RaftIndex index, const SetStoreId& c);
 CommandResult run(State& state, RaftIndex index, const SetRemoteLog& c);
 CommandResult run(State& state, RaftIndex index, const ForgetObjects& c);
+CommandResult run(State& state, RaftIndex index, const PulseStore& c);
+CommandResult run(State& state, RaftIndex index, const ClaimStore& c);
+CommandResult run(State& state, RaftIndex index, const AdoptTopic& c);
 
 // apply_users.cpp
 CommandResult run(State& state, RaftIndex index, const CreateUser& c);

@@ -35,6 +35,7 @@ std::string member_problem(const RegisterMember& c) {
   for (const std::string& fault : c.disk_faults) {
     if (fault.size() > disk_fault::kCodeBytesMax) return "the fault of a disk is too long";
   }
+  if (c.store_fault.size() > store_fault::kCodeBytesMax) return "the store fault is too long";
   if (c.zone.size() > kZoneBytesMax) return "the zone of the member is too long";
   if (c.version.size() > kVersionBytesMax) return "the version of the member is too long";
   for (const std::string* text : {&c.http_addr, &c.cluster_addr, &c.boot_id}) {
@@ -141,6 +142,7 @@ CommandResult run(State& state, RaftIndex index, const RegisterMember& c) {
   member.disk_paths = c.disk_paths;
   member.disk_faults = c.disk_faults;
   member.zone = c.zone;
+  member.store_fault = c.store_fault;
   member.outlived = std::max(member.outlived, c.outlived);
   // A new member has shared no record with those that left before it came.
   if (old == nullptr && state.tombstones.size() > 0 &&

@@ -228,7 +228,9 @@ CommandResult run(State& state, RaftIndex index, const ResetPartition& c) {
   a.log = c.log;
   // The offsets begin again, so the objects that are given up must not share a prefix with new
   // ones.
-  if (!c.from_store && a.remote.may_have_objects()) a.remote = {.series = index};
+  // An adopted series is an index of another cluster.
+  if (!c.from_store && a.remote.may_have_objects())
+    a.remote = {.series = std::max(index, a.remote.series.next())};
   if (a.replicated()) {
     place_replicas(state, index, p.row->topic, a);
     ++state.placed;

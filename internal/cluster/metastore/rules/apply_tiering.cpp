@@ -1,4 +1,6 @@
 // Applies the commands of tiered storage.
+#include <algorithm>
+
 #include "internal/cluster/metastore/rules/apply_commands.h"
 
 namespace narad::metastore::commands {
@@ -44,6 +46,64 @@ CommandResult run(State& state, RaftIndex, const ForgetObjects& c) {
     state.deleted.put(std::make_shared<const DeletedTopic>(DeletedTopic{old->id, old->deleted_at}));
   }
   return done();
+}
+
+CommandResult run(State& state, RaftIndex index, const PulseStore& c) {
+  StoreWriter& writer = state.store_writer;
+  if (state.store_id == 0) return invalid("the cluster has no object store yet");
+  if (c.token == 0 || c.serial <= c.after)
+    return invalid("a pulse needs a token and a higher serial");
+  if (c.doubt.size() > store_fault::kCodeBytesMax) return invalid("the doubt is too long");
+  if (c.after != writer.serial()) return refuse(ResultCode::conflict, "another pulse came first");
+  if (!c.doubt.empty()) writer.doubt = c.doubt;
+  writer.quiet = c.quiet && writer.doubt.empty() && !writer.pulses.empty() ? writer.quiet + 1 : 0;
+  if (writer.quiet >= kQuietPulsesNeeded)
+    writer.sole_after = writer.pulses[writer.pulses.size() - kQuietPulsesNeeded].index;
+  writer.pulses.push_back({c.serial, c.token, index});
+  if (writer.pulses.size() > kStorePulsesKept) writer.pulses.erase(writer.pulses.begin());
+  return done();
+}
+
+CommandResult run(State& state, RaftIndex, const ClaimStore& c) {
+  if (c.id == 0) return invalid("the store id must not be 0");
+  if (c.id != state.store_id) {
+    bool used = false;
+    state.topics.for_each([&](const TopicRowPtr& row) {
+      used =
+          used || row->topic.tiered() ||
+          std::ranges::any_of(row->assignments, &RemoteLog::may_have_objects, &Assignment::remote);
+    });
+    if (used) {
+      return refuse(ResultCode::conflict,
+                    "this cluster has tiered topics under a store id of its own: delete them, or "
+                    "use a new cluster");
+    }
+    state.store_id = c.id;
+    state.store_writer = {};
+  }
+  state.store_writer.doubt.clear();
+  state.store_writer.quiet = 0;
+  state.store_writer.excused = c.excused;
+  return done();
+}
+
+CommandResult run(State& state, RaftIndex index, const AdoptTopic& c) {
+  if (state.store_id == 0) return invalid("the cluster has no object store yet");
+  const auto is_sound = [](const RemoteLog& log) {
+    return log.start <= log.end && log.empty() == (log.last == 0) && log.acked <= log.end;
+  };
+  if (c.logs.size() != c.topic.partitions || !std::ranges::all_of(c.logs, is_sound))
+    return invalid("an adopted topic needs a valid remote log for each partition");
+  TopicRow created;
+  if (auto refusal = new_topic_row(state, index, c.topic, created)) return std::move(*refusal);
+  Topic topic = store_new_topic(state, index, std::move(created), {});
+  TopicRow row = *state.topics.find(topic.name);
+  for (std::size_t p = 0; p < c.logs.size(); ++p) {
+    row.assignments[p].remote = c.logs[p];
+    row.assignments[p].remote.version = c.logs[p].end == Offset(0) ? RaftIndex(0) : index;
+  }
+  store(state, std::move(row), index);
+  return done(std::move(topic));
 }
 
 }  // namespace narad::metastore::commands

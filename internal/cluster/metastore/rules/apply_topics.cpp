@@ -73,7 +73,8 @@ std::size_t sharing_cost(const std::vector<const TopicRow*>& copies, PartitionId
 // another copy of it, unless `nodes` names its owner. A replicated partition then gets its
 // followers, and is never left unassigned.
 void place(State& state, TopicRow& row, RaftIndex index, const std::vector<std::string>& nodes) {
-  const std::vector<NewHome> receivers = new_homes(state);
+  const std::vector<NewHome> receivers =
+      row.topic.tiered() ? with_store(new_homes(state)) : new_homes(state);
   const std::vector<const TopicRow*> copies = other_copies(state, row.topic);
   while (row.assignments.size() < row.topic.partitions) {
     const PartitionId p(static_cast<std::uint32_t>(row.assignments.size()));
@@ -232,7 +233,7 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
     row.topic.max_acked_ahead_per_partition = *c.max_acked_ahead_per_partition;
   }
   if (c.owner && !c.owner->empty() && !state.users.contains(*c.owner)) {
-    return invalid("the new owner is not a user: create it first");
+    return invalid(cat("the new owner ", *c.owner, " is not a user: create it first"));
   }
   row.topic.owner = c.owner.value_or(row.topic.owner);
   if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());

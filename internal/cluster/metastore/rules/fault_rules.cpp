@@ -50,4 +50,10 @@ std::vector<NewHome> new_homes(const State& state) {
   return healthy.empty() ? all : healthy;
 }
 
+std::vector<NewHome> with_store(std::vector<NewHome> homes) {
+  const auto lacks_store = [](const NewHome& home) { return home.member->lacks_store(); };
+  if (!std::ranges::all_of(homes, lacks_store)) std::erase_if(homes, lacks_store);
+  return homes;
+}
+
 }  // namespace narad::metastore

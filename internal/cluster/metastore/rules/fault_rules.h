@@ -28,5 +28,7 @@ struct NewHome {
 };
 // Returns them in id order. Disks that are nearly full are included only if there are no others.
 std::vector<NewHome> new_homes(const State& state);
+// Leaves out the members that lack the object store, unless all do.
+std::vector<NewHome> with_store(std::vector<NewHome> homes);
 
 }  // namespace narad::metastore

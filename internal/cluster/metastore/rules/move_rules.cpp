@@ -267,6 +267,16 @@ StartVerdict decide_start(const State& state, const MoveRequest& asked) {
   const Result<std::string> disk =
       request.disk.empty() ? Result<std::string>(std::string()) : find_disk(*target, request.disk);
   if (disk) request.disk = disk.value();  // an unknown disk is refused by check_receiver()
+  const Member* next_owner =
+      request.replicas.empty() ? target : state.members.find(request.replicas.front());
+  const Member* owner = state.members.find(row.owner_node);
+  if (needs_store(found.topic->topic, row) && next_owner != nullptr && next_owner->lacks_store() &&
+      (owner == nullptr || !owner->lacks_store())) {
+    return refused(
+        row, conflict("target_faulty", cat("node ", next_owner->id,
+                                           " cannot use the object store, which this topic needs: "
+                                           "see narad cluster doctor, or choose another node")));
+  }
   if (row.replicated()) return decide_replica_start(state, found, request);
   const bool moves = !row.target_node.empty();
   if (moves && is_at(request, row.target_node, row.target_disk)) {

@@ -118,15 +118,16 @@ class Planner {
   void choose_owner(PartitionReset& r, const Assignment& row) {
     const auto room = check_room_for_replicas(state_, state_.topics.find(r.partition.topic)->topic);
     if (!room) return refuse(r, "no_receiver", room.error().text());
-    std::optional<std::tuple<bool, bool, bool, std::size_t, std::size_t>> best;
+    std::optional<std::tuple<bool, bool, bool, bool, std::size_t, std::size_t>> best;
     state_.members.for_each([&](const std::shared_ptr<const Member>& m) {
       if (!request_.to.empty() && m->id != request_.to) return;
       const bool silent = std::ranges::find(r.unanswered, m->id) != r.unanswered.end();
       for (const std::string& disk : m->disks) {
         if (!receives_reset(*m, disk, row)) continue;
         const bool doubtful = silent || (m->id == r.owner && disk == r.owner_disk);
-        const std::tuple rank(!m->receives_on(disk), doubtful, !m->fault_of(disk).empty(),
-                              on_node_[m->id], on_disk_[{m->id, disk}]);
+        const std::tuple rank(!m->receives_on(disk), !row.remote.empty() && m->lacks_store(),
+                              doubtful, !m->fault_of(disk).empty(), on_node_[m->id],
+                              on_disk_[{m->id, disk}]);
         if (best && *best <= rank) continue;
         best = rank;
         r.to = m->id;

@@ -191,5 +191,33 @@ TEST_F(TieringRules, ResetFromTheStoreOfAPartitionWithoutObjects_IsRefused) {
   EXPECT_EQ(plan_for_dead_owner(request).at(0).report.refusal, "nothing_in_store");
 }
 
+TEST_F(TieringRules, ThreeQuietPulses_ProveTheFirstUnlessThereIsADoubt) {
+  tier();
+  const StoreWriter& writer = state.store_writer;
+  const auto pulse = [&](std::string doubt = {}) {
+    ASSERT_TRUE(
+        enter(PulseStore{writer.serial(), writer.serial() + 1, 9, true, std::move(doubt)}).done());
+  };
+  for (int n = 0; n < 3; ++n) pulse();
+  EXPECT_EQ(writer.sole_after, RaftIndex(0));
+  pulse();
+  const RaftIndex first = writer.pulses.front().index;
+  EXPECT_EQ(writer.sole_after, first);
+  EXPECT_EQ(enter(PulseStore{1, 9, 9, false, "second_writer"}).code, ResultCode::conflict);
+  EXPECT_EQ(writer.doubt, "");
+  pulse("second_writer");
+  for (int n = 0; n < 20; ++n) pulse();
+  ASSERT_TRUE(enter(ClaimStore{5, 1}).done());
+  for (int n = 0; n < 2; ++n) pulse();
+  EXPECT_EQ(writer.sole_after, first);
+  pulse();
+  EXPECT_GT(writer.sole_after, first);
+
+  State decoded;
+  ASSERT_TRUE(decode_summary(encode_summary(state), decoded));
+  EXPECT_EQ(decoded.store_writer, writer);
+  EXPECT_EQ(enter(ClaimStore{6, 1}).code, ResultCode::conflict) << "t needs the present store";
+}
+
 }  // namespace
 }  // namespace narad::metastore

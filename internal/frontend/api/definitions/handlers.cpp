@@ -1,6 +1,7 @@
 // POST /v1/cluster/export and POST /v1/cluster/import.
 #include "internal/frontend/api/definitions/importer.h"
 #include "internal/frontend/api/definitions/rehearsal.h"
+#include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/status.h"
 #include "pkg/base/words.h"
 #include "pkg/env/blocking.h"
@@ -13,13 +14,6 @@ namespace {
 
 // Clients and proxies wait longer than this for a response.
 constexpr Nanos kImportTimeMax = std::chrono::seconds(15);
-
-Result<bool> read_switch(const http::Request& request, std::string_view name) {
-  const std::string value = http::Query(request.query()).first(name).value_or("false");
-  if (value == "true" || value == "1") return true;
-  if (value == "false" || value == "0") return false;
-  return bad_input(cat(name, " must be true or false"));
-}
 
 http::Response import_response(const ImportReport& report, bool dry_run) {
   json::Writer w;
@@ -48,7 +42,7 @@ Task<Result<ImportReport>> rehearse_import(Context& context, security::Caller ca
 
 Task<http::Response> export_definitions(Context& context, http::Request request) {
   const Call& call = call_of(request);
-  const Result<bool> secrets = read_switch(request, "secrets");
+  const Result<bool> secrets = parse_switch(http::Query(request.query()), "secrets");
   if (!secrets) co_return fail(context.env.log, "export", secrets.error());
   call.target = secrets.value() ? "definitions with secrets" : "definitions";
   if (secrets.value() && !security::is_root(call.caller))
@@ -72,7 +66,7 @@ Task<http::Response> import_definitions(Context& context, http::Request request)
                 Error(code, cat(error.text(), "; nothing was changed"))
                     .with_reason(reasons::kNothingChanged));
   };
-  const Result<bool> dry_run = read_switch(request, "dry_run");
+  const Result<bool> dry_run = parse_switch(http::Query(request.query()), "dry_run");
   if (!dry_run) co_return refused(dry_run.error());
   call.target = dry_run.value() ? "definitions (dry run)" : "definitions";
   auto job = [text = std::move(request.body)] { return decode_definitions(text); };

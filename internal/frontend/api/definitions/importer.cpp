@@ -215,6 +215,10 @@ Task<Result<void>> Importer::create_plain(const TopicDefinition& wanted) {
                              : context_.broker.create_topic(std::move(spec));
   NARAD_CO_TRY(co_await std::move(creation));
   report_.changes.push_back(cat("create topic ", wanted.name));
+  // An export names the owner even if that user was deleted.
+  const std::string owner = wanted.settings.owner.value_or("");
+  if (!owner.empty() && view()->users.size() > 0 && !view()->users.contains(owner))
+    report_.notes.push_back(cat("the owner ", owner, " of topic ", wanted.name, " is not a user"));
   co_return ok();
 }
 

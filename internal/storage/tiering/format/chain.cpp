@@ -140,6 +140,49 @@ RemoteLog starting_at(RemoteLog remote, const Chain& chain, Offset start) {
   return remote;
 }
 
+std::vector<OffsetSpan> missing_spans(const RemoteLog& remote,
+                                      const std::vector<RemoteSegment>& listed) {
+  std::vector<OffsetSpan> spans;
+  for (RemoteLog rest = remote; rest.start < rest.end;) {
+    const Chain chain = chain_of(rest, listed);
+    if (chain.complete()) break;
+    spans.insert(spans.begin(), chain.missing);
+    rest.end = chain.missing.from;
+    const RemoteSegment* before = ending_at(listed, rest.end, false);
+    rest.last = before != nullptr ? id_of(*before) : 0;
+  }
+  return spans;
+}
+
+RemoteLog remote_log_of(RemoteLog remote, const std::vector<RemoteSegment>& listed) {
+  const RemoteSegment* last = nullptr;
+  for (const RemoteSegment& s : listed) {
+    if (s.given_up()) continue;
+    remote.start = last == nullptr ? s.base : std::min(remote.start, s.base);
+    if (last == nullptr || std::pair(s.written, s.end) > std::pair(last->written, last->end))
+      last = &s;
+  }
+  if (last == nullptr) return remote;
+  remote.end = last->end;
+  remote.last = id_of(*last);
+  remote = with_unrecorded(remote, listed);  // in case a clock was set back
+  return starting_at(remote, chain_of(remote, listed), remote.start);
+}
+
+bool is_given_up(OffsetSpan offsets, const std::vector<RemoteSegment>& listed) {
+  return std::ranges::any_of(listed, [&](const RemoteSegment& s) {
+    return s.given_up() && s.base <= offsets.from && offsets.to <= s.end;
+  });
+}
+
+OffsetSpan with_missing_after(OffsetSpan offsets, Offset limit,
+                              const std::vector<RemoteSegment>& listed) {
+  for (const RemoteSegment& s : listed) {
+    if (s.end > offsets.to) limit = std::min(limit, s.base);
+  }
+  return {offsets.from, std::max(offsets.to, limit)};
+}
+
 Offset end_of_older(const Chain& chain, UnixMillis cutoff) {
   Offset end{0};
   for (const RemoteSegment& s : chain.segments) {

@@ -55,6 +55,19 @@ RemoteLog with_unrecorded(RemoteLog remote, const std::vector<RemoteSegment>& kn
 // `start`.
 RemoteLog starting_at(RemoteLog remote, const Chain& chain, Offset start);
 
+// Returns the offsets of the remote log for which `listed` has neither an object nor an operator's
+// statement, ascending. REQUIRES: `listed` is a whole listing.
+std::vector<OffsetSpan> missing_spans(const RemoteLog& remote,
+                                      const std::vector<RemoteSegment>& listed);
+// Returns the remote log that the objects of a lost cluster form. It ends with the one that was
+// written last. `remote` gives the series and the fork.
+RemoteLog remote_log_of(RemoteLog remote, const std::vector<RemoteSegment>& listed);
+// Returns whether an operator has given up all of these offsets.
+bool is_given_up(OffsetSpan offsets, const std::vector<RemoteSegment>& listed);
+// Extends `offsets` over the missing objects that follow, up to `limit`.
+OffsetSpan with_missing_after(OffsetSpan offsets, Offset limit,
+                              const std::vector<RemoteSegment>& listed);
+
 // Returns the end of the leading segments that were written before `cutoff`, or 0 if there are
 // none. Offsets that were given up or are missing have no time of their own, and go with the next
 // segment.

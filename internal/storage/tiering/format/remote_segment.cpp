@@ -86,6 +86,8 @@ std::optional<Offset> end_in_name(std::string_view name) {
 
 std::string marker_key(std::uint64_t store_id) { return cat(to_hex16(store_id), "/marker"); }
 
+std::string writer_key(std::uint64_t store_id) { return cat(to_hex16(store_id), "/writer"); }
+
 std::string topic_prefix(std::uint64_t store_id, Incarnation incarnation) {
   return cat(to_hex16(store_id), '/', to_hex16(incarnation.value()), '/');
 }

@@ -44,6 +44,11 @@ std::string name_before(Offset base);
 
 // The object whose presence shows that a store is the cluster's.
 std::string marker_key(std::uint64_t store_id);
+// The object that the cluster keeps fresh (pulse.h).
+std::string writer_key(std::uint64_t store_id);
+// The names of a topic's manifest and of a partition's consumer position, after their prefixes.
+inline constexpr std::string_view kManifestName = "manifest.ndjson";
+inline constexpr std::string_view kPositionName = "position.json";
 // The prefixes of the keys of a topic and of a partition. They end with a slash.
 std::string topic_prefix(std::uint64_t store_id, Incarnation incarnation);
 std::string partition_prefix(std::uint64_t store_id, Incarnation incarnation, PartitionId partition,

@@ -1,0 +1,43 @@
+#include "internal/storage/tiering/format/retry_pauses.h"
+
+#include <algorithm>
+
+namespace narad::tiering {
+namespace {
+
+constexpr std::size_t kFailingSubjectsMax = 8;
+
+}  // namespace
+
+bool RetryPauses::paused(std::string_view work, std::string_view subject, Time now) const {
+  const auto found = works_.find(work);
+  if (found == works_.end()) return false;
+  const auto own = found->second.subjects.find(subject);
+  return now < found->second.all.until ||
+         (own != found->second.subjects.end() && now < own->second.until);
+}
+
+void RetryPauses::extend(Pause& pause, Time now) const {
+  pause.length = std::clamp<Time>(4 * pause.length, 5 * unit_, 300 * unit_);
+  pause.until = now + pause.length;
+}
+
+void RetryPauses::failed(std::string_view work, std::string_view subject, Time now) {
+  Work& entry = works_[std::string(work)];
+  extend(entry.subjects[std::string(subject)], now);
+  if (++entry.failures < kFailingSubjectsMax || entry.subjects.size() < kFailingSubjectsMax) return;
+  entry.failures = 0;
+  extend(entry.all, now);
+}
+
+void RetryPauses::succeeded(std::string_view work, std::string_view subject) {
+  const auto found = works_.find(work);
+  if (found == works_.end()) return;
+  Work& entry = found->second;
+  entry.failures = 0;
+  entry.all = {};
+  if (const auto own = entry.subjects.find(subject); own != entry.subjects.end())
+    entry.subjects.erase(own);
+}
+
+}  // namespace narad::tiering

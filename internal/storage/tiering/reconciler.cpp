@@ -1,0 +1,249 @@
+#include "internal/storage/tiering/reconciler.h"
+
+#include <algorithm>
+
+#include "internal/core/model/store_errors.h"
+#include "internal/storage/tiering/context.h"
+#include "internal/storage/tiering/format/record_digest.h"
+#include "pkg/async/timeout.h"
+
+namespace narad::tiering {
+namespace {
+
+constexpr int kDamagedReadsMax = 4;
+
+using Digest = std::optional<std::uint64_t>;  // unset if the record cannot be read
+
+// One comparison of an open partition with the objects that end after its remote log.
+class Comparison {
+ public:
+  Comparison(Context& context, Place place, std::shared_ptr<Partition> log,
+             std::vector<RemoteSegment> later)
+      : context_(context),
+        place_(std::move(place)),
+        log_(std::move(log)),
+        later_(std::move(later)),
+        end_(log_->hwm()) {}
+
+  // Returns what the remote log should be.
+  Task<Result<RemoteLog>> run() {
+    RemoteLog remote = place_.remote();
+    if (const std::optional<RemoteLog> longer = continuation()) {
+      const Chain path = chain_of(*longer, later_);
+      const RemoteSegment* overlap = end_ > Offset(0) ? path.find(last_before(end_)) : nullptr;
+      Result<bool> differs = false;
+      if (overlap != nullptr) differs = co_await differs_at(*overlap, last_before(end_));
+      if (!differs) co_return differs.error();
+      if (!differs.value()) {
+        remote = *longer;
+        adopted_ = path;
+      }
+    }
+    const Offset end = std::max(end_, remote.end);
+    for (const RemoteSegment& object : later_) {
+      const bool is_known = remote.fork_from <= object.base && object.end <= remote.fork_to;
+      if (is_known || std::ranges::count(adopted_.segments, object) > 0) continue;
+      Result<bool> is_fork = true;
+      if (object.end <= end) is_fork = co_await differs_at(object, last_before(object.end));
+      if (!is_fork) co_return is_fork.error();
+      if (!is_fork.value()) continue;
+      remote.fork_from =
+          remote.keeps_fork() ? std::min(remote.fork_from, object.base) : object.base;
+      remote.fork_to = std::max(remote.fork_to, object.end);
+      remote.fork_released = false;
+    }
+    co_return remote;
+  }
+
+ private:
+  static Offset last_before(Offset end) { return Offset(end.value() - 1); }
+
+  // Returns the remote log with the objects that continue it, if they reach beyond the local log.
+  std::optional<RemoteLog> continuation() const {
+    RemoteLog remote = place_.remote();
+    const Offset first = std::ranges::min(later_, {}, &RemoteSegment::base).base;
+    if (!remote.active()) remote = starting_at(remote, {}, std::min(first, log_->local_oldest()));
+    if (first > remote.end) {
+      if (!has_expired()) return std::nullopt;
+      remote = starting_at(remote, {}, first);  // the other history has deleted what came before
+    }
+    remote = with_unrecorded(remote, later_);
+    return remote.end > std::max(end_, place_.remote().end) ? std::optional(remote) : std::nullopt;
+  }
+
+  // Whether the partition has no record that is within its retention.
+  bool has_expired() const {
+    if (end_ == Offset(0) && place_.remote().empty()) return true;
+    const std::int64_t retention_ms = place_.topic().retention_ms;
+    const UnixMillis last = log_->stats().log.last_commit;
+    return retention_ms > 0 && context_.clock.trusted() && last > UnixMillis(0) &&
+           context_.env.clock.wall_millis().value() - last.value() > retention_ms;
+  }
+
+  // A record that cannot be read on either side differs from nothing.
+  Task<Result<bool>> differs_at(RemoteSegment object, Offset offset) {
+    NARAD_CO_TRY(const Digest ours, co_await own_digest(offset));
+    if (!ours) co_return false;
+    NARAD_CO_TRY(const Digest theirs, co_await digest_in(object, offset));
+    co_return theirs&& theirs != ours;
+  }
+
+  Task<Result<Digest>> own_digest(Offset offset) {
+    if (offset >= end_) {
+      const RemoteSegment* object = adopted_.find(offset);
+      if (object == nullptr) co_return Digest();
+      co_return co_await digest_in(*object, offset);
+    }
+    if (offset < std::max(log_->local_oldest(), log_->oldest())) co_return Digest();
+    NARAD_CO_TRY(const ReadBatch batch, co_await log_->read(offset, 1, 0));
+    if (batch.records.empty() || batch.records.front().offset != offset) co_return Digest();
+    const StoredRecord& record = batch.records.front();
+    co_return Digest(record_digest(record.commit_time, record.key, record.payload));
+  }
+
+  Task<Result<Digest>> digest_in(RemoteSegment object, Offset offset) {
+    // The network can damage a response too, so damage counts only if it is found again.
+    Result<Digest> digest = Digest();
+    for (int attempt = 0; attempt < kDamagedReadsMax; ++attempt) {
+      digest = co_await fetch_digest(object, offset);
+      if (digest || digest.error().code() != Errc::data_loss) break;
+    }
+    if (digest || digest.error().code() == Errc::unavailable) co_return digest;
+    co_return Digest();
+  }
+
+  Task<Result<Digest>> fetch_digest(RemoteSegment object, Offset offset) {
+    const auto index = co_await context_.store.get_index(place_.prefix(), object);
+    if (!index) co_return index.error();
+    const Chunk chunk = index.value().chunks[index.value().chunk_of(offset)];
+    auto bytes = co_await context_.store.get_chunk(place_.prefix(), object, chunk);
+    if (!bytes) co_return bytes.error();
+    auto job = [bytes = std::move(bytes).value(), log = object.log, chunk, offset] {
+      return digest_in_chunk(as_bytes(bytes), log, chunk, offset);
+    };
+    co_return co_await blocking(context_.env, "tiering: compare a record", std::move(job));
+  }
+
+  Context& context_;
+  const Place place_;
+  const std::shared_ptr<Partition> log_;
+  const std::vector<RemoteSegment> later_;
+  const Offset end_;  // of the local log
+  Chain adopted_;
+};
+
+// Returns the lowest offset at which an object that continues the remote log can begin.
+Task<Result<Offset>> first_of_interest(Context& context, Place place) {
+  if (!place.remote().active()) co_return Offset(0);
+  if (!place.row().used) co_return place.remote().end;
+  NARAD_CO_TRY(const LocalLog local, co_await context.logs.look(place));
+  const seglog::SegmentInfo* sealed = local.sealed_at(place.remote().end);
+  co_return std::min(place.remote().end,
+                     sealed != nullptr ? sealed->base : local.view->active.base);
+}
+
+}  // namespace
+
+std::shared_ptr<Reconciler::Progress> Reconciler::progress_of(const Place& place) {
+  Known& known = known_[place.id];
+  if (!known.progress || known.incarnation != place.row().incarnation ||
+      known.reset_id != place.row().reset_id)
+    known = {place.row().incarnation, place.row().reset_id,
+             std::make_shared<Progress>(context_.env)};
+  return known.progress;
+}
+
+void Reconciler::forget_gone() {
+  const metastore::ViewPtr view = context_.metastore.view();
+  std::erase_if(known_, [&](const auto& entry) {
+    const Assignment* row = view->assignment(entry.first.topic, entry.first.partition);
+    return row == nullptr || row->incarnation != entry.second.incarnation;
+  });
+}
+
+void Reconciler::decide(Progress& progress, Appending appending) {
+  if (std::exchange(progress.appending, appending) != appending) decided_.notify_all();
+}
+
+Task<Result<void>> Reconciler::reconcile(Place place) {
+  const std::shared_ptr<Progress> progress = progress_of(place);
+  const auto guard = co_await progress->running.lock();
+  if (progress->done) co_return ok();
+  const Result<void> compared = co_await compare(std::move(place), progress);
+  progress->done = compared.has_value();
+  // Once the store is known to have more records, only a comparison lets commits go on.
+  if (compared || progress->appending == Appending::undecided)
+    decide(*progress, Appending::allowed);
+  co_return compared;
+}
+
+Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> progress) {
+  NARAD_CO_TRY(const Offset from, co_await first_of_interest(context_, place));
+  NARAD_CO_TRY(auto later, co_await context_.store.list_segments(place.prefix(), from));
+  std::erase_if(
+      later, [&](const RemoteSegment& s) { return s.given_up() || s.end <= place.remote().end; });
+  if (later.empty()) co_return ok();
+  const storage::OpenFor purpose =
+      place.row().used ? storage::OpenFor::read : storage::OpenFor::commit;
+  NARAD_CO_TRY(const storage::Pin pin,
+               co_await context_.partitions.open(place.id, place.row().incarnation, purpose));
+  const Offset furthest = std::ranges::max(later, {}, &RemoteSegment::end).end;
+  decide(*progress, furthest > pin->log->view()->hwm ? Appending::refused : Appending::allowed);
+  NARAD_CO_TRY(const seglog::LogViewPtr written, co_await pin->log->quiesced_view());
+  const std::optional<Place> now = context_.here(place.id);
+  if (!now || !now->owned || !now->same_log(place) ||
+      pin->log->hwm() < std::min(furthest, written->hwm))
+    co_return Error(Errc::conflict, "the partition is changing");
+  std::erase_if(later, [&](const RemoteSegment& s) { return s.end <= now->remote().end; });
+  if (later.empty()) co_return ok();
+  Comparison comparison(context_, *now, pin->log, std::move(later));
+  NARAD_CO_TRY(RemoteLog remote, co_await comparison.run());
+  const RemoteLog& before = now->remote();
+  // Below that level, no object is deleted.
+  if (context_.metastore.view()->feature_level < kStoreWriterFeatureLevel &&
+      remote.fork_to != Offset(0)) {
+    decide(*progress, Appending::allowed);
+    co_return Error(Errc::unavailable, "the store has a fork, which needs feature level 12");
+  }
+  if (remote == before) co_return ok();
+  if (!before.active() && remote.end == Offset(0))
+    remote = starting_at(remote, {}, pin->log->local_oldest());
+  NARAD_CO_TRY(co_await context_.record(*now, remote));
+  if (!remote.empty() && remote.end > before.end) {
+    NARAD_LOG_WARN(
+        context_.env.log,
+        "the object store has later records than this partition; it continues after them",
+        {"partition", to_string(place.id)}, {"from", written->hwm}, {"to", remote.end});
+  }
+  if (remote.fork_from != before.fork_from || remote.fork_to != before.fork_to) {
+    NARAD_LOG_ERROR(context_.env.log,
+                    "the object store has another history of this partition; it is kept",
+                    {"partition", to_string(place.id)}, {"from", remote.fork_from},
+                    {"to", remote.fork_to}, {"prefix", place.prefix()});
+  }
+  co_return ok();
+}
+
+Task<void> Reconciler::reconcile_for_commit(Place place) {
+  const std::string subject = to_string(place.id);
+  context_.report("comparison", subject, co_await reconcile(std::move(place)));
+}
+
+Task<void> Reconciler::decide_appending(Place place) {
+  const std::shared_ptr<Progress> progress = progress_of(place);
+  const Deadline deadline = Deadline::after(context_.env, kStoreWaitMax);
+  bool asked = false;
+  while (progress->appending == Appending::undecided && !deadline.passed(context_.env) &&
+         !context_.listings.stopping()) {
+    if (const std::optional<Place> now = context_.here(place.id); !asked && now && now->owned) {
+      if (now->awaits_search()) co_return;
+      asked = true;
+      context_.listings.spawn("tiering: compare", reconcile_for_commit(*now));
+    }
+    (void)co_await decided_.wait_for(
+        std::min<Nanos>(deadline.left(context_.env), std::chrono::milliseconds(100)));
+  }
+  if (progress->appending == Appending::undecided) decide(*progress, Appending::allowed);
+}
+
+}  // namespace narad::tiering

@@ -1,0 +1,316 @@
+// Restores, copies and misconfigured nodes of a cluster with tiered topics, and buckets that
+// refuse.
+#include "internal/operations/interface/store.h"
+#include "internal/storage/tiering/format/pulse.h"
+#include "internal/testing/nodetest/tiering_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using ::testing::Contains;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::IsSupersetOf;
+using ::testing::Not;
+using ::testing::SizeIs;
+using ::testing::StartsWith;
+
+class StoreSafety : public Tiering {
+ protected:
+  using Files = std::map<std::string, Bytes>;
+  using Backup = std::vector<Files>;
+
+  void start_all() {
+    for (int i = 1; i <= 4; ++i) start(i);
+    ASSERT_TRUE(sim.run_until([&] { return all_ready() && ready(4); }, 1min));
+    sim.run_for(5s);
+  }
+  Backup back_up() {
+    Backup backup(4);
+    for (int i = 1; i <= 4; ++i) kill(i);
+    for (int i = 1; i <= 4; ++i) {
+      for (const std::string& path : machine(i).disk().all_paths()) {
+        if (auto bytes = machine(i).disk().seen_bytes(path))
+          backup.at(i - 1)[path] = std::move(*bytes);
+      }
+    }
+    start_all();
+    return backup;
+  }
+  static void put_files(sim::SimFs& disk, const Files& files) {
+    disk.wipe();
+    for (const auto& [path, bytes] : files) {
+      ASSERT_TRUE(make_directories(disk, parent_path(path)));
+      ASSERT_TRUE(replace_file(disk, path, bytes));
+    }
+  }
+  // An empty backup gives a new cluster.
+  void restore(const Backup& backup) {
+    for (int i = 1; i <= 4; ++i) kill(i);
+    for (int i = 1; i <= 4; ++i) put_files(machine(i).disk(), backup.at(i - 1));
+    start_all();
+  }
+  std::vector<std::string> troubles() {
+    std::vector<std::string> all;
+    for (int i = 1; i <= 4; ++i) {
+      for (const std::string& trouble : broker(i).readiness().waiting_for)
+        all.push_back(cat('n', i, ' ', trouble));
+    }
+    return all;
+  }
+  operations::Store& store() { return running(1).node.store(); }
+  Result<operations::AdoptStep> adopt(bool dry_run) {
+    return on(1, store().adopt_next({.dry_run = dry_run}));
+  }
+};
+
+TEST_F(StoreSafety, WholeClusterIsRestored_ContinuesAfterWhatWasUploadedSince) {
+  create_tiered({"n2", "n3", "n4"});
+  const Backup backup = back_up();
+  produce(60);
+  const Offset uploaded = row().remote.end;
+  restore(backup);
+  produce(1);
+  EXPECT_THAT(payload_at(uploaded), StartsWith("m140x"));
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value() + 1));
+  EXPECT_FALSE(row().remote.keeps_fork());
+}
+
+TEST_F(StoreSafety, BackupIsOlderThanTheFirstMessage_TheRestoredPartitionHasAllThatWasUploaded) {
+  create_on({"n2"});
+  ASSERT_TRUE(alter(1000));
+  const Backup backup = back_up();
+  produce(60);
+  const Offset uploaded = row().remote.end;
+  restore(backup);
+  produce(1);
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value() + 1));
+}
+
+TEST_F(StoreSafety, RestoredWhileTheStoreIsDown_CommitsAndKeepsTheForkUntilItIsReleased) {
+  create_tiered({"n2"});
+  const Backup backup = back_up();
+  const std::vector<std::string> common = objects();
+  produce(60);
+  std::vector<std::string> fork = objects();
+  std::erase_if(fork, [&](const std::string& key) { return std::ranges::count(common, key) > 0; });
+  bucket.faults.down = true;
+  restore(backup);
+  produce(100);
+  EXPECT_THAT(payload_at(Offset(80)), StartsWith("m140x"));
+  bucket.faults.down = false;
+  sim.run_for(1min);
+  EXPECT_THAT(troubles(), Contains(StartsWith("n2 store fork:")));
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(180));
+
+  ASSERT_TRUE(on(1, store().claim()));
+  ASSERT_TRUE(alter({}, 60'000));
+  sim.run_for(3min);
+  EXPECT_THAT(objects(), IsSupersetOf(fork));
+  EXPECT_THAT(objects(), Not(Contains(common.front())));
+  ASSERT_TRUE(on(1, store().release_fork(id)));
+  sim.run_for(10s);
+  EXPECT_THAT(objects(), IsEmpty());
+  EXPECT_THAT(troubles(), IsEmpty());
+}
+
+TEST_F(StoreSafety, OldBackupIsStarted_DeletesNothingUntilAnOperatorClaimsTheStore) {
+  create_tiered({"n2"});
+  const Backup backup = back_up();
+  sim.run_for(1min);
+  const std::vector<std::string> before = objects();
+  restore(backup);
+  ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
+  sim.run_for(5min);
+  EXPECT_EQ(objects(), before);
+  EXPECT_THAT(troubles(), Contains(HasSubstr("store writer:")));
+  ASSERT_TRUE(on(1, store().claim()));
+  sim.run_for(10s);
+  EXPECT_THAT(objects(), IsEmpty());
+}
+
+TEST_F(StoreSafety, CopyRunsBesideTheCluster_NeitherDeletes) {
+  create_tiered({"n2"});
+  const Backup backup = back_up();
+  sim::SimNet other_net(sim);
+  std::vector<std::unique_ptr<sim::Machine>> copy;
+  sim::Machine other_s3(sim, other_net, 19, "s3");
+  objstore::sim::serve_on(other_s3, bucket);
+  for (int i = 1; i <= 4; ++i) {
+    copy.push_back(std::make_unique<sim::Machine>(sim, other_net, 10 + i, cat('n', i)));
+    put_files(copy.back()->disk(), backup.at(i - 1));
+    Config config = cluster_config(cat('n', i), 4);
+    configure(i, config);
+    copy.back()->boot([config, how = node_options()](Env& env) {
+      return std::make_shared<Running>(env, config, how);
+    });
+  }
+  sim.run_for(10s);
+  const std::vector<std::string> before = objects();
+  Running& first = copy.front()->component<Running>();
+  EXPECT_TRUE(answer_of(sim, first, first.node.broker().delete_topic("t")));
+  sim.run_for(1min);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  EXPECT_TRUE(on(1, store().claim()));  // in vain, while the copy runs
+  EXPECT_TRUE(on(1, broker(1).delete_topic("t")));
+  sim.run_for(1min);
+  EXPECT_EQ(objects(), before);
+  for (const auto& machine : copy) machine->kill(sim::Machine::Kill::process_exit);
+  other_s3.kill(sim::Machine::Kill::process_exit);
+}
+
+TEST_F(StoreSafety, ReadOnlyCluster_ReadsAndChangesNothing) {
+  create_tiered({"n2"});
+  read_only = true;
+  (void)back_up();
+  const auto before = bucket.objects;
+  produce(60);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
+  sim.run_for(1min);
+  EXPECT_EQ(bucket.objects, before);
+}
+
+TEST_F(StoreSafety, DefaultSettings_DeleteWithinAMinuteButNotAtOnce) {
+  create_tiered({"n2"});
+  pulse = 0s;
+  (void)back_up();
+  sim.run_for(1min);
+  ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
+  sim.run_for(20s);
+  EXPECT_THAT(objects(), Not(IsEmpty()));
+  sim.run_for(30s);
+  EXPECT_THAT(objects(), IsEmpty());
+}
+
+TEST_F(StoreSafety, OwnerLosesItsStoreSetting_AnotherNodeTakesThePartition) {
+  for (const std::vector<std::string>& nodes :
+       {std::vector<std::string>{"n2"}, {"n2", "n3", "n4"}}) {
+    sent.clear();
+    create_tiered(nodes);
+    without_store = 2;
+    restart(2);
+    sim.run_for(1min);
+    EXPECT_NE(row().owner_node, "n2");
+    EXPECT_THAT(troubles(), Contains(StartsWith("n2 store mismatch:")));
+    EXPECT_EQ(consume_all(*this, 1, topic), sent);
+    without_store = 0;
+    restart(2);
+    ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
+    sim.run_for(20s);
+  }
+}
+
+TEST_F(StoreSafety, OneNodeIsLeftOnTheOldBucket_NoMessageIsOnlyThere) {
+  for (const int left : {2, 3}) {
+    sent.clear();
+    create_tiered({cat('n', left)});
+    for (int i = 1; i <= 4; ++i) kill(i);
+    for (const auto& [key, bytes] : std::map(bucket.objects)) bucket.objects["old/" + key] = bytes;
+    on_old_store = left;
+    start_all();
+    produce(60);
+    sim.run_for(1min);
+    EXPECT_THAT(troubles(), Contains(HasSubstr("store mismatch:")));
+    on_old_store = 0;
+    kill(left);
+    std::erase_if(bucket.objects,
+                  [](const auto& object) { return object.first.starts_with("old/"); });
+    start(left);
+    sim.run_for(1min);
+    EXPECT_EQ(consume_all(*this, 1, topic), sent);
+    ASSERT_TRUE(on(1, store().claim()));
+    ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
+    sim.run_for(20s);
+  }
+}
+
+TEST_F(StoreSafety, EveryDiskIsLost_ANewClusterAdoptsTheTopic) {
+  create_tiered({"n2", "n3", "n4"});
+  ASSERT_TRUE(on(1, broker(1).put_schema({"t", topic.incarnation, 1, "true"})));
+  const std::size_t acked = consume_all(*this, 1, topic).size();
+  produce(60);
+  sim.run_for(10s);
+  const Offset uploaded = row().remote.end;
+  restore(Backup(4));
+  sim.run_for(10s);
+
+  const operations::StoredTopic found = adopt(true).value().topic.value();
+  EXPECT_EQ(std::pair(found.name, found.outcome),
+            std::pair(std::string("t"), std::string("adoptable")));
+  EXPECT_EQ(found.partitions.at(0).offsets.to, uploaded);
+  EXPECT_FALSE(broker(1).view()->topics.contains("t"));
+  EXPECT_EQ(adopt(false).value().topic.value().outcome, "adopted");
+  EXPECT_EQ(adopt(false).value().topic.value().outcome, "present");
+  const metastore::TopicRowPtr adopted = broker(1).view()->topics.get("t");
+  EXPECT_EQ(adopted->topic.replication_factor, 3u);
+  EXPECT_THAT(adopted->schemas, SizeIs(1));
+  produce(60);
+  EXPECT_THAT(payload_at(uploaded), StartsWith("m170x"));
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value() - acked + 60));
+  EXPECT_GT(row().remote.end, uploaded);
+  EXPECT_THAT(troubles(), IsEmpty());
+}
+
+TEST_F(StoreSafety, AdoptionWhileTheWriterObjectChanges_IsRefused) {
+  create_tiered({"n2"});
+  const std::string key = tiering::writer_key(broker(1).view()->store_id);
+  restore(Backup(4));
+  sim.run_for(10s);
+  sim.after(1s, sim::kWorld, "pulse",
+            [&](bool) { bucket.objects[key] = tiering::encode_pulse({1000, 7}); });
+  EXPECT_THAT(adopt(false).error().text(), HasSubstr("another cluster is writing"));
+  EXPECT_EQ(broker(1).view()->store_id, 0u);
+}
+
+TEST_F(StoreSafety, LifecycleRule_KeepsTheSegmentsThatItWouldDeleteTooEarly) {
+  create_on({"n2"});
+  bucket.expiration = R"(expiry-date="Fri, 01 Jan 2100 00:00:00 GMT", rule-id="tidy")";
+  ASSERT_TRUE(alter(1000, 0));
+  produce(80);
+  EXPECT_THAT(local(2), SizeIs(objects().size() + 1));
+  EXPECT_THAT(troubles(), Contains(HasSubstr("\"tidy\" will delete it on 2100-01-01")));
+  ASSERT_TRUE(alter({}, 86'400'000));
+  sim.run_for(1min);
+  EXPECT_THAT(local(2), SizeIs(1));
+}
+
+TEST_F(StoreSafety, DeletionsAreRefusedForGood_TheAttemptsBecomeRare) {
+  create_tiered({"n2"});
+  bucket.faults.keeps = true;
+  ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
+  sim.run_for(3min);
+  const std::uint64_t before = bucket.requests.list;
+  sim.run_for(10min);
+  EXPECT_EQ(bucket.requests.list - before, 2u);
+}
+
+TEST_F(StoreSafety, SeveralObjectsAreLost_OneCommandGivesThemUp) {
+  create_tiered({"n2"});
+  const std::vector<std::string> all = objects();
+  const Offset end = segment_of(all[2]).end;
+  for (std::size_t n = 0; n < 3; ++n) bucket.objects.erase(all[n]);
+  restart(2);
+  sim.run_for(5s);
+  EXPECT_THAT(consume_once(*this, 1, topic).error().text(),
+              HasSubstr(cat("offsets 0 to ", end.value() - 1)));
+  EXPECT_THAT(on(1, store().give_up(id, {}, true)).value(), SizeIs(1));
+  EXPECT_FALSE(consume_once(*this, 1, topic));
+  ASSERT_TRUE(on(1, store().give_up(id, {}, false)));
+  sim.run_for(5s);
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(sent.size() - end.value()));
+}
+
+TEST_F(StoreSafety, StoreRefuses_ClientsLearnTheCauseButNotItsAddress) {
+  create_tiered({"n2"});
+  bucket.faults.denied = true;
+  const std::string text = consume_once(*this, 1, topic).error().text();
+  EXPECT_THAT(text, HasSubstr("permission is denied"));
+  EXPECT_THAT(text, Not(HasSubstr("s3")));
+  sim.run_for(5s);
+  EXPECT_THAT(troubles(), Contains(StartsWith("n2 object store: permission is denied")));
+  EXPECT_EQ(row().owner_node, "n2") << "the store fails for all nodes alike";
+}
+
+}  // namespace
+}  // namespace narad::node
