@@ -110,7 +110,7 @@ TEST(S3Store, ExpiryRule_IsReportedWithItsDay) {
   EXPECT_FALSE(expiry("NotImplemented"));
   EXPECT_EQ(
       expiry(R"(expiry-date="Thu, 23 Dec 2027 00:00:00 GMT", rule-id="a%20b")").value().text(),
-      "the bucket's rule \"a b\" will delete it on 2027-12-23");
+      "the bucket's lifecycle rule \"a b\" will delete it on 2027-12-23");
   EXPECT_EQ(expiry(R"(expiry-date="soon")").value().at, UnixMillis(0));
 }
 

@@ -30,7 +30,7 @@ struct Content {
 struct Expiry {
   UnixMillis at{0};  // 0 if the store's date cannot be read
   std::string rule;
-  // Returns a clause such as: the bucket's rule "tidy" will delete it on 2027-01-02.
+  // Returns a clause such as: the bucket's lifecycle rule "tidy" will delete it on 2027-01-02.
   std::string text() const;
 };
 

@@ -52,13 +52,15 @@ Error for_clients(const Error& error) {
   std::string_view cause =
       std::string_view(text).substr(text.find(kStoreErrorMark) + kStoreErrorMark.size());
   cause.remove_prefix(std::min(cause.find(": "), cause.size() - 2) + 2);
+  const std::size_t status = cause.find(" (HTTP ");
+  const std::string http = status == cause.npos ? "" : cat(cause.substr(status, 10), ')');
   cause = cause.substr(0, std::min(cause.find(" ("), cause.find("; ")));
   // The cause of a directory's error begins with a path.
   if (cause.find('/') != cause.npos)
     cause.remove_prefix(std::min(cause.rfind(": "), cause.size() - 2) + 2);
   const bool is_clean = !cause.empty() && cause.find('/') == cause.npos;
   return store_failure(
-      cat(is_clean ? cause : "a request failed", "; the node's log has the details"));
+      cat(is_clean ? cause : "a request failed", http, "; the node's log has the details"));
 }
 
 Result<void> ClusterStore::check_writable() const {

@@ -124,7 +124,10 @@ TEST_F(TieredNodes, RetentionOfAQuietPartition_EndsInTheStoreAndOnEveryReplica) 
   EXPECT_THAT(consume_all(*this, 1, topic), IsEmpty());
   for (int node = 2; node <= 4; ++node)
     EXPECT_EQ(oldest_stored(machine(node), topic), sent.size()) << node;
-  for (const auto& [key, bytes] : bucket.objects) EXPECT_TRUE(key.ends_with("/marker")) << key;
+  std::vector<std::string> names;
+  names.reserve(bucket.objects.size());
+  for (const auto& [key, bytes] : bucket.objects) names.push_back(key.substr(key.rfind('/') + 1));
+  EXPECT_THAT(names, ::testing::UnorderedElementsAre("marker", "writer", "manifest.ndjson"));
 }
 
 }  // namespace

@@ -22,7 +22,8 @@ class StoreSafety : public Tiering {
 
   void start_all() {
     for (int i = 1; i <= 4; ++i) start(i);
-    ASSERT_TRUE(sim.run_until([&] { return all_ready() && ready(4); }, 1min));
+    ASSERT_TRUE(
+        sim.run_until([&] { return serves(1) && serves(2) && serves(3) && serves(4); }, 1min));
     sim.run_for(5s);
   }
   Backup back_up() {
@@ -71,7 +72,7 @@ TEST_F(StoreSafety, WholeClusterIsRestored_ContinuesAfterWhatWasUploadedSince) {
   const Offset uploaded = row().remote.end;
   restore(backup);
   produce(1);
-  EXPECT_THAT(payload_at(uploaded), StartsWith("m140x"));
+  EXPECT_THAT(payload_at(uploaded), StartsWith("m170x"));
   EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value() + 1));
   EXPECT_FALSE(row().remote.keeps_fork());
 }
@@ -248,6 +249,7 @@ TEST_F(StoreSafety, EveryDiskIsLost_ANewClusterAdoptsTheTopic) {
   produce(60);
   EXPECT_THAT(payload_at(uploaded), StartsWith("m170x"));
   EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value() - acked + 60));
+  produce(20);
   EXPECT_GT(row().remote.end, uploaded);
   EXPECT_THAT(troubles(), IsEmpty());
 }

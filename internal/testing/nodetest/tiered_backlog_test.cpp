@@ -21,6 +21,7 @@ class TieredBacklog : public FourNodes {
     config.tiering.access_key_id = settings.access_key_id;
     config.tiering.secret_access_key = settings.secret_access_key;
     config.tiering.roll_after = 10s;
+    config.timing.tiering_pulse = 1s;
   }
   void SetUp() override {
     FourNodes::SetUp();

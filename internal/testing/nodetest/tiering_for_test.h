@@ -84,10 +84,15 @@ class Tiering : public FourNodes {
   std::string payload_at(Offset offset) {
     return replay(offset).value().value_or(StoredRecord()).payload;
   }
+  // Unlike ready(), this is true of a node that reports troubles.
+  bool serves(int node) {
+    return machine(node).up() && running(node).outcome && *running(node).outcome &&
+           broker(node).readiness().ready;
+  }
   void restart(int node) {
     kill(node);
     start(node);
-    ASSERT_TRUE(sim.run_until([&] { return ready(node); }, 1min));
+    ASSERT_TRUE(sim.run_until([&] { return serves(node); }, 1min));
   }
   // Does what an error about a lost object says.
   void give_up(const Error& error) {

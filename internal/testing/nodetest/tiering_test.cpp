@@ -306,7 +306,7 @@ TEST_F(Tiering, Retention_RemovesObjectsAndOrphansAlsoAfterAnOutage) {
 TEST_F(Tiering, Retention_KeepsTheYoungerObjects) {
   create_tiered({"n2"});
   const Offset old_end(sent.size());
-  sim.run_for(2min);
+  sim.run_for(11min);  // which seals the active segment
   produce(80);
   ASSERT_TRUE(alter({}, 60'000));
   sim.run_for(10s);
