@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "pkg/objstore/credentials.h"
-#include "pkg/objstore/store.h"
+#include "pkg/objstore/keys.h"
 
 namespace narad::objstore {
 

@@ -1,13 +1,6 @@
 #include "pkg/objstore/store.h"
 
-#include "pkg/base/text.h"
-
 namespace narad::objstore {
-
-std::string Expiry::text() const {
-  return cat("the bucket's lifecycle rule \"", rule, "\" will delete it",
-             at == UnixMillis(0) ? "" : cat(" on ", format_rfc3339(at).substr(0, 10)));
-}
 
 Task<Result<std::uint64_t>> Store::size_of(std::string key) {
   NARAD_CO_TRY(const Head found, co_await head(std::move(key)));

@@ -15,7 +15,6 @@
 #include <string>
 
 #include "pkg/async/task.h"
-#include "pkg/base/ids.h"
 #include "pkg/objstore/keys.h"
 #include "pkg/objstore/sha256.h"
 
@@ -24,14 +23,6 @@ namespace narad::objstore {
 struct Content {
   std::shared_ptr<const std::string> bytes;  // not null
   Sha256 sha256;                             // of `bytes`; the caller computes it off the loop
-};
-
-// A rule of the bucket that will delete an object.
-struct Expiry {
-  UnixMillis at{0};  // 0 if the store's date cannot be read
-  std::string rule;
-  // Returns a clause such as: the bucket's lifecycle rule "tidy" will delete it on 2027-01-02.
-  std::string text() const;
 };
 
 struct Head {

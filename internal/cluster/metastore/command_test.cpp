@@ -137,7 +137,10 @@ std::vector<Command> one_of_each() {
       handed_over,
       PulseStore{4, 5, 0xab, true, "second_writer"},
       ClaimStore{0xab, 0xcd},
-      AdoptTopic{tiered, {remote, {}, {}}}};
+      AdoptTopic{tiered,
+                 {remote,
+                  {.fork_from = Offset(3), .fork_to = Offset(9), .fork_released = true},
+                  {.acked = Offset(7)}}}};
 }
 
 TEST(Command, Encoding_RoundTrips) {

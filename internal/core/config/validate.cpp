@@ -218,8 +218,6 @@ void validate_s3_store(const Config& c, Problems& problems) {
         "setting");
   }
   if (c.tiering.instance_role) {
-    if (const auto service = objstore::parse_metadata_service(all.metadata_service); !service)
-      problems.push_back(cat("tiering.metadata_endpoint: ", service.error().text()));
     if (!all.credentials_file.empty())
       problems.emplace_back(
           "tiering.instance_role: cannot be combined with tiering.credentials_file");
@@ -237,6 +235,8 @@ void validate_s3_store(const Config& c, Problems& problems) {
 
 void validate_tiering(const Config& c, Problems& problems) {
   const Config::Tiering& t = c.tiering;
+  if (const auto service = objstore::parse_metadata_service(c.tiering.metadata_endpoint); !service)
+    problems.push_back(cat("tiering.metadata_endpoint: ", service.error().text()));
   if (t.cache_bytes < 32u << 20) {
     problems.emplace_back("tiering.cache_bytes: must be at least 33554432 (32 MiB)");
   }

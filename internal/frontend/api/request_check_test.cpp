@@ -212,7 +212,9 @@ TEST(RequestCheck, HarmlessParameter_IsNamedByEveryRoute) {
     const std::string line = example_request(route.pattern);
     const std::string limit = line == "GET /v1/backlog" ? "&limit=0" : "";  // it has no source
     const bool strict = line == "POST /v1/topics/t/purge" || line == "POST /v1/topics/t/redrives" ||
-                        line == "POST /v1/cluster/import";
+                        line == "POST /v1/cluster/import" ||
+                        line.starts_with("POST /v1/cluster/store/") || line.ends_with("/give-up") ||
+                        line.ends_with("/release-fork");
     const auto response =
         f.send(cat(line, "?trace_id=1", strict ? "" : "&_=2", "&trace_id=3", limit));
     EXPECT_EQ(response.headers.get(kIgnoredParametersHeader), strict ? "trace_id" : "trace_id, _")

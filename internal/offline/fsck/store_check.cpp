@@ -6,10 +6,10 @@
 
 #include "internal/offline/fsck/object_check.h"
 #include "internal/storage/tiering/format/chain.h"
-#include "internal/storage/tiering/format/record_digest.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/env/env.h"
+#include "pkg/seglog/record_digest.h"
 
 namespace narad::fsck {
 namespace {
@@ -258,7 +258,8 @@ class ObjectsCheck {
     const tiering::Chunk chunk = index.value().chunks[index.value().chunk_of(offset)];
     NARAD_CO_TRY(const std::string bytes, co_await store_.get(key, {chunk.at, chunk.bytes}));
     report_.counters.bytes_read += stored.size() + bytes.size();
-    co_return tiering::digest_in_chunk(as_bytes(bytes), segment.log, chunk, offset);
+    co_return seglog::digest_in_frames(as_bytes(bytes), segment.log, {chunk.base, chunk.end},
+                                       offset);
   }
 
   // Compares each object with the earlier one that reaches furthest.

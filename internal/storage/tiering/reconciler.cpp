@@ -4,8 +4,8 @@
 
 #include "internal/core/model/store_errors.h"
 #include "internal/storage/tiering/context.h"
-#include "internal/storage/tiering/format/record_digest.h"
 #include "pkg/async/timeout.h"
+#include "pkg/seglog/record_digest.h"
 
 namespace narad::tiering {
 namespace {
@@ -98,7 +98,7 @@ class Comparison {
     NARAD_CO_TRY(const ReadBatch batch, co_await log_->read(offset, 1, 0));
     if (batch.records.empty() || batch.records.front().offset != offset) co_return Digest();
     const StoredRecord& record = batch.records.front();
-    co_return Digest(record_digest(record.commit_time, record.key, record.payload));
+    co_return Digest(seglog::record_digest(record.commit_time, record.key, record.payload));
   }
 
   Task<Result<Digest>> digest_in(RemoteSegment object, Offset offset) {
@@ -119,7 +119,7 @@ class Comparison {
     auto bytes = co_await context_.store.get_chunk(place_.prefix(), object, chunk);
     if (!bytes) co_return bytes.error();
     auto job = [bytes = std::move(bytes).value(), log = object.log, chunk, offset] {
-      return digest_in_chunk(as_bytes(bytes), log, chunk, offset);
+      return seglog::digest_in_frames(as_bytes(bytes), log, {chunk.base, chunk.end}, offset);
     };
     co_return co_await blocking(context_.env, "tiering: compare a record", std::move(job));
   }

@@ -307,5 +307,7 @@ void World::heal() {
     disk.faults = sim::FsFaults{};
     if (machine->up() && machine->paused()) machine->resume();
   }
+  for (const int node : store_ ? store_->correct_settings() : std::vector<int>())
+    apply({0, "kill9", node, 0});
 }
 }  // namespace narad::simtest

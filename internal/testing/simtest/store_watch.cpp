@@ -66,9 +66,7 @@ bool StoreWatch::apply(const sim::Fault& fault) {
     return true;
   }
   if (fault.kind == "store_setting") {
-    wrong_stores_.erase(fault.node);
-    if (fault.number != 0)
-      wrong_stores_[fault.node] = fault.number == 1 ? "" : settings().store + "/other";
+    wrong_stores_[fault.node] = fault.number == 1 ? "" : settings().store + "/other";
     return true;
   }
   if (store_switches().contains(fault.kind))
@@ -83,6 +81,12 @@ void StoreWatch::misconfigure(int node, Config& config) const {
   config.tiering.store = wrong->second;
   reach_.hit(wrong->second.empty() ? "tiering: node without the store"
                                    : "tiering: node with another store");
+}
+
+std::vector<int> StoreWatch::correct_settings() {
+  std::vector<int> nodes;
+  for (const auto& [node, store] : std::exchange(wrong_stores_, {})) nodes.push_back(node);
+  return nodes;
 }
 
 // A copy of the cluster renews the writer object as this cluster does.

@@ -37,6 +37,8 @@ class StoreWatch {
   }
   // Makes a node's configuration wrong, if a fault says so.
   void misconfigure(int node, Config& config) const;
+  // Corrects the configurations, and returns the nodes that need a restart.
+  std::vector<int> correct_settings();
   // Returns what an operator would propose to end the cluster's doubt about the store, if it has
   // one.
   std::optional<metastore::ClaimStore> claim() const;

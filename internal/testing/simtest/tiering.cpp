@@ -29,17 +29,14 @@ sim::Plan tiering_plan_of(std::uint64_t seed) {
   shape.faults_max = 6;
   shape.kinds = StoreWatch::fault_kinds();
   std::vector<sim::Fault> added = sim::draw_plan(shape, sim::derive(seed, "store faults")).faults;
-  // An operator restarts a node without the store or with another one, and later corrects that.
+  // An operator restarts a node without the store or with another one, until the faults end.
   if (const std::uint64_t slip = sim::derive(seed, "store setting"); slip % 3 == 0) {
     const int node = static_cast<int>(slip / 3 % 3);
     const auto from =
         static_cast<std::int64_t>(slip / 9 % static_cast<std::uint64_t>(shape.duration_ms / 3));
-    const std::int64_t to = shape.duration_ms - 500;
     added.insert(added.end(),
                  {{from, "store_setting", node, static_cast<std::int64_t>(1 + slip / 7 % 2)},
-                  {from, "kill9", node, 0},
-                  {to, "store_setting", node, 0},
-                  {to, "kill9", node, 0}});
+                  {from, "kill9", node, 0}});
   }
   for (const sim::Fault& fault : added) {
     plan.faults.insert(std::ranges::upper_bound(plan.faults, fault.at_ms, {}, &sim::Fault::at_ms),
