@@ -106,6 +106,7 @@ CommandSpec doctor_command() {
               "does not write to it.\n"
               "- store_writer: another cluster may write to the object store, so no object is "
               "deleted.\n"
+              "- store_object_lost: a read has found an object missing or damaged.\n"
               "- store_fork: the object store has another history of a partition.\n"
               "- store_expiry_rule: a lifecycle rule of the bucket deletes objects.\n"
               "- expiring_messages: an unacked message has used 80 % of its retention.\n"

@@ -431,6 +431,7 @@ CommandSpec safe_to_stop_command() {
               "Run this before you restart a node. A node is not safe to stop if:\n\n"
               "- it has the only copy of a partition with messages,\n"
               "- a replicated partition would have fewer than min_in_sync replicas without it,\n"
+              "- no other node can use the object store of tiered topics,\n"
               "- it is the source or destination of a move,\n"
               "- it has accepted messages that have not reached their partitions yet, or\n"
               "- the cluster would lose its quorum without the node's vote.\n\n"

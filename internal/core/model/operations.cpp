@@ -64,6 +64,8 @@ std::string_view to_string(StopRule rule) {
       return "owns_partitions";
     case StopRule::min_in_sync:
       return "min_in_sync";
+    case StopRule::object_store:
+      return "object_store";
     case StopRule::move_source:
       return "move_source";
     case StopRule::move_target:

@@ -119,11 +119,12 @@ enum class StopRule : std::uint8_t {
   no_live_majority,  // at most half of the voters would be reachable
   unreachable,       // the contents of its ingress WAL are unknown
   min_in_sync,       // a replicated partition could not commit without it
+  object_store,      // no other member can use the object store
 };
 inline constexpr std::array kStopRules{StopRule::owns_partitions,  StopRule::move_source,
                                        StopRule::move_target,      StopRule::ingress_backlog,
                                        StopRule::no_live_majority, StopRule::unreachable,
-                                       StopRule::min_in_sync};
+                                       StopRule::min_in_sync,      StopRule::object_store};
 std::string_view to_string(StopRule rule);
 
 struct StopReason {

@@ -57,6 +57,9 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
       "Stop every copy of the cluster, or set tiering.read_only there. Then run narad cluster "
       "store "
       "claim."}},
+    {"store object:",
+     {Severity::critical, "store_object_lost", "Consumers wait at objects that cannot be read.",
+      "Restore the objects that the node's log names, or run narad cluster store give-up."}},
     {"store fork:",
      {Severity::critical, "store_fork",
       "The object store has messages of another history, which no consumer gets.",

@@ -21,6 +21,9 @@ Task<Result<tiering::Place>> current_place(tiering::Context& context, TopicParti
 Task<Result<void>> StoreAdmin::claim() {
   const std::uint64_t id = context_.metastore.view()->store_id;
   if (id == 0) co_return Error(Errc::conflict, "this cluster has never used an object store");
+  if (context_.options.read_only)
+    co_return Error(Errc::conflict,
+                    "tiering.read_only is set, so this node cannot claim the store");
   NARAD_CO_TRY(co_await context_.store.check_now());
   NARAD_CO_TRY(const tiering::Pulse pulse, co_await context_.store.read_pulse(id));
   metastore::Command command = metastore::ClaimStore{id, pulse.token};

@@ -42,6 +42,7 @@ class StopCheck {
     check_messages();
     check_votes();
     check_replicas();
+    check_store();
     const Member& own = *state_.members.find(node_);
     if (own.held() && verdict_.safe()) verdict_.held_until = own.held_until();
     return std::move(verdict_);
@@ -103,6 +104,24 @@ class StopCheck {
     report(always_needed_,
            "The topic's min_in_sync equals its replication factor: lower it with narad topic edit, "
            "or accept the pause");
+  }
+
+  void check_store() {
+    if (!state_.members.find(node_)->store_fault.empty()) return;
+    std::vector<std::string> faulty;
+    bool another_works = false;
+    state_.members.for_each([&](const std::shared_ptr<const Member>& m) {
+      if (m->id == node_ || !trouble_with(m->id).empty()) return;
+      if (m->store_fault.empty() || m->store_fault == store_fault::kReadOnly) {
+        another_works = true;
+      } else {
+        faulty.push_back(m->id);
+      }
+    });
+    if (another_works || faulty.empty()) return;
+    add_reason(StopRule::object_store,
+               cat(joined(faulty), " cannot use the object store, so without ", node_,
+                   " no tiered message could be read. See narad cluster doctor"));
   }
 
   void check_partitions() {

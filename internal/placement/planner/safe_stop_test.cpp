@@ -47,6 +47,20 @@ TEST(SafeStop, OneOfThreeWithNothingOnIt_MayBeStopped) {
   EXPECT_EQ(t.check("n2").node, "n2");
 }
 
+TEST(SafeStop, LastMemberWithTheObjectStore_MayNotBeStopped) {
+  Quiet t(3);
+  const auto lose_store = [&](const std::string& id) {
+    metastore::Member member = t.member(id);
+    member.store_fault = store_fault::kUnusable;
+    t.state.members.put(std::make_shared<const metastore::Member>(std::move(member)));
+  };
+  lose_store("n3");
+  EXPECT_THAT(t.rules("n1"), IsEmpty());
+  lose_store("n2");
+  EXPECT_THAT(t.rules("n1"), ElementsAre("object_store"));
+  EXPECT_THAT(t.rules("n2"), IsEmpty());
+}
+
 TEST(SafeStop, MessagesThatNobodyElseHas_AreNamed) {
   Quiet t(3);
   t.topic("a", "n2");

@@ -11,7 +11,6 @@ namespace narad::tiering {
 namespace {
 
 constexpr Nanos kMarkerValid = std::chrono::seconds(10);
-constexpr Nanos kExpiryRuleRemembered = std::chrono::minutes(15);  // longer than any retry pause
 // The text of such an error is "ACTION AND ADDRESS: CAUSE (DETAILS); ADVICE".
 constexpr ErrorReason kNamesStore{"names_store"};
 
@@ -106,7 +105,8 @@ Task<Result<void>> ClusterStore::check() {
   co_return store_failure(
       cat("cannot use ", store_->name(), ": it is not this cluster's store (it lacks ", key,
           "); give every node the same tiering.store, and share and mount a directory"))
-      .with_reason(kNamesStore);
+      .with_reason(kNamesStore)
+      .with_reason(kForeignStore);
 }
 
 Task<Result<void>> ClusterStore::check_now() {
@@ -134,12 +134,16 @@ Task<Result<objstore::Head>> ClusterStore::head(std::string key) {
                    {"rule", found.expiry->text()});
   }
   expiry_rule_ = cat("the store says of an object that ", found.expiry->text());
-  expiry_rule_until_ = env_.clock.mono() + kExpiryRuleRemembered;
+  expiring_key_ = key;
   co_return found;
 }
 
-std::string ClusterStore::expiry_rule() const {
-  return env_.clock.mono() < expiry_rule_until_ ? expiry_rule_ : "";
+Task<void> ClusterStore::recheck_expiry_rule() {
+  if (expiry_rule_.empty()) co_return;
+  const std::string key = expiring_key_;
+  const auto found = co_await head(key);
+  const bool has_ended = found ? !found.value().expiry : found.error().code() == Errc::not_found;
+  if (has_ended && key == expiring_key_) expiry_rule_.clear();
 }
 
 Task<Result<std::uint64_t>> ClusterStore::size_of(std::string key) {
@@ -240,7 +244,8 @@ Error ClusterStore::loss_error(const std::string& prefix, OffsetSpan offsets,
   return store_failure(cat(why, ". Restore it, or give up offsets ", offsets.from, " to ",
                            offsets.to.value() - 1,
                            " with narad cluster store give-up, or by creating an empty object ",
-                           prefix, name_of({offsets.from, offsets.to}), " in the store"));
+                           prefix, name_of({offsets.from, offsets.to}), " in the store"))
+      .with_reason(kObjectLost);
 }
 
 }  // namespace narad::tiering

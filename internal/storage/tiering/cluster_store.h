@@ -19,6 +19,9 @@ class Registry;
 
 namespace narad::tiering {
 
+inline constexpr ErrorReason kForeignStore{"foreign_store"};  // see ClusterStore::check()
+inline constexpr ErrorReason kObjectLost{"object_lost"};      // see ClusterStore::loss_error()
+
 class ClusterStore {
  public:
   // `store` is null on a node without tiering.store, where every request fails.
@@ -45,8 +48,10 @@ class ClusterStore {
 
   // Returns a Pulse without a serial if the object is missing, and data_loss if it is damaged.
   Task<Result<Pulse>> read_pulse(std::uint64_t store_id);
-  // Describes a rule of the bucket that was announced lately, or returns an empty string.
-  std::string expiry_rule() const;
+  // Describes a rule of the bucket that was announced for an object, or returns an empty string.
+  const std::string& expiry_rule() const { return expiry_rule_; }
+  // Forgets the rule if it no longer applies to that object.
+  Task<void> recheck_expiry_rule();
 
   // Lists a partition's segments that begin at or after `from`.
   Task<Result<std::vector<RemoteSegment>>> list_segments(std::string prefix, Offset from);
@@ -74,7 +79,7 @@ class ClusterStore {
   const bool read_only_;
   std::optional<Nanos> checked_at_;
   std::string expiry_rule_;
-  Nanos expiry_rule_until_{0};
+  std::string expiring_key_;
 };
 
 // Returns the error without the store's address, for those who are not its operators.

@@ -68,6 +68,16 @@ Task<Result<void>> Context::remove_below(Place place, Offset end) {
   co_return removed;
 }
 
+std::vector<std::string> Context::with_lost_objects() {
+  std::erase_if(lost_at_, [&](const auto& entry) {
+    return env.clock.mono() - entry.second > std::chrono::minutes(1);
+  });
+  std::vector<std::string> partitions;
+  partitions.reserve(lost_at_.size());
+  for (const auto& [partition, at] : lost_at_) partitions.push_back(partition);
+  return partitions;
+}
+
 void Context::report_attempt(const char* work, std::string_view subject,
                              const Result<void>& outcome) {
   report(work, subject, outcome);
@@ -78,6 +88,7 @@ void Context::report_attempt(const char* work, std::string_view subject,
 
 void Context::report(const char* work, std::string_view subject, const Result<void>& outcome) {
   if (outcome || is_store_fetching(outcome.error())) return;
+  if (outcome.error().has(kObjectLost)) lost_at_[std::string(subject)] = env.clock.mono();
   const Errc code = outcome.error().code();
   const bool outdated = code == Errc::conflict || code == Errc::not_owner || code == Errc::gone ||
                         code == Errc::not_found;

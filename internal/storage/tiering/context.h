@@ -58,6 +58,8 @@ struct Context {
   void report(const char* work, std::string_view subject, const Result<void>& outcome);
   // Like report(), for work that should pause while the store refuses it.
   void report_attempt(const char* work, std::string_view subject, const Result<void>& outcome);
+  // Returns the partitions for which a missing or damaged object was reported in the last minute.
+  std::vector<std::string> with_lost_objects();
   bool is_paused(const char* work, std::string_view subject) const {
     return pauses.paused(work, subject, env.clock.mono());
   }
@@ -66,6 +68,7 @@ struct Context {
   metastore::Selection tiered_{[](const Topic& topic, const Assignment& row) {
     return row.remote.active() || topic.tiered();
   }};
+  std::map<std::string, Nanos> lost_at_;  // by partition
   bool caught_up_ = false;
   std::map<std::string_view, Nanos> quiet_until_;
 };

@@ -52,6 +52,10 @@ Task<Result<void>> Keeper::visit(Place place) {
     co_return co_await search(std::move(place));
   }
   if (!place.row().used) {
+    // Only a topic with a remote log gets a manifest.
+    if (place.owned && !remote.active() && place.id.partition == PartitionId(0) &&
+        context_.writer.may_publish())
+      co_return co_await context_.record(place, remote);
     // A partition that was reset from the store has records before its first commit.
     if (!place.owned || remote.end == Offset(0)) co_return ok();
     NARAD_CO_TRY(const storage::Pin pin,

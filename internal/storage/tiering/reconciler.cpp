@@ -1,6 +1,7 @@
 #include "internal/storage/tiering/reconciler.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "internal/core/model/store_errors.h"
 #include "internal/storage/tiering/context.h"
@@ -14,16 +15,32 @@ constexpr int kDamagedReadsMax = 4;
 
 using Digest = std::optional<std::uint64_t>;  // unset if the record cannot be read
 
-// One comparison of an open partition with the objects that end after its remote log.
+// Returns the objects that have retained offsets, and are not in the chain.
+std::vector<RemoteSegment> strays_among(const RemoteLog& remote,
+                                        std::vector<RemoteSegment> listed) {
+  const Chain chain = chain_of(remote, listed);
+  std::erase_if(listed, [&](const RemoteSegment& s) {
+    if (s.given_up() || s.end <= remote.start) return true;
+    const RemoteSegment* own = chain.find(Offset(s.end.value() - 1));
+    return s.end <= remote.end && (own == nullptr || *own == s);
+  });
+  return listed;
+}
+
+// One comparison of an open partition with the objects outside its chain.
 class Comparison {
  public:
   Comparison(Context& context, Place place, std::shared_ptr<Partition> log,
-             std::vector<RemoteSegment> later)
+             const std::vector<RemoteSegment>& listed)
       : context_(context),
         place_(std::move(place)),
         log_(std::move(log)),
-        later_(std::move(later)),
-        end_(log_->hwm()) {}
+        end_(log_->hwm()),
+        own_(chain_of(place_.remote(), listed)),
+        strays_(strays_among(place_.remote(), listed)) {
+    std::ranges::copy_if(strays_, std::back_inserter(later_),
+                         [&](const RemoteSegment& s) { return s.end > place_.remote().end; });
+  }
 
   // Returns what the remote log should be.
   Task<Result<RemoteLog>> run() {
@@ -40,7 +57,7 @@ class Comparison {
       }
     }
     const Offset end = std::max(end_, remote.end);
-    for (const RemoteSegment& object : later_) {
+    for (const RemoteSegment& object : strays_) {
       const bool is_known = remote.fork_from <= object.base && object.end <= remote.fork_to;
       if (is_known || std::ranges::count(adopted_.segments, object) > 0) continue;
       Result<bool> is_fork = true;
@@ -48,7 +65,7 @@ class Comparison {
       if (!is_fork) co_return is_fork.error();
       if (!is_fork.value()) continue;
       remote.fork_from =
-          remote.keeps_fork() ? std::min(remote.fork_from, object.base) : object.base;
+          remote.fork_to != Offset(0) ? std::min(remote.fork_from, object.base) : object.base;
       remote.fork_to = std::max(remote.fork_to, object.end);
       remote.fork_released = false;
     }
@@ -60,6 +77,7 @@ class Comparison {
 
   // Returns the remote log with the objects that continue it, if they reach beyond the local log.
   std::optional<RemoteLog> continuation() const {
+    if (later_.empty()) return std::nullopt;
     RemoteLog remote = place_.remote();
     const Offset first = std::ranges::min(later_, {}, &RemoteSegment::base).base;
     if (!remote.active()) remote = starting_at(remote, {}, std::min(first, log_->local_oldest()));
@@ -89,12 +107,11 @@ class Comparison {
   }
 
   Task<Result<Digest>> own_digest(Offset offset) {
-    if (offset >= end_) {
-      const RemoteSegment* object = adopted_.find(offset);
+    if (offset >= end_ || offset < std::max(log_->local_oldest(), log_->oldest())) {
+      const RemoteSegment* object = (offset < place_.remote().end ? own_ : adopted_).find(offset);
       if (object == nullptr) co_return Digest();
       co_return co_await digest_in(*object, offset);
     }
-    if (offset < std::max(log_->local_oldest(), log_->oldest())) co_return Digest();
     NARAD_CO_TRY(const ReadBatch batch, co_await log_->read(offset, 1, 0));
     if (batch.records.empty() || batch.records.front().offset != offset) co_return Digest();
     const StoredRecord& record = batch.records.front();
@@ -127,8 +144,10 @@ class Comparison {
   Context& context_;
   const Place place_;
   const std::shared_ptr<Partition> log_;
-  const std::vector<RemoteSegment> later_;
   const Offset end_;  // of the local log
+  const Chain own_;
+  const std::vector<RemoteSegment> strays_;
+  std::vector<RemoteSegment> later_;  // those that end after the remote log
   Chain adopted_;
 };
 
@@ -153,6 +172,11 @@ std::shared_ptr<Reconciler::Progress> Reconciler::progress_of(const Place& place
   return known.progress;
 }
 
+bool Reconciler::is_done(const Place& place) {
+  const std::shared_ptr<Progress> progress = progress_of(place);
+  return progress->done && progress->claim == context_.metastore.view()->store_writer.excused;
+}
+
 void Reconciler::forget_gone() {
   const metastore::ViewPtr view = context_.metastore.view();
   std::erase_if(known_, [&](const auto& entry) {
@@ -168,35 +192,43 @@ void Reconciler::decide(Progress& progress, Appending appending) {
 Task<Result<void>> Reconciler::reconcile(Place place) {
   const std::shared_ptr<Progress> progress = progress_of(place);
   const auto guard = co_await progress->running.lock();
-  if (progress->done) co_return ok();
-  const Result<void> compared = co_await compare(std::move(place), progress);
-  progress->done = compared.has_value();
-  // Once the store is known to have more records, only a comparison lets commits go on.
-  if (compared || progress->appending == Appending::undecided)
-    decide(*progress, Appending::allowed);
-  co_return compared;
+  if (!progress->done) {
+    const Result<void> compared = co_await compare(place, progress, false);
+    progress->done = compared.has_value();
+    // Once the store is known to have more records, only a comparison lets commits go on.
+    if (compared || progress->appending == Appending::undecided)
+      decide(*progress, Appending::allowed);
+    if (!compared) co_return compared;
+  }
+  const std::uint64_t claim = context_.metastore.view()->store_writer.excused;
+  if (progress->claim == claim) co_return ok();
+  NARAD_CO_TRY(co_await compare(std::move(place), progress, true));
+  decide(*progress, Appending::allowed);
+  progress->claim = claim;
+  co_return ok();
 }
 
-Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> progress) {
-  NARAD_CO_TRY(const Offset from, co_await first_of_interest(context_, place));
-  NARAD_CO_TRY(auto later, co_await context_.store.list_segments(place.prefix(), from));
-  std::erase_if(
-      later, [&](const RemoteSegment& s) { return s.given_up() || s.end <= place.remote().end; });
-  if (later.empty()) co_return ok();
+// Without `all`, it lists only the end of the log.
+Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> progress, bool all) {
+  Result<Offset> from = Offset(0);
+  if (!all) from = co_await first_of_interest(context_, place);
+  if (!from) co_return from.error();
+  NARAD_CO_TRY(const auto listed,
+               co_await context_.store.list_segments(place.prefix(), from.value()));
+  const std::vector<RemoteSegment> strays = strays_among(place.remote(), listed);
+  if (strays.empty()) co_return ok();
   const storage::OpenFor purpose =
       place.row().used ? storage::OpenFor::read : storage::OpenFor::commit;
   NARAD_CO_TRY(const storage::Pin pin,
                co_await context_.partitions.open(place.id, place.row().incarnation, purpose));
-  const Offset furthest = std::ranges::max(later, {}, &RemoteSegment::end).end;
+  const Offset furthest = std::ranges::max(strays, {}, &RemoteSegment::end).end;
   decide(*progress, furthest > pin->log->view()->hwm ? Appending::refused : Appending::allowed);
   NARAD_CO_TRY(const seglog::LogViewPtr written, co_await pin->log->quiesced_view());
   const std::optional<Place> now = context_.here(place.id);
   if (!now || !now->owned || !now->same_log(place) ||
       pin->log->hwm() < std::min(furthest, written->hwm))
     co_return Error(Errc::conflict, "the partition is changing");
-  std::erase_if(later, [&](const RemoteSegment& s) { return s.end <= now->remote().end; });
-  if (later.empty()) co_return ok();
-  Comparison comparison(context_, *now, pin->log, std::move(later));
+  Comparison comparison(context_, *now, pin->log, listed);
   NARAD_CO_TRY(RemoteLog remote, co_await comparison.run());
   const RemoteLog& before = now->remote();
   // Below that level, no object is deleted.

@@ -2,7 +2,9 @@
 // Reconciler compares a partition with the store, once in each process, because the node or the
 // whole cluster may have been restored from a backup. If the store has later records of the same
 // history, the partition continues after them. Records of another history are recorded as a fork.
-// Owned by the Context; runs on the node's loop.
+// A copy of the cluster may also have uploaded offsets that the partition has passed since. So
+// after a claim of the store, every object outside the chain is compared too. Owned by the Context;
+// runs on the node's loop.
 #include <map>
 #include <memory>
 #include <optional>
@@ -21,13 +23,14 @@ class Reconciler {
   struct Progress {
     explicit Progress(Env& env) : running(env) {}
     bool done = false;
+    std::uint64_t claim = 0;  // StoreWriter::excused when it was done
     Appending appending = Appending::undecided;
     Mutex running;
   };
   Reconciler(Env& env, Context& context) : context_(context), decided_(env) {}
 
   // Nothing of the partition may be uploaded or deleted by its owner before this is true.
-  bool is_done(const Place& place) { return progress_of(place)->done; }
+  bool is_done(const Place& place);
   std::shared_ptr<Progress> progress_of(const Place& place);
   // REQUIRES: this node owns the partition.
   Task<Result<void>> reconcile(Place place);
@@ -42,7 +45,7 @@ class Reconciler {
     RaftIndex reset_id{0};
     std::shared_ptr<Progress> progress;
   };
-  Task<Result<void>> compare(Place place, std::shared_ptr<Progress> progress);
+  Task<Result<void>> compare(Place place, std::shared_ptr<Progress> progress, bool all);
   Task<void> reconcile_for_commit(Place place);
   void decide(Progress& progress, Appending appending);
 

@@ -71,6 +71,8 @@ std::vector<std::string> Service::troubles() const {
   const metastore::ViewPtr view = context.metastore.view();
   if (view->store_id == 0) return {};
   std::vector<std::string> lines = context.writer.troubles();
+  for (const std::string& partition : context.with_lost_objects())
+    lines.push_back(cat("store object: one of ", partition, " is missing or damaged"));
   parts_->forked.for_each(*view, [&](const auto& topic, PartitionId p, const Assignment& row) {
     if (row.owner_node != context.node_id()) return;
     lines.push_back(cat("store fork: the store has other messages of ", topic.topic.name, '/', p,

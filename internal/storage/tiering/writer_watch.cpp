@@ -14,6 +14,11 @@ bool is_store_error_in(const Result<void>& outcome) {
   return !outcome && is_store_error(outcome.error());
 }
 
+std::string trouble_of(const Error& error) {
+  if (!error.has(kForeignStore)) return for_clients(error).text();
+  return "store mismatch: this node's store lacks the cluster's marker";
+}
+
 bool is_alive(const metastore::Member& member) {
   return member.status == metastore::MemberStatus::alive;
 }
@@ -37,7 +42,8 @@ Task<void> WriterWatch::run() {
     if (needed_ && context_.store.configured()) {
       const Result<void> looked = co_await look();
       context_.report("writer", "the cluster", looked);
-      if (is_store_error_in(looked)) failure_ = for_clients(looked.error()).text();
+      if (is_store_error_in(looked)) failure_ = trouble_of(looked.error());
+      if (looked) co_await context_.store.recheck_expiry_rule();
       if (looked && !std::exchange(failure_, {}).empty()) context_.pauses.reset();
     }
     if (fault() != before && context_.fault_changed) context_.fault_changed();

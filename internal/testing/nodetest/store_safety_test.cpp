@@ -51,6 +51,30 @@ class StoreSafety : public Tiering {
     for (int i = 1; i <= 4; ++i) put_files(machine(i).disk(), backup.at(i - 1));
     start_all();
   }
+  // Starts the backup on a network of its own, with the same bucket.
+  void start_copy(const Backup& backup) {
+    objstore::sim::serve_on(other_s3, bucket);
+    for (int i = 1; i <= 4; ++i) {
+      copy.push_back(std::make_unique<sim::Machine>(sim, other_net, 10 + i, cat('n', i)));
+      put_files(copy.back()->disk(), backup.at(i - 1));
+      Config config = cluster_config(cat('n', i), 4);
+      configure(i, config);
+      copy.back()->boot([config, how = node_options()](Env& env) {
+        return std::make_shared<Running>(env, config, how);
+      });
+    }
+    sim.run_for(10s);
+  }
+  void stop_copy() {
+    for (const auto& machine : copy) {
+      if (machine->up()) machine->kill(sim::Machine::Kill::process_exit);
+    }
+    if (other_s3.up()) other_s3.kill(sim::Machine::Kill::process_exit);
+  }
+  void TearDown() override {
+    stop_copy();
+    Tiering::TearDown();
+  }
   std::vector<std::string> troubles() {
     std::vector<std::string> all;
     for (int i = 1; i <= 4; ++i) {
@@ -63,6 +87,10 @@ class StoreSafety : public Tiering {
   Result<operations::AdoptStep> adopt(bool dry_run) {
     return on(1, store().adopt_next({.dry_run = dry_run}));
   }
+
+  sim::SimNet other_net{sim};
+  sim::Machine other_s3{sim, other_net, 19, "s3"};
+  std::vector<std::unique_ptr<sim::Machine>> copy;
 };
 
 TEST_F(StoreSafety, WholeClusterIsRestored_ContinuesAfterWhatWasUploadedSince) {
@@ -133,20 +161,7 @@ TEST_F(StoreSafety, OldBackupIsStarted_DeletesNothingUntilAnOperatorClaimsTheSto
 TEST_F(StoreSafety, CopyRunsBesideTheCluster_NeitherDeletes) {
   create_tiered({"n2"});
   const Backup backup = back_up();
-  sim::SimNet other_net(sim);
-  std::vector<std::unique_ptr<sim::Machine>> copy;
-  sim::Machine other_s3(sim, other_net, 19, "s3");
-  objstore::sim::serve_on(other_s3, bucket);
-  for (int i = 1; i <= 4; ++i) {
-    copy.push_back(std::make_unique<sim::Machine>(sim, other_net, 10 + i, cat('n', i)));
-    put_files(copy.back()->disk(), backup.at(i - 1));
-    Config config = cluster_config(cat('n', i), 4);
-    configure(i, config);
-    copy.back()->boot([config, how = node_options()](Env& env) {
-      return std::make_shared<Running>(env, config, how);
-    });
-  }
-  sim.run_for(10s);
+  start_copy(backup);
   const std::vector<std::string> before = objects();
   Running& first = copy.front()->component<Running>();
   EXPECT_TRUE(answer_of(sim, first, first.node.broker().delete_topic("t")));
@@ -156,8 +171,33 @@ TEST_F(StoreSafety, CopyRunsBesideTheCluster_NeitherDeletes) {
   EXPECT_TRUE(on(1, broker(1).delete_topic("t")));
   sim.run_for(1min);
   EXPECT_EQ(objects(), before);
-  for (const auto& machine : copy) machine->kill(sim::Machine::Kill::process_exit);
-  other_s3.kill(sim::Machine::Kill::process_exit);
+}
+
+TEST_F(StoreSafety, CopyUploadsOffsetsThatTheClusterHasPassed_TheClaimFindsTheFork) {
+  create_tiered({"n2"});
+  const Backup backup = back_up();
+  bucket.faults.down = true;
+  start_copy(backup);
+  Running& first = copy.front()->component<Running>();
+  for (int n = 0; n < 30; ++n) {
+    const auto message = message_for(topic, id.partition, std::string(200, 'c'));
+    ASSERT_TRUE(answer_of(sim, first, first.node.broker().produce(message)));
+  }
+  produce(60);
+  // The copy uploads only after the cluster.
+  for (const auto& machine : copy) machine->pause();
+  bucket.faults.down = false;
+  sim.run_for(1min);
+  const std::size_t own = objects().size();
+  for (const auto& machine : copy) machine->resume();
+  sim.run_for(2min);
+  stop_copy();
+  ASSERT_GT(objects().size(), own);
+  ASSERT_FALSE(row().remote.keeps_fork());
+  ASSERT_TRUE(on(1, store().claim()));
+  sim.run_for(10s);
+  EXPECT_THAT(troubles(), Contains(StartsWith("n2 store fork:")));
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
 }
 
 TEST_F(StoreSafety, ReadOnlyCluster_ReadsAndChangesNothing) {
@@ -254,6 +294,18 @@ TEST_F(StoreSafety, EveryDiskIsLost_ANewClusterAdoptsTheTopic) {
   EXPECT_THAT(troubles(), IsEmpty());
 }
 
+TEST_F(StoreSafety, TieredTopicHasNoMessage_IsAdoptedToo) {
+  create_on({"n2"});
+  ASSERT_TRUE(alter(1000));
+  sim.run_for(10s);
+  restore(Backup(4));
+  sim.run_for(10s);
+  EXPECT_EQ(adopt(false).value().topic.value().outcome, "adopted");
+  produce(60);
+  EXPECT_THAT(objects(), Not(IsEmpty()));
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
 TEST_F(StoreSafety, AdoptionWhileTheWriterObjectChanges_IsRefused) {
   create_tiered({"n2"});
   const std::string key = tiering::writer_key(broker(1).view()->store_id);
@@ -275,6 +327,9 @@ TEST_F(StoreSafety, LifecycleRule_KeepsTheSegmentsThatItWouldDeleteTooEarly) {
   ASSERT_TRUE(alter({}, 86'400'000));
   sim.run_for(1min);
   EXPECT_THAT(local(2), SizeIs(1));
+  bucket.expiration.clear();
+  sim.run_for(2s);
+  EXPECT_THAT(troubles(), IsEmpty());
 }
 
 TEST_F(StoreSafety, DeletionsAreRefusedForGood_TheAttemptsBecomeRare) {
@@ -296,6 +351,7 @@ TEST_F(StoreSafety, SeveralObjectsAreLost_OneCommandGivesThemUp) {
   sim.run_for(5s);
   EXPECT_THAT(consume_once(*this, 1, topic).error().text(),
               HasSubstr(cat("offsets 0 to ", end.value() - 1)));
+  EXPECT_THAT(troubles(), Contains("n2 store object: one of t/0 is missing or damaged"));
   EXPECT_THAT(on(1, store().give_up(id, {}, true)).value(), SizeIs(1));
   EXPECT_FALSE(consume_once(*this, 1, topic));
   ASSERT_TRUE(on(1, store().give_up(id, {}, false)));

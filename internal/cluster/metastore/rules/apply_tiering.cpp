@@ -19,7 +19,10 @@ CommandResult run(State& state, RaftIndex index, const SetRemoteLog& c) {
   if (c.remote.start > c.remote.end || c.remote.empty() != (c.remote.last == 0)) {
     return invalid("the offsets and the last object of a remote log contradict each other");
   }
-  if ((!p.now->used && !old.active()) || ownership_of(*p.now) != c.ownership) {
+  // An unused partition can get an empty log, which lets its topic have a manifest.
+  const bool may_be_unused = old.active() || (state.feature_level >= kStoreWriterFeatureLevel &&
+                                              c.remote.end == Offset(0));
+  if ((!p.now->used && !may_be_unused) || ownership_of(*p.now) != c.ownership) {
     return conflict_with(p, "its owner has changed");
   }
   if (c.remote.version != old.version || c.remote.series != old.series) {
