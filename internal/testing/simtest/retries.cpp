@@ -75,6 +75,8 @@ Task<void> App::make_retry_topics() {
   co_await make_topic(kRetryTopics[1], 1, retries);
 }
 
+constexpr Nanos kCutMax = std::chrono::seconds(3);  // of the links in this scenario
+
 // Every call names its partition and does not wait, so a lost response shows as an error. Outside
 // the drain it asks one partition, and prefers those of this node, whose responses cannot be lost.
 Task<bool> App::consume_and_fail(Rng& random, Topic topic, bool drain) {
@@ -97,6 +99,12 @@ Task<bool> App::consume_and_fail(Rng& random, Topic topic, bool drain) {
     const World::Moment asked = world_.moment();
     const std::uint64_t call = oracle.consume_began(topic.name);
     auto got = co_await node_.broker().consume(std::move(request));
+    if (!got && got.error().code() == Errc::unreachable) {
+      // A request that waits in a cut link still arrives, although its caller has given up.
+      world_.sim_.after(kCutMax, sim::kWorld, "abandoned consume",
+                        [&oracle, call](bool) { oracle.consume_ended(call, false); });
+      continue;
+    }
     if (!got) {
       oracle.consume_ended(call, local && is_local());
       continue;
