@@ -278,7 +278,7 @@ std::string ReplicaWatch::why_uncommitted() const {
   return why;
 }
 
-// An owner may close an idle partition whose last records a failing follower did not take. They are
+// An owner may close, or never open, an idle partition whose last bytes a follower lacks. They are
 // not committed, and the follower gets them when the partition is next opened.
 bool ReplicaWatch::ends_like_owner(const LogName& log, const Assignment& row,
                                    const PartitionReplica& replica) const {
@@ -290,7 +290,7 @@ bool ReplicaWatch::ends_like_owner(const LogName& log, const Assignment& row,
   const auto own_end = end_of(replica), owner_end = end_of(row.owner());
   if (own_end >= owner_end) return own_end == owner_end;
   const auto opening = openings_.find({owner.id(), log});
-  return opening != openings_.end() && opening->second.partition.expired();
+  return opening == openings_.end() || opening->second.partition.expired();
 }
 
 std::string ReplicaWatch::why_out_of_sync() const {
