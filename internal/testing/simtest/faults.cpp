@@ -1,6 +1,7 @@
 // Applies a plan's faults to the machines and the network.
 #include <algorithm>
 
+#include "internal/testing/simtest/disks.h"
 #include "internal/testing/simtest/fanout_watch.h"
 #include "internal/testing/simtest/parts.h"
 #include "internal/testing/simtest/replica_watch.h"
