@@ -4,6 +4,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/objstore/keys.h"
+#include "pkg/objstore/sha256.h"
 #include "pkg/objstore/sim/protocol.h"
 
 namespace narad::objstore::sim {
