@@ -26,6 +26,10 @@ class StoreSafety : public Tiering {
         sim.run_until([&] { return serves(1) && serves(2) && serves(3) && serves(4); }, 1min));
     sim.run_for(5s);
   }
+  void restart_all() {
+    for (int i = 1; i <= 4; ++i) kill(i);
+    start_all();
+  }
   Backup back_up() {
     Backup backup(4);
     for (int i = 1; i <= 4; ++i) kill(i);
@@ -203,7 +207,7 @@ TEST_F(StoreSafety, CopyUploadsOffsetsThatTheClusterHasPassed_TheClaimFindsTheFo
 TEST_F(StoreSafety, ReadOnlyCluster_ReadsAndChangesNothing) {
   create_tiered({"n2"});
   read_only = true;
-  (void)back_up();
+  restart_all();
   const auto before = bucket.objects;
   produce(60);
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
@@ -215,7 +219,7 @@ TEST_F(StoreSafety, ReadOnlyCluster_ReadsAndChangesNothing) {
 TEST_F(StoreSafety, DefaultSettings_DeleteWithinAMinuteButNotAtOnce) {
   create_tiered({"n2"});
   pulse = 0s;
-  (void)back_up();
+  restart_all();
   sim.run_for(1min);
   ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
   sim.run_for(20s);
