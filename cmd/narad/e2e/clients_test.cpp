@@ -274,15 +274,17 @@ TEST_F(Commands, Sub_CarriesItsAcksAndSendsTheLastOneBeforeItExits) {
 }
 
 TEST_F(Commands, SubWhoseOutputEnds_LeavesWhatNobodyReadToOthers) {
-  good("narad topic add t --partitions 1 --visibility 1h --redelivery-backoff 1h");
+  // A command may lease and give back one more message before it sees that its reader has gone.
+  // With one lease at a time, that does not change the order.
+  good(
+      "narad topic add t --partitions 1 --max-in-flight 1 --visibility 1h --redelivery-backoff 1h");
   good("seq 4 | narad pub t --lines");
   ASSERT_TRUE(holds("t", 4));
   for (const char* output : {">/dev/full", "--no-ack >/dev/full", ">&-", "| sleep 0.3"}) {
     EXPECT_EQ(sh(cat("set -o pipefail; narad sub t ", output)).exit.code, 1) << output;
   }
-  // Messages that were given back take turns.
   EXPECT_EQ(good("narad sub t --raw | head -1"), "1\n");
-  EXPECT_EQ(good("set -o pipefail; narad sub t --raw --count 2 | head -2"), "3\n2\n");
+  EXPECT_EQ(good("set -o pipefail; narad sub t --raw --count 2 | head -2"), "2\n3\n");
   // No further message arrives, so the command must notice by itself that its reader has gone.
   EXPECT_EQ(good("narad sub t --raw | head -1"), "4\n");
   EXPECT_THAT(good("narad topic info t"), HasSubstr(R"("committed_offset": 4)"));
