@@ -32,12 +32,15 @@ Task<Result<void>> DiskCopy::run(storage::Partitions::Work work) {
 }
 
 Task<Result<void>> DiskCopy::open(seglog::LogViewPtr source) {
+  const Row row = context_.row(id_, incarnation_);
+  if (!row) co_return Error(Errc::gone, "the topic was deleted");
   AppendCall owner;
   owner.log = source->log;
   owner.oldest = source->oldest();
   owner.markers = *source->markers;
-  return run([files = files_, directory = datadir::partition_path(disk_, id_),
-              incarnation = incarnation_, owner](FileSystem& fs) -> Result<std::string> {
+  co_return co_await run([files = files_, directory = datadir::partition_path(disk_, id_),
+                          incarnation = incarnation_, owner,
+                          row](FileSystem& fs) -> Result<std::string> {
     using Step = Reconciliation::Step;
     auto found = open_copy(fs, directory);
     if (!found) {
@@ -47,9 +50,10 @@ Task<Result<void>> DiskCopy::open(seglog::LogViewPtr source) {
     }
     std::unique_ptr<seglog::SegmentedLog> log = std::move(found).value();
     const Reconciliation needed = reconcile(*log->view(), owner);
-    files->disposable = needed.step == Step::replace_expired || log->hwm() == Offset(0);
+    files->old =
+        judge_old_files(*row, *log->view(), state_of(*log->view(), log->committed()), needed);
     if (needed.step == Step::keep) files->log = std::move(log);
-    if (needed.step != Step::cut) return std::string();
+    if (needed.step != Step::cut || files->old.lost) return std::string();
     log.reset();
     NARAD_TRY(cut_replica(fs, directory, incarnation, needed.at));
     NARAD_TRY(log, open_copy(fs, directory));
@@ -76,16 +80,19 @@ Task<Result<void>> DiskCopy::append(seglog::LogViewPtr source, seglog::Chunk chu
   if (!row) co_return Error(Errc::gone, "the topic was deleted");
   NARAD_CO_TRY(context_.partitions.health().check_mounted_for_replica(disk_));
   // An open copy is a prefix of the source, whose retention has removed its last segment.
-  const bool disposable = files_->log || files_->disposable;
-  auto begin =
-      beginning_of(context_, row, {id_, disk_, source->log, std::move(chunk), {disposable}});
-  co_return co_await run([files = files_, directory = datadir::partition_path(disk_, id_),
-                          begin = std::move(begin)](FileSystem& fs) -> Result<std::string> {
-    files->log.reset();
-    NARAD_TRY(begin(fs));
-    NARAD_TRY(files->log, open_copy(fs, directory));
-    return std::string();
-  });
+  const OldFiles old = files_->log ? OldFiles{.disposable = true} : files_->old;
+  auto begin = beginning_of(
+      context_, row, {id_, disk_, source->log, std::move(chunk), old, source->markers->front().at});
+  const Result<void> begun =
+      co_await run([files = files_, directory = datadir::partition_path(disk_, id_),
+                    begin = std::move(begin)](FileSystem& fs) -> Result<std::string> {
+        files->log.reset();
+        NARAD_TRY(begin(fs));
+        NARAD_TRY(files->log, open_copy(fs, directory));
+        return std::string();
+      });
+  if (!begun && begun.error().has(kAwaitsSweep)) context_.options.sweep_old_copy(id_);
+  co_return begun;
 }
 
 Task<Result<void>> DiskCopy::close(Offset committed, std::string consumers) {

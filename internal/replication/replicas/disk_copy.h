@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "internal/replication/replicas/context.h"
+#include "internal/replication/replicas/divergence.h"
 #include "pkg/seglog/log.h"
 
 namespace narad::replication {
@@ -32,7 +33,7 @@ class DiskCopy {
   // Shared with the blocking jobs, which outlive a cancelled call.
   struct Files {
     std::unique_ptr<seglog::SegmentedLog> log;
-    bool disposable = false;  // for a new beginning: retention has expired all that is there
+    OldFiles old;  // what a new beginning does with the files that open() found
   };
 
   Task<Result<void>> run(storage::Partitions::Work work);

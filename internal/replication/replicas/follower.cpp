@@ -225,13 +225,9 @@ Task<Result<void>> Followers::replace(const std::string& caller, const AppendCal
     NARAD_TRY(check(caller, ref));
     return ok();
   };
-  seglog::Chunk first = call.chunk.value_or(seglog::Chunk{});
-  const seglog::Position marker = call.markers.front().at;
-  const bool reaches_a_marker =
-      marker.segment < first.from.segment ||
-      (marker.segment == first.from.segment && marker.byte < first.bytes.size());
-  auto work = beginning_of(context_, row,
-                           {ref.id, disk, call.log, std::move(first), old, reaches_a_marker});
+  auto work = beginning_of(
+      context_, row,
+      {ref.id, disk, call.log, call.chunk.value_or(seglog::Chunk{}), old, call.markers.front().at});
   const auto replaced =
       co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(work));
   if (!replaced) {

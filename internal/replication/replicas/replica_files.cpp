@@ -43,6 +43,13 @@ Result<void> set_aside(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
   return ok();
 }
 
+bool reaches_a_marker(const NewReplica& replica) {
+  const seglog::Position marker = replica.first_marker;
+  const seglog::Chunk& first = replica.first;
+  return marker.segment < first.from.segment ||
+         (marker.segment == first.from.segment && marker.byte < first.bytes.size());
+}
+
 }  // namespace
 
 Result<datadir::Disk> usable_disk(const Context& context, const std::string& id) {
@@ -64,7 +71,7 @@ storage::Partitions::Work beginning_of(const Context& context, const Row& row, N
     NARAD_TRY(set_aside(fs, log, r.disk, r.id, r.old));
     const std::string directory = datadir::partition_path(r.disk, r.id);
     NARAD_TRY(make_directories(fs, directory));
-    if (!r.reaches_a_marker && view->feature_level >= kPartialFailuresFeatureLevel) {
+    if (!reaches_a_marker(r) && view->feature_level >= kPartialFailuresFeatureLevel) {
       NARAD_TRY(fs.open(join_path(directory, seglog::kCopiedName), OpenMode::create));
     }
     NARAD_TRY(seglog::create_replica(fs, directory, r.log, r.first));

@@ -16,7 +16,7 @@ struct NewReplica {
   LogId log{0};
   seglog::Chunk first;  // the beginning of the owner's oldest segment
   OldFiles old = {};    // those that are in the way are quarantined, unless they are disposable
-  bool reaches_a_marker = true;  // `first` does
+  seglog::Position first_marker = {};  // of the owner's log
 };
 // The directory has a copy from before the partition had replicas, such as the one that a move left
 // on its source. Only the sweep can prove that it is redundant.

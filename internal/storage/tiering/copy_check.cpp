@@ -24,7 +24,7 @@ Result<std::vector<Chunk>> differing_chunks(FileSystem& fs, const std::string& p
 }
 
 Task<Result<std::string>> compare_with(Context& context, std::string prefix, RemoteSegment object,
-                                       std::string directory) {
+                                       std::string directory, Offset end) {
   NARAD_CO_TRY(const ObjectIndex index, co_await context.store.get_index(prefix, object));
   auto find = [&fs = context.env.fs, path = join_path(directory, seglog::segment_name(object.base)),
                index] { return differing_chunks(fs, path, index); };
@@ -39,7 +39,8 @@ Task<Result<std::string>> compare_with(Context& context, std::string prefix, Rem
     };
     NARAD_CO_TRY(const auto range,
                  co_await blocking(context.env, "tiering: compare a chunk", std::move(compare)));
-    if (range) co_return cat("the object store has other bytes from offset ", range->from, " on");
+    if (range && range->from < end)
+      co_return cat("the object store has other bytes from offset ", range->from, " on");
   }
   co_return std::string();
 }
@@ -55,7 +56,8 @@ Task<Result<std::string>> check_copy(Context& context, TopicPartition id, std::s
   const RemoteSegment* object = chain->find(Offset(segment.to.value() - 1));
   Result<std::string> lack = cat("the object store lacks the segment at offset ", segment.from);
   if (object != nullptr && object->base == segment.from && object->log == log) {
-    lack = co_await compare_with(context, place->prefix(), *object, std::move(directory));
+    lack =
+        co_await compare_with(context, place->prefix(), *object, std::move(directory), segment.to);
   }
   if (!lack && lack.error().code() == Errc::not_found) {
     NARAD_CO_TRY(co_await context.store.check_now());

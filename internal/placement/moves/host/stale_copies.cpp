@@ -24,6 +24,7 @@ bool elsewhere(const Assignment& a, const std::string& self, const std::string& 
 }
 
 bool awaits_replica(const Assignment& a, const PartitionReplica& here) {
+  if (a.owner_node == here.node) return lists(a.goal, here) && !lists(a.replicas, here);
   return a.is_follower(here.node) && *a.replica_on(here.node) == here && !a.is_in_sync(here);
 }
 

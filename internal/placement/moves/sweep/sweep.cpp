@@ -158,14 +158,15 @@ Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
     Classification second = co_await compare(copy, *part, owner.value());
     if (second.verdict != SweepVerdict::quarantine) decision = std::move(second);
   }
-  if (decision.verdict != SweepVerdict::reclaim || terms(copy).remote.empty()) co_return decision;
-  co_return co_await confirm_uploads(std::move(copy), seen, std::move(decision));
+  co_return decision;
 }
 
 Task<Classification> Sweep::compare(StaleCopy copy, const LocalCopy& seen, const Listing& owner) {
   Classification decision = classify_stale_copy(seen, owner, terms(copy));
-  if (decision.verdict != SweepVerdict::reclaim || owner.opening == 0) co_return decision;
-  co_return co_await confirm_history(std::move(copy), seen, std::move(decision));
+  if (decision.verdict == SweepVerdict::reclaim && owner.opening != 0)
+    decision = co_await confirm_history(copy, seen, std::move(decision));
+  if (decision.verdict != SweepVerdict::reclaim || terms(copy).remote.empty()) co_return decision;
+  co_return co_await confirm_uploads(std::move(copy), seen, std::move(decision));
 }
 
 // The owner is asked again, because it may have removed more segments during the comparison.
