@@ -35,7 +35,9 @@ class NaradProducer : public Producer {
  public:
   NaradProducer(Traffic& traffic, const NaradCalls& calls, std::size_t count) : Producer(traffic) {
     if (count == 1) {
-      append(cat("POST ", calls.topic_path, "/produce?key="));
+      append("POST ");
+      calls.topics > 1 ? append_topic_path(calls.topics) : append(calls.topic_path);
+      append("/produce?key=");
       append_key();
       append(cat(headers(calls, "application/octet-stream"), kPayloadBytes, "\r\n\r\n"));
       append_payload();
@@ -98,7 +100,7 @@ class NaradConsumer : public Client {
  public:
   NaradConsumer(Traffic& traffic, const NaradCalls& calls, int batch)
       : traffic_(traffic), carries_acks_(calls.carries_acks), single_(batch == 1) {
-    const std::string consume = cat(calls.topic_path, "/consume?wait=500ms");
+    const std::string consume = cat(calls.topic_path, "/consume?wait=", calls.wait);
     const std::string json = headers(calls, kJson);
     if (carries_acks_) {
       consume_ = cat("POST ", consume, "&max=", batch,
@@ -185,9 +187,15 @@ class RedisReader : public Client {
 
 }  // namespace
 
+std::string numbered_topic_path(std::size_t number) { return cat(kTopicPath, 1000 + number); }
+
 std::string_view Producer::request() {
   const std::uint64_t sent = traffic_.ledger.issued();
   if (sent >= traffic_.sent_max || sent - traffic_.acked >= traffic_.ahead_max) return {};
+  if (topics_ > 1) {
+    const std::string path = numbered_topic_path(sent % topics_);
+    request_.replace(topic_at_, path.size(), path);
+  }
   for (std::size_t i = 0; i < payloads_at_.size(); ++i) {
     const std::uint64_t number = traffic_.ledger.issue();
     write_payload(number, &request_[payloads_at_[i]]);
@@ -197,7 +205,14 @@ std::string_view Producer::request() {
     }
   }
   if (traffic_.latencies_ms != nullptr) sent_at_ = Clock::now();
+  if (traffic_.sent_at != nullptr) traffic_.sent_at->resize(traffic_.ledger.issued(), Clock::now());
   return request_;
+}
+
+void Producer::append_topic_path(std::size_t topics) {
+  topics_ = topics;
+  topic_at_ = request_.size();
+  request_ += numbered_topic_path(0);
 }
 
 void Producer::append_key() {

@@ -22,6 +22,9 @@ namespace narad::e2e::peers {
 inline constexpr const char* kTopicPath = "/v1/topics/t";
 inline constexpr std::uint64_t kUnlimited = std::numeric_limits<std::uint64_t>::max();
 
+// Returns the path of one of many topics. All have the same length. REQUIRES: number < 9000.
+std::string numbered_topic_path(std::size_t number);
+
 // The state that the clients of one run share.
 struct Traffic {
   Ledger ledger;
@@ -32,6 +35,8 @@ struct Traffic {
   std::uint64_t ahead_max = kUnlimited;
   // If set, producers record the time of each request.
   std::vector<double>* latencies_ms = nullptr;
+  // If set, producers record when they send each message, under its number.
+  std::vector<std::chrono::steady_clock::time_point>* sent_at = nullptr;
 };
 
 // The protocol of one connection.
@@ -51,8 +56,9 @@ class Producer : public Client {
   std::string_view request() override;
 
  protected:
-  // These three build the request.
+  // These four build the request.
   void append(std::string_view text) { request_ += text; }
+  void append_topic_path(std::size_t topics);  // each request goes to the next of these topics
   void append_key();
   void append_payload();
   std::size_t batch() const { return payloads_at_.size(); }
@@ -62,6 +68,8 @@ class Producer : public Client {
  private:
   Traffic& traffic_;
   std::string request_;
+  std::size_t topics_ = 1;
+  std::size_t topic_at_ = 0;
   std::vector<std::size_t> keys_at_;
   std::vector<std::size_t> payloads_at_;
   std::chrono::steady_clock::time_point sent_at_;
@@ -72,6 +80,8 @@ struct NaradCalls {
   std::string authorization;  // the header's value; empty if security is off
   bool carries_acks = false;  // whether the node has POST consume and the binary response
   std::string topic_path = kTopicPath;
+  std::size_t topics = 1;      // if there are more, single produces go round numbered_topic_path()
+  std::string wait = "500ms";  // of a consume
 };
 
 // `batch` is the number of messages in a request or pipeline. With 1, the Narad clients use the

@@ -163,6 +163,22 @@ std::string version_of(const std::string& narad) {
   return text_after(run({narad, "version"}).out, "narad ", " \n");
 }
 
+double value_of(const Sample& sample, Unit unit) {
+  switch (unit) {
+    case Unit::messages_per_second:
+      return sample.messages_per_second;
+    case Unit::p50_ms:
+      return sample.p50_ms;
+    case Unit::p99_ms:
+      return sample.p99_ms;
+    case Unit::elapsed_ms:
+      return sample.elapsed_ms;
+    case Unit::main_thread_us:
+      return sample.main_thread_us;
+  }
+  return 0;
+}
+
 class Benchmark {
  public:
   explicit Benchmark(Options options) : options_(std::move(options)) {
@@ -178,6 +194,9 @@ class Benchmark {
     };
     if (options_.redis && needs(kRedis)) redis_ = find_redis(own_);
     if (options_.nats && needs(kNats)) nats_ = find_nats();
+    const auto slows_syncs = [](const Case& row) { return row.workload.sync_delay_ms > 0; };
+    if (std::ranges::any_of(options_.cases, slows_syncs) && find_program("strace").empty())
+      throw std::runtime_error("the row with slow syncs needs strace. Install that package.");
     rivals_ = {.redis = !redis_.empty(), .nats = !nats_.empty()};
     if (!options_.baseline.empty()) rivals_.baseline_version = version_of(options_.baseline);
   }
@@ -235,16 +254,17 @@ class Benchmark {
     Comparison result = row.comparison;
     std::printf("%s: %s\n", row.name.c_str(), result.label.c_str());
     std::vector<Side> sides = sides_of(row, rivals_);
-    for (std::uint64_t pair = 0; pair < options_.pairs; ++pair) {
+    for (std::uint64_t pair = 0; pair < std::min(options_.pairs, row.pairs_max); ++pair) {
       for (const Side side : sides) {
         const Sample sample = measure(row, side);
-        const double value = result.unit == Unit::p50_ms           ? sample.p50_ms
-                             : result.unit == Unit::failover_ms    ? sample.failover_ms
-                             : result.unit == Unit::main_thread_us ? sample.main_thread_us
-                                                                   : sample.messages_per_second;
+        const double value = value_of(sample, result.unit);
         if (value <= 0)
           throw std::runtime_error("this kernel does not provide /proc/PID/schedstat");
         result.runs[side].push_back(value);
+        if (side == kThisBuild && result.reference == kProduce) {
+          result.runs[kProduce].push_back(result.unit == Unit::p50_ms ? sample.produce_p50_ms
+                                                                      : sample.produce_p99_ms);
+        }
         if (options_.verbose) print_run(side, sample);
       }
       std::rotate(sides.begin(), sides.begin() + 1, sides.end());
@@ -254,8 +274,8 @@ class Benchmark {
 
   static void print_run(Side side, const Sample& sample) {
     std::printf("  %-14s ", kSideNames[side]);
-    if (sample.failover_ms > 0) {
-      std::printf("%12s\n", format_value(sample.failover_ms, Unit::failover_ms).c_str());
+    if (sample.elapsed_ms > 0) {
+      std::printf("%12s\n", format_value(sample.elapsed_ms, Unit::elapsed_ms).c_str());
       return;
     }
     std::printf("%12s  CPU µs/message: server %.2f",
@@ -265,6 +285,10 @@ class Benchmark {
     if (side != kNats) std::printf(", broker's thread %.2f", sample.main_thread_us);
     std::printf(", generator %.2f", sample.generator_us);
     if (sample.p50_ms > 0) std::printf("  p50 %.3f ms", sample.p50_ms);
+    if (sample.p99_ms > 0) {
+      std::printf(", p99 %.3f ms; a produce %.3f and %.3f ms", sample.p99_ms, sample.produce_p50_ms,
+                  sample.produce_p99_ms);
+    }
     std::printf("\n");
   }
 

@@ -14,6 +14,7 @@ namespace narad::e2e::peers {
 namespace {
 
 constexpr std::uint64_t kFlowAheadMax = 5000;
+constexpr double kDeliveriesPerSecond = 500;
 
 double seconds_on(clockid_t clock) {
   timespec time{};
@@ -89,6 +90,36 @@ Sample measure_flow(Generator& generator, Traffic& traffic, const std::vector<pi
   const Meter meter(servers);
   run_for(generator, seconds);
   return meter.sample(std::min(traffic.accepted - accepted, traffic.acked - acked));
+}
+
+Sample measure_delivery(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
+                        double seconds) {
+  const std::uint64_t first = traffic.ledger.issued();
+  const auto count = static_cast<std::uint64_t>(seconds * kDeliveriesPerSecond);
+  std::vector<Clock::time_point> sent_at;
+  std::vector<double> produces_ms, deliveries_ms;
+  traffic.sent_at = &sent_at;
+  traffic.latencies_ms = &produces_ms;
+  traffic.ledger.on_receive = [&](std::uint64_t number) {
+    if (number >= first) deliveries_ms.push_back(seconds_since(sent_at[number]) * 1e3);
+  };
+  const Meter meter(servers);
+  generator.run_until([&, start = Clock::now()] {
+    const double elapsed = seconds_since(start);
+    if (elapsed > seconds + kStallSecondsMax) throw std::runtime_error("a message did not arrive");
+    const auto due = static_cast<std::uint64_t>(elapsed * kDeliveriesPerSecond);
+    traffic.sent_max = first + std::min(count, 1 + due);
+    return deliveries_ms.size() == count && produces_ms.size() == count;
+  });
+  Sample sample = meter.sample(count);
+  traffic.sent_at = nullptr;
+  traffic.latencies_ms = nullptr;
+  traffic.ledger.on_receive = nullptr;
+  sample.p50_ms = percentile(deliveries_ms, 0.5);
+  sample.p99_ms = percentile(deliveries_ms, 0.99);
+  sample.produce_p50_ms = percentile(produces_ms, 0.5);
+  sample.produce_p99_ms = percentile(produces_ms, 0.99);
+  return sample;
 }
 
 void read_back(Generator& generator, Traffic& traffic) {

@@ -22,13 +22,19 @@ struct Workload {
     consume,   // consumes and acks a stored backlog; Narad only
     flow,      // produces, consumes and acks at the same time; not for Redis
     failover,  // kills a node of a cluster under a light load
+    // The others are for Narad only.
+    delivery,        // times each message of a light load, from its send to its delivery
+    first_messages,  // times the messages that make new partitions create their files
   };
   Kind kind = Kind::produce;
   int connections = 1;         // a flow has this many producers and as many consumers
   int batch = 1;               // messages in a request
   bool authenticated = false;  // only for one node
   std::size_t nodes = 1;       // each has a copy of every message
-  int partitions = 3;          // of Narad's topic
+  int partitions = 3;          // of each of Narad's topics
+  std::size_t topics = 1;      // a flow on several has one consumer for each; only for a cluster
+  bool new_topic = false;      // a delivery is timed from the topic's first message on
+  int sync_delay_ms = 0;       // added to every sync of a cluster
 };
 
 struct RunOptions {
@@ -38,8 +44,10 @@ struct RunOptions {
 
 struct Sample {
   double messages_per_second = 0;
-  double p50_ms = 0;       // only for Kind::latency
-  double failover_ms = 0;  // for Kind::failover, which sets nothing else
+  double p50_ms = 0;                              // for Kind::latency and Kind::delivery
+  double p99_ms = 0;                              // for Kind::delivery
+  double produce_p50_ms = 0, produce_p99_ms = 0;  // likewise
+  double elapsed_ms = 0;  // for Kind::failover and Kind::first_messages, which set nothing else
   // CPU time for each message. The nodes of a cluster are added up.
   double server_us = 0;
   double main_thread_us = 0;
@@ -74,6 +82,11 @@ Sample measure_producers(Generator& generator, Traffic& traffic, const std::vect
 // Times the generator's producers and consumers together. The slower of the two counts.
 Sample measure_flow(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
                     double seconds);
+
+// Lets the generator's producers send at a steady, low rate, and times each message until a
+// consumer has it.
+Sample measure_delivery(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
+                        double seconds);
 
 // Stops the producers and lets the consumers finish. Throws unless they have received every
 // accepted message exactly once, and acked it.

@@ -10,9 +10,9 @@ namespace narad::e2e::peers {
 namespace {
 
 constexpr std::array<const char*, kSides> kReferenceNames = {
-    "", "Redis", "NATS", "baseline", "no I/O threads", "6 partitions"};
-constexpr std::array<const char*, kSides> kColours = {"#0969da", "#d1600a", "#1a7f37",
-                                                      "#8c959f", "#8c959f", "#8c959f"};
+    "", "Redis", "NATS", "baseline", "no I/O threads", "6 partitions", "a produce"};
+constexpr std::array<const char*, kSides> kColours = {"#0969da", "#d1600a", "#1a7f37", "#8c959f",
+                                                      "#8c959f", "#8c959f", "#1a7f37"};
 
 double median(std::vector<double> values) {
   std::sort(values.begin(), values.end());
@@ -26,6 +26,11 @@ std::string fixed(double value, int decimals) {
 }
 
 std::string format_ratio(double ratio) { return fixed(ratio, ratio < 0.1 ? 4 : 2); }
+
+std::string format_target(double target) {
+  const std::string text = fixed(target, 2);
+  return text.ends_with('0') ? text.substr(0, text.size() - 1) : text;
+}
 
 bool more_is_better(const Comparison& comparison) {
   return comparison.unit == Unit::messages_per_second;
@@ -50,8 +55,8 @@ std::vector<std::string> cells_of(const Comparison& comparison) {
     cells.insert(cells.end(), {"none", ""});
     return cells;
   }
-  cells.push_back(cat(more_is_better(comparison) ? "≥ " : "≤ ", fixed(*comparison.target, 1), " × ",
-                      kReferenceNames[comparison.reference]));
+  cells.push_back(cat(more_is_better(comparison) ? "≥ " : "≤ ", format_target(*comparison.target),
+                      " × ", kReferenceNames[comparison.reference]));
   cells.emplace_back(!ratio ? "not compared" : ratio->met ? "met" : "**missed**");
   return cells;
 }

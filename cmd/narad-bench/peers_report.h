@@ -16,15 +16,17 @@ enum Side : std::size_t {
   kBaseline,
   kNoIoThreads,
   kSixPartitions,
+  kProduce,  // the time of a produce in the same run of this build
   kSides
 };
 inline constexpr std::array<const char*, kSides> kSideNames = {
-    "This build", "Redis", "NATS", "Baseline", "No I/O threads", "6 partitions"};
+    "This build", "Redis", "NATS", "Baseline", "No I/O threads", "6 partitions", "A produce"};
 
 enum class Unit {
   messages_per_second,  // more is better; for the other units, less is better
   p50_ms,
-  failover_ms,
+  p99_ms,
+  elapsed_ms,
   main_thread_us,
 };
 

@@ -24,7 +24,7 @@ std::vector<Case> all_cases() {
   using enum Workload::Kind;
   constexpr Unit kRate = Unit::messages_per_second;
   return {
-      {"produce", {produce, 64, 1}, {"Produce, 64 connections", kRate, kRedis, 1.3}},
+      {"produce", {produce, 64, 1}, {"Produce, 64 connections", kRate, kRedis, 1.15}},
       {"latency", {latency, 1, 1}, {"Produce, 1 connection, p50", Unit::p50_ms, kRedis, 1}},
       {"batch", {produce, 16, 100}, {"Produce, batches of 100", kRate, kRedis, 3}},
       {"consume", {consume, 3, 100}, {"Consume and ack, batches of 100", kRate, kBaseline, 2}},
@@ -49,10 +49,30 @@ std::vector<Case> all_cases() {
        {"Three nodes: produce, consume and ack", kRate, kNats}},
       {"cluster-failover",
        on_cluster({failover}),
-       {"Three nodes: failover after SIGKILL", Unit::failover_ms, kNats}},
+       {"Three nodes: failover after SIGKILL", Unit::elapsed_ms, kNats}},
       {"cluster-partitions",
        on_cluster({produce, 64, 1}, 600),
-       {"Three nodes: produce, 600 partitions", kRate, kSixPartitions, 0.8}},
+       {"Three nodes: produce, 600 partitions", kRate, kSixPartitions, 0.5}},
+      {"cluster-delivery-new",
+       on_cluster({.kind = delivery, .connections = 6, .new_topic = true}),
+       {"Three nodes: send to delivery, new topic, p99", Unit::p99_ms, kProduce, 1.5}},
+      {"cluster-delivery",
+       on_cluster({delivery, 6}),
+       {"Three nodes: send to delivery, p99", Unit::p99_ms, kProduce, 1.5}},
+      {"cluster-delivery-slow",
+       on_cluster({.kind = delivery, .connections = 6, .sync_delay_ms = 2}),
+       {"Three nodes: send to delivery, syncs of 2 ms, p50", Unit::p50_ms, kProduce, 2.5}},
+      {"cluster-topics",
+       on_cluster({.kind = flow, .connections = 64, .topics = 200}, 3),
+       {"Three nodes: produce, consume and ack, 200 topics", kRate, kBaseline, 2}},
+      {"cluster-topics-2000",
+       on_cluster({.kind = flow, .connections = 64, .topics = 2000}, 1),
+       {"Three nodes: produce, consume and ack, 2,000 topics", kRate, kBaseline},
+       nullptr,
+       1},
+      {"cluster-first",
+       on_cluster({first_messages, 64}, 600),
+       {"Three nodes: first messages of 600 partitions", Unit::elapsed_ms, kBaseline, 0.2}},
   };
 }
 

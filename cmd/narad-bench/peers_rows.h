@@ -14,6 +14,7 @@ struct Case {
   Workload workload;
   Comparison comparison;
   const char* io_threads = nullptr;  // this build's http.io_threads, if not the default
+  std::uint64_t pairs_max = 100;     // for a row whose preparation takes minutes
 };
 
 std::vector<Case> all_cases();

@@ -44,19 +44,33 @@ class NaradRun {
       calls_.authorization = basic_authorization();
       http_.set_headers({{"Authorization", calls_.authorization}});
     }
+    calls_.topics = workload.topics;
     const auto probe = http_.post(cat(kTopicPath, "/consume"), "{\"ack\":[]}");
     calls_.carries_acks = probe && probe->status != 405;
   }
 
   Sample run() {
-    const Sample sample = workload_.kind == Workload::Kind::consume ? consume()
-                          : workload_.kind == Workload::Kind::flow  ? flow()
-                                                                    : produce();
+    const Sample sample = measure();
     if (options_.verify) verify();
     return sample;
   }
 
  private:
+  Sample measure() {
+    switch (workload_.kind) {
+      case Workload::Kind::consume:
+        return consume();
+      case Workload::Kind::flow:
+        return workload_.topics > 1 ? flow_on_many_topics() : flow();
+      case Workload::Kind::delivery:
+        return delivery();
+      case Workload::Kind::first_messages:
+        return first_messages();
+      default:
+        return produce();
+    }
+  }
+
   void add_producers(const Workload& load) {
     for (int i = 0; i < load.connections; ++i) {
       generator_.add(narad_producer(traffic_, calls_, load.batch));
@@ -105,7 +119,7 @@ class NaradRun {
                                      static_cast<int>(stall_seconds),
                                      " s. If the machine is busy, run again when it is idle."));
       }
-      ::poll(nullptr, 0, 1);  // leaves the CPU to the server
+      ::poll(nullptr, 0, 1 + workload_.partitions / 30);  // leaves the CPU to the server
     }
   }
 
@@ -153,8 +167,43 @@ class NaradRun {
     return measure_flow(generator_, traffic_, pids_, options_.seconds);
   }
 
+  Sample flow_on_many_topics() {
+    add_producers(workload_);
+    NaradCalls calls = calls_;
+    calls.wait = "5s";  // or the empty responses would be a load of their own
+    for (std::size_t i = 0; i < workload_.topics; ++i) {
+      calls.topic_path = numbered_topic_path(i);
+      generator_.add(narad_consumer(traffic_, calls, 1));
+    }
+    // Nearly every partition has its files after this.
+    traffic_.sent_max = kFirstMessagesPerPartition * workload_.topics * workload_.partitions;
+    std::uint64_t received = 0;
+    traffic_.ledger.on_receive = [&](std::uint64_t) { ++received; };
+    generator_.run_until([&] { return received == traffic_.sent_max; });
+    traffic_.ledger.on_receive = nullptr;
+    traffic_.sent_max = kUnlimited;
+    return measure_flow(generator_, traffic_, pids_, options_.seconds);
+  }
+
+  Sample delivery() {
+    add_producers(workload_);
+    add_consumers(workload_);
+    if (!workload_.new_topic) measure_delivery(generator_, traffic_, pids_, 1);
+    return measure_delivery(generator_, traffic_, pids_, options_.seconds);
+  }
+
+  Sample first_messages() {
+    add_producers(workload_);
+    const auto start = Clock::now();
+    fill(kFirstMessagesPerPartition * workload_.partitions);
+    const Sample sample{.elapsed_ms = seconds_since(start) * 1e3};
+    if (options_.verify) add_consumers({.connections = kBulkConsumers, .batch = kBulkBatch});
+    return sample;
+  }
+
   void verify() {
     read_back(generator_, traffic_);
+    if (workload_.topics > 1) return;
     await_visible();
     if (total("backlog") != 0) {
       throw std::runtime_error("the topic still has messages that are not acked");
@@ -196,28 +245,47 @@ Sample run_node(const NaradServer& server, const std::string& directory, const W
   }
 }
 
-void create_replicated_topic(Cluster& cluster, int partitions) {
-  const Result<void> created =
-      create_with_copies(cluster, "t", cluster.size(), cat("\"partitions\":", partitions));
+// The topic `t` exists even beside numbered ones.
+void create_replicated_topics(Cluster& cluster, const Workload& workload) {
+  const std::string fields = cat("\"partitions\":", workload.partitions);
+  const Result<void> created = create_with_copies(cluster, "t", cluster.size(), fields);
   if (!created) throw std::runtime_error(created.error().text());
+  for (std::size_t i = 0; workload.topics > 1 && i < workload.topics; ++i) {
+    const std::string name = std::filesystem::path(numbered_topic_path(i)).filename();
+    const Result<void> next = create_with_copies(cluster, name, cluster.size(), fields);
+    if (!next) throw std::runtime_error(next.error().text());
+  }
   if (!soon([&] { return can_lose_a_node(cluster, "t"); }, std::chrono::seconds(60),
             Duration(50))) {
     throw std::runtime_error("the copies of the topic are not in sync");
   }
 }
 
+// Returns a script that runs `binary` in its own process, and lets strace delay its syncs.
+std::string with_slow_syncs(const std::string& binary, const std::string& directory, int delay_ms) {
+  const std::string link = directory + "/narad", script = link + "-slow";
+  std::filesystem::create_symlink(std::filesystem::absolute(binary), link);
+  write_text(script, cat("#!/bin/sh\nexec strace -D -f --seccomp-bpf -qq -o /dev/null "
+                         "-e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_exit=",
+                         delay_ms, "ms \"${0%-slow}\" \"$@\"\n"));
+  std::filesystem::permissions(script, std::filesystem::perms::owner_all);
+  return script;
+}
+
 Sample run_cluster(const NaradServer& server, const std::string& directory,
                    const Workload& workload, const RunOptions& options) {
   ClusterOptions settings{
       .nodes = workload.nodes, .env = server.env, .testing = false, .binary = server.binary};
-  settings.env["NARAD_TOPIC_MAX_PARTITIONS"] = cat(workload.partitions);
+  settings.env["NARAD_TOPIC_MAX_PARTITIONS"] = cat(std::max(workload.partitions, 100));
+  if (workload.sync_delay_ms > 0)
+    settings.binary = with_slow_syncs(server.binary, directory, workload.sync_delay_ms);
   Cluster cluster(settings);
   if (!cluster.start()) throw std::runtime_error("the cluster did not start: " + cluster.why());
   std::vector<pid_t> pids(cluster.size());
   for (std::size_t i = 0; i < pids.size(); ++i) pids[i] = cluster.node(i).child().pid();
   Sample sample;
   try {
-    create_replicated_topic(cluster, workload.partitions);
+    create_replicated_topics(cluster, workload);
     sample = NaradRun(ports_of(cluster), pids, workload, options).run();
   } catch (const std::runtime_error& error) {
     std::string text = error.what();
@@ -238,7 +306,7 @@ Sample run_narad_failover(const NaradServer& server, const RunOptions& options) 
                                                 .binary = server.binary,
                                                 .count_messages = options.verify});
   if (!outage) throw std::runtime_error(outage.error().text());
-  return {.failover_ms =
+  return {.elapsed_ms =
               1e3 * std::max(outage.value().accepts_again_s, outage.value().delivers_again_s)};
 }
 

@@ -298,7 +298,7 @@ TEST(PeersReport, Table_JudgesTheMedianOfThePairsRatios) {
 }
 
 TEST(PeersReport, RowWithoutATarget_HasARatioAndIsNeverMissed) {
-  Comparison row{"Failover", Unit::failover_ms, kNats};
+  Comparison row{"Failover", Unit::elapsed_ms, kNats};
   row.runs[kThisBuild] = {12};
   row.runs[kNats] = {5000};
   EXPECT_EQ(render_table({row}),

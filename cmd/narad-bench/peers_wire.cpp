@@ -147,6 +147,7 @@ void Ledger::receive(std::string_view payload) {
   if (seen_[number]) throw std::runtime_error(cat("message ", number, " came back twice"));
   seen_[number] = true;
   ++received_;
+  if (on_receive) on_receive(number);
 }
 
 void Ledger::require_complete() const {

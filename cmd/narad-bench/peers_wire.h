@@ -3,6 +3,7 @@
 // responses of Narad and Redis. Nothing here does I/O. A failed check or a malformed response
 // throws std::runtime_error.
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,6 +26,9 @@ class Ledger {
   void receive(std::string_view payload);
   // Throws unless every issued message has been received.
   void require_complete() const;
+
+  // If set, it is called with the number of each message that is received.
+  std::function<void(std::uint64_t)> on_receive;
 
  private:
   std::uint64_t issued_ = 0;

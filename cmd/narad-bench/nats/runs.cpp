@@ -81,7 +81,7 @@ Sample run_nats_failover(NatsServers& servers, const RunOptions& options) {
   const auto killed_at = Clock::now();
   servers.kill_leader();
   round_trip("after");
-  const Sample sample{.failover_ms = seconds_since(killed_at) * 1e3};
+  const Sample sample{.elapsed_ms = seconds_since(killed_at) * 1e3};
   // The stream may also have messages whose confirmation was lost or late.
   if (options.verify) {
     const std::uint64_t stored = servers.stored_messages();
