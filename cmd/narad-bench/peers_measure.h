@@ -32,7 +32,7 @@ struct Workload {
   bool authenticated = false;  // only for one node
   std::size_t nodes = 1;       // each has a copy of every message
   int partitions = 3;          // of each of Narad's topics
-  std::size_t topics = 1;      // a flow on several has one consumer for each; only for a cluster
+  std::size_t topics = 1;      // each of several has one consumer; only for a cluster
   bool new_topic = false;      // a delivery is timed from the topic's first message on
   int sync_delay_ms = 0;       // added to every sync of a cluster
 };

@@ -22,6 +22,8 @@ namespace {
 constexpr double kBacklogPerSecond = 750'000;  // of measurement
 constexpr int kBulkConsumers = 3;
 constexpr std::uint64_t kFirstMessagesPerPartition = 10;
+// Where they are not timed, because a baseline reroutes those that wait too long.
+constexpr std::uint64_t kFirstMessagesAtOnce = 200;
 // Creating the files of hundreds of partitions is slow on a busy machine.
 constexpr double kFirstMessageSecondsMax = 180;
 constexpr const char* kPassword = "peers-benchmark";
@@ -61,7 +63,7 @@ class NaradRun {
       case Workload::Kind::consume:
         return consume();
       case Workload::Kind::flow:
-        return workload_.topics > 1 ? flow_on_many_topics() : flow();
+        return flow();
       case Workload::Kind::delivery:
         return delivery();
       case Workload::Kind::first_messages:
@@ -103,16 +105,12 @@ class NaradRun {
     return sum;
   }
 
-  // Waits until the partitions hold exactly the accepted messages.
+  // Waits until the partitions hold the accepted messages. A run that verifies allows no others.
   void await_visible(double stall_seconds = kStallSecondsMax) {
     auto progress_at = Clock::now();
     std::uint64_t visible = 0, earlier = 0;
-    while ((visible = total("high_watermark")) != traffic_.accepted) {
+    while ((visible = total("high_watermark")) < traffic_.accepted) {
       if (std::exchange(earlier, visible) != visible) progress_at = Clock::now();
-      if (visible > traffic_.accepted) {
-        throw std::runtime_error(
-            cat(traffic_.accepted, " messages were accepted, but the topic has ", visible));
-      }
       if (seconds_since(progress_at) > stall_seconds) {
         throw std::runtime_error(cat(visible, " of ", traffic_.accepted,
                                      " accepted messages are visible, and no more came in ",
@@ -120,6 +118,10 @@ class NaradRun {
                                      " s. If the machine is busy, run again when it is idle."));
       }
       ::poll(nullptr, 0, 1 + workload_.partitions / 30);  // leaves the CPU to the server
+    }
+    if (visible > traffic_.accepted && options_.verify) {
+      throw std::runtime_error(
+          cat(traffic_.accepted, " messages were accepted, but the topic has ", visible));
     }
   }
 
@@ -134,6 +136,9 @@ class NaradRun {
   Sample produce() {
     add_producers(workload_);
     // A partition creates its files with its first message, which the warm-up alone may not send.
+    for (std::uint64_t count = kFirstMessagesAtOnce; std::cmp_less(count, 2 * workload_.partitions);
+         count += kFirstMessagesAtOnce)
+      fill(count);
     fill(kFirstMessagesPerPartition * workload_.partitions);
     const Sample sample = measure_producers(generator_, traffic_, pids_, workload_,
                                             options_.seconds, [this] { await_visible(); });
@@ -162,13 +167,14 @@ class NaradRun {
   }
 
   Sample flow() {
-    add_producers(workload_);
-    add_consumers(workload_);
+    add_clients();
     return measure_flow(generator_, traffic_, pids_, options_.seconds);
   }
 
-  Sample flow_on_many_topics() {
+  // Adds producers and consumers. With many topics, it also sends their first messages.
+  void add_clients() {
     add_producers(workload_);
+    if (workload_.topics == 1) return add_consumers(workload_);
     NaradCalls calls = calls_;
     calls.wait = "5s";  // or the empty responses would be a load of their own
     for (std::size_t i = 0; i < workload_.topics; ++i) {
@@ -176,19 +182,22 @@ class NaradRun {
       generator_.add(narad_consumer(traffic_, calls, 1));
     }
     // Nearly every partition has its files after this.
-    traffic_.sent_max = kFirstMessagesPerPartition * workload_.topics * workload_.partitions;
+    const std::uint64_t first =
+        workload_.topics * (workload_.partitions == 1 ? 1 : 4 * workload_.partitions);
     std::uint64_t received = 0;
     traffic_.ledger.on_receive = [&](std::uint64_t) { ++received; };
-    generator_.run_until([&] { return received == traffic_.sent_max; });
+    generator_.run_until([&] {
+      traffic_.sent_max = std::min(first, received + kFirstMessagesAtOnce);
+      return received == first;
+    });
     traffic_.ledger.on_receive = nullptr;
     traffic_.sent_max = kUnlimited;
-    return measure_flow(generator_, traffic_, pids_, options_.seconds);
   }
 
   Sample delivery() {
-    add_producers(workload_);
-    add_consumers(workload_);
-    if (!workload_.new_topic) measure_delivery(generator_, traffic_, pids_, 1);
+    add_clients();
+    if (!workload_.new_topic)
+      measure_delivery(generator_, traffic_, pids_, workload_.topics > 1 ? 3 : 1);
     return measure_delivery(generator_, traffic_, pids_, options_.seconds);
   }
 
