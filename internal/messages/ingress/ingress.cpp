@@ -23,6 +23,7 @@ constexpr std::size_t kSpareBytesMax = 16u << 20;
 constexpr Nanos kGatherMax = std::chrono::milliseconds(10);  // caps gather() after a slow sync
 // Writing this much takes about as long as the sync, so a larger group would save little.
 constexpr std::size_t kGatherBytesMax = 64u << 10;
+constexpr std::size_t kGatheredRecords = 16;
 constexpr Nanos kCompactionRetry = std::chrono::seconds(10);
 // One job compacts about this many full segments. The dispatcher's disk reads wait for the job.
 constexpr std::uint64_t kRunSegments = 4;
@@ -432,6 +433,8 @@ Task<void> Ingress::Impl::write_loop() {
 // waits for one turn. A large group is written at once, so that the disk and the loop work at the
 // same time.
 Task<void> Ingress::Impl::gather() {
+  // These arrived during the last write, and are synced while the loop sends its responses.
+  if (open_group->messages.size() >= kGatheredRecords) co_return;
   const Nanos until = env.clock.mono() + std::min(last_write, kGatherMax);
   std::size_t staged = 0;
   while (staged != open_group->messages.size() && open_group->frames.size() < kGatherBytesMax &&
