@@ -716,6 +716,7 @@ void Node::Impl::start_dispatching() {
       mirrors ? mirrors->start(*ingress, target, dispatch_options) : target;
   dispatcher = std::make_unique<dispatch::Dispatcher>(env, dispatch_options, *source, own);
   dispatcher->start();
+  local->gather_commits([this] { return dispatcher ? dispatcher->commit_delay() : Nanos(0); });
 }
 
 Task<Result<void>> Node::Impl::start_http(Endpoint at) {

@@ -71,6 +71,15 @@ Result<void> outcome_of(delivery::SettleStatus status, const delivery::Delivery&
                    "dead-letter topic; the lease is unchanged, so try again or nack it"));
 }
 
+// Whether a commit of the batch would cost hardly more than that of one record.
+bool is_small(const CommitBatch& batch) {
+  constexpr std::size_t kRecordsMax = 256, kBytesMax = 64u << 10;
+  if (batch.records.size() > kRecordsMax) return false;
+  std::size_t bytes = 0;
+  for (const CommitRecord& record : batch.records) bytes += record.message->bytes();
+  return bytes <= kBytesMax;
+}
+
 }  // namespace
 
 LocalBroker::LocalBroker(Env& env, std::string node_id, metastore::Proposer& metastore,
@@ -426,6 +435,11 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::take_exhausted(TopicPartit
 // ---- dispatch --------------------------------------------------------------------------------
 
 Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch batch) {
+  const Nanos delay = commit_delay_ ? commit_delay_() : Nanos(0);
+  if (delay > Nanos(0) && is_small(batch) && !co_await step_.wait_for(delay)) {
+    step_.notify_all();  // so that all are queued before a partition begins to write
+    co_await yield(env_);
+  }
   if (metastore_.view()->applied < batch.assignment_index) {
     co_return Error(Errc::unavailable, "this node has not applied the sender's assignment yet");
   }

@@ -12,6 +12,7 @@
 #include "internal/messages/interface/broker.h"
 #include "internal/placement/moves/source/source.h"
 #include "internal/storage/partitions/partitions.h"
+#include "pkg/async/event.h"
 
 namespace narad::broker {
 
@@ -62,6 +63,8 @@ class LocalBroker {
                                                  std::vector<PartitionId> partitions);
   // See dispatch::CommitTarget::commit(). Fails with not_owner if another node owns the partition.
   Task<Result<CommitOutcome>> commit(TopicPartition id, CommitBatch batch);
+  // From now on, a small batch first waits as long as `delay` says, to share a write with others.
+  void gather_commits(std::function<Nanos()> delay) { commit_delay_ = std::move(delay); }
   std::uint64_t feature_level() const { return metastore_.view()->feature_level; }
 
   // ---- The partition as a queue (local_queue.cpp). Errors: not_found, not_owner, unavailable.
@@ -134,6 +137,8 @@ class LocalBroker {
     std::optional<Nanos> attended_at;
   };
   PerTopic<Rotation> rotations_;
+  std::function<Nanos()> commit_delay_;  // may be empty
+  Event step_{env_};                     // ends that delay for all batches at once
 };
 
 }  // namespace narad::broker

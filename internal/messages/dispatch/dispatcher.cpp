@@ -97,6 +97,10 @@ std::uint64_t Dispatcher::undispatched(const std::string& topic, Incarnation inc
   return records;
 }
 
+Nanos Dispatcher::commit_delay() const {
+  return state_->plan ? state_->plan->rounds().until_step(state_->env.clock.mono()) : Nanos(0);
+}
+
 std::string Dispatcher::trouble() const {
   if (!state_->read_error.empty()) return state_->read_error;
   if (!state_->plan) return {};
@@ -174,7 +178,9 @@ Task<void> Dispatcher::State::read(ReadRequest request) {
 }
 
 void Dispatcher::State::act() {
-  Actions actions = plan->next_actions(env.clock.mono(), target);
+  const Nanos now = env.clock.mono();
+  plan->on_wall_clock(now, env.clock.wall());
+  Actions actions = plan->next_actions(now, target);
   for (Send& next : actions.sends) {
     ++sending;
     tasks.spawn("dispatch send", send(std::move(next)));

@@ -98,7 +98,8 @@ void Plan::add(const DurableRecord& record) {
   ++stats_.undispatched;
   note_gathering(slot);
   // Otherwise it is in flight, ready, or waits for something already.
-  if (slot.resting ? has_much(slot) : !had_records && slot.out == 0) make_ready(slot);
+  if (slot.resting ? !has_much(slot) : had_records || slot.out != 0) return;
+  if (!wait_for_round(slot, acted_at_)) make_ready(slot);
 }
 
 void Plan::hold(Slot& slot, const DurableRecord& record) {
@@ -195,41 +196,6 @@ void Plan::make_ready(Slot& slot) {
   ready_.push_back(slot.id);
 }
 
-bool Plan::has_much(const Slot& slot) const {
-  return slot.queue.size() + slot.unread >= options_.rest_records_max ||
-         slot.bytes >= options_.rest_bytes_max;
-}
-
-void Plan::note_gathering(Slot& slot) {
-  if (slot.resting && slot.has_records() && !std::exchange(slot.gathers, true)) ++gathering_;
-}
-
-// Pauses a slot after a batch whose duration was `took`. Only other slots with records lengthen the
-// pause, so a single sequential producer is never delayed. Batches that hang do not count.
-void Plan::rest(Slot& slot, Nanos took, Nanos now) {
-  if (has_much(slot)) return;
-  const Nanos each = 2 * took;
-  Nanos pause = each * static_cast<std::int64_t>(gathering_);
-  const Nanos longest = longest_rest();
-  for (auto it = in_flight_.rbegin(); it != in_flight_.rend() && pause < longest; ++it) {
-    if (now - it->second.sent_at > took + options_.rest_max) break;
-    pause += each;
-  }
-  pause = std::min(pause, longest);
-  if (pause <= Nanos(0)) return;
-  slot.resting = true;
-  note_gathering(slot);
-  set_timer(slot, now + pause);
-}
-
-Nanos Plan::longest_rest() const {
-  // Long rests must not fill the memory, or no new record could be read until they end.
-  if (half_full()) return options_.rest_max;
-  const auto busy = static_cast<std::int64_t>(gathering_ + in_flight_.size());
-  const Nanos paced = loop_turn_ * options_.turns_per_batch * busy;
-  return std::max(options_.rest_max, std::min(paced, options_.busy_rest_max));
-}
-
 void Plan::set_timer(Slot& slot, std::optional<Nanos> at) {
   if (slot.timer) timers_.erase({*slot.timer, slot.id});
   slot.timer = at;
@@ -256,6 +222,7 @@ void Plan::decide_first(std::deque<std::uint64_t>& row, Nanos now, const Routing
 
 Actions Plan::next_actions(Nanos now, const Routing& routing) {
   Actions actions;
+  update_rounds(now);
   while (!timers_.empty() && timers_.begin()->first <= now) {
     make_ready(slots_.at(timers_.begin()->second));
   }
@@ -279,7 +246,10 @@ std::optional<Nanos> Plan::wake_at() const {
 }
 
 void Plan::on_routing_changed() {
-  while (!timers_.empty()) make_ready(slots_.at(timers_.begin()->second));
+  for (auto next = timers_.begin(); next != timers_.end();) {
+    Slot& slot = slots_.at(next++->second);
+    if (!slot.resting) make_ready(slot);
+  }
 }
 
 void Plan::decide(Slot& slot, Nanos now, const Routing& routing, Actions& actions) {
@@ -420,11 +390,12 @@ HealthChange Plan::on_result(BatchId id, BatchResult result, Nanos now) {
   pins_.erase(pins_.find(batch.entries.front().sequence));
   HealthChange change = HealthChange::none;
   if (result == BatchResult::committed) {
-    (&home == &to ? stats_.committed : stats_.rerouted) += batch.entries.size();
+    const std::size_t records = batch.entries.size();
+    (&home == &to ? stats_.committed : stats_.rerouted) += records;
     mark_dispatched(home, std::move(batch.entries));
     if (to.failing && to.failing->reported) change = HealthChange::recovered;
     clear_failing(to);
-    if (&home == &to) rest(home, now - batch.sent_at, now);
+    if (&home == &to) rest(home, batch, records, now);
   } else {
     ++stats_.failed_batches;
     put_back(home, std::move(batch.entries));

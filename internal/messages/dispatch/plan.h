@@ -43,11 +43,11 @@
 #include <vector>
 
 #include "internal/core/model/backlog.h"
+#include "internal/messages/dispatch/rounds.h"
 #include "internal/messages/dispatch/routing.h"
 
 namespace narad::dispatch {
 
-using Nanos = std::chrono::nanoseconds;
 using BatchId = std::uint64_t;
 
 struct PlanOptions {
@@ -76,12 +76,17 @@ struct PlanOptions {
   Nanos rest_max = std::chrono::milliseconds(50);
   std::size_t rest_records_max = 1024;
   std::uint64_t rest_bytes_max = 256u << 10;
-  // With many partitions, those small batches alone can saturate the event loop, and producers then
-  // wait for it. So a rest may exceed rest_max, up to busy_rest_max, until the busy partitions
-  // together send one batch in this many turns of the loop. The turns of an idle loop are so short
-  // that this has no effect.
-  std::int64_t turns_per_batch = 16;
-  Nanos busy_rest_max = std::chrono::seconds(1);
+  // A rest delays deliveries, so it is only as long as the event loop needs: until the busy
+  // partitions together send one batch in this many turns of the loop. The turns of an idle loop
+  // are short. A batch of either size shows a load at which the whole rest pays.
+  std::int64_t turns_per_batch = 64;
+  Nanos idle_turn = std::chrono::microseconds(50);  // subtracted from each turn
+  std::size_t large_batch_records = 16;
+  std::uint64_t large_batch_bytes = 32u << 10;
+  // Many busy partitions send in rounds (rounds.h) instead of resting. A round is long enough for
+  // one batch in this many turns.
+  std::size_t round_partitions_min = 16;
+  std::int64_t round_turns_per_batch = 32;
 };
 
 struct Send {
@@ -148,6 +153,8 @@ class Plan {
   void on_routing_changed();
   // Reports how long a turn of the event loop has taken.
   void on_loop_turn(Nanos took) { loop_turn_ += (took - loop_turn_) / 16; }
+  void on_wall_clock(Nanos now, Nanos wall) { rounds_.set_clock(now, wall); }
+  const Rounds& rounds() const { return rounds_; }
   // Returns when to call next_actions() again if there is no input before then.
   std::optional<Nanos> wake_at() const;
 
@@ -316,10 +323,6 @@ class Plan {
   void update_pin(Slot& slot);
   void discard(Slot& slot);
   void make_ready(Slot& slot);
-  bool has_much(const Slot& slot) const;
-  void note_gathering(Slot& slot);
-  void rest(Slot& slot, Nanos took, Nanos now);
-  Nanos longest_rest() const;
   void set_timer(Slot& slot, std::optional<Nanos> at);
   bool has_capacity(const Share& share) const;
   static void wait_for_capacity(Slot& slot, Share& share);
@@ -341,6 +344,16 @@ class Plan {
   void remove_if_idle(Slot& slot, Nanos now);
   void check_slot(const Slot& slot) const;
   void check_batches() const;
+
+  // Defined in resting.cpp.
+  bool has_much(const Slot& slot) const;
+  void note_gathering(Slot& slot);
+  std::int64_t busy_partitions(Nanos sent_since) const;
+  Nanos time_of_turns(std::int64_t turns) const;
+  void rest(Slot& slot, const Batch& batch, std::size_t records, Nanos now);
+  void rest_until(Slot& slot, Nanos end);
+  bool wait_for_round(Slot& slot, Nanos now);
+  void update_rounds(Nanos now);
 
   // Defined in rerouting.cpp.
   bool reroute(Slot& home, const Route& route, Nanos now, const Routing& routing, Actions& actions);
@@ -391,6 +404,11 @@ class Plan {
   std::size_t gathering_ = 0;
   // The moving average of the turns of the event loop.
   Nanos loop_turn_{0};
+  // Active while resting slots send only at their times.
+  Rounds rounds_;
+  // The time of the last next_actions(), and when rounds_ is next adapted to the load.
+  Nanos acted_at_{0};
+  Nanos rounds_due_{0};
   // The sum of Batch::bytes over in_flight_.
   std::uint64_t in_flight_bytes_ = 0;
   // The share of each node, by node id. Entries are never removed, so Batch::share stays valid.

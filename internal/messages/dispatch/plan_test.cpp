@@ -79,6 +79,9 @@ class PlanTest : public testing::Test {
     for (const CommitRecord& r : send.batch.records) out.push_back(r.sequence.value());
     return out;
   }
+  void turns_take(Nanos turn) {
+    for (int i = 0; i < 1000; ++i) plan().on_loop_turn(turn);
+  }
   // Fails the home of everything sent until `at`.
   void keep_failing(Nanos from, Nanos until) {
     for (Nanos t = from; t < until; t += 100ms) {
@@ -125,6 +128,7 @@ TEST_F(PlanTest, BatchInFlight_HoldsBackWhatFollowsForThatPartitionOnly) {
 }
 
 TEST_F(PlanTest, PartitionServedAmongOthers_RestsAndGathersRecords) {
+  turns_take(1ms);
   offer("t", {0, 1, 2});
   auto sends = act(0ms);
   act(2ms);
@@ -142,6 +146,7 @@ TEST_F(PlanTest, PartitionServedAmongOthers_RestsAndGathersRecords) {
 }
 
 TEST_F(PlanTest, PartitionsThatGatherRecords_CountAmongThoseThatAreFed) {
+  turns_take(1ms);
   offer("t", {0, 1, 2});
   auto sends = act(0ms);
   offer("t", {0, 1, 2});
@@ -152,6 +157,7 @@ TEST_F(PlanTest, PartitionsThatGatherRecords_CountAmongThoseThatAreFed) {
 }
 
 TEST_F(PlanTest, PartitionsThatRestWithoutRecords_MakeNoOtherRest) {
+  turns_take(1ms);
   offer("t", {0, 1, 2});
   auto sends = act(0ms);
   act(2ms);
@@ -161,6 +167,7 @@ TEST_F(PlanTest, PartitionsThatRestWithoutRecords_MakeNoOtherRest) {
 }
 
 TEST_F(PlanTest, SlowBatches_MakeNoRestLongerThanItsLimit) {
+  turns_take(1ms);
   offer("t", {0, 1, 2});
   auto sends = act(0ms);
   act(1s);
@@ -168,41 +175,104 @@ TEST_F(PlanTest, SlowBatches_MakeNoRestLongerThanItsLimit) {
   EXPECT_EQ(plan().wake_at(), 1s + options.rest_max);
 }
 
+TEST_F(PlanTest, OnAnIdleLoop_OnlyALargeBatchIsFollowedByARest) {
+  turns_take(options.idle_turn);
+  offer("t", {0});
+  offer("t", std::vector<std::uint32_t>(options.large_batch_records, 1));
+  offer("t", {2}, OriginId(1), options.large_batch_bytes);
+  offer("u", {0});
+  const auto sends = act(0ms);
+  act(2ms);
+  for (std::size_t i = 0; i < 3; ++i) done(sends.at(i));
+  offer("t", {0, 1, 2});
+  const auto next = act(2ms);
+  ASSERT_EQ(next.size(), 1u);
+  EXPECT_EQ(to_string(next[0].to), "t/0");
+}
+
+TEST_F(PlanTest, OnASlightlyBusyLoop_ARestLastsAFewTurns) {
+  turns_take(options.idle_turn + 10us);
+  offer("t", {0, 1, 2});
+  const auto sends = act(0ms);
+  act(20ms);
+  done(sends.at(0));
+  const Nanos rest = plan().wake_at().value_or(20ms) - 20ms;
+  EXPECT_EQ(std::chrono::round<std::chrono::microseconds>(rest / (2 * options.turns_per_batch)),
+            10us);
+}
+
+TEST_F(PlanTest, ChangeOfTheMetadata_EndsNoRest) {
+  turns_take(1ms);
+  offer("t", {0, 1});
+  const auto sends = act(0ms);
+  act(10ms);
+  done(sends.at(0));
+  offer("t", {0});
+  plan().on_routing_changed();
+  EXPECT_THAT(act(10ms), IsEmpty());
+}
+
 class ManyPartitions : public PlanTest {
  protected:
-  // Returns the rest after the first of 101 batches, which takes 10 ms.
-  Nanos rest_with_turns_of(Nanos turn) {
-    routes.partitions = 101;
-    std::vector<std::uint32_t> all(routes.partitions);
+  // Offers each partition a record every 14 ms for three seconds. Each batch takes 14 ms. Returns
+  // the longest time between two batches of the first partition.
+  Nanos gap_with_turns_of(Nanos turn, std::uint32_t partitions = 20) {
+    routes.partitions = partitions;
+    std::vector<std::uint32_t> all(partitions);
     std::iota(all.begin(), all.end(), 0);
-    offer("t", all);
-    for (int i = 0; i < 1000; ++i) plan().on_loop_turn(turn);
-    const auto sends = act(0ms);
-    act(10ms);
-    done(sends.at(0));
-    return plan().wake_at().value_or(10ms) - 10ms;
+    turns_take(turn);
+    Nanos last{0}, longest{0};
+    std::vector<Send> flying;
+    for (Nanos now{0}; now < 3s; now += 14ms) {
+      offer("t", all);
+      std::vector<Send> sends = act(now);
+      for (const Send& send : flying) done(send);
+      std::ranges::move(act(now), std::back_inserter(sends));
+      flying = std::move(sends);
+      for (const Send& send : flying) {
+        if (send.to.partition == PartitionId(0))
+          longest = std::max(longest, now - std::exchange(last, now));
+      }
+    }
+    return longest;
   }
 };
 
-TEST_F(ManyPartitions, OnAnIdleLoop_RestNoLongerThanAFew) {
-  EXPECT_EQ(rest_with_turns_of(20us), options.rest_max);
-}
+TEST_F(ManyPartitions, OnAnIdleLoop_DoNotRest) { EXPECT_EQ(gap_with_turns_of(20us), 14ms); }
 
 TEST_F(ManyPartitions, OnABusyLoop_ShareOneBatchInSeveralTurns) {
-  const Nanos wanted = 100 * options.turns_per_batch * 300us;
-  EXPECT_EQ(std::chrono::round<std::chrono::milliseconds>(rest_with_turns_of(300us)), wanted);
+  // 20 partitions want a round of 320 ms.
+  EXPECT_EQ(gap_with_turns_of(options.idle_turn + 16000us / options.round_turns_per_batch),
+            4 * Rounds::kShortest);
 }
 
 TEST_F(ManyPartitions, OnAStalledLoop_StillHaveALimit) {
-  EXPECT_EQ(rest_with_turns_of(1s), options.busy_rest_max);
+  EXPECT_EQ(gap_with_turns_of(1s), Rounds::kLongest);
 }
 
-TEST_F(ManyPartitions, WithLittleMemory_RestNoLongerThanAFew) {
-  options.loaded_records_max = 150;
-  EXPECT_EQ(rest_with_turns_of(1s), options.rest_max);
+TEST_F(ManyPartitions, WithLittleMemory_HaveShorterRounds) {
+  options.loaded_records_max = 200;
+  EXPECT_LE(gap_with_turns_of(1s), 3 * Rounds::kShortest);
+}
+
+TEST_F(ManyPartitions, TooFewForRounds_OnlyRest) {
+  EXPECT_LE(gap_with_turns_of(1s, 15), options.rest_max + 2 * 14ms);
+}
+
+TEST_F(ManyPartitions, PartitionWithMuchToTake_WaitsForNoRound) {
+  const Nanos gap = gap_with_turns_of(1s);
+  ASSERT_EQ(gap, Rounds::kLongest);
+  const auto sends_to_u = [&] {
+    return std::ranges::count(act(2996ms), "u", [](const Send& send) { return send.to.topic; });
+  };
+  offer("u", {0});
+  EXPECT_EQ(sends_to_u(), 0);
+  offer("u", {0}, OriginId(1), options.rest_bytes_max);
+  EXPECT_EQ(sends_to_u(), 1);
 }
 
 TEST_F(PlanTest, BatchesThatHang_MakeNoOtherPartitionRest) {
+  turns_take(1ms);
   offer("hangs", {0, 1, 2});
   ASSERT_EQ(act(0ms).size(), 3u);
   offer("t", {0});
@@ -215,6 +285,7 @@ TEST_F(PlanTest, BatchesThatHang_MakeNoOtherPartitionRest) {
 
 TEST_F(PlanTest, PartitionThatGathersMuchWhileItRests_GetsItAtOnce) {
   options.rest_records_max = 3;
+  turns_take(1ms);
   offer("t", {0, 1, 2});
   auto sends = act(0ms);
   act(2ms);
@@ -228,6 +299,7 @@ TEST_F(PlanTest, PartitionThatGathersMuchWhileItRests_GetsItAtOnce) {
 }
 
 TEST_F(PlanTest, PartitionServedAlone_GetsItsNextBatchAtOnce) {
+  turns_take(1ms);
   offer("t", {0});
   auto first = act(0ms);
   act(2ms);
@@ -237,6 +309,7 @@ TEST_F(PlanTest, PartitionServedAlone_GetsItsNextBatchAtOnce) {
 }
 
 TEST_F(PlanTest, LargeRecord_EndsARest) {
+  turns_take(1ms);
   offer("t", {0, 1});
   const auto sends = act(0ms);
   act(10ms);
@@ -249,6 +322,7 @@ TEST_F(PlanTest, LargeRecord_EndsARest) {
 
 TEST_F(PlanTest, PartitionWithMuchToTake_DoesNotRest) {
   options.rest_records_max = 3;
+  turns_take(1ms);
   offer("t", {0, 1, 2});
   auto sends = act(0ms);
   offer("t", {0, 0, 0, 1});

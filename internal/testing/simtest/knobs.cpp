@@ -84,6 +84,11 @@ Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick, int 
   k.dispatch.plan.batch_records_max = static_cast<std::size_t>(pick({1, 7, 100, 10000}));
   k.dispatch.plan.batch_bytes_max = pick({1000, 20000, 1u << 20});
   k.dispatch.plan.loaded_bytes_max = pick({10000, 1u << 20});
+  // A simulated turn of the loop takes no time. This makes it look busy, so partitions rest.
+  if (Rng pace = sim.stream("pace"); pace.below(2) == 0) {
+    k.dispatch.plan.idle_turn = -1ms;
+    k.dispatch.plan.round_partitions_min = pace.below(2) == 0 ? 1 : 16;
+  }
   k.reroutes = r.below(5) == 0;
   k.config.timing.dispatch_grace = k.reroutes ? Nanos(3s) : Nanos(1h);
   k.config.timing.dispatch_retry = std::chrono::milliseconds(pick({50, 300, 1000}));
