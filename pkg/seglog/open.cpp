@@ -355,6 +355,10 @@ class SegmentedLog::Opener {
     log_->clean_on_disk_ = true;
     log_->hwm_on_disk_ = log_->hwm_;
     log_->open_report_.clean = true;
+    // Otherwise a new replica would read its whole first segment to seal it.
+    if (options_.replicated && plan.hwm == log_->active_.base) {
+      NARAD_TRY(log_->adopt_digests(plan.hwm, BlockDigester(log_->id_)));
+    }
     return true;
   }
 

@@ -113,7 +113,8 @@ Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId 
                          file_of(directory, base, kSegmentSuffix)));
   backdate(fs, file_of(directory, base, kSegmentSuffix), first.modified);
   // Recovery keeps damage only below the high watermark.
-  const HwmValue value{first.damaged ? first.end : base, log};
+  // A log without records is as if it had been closed, so opening it copies nothing.
+  const HwmValue value{first.damaged ? first.end : base, log, !first.damaged && first.end == base};
   return replace_file(fs, join_path(directory, kHwmName), encode_hwm_file(1, value));
 }
 

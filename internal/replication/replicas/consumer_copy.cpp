@@ -5,12 +5,32 @@
 #include <utility>
 
 #include "internal/storage/delivery/history_file.h"
+#include "internal/storage/delivery/offset_set.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 
 namespace narad::replication {
 namespace {
 
 constexpr Offset kAboveEveryOffset{std::numeric_limits<std::uint64_t>::max()};
+
+// A follower has many partitions, so it keeps little memory for each.
+constexpr std::size_t kRememberedBytesMax = 4096;
+// A snapshot also repairs the files, should they have been damaged.
+constexpr std::uint64_t kJournalBytesKept = 4096;
+
+// Returns the acks that `now` has beyond `before`, or nullopt if it lacks some of those.
+std::optional<std::vector<delivery::OffsetRun>> further_acks(
+    const delivery::ConsumerPositions& before, const delivery::ConsumerPositions& now) {
+  if (now.frontier < before.frontier) return std::nullopt;
+  delivery::OffsetSet acks;
+  if (before.frontier < now.frontier) acks.insert({before.frontier, now.frontier});
+  for (const delivery::OffsetRun& run : now.acked_ahead) acks.insert(run);
+  for (const delivery::OffsetRun& run : before.acked_ahead) {
+    if (acks.run_end(run.begin) < run.end) return std::nullopt;
+    acks.erase(run);
+  }
+  return acks.runs();
+}
 
 Result<void> store_copied_cursor(FileSystem& fs, const std::string& directory, Incarnation parent,
                                  const fanout::FanoutCursor& cursor) {
@@ -78,30 +98,61 @@ Task<Result<std::string>> ConsumerCapture::capture() {
 
 Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,
                                  Incarnation incarnation, std::string_view bytes, UnixMillis now) {
-  NARAD_TRY(const ConsumerCopy copy, decode_consumer_copy(bytes, incarnation));
-  const std::uint64_t identity = incarnation.value();
-  NARAD_TRY(const auto acks,
-            delivery::ConsumerFiles::open(fs, directory, identity, kAboveEveryOffset));
-  if (acks.positions != copy.positions || !acks.report.unreadable.empty()) {
-    NARAD_TRY(acks.files->snapshot(copy.positions));
-  }
+  return ConsumerCopyWriter(fs, directory, incarnation).store(bytes, now);
+}
 
-  // As on the owner, acks alone do not rewrite the history. A copy may be old when it arrives, so
-  // its delays count from when it was taken.
+Result<void> ConsumerCopyWriter::store(std::string_view bytes, UnixMillis now) {
+  NARAD_TRY(ConsumerCopy copy, decode_consumer_copy(bytes, incarnation_));
+  const std::optional<ConsumerCopy> last = std::exchange(last_, std::nullopt);
+  const bool appends =
+      last && !acks_->must_snapshot() && acks_->journal_bytes() < kJournalBytesKept;
+  if (const auto runs = appends ? further_acks(last->positions, copy.positions) : std::nullopt;
+      !runs) {
+    NARAD_TRY(store_acks(copy.positions));
+  } else if (!runs->empty()) {
+    NARAD_TRY(acks_->append(*runs));
+  }
+  // Stored delays end as time passes, so only an empty history is known to be unchanged.
+  if (!last || last->history != copy.history || copy.history != delivery::DeliveryHistory{}) {
+    NARAD_TRY(store_history(copy, now));
+  }
+  if (!last || last->cursors != copy.cursors) {
+    NARAD_TRY(store_cursors(copy.cursors));
+  }
+  if (bytes.size() <= kRememberedBytesMax) last_ = std::move(copy);
+  return ok();
+}
+
+Result<void> ConsumerCopyWriter::store_acks(const delivery::ConsumerPositions& positions) {
+  NARAD_TRY(auto opened, delivery::ConsumerFiles::open(fs_, directory_, incarnation_.value(),
+                                                       kAboveEveryOffset));
+  // What was read may be only in the page cache, after a failed write or in a journal.
+  NARAD_TRY(const bool journal, exists(fs_, join_path(directory_, delivery::kJournalFileName)));
+  const bool durable = !std::exchange(acks_, std::move(opened.files)) && !journal;
+  if (durable && opened.positions == positions && opened.report.unreadable.empty()) return ok();
+  return acks_->snapshot(positions);
+}
+
+// As on the owner, acks alone do not rewrite the history. A copy may be old when it arrives, so its
+// delays count from when it was taken.
+Result<void> ConsumerCopyWriter::store_history(const ConsumerCopy& copy, UnixMillis now) {
+  const std::uint64_t identity = incarnation_.value();
   NARAD_TRY(const auto loaded,
-            delivery::load_history(fs, directory, identity, kAboveEveryOffset, now));
-  if (loaded.history.counts != copy.history.counts ||
-      loaded.history.rejections != copy.history.rejections || !loaded.problem.empty()) {
-    NARAD_TRY(delivery::store_history(fs, directory, identity, copy.history,
-                                      std::min(copy.taken_at, now)));
+            delivery::load_history(fs_, directory_, identity, kAboveEveryOffset, now));
+  if (loaded.history.counts == copy.history.counts &&
+      loaded.history.rejections == copy.history.rejections && loaded.problem.empty()) {
+    return ok();
   }
+  return delivery::store_history(fs_, directory_, identity, copy.history,
+                                 std::min(copy.taken_at, now));
+}
 
-  if (copy.cursors.empty()) return ok();
-  NARAD_TRY(const fanout::LinkRecords stored, stored_cursors(fs, directory, incarnation));
-  for (const fanout::FanoutCursor& cursor : copy.cursors) {
-    if (std::find(stored.cursors.begin(), stored.cursors.end(), cursor) == stored.cursors.end()) {
-      NARAD_TRY(store_copied_cursor(fs, directory, incarnation, cursor));
-    }
+Result<void> ConsumerCopyWriter::store_cursors(const std::vector<fanout::FanoutCursor>& cursors) {
+  if (cursors.empty()) return ok();
+  NARAD_TRY(const fanout::LinkRecords stored, stored_cursors(fs_, directory_, incarnation_));
+  for (const fanout::FanoutCursor& cursor : cursors) {
+    if (std::ranges::find(stored.cursors, cursor) != stored.cursors.end()) continue;
+    NARAD_TRY(store_copied_cursor(fs_, directory_, incarnation_, cursor));
   }
   return ok();
 }

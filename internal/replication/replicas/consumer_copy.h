@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "internal/replication/replicas/consumer_codec.h"
+#include "internal/storage/delivery/consumer_files.h"
 #include "internal/storage/delivery/lease_types.h"
 #include "internal/storage/partitions/partitions.h"
 
@@ -51,6 +52,28 @@ class ConsumerCapture {
 // when the copy was taken.
 Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,
                                  Incarnation incarnation, std::string_view bytes, UnixMillis now);
+
+// Stores one copy after another, as store_consumer_copy() does. If a copy differs from the last one
+// only by further acks, it appends those to the journal. Blocking, one call at a time. Discard the
+// object once anything else has written to the consumer state.
+class ConsumerCopyWriter {
+ public:
+  ConsumerCopyWriter(FileSystem& fs, std::string directory, Incarnation incarnation)
+      : fs_(fs), directory_(std::move(directory)), incarnation_(incarnation) {}
+
+  Result<void> store(std::string_view bytes, UnixMillis now);
+
+ private:
+  Result<void> store_acks(const delivery::ConsumerPositions& positions);
+  Result<void> store_history(const ConsumerCopy& copy, UnixMillis now);
+  Result<void> store_cursors(const std::vector<fanout::FanoutCursor>& cursors);
+
+  FileSystem& fs_;
+  const std::string directory_;
+  const Incarnation incarnation_;
+  std::unique_ptr<delivery::ConsumerFiles> acks_;
+  std::optional<ConsumerCopy> last_;  // what is stored, if that is known and small
+};
 
 struct StoredConsumers {
   ConsumerCopy copy;  // what can be read

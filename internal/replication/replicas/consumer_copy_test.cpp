@@ -49,6 +49,63 @@ TEST_F(CopiedConsumers, SameStateAgain_WritesNothing) {
   EXPECT_TRUE(store());
 }
 
+class WrittenCopies : public CopiedConsumers {
+ protected:
+  Result<void> write() { return writer.store(encode_consumer_copy(copy, topic), UnixMillis(1000)); }
+  void ack_below(std::uint64_t end) {
+    copy.positions = {Offset(end), {{Offset(end + 2), Offset(end + 3)}}};
+  }
+
+  ConsumerCopyWriter writer{fs, directory, topic};
+};
+
+TEST_F(WrittenCopies, FurtherAcks_CostOneSyncAndAreDurable) {
+  copy.history = {};
+  for (const std::uint64_t end : {20u, 30u, 40u}) {
+    ack_below(end);
+    ASSERT_TRUE(write());
+  }
+  const std::uint64_t before = fs.ops();
+  copy.positions.acked_ahead.push_back({Offset(50), Offset(60)});
+  ASSERT_TRUE(write());
+  EXPECT_EQ(fs.ops() - before, 2u) << "a write and a sync";
+  EXPECT_EQ(stored(), copy);
+}
+
+TEST_F(WrittenCopies, CopyWithFewerAcks_ReplacesTheEarlierOnes) {
+  for (const std::uint64_t end : {20u, 30u, 31u}) {  // the last lacks offset 32
+    ack_below(end);
+    ASSERT_TRUE(write());
+  }
+  EXPECT_EQ(stored(), copy);
+}
+
+TEST_F(WrittenCopies, AnyWriteOrSyncFails_TheNextCopyIsStoredWhole) {
+  std::uint64_t end = 20;
+  for (const sim::FsCall call : {sim::FsCall::pwrite, sim::FsCall::sync}) {
+    for (std::uint64_t failing = 1; failing < 8; ++failing) {
+      fs.fail_call(call, failing, false, EIO, "");
+      bool failed = false;
+      while (!failed) {
+        ack_below(end += 5);
+        failed = !write();
+      }
+      ASSERT_TRUE(write());
+    }
+  }
+  EXPECT_EQ(stored(), copy);
+}
+
+TEST_F(WrittenCopies, SnapshotIsLost_ALaterCopyRestoresIt) {
+  ASSERT_TRUE(write());
+  ASSERT_TRUE(fs.remove(join_path(directory, delivery::kSnapshotFileName)));
+  for (std::uint64_t end = 20; end < 900; end += 4) {
+    ack_below(end);
+    ASSERT_TRUE(write());
+  }
+  EXPECT_EQ(stored(), copy);
+}
+
 TEST_F(CopiedConsumers, OldCopy_DelaysCountFromWhenItWasTaken) {
   ASSERT_TRUE(store(UnixMillis(1300)));
   EXPECT_EQ(stored(UnixMillis(1400)).history.counts[0].wait_ms, 100u);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "internal/core/model/data_missing.h"
-#include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/replica_files.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -41,11 +40,15 @@ Task<void> FollowerRole::store_later() {
 Task<Result<void>> FollowerRole::store() {
   const auto turn = co_await storing_.lock();
   if (consumers_.empty()) co_return ok();
-  auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_,
-              copy = std::exchange(consumers_, {}), now = env_.clock.wall_millis()] {
-    return store_consumer_copy(fs, directory, incarnation, copy, now);
+  // If this task is cancelled, its job keeps the writer, and the next call makes another.
+  const auto writer =
+      writer_ ? std::exchange(writer_, nullptr)
+              : std::make_shared<ConsumerCopyWriter>(env_.fs, log_->directory(), incarnation_);
+  auto job = [writer, copy = std::exchange(consumers_, {}), now = env_.clock.wall_millis()] {
+    return writer->store(copy, now);
   };
   const auto stored = co_await blocking(env_, "follower consumer state", std::move(job));
+  writer_ = writer;
   if (stored) co_return ok();
   if (consumers_.empty()) digest_ = 0;
   NARAD_LOG_WARN(
@@ -59,9 +62,20 @@ Task<Result<std::string>> FollowerRole::offer() {
   (void)co_await store();
   const auto turn = co_await storing_.lock();
   if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
+  writer_.reset();
   auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_,
               end = log_->view()->hwm, now = env_.clock.wall_millis()] {
     return offer_consumers(fs, directory, incarnation, end, now);
+  };
+  co_return co_await blocking(env_, "follower consumer state", std::move(job));
+}
+
+Task<Result<void>> FollowerRole::forget_from(Offset from) {
+  const auto turn = co_await storing_.lock();
+  if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
+  writer_.reset();
+  auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_, from] {
+    return forget_consumers_from(fs, directory, incarnation, from);
   };
   co_return co_await blocking(env_, "follower consumer state", std::move(job));
 }
@@ -71,6 +85,7 @@ Task<void> FollowerRole::stop() {
   // A cancelled write would go on beside the next user of the files, so this waits for it first.
   (void)co_await store();
   co_await tasks_.stop();
+  writer_.reset();
   // An append that was admitted in the last epoch ends before this node acts as the owner.
   (void)co_await log_->quiesced_view();
 }
@@ -150,7 +165,7 @@ Task<Result<ReplicaState>> Followers::append(std::string caller, AppendCall call
   if (!pin) co_return ReplicaState{.end = {}, .failing = context_.failed_recently(call.to.id)};
   NARAD_CO_TRY(const ReplicaState state, co_await apply(caller, call, std::move(*pin)));
   guard.release();
-  // Each owner sends its next chunk only after this response.
+  // Each owner waits for this response before it sends more than a few further chunks.
   if (call.throttled) co_await context_.receiving.take(bytes);
   co_return state;
 }
@@ -228,8 +243,8 @@ Task<Result<void>> Followers::replace(const std::string& caller, const AppendCal
   auto work = beginning_of(
       context_, row,
       {ref.id, disk, call.log, call.chunk.value_or(seglog::Chunk{}), old, call.markers.front().at});
-  const auto replaced =
-      co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(work));
+  const auto replaced = co_await context_.partitions.replace_files(
+      ref.id, ref.incarnation, ref.disk, std::move(may), std::move(work));
   if (!replaced) {
     if (replaced.error().os_errno() != 0) context_.note_write_failure(ref.id);
     if (replaced.error().has(kAwaitsSweep)) context_.options.sweep_old_copy(ref.id);
@@ -248,11 +263,9 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
   if (log->known_committed() > std::max(call.end, log->view()->hwm)) {
     // The owner has given up records that this replica knew of, and will use their offsets again.
     const Offset end = log->view()->hwm;
-    Partition::LogJob forget = [&fs = context_.env.fs, incarnation = call.to.incarnation,
-                                end](seglog::SegmentedLog& files) {
-      return forget_consumers_from(fs, files.directory(), incarnation, end);
-    };
-    NARAD_CO_TRY(co_await log->with_log("follower consumer state", std::move(forget)));
+    const auto role = role_of(pin);
+    if (!role) co_return Error(Errc::unavailable, "the partition is closing");
+    NARAD_CO_TRY(co_await role->forget_from(end));
     NARAD_CO_TRY(co_await log->give_up_from(end));
     NARAD_CO_TRY(check(caller, call.to));
   }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/context.h"
 #include "internal/replication/replicas/replica_files.h"
 #include "pkg/async/task_group.h"
@@ -23,6 +24,8 @@ class FollowerRole final : public storage::ReplicaRole {
   Task<Result<void>> store();
   // Returns what offer_consumers() does, for the log as it is.
   Task<Result<std::string>> offer();
+  // Calls forget_consumers_from().
+  Task<Result<void>> forget_from(Offset from);
   HeldConsumers held() const { return {digest_, consumers_.empty() && !storing_.locked()}; }
   Task<Result<void>> wait_until_shared() override { co_return ok(); }
   bool busy() const override { return false; }
@@ -38,7 +41,8 @@ class FollowerRole final : public storage::ReplicaRole {
   Env& env_;
   const Incarnation incarnation_;
   const std::shared_ptr<Partition> log_;
-  std::string consumers_;     // empty if nothing is waiting
+  std::shared_ptr<ConsumerCopyWriter> writer_;  // shared with its job; null until it is needed
+  std::string consumers_;                       // empty if nothing is waiting
   std::uint64_t digest_ = 0;  // of the last copy; 0 if there was none, or it could not be stored
   bool scheduled_ = false;
   bool stopped_ = false;

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "internal/core/wire/move_messages.h"
+#include "internal/replication/replicas/chunk_window.h"
 #include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/context.h"
 #include "internal/replication/replicas/disk_copy.h"
@@ -100,7 +101,13 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
 
   Task<void> send_to(std::size_t follower);
   Task<void> wait_for_news(std::size_t follower);
-  Task<Result<void>> send_once(std::size_t follower);
+  // `fast` says whether the follower's last call was, and is updated.
+  Task<Result<void>> send_once(std::size_t follower, bool& fast);
+  // Reads the chunk of a call, and waits for the rate limits. `moves`: a move adds the follower.
+  Task<Result<void>> add_chunk(AppendCall& call, seglog::Position from, bool moves);
+  // Sends the call's chunk and the following ones through the window, and leaves the last in
+  // `call`.
+  Task<Result<void>> send_ahead(ChunkWindow& window, AppendCall& call, bool moves);
   Task<Result<seglog::Chunk>> read_older(seglog::Position from, std::uint64_t bytes_max);
   std::optional<seglog::Chunk> recent_from(seglog::Position from) const;
   Task<void> capture_consumers();

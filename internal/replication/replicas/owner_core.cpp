@@ -149,15 +149,20 @@ seglog::Position OwnerCore::send_from(std::size_t i, const seglog::LogView& view
   return link.end && !link.starts_anew(view) ? *link.end : view.start();
 }
 
-void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::LogView& view,
-                              const OwnLog& log, std::size_t content_bytes_max, Nanos now) {
-  Link& link = current().links[i];
-  const bool anew = link.starts_anew(view);
+void OwnerCore::describe_log(AppendCall& call, const seglog::LogView& view,
+                             const OwnLog& log) const {
   call.to.epoch = current().number;
   call.log = view.log;
   call.oldest = view.oldest();
   call.committed = log.committed;
   call.end = log.end.offset;
+}
+
+void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::LogView& view,
+                              const OwnLog& log, std::size_t content_bytes_max, Nanos now) {
+  Link& link = current().links[i];
+  const bool anew = link.starts_anew(view);
+  describe_log(call, view, log);
   if (anew || !link.end || !follower(i).has_marker) call.markers = *view.markers;
   // A copy of the consumer state must not be ahead of the follower's log.
   const Offset reaches =

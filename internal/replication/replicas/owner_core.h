@@ -105,6 +105,8 @@ class OwnerCore {
   // Whether such bytes are throttled, because no commit waits for the follower.
   bool catches_up(std::size_t i, const Assignment& row) const;
   seglog::Position send_from(std::size_t i, const seglog::LogView& view) const;
+  // Fills in the epoch, and what every call says about the owner's log.
+  void describe_log(AppendCall& call, const seglog::LogView& view, const OwnLog& log) const;
   // Fills in the rest of a call, whose `to`, `chunk` and `throttled` are set. `view` is that of
   // send_from(). The consumer state is added only if the call stays within `content_bytes_max`.
   void complete_call(std::size_t i, AppendCall& call, const seglog::LogView& view,

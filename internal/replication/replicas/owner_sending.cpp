@@ -1,5 +1,6 @@
 // The owner's calls to its followers. Each follower has one task, with one call in flight. A call
-// carries everything that was written since the last one, so calls grow as the load does.
+// carries everything that was written since the last one, so calls grow as the load does. Only a
+// follower that is far behind gets several at once (chunk_window.h).
 #include <algorithm>
 #include <utility>
 
@@ -36,10 +37,11 @@ std::uint64_t age_ms_of(const seglog::Chunk& chunk, const Context& context) {
 
 Task<void> Owner::send_to(std::size_t follower) {
   const FollowerProgress& progress = core_.follower(follower);
+  bool fast = false;
   for (Nanos retry = kSendRetryMin;;) {
     co_await wait_for_news(follower);
     co_await pace_move(follower);
-    const Result<void> sent = co_await send_once(follower);
+    const Result<void> sent = co_await send_once(follower, fast);
     if (sent) {
       if (move_ && retry != kSendRetryMin) move_->last_error.clear();
       if (!progress.failing) retry = kSendRetryMin;
@@ -81,7 +83,7 @@ Task<void> Owner::wait_for_news(std::size_t follower) {
   }
 }
 
-Task<Result<void>> Owner::send_once(std::size_t follower) {
+Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
   const PartitionReplica& replica = core_.follower(follower).replica;
   Row row = current();
   if (!row) co_return Error(Errc::not_owner, "the ownership has ended");
@@ -96,33 +98,70 @@ Task<Result<void>> Owner::send_once(std::size_t follower) {
   if (call.throttled) turn = co_await context_.catch_up_turn(replica.node).lock();
 
   const seglog::LogViewPtr view = log_->view();
+  const bool was_fast = std::exchange(fast, false);
+  std::optional<ChunkWindow> window;
   if (has_bytes) {
     const seglog::Position from = core_.send_from(follower, *view);
-    if (!call.throttled) call.chunk = recent_from(from);
     const bool moves = call.throttled && move_ && is_added;
-    if (!call.chunk) {
-      const std::uint64_t bytes_max = moves ? move_->throttle.at_once(kChunkBytes) : kChunkBytes;
-      NARAD_CO_TRY(call.chunk,
-                   co_await read_older(
-                       from, call.throttled ? context_.sending.at_once(bytes_max) : bytes_max));
+    NARAD_CO_TRY(co_await add_chunk(call, from, moves));
+    if (call.throttled && was_fast && from != view->start()) {
+      window.emplace(context_, *senders_, replica.node, kCatchUpDeadline);
+      NARAD_CO_TRY(co_await send_ahead(*window, call, moves));
     }
-    call.chunk_age_ms = age_ms_of(*call.chunk, context_);
-    if (call.throttled) co_await context_.sending.take(call.chunk->bytes.size());
-    if (moves) move_->copied(call.chunk->bytes.size());
-    context_.stats.bytes_sent += call.chunk->bytes.size();
-    if (call.throttled) context_.stats.catch_up_bytes_sent += call.chunk->bytes.size();
   }
-  core_.complete_call(follower, call, *view, own_log(), kCallContentBytesMax,
-                      context_.env.clock.mono());
+  const Nanos began = context_.env.clock.mono();
+  core_.complete_call(follower, call, *view, own_log(), kCallContentBytesMax, began);
   if (!call.throttled) activity_.notify_all();
   NARAD_CO_TRY(const ReplicaState state,
                co_await context_.call(
                    replica.node, call.throttled ? peer::Lane::bulk : peer::Lane::replica,
                    kAppendPath, encode(call), call.throttled ? kCatchUpDeadline : kAppendDeadline));
+  if (window) co_await window->drain();
+  // A window that a late chunk has ended is not opened again at once.
+  fast = call.chunk && state.end >= call.chunk->to() &&
+         context_.env.clock.mono() - began < ChunkWindow::kFastCall;
   const Result<void> taken = core_.on_answer(follower, state, current().assignment, own_log());
   if (!taken && taken.error().code() == Errc::data_loss) write_failed(taken.error());
   if (taken && state.matched && state.consumers) take_offer(state.consumers->own);
   co_return taken;
+}
+
+Task<Result<void>> Owner::add_chunk(AppendCall& call, seglog::Position from, bool moves) {
+  call.chunk = call.throttled ? std::nullopt : recent_from(from);
+  if (!call.chunk) {
+    const std::uint64_t bytes_max = moves ? move_->throttle.at_once(kChunkBytes) : kChunkBytes;
+    NARAD_CO_TRY(call.chunk,
+                 co_await read_older(
+                     from, call.throttled ? context_.sending.at_once(bytes_max) : bytes_max));
+  }
+  const std::size_t bytes = call.chunk->bytes.size();
+  call.chunk_age_ms = age_ms_of(*call.chunk, context_);
+  if (call.throttled) co_await context_.sending.take(bytes);
+  if (moves) move_->copied(bytes);
+  context_.stats.bytes_sent += bytes;
+  if (call.throttled) context_.stats.catch_up_bytes_sent += bytes;
+  co_return ok();
+}
+
+Task<Result<void>> Owner::send_ahead(ChunkWindow& window, AppendCall& call, bool moves) {
+  // pace_move() applies a move's own limit and its pause, between two ordinary calls.
+  const auto is_paced = [&](const Row& row) {
+    return !row || (moves && (row->move_rate != 0 || row.view->paused(*row)));
+  };
+  while (call.chunk && call.chunk->to() < log_->view()->end() && window.is_open() &&
+         !is_paced(current())) {
+    const seglog::Position next = call.chunk->to();
+    AppendCall ahead = {.to = call.to,
+                        .markers = *log_->view()->markers,
+                        .chunk = std::move(call.chunk),
+                        .throttled = true,
+                        .consumers = {},
+                        .chunk_age_ms = call.chunk_age_ms};
+    core_.describe_log(ahead, *log_->view(), own_log());
+    co_await window.send(std::move(ahead));
+    NARAD_CO_TRY(co_await add_chunk(call, next, moves));
+  }
+  co_return ok();
 }
 
 std::optional<seglog::Chunk> Owner::recent_from(seglog::Position from) const {

@@ -70,7 +70,10 @@ storage::Partitions::Work beginning_of(const Context& context, const Row& row, N
     NARAD_TRY(storage::prepare_directory(fs, log, r.disk, r.id, unused, *view, caught_up));
     NARAD_TRY(set_aside(fs, log, r.disk, r.id, r.old));
     const std::string directory = datadir::partition_path(r.disk, r.id);
-    NARAD_TRY(make_directories(fs, directory));
+    NARAD_TRY(const bool kept, exists(fs, directory));
+    if (!kept) {
+      NARAD_TRY(make_directories(fs, directory));
+    }
     if (!reaches_a_marker(r) && view->feature_level >= kPartialFailuresFeatureLevel) {
       NARAD_TRY(fs.open(join_path(directory, seglog::kCopiedName), OpenMode::create));
     }

@@ -137,7 +137,8 @@ Task<Result<std::shared_ptr<Partition>>> Partition::open(Env& env, PartitionOpti
   log_options.fresh_id = options.fresh_id;
   if (log_options.fresh_id == LogId(0)) log_options.fresh_id = LogId(drawn == 0 ? 1 : drawn);
   auto job = [fs = &env.fs, log_options]() -> Result<std::unique_ptr<seglog::SegmentedLog>> {
-    if (log_options.create_if_missing) {
+    NARAD_TRY(const bool there, exists(*fs, log_options.directory));
+    if (!there && log_options.create_if_missing) {
       NARAD_TRY(make_directories(*fs, log_options.directory));
     }
     return seglog::SegmentedLog::open(*fs, log_options);

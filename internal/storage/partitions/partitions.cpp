@@ -32,6 +32,10 @@ Error unknown_incarnation_error(const Error& why, Incarnation expected) {
                    to_hex16(expected.value()), " into its topic.incarnation"));
 }
 
+Error just_moved(const TopicPartition& id) {
+  return {Errc::unavailable, cat("partition ", to_string(id), " has just been moved")};
+}
+
 // Adds the last resort to the `data_missing` error of a used partition.
 Error with_reset_advice(const Error& missing, const TopicPartition& id) {
   const std::string_view text = missing.text();
@@ -78,7 +82,13 @@ Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadi
   if (auto made = datadir::make_topic_directory(fs, disk, id.topic, row.incarnation); !made) {
     return unknown_incarnation_error(made.error(), row.incarnation);
   }
-  NARAD_TRY(make_directories(fs, directory));
+  // The topic's directory was durable before it got its incarnation, so one sync is enough.
+  if (there) {
+    NARAD_TRY(make_directories(fs, directory));
+  } else {
+    NARAD_TRY(fs.mkdir(directory));
+    NARAD_TRY(fs.sync_dir(parent_path(directory)));
+  }
   return quarantined;
 }
 
@@ -111,7 +121,6 @@ Partitions::Partitions(Env& env, PartitionsOptions options, const datadir::DataD
       health_(env, data, metastore, options_.max_disk_percent),
       read_ahead_(std::make_shared<delivery::ReadAheadBudget>(options_.read_ahead_bytes)),
       cache_(std::make_shared<CacheBudget>(options_.cache_bytes)),
-      marked_(env),
       shield_(env) {}
 
 Partitions::~Partitions() = default;
@@ -250,33 +259,55 @@ Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, O
   co_return co_await shield_.run("open partition", std::move(opening));
 }
 
+Task<TopicLock::Guard> Partitions::lock_directory(std::shared_ptr<TopicSlot> slot,
+                                                  TopicPartition id, Incarnation incarnation,
+                                                  std::string disk) {
+  const auto is_ready = [&] {
+    for (auto next = open_.lower_bound({id.topic, PartitionId(0)});
+         next != open_.end() && next->first.topic == id.topic; ++next) {
+      if (next->second->incarnation == incarnation && next->second->disk == disk) return true;
+    }
+    return false;
+  };
+  for (;;) {
+    const bool was_ready = is_ready();
+    auto locking = was_ready ? slot->lock.lock(id.partition) : slot->lock.lock_all();
+    TopicLock::Guard guard = co_await std::move(locking);
+    if (is_ready() == was_ready) co_return guard;
+  }
+}
+
 // The limit is checked under the topic's lock, so that opens that wait for the lock cannot all pass
 // it. Room is made without the lock, because closing a partition takes the lock of its own topic.
-Task<Result<Mutex::Guard>> Partitions::lock_to_open(std::shared_ptr<TopicSlot> slot,
-                                                    TopicPartition id, Incarnation incarnation,
-                                                    OpenFor purpose) {
+Task<Result<TopicLock::Guard>> Partitions::lock_to_open(std::shared_ptr<TopicSlot> slot,
+                                                        TopicPartition id, Incarnation incarnation,
+                                                        OpenFor purpose) {
   const bool as_owner = purpose != OpenFor::follow;
+  TopicLock::Stripe& stripe = slot->lock.stripe(id.partition);
   Mutex::Guard owner_turn;
-  if (as_owner) owner_turn = co_await slot->owner_turn.lock();
-  auto turn = co_await slot->open_turn.lock();
+  if (as_owner) owner_turn = co_await stripe.owner_turn.lock();
+  auto turn = co_await stripe.open_turn.lock();
   for (;;) {
-    auto guard = co_await slot->lock.lock();
+    NARAD_CO_TRY(const Assignment before, check(id, incarnation, !as_owner));
+    const std::string disk = *before.disk_on(options_.node_id);
+    auto guard = co_await lock_directory(slot, id, incarnation, disk);
     // Another task may have opened it, or deleted the topic, while we waited.
     NARAD_CO_TRY(const Assignment row, check(id, incarnation, !as_owner));
+    if (*row.disk_on(options_.node_id) != disk) continue;
     if (!row.used && purpose == OpenFor::read) {
       co_return Error(Errc::not_found, cat("partition ", to_string(id), " was never used"));
     }
     if (const auto there = find_open(id); there && there->being_marked && still_here(*there)) {
-      guard.release();
+      guard = {};
       turn.release();
       owner_turn.release();
-      co_await marked_.wait();
-      if (as_owner) owner_turn = co_await slot->owner_turn.lock();
-      turn = co_await slot->open_turn.lock();
+      while (there->being_marked) co_await stripe.marked.wait();
+      if (as_owner) owner_turn = co_await stripe.owner_turn.lock();
+      turn = co_await stripe.open_turn.lock();
       continue;
     }
     if (open_.contains(id) || has_room_for(1)) co_return std::move(guard);
-    guard.release();
+    guard = {};
     if (!co_await close_idle_to_fit(1)) {
       co_return Error(Errc::unavailable,
                       cat("partition ", to_string(id), " cannot be opened: ", open_count(),
@@ -291,7 +322,10 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
   auto slot = topic_slot(id.topic);
   NARAD_CO_TRY(auto guard, co_await lock_to_open(slot, id, incarnation, purpose));
   const bool following = purpose == OpenFor::follow;
-  co_await close_incarnations(id.topic, [&](Incarnation stored) { return stored != incarnation; });
+  NARAD_CO_TRY(const Assignment locked, check(id, incarnation, following));
+  if (!guard.shared)
+    co_await close_incarnations(id.topic,
+                                [&](Incarnation stored) { return stored != incarnation; });
   std::shared_ptr<Partition> followed;
   if (auto it = open_.find(id); it != open_.end()) {
     const auto there = it->second;
@@ -312,6 +346,7 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
   }
 
   NARAD_CO_TRY(Assignment row, check(id, incarnation, following));
+  if (*row.disk_on(options_.node_id) != *locked.disk_on(options_.node_id)) co_return just_moved(id);
   ++opening_;
   auto files = co_await open_files(id, row, slot, std::move(followed));
   --opening_;
@@ -341,19 +376,19 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
 Result<void> Partitions::check_opened(const OpenPartition& opened) const {
   NARAD_TRY(check(opened.id, opened.incarnation, opened.follower()));
   if (still_here(opened)) return ok();
-  return Error(Errc::unavailable, cat("partition ", to_string(opened.id), " has just been moved"));
+  return just_moved(opened.id);
 }
 
 // At this point the empty log is durable and has no frames. Once the entry is applied, an absent
 // directory means lost data, never a partition to create. The outcome may stay unknown for seconds,
 // so other tasks can open and close partitions of the topic meanwhile, including this one.
 Task<Result<Pin>> Partitions::begin_use(std::shared_ptr<OpenPartition> opened, Assignment row,
-                                        std::shared_ptr<TopicSlot> slot, Mutex::Guard guard) {
+                                        std::shared_ptr<TopicSlot> slot, TopicLock::Guard guard) {
   const TopicPartition id = opened->id;
   opened->being_marked = true;
   open_.emplace(id, opened);
   Pin pin(opened, env_.clock);
-  guard.release();
+  guard = {};
   Result<void> used = ok();
   if (const auto role = opened->role) {
     // `used` must prove the log on every member of the in-sync set, at the version that it names.
@@ -364,9 +399,9 @@ Task<Result<Pin>> Partitions::begin_use(std::shared_ptr<OpenPartition> opened, A
     used = Error(Errc::unavailable, "this node cannot reach other replicas");
   }
   if (used) used = co_await mark_used(id, row);
-  guard = co_await slot->lock.lock();
+  guard = co_await slot->lock.lock(id.partition);
   opened->being_marked = false;
-  marked_.notify_all();
+  slot->lock.stripe(id.partition).marked.notify_all();
   if (find_open(id) != opened) {  // the task that removed it has also closed it
     co_return Error(Errc::unavailable,
                     cat("partition ", to_string(id), " was closed while it was being opened"));
@@ -540,8 +575,9 @@ Task<void> Partitions::close(std::shared_ptr<OpenPartition> partition) {
 Task<void> Partitions::close_incarnations(const std::string& topic,
                                           const std::function<bool(Incarnation)>& which) {
   std::vector<std::shared_ptr<OpenPartition>> doomed;
-  for (const auto& [id, partition] : open_) {
-    if (id.topic == topic && which(partition->incarnation)) doomed.push_back(partition);
+  for (auto next = open_.lower_bound({topic, PartitionId(0)});
+       next != open_.end() && next->first.topic == topic; ++next) {
+    if (which(next->second->incarnation)) doomed.push_back(next->second);
   }
   for (auto& partition : doomed) {
     open_.erase(partition->id);
@@ -556,7 +592,7 @@ Task<Result<void>> Partitions::remove_topic(std::string topic, Incarnation incar
 
 Task<Result<void>> Partitions::remove_whole_topic(std::string topic, Incarnation incarnation) {
   auto slot = topic_slot(topic);
-  auto guard = co_await slot->lock.lock();
+  auto guard = co_await slot->lock.lock_all();
   co_await close_incarnations(topic, [&](Incarnation stored) { return stored == incarnation; });
   slot->waiters->wake_all(false);
   std::erase_if(missing_, [&](const auto& item) { return item.second.incarnation == incarnation; });
@@ -576,15 +612,25 @@ Task<Result<void>> Partitions::remove_whole_topic(std::string topic, Incarnation
 
 Task<Result<std::string>> Partitions::with_closed(TopicPartition id, Check may, Work work,
                                                   std::string on) {
-  Task<Result<std::string>> task =
-      work_closed(std::move(id), std::move(may), std::move(work), std::move(on));
+  const auto slot = topic_slot(id.topic);
+  auto task = work_closed(slot, std::move(id), std::move(may), std::move(work), std::move(on),
+                          slot->lock.lock_all());
   co_return co_await shield_.run("work on a closed partition", std::move(task));
 }
 
-Task<Result<std::string>> Partitions::work_closed(TopicPartition id, Check may, Work work,
-                                                  std::string on) {
-  auto slot = topic_slot(id.topic);
-  auto guard = co_await slot->lock.lock();
+Task<Result<std::string>> Partitions::replace_files(TopicPartition id, Incarnation incarnation,
+                                                    std::string disk, Check may, Work work) {
+  const auto slot = topic_slot(id.topic);
+  auto task = work_closed(slot, id, std::move(may), std::move(work), {},
+                          lock_directory(slot, id, incarnation, std::move(disk)));
+  co_return co_await shield_.run("work on a closed partition", std::move(task));
+}
+
+// `slot` keeps the lock alive.
+Task<Result<std::string>> Partitions::work_closed(std::shared_ptr<TopicSlot> slot,
+                                                  TopicPartition id, Check may, Work work,
+                                                  std::string on, Task<TopicLock::Guard> locking) {
+  const TopicLock::Guard guard = co_await std::move(locking);
   if (closing_) co_return Error(Errc::unavailable, "the node is shutting down");
   NARAD_CO_TRY(may());
   const auto it = open_.find(id);
@@ -659,7 +705,7 @@ Result<std::string> clear_incarnation(FileSystem& fs, LogSink& log, const datadi
 Task<Result<std::string>> Partitions::sweep_directory(const datadir::Disk& disk,
                                                       std::string topic) {
   auto slot = topic_slot(topic);
-  auto guard = co_await slot->lock.lock();  // neither made, opened nor removed meanwhile
+  auto guard = co_await slot->lock.lock_all();  // neither made, opened nor removed meanwhile
   auto job = [&fs = env_.fs, &log = env_.log, disk, topic, self = options_.node_id,
               view = metastore_.view()]() -> Result<std::string> {
     const auto stored = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
@@ -697,7 +743,7 @@ bool Partitions::is_idle(const OpenPartition& partition, Nanos unused_for) const
 
 Task<bool> Partitions::close_if_idle(std::shared_ptr<OpenPartition> partition, Nanos unused_for) {
   auto slot = topic_slot(partition->id.topic);
-  auto guard = co_await slot->lock.lock();
+  auto guard = co_await slot->lock.lock(partition->id.partition);
   if (!is_idle(*partition, unused_for)) co_return false;
   open_.erase(partition->id);  // a new open() now waits for the lock
   co_await close(partition);
@@ -706,7 +752,7 @@ Task<bool> Partitions::close_if_idle(std::shared_ptr<OpenPartition> partition, N
 
 Task<bool> Partitions::close_if_elsewhere(std::shared_ptr<OpenPartition> partition) {
   auto slot = topic_slot(partition->id.topic);
-  auto guard = co_await slot->lock.lock();
+  auto guard = co_await slot->lock.lock(partition->id.partition);
   if (find_replica(partition->id) != partition || !has_moved(*partition)) co_return false;
   open_.erase(partition->id);
   co_await close(partition);
@@ -767,7 +813,7 @@ Task<void> Partitions::close_vanished(std::shared_ptr<OpenPartition> partition) 
 
 Task<bool> Partitions::close_if_open(std::shared_ptr<OpenPartition> partition) {
   auto slot = topic_slot(partition->id.topic);
-  auto guard = co_await slot->lock.lock();
+  auto guard = co_await slot->lock.lock(partition->id.partition);
   if (find_replica(partition->id) != partition) co_return false;
   open_.erase(partition->id);
   co_await close(partition);

@@ -3,10 +3,10 @@
 // first use, closes idle partitions, and removes those of deleted topics. Owned by the node; runs
 // on its event loop.
 //
-// One lock per topic name orders the opening, closing and removal of the topic's partitions. It
-// never blocks other topics, and it is not held during a metastore request. Code that uses a
-// partition holds a Pin, which keeps the partition from being closed as idle. Opening, closing and
-// removal run to completion even if the caller is cancelled.
+// One lock per topic name orders the opening, closing and removal of the topic's partitions
+// (topic_lock.h). It never blocks other topics, and it is not held during a metastore request. Code
+// that uses a partition holds a Pin, which keeps the partition from being closed as idle. Opening,
+// closing and removal run to completion even if the caller is cancelled.
 //
 // A partition's empty log is durable before the metastore marks it `used`. A used partition without
 // files has therefore lost data: it fails with `data_missing` until an operator resets it.
@@ -22,6 +22,7 @@
 #include "internal/storage/delivery/delivery.h"
 #include "internal/storage/partition/partition.h"
 #include "internal/storage/partitions/disk_health.h"
+#include "internal/storage/partitions/topic_lock.h"
 #include "internal/storage/partitions/trusted_clock.h"
 #include "pkg/async/event.h"
 #include "pkg/async/shield.h"
@@ -240,6 +241,10 @@ class Partitions {
   // If `on` is not empty, the partition is closed only if it is open on that disk.
   Task<Result<std::string>> with_closed(TopicPartition id, Check may, Work work,
                                         std::string on = {});
+  // The same for work that changes only the partition's directory on `disk`, after it has called
+  // prepare_directory(). Other partitions of the topic may be opened and closed meanwhile.
+  Task<Result<std::string>> replace_files(TopicPartition id, Incarnation incarnation,
+                                          std::string disk, Check may, Work work);
 
   // Applies each topic's retention to its open partitions, and to its closed ones if `closed_too`.
   // `trusted` is true if the wall clock may be used to expire data. `misdated` bounds the error in
@@ -295,26 +300,25 @@ class Partitions {
  private:
   struct TopicSlot {
     TopicSlot(Env& env, delivery::Waiters::Listener listener)
-        : lock(env),
-          open_turn(env),
-          owner_turn(env),
-          waiters(std::make_shared<delivery::Waiters>(std::move(listener))) {}
-    Mutex lock;
-    Mutex open_turn;  // taken before `lock`, so that one task at a time makes room for the topic
-    // Taken before `open_turn` to open a partition as its owner. A follower thus waits for at most
-    // two such opens, and answers before its owner drops it from the in-sync set.
-    Mutex owner_turn;
+        : lock(env), waiters(std::make_shared<delivery::Waiters>(std::move(listener))) {}
+    TopicLock lock;
     std::shared_ptr<delivery::Waiters> waiters;
   };
 
-  // Takes the topic's lock at a moment when the partition is open, or the limit on open partitions
+  // Takes the partition's stripe if another partition of the incarnation is open on that disk,
+  // which proves that the topic's directory is ready. Otherwise it takes the whole lock.
+  Task<TopicLock::Guard> lock_directory(std::shared_ptr<TopicSlot> slot, TopicPartition id,
+                                        Incarnation incarnation, std::string disk);
+  // Calls lock_directory() at a moment when the partition is open, or the limit on open partitions
   // leaves room for it. Fails as open() does.
-  Task<Result<Mutex::Guard>> lock_to_open(std::shared_ptr<TopicSlot> slot, TopicPartition id,
-                                          Incarnation incarnation, OpenFor purpose);
+  Task<Result<TopicLock::Guard>> lock_to_open(std::shared_ptr<TopicSlot> slot, TopicPartition id,
+                                              Incarnation incarnation, OpenFor purpose);
   bool has_room_for(std::size_t wanted) const;
   Task<Result<Pin>> open_now_or_wait(TopicPartition id, Incarnation incarnation, OpenFor purpose);
   Task<Result<void>> remove_whole_topic(std::string topic, Incarnation incarnation);
-  Task<Result<std::string>> work_closed(TopicPartition id, Check may, Work work, std::string on);
+  Task<Result<std::string>> work_closed(std::shared_ptr<TopicSlot> slot, TopicPartition id,
+                                        Check may, Work work, std::string on,
+                                        Task<TopicLock::Guard> locking);
   Task<bool> close_if_idle(std::shared_ptr<OpenPartition> partition, Nanos unused_for);
   bool is_idle(const OpenPartition& partition, Nanos unused_for) const;
   Task<bool> close_if_open(std::shared_ptr<OpenPartition> partition);
@@ -332,7 +336,7 @@ class Partitions {
   // Marks the first use of a partition whose empty log was just opened. REQUIRES: `guard` holds the
   // topic's lock. The lock is released during the metastore request.
   Task<Result<Pin>> begin_use(std::shared_ptr<OpenPartition> opened, Assignment row,
-                              std::shared_ptr<TopicSlot> slot, Mutex::Guard guard);
+                              std::shared_ptr<TopicSlot> slot, TopicLock::Guard guard);
   // Fails if a partition that was just opened no longer belongs here.
   Result<void> check_opened(const OpenPartition& opened) const;
   // `followed` is the open log of a follower that becomes the owner, or null.
@@ -372,7 +376,6 @@ class Partitions {
   std::map<std::string, std::string> vanished_;
   std::map<TopicPartition, Assignment> missing_;
   bool closing_ = false;
-  Event marked_;  // after each attempt to mark a first use
   std::function<void(const TopicPartition&)> on_exhausted_;
   Shield shield_;
 };

@@ -52,7 +52,8 @@ Task<Result<seglog::RetentionOutcome>> Partitions::retain_one(TopicPartition id,
 Task<Result<seglog::RetentionOutcome>> Partitions::retain(TopicPartition id, Assignment row,
                                                           seglog::RetentionRule rule) {
   auto slot = topic_slot(id.topic);
-  auto guard = co_await slot->lock.lock();  // neither opened, closed nor removed meanwhile
+  auto guard =
+      co_await slot->lock.lock(id.partition);  // neither opened, closed nor removed meanwhile
   if (!still_has(id, row)) co_return seglog::RetentionOutcome{};
   const metastore::ViewPtr view = metastore_.view();
   // The records of a tiered partition expire through the metastore.
@@ -92,7 +93,7 @@ Task<Result<void>> Partitions::remove_below(TopicPartition id, Assignment row, O
 
 Task<Result<std::string>> Partitions::in_directory(TopicPartition id, Assignment row, Work work) {
   auto slot = topic_slot(id.topic);
-  auto guard = co_await slot->lock.lock();
+  auto guard = co_await slot->lock.lock(id.partition);
   if (!still_has(id, row))
     co_return Error(Errc::conflict, cat("partition ", to_string(id), " has moved"));
   auto job = [&fs = env_.fs, work = std::move(work)] { return work(fs); };

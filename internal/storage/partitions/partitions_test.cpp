@@ -40,6 +40,27 @@ TEST_F(FirstUse, WhileItsEntryIsOnItsWay_OthersOfTheTopicOpenAndClose) {
   EXPECT_TRUE(produce(1, 1)) << "it was applied, and the log is there";
 }
 
+Task<bool> hold_lock(Env& env, Task<TopicLock::Guard> locking, std::string& order, char name) {
+  const TopicLock::Guard guard = co_await std::move(locking);
+  order += name;
+  co_await sleep_for(env, name == 'b' ? 20ms : 10ms);
+  order += static_cast<char>(name - 'a' + 'A');
+  co_return true;
+}
+
+TEST_F(FirstUse, TopicLock_StripesOverlapButNotWithThemselvesOrTheWholeLock) {
+  TopicLock lock(env);
+  std::string order;  // a small letter when the lock is taken, and a capital when it is released
+  const PartitionId same(TopicLock::kStripes);
+  spawn(hold_lock(env, lock.lock(PartitionId(0)), order, 'a'));
+  spawn(hold_lock(env, lock.lock(PartitionId(1)), order, 'b'));
+  spawn(hold_lock(env, lock.lock_all(), order, 'c'));
+  spawn(hold_lock(env, lock.lock(PartitionId(0)), order, 'd'));
+  spawn(hold_lock(env, lock.lock(same), order, 'e'));
+  ASSERT_TRUE(wait_for([&] { return order.size() == 10; }));
+  EXPECT_EQ(order, "abABcCdDeE");
+}
+
 TEST_F(FirstUse, WhoComesMeanwhile_WaitsAndReadersFindNothing) {
   const auto first = wait_for_the_entry();
   booted->leader_link->first_use_takes = Nanos(0);

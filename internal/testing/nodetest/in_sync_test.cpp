@@ -160,6 +160,30 @@ TEST_F(ThreeReplicas, OwnersDiskEmptied_NodeCopiesTheLogAgain) {
   expect_all_delivered();
 }
 
+TEST_F(ThreeReplicas, FollowerFarBehind_GetsSeveralChunksInOneRoundTrip) {
+  kill(second);
+  commit(400);
+  const std::size_t segments = files(first).size();
+  constexpr Nanos kOneWay = 50ms;
+  net.link = {.latency_min = kOneWay, .latency_spread = 0ns};
+  machine(second).boot();
+  ASSERT_TRUE(sim.run_until([&] { return files(second).size() > 10; }, 1min));
+  const Nanos began = sim.now();
+  while (files(second).size() < segments && sim.now() - began < 1min) sim.run_for(kOneWay);
+  EXPECT_LT(sim.now() - began, kOneWay * (segments - 10) * 4 / 3);
+  expect_healed();
+  expect_all_delivered();
+}
+
+TEST_F(ThreeReplicas, ChunksOvertakeEachOther_TheFollowerStillGetsTheOwnersBytes) {
+  kill(second);
+  commit(400);
+  net.link = {.latency_spread = 60ms};
+  machine(second).boot();
+  expect_healed();
+  expect_all_delivered();
+}
+
 TEST_F(ThreeReplicas, OwnerCutOff_CommitsNothingAndItsTailIsCut) {
   net.partition({machine(first).id()});
   const auto waiting = std::make_shared<std::optional<Result<CommitOutcome>>>();

@@ -11,7 +11,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Each node needs longer than replication.failover_after to open the partitions that it owns.
+// Each node needs longer than replication.failover_after to open the partitions that it owns. One
+// at a time, it would need longer than the deadline of a commit.
 TEST(OpeningBurst, FirstMessagesForAllPartitions_DropNoFollowerAndAreNotRerouted) {
   constexpr std::uint32_t kPartitions = 108;
   Cluster c(41);
@@ -22,7 +23,10 @@ TEST(OpeningBurst, FirstMessagesForAllPartitions_DropNoFollowerAndAreNotRerouted
   spec.replication_factor = 3;
   const Topic topic = c.on(1, c.broker(1).create_topic(spec)).value();
   c.sim.run_for(1s);
-  for (int i = 1; i <= 3; ++i) c.machine(i).disk().faults.sync_latency = 8ms;
+  for (int i = 1; i <= 3; ++i) {
+    c.machine(i).disk().faults.sync_latency = 20ms;
+    c.machine(i).blocking().threads = 15;  // as in `narad serve`
+  }
 
   for (std::uint32_t p = 0; p < kPartitions; ++p) {
     auto produce = c.broker(1).produce(message_for(topic, PartitionId(p), cat(p)));

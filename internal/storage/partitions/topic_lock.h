@@ -1,0 +1,53 @@
+#pragma once
+// TopicLock orders the opening, closing and removal of one topic's partitions. Work on the topic's
+// directory takes the whole lock. Work on one partition takes that partition's stripe, so a few
+// partitions can wait for their syncs at the same time. Runs on the node's loop.
+#include <array>
+#include <memory>
+
+#include "internal/core/model/names.h"
+#include "pkg/async/event.h"
+
+namespace narad::storage {
+
+class TopicLock {
+  struct Leave {
+    void operator()(TopicLock* lock) const;
+  };
+
+ public:
+  static constexpr std::size_t kStripes = 8;
+
+  // Releases what it holds when it is destroyed or assigned to.
+  struct [[nodiscard]] Guard {
+    Mutex::Guard mutex = {};
+    std::unique_ptr<TopicLock, Leave> shared = {};  // null for the whole lock
+  };
+  // What the partitions of one stripe have in common.
+  struct Stripe {
+    explicit Stripe(Env& env) : lock(env), open_turn(env), owner_turn(env), marked(env) {}
+    Mutex lock;       // only for TopicLock itself
+    Mutex open_turn;  // taken before the lock, so that one task at a time makes room
+    // Taken before `open_turn` to open a partition as its owner. A follower thus waits for at most
+    // two such opens, and answers before its owner drops it from the in-sync set.
+    Mutex owner_turn;
+    Event marked;  // after each attempt to mark a first use
+  };
+
+  explicit TopicLock(Env& env) : env_(env), whole_(env), left_(env) {}
+
+  // Excludes every other holder. Stripes that are requested later wait for it.
+  Task<Guard> lock_all();
+  // Excludes lock_all(), and the holders of the same stripe.
+  Task<Guard> lock(PartitionId partition);
+  Stripe& stripe(PartitionId partition);
+
+ private:
+  Env& env_;
+  Mutex whole_;
+  std::size_t sharers_ = 0;  // holders of a stripe
+  Event left_;
+  std::array<std::unique_ptr<Stripe>, kStripes> stripes_;  // each is created at its first use
+};
+
+}  // namespace narad::storage
