@@ -211,6 +211,31 @@ TEST_F(ReplicaDisks, OwnerChangesItsDisk_AcksFollowAndAllCopiesStayInSync) {
   EXPECT_TRUE(is_only_on_volume(2));
 }
 
+TEST_F(ReplicaDisks, OwnersNewDiskHasItsCopyFromBeforeReplication_TheSweepRemovesThatFirst) {
+  topic = on(1, broker(1).create_topic(topic_spec("t", 1))).value();
+  ASSERT_TRUE(narad::node::move_to(*this, topic, 2));
+  sent = produce_some(*this, topic, 0, 5);
+  order({id, "n2", "/volume"});
+  ASSERT_TRUE(ends(10s));
+  sim::SimFs& disk = machine(2).disk();
+  std::map<std::string, Bytes> old_files;
+  const std::vector<std::string> names = disk.list("/volume/topics/t/p00000").value();
+  for (const std::string& name : names)
+    old_files[name] = disk.seen_bytes("/volume/topics/t/p00000/" + name).value_or(Bytes());
+  set_factor(3);
+  sim.run_for(40s);
+  ASSERT_EQ(row().owner_node, "n2");
+
+  const std::string directory = "/data/topics/t/p00000";
+  ASSERT_TRUE(make_directories(disk, directory));
+  for (const auto& [name, bytes] : old_files)
+    ASSERT_TRUE(replace_file(disk, join_path(directory, name), bytes));
+  order({id, "", "/data"});
+  ASSERT_TRUE(ends(30s));
+  expect_settled();
+  EXPECT_THAT(segments_in(machine(2), "/volume/"), ElementsAre());
+}
+
 TEST_F(ReplicaDisks, FollowersDiskIsDrained_ItsReplicaMovesAndTheOwnerStays) {
   create({"n2", "n3", "n4"});
   const metastore::SetDiskDraining drain{"n3", row().replica_on("n3")->disk, true};

@@ -1,6 +1,7 @@
 // Tiered topics on four whole nodes and a simulated S3.
 #include <gmock/gmock.h>
 
+#include "internal/storage/partitions/partitions.h"
 #include "internal/storage/tiering/format/chain.h"
 #include "internal/storage/tiering/format/list_file.h"
 #include "internal/testing/nodetest/tiering_for_test.h"
@@ -274,6 +275,27 @@ TEST_F(Tiering, StaleCopyOfUploadedSegments_GoesOnlyIfTheStoreHasThem) {
     ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
     sim.run_for(10s);
   }
+}
+
+TEST_F(Tiering, FormerOwnersUncommittedRecord_DoesNotKeepItsCopyOfUploadedSegments) {
+  create_tiered({"n2", "n3", "n4"});
+  net.partition({machine(2).id()});
+  Partition* const log = running(2).node.partitions().find_open(id)->log.get();
+  CommitBatch batch{topic.incarnation, RaftIndex(0), OriginId(77), false, {}};
+  batch.records.push_back({Sequence(1), message_for(topic, id.partition, "never committed")});
+  running(2).tasks.spawn("commit", keep(log->commit(std::move(batch)),
+                                        std::make_shared<std::optional<Result<CommitOutcome>>>()));
+  sim.run_for(100ms);
+  ASSERT_GT(log->view()->hwm, log->hwm());
+  kill(2);
+  net.heal();
+  ASSERT_TRUE(sim.run_until(
+      [&] { return row().replica_on("n1") != nullptr && row().in_sync == row().replicas; }, 5min));
+  produce(40);
+  start(2);
+  sim.run_for(2min);
+  EXPECT_THAT(segments_in(machine(2), "quarantine"), IsEmpty());
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
 }
 
 TEST_F(Tiering, OwnerDies_ANewReplicaCopiesOnlyLocalSegments) {
