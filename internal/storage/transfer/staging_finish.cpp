@@ -36,9 +36,12 @@ Result<void> Staging::remove_stale_files(const std::vector<std::string>& written
                                          IsSideFile is_side_file) {
   NARAD_TRY(std::vector<std::string> names, fs_.list(directory_));
   for (const std::string& name : names) {
-    if (!is_side_file(name)) continue;
+    auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix);
+    if (!base) base = seglog::parse_log_file_name(name, seglog::kSumSuffix);
+    const bool dropped = base && !segments_.empty() && !segments_.contains(*base);
+    if (!dropped && !is_side_file(name)) continue;
     if (std::find(written.begin(), written.end(), name) != written.end()) continue;
-    // Proof: an earlier finish of this copy made it.
+    // Proof: an earlier finish of this copy made it, or drop() failed to remove it.
     NARAD_TRY(fs_.remove(join_path(directory_, name)));
   }
   return ok();

@@ -179,6 +179,35 @@ TEST_F(InstallTest, SegmentsThatRetentionTook_LeaveTheCopyToo) {
   EXPECT_EQ(fixture::SourceLog::records(disk, kPlace, *copy->view()), source.records());
 }
 
+TEST_F(InstallTest, SegmentsThatRetentionTook_AreNotInstalledAfterAFailedRemoval) {
+  source.append(200);
+  reopen();
+  ASSERT_TRUE(pass());
+  seglog::RetentionRule rule{UnixMillis(fixture::kNow.value() + 1'000'000'000'000), 1, true};
+  ASSERT_GT(source.log->retain(rule).value().segments, 0u);
+  disk.fail_call(FsCall::remove, 1, false, 5, seglog::segment_name(Offset(0)));
+  ASSERT_FALSE(pass());
+  ASSERT_TRUE(drain());
+  auto copy = install();
+  ASSERT_NE(copy, nullptr);
+  EXPECT_EQ(copy->view()->oldest(), source.log->view()->oldest());
+}
+
+TEST_F(InstallTest, QuarantinedCopy_KeepsItsUnsyncedBytesThroughAPowerCut) {
+  source.append(20);
+  reopen();
+  ASSERT_TRUE(list());
+  const transfer::SegmentRange r = fixture::pieces(*staging, 1 << 20).front();
+  const std::string bytes = source.chunk(r.base, r.from, r.bytes).value();
+  ASSERT_TRUE(staging->append(r, bytes));
+  staging.reset();
+  const std::string path = quarantine_staging(disk, fixture::staged_path()).value();
+  disk.faults.cut_keep = 0;
+  disk.power_cycle();
+  const auto kept = disk.seen_bytes(join_path(path, seglog::segment_name(r.base)));
+  EXPECT_EQ(to_text(kept.value_or(Bytes())), bytes);
+}
+
 TEST_F(InstallTest, BlockThatArrivedOtherwise_IsFetchedOnceMore) {
   source.append(20);
   reopen();

@@ -136,6 +136,15 @@ Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string
 }
 
 Result<std::string> quarantine_staging(FileSystem& fs, const std::string& directory) {
+  // It may be the only copy now, and its last segments may never have been synced. A disk that
+  // fails here must not keep it from the operator.
+  if (const auto names = fs.list(directory)) {
+    for (const std::string& name : names.value()) {
+      auto file = fs.open(join_path(directory, name), OpenMode::read_write);
+      if (file) (void)file.value()->datasync();
+    }
+    (void)fs.sync_dir(directory);
+  }
   NARAD_TRY(std::string to, free_name(fs, directory + datadir::kQuarantineName));
   NARAD_TRY(fs.rename(directory, to));
   NARAD_TRY(fs.sync_dir(parent_path(directory)));

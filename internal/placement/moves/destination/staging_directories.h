@@ -35,7 +35,8 @@ struct StagingPlace {
 };
 Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string& disk);
 
-// Renames the directory to `<directory>.quarantine[.N]` and returns the new path. Deletes nothing.
+// Syncs the directory, renames it to `<directory>.quarantine[.N]` and returns the new path. Deletes
+// nothing.
 Result<std::string> quarantine_staging(FileSystem& fs, const std::string& directory);
 // REQUIRES (proof): the current owner, queried after the move had ended, listed the same log with a
 // high watermark at or above the end of the staged copy; or the directory holds no record; or this
