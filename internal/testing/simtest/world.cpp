@@ -216,6 +216,11 @@ void World::read_back(const char* when) {
   // A partition that changes hands meanwhile may be read by neither owner.
   for (bool again = true; again;) {
     const std::uint64_t changes = moment().changes;
+    // So may one whose new owner does not know of the change yet.
+    const auto knows = [applied = newest_applied()](App& app) {
+      return app.node().metastore().view()->applied >= applied;
+    };
+    if (!settle(cat("catching up ", when).c_str(), [&] { return each_node(knows); })) return;
     const int all = read_backs_done_ + static_cast<int>(present_.size());
     for (const auto& machine : present_) machine->component<App>().start_read_back();
     if (!settle(cat("reading back ", when).c_str(), [&] { return read_backs_done_ >= all; }))
