@@ -11,9 +11,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Each node needs longer than replication.failover_after to open the partitions that it owns. One
-// at a time, it would need longer than the deadline of a commit.
-TEST(OpeningBurst, FirstMessagesForAllPartitions_DropNoFollowerAndAreNotRerouted) {
+// Each node needs longer than replication.failover_after to open the partitions that it owns.
+void expect_smooth_burst(Nanos sync_latency, std::size_t threads) {
   constexpr std::uint32_t kPartitions = 108;
   Cluster c(41);
   ASSERT_TRUE(start_three(c));
@@ -24,8 +23,8 @@ TEST(OpeningBurst, FirstMessagesForAllPartitions_DropNoFollowerAndAreNotRerouted
   const Topic topic = c.on(1, c.broker(1).create_topic(spec)).value();
   c.sim.run_for(1s);
   for (int i = 1; i <= 3; ++i) {
-    c.machine(i).disk().faults.sync_latency = 20ms;
-    c.machine(i).blocking().threads = 15;  // as in `narad serve`
+    c.machine(i).disk().faults.sync_latency = sync_latency;
+    c.machine(i).blocking().threads = threads;
   }
 
   for (std::uint32_t p = 0; p < kPartitions; ++p) {
@@ -43,6 +42,14 @@ TEST(OpeningBurst, FirstMessagesForAllPartitions_DropNoFollowerAndAreNotRerouted
     }
   }
   EXPECT_EQ(consume_all(c, 1, topic).size(), kPartitions);
+}
+
+TEST(OpeningBurst, FirstMessagesForAllPartitions_DropNoFollowerAndAreNotRerouted) {
+  expect_smooth_burst(8ms, 4);
+}
+
+TEST(OpeningBurst, SlowerDisksAndTheThreadsOfARealNode_DropNoFollowerEither) {
+  expect_smooth_burst(20ms, 15);
 }
 
 }  // namespace

@@ -66,9 +66,7 @@ bool StoreWatch::apply(const sim::Fault& fault) {
     return true;
   }
   if (fault.kind == "store_setting") {
-    // The node that creates the first tiered topic decides which store is the cluster's.
-    const bool has_none = fault.number == 1 || newest_->store_id == 0;
-    wrong_stores_[fault.node] = has_none ? "" : settings().store + "/other";
+    wrong_stores_[fault.node] = fault.number == 1 ? "" : settings().store + "/other";
     return true;
   }
   if (store_switches().contains(fault.kind))
