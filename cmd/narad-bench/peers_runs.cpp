@@ -24,6 +24,7 @@ constexpr int kBulkConsumers = 3;
 constexpr std::uint64_t kFirstMessagesPerPartition = 10;
 // Where they are not timed, because a baseline reroutes those that wait too long.
 constexpr std::uint64_t kFirstMessagesAtOnce = 200;
+constexpr double kTopicsSettledPerSecond = 200;
 // Creating the files of hundreds of partitions is slow on a busy machine.
 constexpr double kFirstMessageSecondsMax = 180;
 constexpr const char* kPassword = "peers-benchmark";
@@ -191,6 +192,10 @@ class NaradRun {
       return received == first;
     });
     traffic_.ledger.on_receive = nullptr;
+    // The nodes then create the files of the first acks, which is no part of a steady flow.
+    const auto received_at = Clock::now();
+    const double pause_s = static_cast<double>(workload_.topics) / kTopicsSettledPerSecond;
+    generator_.run_until([&] { return seconds_since(received_at) > pause_s; });
     traffic_.sent_max = kUnlimited;
   }
 

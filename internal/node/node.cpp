@@ -21,6 +21,7 @@
 #include "internal/node/descriptor_budget.h"
 #include "internal/node/fanout_parts.h"
 #include "internal/node/http_options.h"
+#include "internal/node/lone_bootstrap.h"
 #include "internal/node/metrics_listener.h"
 #include "internal/node/move_parts.h"
 #include "internal/node/tiering_parts.h"
@@ -35,6 +36,7 @@
 #include "internal/operations/rollback_watch/missing_wal.h"
 #include "internal/operations/rollback_watch/restore_watch.h"
 #include "internal/operations/store_admin/store_admin.h"
+#include "internal/operations/store_admin/store_choice.h"
 #include "internal/placement/balancer/single_node.h"
 #include "internal/placement/plans/service.h"
 #include "internal/replication/mirror/service.h"
@@ -73,7 +75,6 @@ struct Node::Impl {
   Task<Result<void>> start();
   Task<Result<void>> open_data();
   Task<Result<void>> open_metastore();
-  Task<Result<void>> bootstrap_alone();
   Task<void> start_clock();
   Task<Result<void>> open_parts();
   storage::PartitionsOptions partitions_options();
@@ -152,6 +153,7 @@ struct Node::Impl {
   std::unique_ptr<storage::Expiry> expiry;
   std::unique_ptr<tiering::Service> tiering;
   std::optional<store_admin::StoreAdmin> store_admin;
+  std::optional<store_admin::StoreChoice> store_choice;
   std::unique_ptr<metastore::Proposer> wrapped_metastore;
   std::unique_ptr<replication::Service> replicas;  // null on a node without peers
   std::unique_ptr<scrub::Repairer> repairer;       // likewise
@@ -200,6 +202,7 @@ plans::Service& Node::plans() { return *impl_->plans; }
 messages::Backlogs& Node::backlogs() { return impl_->monitor->backlogs(); }
 operations::Store& Node::store() { return *impl_->store_admin; }
 operations::Disks& Node::disks() { return *impl_->disks; }
+messages::Consumers& Node::consumers() { return impl_->monitor->consumers(); }
 messages::Queues& Node::queues() { return *impl_->queues; }
 operations::Replicas& Node::replicas() { return *impl_->replica_admin; }
 api::Fanout& Node::fanout_lag() { return *impl_->fanout; }
@@ -377,41 +380,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
             " with other nodes, but cluster.peers names none: set cluster.peers, or start with an "
             "empty data directory"));
   }
-  co_return co_await bootstrap_alone();
-}
-
-// Bootstraps a cluster whose only member is this node. If node.json has no cluster id yet and the
-// metastore has one, that id is used.
-Task<Result<void>> Node::Impl::bootstrap_alone() {
-  const std::string stored = metastore->view()->cluster_id;
-  if (data->identity().cluster_id == 0) {
-    std::uint64_t id = parse_hex16(stored).value_or(0);
-    while (id == 0) id = env.random.next();
-    auto adopt = [&fs = env.fs, root = data->root(), identity = data->identity(), id] {
-      return datadir::DataDir::adopt_cluster(fs, root, identity, datadir::Adoption{id, false, {}});
-    };
-    NARAD_CO_TRY(auto identity, co_await blocking(env, "adopt cluster", std::move(adopt)));
-    data->set_identity(std::move(identity));
-  }
-  const std::string cluster_id = to_hex16(data->identity().cluster_id);
-  if (!stored.empty() && stored != cluster_id) {
-    co_return Error(
-        Errc::conflict,
-        cat("metastore of ", data->root(), " belongs to cluster ", stored, ", node.json to ",
-            cluster_id, ": the directory mixes files of two nodes. Run `narad fsck --repair ",
-            shell_path(data->root()), "`, or restore both from the same backup."));
-  }
-  placement::LoneMember self;
-  if (stored.empty()) self.new_cluster_id = cluster_id;
-  self.id = node_id();
-  self.release = options.release;
-  self.http_addr = config.http.addr;
-  self.cluster_addr = config.cluster.addr;
-  for (const datadir::Disk& disk : data->disks()) {
-    if (disk.missing.empty()) self.disks.push_back(disk.id);
-  }
-  self.disk_paths = admin::disk_paths(*data);
-  co_return co_await placement::register_alone(env, *metastore, std::move(self));
+  co_return co_await bootstrap_alone(env, config, options.release, *data, *metastore);
 }
 
 Task<void> Node::Impl::start_clock() {
@@ -496,6 +465,8 @@ Task<Result<void>> Node::Impl::open_parts() {
                                         if (plane) plane->membership().heartbeats().send_soon();
                                       }}));
   store_admin.emplace(tiering->context());
+  store_choice.emplace(tiering->context(), peers());
+  if (plane) store_choice->add_route(plane->server());
   if (plane) plane->report_store_fault([this] { return tiering->fault(); });
   if (plane) open_replication();
   storage = std::make_unique<storage::StorageWatch>(env, *data, *partitions, *metastore);
@@ -545,7 +516,7 @@ Task<Result<void>> Node::Impl::open_parts() {
                               nullptr,    notifier.get(), drain.get()};
   if (plane) parts.remote = &plane->owners();
   parts.read_ranges = fanout->range_reader();
-  parts.prepare_tiering = [this] { return tiering->prepare(); };
+  parts.prepare_tiering = [this] { return store_choice->prepare(); };
   parts.unfit = [this] { return why_unfit(); };
   parts.excluded = [this] { return why_excluded(); };
   parts.on_consume_end = std::bind_front(&monitor::NodeMetrics::consumed, &publisher);
@@ -729,6 +700,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   how.store = &*store_admin;
   how.replicas = replica_admin.get();
   how.backlogs = &monitor->backlogs();
+  how.consumers = &monitor->consumers();
   how.answer_proxy = [this] { return drain->answer_proxy(); };
   if (!config.http.metrics_addr.empty()) {
     metrics_listener = std::make_unique<MetricsListener>(

@@ -14,6 +14,7 @@
 #include "internal/messages/dispatch/dispatcher.h"
 #include "internal/messages/fanout/hooks.h"
 #include "internal/messages/ingress/ingress.h"
+#include "internal/messages/interface/consumers.h"
 #include "internal/messages/interface/queues.h"
 #include "internal/node/move_parts.h"
 #include "internal/operations/interface/admin.h"
@@ -115,6 +116,7 @@ class Node {
   plans::Service& plans();
   api::Fanout& fanout_lag();
   messages::Backlogs& backlogs();
+  messages::Consumers& consumers();
   messages::Queues& queues();
   operations::Disks& disks();
   operations::Store& store();

@@ -52,6 +52,16 @@ groups:
         annotations:
           summary: "A message of {{ $labels.topic }} has been unacked for {{ $value | humanizeDuration }}."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradconsumersbehind
+      - alert: NaradNoConsumers
+        expr: >-
+          sum by (job, topic) (narad_ready_messages) > 0
+          unless on (job, topic) (narad_consumers or narad_topic_paused or narad_topic_role)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} messages of {{ $labels.topic }} are ready, and no consumer polls it."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradnoconsumers
       - alert: NaradMessagesExpiringSoon
         expr: max by (job, topic) (narad_retention_used_ratio) > 0.8
         for: 1m

@@ -50,6 +50,22 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradConsumersBehind",alertstate="firing",severity="warning",job="narad",topic="orders"}', value: 1}
+  - name: NaradNoConsumers
+    interval: 1m
+    input_series:
+      - {series: 'narad_ready_messages{job="narad",instance="n1",topic="orders"}', values: 3x10}
+      - {series: 'narad_ready_messages{job="narad",instance="n1",topic="empty"}', values: 0x10}
+      - {series: 'narad_ready_messages{job="narad",instance="n1",topic="polled"}', values: 3x10}
+      - {series: 'narad_consumers{job="narad",instance="n2",topic="polled"}', values: 1x10}
+      - {series: 'narad_ready_messages{job="narad",instance="n1",topic="paused"}', values: 3x10}
+      - {series: 'narad_topic_paused{job="narad",instance="n1",topic="paused"}', values: 1x10}
+      - {series: 'narad_ready_messages{job="narad",instance="n1",topic="failed"}', values: 3x10}
+      - {series: 'narad_topic_role{job="narad",instance="n1",topic="failed",role="dead_letter"}', values: 1x10}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradNoConsumers",alertstate="firing",severity="warning",job="narad",topic="orders"}', value: 1}
   - name: NaradMessagesExpiringSoon
     interval: 1m
     input_series:

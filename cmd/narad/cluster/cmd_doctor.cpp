@@ -113,6 +113,8 @@ CommandSpec doctor_command() {
               "- overdue_messages: unacked messages were past their retention at the upgrade to "
               "0.13.0.\n"
               "- ack_limit: max_acked_ahead_per_partition holds back ready messages.\n"
+              "- topic_paused: a topic grants no leases.\n"
+              "- no_consumers: messages are ready, and nobody has polled for five minutes.\n"
               "- dead_letter_link: the grants of a dead-letter link's maker, or of the topic's "
               "owner, do not allow the link.\n"
               "- child_link: the owner of a child may consume it, but not its parent.\n"

@@ -93,6 +93,7 @@ void describe(DecodedTopic& row, json::Table& f) {
   f.optional_objects("redrives", t.redrives, describe);
   f.optional_objects("annotations", t.annotations, describe);
   f.optional("dead_letter_user", t.dead_letter_user);
+  f.optional("paused", t.paused);
   f("changed_at", row.changed_at);
 }
 

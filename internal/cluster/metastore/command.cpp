@@ -329,6 +329,7 @@ void describe(CreateTopic& c, json::Table& f) {
   f.optional("min_in_sync", c.min_in_sync);
   f.optional("local_retention_ms", c.local_retention_ms);
   f.optional_objects("annotations", c.annotations, describe);
+  f.optional("paused", c.paused);
 }
 
 void describe(NewLink& c, json::Table& f) {
@@ -380,6 +381,7 @@ void describe(UpdateTopic& c, json::Table& f) {
   f.optional_objects("annotations", c.annotations.set, describe);
   f.optional("removed_annotations", c.annotations.removed);
   f("owner", c.owner);
+  f("paused", c.paused);
 }
 
 void describe(DeleteTopic& c, json::Table& f) {

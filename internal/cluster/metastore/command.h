@@ -68,6 +68,7 @@ struct CreateTopic {
   std::uint32_t min_in_sync = 0;             // 0: 2, or 1 with one copy
   std::int64_t local_retention_ms = 0;       // any other value needs feature level 9 and a store id
   std::vector<Annotation> annotations = {};  // need feature level 11
+  bool paused = false;                       // needs feature level 12
 };
 
 // Changes the settings that are present. The partition count may only grow; new partitions are
@@ -90,6 +91,7 @@ struct UpdateTopic {
   std::optional<std::int64_t> local_retention_ms = {};  // needs feature level 9
   AnnotationPatch annotations = {};                     // needs feature level 11
   std::optional<std::string> owner = {};  // a user, or empty for none; needs feature level 12
+  std::optional<bool> paused = {};        // needs feature level 12
 };
 
 // Creates a topic whose records are in the object store, with one remote log for each partition. A

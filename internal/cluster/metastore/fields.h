@@ -61,6 +61,8 @@ inline void describe(RedriveOrder& o, json::Table& f) {
   f("total", o.total);
   f("ends", o.ends);
   f("unavailable", o.unavailable);
+  f.optional("ids", o.ids);
+  f.optional("missing_ids", o.missing_ids);
 }
 
 inline void describe(RedriveTally& t, json::Table& f) {

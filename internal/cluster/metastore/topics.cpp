@@ -1,5 +1,6 @@
 #include "internal/cluster/metastore/topics.h"
 
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -37,6 +38,7 @@ CreateTopic create_command(Env& env, TopicSpec spec) {
   c.retries = std::move(spec.retries);
   c.local_retention_ms = spec.local_retention_ms;
   c.annotations = std::move(spec.annotations);
+  c.paused = spec.paused;
   // A topic with one copy needs no feature level, however it was asked for.
   if (spec.replication_factor > 1 || spec.min_in_sync > 1) {
     c.replication_factor = spec.replication_factor;
@@ -65,6 +67,9 @@ Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch
   c.retries = std::move(patch.retries);
   c.annotations = std::move(patch.annotations);
   c.owner = std::move(patch.owner);
+  // Below that level, no topic is paused.
+  if (patch.paused == true || view->feature_level >= kOneMessageFeatureLevel)
+    c.paused = patch.paused;
   // A topic that keeps one copy needs no feature level.
   if (row->topic.replicated() || patch.min_in_sync > 1u || patch.replication_factor > 1u) {
     c.min_in_sync = patch.min_in_sync;

@@ -26,6 +26,7 @@ struct TopicSpec {
   std::uint32_t min_in_sync = 0;         // 0: 2, or 1 with one copy
   std::int64_t local_retention_ms = 0;   // 0: not tiered
   std::vector<Annotation> annotations = {};
+  bool paused = false;
 };
 
 struct TopicPatch {
@@ -40,6 +41,7 @@ struct TopicPatch {
   std::optional<std::int64_t> local_retention_ms = {};
   AnnotationPatch annotations = {};
   std::optional<std::string> owner = {};
+  std::optional<bool> paused = {};
 };
 
 // Returns the command that creates the topic, with a random incarnation and the current time.

@@ -102,6 +102,18 @@ std::vector<Family> narad_families() {
       {"topic"});
   families.back().merge = Family::Merge::max;
   add("narad_ready_messages", gauge, "Messages that wait for a consumer.", {"topic"});
+  add("narad_messages_settled_total", counter,
+      "Messages that were acked, dead-lettered, deleted, purged or redriven.", {"topic"});
+  add("narad_consumers", gauge,
+      "Consumers that have polled the topic through this node in the last five minutes. There is "
+      "no series while there are none.",
+      {"topic"});
+  add("narad_topic_paused", gauge, "1 while the topic is paused; otherwise there is no series.",
+      {"topic"});
+  add("narad_topic_role", gauge,
+      "1 for a topic that may keep messages without having consumers. The role is dead_letter, "
+      "parent or replica.",
+      {"topic", "role"});
   add("narad_leased_messages", gauge, "Messages that consumers hold.", {"topic"});
   add("narad_delayed_messages", gauge, "Messages that wait for a delay or a backoff.", {"topic"});
   add("narad_inflight_size", gauge, "Messages that are leased to consumers and not yet acked.", tp);

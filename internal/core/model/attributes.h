@@ -25,7 +25,9 @@ namespace narad {
 inline constexpr std::size_t kHeadersMax = 64;
 inline constexpr std::size_t kHeaderNameBytesMax = 256;
 inline constexpr std::size_t kHeadersBytesMax = 32 << 10;  // of all names and values
-inline constexpr std::chrono::milliseconds kMessageDelayMax = std::chrono::days(7);
+inline constexpr std::chrono::milliseconds kMessageDelayMax = std::chrono::days(365);
+// A longer delay needs feature level 12, because earlier releases take it for damage.
+inline constexpr std::chrono::milliseconds kShortDelayMax = std::chrono::days(7);
 // A message remembers this many dead-letter topics in a chain. The latest are kept.
 inline constexpr std::size_t kOriginsOfMessageMax = 8;
 

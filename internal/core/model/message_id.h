@@ -22,7 +22,7 @@ struct MessageId {
   std::string_view view() const { return {bytes.data(), bytes.size()}; }
   // Returns the time in an id of version 7.
   std::optional<UnixMillis> time() const;
-  friend bool operator==(const MessageId&, const MessageId&) = default;
+  friend auto operator<=>(const MessageId&, const MessageId&) = default;
 
   std::array<char, kBytes> bytes{};
 };

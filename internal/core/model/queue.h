@@ -7,7 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include <chrono>
 #include "internal/core/model/message.h"
+#include "pkg/base/error.h"
 
 namespace narad {
 
@@ -19,13 +21,21 @@ inline constexpr std::uint64_t kWaitingMessagesMax = 1'250'000;
 
 // A limit that keeps a partition from delivering a message that is ready. Each is one bit of
 // DeliveryLimits.
-enum class DeliveryLimit : std::uint8_t { in_flight = 1, acked_ahead = 2, waiting = 4, order = 8 };
+enum class DeliveryLimit : std::uint8_t {
+  in_flight = 1,
+  acked_ahead = 2,
+  waiting = 4,
+  order = 8,
+  paused = 16
+};
 using DeliveryLimits = std::uint8_t;
 inline constexpr std::array kDeliveryLimits{DeliveryLimit::in_flight, DeliveryLimit::acked_ahead,
-                                            DeliveryLimit::waiting, DeliveryLimit::order};
+                                            DeliveryLimit::waiting, DeliveryLimit::order,
+                                            DeliveryLimit::paused};
 constexpr std::string_view to_string(DeliveryLimit limit) {
   if (limit == DeliveryLimit::in_flight) return "max_in_flight_per_partition";
   if (limit == DeliveryLimit::acked_ahead) return "max_acked_ahead_per_partition";
+  if (limit == DeliveryLimit::paused) return "paused";
   return limit == DeliveryLimit::waiting ? "waiting_messages" : "ordered_backoff";
 }
 
@@ -45,6 +55,35 @@ struct PeekRange {
   std::uint64_t bytes_max = 4 << 20;  // one record may exceed it
   std::optional<MessageState> state = {};
 };
+
+inline constexpr std::size_t kSearchIdsMax = 1000;
+
+// Selects the unsettled records of one partition that have one of the ids.
+struct IdSearch {
+  std::vector<MessageId> ids;  // 1 to kSearchIdsMax
+  Offset from{0};
+  Offset end{UINT64_MAX};
+  std::uint32_t records_max = 1000;
+  std::uint64_t bytes_max = 4 << 20;  // one record may exceed it
+  bool with_content = false;          // otherwise a result has only its offset, id and commit time
+};
+
+// Settles some records of one partition, or gives them a new due time.
+struct MessageChange {
+  MessageId id;                                         // a record with another id is left alone
+  std::vector<Offset> offsets;                          // at most kSearchIdsMax
+  std::optional<std::chrono::milliseconds> delay = {};  // from now; unset: settle them
+};
+
+// The reasons why a message cannot be rescheduled.
+inline Error message_is_leased() {
+  return Error(Errc::conflict,
+               "a consumer holds the message: try again when its lease has ended, or delete it");
+}
+inline Error message_is_exhausted() {
+  return Error(Errc::conflict,
+               "the message is on its way to the dead-letter topic: redrive it from there");
+}
 
 struct PeekedRecord {
   StoredRecord record;

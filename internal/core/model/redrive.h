@@ -24,7 +24,7 @@ constexpr std::string_view to_string(RedriveState state) {
   return kNames[static_cast<std::size_t>(state)];
 }
 
-// What a redrive is to do. It never changes.
+// What a redrive is to do. It does not change while the redrive runs.
 struct RedriveOrder {
   std::string to;  // empty: the source of each message
   Incarnation to_incarnation{0};
@@ -36,6 +36,10 @@ struct RedriveOrder {
   // For each partition, the high watermark at the start, or 0 if there is nothing to move.
   std::vector<Offset> ends;
   std::vector<std::uint32_t> unavailable;  // partitions left out because their owners were down
+  // If there are any, only the messages with these ids are moved. The ids are texts, and are
+  // forgotten when the topic's next redrive starts. Needs feature level 12.
+  std::vector<std::string> ids = {};
+  std::vector<std::string> missing_ids = {};  // those of `ids` that were not found at the start
   friend bool operator==(const RedriveOrder&, const RedriveOrder&) = default;
 };
 

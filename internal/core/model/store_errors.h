@@ -16,7 +16,8 @@ inline Error store_error(Errc code, std::string_view why) {
 inline Error store_failure(std::string_view why) { return store_error(Errc::unavailable, why); }
 // The records are on their way, so the caller should ask again soon.
 inline Error store_fetching() {
-  return store_error(Errc::busy, "the records have not arrived yet");
+  return store_error(Errc::busy,
+                     "it is slow or down, and has not sent the next messages yet; try again");
 }
 
 inline bool is_store_error(const Error& error) { return error.has(reasons::kObjectStore); }

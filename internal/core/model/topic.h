@@ -85,6 +85,8 @@ struct Topic {
   // The user who named the dead-letter topic, and whose right to produce to it counts. Empty if
   // that is not known, as below feature level 12 and without security.
   std::string dead_letter_user = {};
+  // Consumers get no new leases. Everything else goes on.
+  bool paused = false;
 
   Backoff backoff() const {
     return {redelivery_backoff_ms, redelivery_backoff_percent, redelivery_backoff_max_ms};

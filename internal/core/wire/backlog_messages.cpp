@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::size_t kBacklogQueryBytesMax = 4096;
 constexpr std::size_t kBacklogReportBytesMax = 16u << 20;
+constexpr std::uint64_t kIdleMillisMax = UINT32_MAX;
 
 void describe(BacklogQuery& m, json::Table& t) {
   topic_field(t, "first", m.first);
@@ -25,12 +26,30 @@ void describe(PartitionBacklog& m, json::Table& t) {
   t.optional("exhausted", m.exhausted);
   t.optional("stored_ms", m.stored_for_ms);
   t.optional("at_ack_limit", m.at_ack_limit);
+  t.optional("produced_per_ks", m.produced_per_ks);
+  t.optional("settled_per_ks", m.settled_per_ks);
 }
 
 void describe(TopicBacklog& m, json::Table& t) {
   topic_field(t, "topic", m.topic);
   t.hex("incarnation", m.incarnation);
   t.objects("partitions", m.partitions, describe, kPartitionsMax);
+  t.optional("consumers", m.consumers);
+}
+
+void describe(SeenConsumer& m, json::Table& t) {
+  t("user", m.user);
+  t("client", m.client, kClientNameBytesMax);
+  t("address", m.address);
+  t("idle_ms", m.idle_ms, kIdleMillisMax);
+  t("waiting_polls", m.waiting_polls);
+  t("deliveries", m.deliveries);
+  t.optional("sqs", m.uses_sqs);
+}
+
+void describe(ConsumerReport& m, json::Table& t) {
+  t.objects("consumers", m.consumers, describe, kConsumersListedMax);
+  t("truncated", m.truncated);
 }
 
 void describe(BacklogReport& m, json::Table& t) {
@@ -38,6 +57,13 @@ void describe(BacklogReport& m, json::Table& t) {
 }
 
 }  // namespace
+
+std::string encode(const ConsumerReport& m) { return json::encode(m, describe); }
+
+Result<ConsumerReport> decode_consumer_report(std::string_view body) {
+  return json::decode<ConsumerReport>(body_format("the consumer report", kBacklogReportBytesMax),
+                                      body, describe);
+}
 
 std::string encode(const BacklogQuery& m) { return json::encode(m, describe); }
 std::string encode(const BacklogReport& m) { return json::encode(m, describe); }

@@ -1,11 +1,13 @@
 #pragma once
 // The bodies of POST /peer/v1/backlog, with which a node asks another for the backlog of its
-// partitions in a range of topics. They are JSON. Decoders return invalid_argument. Pure.
+// partitions in a range of topics, and the answer to POST /peer/v1/consumers. They are JSON.
+// Decoders return invalid_argument. Pure.
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "internal/core/model/consumer.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 
@@ -30,15 +32,18 @@ struct PartitionBacklog {
   std::uint64_t oldest_age_ms = 0;  // by the owner's clock; 0 if there are no messages
   std::uint64_t delayed = 0;        // the rest are left out of the JSON while they are 0
   std::uint64_t exhausted = 0;
-  std::uint64_t stored_for_ms = 0;  // since the commit of that oldest message
-  bool at_ack_limit = false;        // max_acked_ahead_per_partition holds back ready messages
+  std::uint64_t stored_for_ms = 0;    // since the commit of that oldest message
+  bool at_ack_limit = false;          // max_acked_ahead_per_partition holds back ready messages
+  std::uint64_t produced_per_ks = 0;  // in 1,000 seconds, at the current rate
+  std::uint64_t settled_per_ks = 0;
   friend bool operator==(const PartitionBacklog&, const PartitionBacklog&) = default;
 };
 
 struct TopicBacklog {
   std::string topic;
   Incarnation incarnation{0};
-  std::vector<PartitionBacklog> partitions;  // those that the node owns and has figures for
+  std::vector<PartitionBacklog> partitions;   // those that the node owns and has figures for
+  std::vector<std::uint32_t> consumers = {};  // hashes of those that have polled this node
   friend bool operator==(const TopicBacklog&, const TopicBacklog&) = default;
 };
 
@@ -47,6 +52,14 @@ struct BacklogReport {
   friend bool operator==(const BacklogReport&, const BacklogReport&) = default;
 };
 
+struct ConsumerReport {
+  std::vector<SeenConsumer> consumers;
+  bool truncated = false;
+  friend bool operator==(const ConsumerReport&, const ConsumerReport&) = default;
+};
+
+std::string encode(const ConsumerReport& m);
+Result<ConsumerReport> decode_consumer_report(std::string_view body);
 std::string encode(const BacklogQuery& m);
 Result<BacklogQuery> decode_backlog_query(std::string_view body);
 std::string encode(const BacklogReport& m);

@@ -90,6 +90,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 16:
       round_trip(body, decode_purge);
       break;
+    case 12:
+      round_trip(body, decode_search);
+      round_trip(body, decode_change);
+      round_trip(body, decode_wait_span);
+      [[fallthrough]];
     default:
       round_trip_error(body);
   }

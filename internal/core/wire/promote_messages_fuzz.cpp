@@ -32,5 +32,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check(&narad::wire::decode_fanout_report, body);
   check(&narad::wire::decode_backlog_query, body);
   check(&narad::wire::decode_backlog_report, body);
+  check(&narad::wire::decode_consumer_report, body);
   return 0;
 }

@@ -1,5 +1,7 @@
 #include "internal/core/wire/queue_messages.h"
 
+#include <utility>
+#include "internal/core/model/attributes.h"
 #include "internal/core/wire/binary_body.h"
 
 namespace narad::wire {
@@ -27,6 +29,12 @@ MessageState take_message_state(binary::In& in) {
   const std::uint8_t state = in.u8();
   if (state >= kMessageStates.size()) in.fail();
   return in.ok() ? kMessageStates[state] : MessageState::ready;
+}
+
+MessageId take_wanted_id(binary::In& in) {
+  const MessageId id = MessageId::from_bytes(in.view());
+  if (id.empty()) in.fail();
+  return id;
 }
 
 }  // namespace
@@ -114,6 +122,74 @@ Result<PurgeCall> decode_purge(std::string_view body) {
   auto call = take_partition_call<PurgeCall>(in);
   call.ownership = RaftIndex(in.number());
   if (in.flag()) call.end = Offset(in.number());
+  NARAD_TRY(in.finish());
+  return call;
+}
+
+std::string encode(const SearchCall& call) {
+  const IdSearch& search = call.search;
+  binary::Out out = begin_partition_call(call);
+  out.number(search.ids.size());
+  for (const MessageId& id : search.ids) out.string(id.view());
+  out.number(search.from.value());
+  out.number(search.end.value());
+  out.number(search.records_max);
+  out.number(search.bytes_max);
+  out.u8(search.with_content ? 1 : 0);
+  return out.take();
+}
+
+Result<SearchCall> decode_search(std::string_view body) {
+  binary::In in("search", body);
+  auto call = take_partition_call<SearchCall>(in);
+  IdSearch& search = call.search;
+  for (std::size_t left = in.count(MessageId::kBytes); left > 0 && in.ok(); --left)
+    search.ids.push_back(take_wanted_id(in));
+  search.from = Offset(in.number());
+  search.end = Offset(in.number());
+  search.records_max = in.u32();
+  search.bytes_max = in.number();
+  search.with_content = in.flag();
+  if (search.ids.size() > kSearchIdsMax || search.records_max > kPeekRecordsMax ||
+      search.bytes_max > IdSearch().bytes_max)
+    in.fail();
+  NARAD_TRY(in.finish());
+  return call;
+}
+
+std::string encode(const ChangeCall& call) {
+  const MessageChange& change = call.change;
+  binary::Out out = begin_partition_call(call);
+  out.string(change.id.view());
+  out.number(change.offsets.size());
+  for (const Offset offset : change.offsets) out.number(offset.value());
+  out.u8(change.delay ? 1 : 0);
+  if (change.delay) out.number(static_cast<std::uint64_t>(change.delay->count()));
+  return out.take();
+}
+
+Result<ChangeCall> decode_change(std::string_view body) {
+  binary::In in("change of messages", body);
+  auto call = take_partition_call<ChangeCall>(in);
+  MessageChange& change = call.change;
+  change.id = take_wanted_id(in);
+  for (std::size_t left = in.count(1); left > 0 && in.ok(); --left)
+    change.offsets.emplace_back(in.number());
+  if (in.flag()) {
+    const std::uint64_t delay_ms = in.number();
+    if (std::cmp_greater(delay_ms, kMessageDelayMax.count())) in.fail();
+    change.delay = std::chrono::milliseconds(in.ok() ? delay_ms : 0);
+  }
+  if (change.offsets.size() > kSearchIdsMax) in.fail();
+  NARAD_TRY(in.finish());
+  return call;
+}
+
+std::string encode(const WaitSpanCall& call) { return begin_partition_call(call).take(); }
+
+Result<WaitSpanCall> decode_wait_span(std::string_view body) {
+  binary::In in("wait span", body);
+  auto call = take_partition_call<WaitSpanCall>(in);
   NARAD_TRY(in.finish());
   return call;
 }

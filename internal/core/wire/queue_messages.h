@@ -1,6 +1,6 @@
 #pragma once
-// Binary bodies of the calls with which a node lists or purges the messages of a topic on other
-// nodes, in the style of broker_messages.h. They need feature level 10. Pure.
+// Binary bodies of the calls with which a node lists, finds or changes the messages of a topic on
+// other nodes, in the style of broker_messages.h. They need feature level 10. Pure.
 #include <string>
 #include <string_view>
 
@@ -42,6 +42,35 @@ struct PurgeCall {
 };
 std::string encode(const PurgeCall& call);
 Result<PurgeCall> decode_purge(std::string_view body);
+
+// These three need feature level 12.
+//
+// The answer is a PeekPage. It covers every record that was committed before the call.
+struct SearchCall {
+  TopicPartition partition;
+  Incarnation incarnation{0};
+  IdSearch search;
+};
+std::string encode(const SearchCall& call);
+Result<SearchCall> decode_search(std::string_view body);
+
+// The answer counts the records that were changed.
+struct ChangeCall {
+  TopicPartition partition;
+  Incarnation incarnation{0};
+  MessageChange change;
+};
+std::string encode(const ChangeCall& call);
+Result<ChangeCall> decode_change(std::string_view body);
+
+// The answer is the time in milliseconds from the commit of the oldest unsettled record until the
+// last one is due.
+struct WaitSpanCall {
+  TopicPartition partition;
+  Incarnation incarnation{0};
+};
+std::string encode(const WaitSpanCall& call);
+Result<WaitSpanCall> decode_wait_span(std::string_view body);
 
 std::string encode_count(std::uint64_t count);
 Result<std::uint64_t> decode_count(std::string_view body);

@@ -1,4 +1,4 @@
-// The fields and calls that feature level 10 has added.
+// The fields and calls that feature levels 10 and 12 have added.
 #include "internal/core/wire/queue_messages.h"
 
 #include <gtest/gtest.h>
@@ -39,6 +39,19 @@ TEST(QueueMessages, IdsAndAttributes_TravelInEveryBodyWithRecords) {
   expect_id_and_attributes(page.records.at(0).record);
   EXPECT_EQ(page.records[0].wait_ms, 900u);
   EXPECT_EQ(page.next, Offset(9));
+}
+
+TEST(QueueMessages, SearchAndChange_RoundTripWithinTheirLimits) {
+  const MessageId id = record_with_id().id;
+  SearchCall search{
+      {"t", PartitionId(2)}, Incarnation(9), {{id}, Offset(3), Offset(8), 5, 6, true}};
+  EXPECT_EQ(encode(decode_search(encode(search)).value()), encode(search));
+  search.search.ids.resize(kSearchIdsMax + 1, id);
+  EXPECT_FALSE(decode_search(encode(search)));
+  ChangeCall change{search.partition, Incarnation(9), {id, {Offset(4)}, std::chrono::days(365)}};
+  EXPECT_EQ(decode_change(encode(change)).value().change.delay, change.change.delay);
+  change.change.delay = std::chrono::days(366);
+  EXPECT_FALSE(decode_change(encode(change)));
 }
 
 }  // namespace

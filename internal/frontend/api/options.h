@@ -11,6 +11,7 @@
 
 namespace narad::messages {
 class Backlogs;
+class Consumers;
 class Queues;
 }  // namespace narad::messages
 namespace narad::operations {
@@ -52,8 +53,9 @@ struct Options {
   operations::Store* store = nullptr;        // outlives the Api; null: the store routes respond 503
   operations::Replicas* replicas = nullptr;  // outlives the Api; null on a node without peers
   messages::Queues* queues =
-      nullptr;             // outlives the Api; null: peeks, purges and redrives respond 503
-  bool has_store = false;  // tiering.store is set
+      nullptr;  // outlives the Api; null: peeks, purges and redrives respond 503
+  messages::Consumers* consumers = nullptr;  // outlives the Api; null: their list responds 503
+  bool has_store = false;                    // tiering.store is set
   std::function<std::string()> answer_proxy = {};  // see broker::Drain; may be empty
 };
 

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "internal/core/model/attributes.h"
+#include "pkg/base/rfc3339.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {
@@ -128,10 +129,49 @@ Result<std::optional<std::uint64_t>> parse_stats_query(http::Query query) {
   return n;
 }
 
-Result<std::chrono::milliseconds> parse_produce_delay(const http::Query& query) {
-  NARAD_TRY(const auto text, single(query, "delay"));
-  if (!text || text->empty()) return std::chrono::milliseconds(0);
-  return parse_bounded("delay", *text, Nanos(0), kMessageDelayMax, "0s and 7 days");
+Result<Schedule> parse_schedule(const http::Query& query) {
+  Schedule out;
+  NARAD_TRY(const auto delay, strict_param(query, "delay"));
+  if (delay) {
+    NARAD_TRY(out.delay,
+              parse_bounded("delay", *delay, Nanos(0), kMessageDelayMax, "0s and 365 days"));
+  }
+  NARAD_TRY(auto time, narrowing_param(query, "deliver_at", "deliver the message at once"));
+  if (!time) return out;
+  if (delay) return bad_input("give either delay or deliver_at");
+  // The plus sign of an offset becomes a space unless it is escaped.
+  constexpr std::size_t kOffsetBytes = 6;
+  if (time->size() > kOffsetBytes && *(time->end() - kOffsetBytes) == ' ')
+    *(time->end() - kOffsetBytes) = '+';
+  const Result<UnixMillis> due = parse_rfc3339(*time);
+  if (!due) return due.error().with_context("deliver_at");
+  out.deliver_at = due.value();
+  return out;
+}
+
+Result<std::chrono::milliseconds> delay_until(UnixMillis due, UnixMillis now) {
+  const std::chrono::milliseconds delay(due > now ? due.minus(now) : 0);
+  if (delay <= kMessageDelayMax) return delay;
+  return bad_input("deliver_at must be at most 365 days from now");
+}
+
+Error delay_out_of_range() {
+  return bad_input(
+      cat("delay_ms must be an integer from 0 to ", kMessageDelayMax.count(), " (365 days)"));
+}
+
+Result<MessageQuery> parse_message_query(http::Query query) {
+  MessageQuery out;
+  NARAD_TRY(out.partition, produce_partition(query));
+  NARAD_TRY(const auto offset, single(query, "offset"));
+  if (offset) {
+    const auto n = parse_index(*offset);
+    if (!n) return bad_input("invalid offset");
+    if (!out.partition) return bad_input("offset needs a partition");
+    out.offset = Offset(*n);
+  }
+  NARAD_TRY(out.base64, parse_payload_encoding(query));
+  return out;
 }
 
 Result<ProduceQuery> parse_produce_query(http::Query query) {
@@ -143,7 +183,7 @@ Result<ProduceQuery> parse_produce_query(http::Query query) {
   }
   NARAD_TRY(auto key, single(query, "key"));
   NARAD_TRY(out.partition, produce_partition(query));
-  NARAD_TRY(out.delay, parse_produce_delay(query));
+  NARAD_TRY(out.schedule, parse_schedule(query));
   if (key) out.key = std::move(*key);
   return out;
 }

@@ -24,13 +24,20 @@ Result<std::optional<std::uint64_t>> parse_stats_query(http::Query query);
 // Parses a parameter that is true, 1, false or 0. Returns false if it is absent.
 Result<bool> parse_switch(const http::Query& query, std::string_view name);
 
+struct Schedule {
+  std::chrono::milliseconds delay{0};
+  std::optional<UnixMillis> deliver_at = {};
+};
 struct ProduceQuery {
   std::string key;                         // any bytes; empty if none is given
   std::optional<std::uint64_t> partition;  // not yet checked against the topic
-  std::chrono::milliseconds delay{0};
+  Schedule schedule = {};
 };
-// Parses `delay` for any produce route, rounded up to a millisecond. Returns 0 if it is absent.
-Result<std::chrono::milliseconds> parse_produce_delay(const http::Query& query);
+// Parses `delay` or `deliver_at` for any produce route, rounded up to a millisecond.
+Result<Schedule> parse_schedule(const http::Query& query);
+// Returns 0 for a time in the past, and fails for one beyond kMessageDelayMax.
+Result<std::chrono::milliseconds> delay_until(UnixMillis due, UnixMillis now);
+Error delay_out_of_range();  // for `delay_ms`
 Result<ProduceQuery> parse_produce_query(http::Query query);
 // Parses `partition` for a batch. `key` is refused, because each record has its own.
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query);
@@ -75,6 +82,13 @@ struct PeekQuery {
   bool base64 = false;
 };
 Result<PeekQuery> parse_peek_query(http::Query query);
+
+struct MessageQuery {
+  std::optional<std::uint64_t> partition;  // not yet checked against the topic
+  std::optional<Offset> offset;
+  bool base64 = false;
+};
+Result<MessageQuery> parse_message_query(http::Query query);
 
 struct PurgeQuery {
   bool dry_run = false;

@@ -47,6 +47,8 @@ constexpr std::string_view kNarrowingHazards[] = {
 // These refuse every unknown parameter but kTraceParameter. A new route that destroys something
 // belongs here.
 constexpr std::string_view kStrictRoutes[] = {
+    "DELETE /v1/topics/{topic}/messages/{id}",
+    "POST /v1/topics/{topic}/messages/{id}/reschedule",
     "POST /v1/topics/{topic}/purge",
     "POST /v1/topics/{topic}/redrives",
     "POST /v1/cluster/import",
@@ -216,13 +218,18 @@ bool is_among(const Spelling& name, std::span<const std::string_view> words) {
 // Returns the reason to refuse a produce that asks for `name`, which is shown as `shown`.
 std::optional<std::string> objection_to_behaviour(const Spelling& name, std::string_view shown) {
   if (is_among(name, kScheduleHazards)) {
-    return cat(shown,
-               " is not supported: to delay a message, write delay=30s in the query of a "
-               "single produce, or delay_ms in each message of a batch");
+    return cat(
+        shown,
+        " is not supported: to delay a message, write delay=30s or deliver_at=TIME in the query, "
+        "or delay_ms or deliver_at in each message of a batch");
   }
   if (!is_among(name, kMessageHazards)) return std::nullopt;
+  if (name.resembles("message_id"))
+    return cat(
+        shown,
+        " is not read: send the header field X-Narad-Message-Id, or id in each message of a batch");
   return cat(shown,
-             " is not supported: a producer cannot set a message's id, expiry, priority or group, "
+             " is not supported: a producer cannot set a message's expiry, priority or group, "
              "or have it deduplicated");
 }
 
@@ -234,7 +241,8 @@ std::optional<std::string> objection_to_fields(const http::Headers& headers) {
       return http::equal_ignoring_case(field.substr(0, prefix.size()), prefix);
     };
     const bool ours = begins("X-Narad-") && !begins("X-Narad-Client") &&
-                      !begins("X-Narad-Header") && !begins("X-Narad-Binary-Header");
+                      !begins("X-Narad-Header") && !begins("X-Narad-Binary-Header") &&
+                      !http::equal_ignoring_case(field, "X-Narad-Message-Id");
     if (!ours && !http::equal_ignoring_case(field, "X-Delay")) continue;
     const Spelling name(field.substr(ours ? 8 : 2));
     const std::string shown = cat("the header field ", shown_name(field));
@@ -264,7 +272,7 @@ RouteEffect effect_of(std::string_view pattern, bool administrative) {
                                                          : RouteEffect::cluster_change;
   }
   if (pattern.find("}/produce") != pattern.npos) return RouteEffect::produce;
-  if (pattern.find("}/consume") != pattern.npos) return RouteEffect::consume;
+  if (pattern.ends_with("}/consume")) return RouteEffect::consume;
   if (pattern.find("}/ack") != pattern.npos) return RouteEffect::settle;
   return RouteEffect::read;
 }

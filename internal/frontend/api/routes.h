@@ -65,6 +65,12 @@ Task<http::Response> ack(Context& context, http::Request request);
 Task<http::Response> ack_batch(Context& context, http::Request request);
 // peek.cpp
 Task<http::Response> peek(Context& context, http::Request request);
+// one_message.cpp
+Task<http::Response> get_message(Context& context, http::Request request);
+Task<http::Response> delete_message(Context& context, http::Request request);
+Task<http::Response> reschedule_message(Context& context, http::Request request);
+// consumers.cpp
+Task<http::Response> list_consumers(Context& context, http::Request request);
 // purge.cpp
 Task<http::Response> purge(Context& context, http::Request request);
 // redrives.cpp

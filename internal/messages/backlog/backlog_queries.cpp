@@ -16,19 +16,33 @@ constexpr Nanos kDeadline = std::chrono::milliseconds(1500);
 
 using Reports = std::map<std::string, Result<wire::BacklogReport>>;  // by node id
 
+const wire::TopicBacklog* find_topic(const Result<wire::BacklogReport>& report,
+                                     const Topic& wanted) {
+  if (!report) return nullptr;
+  const auto& topics = report.value().topics;
+  const auto topic = std::ranges::lower_bound(topics, wanted.name, {}, &wire::TopicBacklog::topic);
+  const bool same = topic != topics.end() && topic->topic == wanted.name &&
+                    topic->incarnation == wanted.incarnation;
+  return same ? &*topic : nullptr;
+}
+
+std::uint64_t count_consumers(const Reports& reports, const Topic& wanted) {
+  std::set<std::uint32_t> distinct;
+  for (const auto& [node, report] : reports) {
+    if (const wire::TopicBacklog* topic = find_topic(report, wanted))
+      distinct.insert(topic->consumers.begin(), topic->consumers.end());
+  }
+  return distinct.size();
+}
+
 // Returns what the owner reported about the partition, or null. A report of any other node is
 // ignored, so a partition that is moving counts once.
 const wire::PartitionBacklog* find_reported(const Reports& reports, const metastore::TopicRow& row,
                                             PartitionId partition) {
   const auto owner = reports.find(row.assignments[partition.value()].owner_node);
-  if (owner == reports.end() || !owner->second) return nullptr;
-  const auto& topics = owner->second.value().topics;
-  const auto topic =
-      std::ranges::lower_bound(topics, row.topic.name, {}, &wire::TopicBacklog::topic);
-  if (topic == topics.end() || topic->topic != row.topic.name ||
-      topic->incarnation != row.topic.incarnation) {
-    return nullptr;
-  }
+  const wire::TopicBacklog* topic =
+      owner == reports.end() ? nullptr : find_topic(owner->second, row.topic);
+  if (topic == nullptr) return nullptr;
   const auto found =
       std::ranges::find(topic->partitions, partition, &wire::PartitionBacklog::partition);
   return found == topic->partitions.end() ? nullptr : &*found;
@@ -51,6 +65,8 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.oldest_age_ms = std::max(total.oldest_age_ms, reported->oldest_age_ms);
     total.stored_for_ms = std::max(total.stored_for_ms, reported->stored_for_ms);
     total.partitions_at_ack_limit += reported->at_ack_limit ? 1 : 0;
+    total.produced_per_ks += reported->produced_per_ks;
+    total.settled_per_ks += reported->settled_per_ks;
   }
   return total;
 }
@@ -65,11 +81,13 @@ struct BacklogQueries::Round {
 };
 
 BacklogQueries::BacklogQueries(Env& env, std::string node_id, const metastore::Proposer& metastore,
-                               const BacklogTracker& tracker, peer::Caller* peers)
+                               const BacklogTracker& tracker, const ConsumerTable& consumers,
+                               peer::Caller* peers)
     : env_(env),
       node_id_(std::move(node_id)),
       metastore_(metastore),
       tracker_(tracker),
+      consumers_(consumers),
       peers_(peers),
       tasks_(env) {}
 
@@ -87,9 +105,14 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
   }
   auto round = std::make_shared<Round>(
       env_, wire::BacklogQuery{topics.front()->topic.name, topics.back()->topic.name});
-  for (const std::string& node : owners) tasks_.spawn("backlog query", ask(node, round));
+  // Any member may have consumers.
+  const bool with_consumers = metastore_.view()->feature_level >= kOneMessageFeatureLevel;
+  std::set<std::string> asked = owners;
+  if (with_consumers)
+    metastore_.view()->members.for_each([&](const auto& member) { asked.insert(member->id); });
+  for (const std::string& node : asked) tasks_.spawn("backlog query", ask(node, round));
   const Deadline end = Deadline::after(env_, kDeadline);
-  while (round->reports.size() < owners.size() && !end.passed(env_)) {
+  while (round->reports.size() < asked.size() && !end.passed(env_)) {
     (void)co_await round->changed.wait_for(end.left(env_));
   }
   for (const std::string& node : owners) {
@@ -100,7 +123,14 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
       summary.unavailable_nodes[node] = report->second.error().text();
     }
   }
-  for (const auto& topic : topics) summary.topics.push_back(add_up(round->reports, *topic));
+  summary.has_all_consumers =
+      with_consumers && round->reports.size() == asked.size() &&
+      std::ranges::all_of(round->reports, [](const auto& item) { return item.second.has_value(); });
+  for (const auto& topic : topics) {
+    summary.topics.push_back(add_up(round->reports, *topic));
+    if (with_consumers)
+      summary.topics.back().consumers = count_consumers(round->reports, topic->topic);
+  }
   co_return summary;
 }
 
@@ -162,9 +192,12 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
           std::cmp_greater_equal(figures.acked_ahead, topic->topic.max_acked_ahead_per_partition);
       own.partitions.push_back({PartitionId(p), figures.backlog, figures.in_flight,
                                 figures.size_bytes, found->oldest_age_ms, figures.delayed,
-                                figures.exhausted, found->stored_for_ms, at_limit});
+                                figures.exhausted, found->stored_for_ms, at_limit,
+                                found->per_ks.produced, found->per_ks.settled});
     }
-    if (!own.partitions.empty()) report.topics.push_back(std::move(own));
+    for (const ConsumerTable::Key key : consumers_.keys_of(env_.clock.mono(), own.incarnation))
+      own.consumers.push_back(static_cast<std::uint32_t>(key >> 32));
+    if (!own.partitions.empty() || !own.consumers.empty()) report.topics.push_back(std::move(own));
   }
   return report;
 }

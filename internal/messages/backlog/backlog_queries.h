@@ -9,6 +9,7 @@
 #include "internal/cluster/peer/server.h"
 #include "internal/core/wire/backlog_messages.h"
 #include "internal/messages/backlog/backlog_tracker.h"
+#include "internal/messages/backlog/consumer_table.h"
 #include "internal/messages/interface/backlogs.h"
 #include "pkg/async/task_group.h"
 
@@ -18,7 +19,8 @@ class BacklogQueries final : public messages::Backlogs {
  public:
   // The references must outlive this object. `peers` is null on a node without peers.
   BacklogQueries(Env& env, std::string node_id, const metastore::Proposer& metastore,
-                 const BacklogTracker& tracker, peer::Caller* peers);
+                 const BacklogTracker& tracker, const ConsumerTable& consumers,
+                 peer::Caller* peers);
 
   void add_route(peer::Server& server);
   Task<messages::BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override;
@@ -36,6 +38,7 @@ class BacklogQueries final : public messages::Backlogs {
   const std::string node_id_;
   const metastore::Proposer& metastore_;
   const BacklogTracker& tracker_;
+  const ConsumerTable& consumers_;
   peer::Caller* const peers_;
   TaskGroup tasks_;
 };

@@ -35,6 +35,10 @@ BacklogFigures figures_of(const storage::OpenPartition& partition) {
   return figures;
 }
 
+FlowRates::Counts counts_of(const storage::OpenPartition& partition) {
+  return {partition.log->stats().log.records, partition.delivery->stats().settled_total()};
+}
+
 // Returns the first readable record at or above `from`, or nullopt if it is unknown.
 Task<std::optional<StoredRecord>> first_readable(std::shared_ptr<Partition> log, Offset from) {
   constexpr int kLostRangesMax = 8;
@@ -100,6 +104,8 @@ std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
       at != entries_.end() && same_ownership(at->second.row, row) ? &at->second : nullptr;
   if (const auto open = find_open(id, row)) {
     found.figures = figures_of(*open);
+    if (at != entries_.end())
+      found.per_ks = at->second.rates.per_ks(env_.clock.mono(), counts_of(*open));
   } else if (entry != nullptr && entry->figures) {
     found.figures = *entry->figures;
     found.figures.in_flight = 0;
@@ -119,7 +125,9 @@ std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
 }
 
 void BacklogTracker::opened(const storage::OpenPartition& partition) {
-  entries_[partition.id].opening = partition.delivery;
+  Entry& entry = entries_[partition.id];
+  entry.opening = partition.delivery;
+  entry.rates = {env_.clock.mono(), counts_of(partition)};
   files_changed(partition.id);
 }
 
@@ -154,6 +162,7 @@ void BacklogTracker::follow_assignments() {
     Entry fresh;
     fresh.row = row;
     fresh.opening = entry.opening;
+    fresh.rates = entry.rates;
     entry = std::move(fresh);
   });
   // A partition is opened for the first time before the metadata says that it is used.
@@ -251,6 +260,7 @@ Task<void> BacklogTracker::read_open() {
     std::shared_ptr<Partition> log;
     std::string directory;
     if (const auto open = find_open(id, entry.row)) {
+      entry.rates.sample(env_.clock.mono(), counts_of(*open));
       entry.figures = figures_of(*open);
       entry.figures->first_due = open->delivery->first_due();
       log = open->log;
@@ -283,6 +293,8 @@ Task<void> BacklogTracker::read_open() {
       // After a crash, a delay is known only once its record has been read.
       if (const auto open = find_open(id, entry.row); open && due)
         open->delivery->note_due_time(record->offset, *due);
+      // A record can be rescheduled to a time before that in its attributes.
+      if (due) due = std::min(*due, env_.clock.wall_millis());
     }
     if (committed)
       entry.oldest = OldestUnacked{first, *committed, true, false, due.value_or(UnixMillis(0))};

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/selection.h"
+#include "internal/messages/backlog/flow_rates.h"
 #include "internal/messages/backlog/stored_backlog.h"
 #include "internal/storage/partitions/partitions.h"
 
@@ -24,6 +25,7 @@ struct PartitionBacklog {
   std::uint64_t oldest_age_ms = 0;
   std::uint64_t stored_for_ms = 0;
   bool oldest_is_due = false;  // no delayed message is older
+  FlowRates::Counts per_ks = {};
 
   std::uint64_t ready() const {
     const std::uint64_t others = figures.in_flight + figures.delayed + figures.exhausted;
@@ -71,6 +73,7 @@ class BacklogTracker {
     std::optional<UnixMillis> next_due;  // StoredBacklog::next_due, which outdates `figures`
     // Expires once the last opening of the partition has written its final state.
     std::weak_ptr<delivery::Delivery> opening;
+    FlowRates rates;  // of that opening
 
     bool age_needs_scan() const { return oldest && !oldest->exact && !oldest->remote; }
   };

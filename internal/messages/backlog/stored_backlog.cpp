@@ -118,7 +118,8 @@ void count_delayed(FileSystem& fs, const std::string& directory, Incarnation top
   const delivery::DecodedHistory decoded = delivery::decode_history(file.value());
   if (decoded.identity != topic.value()) return;
   for (const delivery::DeliveryCount& count : decoded.history.counts) {
-    const UnixMillis due = std::min(decoded.written_at, now).plus(count.wait_ms);
+    const UnixMillis due =
+        std::min(decoded.written_at, now).plus(static_cast<std::int64_t>(count.wait_ms));
     if (count.offset == first_due && due <= now && count.deliveries == 0)
       stored.delayed_until = due;
     if (due <= now || count.offset < figures.first_unacked) continue;

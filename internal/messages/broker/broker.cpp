@@ -260,6 +260,10 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
     for (bool first = true;; first = false) {
       Unavailable unavailable;
       if (request.limits != nullptr) *request.limits = 0;
+      if (is_paused(*view(), request.topic) && !co_await await_resume(request, ticket, deadline)) {
+        store.reset();
+        break;
+      }
       const UnixMillis asked_at = env_.clock.wall_millis();
       auto found = co_await poll(request, ticket, unavailable, first);
       if (is_fetching(found, unavailable.store))
@@ -310,6 +314,21 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
     count(deadline.passed(env_) ? ConsumeEnd::timeout : ConsumeEnd::cancelled);
   }
   co_return Messages();
+}
+
+// No owner is asked to announce its messages meanwhile, since it would do so without end.
+Task<bool> Broker::await_resume(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
+                                Deadline deadline) {
+  while (is_paused(*view(), request.topic)) {
+    if (request.local_only || waits_ended_ || deadline.passed(env_)) {
+      if (request.limits != nullptr)
+        *request.limits = static_cast<DeliveryLimits>(DeliveryLimit::paused);
+      co_return false;
+    }
+    (void)co_await ticket.wait(Deadline::after(env_, std::min(deadline.left(env_), kRepoll)));
+    ticket.used();
+  }
+  co_return true;
 }
 
 void Broker::set_lease_ends(const ConsumeRequest& request, UnixMillis began,

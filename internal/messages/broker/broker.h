@@ -157,6 +157,9 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   Task<Result<Messages>> poll_until_fetched(const ConsumeRequest& request,
                                             delivery::Waiters::Ticket& ticket,
                                             Unavailable& unavailable);
+  // Returns false if the topic is still paused when the request must end.
+  Task<bool> await_resume(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
+                          Deadline deadline);
   void set_lease_ends(const ConsumeRequest& request, UnixMillis began, Messages& found) const;
   Task<Result<void>> prepare_for(std::int64_t local_retention_ms);
   // Fails with unavailable if every partition that the request may read is unavailable.

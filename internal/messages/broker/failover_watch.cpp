@@ -13,16 +13,19 @@ bool FailoverWatch::is_replicated(const std::string& topic) const {
 // The new owner may learn of the change last, so each node also wakes the polls on other nodes.
 Task<void> FailoverWatch::run() {
   const auto wake = [this](const metastore::TopicRow* before, const metastore::TopicRow* now) {
-    if (before == nullptr || now == nullptr || !now->topic.replicated()) return;
-    if (!std::ranges::equal(before->assignments, now->assignments, {}, &Assignment::owner_node,
-                            &Assignment::owner_node)) {
+    if (before == nullptr || now == nullptr) return;
+    const bool resumed = before->topic.paused && !now->topic.paused;
+    if (resumed || (now->topic.replicated() &&
+                    !std::ranges::equal(before->assignments, now->assignments, {},
+                                        &Assignment::owner_node, &Assignment::owner_node))) {
       partitions_.wake_topic(now->topic.name);
     }
   };
   for (metastore::ViewPtr seen = metastore_.view();;) {
     co_await metastore_.changed().wait();
     const metastore::ViewPtr view = metastore_.view();
-    if (view->versions.assignments != seen->versions.assignments) {
+    if (view->versions.assignments != seen->versions.assignments ||
+        view->versions.topics != seen->versions.topics) {
       seen->topics.diff(view->topics, wake);
     }
     end_replaced_calls();

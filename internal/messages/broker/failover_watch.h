@@ -24,7 +24,8 @@ class FailoverWatch {
 
   bool is_replicated(const std::string& topic) const;
 
-  // Cancels calls and wakes long polls whenever an owner of their topic changes. Never returns.
+  // Cancels calls and wakes long polls whenever an owner of their topic changes. Also wakes them
+  // when their topic is resumed. Never returns.
   Task<void> run();
 
   // Returns the result of `call`, which goes to `owner`. Cancels it and fails with `code` once that

@@ -208,6 +208,10 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
   const auto handing_over = [&pin] { return pin->role && !pin->role->grants_leases(); };
   // A consume that leases nothing would wake the waiting consumers again, without end.
   if (handing_over()) co_return messages;
+  if (!options.exhausted && is_paused(*metastore_.view(), id.topic)) {
+    if (limits != nullptr) *limits |= static_cast<DeliveryLimits>(DeliveryLimit::paused);
+    co_return messages;
+  }
   pin->delivery->set_retry_rules(retry_rules_of(row->topic));
   options.caps = caps_of(row->topic);
   // Checked when leases are taken, so that a freeze that began meanwhile counts.
@@ -447,13 +451,18 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
   // By their distance from the end of the batch, because duplicates are left out at its start.
   std::vector<std::pair<std::size_t, UnixMillis>> delayed;
+  delivery::IdSummary ids;
   for (std::size_t i = 0; i < batch.records.size(); ++i) {
-    const std::string& attributes = batch.records[i].message->attributes;
+    const Message& message = *batch.records[i].message;
+    ids.add(message.id, message.bytes());
+    const std::string& attributes = message.attributes;
     if (attributes.empty()) continue;
     const auto due = due_time(attributes, env_.clock.wall_millis());
     if (due) delayed.emplace_back(batch.records.size() - i, *due);
   }
   NARAD_CO_TRY(const CommitOutcome outcome, co_await pin->log->commit(std::move(batch)));
+  if (outcome.appended > 0)
+    pin->delivery->note_committed({outcome.first, outcome.first.plus(outcome.appended)}, ids);
   for (const auto& [from_end, due] : delayed) {
     if (from_end > outcome.appended) continue;
     pin->delivery->note_due_time(outcome.first.plus(outcome.appended - from_end), due);

@@ -32,6 +32,11 @@ constexpr std::uint64_t answer_bytes_max(std::uint64_t asked) {
   return asked == 0 ? kMost : std::min(asked, kMost);
 }
 
+inline bool is_paused(const metastore::State& state, const std::string& topic) {
+  const metastore::TopicRow* row = state.topics.find(topic);
+  return row != nullptr && row->topic.paused;
+}
+
 class LocalBroker {
  public:
   // The referenced objects must outlive the broker. `moves` decides whether leasing and settling
@@ -75,6 +80,11 @@ class LocalBroker {
                               bool to_settle = false);
   // See wire::PurgeCall. The result is stored before this returns.
   Task<Result<std::uint64_t>> purge(wire::PurgeCall call);
+  // See wire::SearchCall. `to_settle` is as for peek().
+  Task<Result<PeekPage>> search(wire::SearchCall call, bool to_settle = false);
+  // See wire::ChangeCall. The result is stored before this returns. Fails with conflict too.
+  Task<Result<std::uint64_t>> change(wire::ChangeCall call);
+  Task<Result<std::uint64_t>> wait_span(wire::WaitSpanCall call);
   // Returns once the acks so far are on disk. Waits a few seconds for the followers to have them.
   Task<Result<void>> store_acks(TopicPartition id, Incarnation incarnation);
 
@@ -138,7 +148,8 @@ class LocalBroker {
   };
   PerTopic<Rotation> rotations_;
   std::function<Nanos()> commit_delay_;  // may be empty
-  Event step_{env_};                     // ends that delay for all batches at once
+  Turns search_turns_{env_};
+  Event step_{env_};  // ends that delay for all batches at once
 };
 
 }  // namespace narad::broker

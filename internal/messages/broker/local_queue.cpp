@@ -1,4 +1,4 @@
-// The part of LocalBroker that lists and purges the messages of a partition.
+// The part of LocalBroker that lists, finds, changes and purges the messages of a partition.
 #include "internal/messages/broker/local_broker.h"
 
 namespace narad::broker {
@@ -13,11 +13,26 @@ Error changing_owner(const TopicPartition& id) {
 
 bool is_handing_over(const storage::Pin& pin) { return pin->role && !pin->role->grants_leases(); }
 
+// Whether the ownership under which the partition was opened still lasts.
+bool is_served_by(const metastore::State& state, const storage::Pin& pin) {
+  const Assignment* row = state.assignment(pin->id.topic, pin->id.partition);
+  return row != nullptr && row->incarnation == pin->incarnation &&
+         row->owned_by_move == pin->by_move;
+}
+
 Task<Result<void>> store_acks_of(const storage::Pin& pin) {
   NARAD_CO_TRY(co_await pin->delivery->flush());
   const auto role = pin->role;
   if (!role) co_return ok();
   co_return co_await role->share_consumers(kShareTimeout);
+}
+
+Task<Result<void>> store_changes_of(const storage::Pin& pin) {
+  const std::uint64_t made = pin->delivery->changes_made();
+  NARAD_CO_TRY(co_await pin->delivery->flush_history());
+  NARAD_CO_TRY(co_await store_acks_of(pin));
+  pin->delivery->confirm_changes(made);
+  co_return ok();
 }
 
 }  // namespace
@@ -50,6 +65,65 @@ Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
   NARAD_CO_TRY(const std::uint64_t purged, (*pin)->delivery->purge(*call.end));
   NARAD_CO_TRY(co_await store_acks_of(*pin));
   co_return purged;
+}
+
+Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle) {
+  const TopicPartition& id = call.partition;
+  NARAD_CO_TRY(const std::optional<storage::Pin> pin, co_await open_queue(id, call.incarnation));
+  if (!pin) co_return PeekPage();
+  if (const auto role = (*pin)->role) {
+    NARAD_CO_TRY(co_await role->wait_until_shared());
+  }
+  if (to_settle && (!may_lease(id, call.incarnation) || is_handing_over(*pin)))
+    co_return changing_owner(id);
+  auto page = co_await (*pin)->delivery->search(std::move(call.search), search_turns_);
+  if (!page && !may_settle(id, call.incarnation)) co_return changing_owner(id);
+  // A message must not be reported as gone while a crash could undo its deletion.
+  if (page && page.value().records.empty() && (*pin)->delivery->has_unconfirmed_changes()) {
+    NARAD_CO_TRY(co_await store_changes_of(*pin));
+  }
+  co_return page;
+}
+
+Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
+  const TopicPartition& id = call.partition;
+  NARAD_CO_TRY(const std::optional<storage::Pin> pin, co_await open_queue(id, call.incarnation));
+  if (!pin) co_return changing_owner(id);
+  if (const auto role = (*pin)->role) {
+    NARAD_CO_TRY(co_await role->wait_until_shared());
+  }
+  // Proof for settling a message that no consumer has had: a user has named its id, and the record
+  // at that offset has it.
+  for (const Offset offset : std::exchange(call.change.offsets, {})) {
+    const auto read = co_await (*pin)->log->read(offset, 1, 0);
+    if (!read && read.error().code() == Errc::gone) continue;
+    if (!read) co_return may_settle(id, call.incarnation) ? read.error() : changing_owner(id);
+    const std::vector<StoredRecord>& records = read.value().records;
+    if (!records.empty() && records.front().offset == offset &&
+        records.front().id_at(call.incarnation, id.partition) == call.change.id)
+      call.change.offsets.push_back(offset);
+  }
+  // A move that has begun to hand the partition over might not carry the change along.
+  if (!may_lease(id, call.incarnation) || is_handing_over(*pin) ||
+      !is_served_by(*metastore_.view(), *pin))
+    co_return changing_owner(id);
+  NARAD_CO_TRY(const std::uint64_t changed, (*pin)->delivery->change(call.change));
+  NARAD_CO_TRY(co_await store_changes_of(*pin));
+  co_return changed;
+}
+
+Task<Result<std::uint64_t>> LocalBroker::wait_span(wire::WaitSpanCall call) {
+  NARAD_CO_TRY(const std::optional<storage::Pin> pin,
+               co_await open_queue(call.partition, call.incarnation));
+  if (!pin) co_return std::uint64_t{0};
+  NARAD_CO_TRY(const PeekPage oldest, co_await (*pin)->delivery->peek(PeekRange()));
+  if (oldest.records.empty()) co_return std::uint64_t{0};
+  const PeekedRecord& first = oldest.records.front();
+  const UnixMillis now = env_.clock.wall_millis();
+  const auto longest_ms = (*pin)->delivery->longest_wait() / std::chrono::milliseconds(1);
+  co_return static_cast<std::uint64_t>(now.minus(std::min(now, first.record.commit_time))) +
+      std::max(static_cast<std::uint64_t>(longest_ms),
+               first.state == MessageState::delayed ? first.wait_ms : 0);
 }
 
 Task<Result<void>> LocalBroker::store_acks(TopicPartition id, Incarnation incarnation) {

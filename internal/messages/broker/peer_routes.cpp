@@ -107,6 +107,27 @@ Task<http::Response> purge(LocalBroker* local, http::Request request) {
   co_return purged ? answer(wire::encode_count(purged.value())) : refuse(purged.error());
 }
 
+Task<http::Response> search(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_search(request.body);
+  if (!call) co_return refuse(call.error());
+  const auto page = co_await local->search(std::move(call.value()));
+  co_return page ? answer(wire::encode(page.value())) : refuse(page.error());
+}
+
+Task<http::Response> change(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_change(request.body);
+  if (!call) co_return refuse(call.error());
+  const auto changed = co_await local->change(std::move(call.value()));
+  co_return changed ? answer(wire::encode_count(changed.value())) : refuse(changed.error());
+}
+
+Task<http::Response> wait_span(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_wait_span(request.body);
+  if (!call) co_return refuse(call.error());
+  const auto span = co_await local->wait_span(std::move(call.value()));
+  co_return span ? answer(wire::encode_count(span.value())) : refuse(span.error());
+}
+
 Task<http::Response> interest(LongPollNotifier* notifier, peer::Sender sender,
                               http::Request request) {
   auto call = wire::decode_interest(request.body);
@@ -148,6 +169,9 @@ void add_broker_routes(peer::Server& server, LocalBroker& local, LongPollNotifie
   add("POST /peer/v1/stats", stats);
   add("POST /peer/v1/peek", peek);
   add("POST /peer/v1/purge", purge);
+  add("POST /peer/v1/search", search);
+  add("POST /peer/v1/change", change, settlements);
+  add("POST /peer/v1/wait-span", wait_span);
   // Neither waits for anything: no deadline to watch.
   peer::RouteOptions notes;
   notes.runs_to_its_end = true;

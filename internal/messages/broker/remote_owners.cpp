@@ -128,6 +128,24 @@ Task<Result<std::uint64_t>> RemoteOwners::purge(std::string node, wire::PurgeCal
   co_return wire::decode_count(body);
 }
 
+Task<Result<PeekPage>> RemoteOwners::search(std::string node, wire::SearchCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/search",
+                                       wire::encode(call), kReadDeadline));
+  co_return wire::decode_peek_page(body);
+}
+
+Task<Result<std::uint64_t>> RemoteOwners::change(std::string node, wire::ChangeCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/change",
+                                       wire::encode(call), kCommitDeadline));
+  co_return wire::decode_count(body);
+}
+
+Task<Result<std::uint64_t>> RemoteOwners::wait_span(std::string node, wire::WaitSpanCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/wait-span",
+                                       wire::encode(call), kWakeDeadline));
+  co_return wire::decode_count(body);
+}
+
 Task<Result<void>> RemoteOwners::interest(std::string node, wire::InterestCall call) {
   NARAD_CO_TRY(co_await ask(std::move(node), peer::Lane::control, "/peer/v1/interest",
                             wire::encode(call), kWakeDeadline));

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <optional>
 #include "internal/cluster/metastore/state.h"
 #include "pkg/async/task.h"
 
@@ -24,6 +25,10 @@ struct TopicBacklog {
   std::uint64_t exhausted = 0;
   std::uint64_t stored_for_ms = 0;  // the maximum
   std::uint64_t partitions_at_ack_limit = 0;
+  std::uint64_t produced_per_ks = 0;  // in 1,000 seconds, at the rate of the last few
+  std::uint64_t settled_per_ks = 0;
+  // Those of the nodes that have reported. Unset below feature level 12.
+  std::optional<std::uint64_t> consumers = {};
 
   std::uint64_t ready() const {
     return messages - std::min(messages, in_flight + delayed + exhausted);
@@ -33,6 +38,7 @@ struct TopicBacklog {
 struct BacklogSummary {
   std::vector<TopicBacklog> topics;
   std::map<std::string, std::string> unavailable_nodes;  // node id -> why it did not report
+  bool has_all_consumers = false;  // also the members without partitions have reported
 };
 
 class Backlogs {

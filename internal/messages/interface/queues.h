@@ -1,7 +1,7 @@
 #pragma once
-// Queues is the interface through which the HTTP handlers list, purge and redrive the messages of a
-// whole topic. internal/messages/queue_admin implements it. All calls are made on the node's event
-// loop, on any node, and need feature level 10.
+// Queues is the interface through which the HTTP handlers list, find, change, purge and redrive the
+// messages of a topic. internal/messages/queue_admin implements it. All calls are made on the
+// node's event loop, on any node, and need feature level 10.
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,8 +26,10 @@ struct PeekRequest {
   std::optional<MessageState> state = {};
 };
 
+using PlacedRecord = std::pair<PartitionId, PeekedRecord>;
+
 struct PeekedMessages {
-  std::vector<std::pair<PartitionId, PeekedRecord>> messages;
+  std::vector<PlacedRecord> messages;
   std::optional<PeekPlace> next;
   std::vector<std::pair<PartitionId, std::string>> unavailable;  // with the reason
 };
@@ -47,6 +49,15 @@ struct RedriveRequest {
   std::uint64_t count = 0;
   std::uint64_t rate = 0;
   std::string user = {};
+  std::vector<MessageId> ids = {};  // at most kSearchIdsMax
+};
+
+// Names all unsettled messages that have the id. If there is one at the given place, the rest of
+// the topic is not searched.
+struct MessageName {
+  MessageId id;
+  std::optional<PartitionId> partition = {};
+  std::optional<Offset> offset = {};  // REQUIRES: a partition
 };
 
 class Queues {
@@ -62,6 +73,20 @@ class Queues {
   virtual Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
                                               RedriveRequest request) = 0;
   virtual Task<Result<Redrive>> cancel_redrive(metastore::TopicRowPtr topic, RaftIndex id) = 0;
+
+  // These need feature level 12. They fail with not_found only if the topic or the message is
+  // certainly gone, and with unavailable if a node or a partition that might have it is away.
+  //
+  // Returns the first of the messages.
+  virtual Task<Result<PlacedRecord>> find(metastore::TopicRowPtr topic, MessageName name) = 0;
+  // Settles the messages, or makes them due after `delay`. That is stored before it returns.
+  // Further errors: conflict (a message to reschedule is leased or exhausted), invalid_argument
+  // (retention would delete it first), and unknown_outcome (some may have been changed).
+  virtual Task<Result<void>> change(metastore::TopicRowPtr topic, MessageName name,
+                                    std::optional<std::chrono::milliseconds> delay) = 0;
+  // Returns the retention under which all unsettled messages last until they are due, or a longer
+  // one. Leaves out the partitions that do not respond.
+  virtual Task<std::chrono::milliseconds> retention_needed(metastore::TopicRowPtr topic) = 0;
 
   // Waits up to `timeout` until the messages that this node has accepted for the topic have reached
   // their partitions. Returns whether they have.

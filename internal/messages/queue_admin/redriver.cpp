@@ -123,9 +123,15 @@ Task<Result<void>> Redriver::take_step(Step& step) {
     co_await wait_for_rate_limits(step);
     range.bytes_max = kRateLimitedBatchBytes;
   }
-  NARAD_CO_TRY(PeekPage page,
-               co_await uses_.local.peek(step.source(), from.incarnation, range, true));
   const Offset end = redrive.order.ends[redrive.partition];
+  IdSearch search{{}, range.from, end, range.records_max, range.bytes_max, true};
+  for (const std::string& id : redrive.order.ids)
+    search.ids.push_back(parse_message_id(id).value_or(MessageId()));
+  auto reading =
+      search.ids.empty()
+          ? uses_.local.peek(step.source(), from.incarnation, range, true)
+          : uses_.local.search({step.source(), from.incarnation, std::move(search)}, true);
+  NARAD_CO_TRY(PeekPage page, co_await std::move(reading));
   std::erase_if(page.records, [end](const PeekedRecord& r) { return r.record.offset >= end; });
   NARAD_CO_TRY(co_await sort_out(step, std::move(page.records)));
   if (rate_limited) uses_.rates->charge(redrive.order.user, step.bytes, env_.clock.mono());

@@ -2,12 +2,14 @@
 
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
+#include "pkg/async/concurrent_tasks.h"
 
 namespace narad::queue_admin {
 namespace {
 
 constexpr Nanos kOwnerChangePause = std::chrono::milliseconds(50);
 constexpr Nanos kPeekRetryTimeout = std::chrono::seconds(2);
+constexpr std::chrono::milliseconds kRecentMessagesWait{500};
 
 Task<Result<Topic>> propose_for_redrive(metastore::Proposer& metastore,
                                         metastore::Command command) {
@@ -111,6 +113,42 @@ Task<bool> Service::await_own_messages(metastore::TopicRowPtr topic,
   co_return left.has_value() && left.value() == 0;
 }
 
+Task<Result<std::uint64_t>> Service::wait_span_of(const Topic& topic, PartitionId partition) {
+  NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
+  NARAD_CO_TRY(check_reachable(row.owner_node));
+  wire::WaitSpanCall call{{topic.name, partition}, topic.incarnation};
+  if (row.owner_node == node_id_) co_return co_await uses_.local.wait_span(std::move(call));
+  co_return co_await uses_.remote->wait_span(row.owner_node, std::move(call));
+}
+
+Task<std::chrono::milliseconds> Service::retention_needed(metastore::TopicRowPtr topic) {
+  (void)co_await empty_wals(topic->topic, kRecentMessagesWait);
+  ConcurrentTasks calls(env_);
+  std::vector<ConcurrentTasks::Slot<Result<std::uint64_t>>> spans;
+  spans.reserve(topic->topic.partitions);
+  for (std::uint32_t p = 0; p < topic->topic.partitions; ++p)
+    spans.push_back(calls.add(wait_span_of(topic->topic, PartitionId(p))));
+  co_await calls.run();
+  std::uint64_t longest_ms = 0;
+  for (const auto& span : spans) {
+    if (span->value()) longest_ms = std::max(longest_ms, span->value().value());
+  }
+  co_return std::chrono::milliseconds(longest_ms);
+}
+
+Task<Result<void>> Service::cover_backlog(const Topic& topic, RedriveOrder& order) {
+  NARAD_CO_TRY(const auto stats,
+               co_await uses_.broker.partial_partition_stats(topic.name, std::nullopt));
+  for (const broker::PartitionStat& stat : stats) {
+    NARAD_CO_TRY(const Assignment row, assignment(topic, stat.index));
+    if (!stat.consumers && row.used) order.unavailable.push_back(stat.index.value());
+    const std::uint64_t backlog = stat.consumers ? stat.consumers->backlog : 0;
+    order.total += backlog;
+    order.ends.push_back(backlog > 0 ? stat.high_watermark : Offset(0));
+  }
+  co_return ok();
+}
+
 Task<Result<Redrive>> Service::start_redrive(metastore::TopicRowPtr topic,
                                              messages::RedriveRequest request) {
   const Topic& from = topic->topic;
@@ -126,15 +164,9 @@ Task<Result<Redrive>> Service::start_redrive(metastore::TopicRowPtr topic,
   order.rate = request.rate;
   order.user = std::move(request.user);
   order.started_at = env_.clock.wall_millis();
-  NARAD_CO_TRY(const auto stats,
-               co_await uses_.broker.partial_partition_stats(from.name, std::nullopt));
-  for (const broker::PartitionStat& stat : stats) {
-    NARAD_CO_TRY(const Assignment row, assignment(from, stat.index));
-    if (!stat.consumers && row.used) order.unavailable.push_back(stat.index.value());
-    const std::uint64_t backlog = stat.consumers ? stat.consumers->backlog : 0;
-    order.total += backlog;
-    order.ends.push_back(backlog > 0 ? stat.high_watermark : Offset(0));
-  }
+  auto covering = request.ids.empty() ? cover_backlog(from, order)
+                                      : cover_ids(from, std::move(request.ids), order);
+  NARAD_CO_TRY(co_await std::move(covering));
   metastore::Command start = metastore::StartRedrive{from.name, from.incarnation, std::move(order)};
   NARAD_CO_TRY(const Topic changed,
                co_await propose_for_redrive(uses_.metastore, std::move(start)));

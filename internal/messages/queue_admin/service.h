@@ -40,6 +40,11 @@ class Service final : public messages::Queues {
   Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
                                       messages::RedriveRequest request) override;
   Task<Result<Redrive>> cancel_redrive(metastore::TopicRowPtr topic, RaftIndex id) override;
+  Task<Result<messages::PlacedRecord>> find(metastore::TopicRowPtr topic,
+                                            messages::MessageName name) override;
+  Task<Result<void>> change(metastore::TopicRowPtr topic, messages::MessageName name,
+                            std::optional<std::chrono::milliseconds> delay) override;
+  Task<std::chrono::milliseconds> retention_needed(metastore::TopicRowPtr topic) override;
   Task<bool> await_own_messages(metastore::TopicRowPtr topic,
                                 std::chrono::milliseconds timeout) override;
   Task<Result<void>> admit_delayed(metastore::TopicRowPtr topic, PartitionId partition) override {
@@ -56,6 +61,26 @@ class Service final : public messages::Queues {
   // Waits briefly if the error only means that the partition is changing its owner.
   Task<bool> may_retry(const Error& error, Deadline until);
   Task<Result<PeekPage>> peek_partition(const Topic& topic, PartitionId partition, PeekRange range);
+
+  Task<Result<std::uint64_t>> wait_span_of(const Topic& topic, PartitionId partition);
+  // These fill in the order's total, ends and partitions that are left out.
+  Task<Result<void>> cover_backlog(const Topic& topic, RedriveOrder& order);
+  Task<Result<void>> cover_ids(const Topic& topic, std::vector<MessageId> ids, RedriveOrder& order);
+
+  // These are in by_id.cpp.
+  struct Located;
+  // Adds the partition's records to `out`, or the reason why it may have more.
+  Task<bool> search_partition(const Topic& topic, PartitionId partition, IdSearch search,
+                              Deadline until, Located& out);
+  Task<Result<PeekPage>> search_at_owner(const Topic& topic, PartitionId partition,
+                                         IdSearch search);
+  Task<Located> search_topic(const Topic& topic, std::optional<PartitionId> only, IdSearch search);
+  // Also finds the messages that were accepted before the call, and are not committed yet.
+  Task<Located> search_accepted(const Topic& topic, std::optional<PartitionId> only,
+                                IdSearch search);
+  // Fails unless it finds a message.
+  Task<Result<Located>> locate(const Topic& topic, messages::MessageName name, bool only_first);
+  Task<Result<std::uint64_t>> change_at_owner(wire::ChangeCall call, const Topic& topic);
 
   // These are in purge.cpp.
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);

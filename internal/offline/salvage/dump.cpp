@@ -164,6 +164,7 @@ class Dumper {
                .number("offset", count.offset.value())
                .number("deliveries", count.deliveries)
                .number("wait_ms", count.wait_ms));
+      if (count.rescheduled) emit(line("rescheduled").number("offset", count.offset.value()));
     }
     for (const delivery::Rejection& rejection : decoded.history.rejections) {
       emit(line("rejection")

@@ -348,6 +348,7 @@ constexpr std::pair<std::string_view, std::string_view> kChecksOfOtherAlerts[] =
     {"NaradMetastoreStopped", "metastore_fault"},
     {"NaradMetastoreStalled", "metastore_fault"},
     {"NaradMessagesExpiringSoon", "expiring_messages"},
+    {"NaradNoConsumers", "no_consumers"},
     {"NaradIngressWalFailed", "ingress_fault"},
     {"NaradDiskFault", "disk_fault"},
     {"NaradDataMissing", "disk_fault"},

@@ -271,6 +271,17 @@ void check_queue(const QueueFacts& q, Collector& out) {
          "Consume them, or run narad topic edit TOPIC --retention DURATION."},
         cat(q.topic, ": from ", expiry));
   }
+  if (q.paused) {
+    out.add({warning, "topic_paused", "Topics are paused, so their consumers get no messages.",
+             "Run narad topic resume TOPIC once they may. Retention goes on meanwhile."},
+            q.topic);
+  }
+  if (q.unattended) {
+    out.add({warning, "no_consumers",
+             "Messages are ready, but no consumer has polled their topic for five minutes.",
+             "Start the consumers. narad topic consumers TOPIC lists those that poll."},
+            q.topic);
+  }
   if (q.partitions_at_ack_limit > 0) {
     out.add({warning, "ack_limit",
              "Ready messages wait behind an unacked one, because the limit on acks ahead of it is "

@@ -50,6 +50,8 @@ struct QueueFacts {
   std::int64_t expires_s = 0;  // 0: no unacked message is close to it
   bool overdue = false;
   std::string parent_link = {};
+  bool paused = false;
+  bool unattended = false;  // messages have been ready for minutes, and no consumer has polled
 };
 
 struct Facts {
@@ -82,6 +84,7 @@ inline constexpr std::string_view kChecks[] = {"data_lost",          "no_leader"
                                                "node_held",          "restart_needed",
                                                "messages_expired",   "overdue_messages",
                                                "expiring_messages",  "ack_limit",
+                                               "topic_paused",       "no_consumers",
                                                "consumers_behind",   "dead_letters_stuck",
                                                "new_dead_letters",   "dead_letter_link",
                                                "child_link",         "dispatch_behind",

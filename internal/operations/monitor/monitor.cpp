@@ -12,6 +12,7 @@
 #include "internal/messages/ingress/ingress.h"
 #include "internal/operations/findings/alert_watch.h"
 #include "internal/operations/monitor/balance_metrics.h"
+#include "internal/operations/monitor/consumer_metrics.h"
 #include "internal/operations/monitor/gauge_values.h"
 #include "internal/operations/monitor/node_metrics.h"
 #include "internal/operations/monitor/replica_metrics.h"
@@ -163,7 +164,9 @@ Monitor::Monitor(Env& env, Parts parts, Options options)
       data_(parts.partitions.data()),
       interval_(options_.scraped ? kInterval : kIntervalWithoutHttp),
       tracker_(env, parts.metastore, parts.partitions),
-      queries_(env, data_.identity().node_id, parts.metastore, tracker_, parts.peers),
+      consumers_(env, data_.identity().node_id, parts.metastore, parts.peers),
+      queries_(env, data_.identity().node_id, parts.metastore, tracker_, consumers_.table(),
+               parts.peers),
       tasks_(env) {
   // Nothing increments this counter, but queries that name it expect the series.
   parts.registry.counter("narad_ack_rejected_total", {"cap"});
@@ -226,12 +229,15 @@ Task<void> Monitor::vitals_loop() {
   moves::host::MoveMetrics move_metrics(parts_.registry);
   BalanceMetrics balance(parts_.registry, options_.contract_3);
   ReplicaMetrics replicas(parts_.registry, data_.identity().node_id);
+  ConsumerMetrics consumers(parts_.registry);
   CertificateExpiry expiry(env_, parts_.registry);
   findings::AlertWatch alerts;
   for (;;) {
     {
       const metastore::ViewPtr view = parts_.metastore.view();
       parts_.publisher.publish(*view, parts_.partitions, tracker_);
+      consumers_.table().forget_old(env_.clock.mono());
+      consumers.publish(*view, consumers_.table().counts());
       if (sources_.replicas != nullptr) replicas.publish(*view, *sources_.replicas);
       const moves::Runner* runner = sources_.moves;
       move_metrics.publish(runner ? runner->stats() : moves::RunnerStats{},

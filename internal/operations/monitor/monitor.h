@@ -14,6 +14,7 @@
 #include "internal/core/wire/move_messages.h"
 #include "internal/messages/backlog/backlog_queries.h"
 #include "internal/messages/backlog/backlog_tracker.h"
+#include "internal/messages/backlog/consumer_queries.h"
 #include "internal/operations/monitor/certificate_expiry.h"
 #include "pkg/metrics/registry.h"
 
@@ -84,11 +85,15 @@ class Monitor {
 
   Monitor(Env& env, Parts parts, Options options);
   // REQUIRES: `server` is not listening yet.
-  void add_route(peer::Server& server) { queries_.add_route(server); }
+  void add_route(peer::Server& server) {
+    queries_.add_route(server);
+    consumers_.add_route(server);
+  }
   void start(Sources sources);
   Task<void> stop();
 
   messages::Backlogs& backlogs() { return queries_; }
+  messages::Consumers& consumers() { return consumers_; }
   // Returns the use of the data directory's disk, as last measured.
   const wire::DiskUse& disk_use() const { return disk_use_; }
 
@@ -119,6 +124,7 @@ class Monitor {
   const Nanos interval_;
   Sources sources_;
   backlog::BacklogTracker tracker_;
+  backlog::ConsumerQueries consumers_;
   backlog::BacklogQueries queries_;
   wire::DiskUse disk_use_;
   std::vector<std::string> alerts_;

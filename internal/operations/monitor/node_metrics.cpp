@@ -64,6 +64,8 @@ constexpr CounterSeries kCounters[] = {
                   [](const Counted& c) { return c.log.origins_dropped; }},
     CounterSeries{"narad_ack_extended_total", By::topic,
                   [](const Counted& c) { return c.consumers.extended_total; }},
+    CounterSeries{"narad_messages_settled_total", By::topic,
+                  [](const Counted& c) { return c.consumers.settled_total(); }},
     CounterSeries{"narad_nack_total", By::topic,
                   [](const Counted& c) { return c.consumers.nacked_total; }},
 };

@@ -55,10 +55,10 @@ Header take_header(ByteView file, std::uint32_t magic) {
   out.version = version;
   out.id = id;
   const bool is_history = magic == kHistoryMagic;
-  if (version != kConsumerStateVersion && !(is_history && version == kFullHistoryVersion)) {
+  if (version == 0 || version > (is_history ? kFullHistoryVersion : kConsumerStateVersion)) {
     out.readability = Readability::unknown_version;
     out.problem = cat("has version ", version, ", and this release knows ",
-                      is_history ? "versions 1 and 2" : "version 1", " only");
+                      is_history ? "versions 1 to 3" : "version 1", " only");
     return out;
   }
   out.readability = Readability::intact;
@@ -230,7 +230,15 @@ bool is_basic(const DeliveryHistory& history) {
          std::ranges::all_of(history.counts, fits);
 }
 
-void put_counts(Bytes& out, const std::vector<DeliveryCount>& counts) {
+std::uint32_t version_needed(const DeliveryHistory& history) {
+  const auto needs_full = [](const DeliveryCount& count) {
+    return count.rescheduled || std::cmp_greater(count.wait_ms, kShortDelayMax.count());
+  };
+  if (std::ranges::any_of(history.counts, needs_full)) return kFullHistoryVersion;
+  return is_basic(history) ? kConsumerStateVersion : kShortWaitsHistoryVersion;
+}
+
+void put_counts(Bytes& out, const std::vector<DeliveryCount>& counts, bool with_marks) {
   Bytes entries;
   ByteWriter to(entries);
   std::size_t written = 0;
@@ -239,7 +247,8 @@ void put_counts(Bytes& out, const std::vector<DeliveryCount>& counts) {
     const DeliveryCount& count = counts[written];
     NARAD_ASSERT(base <= count.offset);
     to.varint(count.offset.minus(base));
-    to.varint(count.deliveries);
+    const std::uint64_t deliveries = count.deliveries;
+    to.varint(with_marks ? 2 * deliveries + (count.rescheduled ? 1 : 0) : deliveries);
     to.varint(count.wait_ms);
   }
   ByteWriter(out).varint(written);
@@ -262,16 +271,17 @@ std::optional<DeliveryHistory> take_history(ByteReader& in, std::uint32_t versio
   out.counts.reserve(counts);
   for (Offset next{0}; out.counts.size() < counts;) {
     const Offset offset = take_offset(in, next);
-    const std::uint64_t deliveries = in.varint();
+    std::uint64_t deliveries = in.varint();
+    const bool rescheduled = version == kFullHistoryVersion && deliveries % 2 == 1;
+    if (version == kFullHistoryVersion) deliveries /= 2;
     const std::uint64_t wait_ms = in.varint();
     if (!in.ok() || deliveries > UINT32_MAX ||
         std::cmp_greater(wait_ms, kMessageDelayMax.count())) {
       return std::nullopt;
     }
-    out.counts.push_back(
-        {offset, static_cast<std::uint32_t>(deliveries), static_cast<std::uint32_t>(wait_ms)});
+    out.counts.push_back({offset, static_cast<std::uint32_t>(deliveries), wait_ms, rescheduled});
   }
-  const std::uint64_t rejections = version == kFullHistoryVersion ? in.varint() : 0;
+  const std::uint64_t rejections = version != kConsumerStateVersion ? in.varint() : 0;
   if (rejections > kRejectionsMax) return std::nullopt;
   for (Offset next{0}; out.rejections.size() < rejections;) {
     const Offset offset = take_offset(in, next);
@@ -282,7 +292,7 @@ std::optional<DeliveryHistory> take_history(ByteReader& in, std::uint32_t versio
   auto acked = take_runs(in, Offset(0), true);
   if (!acked || acked->size() > kHistoryRunsMax) return std::nullopt;
   out.acked = std::move(*acked);
-  if (version != kFullHistoryVersion && !is_basic(out)) return std::nullopt;
+  if (version < version_needed(out)) return std::nullopt;
   return out;
 }
 
@@ -290,13 +300,13 @@ std::optional<DeliveryHistory> take_history(ByteReader& in, std::uint32_t versio
 
 Bytes encode_history(std::uint64_t identity, UnixMillis written_at,
                      const DeliveryHistory& history) {
-  const bool basic = is_basic(history);
+  const std::uint32_t version = version_needed(history);
   Bytes out;
   put_header(out, kHistoryMagic, {identity, static_cast<std::uint64_t>(written_at.value())},
-             basic ? kConsumerStateVersion : kFullHistoryVersion);
-  put_counts(out, history.counts);
+             version);
+  put_counts(out, history.counts, version == kFullHistoryVersion);
   ByteWriter to(out);
-  if (!basic) to.varint(history.rejections.size());
+  if (version != kConsumerStateVersion) to.varint(history.rejections.size());
   Offset base{0};
   for (const Rejection& rejection : history.rejections) {
     to.varint(rejection.offset.minus(base));

@@ -16,9 +16,11 @@
 //   consumer.deliveries: header (sequence: the Unix time of writing, in ms), varint number of
 //                    counts, per count {varint distance from the offset after the one before (the
 //                    first from 0), varint deliveries, varint ms left of its delay}, runs that
-//                    consumers acked (from 0), u64 checksum of all before it. Version 2 holds a
-//                    full history (HistoryScope). Before the runs it has a varint number of
-//                    rejections, each {varint distance as for counts, varint length, reason}.
+//                    consumers acked (from 0), u64 checksum of all before it. Version 2 holds
+//                    more than a basic history (HistoryScope). Before the runs it has a varint
+//                    number of rejections, each {varint distance as for counts, varint length,
+//                    reason}. Version 3 holds a full history. Its deliveries are doubled, plus 1
+//                    for a rescheduled record.
 //   runs:            varint count, then per run varint distance from the end of the one before (the
 //                    first from the frontier, in entries from 0), varint offsets in it; ascending,
 //                    not adjacent.
@@ -38,7 +40,8 @@ inline constexpr std::uint32_t kSnapshotMagic = 0x5343'524e;  // "NRCS"
 inline constexpr std::uint32_t kJournalMagic = 0x4a43'524e;   // "NRCJ"
 inline constexpr std::uint32_t kHistoryMagic = 0x4443'524e;   // "NRCD"
 inline constexpr std::uint32_t kConsumerStateVersion = 1;
-inline constexpr std::uint32_t kFullHistoryVersion = 2;
+inline constexpr std::uint32_t kShortWaitsHistoryVersion = 2;
+inline constexpr std::uint32_t kFullHistoryVersion = 3;
 inline constexpr std::size_t kConsumerHeaderBytes = 32;
 inline constexpr std::size_t kJournalEntryHeaderBytes = 24;
 inline constexpr const char* kSnapshotFileName = "consumer.offset";
@@ -95,8 +98,8 @@ DecodedJournal decode_journal(ByteView file);
 std::optional<std::uint64_t> find_journal_entry(ByteView file, std::uint64_t from,
                                                 std::uint64_t identity);
 
-// Uses version 1 if the history is a basic one. Leaves out the highest counts if the file would be
-// too large. REQUIRES: `history` is within the limits of lease_types.h.
+// Uses the lowest version that holds the history. Leaves out the highest counts if the file would
+// be too large. REQUIRES: `history` is within the limits of lease_types.h.
 Bytes encode_history(std::uint64_t identity, UnixMillis written_at, const DeliveryHistory& history);
 struct DecodedHistory {
   Readability readability = Readability::damaged;

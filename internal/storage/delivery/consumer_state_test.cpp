@@ -162,6 +162,15 @@ TEST(ConsumerState, FullHistory_HasVersion2) {
   EXPECT_EQ(decode_history(file).history, full);
 }
 
+TEST(ConsumerState, RescheduledRecordOrLongWait_HasVersion3) {
+  const DeliveryHistory full{{{Offset(5), 0, 0, true}, {Offset(7), 2, 31'536'000'000}}, {}};
+  const Bytes file = encode_history(77, UnixMillis(1), full);
+  EXPECT_EQ(load_le<std::uint32_t>(file.data() + 4), 3u);
+  EXPECT_EQ(to_hex(ByteView(file).first(file.size() - 8).subspan(kConsumerHeaderBytes)),
+            "02050100010480d8c4bd750000");
+  EXPECT_EQ(decode_history(file).history, full);
+}
+
 TEST(ConsumerState, HistoryCutOrChanged_IsDamaged) {
   const Bytes file = encode_history(77, UnixMillis(1), kHistory);
   for (std::size_t at = 0; at < file.size(); ++at) {

@@ -204,12 +204,17 @@ std::optional<Nanos> Delivery::Impl::wait_until(std::optional<UnixMillis> due) c
   return now() + std::min(std::chrono::milliseconds(due->minus(wall)), kMessageDelayMax);
 }
 
+std::optional<Nanos> Delivery::Impl::wait_of(const StoredRecord& record) const {
+  if (record.attributes.empty() || table.is_rescheduled(record.offset)) return std::nullopt;
+  return wait_until(due_time(record.attributes, record.commit_time));
+}
+
 // Adds the record of the next lease to the result, unless it is not due. The table's due times only
-// save reads: they may be lost, and the record itself decides.
+// save reads: they may be lost, and the record itself decides, unless it was rescheduled.
 void Delivery::Impl::hand_out(Taken& taken, StoredRecord record, ConsumeResult& out) {
   const Lease lease = taken.leases[taken.next];
   if (!record.attributes.empty() && !taken.exhausted) {
-    if (const auto due = wait_until(due_time(record.attributes, record.commit_time))) {
+    if (const auto due = wait_of(record)) {
       if (table.postpone(now(), lease, *due) == SettleStatus::stale) table.discount(lease);
       ++taken.next;
       return;
@@ -304,9 +309,7 @@ Result<void> Delivery::Impl::accept(Taken& taken, ReadBatch batch, ConsumeOption
     hand_out(taken, std::move(batch.records[n++]), out);
   }
   for (const StoredRecord& record : std::span(batch.records).subspan(n)) {
-    if (record.attributes.empty()) continue;
-    const auto due = wait_until(due_time(record.attributes, record.commit_time));
-    if (due) table.delay(record.offset, *due);
+    if (const auto due = wait_of(record)) table.delay(record.offset, *due);
   }
   ahead.put(std::move(batch.records), n);
   return ok();
@@ -351,6 +354,7 @@ Task<Result<void>> Delivery::Impl::go_back_to_hwm() {
                   {"frontier", table.frontier()}, {"hwm", hwm});
   table.clamp(hwm);
   ahead.clear();
+  ids = {};
   went_back = true;
   pending.clear();
   note_unsaved();
@@ -473,6 +477,7 @@ Result<std::uint64_t> Delivery::purge(Offset end) {
   const std::uint64_t purged = me.table.purge(range.end);
   me.pending.push_back(range);
   me.counters.unsaved_acks += purged;
+  me.counters.discarded_total += purged;
   me.note_unsaved();
   me.offer();
   return purged;

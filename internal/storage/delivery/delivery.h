@@ -22,12 +22,14 @@
 
 #include "internal/core/model/receipt.h"
 #include "internal/storage/delivery/consumer_files.h"
+#include "internal/storage/delivery/id_index.h"
 #include "internal/storage/delivery/lease_types.h"
 #include "internal/storage/delivery/read_ahead.h"
 #include "internal/storage/delivery/record_source.h"
 #include "internal/storage/delivery/waiters.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task_group.h"
+#include "pkg/async/turns.h"
 
 namespace narad::delivery {
 
@@ -52,8 +54,8 @@ struct DeliveryConfig {
   Nanos journal_tick = kJournalTick;            // from an ack to the start of its write
   // Returns whether `consumer.deliveries` may be created. Empty: it may not.
   std::function<bool()> may_store_history;
-  // Returns whether a history may be a full one (HistoryScope). Empty: it may not.
-  std::function<bool()> may_use_full_history;
+  // Returns the most that a history may hold. Empty: it is a basic one.
+  std::function<HistoryScope()> history_scope;
   // Called when records have become exhausted. Must not call the Delivery. May be empty.
   std::function<void()> on_exhausted;
 };
@@ -103,10 +105,15 @@ struct DeliveryStats {
   std::uint64_t extended_total = 0;
   std::uint64_t nacked_total = 0;
   std::uint64_t dead_lettered_total = 0;     // not included in acked_total
+  std::uint64_t discarded_total = 0;         // by purges and by change()
   std::uint64_t corrupt_skipped_total = 0;   // unreadable records skipped (data loss)
   std::uint64_t state_unreadable_total = 0;  // stored files that did not verify
   std::uint64_t write_failures_total = 0;    // journal or snapshot
   std::uint64_t unsaved_acks = 0;            // settled in memory, not on disk yet
+
+  std::uint64_t settled_total() const {
+    return acked_total + dead_lettered_total + discarded_total;
+  }
 };
 
 // Counters that grow when state changes that the partition's followers keep a copy of.
@@ -165,6 +172,21 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   void rewrite();
   // Lists unsettled records without leasing them. Errors: those of the source.
   Task<Result<PeekPage>> peek(PeekRange range);
+  // Like peek(), by id. A result has the id that clients see. The call ends after about a second,
+  // and `next` then says where to go on. Each read takes one of the `turns`.
+  Task<Result<PeekPage>> search(IdSearch search, Turns& turns);
+  // Call for records that were just committed, so that search() need not read them.
+  void note_committed(OffsetRun records, const IdSummary& ids);
+  // Applies the change in memory, and returns how many of the records were not settled. REQUIRES:
+  // the caller has checked their ids. Errors: conflict (a record to reschedule is leased or
+  // exhausted) and unavailable.
+  Result<std::uint64_t> change(const MessageChange& change);
+  // Counts the calls of change(), and those of them whose results confirm_changes() says are safe.
+  std::uint64_t changes_made() const;
+  bool has_unconfirmed_changes() const;
+  void confirm_changes(std::uint64_t made);
+  // Returns the time until the last delay or backoff ends, or 0.
+  Nanos longest_wait();
   // Call for a committed record that has a due time, so that it counts as delayed before a consumer
   // reaches it. Without this call it is still not delivered early.
   void note_due_time(Offset offset, UnixMillis due);
@@ -180,9 +202,11 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
 
   // On success, every ack so far is on disk.
   Task<Result<void>> flush();
+  // The same for the delivery counts and delays.
+  Task<Result<void>> flush_history();
   // Returns the current frontier and acked-ahead set, for moves and statistics.
   ConsumerPositions positions() const;
-  // Is a basic one below feature level 10, whatever the `scope`.
+  // Holds at most what the feature level allows, whatever the `scope`.
   DeliveryHistory history(HistoryScope scope) const;
   DeliveryStats stats();
   StateChanges changes() const;

@@ -1,5 +1,4 @@
 // The part of Delivery that lists records without leasing them.
-#include "internal/core/model/attributes.h"
 #include "internal/storage/delivery/delivery_state.h"
 
 namespace narad::delivery {
@@ -25,6 +24,14 @@ PeekPage select_records(const LeaseTable& table, Nanos now, const PeekRange& ran
 
 }  // namespace
 
+void Delivery::Impl::complete(PeekedRecord& found, StoredRecord record) const {
+  found.record = std::move(record);
+  const std::optional<Nanos> due = wait_of(found.record);
+  if (!due || found.state != MessageState::ready) return;
+  found.state = MessageState::delayed;
+  found.wait_ms = static_cast<std::uint64_t>((*due - now()) / std::chrono::milliseconds(1));
+}
+
 Task<Result<PeekPage>> Delivery::peek(PeekRange range) {
   auto self = shared_from_this();
   Impl& me = *impl_;
@@ -49,13 +56,8 @@ Task<Result<PeekPage>> Delivery::peek(PeekRange range) {
     if (!read) co_return read.error().with_context(cat("reading ", to_string(me.config.partition)));
     std::vector<StoredRecord>& records = read.value().records;
     if (records.empty() || records.front().offset != offset) continue;  // unreadable
-    found.record = std::move(records.front());
+    me.complete(found, std::move(records.front()));
     bytes += found.record.bytes();
-    const auto due = me.wait_until(due_time(found.record.attributes, found.record.commit_time));
-    if (due && found.state == MessageState::ready) {
-      found.state = MessageState::delayed;
-      found.wait_ms = static_cast<std::uint64_t>((*due - me.now()) / std::chrono::milliseconds(1));
-    }
     if (found.state == range.state.value_or(found.state)) page.records.push_back(std::move(found));
   }
   co_return page;

@@ -120,10 +120,10 @@ void Delivery::Impl::adopt(const LoadedHistory& loaded) {
 }
 
 DeliveryHistory Delivery::Impl::history(HistoryScope scope) {
-  const auto& may_be_full = config.may_use_full_history;
   const Nanos at = now();
   table.expire(at);
-  return table.history(at, may_be_full && may_be_full() ? scope : HistoryScope::basic);
+  return table.history(
+      at, config.history_scope ? std::min(scope, config.history_scope()) : HistoryScope::basic);
 }
 
 void Delivery::Impl::remember_stored(DeliveryHistory history) {
@@ -148,11 +148,20 @@ Task<void> Delivery::Impl::write_histories(Impl& me) {
   }
 }
 
+Task<Result<void>> Delivery::flush_history() {
+  auto self = shared_from_this();
+  Impl& me = *impl_;
+  co_await Impl::save_history(me, false);
+  if (!me.history_failing && !me.closing) co_return ok();
+  co_return Error(Errc::unavailable, cat("the due times of ", to_string(me.config.partition),
+                                         " cannot be stored; the owner's log says why"));
+}
+
 // close() takes the lock for the last write before it stops the tasks, so no job outlives it.
 Task<void> Delivery::Impl::save_history(Impl& me, bool last) {
   auto lock = co_await me.history_lock.lock();
   if (std::exchange(me.history_closed, me.history_closed || last)) co_return;
-  me.history_unsaved = false;
+  if (!std::exchange(me.history_unsaved, false) && !last) co_return;
   const auto& may_store = me.config.may_store_history;
   if (!me.history_file_exists && !(may_store && may_store())) co_return;
   DeliveryHistory history = me.history();
@@ -169,6 +178,7 @@ Task<void> Delivery::Impl::save_history(Impl& me, bool last) {
     co_return;
   }
   me.history_unsaved = true;
+  me.history_changed.notify_all();
   if (was_failing) co_return;
   NARAD_LOG_WARN(me.env.log, "delivery counts cannot be stored; they may be lower after a restart",
                  {"topic", me.config.partition.topic}, {"partition", me.config.partition.partition},

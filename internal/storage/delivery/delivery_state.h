@@ -41,6 +41,8 @@ struct Delivery::Impl {
   const std::shared_ptr<ConsumerFiles> files;
   LeaseTable table;
   ReadAhead ahead;
+  IdIndex ids;
+  std::uint64_t changes_made = 0, changes_confirmed = 0;
   DeliveryStats counters;
   const std::shared_ptr<Waiters> waiters;
   LeaseCaps caps;                    // as last seen
@@ -120,6 +122,10 @@ struct Delivery::Impl {
   void remember_stored(DeliveryHistory history);
   // Returns when a record that is not due yet will be, on the monotonic clock.
   std::optional<Nanos> wait_until(std::optional<UnixMillis> due) const;
+  // The same for the due time in the record's attributes, if that still applies.
+  std::optional<Nanos> wait_of(const StoredRecord& record) const;
+  // Adds the content to what the table has said about the record.
+  void complete(PeekedRecord& found, StoredRecord record) const;
 
   // ---- saving
   void note_ack(Offset offset) {
@@ -166,6 +172,8 @@ struct Delivery::Impl {
   void skip_lost(Taken& taken, const std::vector<OffsetRun>& runs);
   void take_from_memory(Taken& taken, std::uint64_t bytes_max, ConsumeResult& out);
   void hand_out(Taken& taken, StoredRecord record, ConsumeResult& out);
+  // Adds the wanted records of a read that began at `from` to the page. Returns where to go on.
+  Offset take_matches(Offset from, ReadBatch batch, const IdSearch& search, PeekPage& page);
   DeliveryLimits limits_of(ReserveOutcome outcome);
 };
 

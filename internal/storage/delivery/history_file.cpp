@@ -14,7 +14,7 @@ void shorten_waits(DeliveryHistory& history, UnixMillis written_at, UnixMillis n
   const std::uint64_t passed_ms =
       static_cast<std::uint64_t>(now.value()) - static_cast<std::uint64_t>(written_at.value());
   for (DeliveryCount& count : history.counts) {
-    count.wait_ms -= static_cast<std::uint32_t>(std::min<std::uint64_t>(count.wait_ms, passed_ms));
+    count.wait_ms -= std::min(count.wait_ms, passed_ms);
   }
 }
 

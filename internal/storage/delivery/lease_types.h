@@ -51,7 +51,8 @@ struct RetryRules {
 struct DeliveryCount {
   Offset offset{0};
   std::uint32_t deliveries = 1;
-  std::uint32_t wait_ms = 0;  // the rest of its delay
+  std::uint64_t wait_ms = 0;  // the rest of its delay
+  bool rescheduled = false;   // the due time in its attributes no longer applies
   friend bool operator==(const DeliveryCount&, const DeliveryCount&) = default;
 };
 
@@ -73,8 +74,9 @@ struct DeliveryHistory {
   friend bool operator==(const DeliveryHistory&, const DeliveryHistory&) = default;
 };
 // Below feature level 10 a history is basic: it has fewer counts, none of which is 0, and no
-// rejections. The lowest offsets are kept.
-enum class HistoryScope : std::uint8_t { basic, full };
+// rejections. The lowest offsets are kept. Below level 12, its waits are at most kShortDelayMax and
+// no record is rescheduled.
+enum class HistoryScope : std::uint8_t { basic, short_waits, full };
 inline constexpr std::size_t kBasicHistoryCountsMax = 65'536;
 inline constexpr std::size_t kHistoryCountsMax = kWaitingMessagesMax + kBasicHistoryCountsMax;
 inline constexpr std::size_t kHistoryRunsMax = 4096;  // the highest runs are kept
@@ -112,5 +114,7 @@ enum class SettleStatus : std::uint8_t {
   stale,    // no live lease of that nonce (410)
   refused,  // a reject while kRejectionsMax records wait; the lease is still live
 };
+
+enum class RescheduleStatus : std::uint8_t { done, settled, leased, exhausted, too_many };
 
 }  // namespace narad::delivery

@@ -235,6 +235,7 @@ void LeaseTable::note_acked(Offset offset) {
     limit_not_acked();
   }
   if (offset >= excused_end_) ++counted_acks_;
+  if (!rescheduled_.empty()) rescheduled_.erase(offset);
   if (offset == frontier_) {
     frontier_ = frontier_.next();
     absorb();
@@ -252,6 +253,29 @@ SettleStatus LeaseTable::ack_late(Nanos now, Offset offset) {
   forget({offset, offset.next()});
   note_acked(offset);
   return SettleStatus::done;
+}
+
+bool LeaseTable::discard(Nanos now, Offset offset) {
+  if (ack_late(now, offset) != SettleStatus::done) return false;
+  note_not_acked({offset, offset.next()});
+  return true;
+}
+
+RescheduleStatus LeaseTable::reschedule(Nanos now, Offset offset, Nanos due) {
+  expire(now);
+  if (is_settled(offset)) return RescheduleStatus::settled;
+  if (exhausted_.contains(offset)) return RescheduleStatus::exhausted;
+  if (leases_.contains(offset)) return RescheduleStatus::leased;
+  const bool starts_to_wait = due > now && !is_waiting(offset);
+  if ((starts_to_wait && retries_.delayed() + exhausted_.size() >= kDelayedMessagesMax) ||
+      (!is_rescheduled(offset) && rescheduled_.size() >= kDelayedMessagesMax))
+    return RescheduleStatus::too_many;
+  const std::uint32_t deliveries = stored_deliveries(offset);
+  withdraw({offset, offset.next()});
+  put_back(offset, deliveries, due > now ? std::optional(due) : std::nullopt);
+  rescheduled_.insert(offset);
+  ++history_version_;
+  return RescheduleStatus::done;
 }
 
 SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
@@ -341,7 +365,8 @@ bool LeaseTable::take_back(Leases::iterator it, std::optional<Nanos> due) {
 }
 
 void LeaseTable::delay(Offset offset, Nanos due) {
-  if (offset < fresh_ || is_settled(offset) || retries_.find(offset)) return;
+  if (offset < fresh_ || is_settled(offset) || retries_.find(offset) || is_rescheduled(offset))
+    return;
   if (retries_.delayed() + exhausted_.size() >= kWaitingMessagesMax) return;
   retries_.put(offset, {0, due});
   ++history_version_;
@@ -432,6 +457,7 @@ void LeaseTable::absorb() {
   }
   acked_.erase({Offset(0), frontier_});
   lost_.erase({Offset(0), frontier_});
+  if (!rescheduled_.empty()) rescheduled_.erase({Offset(0), frontier_});
   fresh_ = std::max(fresh_, frontier_);
 }
 
@@ -596,6 +622,7 @@ bool LeaseTable::clamp(Offset hwm) {
   for (Offset leased : leased_in(beyond)) erase_lease(leases_.find(leased));
   forget(beyond);
   not_acked_.erase(beyond);
+  rescheduled_.erase(beyond);
   ++history_version_;
   compact_slots();
   return forgot;

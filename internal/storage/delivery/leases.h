@@ -85,6 +85,14 @@ class LeaseTable {
   // that its last lease ran out.
   SettleStatus extend_late(Nanos now, Lease lease, Nanos visibility);
 
+  // These act on a record that a user has named. REQUIRES: it is below the HWM.
+  //
+  // Settles the record as a purge does. Returns false if it was settled already.
+  bool discard(Nanos now, Offset offset);
+  // Makes a ready or delayed record due at `due`. Until it is settled, delay() leaves it alone.
+  RescheduleStatus reschedule(Nanos now, Offset offset, Nanos due);
+  bool is_rescheduled(Offset offset) const { return rescheduled_.contains(offset); }
+
   // Takes back the delivery and the backoff of a lease that expired before any consumer saw it.
   // REQUIRES: `lease` came from reserve(), is no longer live, and is passed only once.
   void discount(Lease lease);
@@ -115,7 +123,7 @@ class LeaseTable {
   // Returns the ones that were not settled.
   std::vector<OffsetRun> adopt(const ConsumerPositions& other, Offset hwm);
   // Whether no record has been leased or waits, so that restore() may be called.
-  bool is_untouched() const { return leases_.empty() && retries_.empty(); }
+  bool is_untouched() const { return leases_.empty() && retries_.empty() && rescheduled_.empty(); }
   // Forgets all state at or above `hwm`, so that records that later reuse those offsets are
   // delivered. Returns true if a settled position was forgotten; the stored state must then be
   // rewritten before the HWM rises.
@@ -125,7 +133,7 @@ class LeaseTable {
   // Returns the exclusive end of all tracked offsets. If the HWM is below it, call clamp().
   Offset position_end() const {
     const Offset end = acked_.empty() ? fresh_ : std::max(fresh_, acked_.last().next());
-    return std::max(end, retries_.end());
+    return std::max({end, retries_.end(), rescheduled_.empty() ? end : rescheduled_.last().next()});
   }
   ConsumerPositions positions() const { return {frontier_, acked_.runs()}; }
   // Returns the number of consumers' leases. has_leases() includes those of reserve_exhausted().
@@ -134,6 +142,8 @@ class LeaseTable {
   std::uint64_t in_flight_from(Offset oldest) const;
   bool has_leases() const { return !leases_.empty(); }
   std::uint64_t delayed() const { return retries_.delayed(); }
+  // Returns when the last delay ends.
+  std::optional<Nanos> last_due() const { return retries_.last_due(); }
   std::uint64_t exhausted() const { return exhausted_.size(); }
   // These grow whenever a count or a delay changes, a record becomes exhausted, and an exhausted
   // record is acked.
@@ -207,6 +217,8 @@ class LeaseTable {
   std::uint32_t stored_deliveries(Offset offset) const {
     return retries_.find(offset).value_or(RetryIndex::Entry()).deliveries;
   }
+  // Also adds the rescheduled records that `counts` lacks.
+  void mark_rescheduled(std::vector<DeliveryCount>& counts) const;
   // Adds a record that is in no state to the acked ones.
   void note_acked(Offset offset);
   // Makes the fresh records below `end` returned ones.
@@ -250,6 +262,7 @@ class LeaseTable {
   OffsetSet exhausted_;
   RetryIndex retries_;
   std::map<Offset, std::string> rejected_;  // with their reasons
+  OffsetSet rescheduled_;                   // may include settled records above the frontier
   // Acks that piled up behind a waiting record do not count against the acked-ahead limit. Until
   // the frontier reaches `excused_end_`, only the `counted_acks_` from there on do.
   Offset excused_end_{0};

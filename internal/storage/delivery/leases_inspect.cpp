@@ -18,14 +18,17 @@ void LeaseTable::restore(Nanos now, const DeliveryHistory& history) {
     if (rejection != all.end() && rejection->offset == count.offset && count.deliveries > 0) {
       rejected_.emplace(count.offset, rejection->reason);
     }
+    if (count.rescheduled) rescheduled_.insert(count.offset);
     const Nanos due = now + std::chrono::milliseconds(count.wait_ms);
     put_back(count.offset, count.deliveries, due > now ? std::optional(due) : std::nullopt);
   }
 }
 
 DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {
-  const bool full = scope == HistoryScope::full;
-  const std::chrono::milliseconds wait_max = full ? kMessageDelayMax : kRedeliveryDelayMax;
+  const bool full = scope != HistoryScope::basic;
+  const std::chrono::milliseconds wait_max = scope == HistoryScope::full ? kMessageDelayMax
+                                             : full                      ? kShortDelayMax
+                                                                         : kRedeliveryDelayMax;
   std::vector<DeliveryCount> leased;  // descending
   for (const auto& [offset, held] : leases_) {
     if (held.deliveries > 1) leased.push_back({offset, held.deliveries - 1, 0});
@@ -40,9 +43,10 @@ DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {
     if (entry.deliveries == 0 && !full) return;
     const Nanos wait = std::clamp<Nanos>(entry.due.value_or(now) - now, Nanos(0), wait_max);
     const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(wait).count();
-    out.counts.push_back({offset, entry.deliveries, static_cast<std::uint32_t>(wait_ms)});
+    out.counts.push_back({offset, entry.deliveries, static_cast<std::uint64_t>(wait_ms)});
   });
   out.counts.insert(out.counts.end(), leased.rbegin(), leased.rend());
+  if (scope == HistoryScope::full) mark_rescheduled(out.counts);
   out.counts.resize(std::min(out.counts.size(), full ? kHistoryCountsMax : kBasicHistoryCountsMax));
   for (const auto& [offset, reason] : rejected_) {
     if (full) out.rejections.push_back({offset, reason});
@@ -54,6 +58,21 @@ DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {
   for (const OffsetRun& run : not_acked_.runs()) acked.erase(run);
   out.acked = acked.runs(kHistoryRunsMax);
   return out;
+}
+
+void LeaseTable::mark_rescheduled(std::vector<DeliveryCount>& counts) const {
+  if (rescheduled_.empty()) return;
+  std::vector<DeliveryCount> merged;
+  auto next = counts.begin();
+  for (const OffsetRun& run : rescheduled_.runs()) {
+    for (Offset at = next_unsettled(run.begin); at < run.end; at = next_unsettled(at.next())) {
+      while (next != counts.end() && next->offset <= at) merged.push_back(*next++);
+      if (merged.empty() || merged.back().offset != at) merged.push_back({at, 0, 0});
+      merged.back().rescheduled = true;
+    }
+  }
+  merged.insert(merged.end(), next, counts.end());
+  counts = std::move(merged);
 }
 
 PeekedRecord LeaseTable::describe(Nanos now, Offset offset) const {

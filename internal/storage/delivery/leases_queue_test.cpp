@@ -124,6 +124,30 @@ TEST(LeaseTable, TooManyWait_StopsFirstDeliveriesUntilOneIsDue) {
   EXPECT_EQ(out.size(), 2u);
 }
 
+TEST(LeaseTable, RescheduledRecords_KeepTheirCountsAndTheirMarksUntilTheyAreSettled) {
+  Bench b(4);
+  const std::vector<Lease> held = b.take(2);
+  b.table.nack(b.now, held[0], 1h);
+  b.table.delay(Offset(2), 1h);
+  EXPECT_EQ(b.table.reschedule(b.now, Offset(1), 0s), RescheduleStatus::leased);
+  for (const std::uint64_t at : {0, 2})
+    EXPECT_EQ(b.table.reschedule(b.now, Offset(at), b.now), RescheduleStatus::done);
+  EXPECT_EQ(b.table.reschedule(b.now, Offset(3), 9600h), RescheduleStatus::done);
+  b.table.delay(Offset(2), 1h);
+  EXPECT_EQ(b.offsets(9).size(), 2u);
+  const std::vector<DeliveryCount> counts{
+      {Offset(0), 1, 0, true}, {Offset(2), 0, 0, true}, {Offset(3), 0, 31'536'000'000, true}};
+  EXPECT_EQ(b.table.history(b.now, HistoryScope::full).counts, counts);
+  EXPECT_EQ(b.table.history(b.now, HistoryScope::short_waits).counts.back(),
+            (DeliveryCount{Offset(3), 0, 604'800'000}));
+
+  for (const std::uint64_t at : {2, 3}) EXPECT_TRUE(b.table.discard(b.now, Offset(at)));
+  EXPECT_FALSE(b.table.discard(b.now, Offset(2)) || b.table.was_acked(Offset(2)));
+  EXPECT_EQ(b.table.reschedule(b.now, Offset(3), 0s), RescheduleStatus::settled);
+  EXPECT_EQ(b.table.history(b.now, HistoryScope::full).counts.size(), 1u);
+  b.table.check_invariants();
+}
+
 // Every operation, against one cell for each record.
 class QueueModel {
  public:

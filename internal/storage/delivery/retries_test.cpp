@@ -172,7 +172,7 @@ TEST_F(Retries, DelayedRecords_AreNeverEarlyEvenIfNoDueTimeWasStored) {
 
 TEST_F(Retries, DueTimesAndRejections_AreStoredOnlyFromTheirFeatureLevelOn) {
   for (const bool full : {false, true}) {
-    config.may_use_full_history = [full] { return full; };
+    config.history_scope = [full] { return full ? HistoryScope::full : HistoryScope::basic; };
     open();
     delivery->set_retry_rules({5});
     if (!full) log->commit(1), commit_delayed(1, std::chrono::days(7));

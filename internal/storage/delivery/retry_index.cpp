@@ -58,6 +58,11 @@ std::optional<Nanos> RetryIndex::next_due() const {
   return std::chrono::milliseconds(by_due_.begin()->first);
 }
 
+std::optional<Nanos> RetryIndex::last_due() const {
+  if (by_due_.empty()) return std::nullopt;
+  return std::chrono::milliseconds(by_due_.rbegin()->first);
+}
+
 Offset RetryIndex::delayed_end(Offset at) const {
   for (auto it = entries_.find(at);
        it != entries_.end() && it->first == at && it->second.due_ms != 0; ++it) {

@@ -29,6 +29,7 @@ class RetryIndex {
   // Ends the delay that is due first, if it is due at `now`, and returns its record.
   std::optional<Offset> pop_due(Nanos now);
   std::optional<Nanos> next_due() const;
+  std::optional<Nanos> last_due() const;
   // Returns the first offset from `at` on that is not delayed.
   Offset delayed_end(Offset at) const;
 

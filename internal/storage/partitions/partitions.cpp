@@ -539,8 +539,12 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   config.on_exhausted = [this, id] {
     if (on_exhausted_) on_exhausted_(id);
   };
-  config.may_use_full_history = [this] {
-    return metastore_.view()->feature_level >= kQueueFeatureLevel;
+  config.history_scope = [this] {
+    using enum delivery::HistoryScope;
+    const std::uint64_t level = metastore_.view()->feature_level;
+    return level >= kOneMessageFeatureLevel ? full
+           : level >= kQueueFeatureLevel    ? short_waits
+                                            : basic;
   };
   auto source = std::make_shared<PartitionSource>(opened->log);
   auto delivery = co_await delivery::Delivery::open(env_, std::move(config), std::move(source));

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/store_errors.h"
 #include "pkg/base/text.h"
 #include "pkg/metrics/registry.h"
@@ -68,30 +67,6 @@ Result<void> ClusterStore::check_writable() const {
   return ok();
 }
 
-Task<Result<void>> ClusterStore::prepare() {
-  if (!store_) {
-    co_return Error(
-        Errc::invalid_argument,
-        "a topic with local_retention_ms needs an object store. Set tiering.store on every node");
-  }
-  // Below that level, the metastore refuses the topic and says why.
-  if (metastore_.view()->store_id != 0 || metastore_.view()->feature_level < kTieringFeatureLevel)
-    co_return ok();
-  const std::uint64_t id = std::max<std::uint64_t>(env_.random.next(), 1);
-  objstore::Content content = objstore::content_of(
-      "A Narad cluster keeps its data beside this object. Do not remove it.\n");
-  if (const auto written = co_await put(marker_key(id), std::move(content)); !written) {
-    NARAD_LOG_WARN(env_.log, "tiered storage failed; will retry", {"work", "marker"},
-                   {"for", "the first tiered topic"}, {"error", written.error()});
-    co_return for_clients(written.error());
-  }
-  metastore::Command command = metastore::SetStoreId{id};
-  NARAD_CO_TRY(metastore::require_done(co_await metastore_.propose(std::move(command))));
-  // Proof: the id was not recorded, so nothing refers to its marker.
-  if (metastore_.view()->store_id != id) (void)co_await remove(marker_key(id));
-  co_return ok();
-}
-
 Task<Result<void>> ClusterStore::check() {
   const Nanos now = env_.clock.mono();
   if (checked_at_ && now - *checked_at_ < kMarkerValid) co_return ok();
@@ -116,7 +91,9 @@ Task<Result<void>> ClusterStore::check_now() {
 
 Task<Result<void>> ClusterStore::put(std::string key, objstore::Content content) {
   NARAD_CO_TRY(check_writable());
-  co_return counted("put", key, co_await store_->put(key, std::move(content)));
+  const Result<void> written = counted("put", key, co_await store_->put(key, std::move(content)));
+  last_put_failed_ = !written;
+  co_return written;
 }
 
 Task<Result<std::string>> ClusterStore::get(std::string key, objstore::ByteRange range) {

@@ -29,9 +29,7 @@ class ClusterStore {
                metrics::Registry& registry, bool read_only);
 
   bool configured() const { return store_ != nullptr; }
-  // Gives the cluster a store id, unless it has one. Errors: invalid_argument (no store is
-  // configured), and those of the store and of a proposal.
-  Task<Result<void>> prepare();
+  bool last_put_failed() const { return last_put_failed_; }
   // Succeeds if the store has the cluster's marker. Nothing may be written, deleted or believed to
   // be absent without it. A success is remembered for a few seconds.
   Task<Result<void>> check();
@@ -78,6 +76,7 @@ class ClusterStore {
   metrics::Registry& registry_;
   const bool read_only_;
   std::optional<Nanos> checked_at_;
+  bool last_put_failed_ = false;
   std::string expiry_rule_;
   std::string expiring_key_;
 };

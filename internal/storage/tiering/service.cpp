@@ -56,8 +56,6 @@ Task<void> Service::stop() {
   co_await parts_->context.cache.stop();
 }
 
-Task<Result<void>> Service::prepare() { return parts_->context.store.prepare(); }
-
 std::shared_ptr<RemoteRecords> Service::records_of(const TopicPartition& id) {
   Context& context = parts_->context;
   std::optional<Place> place = place_of(*context.metastore.view(), context.partitions, id);

@@ -27,8 +27,6 @@ class Service {
   // Ends the background work. Reads from the store fail afterwards.
   Task<void> stop();
 
-  // Makes the cluster ready for a tiered topic. See ClusterStore::prepare().
-  Task<Result<void>> prepare();
   // Implements storage::PartitionsOptions::remote. Returns null if there is no such partition.
   std::shared_ptr<RemoteRecords> records_of(const TopicPartition& id);
   // Call this when a partition has been opened or closed.

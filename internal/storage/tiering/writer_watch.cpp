@@ -90,6 +90,11 @@ Task<Result<void>> WriterWatch::look() {
   if (renews) renewed = co_await renew(view, read.value(), sighting);
   if (renews && renewed) sees_old_ = false;
   if (!renews) written_ = 0;
+  // A store may allow reads and refuse writes. The others try too, to show whose fault that is.
+  if (!renews && may_write() && (context_.store.last_put_failed() || others().failing > 0)) {
+    renewed = co_await context_.store.put(probe_key(view->store_id),
+                                          objstore::content_of("A node has tested its writes.\n"));
+  }
   note(is_store_error_in(renewed) ? store_fault::kFailing : sees_old_ ? store_fault::kStale : "");
   co_return renewed;
 }
@@ -134,6 +139,7 @@ FaultTracker::Others WriterWatch::others() const {
   context_.metastore.view()->members.for_each([&](const auto& member) {
     if (member->id == context_.node_id() || !is_alive(*member)) return;
     found.healthy += member->store_fault.empty() ? 1 : 0;
+    found.failing += member->store_fault == store_fault::kFailing ? 1 : 0;
     found.stale += member->store_fault == store_fault::kStale ? 1 : 0;
   });
   return found;

@@ -71,6 +71,19 @@ class QueueTest : public FanoutTest {
     return c.on(1, queues().peek(row_of(topic), request)).value();
   }
 
+  // Makes "orders" a topic with three copies.
+  void replicate() {
+    set(parent, &metastore::TopicPatch::replication_factor, 3u);
+    wait_until([&] { return row(parent).in_sync.size() == 3 && !row(parent).moving(); });
+  }
+  void lose_owner() {
+    const int owner = owner_of(c, parent);
+    ASSERT_NE(owner, 1);
+    c.machine(owner).kill(sim::Machine::Kill::power_cut);
+    wait_until([&] { return owner_of(c, parent) != owner; });
+    c.sim.run_for(std::chrono::seconds(3));
+  }
+
   DeliveryLimits limits = 0;  // that the last take() met
 
  private:

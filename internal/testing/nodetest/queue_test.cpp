@@ -18,18 +18,6 @@ class WorkQueue : public QueueTest {
     how.late = true;
     return how;
   }
-  // Makes "orders" a topic with three copies.
-  void replicate() {
-    set(parent, &metastore::TopicPatch::replication_factor, 3u);
-    wait_until([&] { return row(parent).in_sync.size() == 3 && !row(parent).moving(); });
-  }
-  void lose_owner() {
-    const int owner = owner_of(c, parent);
-    ASSERT_NE(owner, 1);
-    c.machine(owner).kill(sim::Machine::Kill::power_cut);
-    wait_until([&] { return owner_of(c, parent) != owner; });
-    c.sim.run_for(3s);
-  }
 };
 
 TEST_F(WorkQueue, DelayedMessage_KeepsItsIdAndHeadersAndWaitsAcrossAMoveAndACrash) {

@@ -67,6 +67,23 @@ TEST_F(Redrives, RejectedMessage_RecordsItsOriginAndReturnsThereWithoutReachingT
   EXPECT_EQ(received(child), numbers(0, 2));
 }
 
+TEST_F(Redrives, WithIds_MovesOnlyThoseAndNamesTheMissingOnes) {
+  begin_with_dead_letters(3);
+  const MessagePtr first = accept(parent, 2), second = accept(parent, 3);
+  accept(parent, 1);
+  reject_all(parent);
+  const MessageId unknown = MessageIdSource(9, 9).next(UnixMillis(1));
+  const Redrive done = redrive({.to = "", .ids = {second->id, unknown, first->id, first->id}});
+  EXPECT_EQ(done.tally, (RedriveTally{2, 0, 0, {}}));
+  EXPECT_EQ(done.order.missing_ids, std::vector{to_string(unknown)});
+  const auto back = take(parent);
+  ASSERT_EQ(back.size(), 2u);
+  EXPECT_EQ(back[0].record.id, first->id);
+  EXPECT_EQ(back[1].record.id, second->id);
+  EXPECT_EQ(redrive({.to = "", .ids = {first->id}}).tally.moved, 0u);
+  EXPECT_EQ(progress(dead).backlog, 4u);
+}
+
 TEST_F(Redrives, RecordWithoutAnId_KeepsItsDerivedIdInEveryCopy) {
   begin_with_dead_letters(1);
   const Topic child = create_child("billing");

@@ -246,6 +246,40 @@ TEST_F(StoreSafety, OwnerLosesItsStoreSetting_AnotherNodeTakesThePartition) {
   }
 }
 
+TEST_F(StoreSafety, FirstTieredTopicComesThroughANodeWithAWrongStore_IsRefusedAndLeavesNoTrace) {
+  create_on({"n2"});
+  on_old_store = 1;
+  restart(1);
+  sim.run_for(5s);
+  EXPECT_THAT(alter(1000).error().text(), HasSubstr("the object store of node n1 is not that of"));
+  EXPECT_THAT(bucket.objects, IsEmpty());
+  metastore::TopicPatch patch;
+  patch.local_retention_ms = 1000;
+  ASSERT_TRUE(on(2, broker(2).alter_topic("t", patch)));
+  produce(80);
+  EXPECT_THAT(objects(), Not(IsEmpty()));
+}
+
+TEST_F(StoreSafety, OwnerMayReadButNotWrite_AnotherNodeTakesThePartition) {
+  create_tiered({"n2"});
+  bucket.faults.read_only_host = "n2";
+  produce(40);
+  sim.run_for(2min);
+  EXPECT_NE(row().owner_node, "n2");
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(StoreSafety, BucketIsFullForEveryNode_NoPartitionMoves) {
+  create_tiered({"n2"});
+  bucket.faults.full = true;
+  produce(40);
+  sim.run_for(2min);
+  EXPECT_EQ(row().owner_node, "n2");
+  bucket.faults.full = false;
+  sim.run_for(5min);
+  EXPECT_THAT(troubles(), IsEmpty());
+}
+
 TEST_F(StoreSafety, OneNodeIsLeftOnTheOldBucket_NoMessageIsOnlyThere) {
   for (const int left : {2, 3}) {
     sent.clear();

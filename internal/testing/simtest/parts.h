@@ -579,6 +579,8 @@ class App {
   Task<void> queue_producer();
   Task<void> queue_consumer();
   Task<void> queue_operator();
+  Task<void> message_operator();
+  Task<void> pause_topic(std::string topic, bool paused);
   Task<bool> consume_queue(Rng& random, Topic topic, bool drain);
   // Starts a redrive if there are dead letters and none is running.
   Task<void> redrive_dead_letters(messages::RedriveRequest request);

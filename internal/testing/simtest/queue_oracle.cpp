@@ -35,12 +35,16 @@ void QueueOracle::delivered(const LogName& log, const StoredRecord& record, std:
   if (at == messages_.end()) return;
   const Tracked& tracked = at->second;
   const auto due = due_time(tracked.message.attributes, record.commit_time);
-  if (due && latest < *due && !is_returned(record.attributes)) {
+  if (due && latest < *due && !is_returned(record.attributes) && !tracked.rescheduled) {
     oracle_.violation(cat("message ", at->first, " was delivered ", due->minus(latest),
                           " ms before its delay had passed"));
   }
   // A force-promote gives up the former owner's last changes.
   if (log.partition.topic != kPurgedTopic || oracle_.contested(log)) return;
+  if (tracked.deleted_at < asked)
+    oracle_.violation(cat("message ", at->first, " was delivered after it was deleted"));
+  if (tracked.rescheduled_at < asked && latest < tracked.new_due)
+    oracle_.violation(cat("message ", at->first, " was delivered before its new due time"));
   for (auto purge = purges_.upper_bound(tracked.accepted_at); purge != purges_.end(); ++purge) {
     if (purge->second > asked) continue;
     return oracle_.violation(cat("message ", at->first, " was delivered after it was purged"));
@@ -52,7 +56,35 @@ void QueueOracle::ack_sent(const StoredRecord& record) {
   if (at != messages_.end()) at->second.acked = true;
 }
 
+std::uint64_t QueueOracle::pick(std::uint64_t dice) const {
+  for (auto at = messages_.rbegin(); at != messages_.rend(); ++at) {
+    if (at->second.message.topic == kPurgedTopic && at->second.accepted_at != kNever && dice-- == 0)
+      return at->first;
+  }
+  return 0;
+}
+
+void QueueOracle::deleted(std::uint64_t id) {
+  Tracked& tracked = messages_.at(id);
+  tracked.deleted_at = std::min(tracked.deleted_at, tick());
+}
+
+void QueueOracle::rescheduled(std::uint64_t id, UnixMillis due) {
+  messages_.at(id).rescheduled_at = tick();
+  messages_.at(id).new_due = due;
+}
+
+void QueueOracle::not_found(std::uint64_t id) {
+  const Tracked& tracked = messages_.at(id);
+  const Message& sent = tracked.message;
+  if (tracked.acked || purges_running_ > 0 || tracked.sent_at < last_purge_ended_ ||
+      oracle_.contested({{sent.topic, sent.partition}, sent.incarnation}))
+    return;
+  oracle_.violation(cat("message ", id, " is not settled, but a search says that it is gone"));
+}
+
 void QueueOracle::purge_ended(std::uint64_t began, bool succeeded) {
+  --purges_running_;
   last_purge_ended_ = tick();
   if (succeeded) purges_[began] = last_purge_ended_;
 }

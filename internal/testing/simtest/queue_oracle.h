@@ -1,14 +1,16 @@
 #pragma once
-// QueueOracle checks ids, headers, delays, purges and redrives in the scenario "retries". It adds
-// its violations to the Oracle. It does no I/O, is owned by the World, and survives every crash.
+// QueueOracle checks ids, headers, delays, purges, redrives and the actions on one message in the
+// scenario "retries". It adds its violations to the Oracle. It does no I/O, is owned by the World,
+// and survives every crash.
 //
 // Its topics are its own. Consumers reject some messages of kRedrivenTopic, and an operator sends
 // them back, so each must be acked there in the end. An operator purges kPurgedTopic, so each of
-// its messages must be acked or purged.
+// its messages must be acked, purged or deleted.
 #include <limits>
 #include <map>
 #include <string>
 
+#include <utility>
 #include "internal/core/model/attributes.h"
 #include "internal/testing/simtest/oracle.h"
 
@@ -37,6 +39,21 @@ class QueueOracle {
                  UnixMillis latest);
   void ack_sent(const StoredRecord& record);
 
+  // Returns the number of one of the latest accepted messages of kPurgedTopic, or 0. `dice`
+  // chooses.
+  std::uint64_t pick(std::uint64_t dice) const;
+  MessageId id_of(std::uint64_t id) const { return messages_.at(id).message.id; }
+  // Call these before a request, and after it has succeeded. A message is rescheduled at most once.
+  void delete_sent(std::uint64_t id) { messages_.at(id).acked = true; }
+  void deleted(std::uint64_t id);
+  bool may_reschedule(std::uint64_t id) {
+    return !std::exchange(messages_.at(id).rescheduled, true);
+  }
+  void rescheduled(std::uint64_t id, UnixMillis due);
+  // A node has said that the message does not exist.
+  void not_found(std::uint64_t id);
+
+  void purge_began() { ++purges_running_; }
   // A purge that began at tick `began` has ended, in any way.
   void purge_ended(std::uint64_t began, bool succeeded);
 
@@ -50,6 +67,10 @@ class QueueOracle {
     std::uint64_t sent_at = 0;
     std::uint64_t accepted_at = kNever;
     bool acked = false;
+    std::uint64_t deleted_at = kNever;
+    bool rescheduled = false;  // or may have been
+    std::uint64_t rescheduled_at = kNever;
+    UnixMillis new_due{0};
   };
 
   Oracle& oracle_;
@@ -57,6 +78,7 @@ class QueueOracle {
   std::map<std::uint64_t, Tracked> messages_;
   std::map<std::uint64_t, std::uint64_t> purges_;  // that succeeded: from their start to their end
   std::uint64_t last_purge_ended_ = 0;
+  int purges_running_ = 0;
 };
 
 }  // namespace narad::simtest

@@ -1,5 +1,6 @@
 // The part of the scenario "retries" that QueueOracle checks: messages with ids, headers and
-// delays, consumers that reject them or settle late, and an operator who purges and redrives.
+// delays, consumers that reject them or settle late, and operators who purge, redrive and pause,
+// and who delete and reschedule single messages.
 #include "internal/testing/simtest/parts.h"
 #include "internal/testing/simtest/queue_oracle.h"
 #include "pkg/async/timeout.h"
@@ -11,7 +12,9 @@ using namespace std::chrono_literals;
 
 // Reports a purge even if its node crashes during it.
 struct PurgeInProgress {
-  explicit PurgeInProgress(std::shared_ptr<QueueOracle> o) : oracle(std::move(o)) {}
+  explicit PurgeInProgress(std::shared_ptr<QueueOracle> o) : oracle(std::move(o)) {
+    oracle->purge_began();
+  }
   PurgeInProgress(const PurgeInProgress&) = delete;
   ~PurgeInProgress() { oracle->purge_ended(began, succeeded); }
 
@@ -94,6 +97,11 @@ Task<bool> App::consume_queue(Rng& random, Topic topic, bool drain) {
     co_await redrive_dead_letters({});
     co_return false;
   }
+  // The operator who paused it may have crashed.
+  if (drain && topic.paused) {
+    co_await pause_topic(topic.name, false);
+    co_return true;
+  }
   QueueOracle& oracle = *world_.queues_;
   api::ConsumeRequest request{topic.name, topic.incarnation, std::nullopt};
   request.max = static_cast<std::uint32_t>(random.range(1, 10));
@@ -141,6 +149,42 @@ Task<void> App::redrive_dead_letters(messages::RedriveRequest request) {
     world_.queues_->seen({{kRedriveSource, partition}, row->topic.incarnation}, peeked.record);
   }
   (void)co_await node_.queues().start_redrive(row, std::move(request));
+}
+
+Task<void> App::pause_topic(std::string topic, bool paused) {
+  metastore::TopicPatch patch;
+  patch.paused = paused;
+  (void)co_await node_.broker().alter_topic(std::move(topic), std::move(patch));
+}
+
+Task<void> App::message_operator() {
+  Rng random = stream("message operator", 0);
+  const std::shared_ptr<QueueOracle> oracle = world_.queues_;
+  while (world_.phase_ == Phase::faults) {
+    co_await sleep_for(env_, pause(random, world_.share(700ms)));
+    const metastore::ViewPtr view = node_.broker().view();
+    const metastore::TopicRowPtr row = view->topics.get(kPurgedTopic);
+    const std::uint64_t id = oracle->pick(random.below(3));
+    if (!row || id == 0 || view->feature_level < kOneMessageFeatureLevel ||
+        world_.phase_ != Phase::faults)
+      continue;
+    const std::uint64_t dice = random.below(8);
+    if (dice == 0 || row->topic.paused) co_await pause_topic(kPurgedTopic, !row->topic.paused);
+    std::optional<std::chrono::milliseconds> delay;
+    if (dice < 4 && oracle->may_reschedule(id)) delay.emplace(random.below(4) * 1'000);
+    if (!delay) oracle->delete_sent(id);
+    UnixMillis earliest = env_.clock.wall_millis();
+    for (const auto& machine : world_.machines_)
+      earliest = std::min(earliest, machine->clock().wall_millis());
+    const Result<void> changed = co_await node_.queues().change(row, {oracle->id_of(id)}, delay);
+    world_.look();
+    if (changed && delay) oracle->rescheduled(id, earliest.plus(delay->count()));
+    if (changed && !delay) oracle->deleted(id);
+    if (changed) world_.reach_.hit(delay ? "queue: message rescheduled" : "queue: message deleted");
+    if (!changed && changed.error().code() == Errc::not_found) oracle->not_found(id);
+    if (!changed && changed.error().code() == Errc::unavailable)
+      world_.reach_.hit("queue: search uncertain");
+  }
 }
 
 Task<void> App::queue_operator() {

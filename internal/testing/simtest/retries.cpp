@@ -62,6 +62,7 @@ void App::start_retry_workload() {
   clients_.spawn("queue producer", queue_producer());
   clients_.spawn("queue consumer", queue_consumer());
   clients_.spawn("queue operator", operate(queue_operator()));
+  clients_.spawn("message operator", operate(message_operator()));
 }
 
 // Creates the dead-letter topic first, because the other topics name it.

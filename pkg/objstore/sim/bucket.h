@@ -18,11 +18,12 @@ using narad::sim::Ppm;
 
 // Probabilities are per request, in parts per million.
 struct Faults {
-  bool down = false;    // every connection is closed without a response
-  bool full = false;    // a PUT gets 507
-  bool denied = false;  // every request gets 403 AccessDenied
-  bool keeps = false;   // a DELETE gets 403 AccessDenied
-  Ppm slow = 0;         // the request waits for up to `slow_max` before it takes effect
+  bool down = false;                // every connection is closed without a response
+  bool full = false;                // a PUT gets 507
+  bool denied = false;              // every request gets 403 AccessDenied
+  bool keeps = false;               // a DELETE gets 403 AccessDenied
+  std::string read_only_host = {};  // its PUTs get 403 AccessDenied
+  Ppm slow = 0;                     // the request waits for up to `slow_max` before it takes effect
   Nanos slow_max = std::chrono::seconds(5);
   Ppm internal_error = 0;   // 500
   Ppm slow_down = 0;        // 503 SlowDown

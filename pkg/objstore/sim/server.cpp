@@ -116,6 +116,7 @@ Task<http::Response> Server::handle(http::Request request) {
 http::Response Server::handle_put(http::Request& request, std::string key, Stream& stream) {
   if (request.headers.get("Content-MD5") != content_md5(as_bytes(request.body)))
     return s3_error(400, "InvalidRequest");  // as with Object Lock
+  if (request.peer->host == bucket_.faults.read_only_host) return s3_error(403, "AccessDenied");
   if (bucket_.faults.full) return s3_error(507, "InsufficientCapacity");
   if (rng_.chance(bucket_.faults.late_put)) {
     const Nanos delay = draw_delay(rng_, bucket_.faults.late_max);

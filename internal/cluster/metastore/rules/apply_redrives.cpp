@@ -63,6 +63,7 @@ CommandResult run(State& state, RaftIndex index, const StartRedrive& c) {
                   reasons::kRedriveRunning);
   }
   if (redrives.size() == kRedrivesKeptMax) redrives.erase(redrives.begin());
+  if (!redrives.empty()) redrives.back().order.ids = redrives.back().order.missing_ids = {};
   redrives.push_back({index, c.order});
   find_redrive_work(redrives.back());
   state.versions.topics = index;

@@ -171,6 +171,7 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
   row.topic.max_acked_ahead_per_partition = c.max_acked_ahead_per_partition;
   row.topic.created_at_s = c.created_at_s;
   row.topic.owner = c.owner;
+  row.topic.paused = c.paused;
   row.topic.replication_factor = std::max(c.replication_factor, 1u);
   row.topic.min_in_sync = resolve_min_in_sync(c.min_in_sync, row.topic);
   if (auto problem = settings_problem(state, row.topic); !problem.empty()) return invalid(problem);
@@ -236,6 +237,7 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
     return invalid(cat("the new owner ", *c.owner, " is not a user: create it first"));
   }
   row.topic.owner = c.owner.value_or(row.topic.owner);
+  row.topic.paused = c.paused.value_or(row.topic.paused);
   if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());
   if (auto set = annotate(row.topic, c.annotations); !set) return refuse(set.error());
   if (auto set = set_replication(state, *old, c, row.topic); !set) return refuse(set.error());

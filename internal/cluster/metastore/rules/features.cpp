@@ -53,6 +53,13 @@ bool uses_fair_queue_features(const Command& command) {
   return is_one_of<StartExpiry>(command);
 }
 
+bool pauses_or_picks_messages(const Command& command) {
+  if (const CreateTopic* create = created_topic(command)) return create->paused;
+  if (const auto* c = std::get_if<UpdateTopic>(&command)) return c->paused.has_value();
+  const auto* start = std::get_if<StartRedrive>(&command);
+  return start != nullptr && !start->order.ids.empty();
+}
+
 bool uses_store_writer(const Command& command) {
   if (const auto* c = std::get_if<RegisterMember>(&command)) return !c->store_fault.empty();
   if (const auto* c = std::get_if<SetRemoteLog>(&command)) return c->remote.fork_to != Offset(0);
@@ -93,6 +100,7 @@ std::uint64_t level_needed(const Command& command) {
   const auto* member = std::get_if<RegisterMember>(&command);
   if (member != nullptr && member->outlived != RaftIndex(0)) return kPartialFailuresFeatureLevel;
   if (uses_fair_queue_features(command)) return kFairQueueFeatureLevel;
+  if (pauses_or_picks_messages(command)) return kOneMessageFeatureLevel;
   if (uses_store_writer(command)) return kStoreWriterFeatureLevel;
   if (uses_sqs_features(command)) return kSqsFeatureLevel;
   if (uses_queue_features(command)) return kQueueFeatureLevel;

@@ -68,6 +68,7 @@ void write_topic_definition(json::Writer& w, const metastore::TopicRow& row) {
     }
     w.end_array();
   }
+  if (t.paused) w.member("paused", true);
   write_annotations(w, t.annotations);
   w.end_object();
 }
@@ -187,9 +188,9 @@ Result<void> take_topic_member(const json::Member& m, TopicDefinition& t, RetryF
   if (m.name == "fanout_delay_ms")
     return take_number(v, t.fanout_delay_ms, 0, kFanoutDelayMillisMax);
   if (m.name == "schemas") return take_schemas(v, t.schemas);
-  if (m.name == "replica") {
+  if (m.name == "replica" || m.name == "paused") {
     if (!v.is(json::Kind::boolean)) return bad_input("expected true or false");
-    t.replica = v.as_bool();
+    (m.name == "replica" ? t.replica : s.paused.emplace()) = v.as_bool();
     return ok();
   }
   for (const auto& [group, prefix] : kAnnotationGroups) {

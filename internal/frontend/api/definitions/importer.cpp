@@ -44,6 +44,8 @@ class SettingChanges {
 std::string reduce_to_changes(metastore::TopicPatch& patch, const Topic& t) {
   SettingChanges changes;
   changes.compare("owner", patch.owner, t.owner);
+  if (patch.paused == t.paused) patch.paused.reset();
+  if (patch.paused) changes.add(*patch.paused ? "pause" : "resume");
   const std::optional<std::uint32_t> min_in_sync = patch.min_in_sync;
   changes.compare("min_in_sync", patch.min_in_sync, std::max(t.min_in_sync, t.pending_min_in_sync));
   if (changes.compare("replication_factor", patch.replication_factor, t.replication_factor))
@@ -204,6 +206,7 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
                   s.retries.redelivery_backoff_percent,
                   s.retries.redelivery_backoff_max_ms};
   spec.annotations = s.annotations.set;
+  spec.paused = s.paused.value_or(false);
   spec.check_letter_case = context_.options.contract_3;
   return spec;
 }

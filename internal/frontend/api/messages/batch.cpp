@@ -2,7 +2,9 @@
 
 #include <utility>
 #include "internal/frontend/api/options.h"
+#include "internal/frontend/api/query_fields.h"
 #include "pkg/base/bytes.h"
+#include "pkg/base/rfc3339.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/http/ascii.h"
@@ -71,7 +73,8 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   if (!document) return bad_input(cat("invalid json: ", document.error().text()));
   const json::Value object = document.value().root();
   if (!object.is(json::Kind::object)) return bad_input("invalid json: expected an object");
-  std::optional<json::Value> key, key_base64, value, value_base64, headers, delay_ms, id;
+  std::optional<json::Value> key, key_base64, value, value_base64, headers, delay_ms, deliver_at,
+      id;
   for (std::size_t i = 0; i < object.size(); ++i) {
     const json::Member m = object.member(i);
     const auto is = [&m](std::string_view name) { return http::equal_ignoring_case(m.name, name); };
@@ -81,6 +84,7 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
                                               : is("value_base64") ? &value_base64
                                               : is("headers")      ? &headers
                                               : is("delay_ms")     ? &delay_ms
+                                              : is("deliver_at")   ? &deliver_at
                                               : is("id")           ? &id
                                                                    : nullptr;
     if (field == nullptr) return unknown_field(m.name);
@@ -110,6 +114,9 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   if (delay_ms) {
     NARAD_TRY(read_extra_field(ExtraField::delay_ms, *delay_ms, record));
   }
+  if (deliver_at) {
+    NARAD_TRY(read_extra_field(ExtraField::deliver_at, *deliver_at, record));
+  }
   if (id) {
     NARAD_TRY(read_extra_field(ExtraField::id, *id, record));
   }
@@ -119,8 +126,7 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
 Result<std::chrono::milliseconds> checked_delay(std::optional<std::uint64_t> ms) {
   if (ms && std::cmp_less_equal(*ms, kMessageDelayMax.count()))
     return std::chrono::milliseconds(*ms);
-  return bad_input(
-      cat("delay_ms must be an integer from 0 to ", kMessageDelayMax.count(), " (7 days)"));
+  return delay_out_of_range();
 }
 
 Result<BatchRecord> take_binary_record(ByteReader& reader, KeyRule rule, bool with_headers) {
@@ -161,6 +167,11 @@ Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& 
     NARAD_TRY(record.headers, formats::parse_json_headers(value));
   } else if (field == ExtraField::delay_ms) {
     NARAD_TRY(record.delay, checked_delay(json::as<std::uint64_t>(value)));
+  } else if (field == ExtraField::deliver_at) {
+    if (record.delay) return bad_input("give either delay_ms or deliver_at");
+    const auto due = parse_rfc3339(json::as<std::string_view>(value).value_or(""));
+    if (!due) return due.error().with_context("deliver_at");
+    record.deliver_at = due.value();
   } else {
     const auto id = parse_message_id(json::as<std::string_view>(value).value_or(""));
     if (!id)

@@ -18,7 +18,7 @@
 // `payload_encoding`, `key`, `key_encoding` and `partition`. Without an encoding, the message is
 // the payload's JSON text, byte for byte, so a string keeps its quotes.
 //
-// Both JSON formats also take `headers`, `delay_ms` and `id`.
+// Both JSON formats also take `headers`, `id`, and `delay_ms` or `deliver_at`.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -49,7 +49,8 @@ struct BatchRecord {
   std::optional<std::uint64_t> partition{};  // json only; not yet checked against the topic
   MessageHeaders headers = {};
   std::optional<std::chrono::milliseconds> delay = {};
-  MessageId id = {};  // empty: the node makes one
+  MessageId id = {};                          // empty: the node makes one
+  std::optional<UnixMillis> deliver_at = {};  // the handler derives `delay` from it
 
   bool is_delayed() const { return delay && delay->count() > 0; }
   bool needs_queue_level() const { return !headers.empty() || is_delayed() || !id.empty(); }
@@ -69,8 +70,9 @@ Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body,
                                                     KeyRule rule = KeyRule::text);
 Result<std::vector<BatchRecord>> parse_json_batch(std::string_view body);
 
-// Reads the field `headers`, `delay_ms` or `id` of either JSON format. Null leaves it out.
-enum class ExtraField : std::uint8_t { headers, delay_ms, id };
+// Reads the field `headers`, `delay_ms`, `deliver_at` or `id` of either JSON format, in that order.
+// Null leaves it out.
+enum class ExtraField : std::uint8_t { headers, delay_ms, deliver_at, id };
 Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& record);
 
 // The errors of both JSON formats for a field that is not known, and for one with two values.

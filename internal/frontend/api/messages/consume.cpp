@@ -4,6 +4,7 @@
 
 #include "internal/frontend/api/messages/ack.h"
 #include "internal/frontend/api/query_fields.h"
+#include "internal/frontend/api/queues/consumers.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "internal/messages/formats/header_formats.h"
@@ -303,6 +304,8 @@ Task<http::Response> consume(Context& context, http::Request request) {
   DeliveryLimits limits = 0;
   wanted.unavailable = &unavailable;
   wanted.limits = &limits;
+  messages::Consumers::Poll poll(context.options.consumers, row->topic.incarnation,
+                                 poller_of(request, security::name_of(call_of(request).caller)));
   auto found = co_await context.broker.consume(std::move(wanted));
   if (!found) co_return finished(fail(log, "consume", found.error()), query, acks);
   std::vector<LeasedMessage>& messages = found.value();
@@ -315,6 +318,7 @@ Task<http::Response> consume(Context& context, http::Request request) {
   if (messages.size() == leased || !context.responses.charge(response)) {
     response = ResponseBudget::refusal();
   }
+  poll.delivered(leased - messages.size());
   if (!messages.empty()) co_await release_unsent(context, row, std::move(messages));
   co_return finished(std::move(response), query, acks);
 }

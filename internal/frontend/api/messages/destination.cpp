@@ -47,6 +47,7 @@ Result<Destination> find_destination(Context& context, const std::string& name) 
   }
   to.exact_keys = view->feature_level >= kClientsFeatureLevel;
   to.stores_ids = view->feature_level >= kQueueFeatureLevel;
+  to.long_delays = view->feature_level >= kOneMessageFeatureLevel;
   return to;
 }
 

@@ -15,6 +15,7 @@ struct Destination {
   // a key, and an older node gives consumers U+FFFD for the bytes of a key that are not UTF-8.
   bool exact_keys = false;
   bool stores_ids = false;        // and headers and delays
+  bool long_delays = false;       // beyond kShortDelayMax
   std::uint32_t keyless_run = 1;  // this many messages without a key go to one partition in a row
 };
 

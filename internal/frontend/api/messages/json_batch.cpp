@@ -74,6 +74,7 @@ struct Fields {
   std::string_view partition = kNull;
   std::string_view headers = kNull;
   std::string_view delay_ms = kNull;
+  std::string_view deliver_at = kNull;
   std::string_view id = kNull;
 };
 
@@ -86,6 +87,7 @@ Result<Fields> split_message(std::string_view message) {
                                {"partition", &Fields::partition},
                                {"headers", &Fields::headers},
                                {"delay_ms", &Fields::delay_ms},
+                               {"deliver_at", &Fields::deliver_at},
                                {"id", &Fields::id}};
   if (message.front() != '{') return bad_input("invalid json: expected an object");
   Fields fields;
@@ -159,6 +161,7 @@ Result<BatchRecord> parse_message(std::string_view message) {
   }
   NARAD_TRY(read_extra_text(ExtraField::headers, fields.headers, record));
   NARAD_TRY(read_extra_text(ExtraField::delay_ms, fields.delay_ms, record));
+  NARAD_TRY(read_extra_text(ExtraField::deliver_at, fields.deliver_at, record));
   NARAD_TRY(read_extra_text(ExtraField::id, fields.id, record));
   return record;
 }

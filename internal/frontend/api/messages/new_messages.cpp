@@ -26,7 +26,9 @@ void fill(Message& message, const Topic& topic, BatchRecord& record, UnixMillis 
   if (record.headers.empty() && !record.is_delayed()) return;
   MessageAttributes attributes{std::move(record.headers)};
   // `now` is rounded down, and a message must not be early.
-  if (record.is_delayed()) attributes.delay = {now.plus(record.delay->count() + 1), *record.delay};
+  if (record.is_delayed())
+    attributes.delay = {record.deliver_at.value_or(now.plus(record.delay->count() + 1)),
+                        *record.delay};
   message.attributes = encode_attributes(attributes);
 }
 

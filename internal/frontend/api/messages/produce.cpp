@@ -17,12 +17,23 @@ using Records = std::vector<BatchRecord>;
 
 // A batch larger than this is parsed in a blocking job instead of on the loop.
 constexpr std::size_t kParseInlineBytesMax = 1 << 20;
+constexpr std::string_view kMessageIdHeader = "X-Narad-Message-Id";
 
 KeyRule key_rule_of(const Context& context, const http::Request& request) {
   return uses_contract_3(context, request) ? KeyRule::exact : KeyRule::text;
 }
 
 bool has_binary_key(const BatchRecord& record) { return !is_utf8(record.key); }
+
+bool has_long_delay(const BatchRecord& record) { return record.delay > kShortDelayMax; }
+
+// Turns `deliver_at` into a delay, and checks that.
+Result<void> resolve_delay(const Context& context, const Destination& to, BatchRecord& record) {
+  if (record.deliver_at) {
+    NARAD_TRY(record.delay, delay_until(*record.deliver_at, context.env.clock.wall_millis()));
+  }
+  return check_delay(context, to, record);
+}
 
 Result<void> check_partition(const Destination& to, std::optional<std::uint64_t> partition) {
   if (partition) {
@@ -34,6 +45,8 @@ Result<void> check_partition(const Destination& to, std::optional<std::uint64_t>
 // Returns the feature level that the records need, if the cluster is not known to have it.
 std::optional<std::uint64_t> level_lacking(const Destination& to,
                                            std::span<const BatchRecord> records) {
+  if (!to.long_delays && std::ranges::any_of(records, has_long_delay))
+    return kOneMessageFeatureLevel;
   if (!to.stores_ids && std::ranges::any_of(records, &BatchRecord::needs_queue_level)) {
     return kQueueFeatureLevel;
   }
@@ -80,16 +93,17 @@ Result<Records> parse_batch(const BatchHead& head, std::string_view body) {
 // not exist, or has too long a delay. Within one record the schema comes first, as for a single
 // message.
 Task<Result<void>> check_records(Context& context, const Destination& to, BatchHead head,
-                                 std::shared_ptr<const Records> records) {
+                                 std::shared_ptr<Records> records) {
   const auto about = [&](std::size_t index, const Error& error) {
     return about_record(error, head.format, index, (*records)[index].line);
   };
   Result<void> in_range = ok();
   std::size_t count = 0;
   while (count < records->size() && in_range) {
-    const BatchRecord& record = (*records)[count++];
+    BatchRecord& record = (*records)[count++];
     in_range = check_partition(to, record.partition);
-    if (in_range && record.delay) in_range = check_delay(context, to, record);
+    if (in_range && (record.delay || record.deliver_at))
+      in_range = resolve_delay(context, to, record);
   }
   if (to.row->schema() != nullptr) {
     NARAD_CO_TRY(const auto invalid,
@@ -103,8 +117,11 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
 // The part that both batch routes share. REQUIRES: `request` outlives the task.
 Task<http::Response> accept_batch(Context& context, http::Request& request, BatchHead head) {
   LogSink& log = context.env.log;
-  const auto delay = parse_produce_delay(http::Query(request.query()));
-  if (!delay) co_return fail(log, "produce", delay.error());
+  const auto schedule = parse_schedule(http::Query(request.query()));
+  if (!schedule) co_return fail(log, "produce", schedule.error());
+  if (request.headers.get(kMessageIdHeader))
+    co_return http::error_response(400,
+                                   "a batch takes no X-Narad-Message-Id: set id on each message");
   if (const auto fields = formats::parse_header_fields(request.headers);
       !fields || !fields.value().empty()) {
     co_return http::error_response(
@@ -127,7 +144,9 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
   if (!parsed) co_return fail(log, "produce", parsed.error());
   const auto records = std::make_shared<Records>(std::move(parsed.value()));
   for (BatchRecord& record : *records) {
-    if (delay.value().count() > 0 && !record.delay) record.delay = delay.value();
+    if (record.delay || record.deliver_at) continue;
+    if (schedule.value().delay.count() > 0) record.delay = schedule.value().delay;
+    record.deliver_at = schedule.value().deliver_at;
   }
   auto to = find_destination(context, std::string(request.match.param("topic")));
   if (!to) co_return fail(log, "produce", to.error());
@@ -155,6 +174,16 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
   co_return http::json_response(202, accepted_body(to.value(), *records));
 }
 
+// Returns an empty id if the request has none.
+Result<MessageId> given_id(const http::Headers& headers) {
+  const std::optional<std::string_view> text = headers.get(kMessageIdHeader);
+  if (!text) return MessageId();
+  const std::optional<MessageId> id = parse_message_id(*text);
+  if (id && headers.count(kMessageIdHeader) == 1) return *id;
+  return bad_input(
+      "X-Narad-Message-Id must be one UUID other than all zeros; leave it out to get a new one");
+}
+
 // Returns the message of a single produce, without its payload.
 Result<BatchRecord> describe_single(const Context& context, const http::Request& request) {
   NARAD_TRY(ProduceQuery query, parse_produce_query(http::Query(request.query())));
@@ -162,7 +191,9 @@ Result<BatchRecord> describe_single(const Context& context, const http::Request&
   record.key = std::move(query.key);
   record.key_rule = key_rule_of(context, request);
   record.partition = query.partition;
-  record.delay = query.delay;
+  record.delay = query.schedule.delay;
+  record.deliver_at = query.schedule.deliver_at;
+  NARAD_TRY(record.id, given_id(request.headers));
   if (record.key_rule == KeyRule::text && has_binary_key(record)) {
     return bad_input("key is not valid UTF-8");
   }
@@ -201,7 +232,7 @@ Task<http::Response> produce(Context& context, http::Request request) {
   if (const auto in_range = check_partition(to.value(), record.partition); !in_range) {
     co_return fail(log, "produce", in_range.error());
   }
-  if (const auto in_time = check_delay(context, to.value(), record); !in_time) {
+  if (const auto in_time = resolve_delay(context, to.value(), record); !in_time) {
     co_return fail(log, "produce", in_time.error());
   }
   if (const auto level = level_lacking(to.value(), {&record, 1})) {
@@ -222,7 +253,7 @@ Task<http::Response> produce(Context& context, http::Request request) {
   if (!accepted) co_return fail(log, "produce", accepted.error());
   http::Response response = http::empty_response(202);
   response.headers.add("X-Narad-Partition", std::to_string(partition.value()));
-  if (!record.id.empty()) response.headers.add("X-Narad-Message-Id", to_string(record.id));
+  if (!record.id.empty()) response.headers.add(kMessageIdHeader, to_string(record.id));
   co_return response;
 }
 

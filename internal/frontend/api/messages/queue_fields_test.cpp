@@ -67,10 +67,70 @@ TEST(QueueFields, AllBatchFormats_CarryHeadersDelaysAndIds) {
   }
 }
 
+TEST(QueueFields, DeliverAt_SetsTheDueTimeInEveryTextFormatAndThePastMeansNow) {
+  QueueFixture f;
+  ASSERT_EQ(f.produce("?deliver_at=1970-01-01T00:00:00Z").status, 202);
+  EXPECT_FALSE(f.attributes(0).delay);
+  const UnixMillis due = f.broker.produced[0]->accepted_at.plus(60'000);
+  const std::string time = format_rfc3339(due), local = time.substr(0, time.size() - 1);
+  f.produce(cat("?deliver_at=", local, "+00:00"));
+  f.produce("/batch?deliver_at=" + time, R"({"messages":[{"payload":1}]})");
+  f.produce("/batch?delay=1s", cat(R"({"messages":[{"payload":1,"deliver_at":")", time, "\"}]}"));
+  EXPECT_THAT(f.error(f.produce("?deliver_at=" + local)), HasSubstr("has no offset"));
+  EXPECT_THAT(f.error(f.produce("?delay=1s&deliver_at=" + time)), HasSubstr("either"));
+  EXPECT_THAT(f.error(f.produce("?deliver_at=9999-01-01T00:00:00Z")), HasSubstr("365 days"));
+  EXPECT_THAT(f.error(f.produce("?deliver_at=" + format_rfc3339(due.plus(3'600'000)))),
+              HasSubstr("retention"));
+  f.headers["Content-Type"] = "application/x-ndjson";
+  f.produce(":batch", cat(R"({"value":1,"deliver_at":")", time, "\"}"));
+  EXPECT_EQ(
+      f.produce(":batch", cat(R"({"value":1,"delay_ms":0,"deliver_at":")", time, "\"}")).status,
+      400);
+  ASSERT_EQ(f.broker.produced.size(), 5u);
+  for (std::size_t i = 1; i < 5; ++i) EXPECT_EQ(f.attributes(i).delay->due, due);
+}
+
+TEST(QueueFields, DelayBeyondAWeekAndPause_NeedFeatureLevel12) {
+  for (const std::uint64_t level : {kOneMessageFeatureLevel - 1, kOneMessageFeatureLevel}) {
+    QueueFixture f(level);
+    const bool allowed = level == kOneMessageFeatureLevel;
+    f.topic("later", R"(,"retention_ms":-1)");
+    EXPECT_EQ(f.post("/v1/topics/later/produce?delay=168h", "m").status, 202);
+    EXPECT_EQ(f.post("/v1/topics/later/produce?delay=8760h", "m").status, allowed ? 202 : 409);
+    const http::Response created = f.post("/v1/topics", R"({"name":"held","paused":true})");
+    EXPECT_EQ(created.status, allowed ? 201 : 409);
+    EXPECT_EQ(created.body.ends_with("\"paused\":true}\n"), allowed);
+  }
+}
+
+TEST(QueueFields, MessageIdHeader_SetsTheIdOfASingleProduceOnly) {
+  QueueFixture f;
+  EXPECT_NE(f.produce(cat("?id=", kGivenId)).headers.get("X-Narad-Message-Id"), kGivenId);
+  f.headers["X-Narad-Message-Id"] = kGivenId;
+  EXPECT_EQ(f.produce("").headers.get("X-Narad-Message-Id"), kGivenId);
+  EXPECT_EQ(to_string(f.broker.produced.at(1)->id), kGivenId);
+  EXPECT_EQ(f.produce("/batch", R"({"messages":[{"payload":1}]})").status, 400);
+  f.headers["X-Narad-Message-Id"] = "job-7";
+  EXPECT_THAT(f.error(f.produce("")), HasSubstr("must be one UUID"));
+}
+
+TEST(QueueFields, BadRequestsForOneMessage_AreRefused) {
+  QueueFixture f(kOneMessageFeatureLevel);
+  const std::string message = cat("/v1/topics/jobs/messages/", kGivenId);
+  EXPECT_THAT(f.error(f.get("/v1/topics/jobs/messages/7")), HasSubstr("UUID"));
+  EXPECT_EQ(f.error(f.get(message + "?offset=1")), "offset needs a partition");
+  for (const char* body : {"", "{}", R"({"delay_ms":-1})", R"({"delay":"1s"})",
+                           R"({"delay_ms":31536000001})", R"({"deliver_at":"soon"})"})
+    EXPECT_EQ(f.post(message + "/reschedule", body).status, 400) << body;
+  EXPECT_EQ(f.post(message + "/reschedule?state=ready", R"({"delay_ms":0})").status, 400);
+  for (const char* body : {R"({"ids":[]})", R"({"ids":null})", R"({"ids":["7"]})"})
+    EXPECT_THAT(f.error(f.post("/v1/topics/jobs/redrives", body)), HasSubstr("ids")) << body;
+}
+
 TEST(QueueFields, BadHeadersAndDelays_RefuseTheWholeRequest) {
   QueueFixture f;
   EXPECT_THAT(f.error(f.produce("?delay=1h")), HasSubstr("not shorter than the retention of jobs"));
-  EXPECT_EQ(f.error(f.produce("?delay=169h")), "delay must be between 0s and 7 days");
+  EXPECT_EQ(f.error(f.produce("?delay=8761h")), "delay must be between 0s and 365 days");
   for (const char* field : {R"("delay_ms":-1)", R"("delay_ms":3600000)", R"("headers":{"a":1})",
                             R"("headers":[])", R"("id":"x")"}) {
     const auto response =

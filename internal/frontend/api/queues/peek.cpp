@@ -12,17 +12,8 @@ std::string peeked_body(const Topic& topic, const messages::PeekedMessages& foun
                         formats::MessageFormat format, UnixMillis now) {
   json::Writer w;
   w.begin_object().key("messages").begin_array();
-  for (const auto& [partition, peeked] : found.messages) {
-    std::string text;
-    formats::append_message(text, topic, partition, peeked.record, nullptr, format);
-    text.pop_back();
-    text +=
-        cat(R"(,"state":")", to_string(peeked.state), R"(","delivery_count":)", peeked.deliveries);
-    const UnixMillis until = now.plus(static_cast<std::int64_t>(peeked.wait_ms));
-    if (peeked.state == MessageState::leased) text += cat(R"(,"lease_expires_at_ms":)", until);
-    if (peeked.state == MessageState::delayed) text += cat(R"(,"ready_at_ms":)", until);
-    w.raw(text + '}');
-  }
+  for (const messages::PlacedRecord& each : found.messages)
+    w.raw(peeked_json(topic, each, format, now));
   w.end_array();
   w.member("next_page_token",
            found.next ? cat(found.next->partition, ':', found.next->offset) : "");
@@ -34,6 +25,20 @@ std::string peeked_body(const Topic& topic, const messages::PeekedMessages& foun
 }
 
 }  // namespace
+
+std::string peeked_json(const Topic& topic, const messages::PlacedRecord& found,
+                        formats::MessageFormat format, UnixMillis now) {
+  const auto& [partition, peeked] = found;
+  std::string text;
+  formats::append_message(text, topic, partition, peeked.record, nullptr, format);
+  text.pop_back();
+  text +=
+      cat(R"(,"state":")", to_string(peeked.state), R"(","delivery_count":)", peeked.deliveries);
+  const UnixMillis until = now.plus(static_cast<std::int64_t>(peeked.wait_ms));
+  if (peeked.state == MessageState::leased) text += cat(R"(,"lease_expires_at_ms":)", until);
+  if (peeked.state == MessageState::delayed) text += cat(R"(,"ready_at_ms":)", until);
+  return text + '}';
+}
 
 Task<http::Response> peek(Context& context, http::Request request) {
   LogSink& log = context.env.log;

@@ -1,6 +1,7 @@
 #pragma once
 // What the handlers in this directory share.
 #include "internal/frontend/api/routes.h"
+#include "internal/messages/formats/message_json.h"
 #include "internal/messages/interface/queues.h"
 
 namespace narad::api {
@@ -16,5 +17,9 @@ inline Result<metastore::TopicRowPtr> find_queue(Context& context, const http::R
   }
   return row;
 }
+
+// Returns the JSON object of a message with its state.
+std::string peeked_json(const Topic& topic, const messages::PlacedRecord& found,
+                        formats::MessageFormat format, UnixMillis now);
 
 }  // namespace narad::api

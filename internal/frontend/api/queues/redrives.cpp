@@ -4,11 +4,29 @@
 #include "internal/core/model/names.h"
 #include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/status.h"
+#include "pkg/base/words.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
+
+// An empty list or null is refused, because the redrive would then move everything.
+Result<std::vector<MessageId>> parse_redrive_ids(std::string text) {
+  NARAD_TRY(const auto document, json::parse_body(std::move(text)));
+  const json::Value list = document.root();
+  if (!list.is(json::Kind::array) || list.size() == 0 || list.size() > kSearchIdsMax) {
+    return bad_input(cat("ids must be a list of 1 to ", kSearchIdsMax,
+                         " message ids; leave it out to move all messages"));
+  }
+  std::vector<MessageId> ids;
+  for (std::size_t i = 0; i < list.size(); ++i) {
+    const auto id = parse_message_id(json::as<std::string_view>(list.element(i)).value_or(""));
+    if (!id) return bad_input(cat("ids[", i, "] is not the UUID of a message"));
+    ids.push_back(*id);
+  }
+  return ids;
+}
 
 Result<messages::RedriveRequest> parse_redrive_request(std::string body) {
   messages::RedriveRequest out;
@@ -17,8 +35,12 @@ Result<messages::RedriveRequest> parse_redrive_request(std::string body) {
   NARAD_TRY(const auto document, json::parse_body(std::move(body)));
   std::optional<std::string> to;
   json::Decoder d(document.root());
-  d.field("to", to).field("count", count).field("rate", rate);
+  std::optional<std::string> ids;
+  d.field("to", to).field("count", count).field("rate", rate).raw("ids", ids);
   NARAD_TRY(d.finish());
+  if (ids) {
+    NARAD_TRY(out.ids, parse_redrive_ids(std::move(*ids)));
+  }
   if (to == "") return bad_input("to is empty: leave it out to move messages to their sources");
   out.to = to.value_or("");
   if (const auto valid = validate_topic_name(out.to); !out.to.empty() && !valid) {
@@ -60,6 +82,13 @@ void write_redrive(json::Writer& w, const metastore::State& state, const std::st
   w.end_array().key("unavailable_partitions").begin_array();
   for (const std::uint32_t partition : r.order.unavailable) w.value(partition);
   w.end_array();
+  if (!r.order.ids.empty()) {
+    w.key("ids").begin_array();
+    for (const std::string& id : r.order.ids) w.value(id);
+    w.end_array().key("missing_ids").begin_array();
+    for (const std::string& id : r.order.missing_ids) w.value(id);
+    w.end_array();
+  }
   if (const std::string problem = problem_of(state, topic, r); !problem.empty()) {
     w.member("problem", problem);
   }
@@ -95,6 +124,11 @@ Task<http::Response> start_redrive(Context& context, http::Request request) {
       co_return forbidden(
           cat("user ", security::name_of(call.caller), " has no produce grant that matches ", to));
     }
+  }
+  if (const std::size_t ids = wanted.value().ids.size(); ids > 0) {
+    call.target = cat(call.target.empty() ? name : call.target, " (", counted(ids, "id"), ')');
+    if (auto refusal = co_await refuse_below_level(context, kOneMessageFeatureLevel))
+      co_return std::move(*refusal);
   }
   wanted.value().user = security::name_of(call.caller);
   const auto started = co_await context.options.queues->start_redrive(row.value(), wanted.value());

@@ -1,6 +1,8 @@
 // GET /v1/backlog: the backlog of a page of topics.
 #include "internal/messages/interface/backlogs.h"
 
+#include <set>
+#include "internal/core/model/consumer.h"
 #include "internal/core/model/expiry.h"
 #include "internal/frontend/api/cluster/findings.h"
 #include "internal/frontend/api/query_fields.h"
@@ -14,6 +16,7 @@ namespace {
 findings::QueueFacts risks_of(const metastore::State& state, const Topic& topic,
                               const messages::TopicBacklog& backlog, UnixMillis now) {
   findings::QueueFacts risks{topic.name, backlog.partitions_at_ack_limit};
+  risks.paused = topic.paused;
   const security::LinkStanding link = security::link_standing(state, topic);
   if (link != security::LinkStanding::good)
     risks.dead_letter_link = link == security::LinkStanding::revoked ? "revoked" : "doubtful";
@@ -31,12 +34,30 @@ findings::QueueFacts risks_of(const metastore::State& state, const Topic& topic,
   return risks;
 }
 
+// Such topics keep messages without having consumers.
+std::set<Incarnation> dead_letter_topics(const metastore::State& state) {
+  std::set<Incarnation> found;
+  state.topics.for_each([&](const auto& row) { found.insert(row->topic.dead_letter_incarnation); });
+  return found;
+}
+
+bool is_unattended(const Topic& topic, const messages::TopicBacklog& backlog) {
+  return backlog.ready() > 0 && backlog.consumers == 0u && !topic.paused &&
+         topic.children.empty() && !topic.replica &&
+         std::chrono::milliseconds(backlog.oldest_age_ms) > kConsumerMemory;
+}
+
+std::string format_rate(std::uint64_t per_ks) {
+  return cat(per_ks / 1000, '.', per_ks / 100 % 10, per_ks / 10 % 10, per_ks % 10);
+}
+
 // Writes the members that are present only if the topic needs attention.
 void write_risks(json::Writer& w, const findings::QueueFacts& risks) {
   if (risks.partitions_at_ack_limit > 0)
     w.member("partitions_at_ack_limit", risks.partitions_at_ack_limit);
   if (!risks.dead_letter_link.empty()) w.member("dead_letter_link", risks.dead_letter_link);
   if (!risks.parent_link.empty()) w.member("parent_link", risks.parent_link);
+  if (risks.paused) w.member("paused", true);
   if (risks.overdue) w.member("overdue", true);
   if (risks.expires_s != 0) w.member("expires_at", risks.expires_s);
 }
@@ -62,6 +83,9 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
         .member("delayed", backlog.delayed)
         .member("exhausted", backlog.exhausted)
         .member("complete", backlog.partitions_unavailable == 0);
+    w.key("produced_per_second").raw(format_rate(backlog.produced_per_ks));
+    w.key("settled_per_second").raw(format_rate(backlog.settled_per_ks));
+    if (backlog.consumers) w.member("consumers", *backlog.consumers);
     write_risks(w, risks_of(state, rows[i]->topic, backlog, now));
     w.end_object();
   }
@@ -79,15 +103,19 @@ Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context,
                                                             security::Caller caller) {
   constexpr std::size_t kPageTopics = 1000;
   std::vector<findings::QueueFacts> all;
+  const std::set<Incarnation> dead_letters = dead_letter_topics(*context.broker.view());
   for (std::string after; context.options.backlogs != nullptr;) {
     const metastore::ViewPtr view = context.broker.view();
     const auto rows = view->topics.after(after, kPageTopics);
     if (rows.empty()) break;
     const messages::BacklogSummary summary = co_await context.options.backlogs->summarize(rows);
     for (std::size_t i = 0; i < rows.size(); ++i) {
-      if (may_read(context.options, caller, rows[i]->topic))
-        all.push_back(
-            risks_of(*view, rows[i]->topic, summary.topics[i], context.env.clock.wall_millis()));
+      const Topic& topic = rows[i]->topic;
+      if (!may_read(context.options, caller, topic)) continue;
+      all.push_back(risks_of(*view, topic, summary.topics[i], context.env.clock.wall_millis()));
+      all.back().unattended = summary.has_all_consumers &&
+                              is_unattended(topic, summary.topics[i]) &&
+                              !dead_letters.contains(topic.incarnation);
     }
     after = rows.back()->topic.name;
   }

@@ -44,14 +44,15 @@ void write_backoff_fields(json::Writer& w, const Topic& topic) {
   if (topic.redelivery_backoff_max_ms != 0) {
     w.member("redelivery_backoff_max_ms", topic.redelivery_backoff_max_ms);
   }
-  const std::int64_t wait_ms = longest_backoff_wait(topic);
-  if (topic.retention_ms == 0 || wait_ms < topic.retention_ms) return;
-  w.key("warnings").begin_array();
-  w.value(cat("a failing message can wait ", format_duration(std::chrono::milliseconds(wait_ms)),
-              " in backoffs, but retention deletes it after ",
-              format_duration(std::chrono::milliseconds(topic.retention_ms)),
-              ", without a retry or a dead letter: raise the retention, or shorten the backoff"));
-  w.end_array();
+}
+
+std::string backoff_warning(const Topic& topic) {
+  const std::int64_t wait_ms = topic.redelivery_backoff_ms != 0 ? longest_backoff_wait(topic) : 0;
+  if (topic.retention_ms == 0 || wait_ms < topic.retention_ms) return {};
+  return cat("a failing message can wait ", format_duration(std::chrono::milliseconds(wait_ms)),
+             " in backoffs, but retention deletes it after ",
+             format_duration(std::chrono::milliseconds(topic.retention_ms)),
+             ", without a retry or a dead letter: raise the retention, or shorten the backoff");
 }
 
 }  // namespace
@@ -124,8 +125,14 @@ Task<std::optional<http::Response>> refuse_retries(Context& context, const Call&
       context, patch.shapes_backoff() ? kQueueFeatureLevel : kClientsFeatureLevel);
 }
 
-void write_retry_fields(json::Writer& w, const Topic& topic) {
+void write_retry_fields(json::Writer& w, const Topic& topic, std::string_view warning) {
   if (topic.redelivery_backoff_ms != 0) write_backoff_fields(w, topic);
+  if (const std::string own = backoff_warning(topic); !own.empty() || !warning.empty()) {
+    w.key("warnings").begin_array();
+    if (!own.empty()) w.value(own);
+    if (!warning.empty()) w.value(warning);
+    w.end_array();
+  }
   if (topic.max_deliveries == 0) return;
   w.member("max_deliveries", topic.max_deliveries)
       .member("dead_letter_topic", topic.dead_letter_topic);

@@ -42,6 +42,7 @@ Task<std::optional<http::Response>> refuse_retries(Context& context, const Call&
 
 // Adds the settings that are turned on to an open topic object, and a warning if retention would
 // delete a message before its retries have ended.
-void write_retry_fields(json::Writer& w, const Topic& topic);
+// A `warning` that is not empty is added to those about the backoff.
+void write_retry_fields(json::Writer& w, const Topic& topic, std::string_view warning = {});
 
 }  // namespace narad::api

@@ -24,7 +24,7 @@ Result<void> refuse_other_delay_field(json::Value body, std::string_view other,
                        "\"; this request calls the delay \"", own, "\""));
 }
 
-void write_fields(json::Writer& w, const Topic& t) {
+void write_fields(json::Writer& w, const Topic& t, std::string_view warning = {}) {
   w.member("name", t.name)
       .member("id", to_hex16(t.incarnation.value()))
       .member("partitions", t.partitions)
@@ -34,7 +34,7 @@ void write_fields(json::Writer& w, const Topic& t) {
       .member("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition)
       .member("created_at", t.created_at_s);
   if (t.tiered()) w.member("local_retention_ms", t.local_retention_ms);
-  write_retry_fields(w, t);
+  write_retry_fields(w, t, warning);
   if (t.replicated()) {
     w.member("replication_factor", t.replication_factor).member("min_in_sync", t.min_in_sync);
     if (t.pending_min_in_sync != 0) w.member("pending_min_in_sync", t.pending_min_in_sync);
@@ -55,6 +55,7 @@ void write_fields(json::Writer& w, const Topic& t) {
   }
   if (t.fanout_delay_ms != 0) w.member("fanout_delay_ms", t.fanout_delay_ms);
   if (t.replica) w.member("replica", true);
+  if (t.paused) w.member("paused", true);
 }
 
 const ChildLag* find_lag(const std::vector<ChildLag>& lags, const std::string& child) {
@@ -196,10 +197,10 @@ std::vector<const metastore::TopicRow*> copies_of(const metastore::State& state,
   return copies;
 }
 
-std::string topic_body(const Topic& topic) {
+std::string topic_body(const Topic& topic, std::string_view warning) {
   json::Writer w;
   w.begin_object();
-  write_fields(w, topic);
+  write_fields(w, topic, warning);
   w.end_object();
   return take_line(w);
 }
@@ -282,6 +283,7 @@ Result<NewTopic> read_create(std::string body, bool contract_3) {
       .field("replica", out.replica)
       .field("replication_factor", out.replication_factor)
       .field("min_in_sync", out.min_in_sync)
+      .field("paused", out.paused)
       .field("owner", owner_ignored);
   read_retry_fields(d, out.retries);
   NARAD_TRY(d.finish());
@@ -303,6 +305,7 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
   }
   spec.name = std::move(body.name);
   spec.schema = std::move(body.schema);
+  spec.paused = body.paused;
   spec.partitions = static_cast<std::uint32_t>(body.partitions);
   // For a child, 0 stands for the parent's count.
   if (spec.partitions == 0 && link.parent.empty()) spec.partitions = options.default_partitions;
@@ -350,7 +353,7 @@ bool TopicChange::has_settings() const {
   return settings.retention_ms || settings.local_retention_ms || settings.visibility_timeout_ms ||
          settings.max_in_flight_per_partition || settings.max_acked_ahead_per_partition ||
          !settings.retries.empty() || settings.min_in_sync || settings.replication_factor ||
-         settings.owner;
+         settings.owner || settings.paused;
 }
 
 Result<TopicChange> parse_change(std::string body, const Options& options, bool contract_3) {
@@ -371,6 +374,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
       .field("replication_factor", factor)
       .field("min_in_sync", min_in_sync)
       .field("owner", change.settings.owner)
+      .field("paused", change.settings.paused)
       .raw("schema", change.schema)
       .field("schema_base_version", change.schema_base_version);
   read_retry_fields(d, retries);
@@ -411,7 +415,8 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
         "nothing to change: give partitions, retention_ms, local_retention_ms, "
         "visibility_timeout_ms, "
         "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
-        "max_deliveries, dead_letter_topic, replication_factor, min_in_sync, owner or schema");
+        "max_deliveries, dead_letter_topic, replication_factor, min_in_sync, owner, paused or "
+        "schema");
   }
   return change;
 }

@@ -16,7 +16,7 @@ namespace narad::api {
 inline constexpr std::size_t kNewNameBytesMax = 200;
 
 // Returns the topic object, `{"name":…}`.
-std::string topic_body(const Topic& topic);
+std::string topic_body(const Topic& topic, std::string_view warning = {});
 // Returns the topic object with its schema and `partition_stats` added, and with `partial` if an
 // owner did not report. If the topic has replicas or is one, each partition also lists its copies,
 // with their lag from `lags` where that is known.
@@ -44,6 +44,7 @@ struct NewTopic {
   RetryFields retries;
   std::int64_t replication_factor = 0, min_in_sync = 0;
   std::optional<std::int64_t> local_retention_ms;  // not set: none, or the parent's for a replica
+  bool paused = false;
 };
 // A `retention_ms` of 0 selects the default under contract 2, and means for ever under contract 3.
 Result<NewTopic> read_create(std::string body, bool contract_3);

@@ -8,6 +8,7 @@
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/api/topics/schema_routes.h"
 #include "internal/frontend/api/topics/topic_json.h"
+#include "internal/messages/interface/queues.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
 
@@ -60,13 +61,51 @@ struct Inherited {
   }
 };
 
-// Returns the feature level that a change of the owner, the tiering or the replication needs, or 0.
+// Returns the feature level that a pause or a change of the owner, the tiering or the replication
+// needs, or 0.
 std::uint64_t level_for_change(const metastore::TopicPatch& patch, const Topic& old) {
+  if (patch.paused == true) return kOneMessageFeatureLevel;
   if (patch.owner) return kFairQueueFeatureLevel;
   if (patch.local_retention_ms > 0) return kTieringFeatureLevel;
   const bool moves_replicas =
       patch.replication_factor && (*patch.replication_factor > 1 || old.replicated());
   return moves_replicas ? kReplicaMovesFeatureLevel : 0;
+}
+
+std::uint64_t level_for_new(const metastore::TopicSpec& spec) {
+  if (spec.paused) return kOneMessageFeatureLevel;
+  if (spec.local_retention_ms > 0) return kTieringFeatureLevel;
+  return spec.replication_factor > 1 ? kReplicationFeatureLevel : 0;
+}
+
+// Returns a warning if the change lowers the retention below what the waiting messages need.
+Task<std::string> retention_warning(Context& context, metastore::TopicRowPtr old,
+                                    std::optional<std::int64_t> retention_ms) {
+  const std::chrono::milliseconds wanted(retention_ms.value_or(0));
+  const std::int64_t old_ms = old->topic.retention_ms;
+  if (wanted.count() == 0 || (old_ms != 0 && wanted.count() >= old_ms) ||
+      context.options.queues == nullptr ||
+      context.broker.view()->feature_level < kOneMessageFeatureLevel)
+    co_return std::string();
+  const std::chrono::milliseconds needed = co_await context.options.queues->retention_needed(old);
+  if (needed < wanted) co_return std::string();
+  co_return cat("waiting messages may need a retention of up to ",
+                format_duration(std::chrono::ceil<std::chrono::minutes>(needed)),
+                " to last until they are due, and are now deleted after ", format_duration(wanted),
+                ", undelivered: raise the retention again, or reschedule them");
+}
+
+// Applies the settings of a change, and returns a warning or an empty string.
+Task<Result<std::string>> change_settings(Context& context, const Call& call,
+                                          metastore::TopicRowPtr old, metastore::TopicPatch patch) {
+  const std::string& name = old->topic.name;
+  const std::optional<bool> paused = patch.paused;
+  if (paused) call.target = cat(name, *paused ? " (pause)" : " (resume)");
+  std::string warning = co_await retention_warning(context, old, patch.retention_ms);
+  NARAD_CO_TRY(co_await context.broker.alter_topic(name, std::move(patch)));
+  // After the response, no node that has confirmed the pause grants a lease.
+  if (paused) (void)co_await context.admin.await_members();
+  co_return warning;
 }
 
 // Returns a JSON body, where fail() would return plain text for an owner that is down.
@@ -118,9 +157,7 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   if (auto refusal = co_await refuse_retries(context, call, settings.name, settings.retries)) {
     co_return std::move(*refusal);
   }
-  if (const bool tiered = settings.local_retention_ms > 0;
-      tiered || settings.replication_factor > 1) {
-    const std::uint64_t level = tiered ? kTieringFeatureLevel : kReplicationFeatureLevel;
+  if (const std::uint64_t level = level_for_new(settings); level != 0) {
     auto refusal = co_await refuse_below_level(context, level);
     if (refusal) co_return std::move(*refusal);
   }
@@ -215,7 +252,7 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   }
   const metastore::ViewPtr before = context.broker.view();
   if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
-  const metastore::TopicRow* old = before->topics.find(name);
+  const metastore::TopicRowPtr old = before->topics.get(name);
   if (old == nullptr) co_return topic_not_found_response();
   const std::uint32_t factor =
       change.settings.replication_factor.value_or(old->topic.replication_factor);
@@ -239,10 +276,10 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
     if (refusal) co_return std::move(*refusal);
   }
   // The steps are applied in order. If one is refused, the earlier ones stay applied.
-  if (change.has_settings()) {
-    auto altered = co_await context.broker.alter_topic(name, change.settings);
-    if (!altered) co_return fail_write(context, call, "alter topic", altered.error());
-  }
+  Result<std::string> warning = std::string();
+  if (change.has_settings())
+    warning = co_await change_settings(context, call, old, change.settings);
+  if (!warning) co_return fail_write(context, call, "alter topic", warning.error());
   if (change.growth.partitions) {
     auto altered = co_await context.broker.alter_topic(name, change.growth);
     if (!altered) {
@@ -260,7 +297,7 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRow* row = view->topics.find(name);
   if (row == nullptr) co_return topic_not_found_response();
-  co_return http::json_response(200, topic_body(row->topic));
+  co_return http::json_response(200, topic_body(row->topic, warning.value()));
 }
 
 Task<http::Response> delete_topic(Context& context, http::Request request) {

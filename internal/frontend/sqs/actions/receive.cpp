@@ -1,4 +1,5 @@
 // ReceiveMessage.
+#include "internal/frontend/api/queues/consumers.h"
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/limits.h"
 #include "internal/frontend/sqs/message_format.h"
@@ -93,6 +94,9 @@ Task<Reply> receive_message(Call& call) {
   co_await await_recent_sends(call);
   DeliveryLimits limits = 0;
   receive.consume.limits = &limits;
+  messages::Poller who = api::poller_of(call.request, security::name_of(call.caller()));
+  who.uses_sqs = true;
+  messages::Consumers::Poll poll(context.options.consumers, call.topic().incarnation, who);
   NARAD_CO_TRY(const LeasedMessages messages, co_await lease_messages(call, receive.consume));
   if (messages.empty())
     co_return reply_without_messages(call.topic(), receive.consume.wait, limits);
@@ -110,6 +114,7 @@ Task<Reply> receive_message(Call& call) {
     co_return too_many_responses();
   }
   call.charge = std::move(response.charge);
+  poll.delivered(messages.size());
   if (receive.stays_visible) {
     const Settlement at_once(SettleMode::nack, std::chrono::milliseconds(0));
     co_await give_back(call, messages, at_once);

@@ -44,6 +44,7 @@ class FaultTracker {
   struct Others {  // the other live members
     std::size_t healthy = 0;
     std::size_t stale = 0;
+    std::size_t failing = 0;
   };
   explicit FaultTracker(std::string published) : fault_(std::move(published)) {}
 

@@ -46,6 +46,8 @@ std::string name_before(Offset base);
 std::string marker_key(std::uint64_t store_id);
 // The object that the cluster keeps fresh (pulse.h).
 std::string writer_key(std::uint64_t store_id);
+// A node writes this object to learn whether it can. Nothing reads it.
+std::string probe_key(std::uint64_t store_id);
 // The names of a topic's manifest and of a partition's consumer position, after their prefixes.
 inline constexpr std::string_view kManifestName = "manifest.ndjson";
 inline constexpr std::string_view kPositionName = "position.json";

@@ -1,0 +1,88 @@
+#include "internal/messages/backlog/consumer_queries.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "internal/core/wire/broker_messages.h"
+#include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/text.h"
+
+namespace narad::backlog {
+namespace {
+
+constexpr Nanos kConsumersDeadline = std::chrono::milliseconds(1500);
+
+auto identity_of(const SeenConsumer& c) { return std::tie(c.user, c.client, c.address); }
+
+// A consumer behind a load balancer is seen by several nodes.
+std::vector<SeenConsumer> merge_sightings(std::vector<SeenConsumer> all) {
+  std::ranges::sort(all, {}, identity_of);
+  std::vector<SeenConsumer> merged;
+  for (SeenConsumer& next : all) {
+    if (merged.empty() || identity_of(merged.back()) != identity_of(next)) {
+      merged.push_back(std::move(next));
+      continue;
+    }
+    merged.back().idle_ms = std::min(merged.back().idle_ms, next.idle_ms);
+    merged.back().waiting_polls += next.waiting_polls;
+    merged.back().deliveries += next.deliveries;
+  }
+  return merged;
+}
+
+}  // namespace
+
+Task<messages::ConsumerList> ConsumerQueries::list(Incarnation topic) {
+  std::map<std::string, ConcurrentTasks::Slot<Result<wire::ConsumerReport>>> reports{
+      {node_id_, nullptr}};
+  metastore_.view()->members.for_each([&](const auto& member) { reports[member->id]; });
+  ConcurrentTasks calls(env_);
+  for (auto& [node, answer] : reports) answer = calls.add(ask(node, topic));
+  co_await calls.run();
+  messages::ConsumerList out;
+  for (const auto& [node, slot] : reports) {
+    Result<wire::ConsumerReport>& answer = slot->value();
+    if (!answer) {
+      out.unavailable_nodes[node] = answer.error().text();
+      continue;
+    }
+    out.truncated = out.truncated || answer.value().truncated;
+    std::ranges::move(answer.value().consumers, std::back_inserter(out.consumers));
+  }
+  out.consumers = merge_sightings(std::move(out.consumers));
+  out.truncated = out.truncated || out.consumers.size() > kConsumersListedMax;
+  out.consumers.resize(std::min(out.consumers.size(), kConsumersListedMax));
+  co_return out;
+}
+
+Task<Result<wire::ConsumerReport>> ConsumerQueries::ask(std::string node, Incarnation topic) {
+  if (node == node_id_) co_return report(topic);
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::Member* member = view->members.find(node);
+  if (peers_ == nullptr || member == nullptr || member->status != metastore::MemberStatus::alive)
+    co_return Error(Errc::unavailable, "the node is dead");
+  peer::Call request(http::Method::post, "/peer/v1/consumers", to_hex16(topic.value()));
+  NARAD_CO_TRY(const http::Response response,
+               co_await peers_->call(std::move(node), peer::Lane::control, std::move(request),
+                                     kConsumersDeadline));
+  if (response.status != 200) co_return wire::decode_error(response.body);
+  co_return wire::decode_consumer_report(response.body);
+}
+
+void ConsumerQueries::add_route(peer::Server& server) {
+  server.route("POST /peer/v1/consumers", peer::Lane::control,
+               [this](peer::Sender, http::Request r) { return serve(std::move(r)); });
+}
+
+Task<http::Response> ConsumerQueries::serve(http::Request request) const {
+  const std::optional<std::uint64_t> topic = parse_hex16(request.body);
+  if (!topic) co_return http::error_response(400, "the body is not the id of a topic");
+  co_return http::json_response(200, wire::encode(report(Incarnation(*topic))));
+}
+
+wire::ConsumerReport ConsumerQueries::report(Incarnation topic) const {
+  const Nanos now = env_.clock.mono();
+  return {table_.of(now, topic), table_.is_incomplete(now, topic)};
+}
+
+}  // namespace narad::backlog

@@ -1,0 +1,217 @@
+// The part of Service that finds messages by their ids, and deletes or reschedules them. A search
+// goes through the topic as a message does: first the WALs, and then the partitions.
+#include <map>
+#include <set>
+
+#include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/remote_owners.h"
+#include "internal/messages/queue_admin/service.h"
+#include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/words.h"
+
+namespace narad::queue_admin {
+namespace {
+
+constexpr std::chrono::milliseconds kSearchWalWait = std::chrono::seconds(2);
+constexpr Nanos kSearchTimeMax = std::chrono::seconds(10);
+constexpr Nanos kChangeRetryTimeout = std::chrono::seconds(5);
+constexpr std::size_t kFoundMax = 100'000;
+
+Error unknown_message(const Topic& topic) {
+  std::string text = "message not found: it is unknown, settled or expired";
+  if (!topic.parent.empty()) text += cat(", or has not been copied from ", topic.parent, " yet");
+  return Error(Errc::not_found, std::move(text));
+}
+
+// Returns the reason not to reschedule the record.
+Result<void> check_reschedule(const Topic& topic, const PeekedRecord& found, UnixMillis due) {
+  if (found.state == MessageState::leased) return message_is_leased();
+  if (found.state == MessageState::exhausted) return message_is_exhausted();
+  if (topic.retention_ms == 0 || due.minus(found.record.commit_time) < topic.retention_ms)
+    return ok();
+  return bad_input(cat("retention deletes the message at ",
+                       format_rfc3339(found.record.commit_time.plus(topic.retention_ms)),
+                       ", before it would be due: shorten the delay, or raise retention_ms"));
+}
+
+}  // namespace
+
+struct Service::Located {
+  std::map<PartitionId, std::vector<PeekedRecord>> records;  // none of the lists is empty
+  std::size_t count = 0;
+  std::map<PartitionId, std::string> unsearched;  // with the reason
+  std::vector<std::string> doubts;                // about the WALs and the metadata
+
+  // Returns the first reason why the topic may have more, or an empty string.
+  std::string obstacle() const {
+    if (unsearched.empty()) return doubts.empty() ? "" : doubts.front();
+    const auto& [partition, why] = *unsearched.begin();
+    return cat("partition ", partition, " was not searched to its end (", why, ")");
+  }
+};
+
+Task<Result<PeekPage>> Service::search_at_owner(const Topic& topic, PartitionId partition,
+                                                IdSearch search) {
+  NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
+  if (!row.used && !row.remote.active()) co_return PeekPage();
+  NARAD_CO_TRY(check_reachable(row.owner_node));
+  wire::SearchCall call{{topic.name, partition}, topic.incarnation, std::move(search)};
+  if (row.owner_node == node_id_) co_return co_await uses_.local.search(std::move(call));
+  co_return co_await uses_.remote->search(row.owner_node, std::move(call));
+}
+
+Task<bool> Service::search_partition(const Topic& topic, PartitionId partition, IdSearch search,
+                                     Deadline until, Located& out) {
+  const bool only_first = search.records_max == 1;
+  while (!(only_first && out.count > 0)) {
+    Result<PeekPage> page = co_await search_at_owner(topic, partition, search);
+    if (!page && co_await may_retry(page.error(), until)) continue;
+    if (!page) {
+      out.unsearched[partition] = page.error().text();
+      co_return false;
+    }
+    out.count += page.value().records.size();
+    for (PeekedRecord& found : page.value().records)
+      out.records[partition].push_back(std::move(found));
+    if (!page.value().next) break;
+    search.from = *page.value().next;
+    if (until.passed(env_) || out.count >= kFoundMax) {
+      out.unsearched[partition] =
+          cat("a search ends after ", format_duration(kSearchTimeMax), " or ", kFoundMax,
+              " copies; giving the partition and the offset spares it");
+      co_return false;
+    }
+  }
+  co_return true;
+}
+
+Task<Service::Located> Service::search_topic(const Topic& topic, std::optional<PartitionId> only,
+                                             IdSearch search) {
+  const metastore::TopicRowPtr now = uses_.metastore.view()->topics.get(topic.name);
+  const std::uint32_t partitions = std::max(topic.partitions, now ? now->topic.partitions : 0);
+  const Deadline until = Deadline::after(env_, kSearchTimeMax);
+  Located out;
+  ConcurrentTasks calls(env_);
+  for (PartitionId p(0); p.value() < partitions; p = p.next()) {
+    if (p == only.value_or(p)) calls.add(search_partition(topic, p, search, until, out));
+  }
+  co_await calls.run();
+  co_return out;
+}
+
+Task<Service::Located> Service::search_accepted(const Topic& topic, std::optional<PartitionId> only,
+                                                IdSearch search) {
+  // This node must know every member, and afterwards every partition that has got a message.
+  Result<void> current = co_await uses_.broker.catch_up();
+  messages::PurgeReport wals = co_await empty_wals(topic, kSearchWalWait);
+  if (current) current = co_await uses_.broker.catch_up();
+  Located out = co_await search_topic(topic, only, std::move(search));
+  out.doubts = std::move(wals.obstacles);
+  if (!current) out.doubts.push_back(current.error().text());
+  co_return out;
+}
+
+Task<Result<Service::Located>> Service::locate(const Topic& topic, messages::MessageName name,
+                                               bool only_first) {
+  IdSearch search{{name.id}};
+  search.with_content = only_first;
+  if (only_first) search.records_max = 1;
+  Located found;
+  if (name.partition || only_first) {
+    IdSearch narrow = search;
+    narrow.from = name.offset.value_or(search.from);
+    narrow.end = name.offset ? name.offset->next() : search.end;
+    // Without an offset, further copies may be on their way to the partition.
+    auto searching = name.offset || only_first ? search_topic(topic, name.partition, narrow)
+                                               : search_accepted(topic, name.partition, narrow);
+    found = co_await std::move(searching);
+  }
+  // A message can be rerouted from the partition that its producer was told.
+  if (found.count == 0) found = co_await search_accepted(topic, std::nullopt, search);
+  if (found.count > 0) co_return found;
+  NARAD_CO_TRY(assignment(topic, PartitionId(0)));
+  if (found.obstacle().empty()) co_return unknown_message(topic);
+  co_return Error(
+      Errc::unavailable,
+      cat("the message was not found, but may exist: ", found.obstacle(), "; try again later"));
+}
+
+Task<Result<messages::PlacedRecord>> Service::find(metastore::TopicRowPtr topic,
+                                                   messages::MessageName name) {
+  NARAD_CO_TRY(Located found, co_await locate(topic->topic, name, true));
+  auto& [partition, records] = *found.records.begin();
+  co_return messages::PlacedRecord(partition, std::move(records.front()));
+}
+
+Task<Result<std::uint64_t>> Service::change_at_owner(wire::ChangeCall call, const Topic& topic) {
+  for (const Deadline until = Deadline::after(env_, kChangeRetryTimeout);;) {
+    NARAD_CO_TRY(const Assignment row, assignment(topic, call.partition.partition));
+    NARAD_CO_TRY(check_reachable(row.owner_node));
+    auto asking = row.owner_node == node_id_ ? uses_.local.change(call)
+                                             : uses_.remote->change(row.owner_node, call);
+    Result<std::uint64_t> changed = co_await std::move(asking);
+    if (changed || !co_await may_retry(changed.error(), until)) co_return changed;
+  }
+}
+
+Task<Result<void>> Service::change(metastore::TopicRowPtr row, messages::MessageName name,
+                                   std::optional<std::chrono::milliseconds> delay) {
+  const Topic& topic = row->topic;
+  NARAD_CO_TRY(const Located found, co_await locate(topic, name, false));
+  std::vector<wire::ChangeCall> calls;
+  const UnixMillis now = env_.clock.wall_millis();
+  for (const auto& [partition, records] : found.records) {
+    for (std::size_t i = 0; i < records.size(); ++i) {
+      if (delay) {
+        NARAD_CO_TRY(check_reschedule(topic, records[i], now.plus(delay->count())));
+      }
+      if (i % kSearchIdsMax == 0)
+        calls.push_back({{topic.name, partition}, topic.incarnation, {name.id, {}, delay}});
+      calls.back().change.offsets.push_back(records[i].record.offset);
+    }
+  }
+  std::uint64_t changed = 0;
+  for (const wire::ChangeCall& call : calls) {
+    const Result<std::uint64_t> done = co_await change_at_owner(call, topic);
+    if (!done && done.error().code() == Errc::conflict) co_return done.error();
+    if (!done) {
+      co_return Error(Errc::unknown_outcome,
+                      cat("partition ", call.partition.partition, " has not confirmed the change (",
+                          done.error().text(), "): repeat the request"));
+    }
+    changed += done.value();
+  }
+  if (!found.unsearched.empty()) {
+    co_return Error(
+        Errc::unknown_outcome,
+        cat(counted(changed, "copy", "copies"), " of the message ", changed == 1 ? "was" : "were",
+            delay ? " rescheduled" : " deleted", ", but there may be another: ", found.obstacle(),
+            "; repeat the request later"));
+  }
+  if (delay && changed == 0) co_return unknown_message(topic);
+  co_return ok();
+}
+
+Task<Result<void>> Service::cover_ids(const Topic& topic, std::vector<MessageId> ids,
+                                      RedriveOrder& order) {
+  std::set<MessageId> missing(ids.begin(), ids.end());
+  for (const MessageId& id : missing) order.ids.push_back(to_string(id));
+  IdSearch search{std::move(ids)};
+  const Located found = co_await search_accepted(topic, std::nullopt, std::move(search));
+  order.total = found.count;
+  for (const auto& [partition, records] : found.records) {
+    order.ends.resize(partition.value());
+    order.ends.push_back(records.back().record.offset.next());
+    for (const PeekedRecord& each : records) missing.erase(each.record.id);
+  }
+  for (const auto& [partition, why] : found.unsearched)
+    order.unavailable.push_back(partition.value());
+  for (const MessageId& id : missing) order.missing_ids.push_back(to_string(id));
+  // Dead letters do not pass through a WAL, so a node that is down leaves no doubt by itself.
+  if (missing.empty() || found.unsearched.empty()) co_return ok();
+  co_return Error(Errc::unavailable, cat("message ", order.missing_ids.front(),
+                                         " was not found, but may exist: ", found.obstacle(),
+                                         "; nothing was moved, so try again later"));
+}
+
+}  // namespace narad::queue_admin

@@ -1,0 +1,132 @@
+// The part of Delivery that finds records by their ids, and deletes or reschedules them.
+#include "internal/storage/delivery/delivery_state.h"
+
+namespace narad::delivery {
+namespace {
+
+constexpr Nanos kSearchTime = std::chrono::seconds(1);
+// How often a search looks for records that are on their way from the object store.
+constexpr Nanos kSearchFetchPoll = std::chrono::milliseconds(5);
+
+bool is_full(const PeekPage& page, const IdSearch& search) {
+  std::uint64_t bytes = 0;
+  for (const PeekedRecord& found : page.records) bytes += found.record.bytes();
+  return page.records.size() >= search.records_max || bytes >= search.bytes_max;
+}
+
+Error refusal_of(RescheduleStatus status) {
+  if (status == RescheduleStatus::leased) return message_is_leased();
+  if (status == RescheduleStatus::exhausted) return message_is_exhausted();
+  return Error(Errc::unavailable,
+               cat(kDelayedMessagesMax,
+                   " messages of the partition wait or were rescheduled, which is the limit"));
+}
+
+}  // namespace
+
+void Delivery::note_committed(OffsetRun records, const IdSummary& ids) {
+  Impl& me = *impl_;
+  me.ids.forget_below(std::max(me.table.frontier(), me.source->bounds().oldest));
+  me.ids.add(records, ids);
+}
+
+Task<Result<PeekPage>> Delivery::search(IdSearch search, Turns& turns) {
+  auto self = shared_from_this();
+  Impl& me = *impl_;
+  const Deadline until = Deadline::after(me.env, kSearchTime);
+  const IdIndex::Wanted wanted(search.ids);
+  std::ranges::sort(search.ids);
+  search.end = std::min(search.end, me.source->bounds().hwm);
+  PeekPage page;
+  for (Offset at = search.from;;) {
+    at = me.table.next_unsettled(std::max(at, me.source->bounds().oldest));
+    const OffsetRun run = me.ids.next_to_read(at, wanted);
+    if (run.begin >= search.end) co_return page;
+    if (std::exchange(at, run.begin) != run.begin) continue;
+    if (until.passed(me.env) || is_full(page, search)) {
+      page.next = at;
+      co_return page;
+    }
+    // No turn is held while the object store is asked.
+    if (const Result<void> fetched = me.source->prefetch(at); !fetched) {
+      if (fetched.error().code() != Errc::busy) co_return fetched.error();
+      co_await sleep_for(me.env, kSearchFetchPoll);
+      continue;
+    }
+    const std::uint64_t count =
+        std::min<std::uint64_t>(std::min(run.end, search.end).minus(at), kIdRangeRecords);
+    const Mutex::Guard turn = co_await turns.take();
+    auto read = co_await me.source->read(at, static_cast<std::uint32_t>(count), kIdRangeBytes);
+    if (!read && read.error().code() == Errc::gone && me.source->bounds().oldest > at) continue;
+    if (!read) co_return read.error().with_context(cat("reading ", to_string(me.config.partition)));
+    if (read.value().next <= at) co_return Error(Errc::internal, "a search made no progress");
+    at = me.take_matches(at, std::move(read).value(), search, page);
+    // A read from memory does not suspend.
+    co_await yield(me.env);
+  }
+}
+
+Offset Delivery::Impl::take_matches(Offset from, ReadBatch batch, const IdSearch& search,
+                                    PeekPage& page) {
+  const Nanos at = now();
+  table.expire(at);
+  IdSummary summary;
+  for (StoredRecord& record : batch.records) {
+    summary.add(record.id, record.bytes());
+    record.id = record.id_at(Incarnation(config.identity), config.partition.partition);
+    if (!std::ranges::binary_search(search.ids, record.id) || record.offset >= search.end ||
+        table.next_unsettled(record.offset) != record.offset)
+      continue;
+    if (is_full(page, search)) return record.offset;
+    PeekedRecord& found = page.records.emplace_back(table.describe(at, record.offset));
+    complete(found, std::move(record));
+    if (!search.with_content)
+      found.record = {found.record.offset, found.record.commit_time, {}, {}, found.record.id};
+  }
+  // Damaged records may yet be repaired.
+  if (batch.lost.empty()) ids.add({from, batch.next}, summary);
+  return batch.next;
+}
+
+Result<std::uint64_t> Delivery::change(const MessageChange& change) {
+  Impl& me = *impl_;
+  if (me.closing) return Error(Errc::unavailable, "the partition is closing; try again");
+  const Nanos now = me.now();
+  ++me.changes_made;
+  std::uint64_t changed = 0;
+  std::optional<Error> refusal;
+  for (const Offset offset : change.offsets) {
+    if (change.delay) {
+      const RescheduleStatus status = me.table.reschedule(now, offset, now + *change.delay);
+      if (status == RescheduleStatus::done) {
+        ++changed;
+      } else if (status != RescheduleStatus::settled) {
+        refusal = refusal_of(status);
+      }
+    } else if (me.table.discard(now, offset)) {
+      ++changed;
+      ++me.counters.discarded_total;
+      me.note_ack(offset);
+    }
+  }
+  me.offer_and_arm();
+  if (refusal) return *refusal;
+  return changed;
+}
+
+std::uint64_t Delivery::changes_made() const { return impl_->changes_made; }
+
+bool Delivery::has_unconfirmed_changes() const {
+  return impl_->changes_confirmed < impl_->changes_made;
+}
+
+void Delivery::confirm_changes(std::uint64_t made) {
+  impl_->changes_confirmed = std::max(impl_->changes_confirmed, made);
+}
+
+Nanos Delivery::longest_wait() {
+  const Nanos now = impl_->now();
+  return std::max(impl_->table.last_due().value_or(now), now) - now;
+}
+
+}  // namespace narad::delivery

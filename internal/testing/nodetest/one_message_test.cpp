@@ -1,0 +1,199 @@
+// Finding, deleting and rescheduling one message, pauses, and the list of consumers, on whole
+// nodes.
+#include "internal/testing/nodetest/queue_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+
+class OneMessage : public QueueTest {
+ protected:
+  Result<messages::PlacedRecord> find(messages::MessageName name, int node = 1) {
+    return c.on(node, queues(node).find(row_of(parent, node), name));
+  }
+  Result<void> remove(messages::MessageName name) {
+    return c.on(1, queues().change(row_of(parent), name, std::nullopt));
+  }
+  Result<void> reschedule(const MessagePtr& message, std::chrono::milliseconds delay) {
+    return c.on(1, queues().change(row_of(parent), {message->id}, delay));
+  }
+  void accept_copy(const MessagePtr& of, std::uint32_t partition, MessageId id) {
+    Message copy{of->incarnation,     of->topic, PartitionId(partition), "", of->accepted_at,
+                 std::string("copy"), id};
+    ASSERT_TRUE(c.on(1, c.broker(1).produce(std::make_shared<const Message>(std::move(copy)))));
+  }
+};
+
+TEST_F(OneMessage, DeletedStraightAfterItsAccept_IsNeverDeliveredEvenAfterAFailover) {
+  begin(3);
+  replicate();
+  const MessagePtr kept = accept(parent, 1);
+  const MessagePtr cancelled = accept(parent, 1);
+  ASSERT_TRUE(c.on(3, queues(3).change(row_of(parent), {cancelled->id}, std::nullopt)));
+  EXPECT_EQ(find({cancelled->id}).error().code(), Errc::not_found);
+  lose_owner();
+  const auto got = take(parent);
+  ASSERT_EQ(got.size(), 1u);
+  EXPECT_EQ(got[0].record.id, kept->id);
+  ASSERT_TRUE(remove({kept->id})) << "while a node is down, and the message is leased";
+  EXPECT_FALSE(is_already_acked(settle(parent, got[0], SettleMode::ack).error()));
+  EXPECT_EQ(progress(parent).backlog, 0u);
+}
+
+TEST_F(OneMessage, CopiesInSeveralPlaces_GoTogetherUnlessOneIsNamed) {
+  begin(3, 3);
+  const MessagePtr first = accept(parent, 1);
+  accept(parent, 3000);
+  for (const std::uint32_t partition : {0, 1, 2}) accept_copy(first, partition, first->id);
+  ASSERT_TRUE(remove({first->id, PartitionId(1)}));
+  EXPECT_EQ(find({first->id, PartitionId(2), Offset(0)}).value().first, PartitionId(2));
+  EXPECT_EQ(find({first->id, PartitionId(0), Offset(7)}).value().second.record.id, first->id)
+      << "a wrong place neither hides the message nor names another";
+  ASSERT_TRUE(remove({first->id}));
+  EXPECT_EQ(find({first->id}).error().code(), Errc::not_found);
+  EXPECT_EQ(progress(parent).backlog, 3000u);
+}
+
+TEST_F(OneMessage, IdsOfEveryKind_AreFoundBeforeAndAfterARestart) {
+  begin(3);
+  produce(1);
+  const MessageId derived =
+      peek(parent).messages.at(0).second.record.id_at(parent.incarnation, PartitionId(0));
+  const MessageId random = parse_message_id("7c9e6679-7425-40de-944b-e07fc1f90ae7").value();
+  const MessageId future = parse_message_id("ffffffff-0000-7000-8000-000000000001").value();
+  const MessagePtr early = accept(parent, 1500);
+  accept_copy(early, 0, random);
+  c.sim.run_for(1s);
+  accept(parent, 1500);
+  accept_copy(early, 0, future);
+  for (int round = 0; round < 3; ++round) {
+    for (const MessageId& id : {future, random, early->id, derived})
+      EXPECT_EQ(find({id}).value().second.record.id, id);
+    if (round == 0) restart(2, true);
+    c.sim.run_for(5s);
+  }
+}
+
+TEST_F(OneMessage, NodeOrPartitionIsAway_TheAnswerIsNeverNotFound) {
+  begin(3);
+  const MessagePtr sent = accept(parent, 1);
+  const MessageId unknown = MessageIdSource(9, 9).next(UnixMillis(1));
+  EXPECT_EQ(find({unknown}).error().code(), Errc::not_found);
+  restart(3, false, [&] {
+    EXPECT_THAT(find({unknown}).error().text(), HasSubstr("ingress WAL of node n3"));
+    EXPECT_TRUE(find({sent->id}));
+  });
+  restart(2, false, [&] {
+    EXPECT_THAT(find({sent->id}).error().text(), HasSubstr("partition 0"));
+    EXPECT_EQ(remove({sent->id}).error().code(), Errc::unavailable);
+  });
+}
+
+TEST_F(OneMessage, WalCannotDispatch_TheAnswerIsNeverNotFound) {
+  begin(1);
+  script.refuse = [](const TopicPartition&) { return true; };
+  const MessagePtr sent = accept(parent, 1);
+  EXPECT_EQ(remove({sent->id}).error().code(), Errc::unavailable);
+  script.refuse = nullptr;
+  c.sim.run_for(10s);
+  EXPECT_TRUE(remove({sent->id}));
+}
+
+TEST_F(OneMessage, NewDueTimes_SurviveACrashAMoveAndAFailover) {
+  begin(3);
+  const MessagePtr sooner = accept(parent, 1, delayed_by(std::chrono::days(300)));
+  const MessagePtr later = accept(parent, 1);
+  const MessagePtr far = accept(parent, 1);
+  ASSERT_TRUE(reschedule(later, 5min));
+  ASSERT_TRUE(reschedule(far, std::chrono::days(100)));
+  ASSERT_TRUE(reschedule(sooner, 0ms));
+  restart(2, false);
+  c.sim.run_for(40s);
+  ASSERT_TRUE(move_to(c, parent, 3));
+  replicate();
+  c.sim.run_for(2s);
+  lose_owner();
+  for (int delivery = 0; delivery < 2; ++delivery) {
+    const auto got = take(parent);
+    ASSERT_EQ(got.size(), 1u);
+    EXPECT_EQ(got[0].record.id, sooner->id);
+    EXPECT_EQ(reschedule(sooner, 1s).error().code(), Errc::conflict);
+    ASSERT_TRUE(settle(parent, got[0], delivery == 0 ? SettleMode::nack : SettleMode::ack));
+  }
+  EXPECT_GT(std::chrono::milliseconds(find({far->id}).value().second.wait_ms),
+            std::chrono::days(99));
+  c.sim.run_for(5min);
+  EXPECT_EQ(take(parent).at(0).record.id, later->id);
+  EXPECT_EQ(progress(parent).delayed, 1u);
+}
+
+TEST_F(OneMessage, OwnerIsLostRightAfterAReschedule_TheNewTimeHolds) {
+  begin(3);
+  replicate();
+  const MessagePtr sent = accept(parent, 1, delayed_by(1h));
+  ASSERT_TRUE(reschedule(sent, 0ms));
+  lose_owner();
+  EXPECT_EQ(take(parent).size(), 1u);
+}
+
+TEST_F(OneMessage, Retention_LimitsARescheduleAndIsComparedWithTheWaitingMessages) {
+  begin(3);
+  set(parent, &metastore::TopicPatch::retention_ms, 36'000'000);
+  EXPECT_EQ(c.on(1, queues().retention_needed(row_of(parent))), 0ms);
+  accept(parent, 1);
+  const MessagePtr sent = accept(parent, 1, delayed_by(2h));
+  EXPECT_EQ(
+      std::chrono::round<std::chrono::minutes>(c.on(1, queues().retention_needed(row_of(parent)))),
+      2h);
+  EXPECT_THAT(reschedule(sent, 10h).error().text(), HasSubstr("retention deletes the message"));
+  EXPECT_TRUE(reschedule(sent, 9h));
+}
+
+TEST_F(OneMessage, PausedTopic_TakesMessagesAndAcksAndWakesItsPollsWhenResumed) {
+  begin(3);
+  accept(parent, 1);
+  const api::LeasedMessage held = take(parent).at(0);
+  set(parent, &metastore::TopicPatch::paused, true);
+  accept(parent, 1);
+  EXPECT_TRUE(take(parent).empty());
+  EXPECT_EQ(limits, static_cast<DeliveryLimits>(DeliveryLimit::paused));
+  EXPECT_TRUE(settle(parent, held, SettleMode::ack));
+
+  api::ConsumeRequest poll{parent.name, parent.incarnation, std::nullopt, 1, 30s};
+  const auto waiting = std::make_shared<std::optional<Result<std::vector<api::LeasedMessage>>>>();
+  c.running(3).tasks.spawn("poll", keep(c.broker(3).consume(std::move(poll)), waiting));
+  c.sim.run_for(6s);
+  ASSERT_FALSE(waiting->has_value());
+  set(parent, &metastore::TopicPatch::paused, false);
+  ASSERT_TRUE(waiting->has_value());
+  EXPECT_EQ(waiting->value().value().size(), 1u);
+}
+
+TEST_F(OneMessage, Consumers_AreMergedOverTheNodesAndForgottenAfterFiveMinutes) {
+  begin(3);
+  const auto on = [&](int node) { return &c.running(node).node.consumers(); };
+  const auto list = [&] { return c.on(1, on(1)->list(parent.incarnation)); };
+  const auto counted = [&] {
+    return c.on(1, c.running(1).node.backlogs().summarize({row_of(parent)})).topics.at(0).consumers;
+  };
+  const messages::Poller worker{"ann", "mailer", "10.0.0.7"};
+  for (const int node : {2, 3})
+    messages::Consumers::Poll(on(node), parent.incarnation, worker).delivered(2);
+  {
+    const messages::Consumers::Poll waiting(on(3), parent.incarnation,
+                                            {"bob", "boto3", "10.0.0.8", true});
+    const std::vector<SeenConsumer> seen = list().consumers;
+    ASSERT_EQ(seen.size(), 2u);
+    EXPECT_EQ(seen[0].deliveries, 4u);
+    EXPECT_EQ(seen[1], (SeenConsumer{"bob", "boto3", "10.0.0.8", 0, 1, 0, true}));
+    EXPECT_EQ(counted(), 2u);
+    c.sim.run_for(301s);
+    EXPECT_EQ(counted(), 1u);
+  }
+  restart(3, false, [&] { EXPECT_TRUE(list().unavailable_nodes.contains("n3")); });
+}
+
+}  // namespace
+}  // namespace narad::node
