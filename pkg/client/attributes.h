@@ -40,7 +40,8 @@ struct Header {
 };
 inline constexpr std::size_t kMessageHeadersMax = 64;
 inline constexpr std::size_t kMessageHeadersBytesMax = 32 << 10;  // of all names and values
-inline constexpr std::chrono::milliseconds kDelayMax = std::chrono::days(7);
+// More than 7 days need feature level 12.
+inline constexpr std::chrono::milliseconds kDelayMax = std::chrono::days(365);
 
 // The message that a dead letter is a copy of.
 struct DeadLetter {

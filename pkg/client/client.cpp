@@ -30,7 +30,7 @@ constexpr std::size_t kLocationShownMax = 200;
 constexpr client::Success kMessageOrNone{200, 204};
 // Selects the responses of contract 3 for one request.
 constexpr const char* kClientHeader = "X-Narad-Client";
-constexpr const char* kClientName = "narad-cpp";
+constexpr const char* kDefaultClientName = "narad-cpp";
 constexpr std::string_view kBinaryBatch = "application/vnd.narad.batch";
 
 bool is_binary_batch(const http::Headers& headers) {
@@ -83,10 +83,16 @@ bool needs_base64(const client::BatchRecord& record) {
   return record.key.empty() || !is_utf8(record.key);
 }
 
+Result<void> check_delay_range(Nanos delay) {
+  if (delay >= Nanos(0) && delay <= client::kDelayMax) return ok();
+  return Error(Errc::invalid_argument, "the delay must be from 0 to 365 days");
+}
+
 // Checks what the batch formats cannot express.
 Result<void> check_attributes_of(const client::BatchRecord& record) {
-  if (record.delay < Nanos(0) || record.delay > client::kDelayMax) {
-    return Error(Errc::invalid_argument, "the delay must be from 0 to 7 days");
+  NARAD_TRY(check_delay_range(record.delay));
+  if (record.deliver_at && record.delay != Nanos(0)) {
+    return Error(Errc::invalid_argument, "give either a delay or deliver_at");
   }
   return client::check_message_headers(record.headers);
 }
@@ -99,8 +105,36 @@ Error explain_batch_refusal(Error error) {
       .with_reason(reasons::kPredatesAttributes);
 }
 
+// The server also names the line of a refused record of NDJSON, but the caller has written none.
+Error without_line_number(const Error& error) {
+  const std::optional<std::size_t> record = client::refused_record(error);
+  if (!record) return error;
+  const std::string line = cat("line ", *record, ": ");
+  std::string text = error.text();
+  text.erase(std::min(text.find(line), text.size()), line.size());
+  return error.with_text(std::move(text));
+}
+
+std::string message_target(std::string_view topic, const client::MessageId& id,
+                           const client::MessageLocation& location, std::string_view action = {}) {
+  std::string target = topic_target(topic, cat("/messages/", id.text(), action));
+  if (location.partition) target += cat("?partition=", *location.partition);
+  if (location.offset) target += cat(location.partition ? '&' : '?', "offset=", *location.offset);
+  return target;
+}
+
+// The 404 of a server that lacks the route must not read as "the message is gone".
+Error explain_missing_route(const Error& error) {
+  return error.has(reasons::kPredatesRoute) ? error.with_code(Errc::conflict) : error;
+}
+
+bool has_control_character(std::string_view text) {
+  return std::ranges::any_of(text, [](unsigned char c) { return c < 0x20 || c == 0x7f; });
+}
+
 http::ClientRequest consume_request(Method method, std::string_view topic,
-                                    const client::ConsumeOptions& options) {
+                                    const client::ConsumeOptions& options,
+                                    const std::string& client_name) {
   // The encoding applies if the response is JSON.
   std::string target = topic_target(topic, "/consume?encoding=base64");
   if (options.max > 1) target += cat("&max=", options.max);
@@ -109,8 +143,10 @@ http::ClientRequest consume_request(Method method, std::string_view topic,
   if (options.visibility != Nanos(0))
     target += cat("&visibility=", options.visibility.count(), "ns");
   http::ClientRequest request(method, std::move(target));
+  // The server lists a consumer by X-Narad-Client, or else by User-Agent, so both have the name.
+  request.headers.add("User-Agent", client_name);
   if (options.max > 1) {
-    request.headers.add(kClientHeader, kClientName);
+    request.headers.add(kClientHeader, client_name);
     request.headers.add("Accept", "application/vnd.narad.batch; version=2, application/json;q=0.5");
   }
   return request;
@@ -161,6 +197,11 @@ Client::Client(Env& env, std::string server, std::string user, std::string passw
                client::ClientOptions options)
     : env_(env), options_(options), http_(env, options.pool) {
   if (!user.empty()) authorization_ = http::basic_authorization(user, password);
+  if (options_.name.empty()) options_.name = kDefaultClientName;
+  if (has_control_character(options_.name)) {
+    bad_server_ = Error(Errc::invalid_argument, "the client's name has a control character");
+    return;
+  }
   auto url = client::parse_server_url(server);
   if (!url) {
     bad_server_ = url.error();
@@ -267,7 +308,7 @@ Task<Result<client::TopicInfo>> Client::topic(std::string name) {
 
 Task<Result<std::string>> Client::topic_json(std::string name) {
   http::ClientRequest request = request_of(Method::get, topic_target(name), {}, {});
-  request.headers.add(kClientHeader, kClientName);
+  request.headers.add(kClientHeader, options_.name);
   NARAD_CO_TRY(auto answer, co_await exchange(std::move(request), options_.timeout, kOk));
   co_return std::move(answer.body);
 }
@@ -282,6 +323,14 @@ Task<Result<client::TopicInfo>> Client::change_topic(std::string name, client::T
   NARAD_CO_TRY(auto answer, co_await call(kOk, Method::patch, topic_target(name), std::move(body),
                                           "application/json"));
   co_return client::decode_topic(std::move(answer.body));
+}
+
+Task<Result<client::TopicInfo>> Client::pause_topic(std::string name) {
+  return change_topic(std::move(name), {.paused = true});
+}
+
+Task<Result<client::TopicInfo>> Client::resume_topic(std::string name) {
+  return change_topic(std::move(name), {.paused = false});
 }
 
 Task<Result<void>> Client::delete_topic(std::string name) {
@@ -312,7 +361,8 @@ Task<Result<std::vector<client::ChildInfo>>> Client::children(std::string parent
 
 Task<Result<void>> Client::produce(std::string topic, std::string payload,
                                    client::ProduceOptions options) {
-  if (!options.headers.empty() || options.delay != Nanos(0) || !options.id.empty()) {
+  if (!options.headers.empty() || options.delay != Nanos(0) || !options.id.empty() ||
+      options.deliver_at) {
     co_return co_await produce_as_batch(std::move(topic), std::move(payload), std::move(options));
   }
   std::string target = topic_target(topic, "/produce");
@@ -337,7 +387,7 @@ Task<Result<void>> Client::produce_as_batch(std::string topic, std::string paylo
                                             client::ProduceOptions options) {
   std::vector<client::BatchRecord> records;
   records.push_back({std::move(options.key), std::move(payload), std::move(options.headers),
-                     options.delay, options.id});
+                     options.delay, options.id, options.deliver_at});
   NARAD_CO_TRY(check_attributes_of(records.front()));
   std::vector<client::MessageId> ids;
   const auto sent = co_await produce_batch(std::move(topic), std::move(records), options.partition,
@@ -370,6 +420,13 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
   }
   std::string target = topic_target(topic, "/produce:batch");
   if (partition) target += cat("?partition=", *partition);
+  if (!std::ranges::all_of(records, client::fits_binary_batch)) {
+    std::string lines = client::encode_text_batch(records, keys);
+    auto sent =
+        co_await call(kAccepted, Method::post, target, std::move(lines), "application/x-ndjson");
+    if (!sent) co_return without_line_number(sent.error());
+    co_return client::decode_accepted(std::move(sent.value().body), ids);
+  }
   if (keys == client::Keys::exact && std::ranges::any_of(records, needs_base64)) {
     std::string lines = client::encode_exact_batch(records);
     auto sent =
@@ -389,7 +446,7 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
 
 Task<Result<std::vector<client::Received>>> Client::consume(std::string topic,
                                                             client::ConsumeOptions options) {
-  http::ClientRequest request = consume_request(Method::get, topic, options);
+  http::ClientRequest request = consume_request(Method::get, topic, options, options_.name);
   http::ClientResponse head;
   auto answer =
       co_await exchange(std::move(request), options_.timeout + options.wait, kMessageOrNone, &head);
@@ -406,7 +463,7 @@ Task<client::Consumed> Client::ack_and_consume(std::string topic, std::vector<st
     co_return out;
   }
   if (!out.acks.empty() && consume_takes_acks_) {
-    http::ClientRequest request = consume_request(Method::post, topic, options);
+    http::ClientRequest request = consume_request(Method::post, topic, options, options_.name);
     request.headers.add("Content-Type", "application/json");
     request.body = ack_list_body(out.acks);
     http::ClientResponse head;
@@ -572,6 +629,47 @@ Task<Result<client::PeekPage>> Client::peek(std::string topic, client::PeekOptio
     co_return Error(Errc::data_loss, "cannot peek: the server's page token does not advance");
   }
   co_return page;
+}
+
+Task<Result<client::Peeked>> Client::message(std::string topic, client::MessageId id,
+                                             client::MessageLocation location) {
+  std::string target = message_target(topic, id, location);
+  target += location.partition || location.offset ? "&encoding=base64" : "?encoding=base64";
+  auto answer = co_await call(kOk, Method::get, std::move(target));
+  if (!answer) co_return explain_missing_route(answer.error());
+  co_return client::decode_peeked(std::move(answer.value().body));
+}
+
+Task<Result<void>> Client::change_message(Method method, std::string target, std::string body) {
+  const auto answer = co_await call(kNoContent, method, std::move(target), std::move(body));
+  if (!answer) co_return explain_missing_route(answer.error());
+  co_return ok();
+}
+
+Task<Result<void>> Client::delete_message(std::string topic, client::MessageId id,
+                                          client::MessageLocation location) {
+  return change_message(Method::delete_, message_target(topic, id, location), {});
+}
+
+Task<Result<void>> Client::reschedule(std::string topic, client::MessageId id, Nanos delay,
+                                      client::MessageLocation location) {
+  NARAD_CO_TRY(check_delay_range(delay));
+  std::string target = message_target(topic, id, location, "/reschedule");
+  std::string body = client::encode_reschedule(delay);
+  co_return co_await change_message(Method::post, std::move(target), std::move(body));
+}
+
+Task<Result<void>> Client::reschedule(std::string topic, client::MessageId id,
+                                      UnixMillis deliver_at, client::MessageLocation location) {
+  return change_message(Method::post, message_target(topic, id, location, "/reschedule"),
+                        client::encode_reschedule(deliver_at));
+}
+
+Task<Result<client::ConsumerList>> Client::consumers(std::string topic) {
+  std::string target = topic_target(topic, "/consumers");
+  auto answer = co_await call(kOk, Method::get, std::move(target));
+  if (!answer) co_return explain_missing_route(answer.error());
+  co_return client::decode_consumers(std::move(answer.value().body));
 }
 
 Task<Result<client::Purged>> Client::purge(std::string topic, client::PurgeOptions options) {

@@ -10,7 +10,8 @@
 // Payloads are fetched in binary or as base64, so they arrive byte for byte as they were produced.
 //
 // The client works with both values of the server's http.contract, and with older servers. It sends
-// X-Narad-Client only to consume a batch and to read one topic.
+// X-Narad-Client only to consume a batch and to read one topic. Every consume has the client's name
+// in User-Agent.
 //
 // Errors:
 //  - A response with status 400 or above gives the text "http CODE: <the server's message>" and the
@@ -40,9 +41,13 @@ namespace narad {
 namespace client {
 
 struct ClientOptions {
-  http::ClientOptions pool;
+  http::ClientOptions pool{};
   Nanos timeout = std::chrono::seconds(60);  // per call; a long poll's wait is added to it
   bool tls = false;  // set if the Env's Net uses TLS, as https:// servers require
+  // How Client::consumers() shows this client; empty: "narad-cpp". Clients with the same user, name
+  // and address are one entry. The server keeps 128 bytes. If the name has a control character,
+  // every call returns invalid_argument.
+  std::string name{};
 };
 
 struct ProduceOptions {
@@ -54,6 +59,7 @@ struct ProduceOptions {
   MessageId id{};
   // Receives the id of the accepted message, which is empty below feature level 10. May be null.
   MessageId* accepted_id = nullptr;
+  std::optional<UnixMillis> deliver_at{};  // instead of `delay`, as in a BatchRecord
 };
 
 struct ConsumeOptions {
@@ -66,7 +72,8 @@ struct ConsumeOptions {
   // level 10, and a server before release 0.11.0 ignores it.
   Nanos visibility{0};
   // With an empty result, receives the limits that hold back ready messages, separated by commas,
-  // such as "max_in_flight_per_partition". It becomes empty if there are none. May be null.
+  // such as "max_in_flight_per_partition". It has "paused" if the topic is paused, even if no
+  // message is ready. It becomes empty if there are none. May be null.
   std::string* limits_reached = nullptr;
 };
 
@@ -117,6 +124,10 @@ class Client {
   // Returns the versions of the topic's schema, oldest first.
   Task<Result<std::vector<client::SchemaVersion>>> schema_history(std::string name);
   Task<Result<client::TopicInfo>> change_topic(std::string name, client::TopicChange change);
+  // A paused topic accepts messages and settlements, and grants no lease. Both calls need feature
+  // level 12, and are safe to repeat.
+  Task<Result<client::TopicInfo>> pause_topic(std::string name);
+  Task<Result<client::TopicInfo>> resume_topic(std::string name);
   Task<Result<void>> delete_topic(std::string name);
 
   // Makes an existing topic a fan-out child, and returns the parent.
@@ -133,6 +144,7 @@ class Client {
   //
   // With Keys::exact, a batch with a binary or absent key is sent in base64, which makes it a third
   // larger. A server that cannot store such keys treats the batch as with Keys::generate_missing.
+  // A batch with a `deliver_at`, or with a delay above 49 days, is sent in base64 too.
   //
   // If `ids` is not null, it receives the ids of the messages in order, or none below feature level
   // 10. It must outlive the task.
@@ -182,6 +194,25 @@ class Client {
   Task<Result<std::vector<client::Backlog>>> backlogs();
   // Lists unsettled messages by partition and offset, without leasing them.
   Task<Result<client::PeekPage>> peek(std::string topic, client::PeekOptions options = {});
+  // The next four calls act on the unsettled message with the given id, and need feature level 12.
+  // They return not_found if the message is unknown, settled or expired, or if the topic does not
+  // exist (with reasons::kTopicNotFound). They return unavailable if the server cannot be certain,
+  // and conflict if it is too old. After an error for which client::may_have_taken_effect(), a
+  // change is safe to repeat, but a repeated delete may return not_found.
+  Task<Result<client::Peeked>> message(std::string topic, client::MessageId id,
+                                       client::MessageLocation location = {});
+  // Settles the message, whatever its state.
+  Task<Result<void>> delete_message(std::string topic, client::MessageId id,
+                                    client::MessageLocation location = {});
+  // Makes the message due after `delay`; 0 means now. Returns conflict if it is leased or
+  // exhausted, and invalid_argument if retention would delete it first.
+  Task<Result<void>> reschedule(std::string topic, client::MessageId id, Nanos delay,
+                                client::MessageLocation location = {});
+  // Like the call above, with a time by the server's clock. A time in the past means now.
+  Task<Result<void>> reschedule(std::string topic, client::MessageId id, UnixMillis deliver_at,
+                                client::MessageLocation location = {});
+  // Lists who has polled the topic in the last five minutes. Only its owner and admins may ask.
+  Task<Result<client::ConsumerList>> consumers(std::string topic);
   // Settles every message that the topic has accepted. Returns unavailable if a node that may hold
   // some is down, unless the purge is partial or a dry run.
   Task<Result<client::Purged>> purge(std::string topic, client::PurgeOptions options = {});
@@ -221,6 +252,8 @@ class Client {
   // Sets the results of `acks` with a request of their own. Returns an error if that request fails
   // as a whole. REQUIRES: `acks` outlives the task.
   Task<Result<void>> ack_separately(std::string topic, std::vector<client::AckResult>& acks);
+  // Deletes or reschedules one message.
+  Task<Result<void>> change_message(http::Method method, std::string target, std::string body);
   Task<Result<void>> settle_one(std::string topic, std::string handle, std::string mode_query);
   // Settles one handle as a batch. An older server would ignore an unknown mode in a query and ack
   // the message, but it refuses one in a batch.

@@ -441,7 +441,7 @@ TEST(Client, AttributesThatNoFormatCanHold_AreRefusedWithoutARequest) {
   run([](Client& client, Script& script) -> Task<void> {
     const std::vector<client::BatchRecord> bad = {{"k", "v", {{"a", std::string(1 << 16, 'x')}}},
                                                   {"k", "v", {{"a", "\xff"}}},
-                                                  {"k", "v", {}, std::chrono::days(50)},
+                                                  {"k", "v", {}, std::chrono::days(366)},
                                                   {"k", "v", {}, seconds(-1)}};
     for (const client::BatchRecord& record : bad) {
       const std::vector<client::BatchRecord> records = {{"k", "v"}, record};
@@ -450,6 +450,98 @@ TEST(Client, AttributesThatNoFormatCanHold_AreRefusedWithoutARequest) {
     }
     EXPECT_TRUE(script.seen.empty());
   });
+}
+
+TEST(Client, ScheduleThatTheBinaryFormatCannotHold_IsSentAsText) {
+  run([](Client& client, Script& script) -> Task<void> {
+    script.answer = json_answer(202, R"({"accepted":1})");
+    const client::ProduceOptions in_49_days{.delay = std::chrono::days(49)};
+    const client::ProduceOptions in_a_year{.key = "k", .delay = client::kDelayMax};
+    const client::ProduceOptions at_a_time{.deliver_at = UnixMillis(1500)};
+    const client::ProduceOptions both{.delay = seconds(1), .deliver_at = UnixMillis(1)};
+    EXPECT_TRUE(co_await client.produce("t", "x", in_49_days));
+    EXPECT_TRUE(co_await client.produce("t", "x", in_a_year));
+    EXPECT_TRUE(co_await client.produce("t", "x", at_a_time));
+    EXPECT_FALSE(co_await client.produce("t", "x", both));
+    EXPECT_EQ(script.seen.size(), 3u);
+    EXPECT_THAT(script.seen.at(0).body, StartsWith("NRB2"));
+    EXPECT_EQ(script.seen.at(1).body,
+              R"({"key_base64":"aw==","value_base64":"eA==","delay_ms":31536000000})"
+              "\n");
+    EXPECT_EQ(script.seen.at(2).body,
+              R"({"value_base64":"eA==","deliver_at":"1970-01-01T00:00:01.500Z"})"
+              "\n");
+    script.answer = http::error_response(400, "record 1: line 1: too late");
+    const auto refused = co_await client.produce("t", "x", at_a_time);
+    EXPECT_EQ(refused.error().text(), "http 400: too late");
+  });
+}
+
+TEST(Client, OneMessage_IsNamedByItsIdAndLocation) {
+  run([](Client& client, Script& script) -> Task<void> {
+    const std::string text = "0190abcd-0000-7000-8000-00000000ff01";
+    const client::MessageId id = client::MessageId::parse(text).value();
+    const client::MessageLocation at{PartitionId(2), Offset(7)};
+    script.first.push_back(json_answer(200, R"({"payload":1,"state":"ready"})"));
+    const auto found = co_await client.message("t", id, at);
+    EXPECT_EQ(found.value().state, "ready");
+    EXPECT_TRUE(co_await client.delete_message("t", id));
+    EXPECT_TRUE(co_await client.reschedule("t", id, Nanos(1), at));
+    EXPECT_TRUE(co_await client.reschedule("t", id, UnixMillis(0)));
+    EXPECT_FALSE(co_await client.reschedule("t", id, Nanos(-1)));
+    std::vector<std::string> seen;
+    for (const http::Request& r : script.seen) {
+      seen.push_back(cat(http::to_string(r.method), ' ', r.target, r.body));
+    }
+    const std::string path = "/v1/topics/t/messages/" + text;
+    EXPECT_THAT(
+        seen, ::testing::ElementsAre(
+                  cat("GET ", path, "?partition=2&offset=7&encoding=base64"), cat("DELETE ", path),
+                  cat("POST ", path, R"(/reschedule?partition=2&offset=7{"delay_ms":1})"),
+                  cat("POST ", path, R"(/reschedule{"deliver_at":"1970-01-01T00:00:00.000Z"})")));
+  });
+}
+
+TEST(Client, DeleteMessage_IsNotFoundOnlyIfTheServerHasSearched) {
+  run([](Client& client, Script& script) -> Task<void> {
+    const client::MessageId id{{1}};
+    script.answer = http::error_response(404, "message not found");
+    auto deleted = co_await client.delete_message("t", id);
+    EXPECT_EQ(deleted.error().code(), Errc::not_found);
+    EXPECT_FALSE(client::may_have_taken_effect(deleted.error()));
+    script.answer = http::text_response(404, "404 page not found");
+    deleted = co_await client.delete_message("t", id);
+    EXPECT_EQ(deleted.error().code(), Errc::conflict);
+    EXPECT_FALSE(client::may_have_taken_effect(deleted.error()));
+    script.answer = http::error_response(503, "there may be another");
+    deleted = co_await client.delete_message("t", id);
+    EXPECT_TRUE(client::may_have_taken_effect(deleted.error()));
+  });
+}
+
+TEST(Client, EveryKindOfConsume_HasTheSameName) {
+  run([](Client& client, Script& script) -> Task<void> {
+    const std::vector<std::string> handles{"h"};
+    (void)co_await client.consume("t");
+    (void)co_await client.consume("t", {.max = 2});
+    (void)co_await client.ack_and_consume("t", handles);
+    EXPECT_EQ(script.seen.size(), 3u);
+    for (const http::Request& r : script.seen) {
+      EXPECT_EQ(r.headers.get("user-agent"), "narad-cpp");
+      EXPECT_EQ(r.headers.get("x-narad-client").value_or("narad-cpp"), "narad-cpp");
+    }
+  });
+}
+
+Task<void> consume_with_a_bad_name(Env& env) {
+  Client client(env, "http://127.0.0.1:1", "", "", {.name = "a\r\nb: c"});
+  const auto got = co_await client.consume("t");
+  EXPECT_EQ(got.error().code(), Errc::invalid_argument);
+}
+
+TEST(Client, NameWithAControlCharacter_FailsEveryCall) {
+  sim::Solo solo;
+  solo.run([](Env& env) { return consume_with_a_bad_name(env); });
 }
 
 TEST(Client, LeaseOptions_NeverTakeAFormThatAnOlderServerReadsAsAnAck) {

@@ -12,12 +12,21 @@ void count_ready(Backlog& b) {
   b.ready = b.messages - std::min(b.messages, b.in_flight + b.delayed + b.exhausted);
 }
 
+std::optional<double> read_rate(json::Fields& r, std::string_view name) {
+  const auto rate = r.find(name, json::Kind::number);
+  if (!rate) return std::nullopt;
+  return rate->as_double().value_or(0);
+}
+
 Result<Backlog> read_backlog(json::Value value) {
   Backlog b;
   json::Fields r(value, kResponse);
   r.field("name", b.topic).field("backlog", b.messages).field("in_flight", b.in_flight);
   r.field("delayed", b.delayed).field("exhausted", b.exhausted);
   r.field("partitions_unavailable", b.partitions_unavailable);
+  b.produced_per_second = read_rate(r, "produced_per_second");
+  b.settled_per_second = read_rate(r, "settled_per_second");
+  r.field("consumers", b.consumers).field("paused", b.paused);
   NARAD_TRY(r.finish());
   count_ready(b);
   return b;
@@ -46,6 +55,30 @@ Result<PartitionId> read_partition_number(json::Value value) {
   return PartitionId(*number);
 }
 
+Result<Consumer> read_consumer(json::Value value) {
+  Consumer c;
+  json::Fields r(value, kResponse);
+  r.field("user", c.user).field("client", c.client).field("address", c.address).field("api", c.api);
+  r.field("last_poll_at_ms", c.last_poll_at_ms).field("waiting_polls", c.waiting_polls);
+  r.field("deliveries", c.deliveries);
+  NARAD_TRY(r.finish());
+  return c;
+}
+
+Result<UnavailableNode> read_unavailable_node(json::Value value) {
+  UnavailableNode node;
+  json::Fields r(value, kResponse);
+  r.field("node", node.node).field("error", node.error);
+  NARAD_TRY(r.finish());
+  return node;
+}
+
+Result<MessageId> read_message_id(json::Value value) {
+  const auto id = MessageId::parse(json::as<std::string_view>(value).value_or(""));
+  if (!id) return malformed("an id is not a UUID");
+  return *id;
+}
+
 Result<Redrive> read_redrive(json::Value value) {
   Redrive d;
   json::Fields r(value, kResponse);
@@ -56,6 +89,9 @@ Result<Redrive> read_redrive(json::Value value) {
   read_names(r, "refusals", d.refusals);
   NARAD_TRY(d.unavailable_partitions,
             read_list(r, "unavailable_partitions", read_partition_number));
+  NARAD_TRY(auto ids, read_list(r, "ids", read_message_id));
+  if (!ids.empty()) d.options.ids = std::move(ids);
+  NARAD_TRY(d.missing_ids, read_list(r, "missing_ids", read_message_id));
   if (d.id == 0 || d.state.empty()) return malformed("expected a redrive");
   return d;
 }
@@ -63,7 +99,7 @@ Result<Redrive> read_redrive(json::Value value) {
 }  // namespace
 
 Backlog backlog_of(const TopicInfo& topic, std::optional<PartitionId> only) {
-  Backlog b{topic.name};
+  Backlog b{.topic = topic.name, .paused = topic.paused};
   for (const PartitionStats& p : topic.stats) {
     if (only && p.index != *only) continue;
     const bool known = p.available() && (p.backlog || p.oldest_offset >= p.high_watermark);
@@ -83,7 +119,20 @@ std::string encode_redrive(const RedriveOptions& options) {
   if (!options.to.empty()) w.member("to", options.to);
   if (options.count != 0) w.member("count", options.count);
   if (options.rate != 0) w.member("rate", options.rate);
+  if (options.ids) {
+    w.key("ids").begin_array();
+    for (const MessageId& id : *options.ids) w.value(id.text());
+    w.end_array();
+  }
   return w.end_object().take();
+}
+
+std::string encode_reschedule(std::chrono::nanoseconds delay) {
+  return cat(R"({"delay_ms":)", std::chrono::ceil<std::chrono::milliseconds>(delay).count(), '}');
+}
+
+std::string encode_reschedule(UnixMillis deliver_at) {
+  return cat(R"({"deliver_at":")", format_rfc3339(deliver_at), R"("})");
 }
 
 Result<BacklogPage> decode_backlog_page(std::string text) {
@@ -105,6 +154,22 @@ Result<PeekPage> decode_peek_page(std::string text) {
             read_list(r, "unavailable_partitions", read_unread_partition));
   if (!r.has("messages")) return malformed("expected a list of messages");
   return page;
+}
+
+Result<Peeked> decode_peeked(std::string text) {
+  NARAD_TRY(const auto document, parse_response(std::move(text)));
+  return read_peeked(document.root());
+}
+
+Result<ConsumerList> decode_consumers(std::string text) {
+  NARAD_TRY(const auto document, parse_response(std::move(text)));
+  ConsumerList list;
+  json::Fields r(document.root(), kResponse);
+  r.field("truncated", list.truncated);
+  NARAD_TRY(list.consumers, read_list(r, "consumers", read_consumer));
+  NARAD_TRY(list.unavailable_nodes, read_list(r, "unavailable_nodes", read_unavailable_node));
+  if (!r.has("consumers")) return malformed("expected a list of consumers");
+  return list;
 }
 
 Result<Purged> decode_purged(std::string text) {

@@ -1,6 +1,8 @@
 #pragma once
-// The types of the routes that act on a whole topic as a work queue: backlog, peek, purge and
-// redrive. All but the backlog need feature level 10. Pure.
+// The types of the routes that act on a topic as a work queue: backlog, peek, purge, redrive, one
+// message and consumers. The last two need feature level 12, and the others but the backlog need
+// level 10. Pure.
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -20,6 +22,12 @@ struct Backlog {
   std::uint64_t delayed = 0;                 // waiting for the end of a delay or a backoff
   std::uint64_t exhausted = 0;               // waiting for the dead-letter topic
   std::uint32_t partitions_unavailable = 0;  // they are not counted
+  // These three are not set by backlog_of(), or if the server does not report them. The rates cover
+  // the last 5 to 10 seconds.
+  std::optional<double> produced_per_second{};
+  std::optional<double> settled_per_second{};
+  std::optional<std::uint64_t> consumers{};  // that have polled in the last five minutes
+  bool paused = false;
 
   bool complete() const { return partitions_unavailable == 0; }
 };
@@ -59,6 +67,35 @@ struct PeekPage {
   std::vector<UnreadPartition> unavailable_partitions;
 };
 
+// Where to look first for the message with a given id. If it is there, other copies with that id
+// are not searched for.
+struct MessageLocation {
+  std::optional<PartitionId> partition{};
+  std::optional<Offset> offset{};  // needs `partition`
+};
+
+// The polls of one user, client name and address.
+struct Consumer {
+  std::string user{};    // empty without security
+  std::string client{};  // see ClientOptions::name
+  std::string address{};
+  std::string api{};  // "native" or "sqs"
+  std::int64_t last_poll_at_ms = 0;
+  std::uint64_t waiting_polls = 0;
+  std::uint64_t deliveries = 0;  // since the nodes began to remember it
+};
+
+struct UnavailableNode {
+  std::string node{};
+  std::string error{};
+};
+
+struct ConsumerList {
+  std::vector<Consumer> consumers{};
+  bool truncated = false;  // there are more than the nodes remember or list
+  std::vector<UnavailableNode> unavailable_nodes{};  // their consumers are missing
+};
+
 struct PurgeOptions {
   bool dry_run = false;  // only count the messages
   bool partial = false;  // purge what can be reached instead of failing
@@ -75,7 +112,11 @@ struct RedriveOptions {
   std::string to{};         // empty: each message returns to its source
   std::uint64_t count = 0;  // the most messages to move; 0: all
   std::uint64_t rate = 0;   // messages per second; 0: no limit
+  // If set, only the messages with these ids are moved. The server refuses an empty list, and more
+  // than kRedriveIdsMax. It needs feature level 12, and an older server refuses it.
+  std::optional<std::vector<MessageId>> ids{};
 };
+inline constexpr std::size_t kRedriveIdsMax = 1'000;
 
 struct Redrive {
   std::uint64_t id = 0;
@@ -84,27 +125,37 @@ struct Redrive {
   RedriveOptions options{};
   std::string user{};
   std::int64_t started_at_ms = 0;
-  std::uint64_t total = 0;  // the backlog at the start
+  std::uint64_t total = 0;  // the backlog at the start, or the messages that were found by id
   std::uint64_t moved = 0;
   std::uint64_t refused = 0;            // by their target; they stay
   std::uint64_t skipped = 0;            // they were leased, delayed or exhausted; they stay
   std::vector<std::string> refusals{};  // the reasons for the first refused messages
   std::vector<PartitionId> unavailable_partitions{};  // left out; their owners were down
   std::string problem{};                              // why it waits, or why it has failed
+  // Those of `options.ids` that no message had at the start. The server keeps both lists only for
+  // the topic's latest redrive.
+  std::vector<MessageId> missing_ids{};
 
   bool running() const { return state == "running"; }
-  // Returns whether it has ended and left no message behind that it was asked to move.
+  // Returns whether it has ended, found every id, and left no message behind that it was asked to
+  // move.
   bool succeeded() const {
+    if (!missing_ids.empty()) return false;
     const bool left_none = refused == 0 && skipped == 0 && unavailable_partitions.empty();
     return state == "done" && (left_none || (options.count != 0 && moved >= options.count));
   }
 };
 
 std::string encode_redrive(const RedriveOptions& options);
+// The body of a reschedule. A delay is rounded up to a millisecond.
+std::string encode_reschedule(std::chrono::nanoseconds delay);
+std::string encode_reschedule(UnixMillis deliver_at);
 
 // The decoders behave like those of types.h.
 Result<BacklogPage> decode_backlog_page(std::string text);
 Result<PeekPage> decode_peek_page(std::string text);
+Result<Peeked> decode_peeked(std::string text);
+Result<ConsumerList> decode_consumers(std::string text);
 Result<Purged> decode_purged(std::string text);
 Result<Redrive> decode_redrive(std::string text);
 Result<std::vector<Redrive>> decode_redrives(std::string text);

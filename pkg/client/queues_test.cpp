@@ -65,6 +65,8 @@ TEST(BacklogOfATopic, PartitionWithoutFigures_MakesItIncomplete) {
 
 TEST(QueueResponses, ObjectOfAnotherRoute_IsNotAnEmptyResult) {
   EXPECT_EQ(decode_peek_page("{}").error().code(), Errc::data_loss);
+  EXPECT_EQ(decode_peeked("{}").error().code(), Errc::data_loss);
+  EXPECT_EQ(decode_consumers("{}").error().code(), Errc::data_loss);
   EXPECT_EQ(decode_purged("{}").error().code(), Errc::data_loss);
   EXPECT_EQ(decode_redrive("{}").error().code(), Errc::data_loss);
 }
@@ -81,6 +83,44 @@ TEST(PeekResponse, Page_HasStatesAndUnreadPartitions) {
   EXPECT_EQ(page.unavailable_partitions.at(0).partition, PartitionId(2));
 }
 
+TEST(TopicPause, Field_IsEncodedAndDecoded) {
+  EXPECT_EQ(encode_topic_change({.paused = false}), R"({"paused":false})");
+  EXPECT_EQ(encode_new_topic({.name = "t", .paused = true}), R"({"name":"t","paused":true})");
+  EXPECT_TRUE(backlog_of(decode_topic(R"({"paused":true})").value()).paused);
+}
+
+TEST(BacklogResponse, RatesAndConsumers_AreSetOnlyIfReported) {
+  const BacklogPage page =
+      decode_backlog_page(R"({"topics":[{"produced_per_second":12.500,"settled_per_second":0.000,)"
+                          R"("consumers":2,"paused":true},{}]})")
+          .value();
+  EXPECT_EQ(page.topics.at(0).produced_per_second, 12.5);
+  EXPECT_EQ(page.topics.at(0).settled_per_second, 0.0);
+  EXPECT_EQ(page.topics.at(0).consumers, 2u);
+  EXPECT_TRUE(page.topics.at(0).paused);
+  EXPECT_FALSE(page.topics.at(1).produced_per_second || page.topics.at(1).consumers);
+}
+
+TEST(ConsumersResponse, List_SaysWhatItLacks) {
+  const ConsumerList list =
+      decode_consumers(R"({"consumers":[{"client":"w","waiting_polls":4,"deliveries":9}],)"
+                       R"("truncated":true,"unavailable_nodes":[{"node":"n3","error":"dead"}]})")
+          .value();
+  EXPECT_EQ(list.consumers.at(0).client, "w");
+  EXPECT_EQ(list.consumers.at(0).waiting_polls, 4u);
+  EXPECT_TRUE(list.truncated);
+  EXPECT_EQ(list.unavailable_nodes.at(0).node, "n3");
+}
+
+TEST(RedriveRequest, EmptyListOfIds_DoesNotMeanAllMessages) {
+  RedriveOptions options;
+  EXPECT_EQ(encode_redrive(options), "{}");
+  options.ids.emplace();
+  EXPECT_EQ(encode_redrive(options), R"({"ids":[]})");
+  options.ids->push_back(MessageId{{1}});
+  EXPECT_EQ(encode_redrive(options), R"({"ids":["01000000-0000-0000-0000-000000000000"]})");
+}
+
 TEST(RedriveResponse, AnythingLeftBehind_IsNoSuccess) {
   const auto succeeded = [](const std::string& fields) {
     return decode_redrive(R"({"id":4,)" + fields + "}").value().succeeded();
@@ -89,7 +129,8 @@ TEST(RedriveResponse, AnythingLeftBehind_IsNoSuccess) {
   for (const char* fields :
        {R"("state":"running")", R"("state":"cancelled")", R"("state":"failed")",
         R"("state":"done","refused":1)", R"("state":"done","skipped":1)",
-        R"("state":"done","unavailable_partitions":[0])"}) {
+        R"("state":"done","unavailable_partitions":[0])",
+        R"("state":"done","missing_ids":["0190abcd-0000-7000-8000-00000000ff01"])"}) {
     EXPECT_FALSE(succeeded(fields)) << fields;
   }
 }

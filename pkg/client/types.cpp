@@ -67,7 +67,7 @@ Result<TopicInfo> read_topic(json::Value value) {
   if (const auto multiplier = r.find("redelivery_backoff_multiplier", json::Kind::number)) {
     t.redelivery_backoff_multiplier = multiplier->as_double().value_or(1);
   }
-  r.field("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms);
+  r.field("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms).field("paused", t.paused);
   NARAD_TRY(t.stats, read_list(r, "partition_stats", read_stats));
   return t;
 }
@@ -181,13 +181,25 @@ std::string encode_batch(const std::vector<BatchRecord>& records) {
   return out;
 }
 
+bool fits_binary_batch(const BatchRecord& record) {
+  return !record.deliver_at && record.delay <= std::chrono::milliseconds(UINT32_MAX);
+}
+
 std::string encode_exact_batch(const std::vector<BatchRecord>& records) {
+  return encode_text_batch(records, Keys::exact);
+}
+
+std::string encode_text_batch(const std::vector<BatchRecord>& records, Keys keys) {
   std::string out;
   for (const BatchRecord& r : records) {
-    out += cat(R"({"key_base64":")", to_base64(as_bytes(r.key)), R"(","value_base64":")",
-               to_base64(as_bytes(r.value)), '"');
+    out += '{';
+    if (keys == Keys::exact || !r.key.empty()) {
+      out += cat(R"("key_base64":")", to_base64(as_bytes(r.key)), R"(",)");
+    }
+    out += cat(R"("value_base64":")", to_base64(as_bytes(r.value)), '"');
     if (!r.id.empty()) out += cat(R"(,"id":")", r.id.text(), '"');
     if (r.delay != r.delay.zero()) out += cat(R"(,"delay_ms":)", delay_ms_of(r));
+    if (r.deliver_at) out += cat(R"(,"deliver_at":")", format_rfc3339(*r.deliver_at), '"');
     if (!r.headers.empty()) {
       json::Writer headers;
       write_headers(headers, r.headers);
@@ -231,6 +243,7 @@ std::string encode_new_topic(const NewTopic& topic) {
   if (topic.redelivery_backoff_max_ms != 0) {
     w.member("redelivery_backoff_max_ms", topic.redelivery_backoff_max_ms);
   }
+  if (topic.paused) w.member("paused", true);
   w.end_object();
   return w.take();
 }
@@ -273,6 +286,7 @@ std::string encode_topic_change(const TopicChange& change) {
   if (change.redelivery_backoff_max_ms) {
     w.member("redelivery_backoff_max_ms", *change.redelivery_backoff_max_ms);
   }
+  if (change.paused) w.member("paused", *change.paused);
   w.end_object();
   return w.take();
 }

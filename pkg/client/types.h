@@ -92,6 +92,7 @@ struct TopicInfo {
   double redelivery_backoff_multiplier = 1;
   std::int64_t redelivery_backoff_max_ms = 0;  // 0 = 12 hours
   std::vector<std::string> warnings{};         // about settings that work against each other
+  bool paused = false;                         // the topic grants no leases
 };
 
 struct SchemaVersion {
@@ -140,6 +141,7 @@ struct NewTopic {
   std::optional<std::int64_t> local_retention_ms{};
   double redelivery_backoff_multiplier = 0;  // 1 to 100, with at most two decimals
   std::int64_t redelivery_backoff_max_ms = 0;
+  bool paused = false;  // needs feature level 12
 };
 
 // 0 and empty mean "unchanged".
@@ -163,6 +165,7 @@ struct TopicChange {
   // a maximum of 0 stands for 12 hours.
   std::optional<double> redelivery_backoff_multiplier{};
   std::optional<std::int64_t> redelivery_backoff_max_ms{};
+  std::optional<bool> paused{};  // unchanged if not set; needs feature level 12
 };
 
 struct Received {
@@ -195,8 +198,13 @@ struct BatchRecord {
   std::vector<Header> headers{};
   std::chrono::nanoseconds delay{0};  // until it may be delivered; at most kDelayMax
   MessageId id{};                     // empty: the server makes one
+  // Instead of `delay`: when it may be delivered, by the server's clock. A time in the past means
+  // now. A server that does not know the field refuses the batch.
+  std::optional<UnixMillis> deliver_at{};
 
-  bool has_attributes() const { return !headers.empty() || delay != delay.zero() || !id.empty(); }
+  bool has_attributes() const {
+    return !headers.empty() || delay != delay.zero() || !id.empty() || deliver_at;
+  }
 };
 inline constexpr std::size_t kBatchRecordsMax = 10'000;
 inline constexpr std::size_t kBatchBytesMax = std::size_t{16} << 20;
@@ -236,10 +244,15 @@ struct MemberInfo {
 
 // `NRB1`, u32 count, then per record u32 key length, u32 value length, key, value. If a record
 // has_attributes(), the batch has the format `NRB2`, which docs/http-api.md describes.
-// REQUIRES, for both encoders: the headers and delays are within their limits.
+// REQUIRES: every record fits_binary_batch().
+// REQUIRES, for all batch encoders: the headers and delays are within their limits.
 std::string encode_batch(const std::vector<BatchRecord>& records);
 // NDJSON with keys and values in base64, which preserves binary and absent keys.
 std::string encode_exact_batch(const std::vector<BatchRecord>& records);
+// The same NDJSON, but with Keys::generate_missing the server may generate the absent keys.
+std::string encode_text_batch(const std::vector<BatchRecord>& records, Keys keys);
+// The binary formats have no `deliver_at`, and their delay is a u32 of milliseconds (49 days).
+bool fits_binary_batch(const BatchRecord& record);
 std::string encode_new_topic(const NewTopic& topic);
 std::string encode_topic_change(const TopicChange& change);
 std::string encode_attach(std::string_view child, const AttachOptions& options);

@@ -128,6 +128,7 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
   }
   Runtime runtime(runtime_options);
   client::ClientOptions client_options;
+  client_options.name = "narad-cli";
   client_options.pool.idle_max = options.connections;
   if (options.response_bytes_max != 0)
     client_options.pool.body_bytes_max = options.response_bytes_max;

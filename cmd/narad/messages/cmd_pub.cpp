@@ -1,6 +1,7 @@
 #include "cmd/narad/common/file.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
+#include "cmd/narad/common/message_flags.h"
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/messages/commands.h"
 #include "cmd/narad/messages/header_flags.h"
@@ -22,16 +23,26 @@ Result<std::string> read_message(const Session& s) {
   return s.terminal.read_all(kInputBytesMax);
 }
 
-Task<Result<int>> run_pub(Session& s) {
+Result<client::ProduceOptions> read_produce_options(const Arguments& args) {
   client::ProduceOptions options;
-  options.key = s.args.text("key");
-  if (std::int64_t p = s.args.integer("partition"); p >= 0) {
+  options.key = args.text("key");
+  if (std::int64_t p = args.integer("partition"); p >= 0) {
     options.partition = PartitionId(static_cast<std::uint32_t>(p));
   }
-  NARAD_CO_TRY(options.headers,
-               parse_header_flags({s.args.list("header"), s.args.list("binary-header")}));
-  options.delay = s.args.duration("delay");
-  if (options.delay > client::kDelayMax) co_return refuse("--delay must be at most 7d");
+  NARAD_TRY(options.headers, parse_header_flags({args.list("header"), args.list("binary-header")}));
+  NARAD_TRY(const DueFlags due, read_due_flags(args));
+  options.delay = due.delay;
+  options.deliver_at = due.deliver_at;
+  if (!args.given("id")) return options;
+  if (args.flag("lines") || args.integer("count") > 1) {
+    return refuse("--id names one message, so it cannot be combined with --lines or --count");
+  }
+  NARAD_TRY(options.id, message_id_from(args.text("id")));
+  return options;
+}
+
+Task<Result<int>> run_pub(Session& s) {
+  NARAD_CO_TRY(client::ProduceOptions options, read_produce_options(s.args));
   if (s.args.flag("lines")) co_return co_await pub_lines(s, std::move(options));
   if (s.args.integer("rate") > 0 && !s.args.given("count")) {
     complain(s.terminal, "notice: --rate has no effect without --count or --lines");
@@ -85,9 +96,11 @@ CommandSpec pub_command() {
           "When the command prints \"accepted\", the broker has synced the message to disk. "
           "For a single message, that line also has the message's id.\n\n"
           "  narad pub orders --key customer-42 '{\"order\":1}'\n"
-          "  narad pub reminders --delay 10m --header tenant=acme 'call back'\n\n"
+          "  narad pub reminders --delay 10m --header tenant=acme 'call back'\n"
+          "  narad pub reminders --deliver-at 2027-03-01T09:00:00+01:00 'renew'\n\n"
           "A message may have 64 headers, with 32 KiB of names and values in all. The headers and "
-          "the delay apply to every message that the command sends.\n\n"
+          "the schedule apply to every message that the command sends. A message must be due "
+          "before the topic's retention deletes it.\n\n"
           "With --lines, each line of a file or of standard input is one message, and MESSAGE "
           "is the name of the file. Lines end with LF or CRLF and hold at most 1 MiB. Empty "
           "lines and a UTF-8 byte order mark are skipped. Lines are sent in batches, as soon as "
@@ -95,24 +108,26 @@ CommandSpec pub_command() {
           "lines were accepted.\n\n"
           "  narad pub orders --lines --file orders.jsonl\n"
           "  tail -f app.log | narad pub logs --lines",
-      .flags = {{"key", 'k', text, "", "KEY",
-                 "message key; messages with the same key go to the same partition and keep "
-                 "their order, unless that partition is unavailable"},
-                {"partition", 0, integer, "-1", "N", "produce to this partition", kNone,
-                 kPartitionMax},
-                {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
-                {"binary-header", 0, list, "", "NAME=BASE64",
-                 "add a binary header; may be repeated"},
-                {"delay", 0, duration, "0", "DURATION",
-                 "deliver the message only after this time, up to 7d"},
-                {"file", 'f', text, "", "PATH", "read the message from this file"},
-                {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
-                {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
-                {"rate", 0, integer, "0", "N",
-                 "with --count or --lines, send N messages per second (0 = no limit)", 0, kRateMax},
-                {"output", 'o', choice, "text", "text|json",
-                 "with json, also print the number of accepted messages, and the id of a single "
-                 "one, on standard output"}},
+      .flags =
+          {{"key", 'k', text, "", "KEY",
+            "message key; messages with the same key go to the same partition and keep "
+            "their order, unless that partition is unavailable"},
+           {"partition", 0, integer, "-1", "N", "produce to this partition", kNone, kPartitionMax},
+           {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
+           {"binary-header", 0, list, "", "NAME=BASE64", "add a binary header; may be repeated"},
+           {"delay", 0, duration, "0", "DURATION",
+            "deliver the message only after this time, up to 365d"},
+           {"deliver-at", 0, text, "", "TIME",
+            "deliver the message only from this time on, in RFC 3339 with Z or an offset"},
+           {"id", 0, text, "", "UUID", "id of a single message (default: the broker makes one)"},
+           {"file", 'f', text, "", "PATH", "read the message from this file"},
+           {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
+           {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
+           {"rate", 0, integer, "0", "N",
+            "with --count or --lines, send N messages per second (0 = no limit)", 0, kRateMax},
+           {"output", 'o', choice, "text", "text|json",
+            "with json, also print the number of accepted messages, and the id of a single "
+            "one, on standard output"}},
       .connects = true,
       .run = pub};
 }

@@ -212,7 +212,7 @@ class IdleWatch {
                    " of the topic's partitions cannot be read now; see narad cluster members"));
     }
     if (!limits_.empty() && std::exchange(reported_limits_, limits_) != limits_) {
-      complain(s_.terminal, cat("notice: messages are held back by ", limits_));
+      complain(s_.terminal, limits_notice());
     }
     if (!until_empty_) co_return false;
     const auto topic = co_await s_.client.topic(s_.args.operand(0));
@@ -243,6 +243,14 @@ class IdleWatch {
   }
 
  private:
+  std::string limits_notice() const {
+    if (limits_.find("paused") == std::string::npos) {
+      return cat("notice: messages are held back by ", limits_);
+    }
+    return cat("notice: the topic is paused, so it delivers no messages until ",
+               shell_command("narad topic resume", {s_.args.operand(0)}));
+  }
+
   static Error unknown_end(std::string_view why) {
     return {Errc::unavailable, cat("cannot tell whether the queue is empty: ", why)};
   }
@@ -521,8 +529,9 @@ CommandSpec sub_command() {
           "given back, and the command exits 1. The command waits up to 5 seconds for the reader "
           "to take a message. It then acks without waiting until the reader has caught up.\n\n"
           "With --until-empty, the command exits 0 once the backlog has had no ready, leased or "
-          "delayed message for half a second. It waits for delays to end, and for the leases of "
-          "other consumers, whose messages may come back. It exits 1 if it is interrupted, or if "
+          "delayed message for half a second. It waits for delays to end, for the leases of "
+          "other consumers, whose messages may come back, and for the resume of a paused topic "
+          "that has such messages. It exits 1 if it is interrupted, or if "
           "nothing else is left and a partition stays unavailable for 30 seconds. The backlog does "
           "not count messages that still wait in an ingress WAL or in a fan-out parent.\n\n"
           "With --peek, the command prints new messages as they arrive without leasing or acking "

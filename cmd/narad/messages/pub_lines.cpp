@@ -132,7 +132,12 @@ class LineSender {
       const std::size_t count = std::min(batch_.size(), batch_lines_max_);
       std::vector<client::BatchRecord> records;
       for (std::size_t i = 0; i < count; ++i) {
-        records.push_back({options_.key, batch_[i].text, options_.headers, options_.delay});
+        records.push_back({options_.key,
+                           batch_[i].text,
+                           options_.headers,
+                           options_.delay,
+                           {},
+                           options_.deliver_at});
       }
       const auto sent = co_await s_.client.produce_batch(s_.args.operand(0), std::move(records),
                                                          options_.partition);

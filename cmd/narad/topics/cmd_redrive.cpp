@@ -5,6 +5,7 @@
 
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
+#include "cmd/narad/common/message_flags.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
@@ -30,7 +31,7 @@ Result<void> check_redrive_flags(const Arguments& args) {
     return refuse("--status and --cancel cannot be combined");
   }
   if (args.flag("wait") && !args.flag("status")) return refuse("--wait needs --status");
-  for (const char* flag : {"to", "count", "rate", "detach"}) {
+  for (const char* flag : {"to", "id", "count", "rate", "detach"}) {
     if (!args.given(flag) || !(args.flag("status") || args.flag("cancel"))) continue;
     return refuse(cat("--", flag, " cannot be combined with ",
                       args.flag("status") ? "--status" : "--cancel"));
@@ -40,6 +41,21 @@ Result<void> check_redrive_flags(const Arguments& args) {
   if (args.given("to") && args.text("to") == args.operand(0))
     return refuse("--to must name another topic");
   return ok();
+}
+
+Result<client::RedriveOptions> read_redrive_options(const Arguments& args) {
+  client::RedriveOptions options{args.text("to"), static_cast<std::uint64_t>(args.integer("count")),
+                                 static_cast<std::uint64_t>(args.integer("rate"))};
+  if (!args.given("id")) return options;
+  options.ids.emplace();
+  for (const std::string& text : args.list("id")) {
+    NARAD_TRY(const client::MessageId id, message_id_from(text));
+    options.ids->push_back(id);
+  }
+  if (options.ids->size() > client::kRedriveIdsMax) {
+    return refuse(cat("--id may be given at most ", client::kRedriveIdsMax, " times"));
+  }
+  return options;
 }
 
 class RedriveCommand {
@@ -85,9 +101,7 @@ class RedriveCommand {
   }
 
   Task<Result<void>> start() {
-    const client::RedriveOptions options{s_.args.text("to"),
-                                         static_cast<std::uint64_t>(s_.args.integer("count")),
-                                         static_cast<std::uint64_t>(s_.args.integer("rate"))};
+    NARAD_CO_TRY(const client::RedriveOptions options, read_redrive_options(s_.args));
     std::string note;
     if (!options.to.empty()) note = co_await redrive_copies_note(s_.client, from_, options.to);
     for (const Deadline end = rate_wait_end(); !redrive_;) {
@@ -157,6 +171,9 @@ class RedriveCommand {
     for (const Deadline rate_end = rate_wait_end();;) {
       auto now = co_await s_.client.redrive(from_, redrive_->id);
       if (now) {
+        // The server forgets these two as soon as another redrive starts.
+        now.value().options.ids = std::move(redrive_->options.ids);
+        now.value().missing_ids = std::move(redrive_->missing_ids);
         redrive_ = std::move(now.value());
         co_return ok();
       }
@@ -247,6 +264,7 @@ CommandSpec topic_redrive_command() {
           "leaves DLQ only after the target has stored it, so a failure can duplicate a message "
           "but cannot lose it.\n\n"
           "  narad topic redrive orders-dlq\n"
+          "  narad topic redrive orders-dlq --id $first --id $second\n"
           "  narad topic redrive orders-dlq --to orders-v2 --count 1000 --rate 50\n\n"
           "A message stays where it is if it is leased or delayed, or if the target refuses it, "
           "for example because of its schema. A message that returns to its source is not copied "
@@ -254,10 +272,12 @@ CommandSpec topic_redrive_command() {
           "The command follows the redrive to its end. It stops following if it is interrupted, if "
           "the redrive reports a problem and makes no progress for 30 seconds, or if the server "
           "fails for a minute. The redrive then continues in the cluster.\n\n"
-          "The exit status is 0 if all messages that were asked for were moved, and 1 otherwise. "
+          "The exit status is 0 if all messages that were asked for were moved, and 1 otherwise, "
+          "also if no message has an --id. "
           "With --detach, --cancel, or --status without --wait, it is 0 if the request succeeded.",
       .flags = {{"to", 0, text, "", "TOPIC",
                  "topic that receives the messages (default: the source of each)"},
+                {"id", 0, list, "", "ID", "move only the message with this id; may be repeated"},
                 {"count", 0, integer, "0", "N", "move at most N messages (the default is all)", 1},
                 {"rate", 0, integer, "0", "N", "move N messages per second (0 = no limit)", 0,
                  static_cast<std::int64_t>(kRedriveRateMax)},

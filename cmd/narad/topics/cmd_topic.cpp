@@ -232,6 +232,7 @@ std::string topics_json(const std::vector<client::TopicInfo>& topics) {
     w.member("fanout_delay_ms", t.fanout_delay_ms);
     if (t.replica) w.member("replica", true);
     if (t.local_retention_ms != 0) w.member("local_retention_ms", t.local_retention_ms);
+    if (t.paused) w.member("paused", true);
     w.end_object();
   }
   w.end_array();
@@ -265,7 +266,7 @@ Task<Result<int>> list_topics(Session& s) {
   std::string out;
   for (const client::TopicInfo& t : topics) {
     out += cat(topic_row(t.name, cat(t.partitions), retention_text(t.retention_ms), role_text(t)),
-               "\n");
+               t.paused ? " (paused)" : "", "\n");
   }
   print_out(s.terminal, out);
   co_return 0;
@@ -280,6 +281,7 @@ Task<Result<int>> info(Session& s) {
     if (!p.available()) complain(s.terminal, unavailable_text(topic.name, p));
   }
   s.terminal.err(topic_warnings(topic));
+  s.terminal.err(paused_note(topic));
   s.terminal.err(backlog_note(topic));
   s.terminal.err(out_of_sync_note(topic));
   s.terminal.err(tiering_note(topic));
@@ -565,7 +567,8 @@ CommandSpec topic_edit_command() {
       .summary = "Change the settings of a topic",
       .details =
           "Changes only the settings that you give, and prints the topic as JSON. Give at "
-          "least one.\n\n"
+          "least one. Warnings go to standard error, such as that of a retention that is too short "
+          "for the messages that wait.\n\n"
           "--local-retention off stops the uploads of a tiered topic. The messages in the object "
           "store stay readable until they expire.\n\n"
           "After --replication-factor, the cluster adds or removes replicas in the background; "
@@ -601,28 +604,44 @@ CommandSpec topic_edit_command() {
       .run = topic_edit};
 }
 
-CommandSpec topic_info_command() {
-  return {.name = "info",
-          .operands = "NAME",
-          .operands_min = 1,
-          .operands_max = 1,
-          .summary = "Show the settings and partitions of a topic",
-          .details =
-              "The settings include the schema version and any retry settings. A partition "
-              "whose owner is down has the status owner_unavailable and zeros for its figures, "
-              "and is also named on standard error. So are the totals of a backlog, and any "
-              "warnings about the settings.\n\n"
-              "In a replicated topic, each partition lists its replica_nodes and "
-              "in_sync_nodes. Nodes that are out of sync are named on standard error.\n\n"
-              "In a tiered topic, size_bytes counts the local segments and remote_bytes those in "
-              "the object store. upload_lag_bytes and upload_lag_ms describe the sealed segments "
-              "that are not uploaded yet. The totals go to standard error.\n\n"
-              "If the topic has replica children or is one, each partition lists its copies "
-              "with their "
-              "nodes and lag.",
-          .flags = {kJsonOutput},
+CommandSpec topic_ls_command() {
+  using enum FlagKind;
+  return {.name = "ls",
+          .summary = "List topics",
+          .flags =
+              {{"backlog", 0, boolean, "false", "",
+                "show how many messages are ready, leased and delayed, the rates and the number of "
+                "consumers, instead of the settings"},
+               {"json", 0, boolean, "false", "",
+                "like --output json, but an empty list of topics is null"},
+               kTextOutput},
           .connects = true,
-          .run = topic_info};
+          .run = topic_ls};
+}
+
+CommandSpec topic_info_command() {
+  return {
+      .name = "info",
+      .operands = "NAME",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "Show the settings and partitions of a topic",
+      .details =
+          "The settings include the schema version and any retry settings. A partition "
+          "whose owner is down has the status owner_unavailable and zeros for its figures, "
+          "and is also named on standard error. So are a pause, the totals of a backlog, and any "
+          "warnings about the settings.\n\n"
+          "In a replicated topic, each partition lists its replica_nodes and "
+          "in_sync_nodes. Nodes that are out of sync are named on standard error.\n\n"
+          "In a tiered topic, size_bytes counts the local segments and remote_bytes those in "
+          "the object store. upload_lag_bytes and upload_lag_ms describe the sealed segments "
+          "that are not uploaded yet. The totals go to standard error.\n\n"
+          "If the topic has replica children or is one, each partition lists its copies "
+          "with their "
+          "nodes and lag.",
+      .flags = {kJsonOutput},
+      .connects = true,
+      .run = topic_info};
 }
 
 CommandSpec topic_schema_command() {
@@ -642,24 +661,21 @@ CommandSpec topic_schema_command() {
 }  // namespace
 
 CommandSpec topic_group() {
-  using enum FlagKind;
   CommandSpec group = {
       .name = "topic", .alias = "topics", .summary = "Create, list, change and delete topics"};
   group.children = {
       topic_add_command(),
-      {.name = "ls",
-       .summary = "List topics",
-       .flags = {{"backlog", 0, boolean, "false", "",
-                  "show how many messages are ready, leased and delayed, instead of the settings"},
-                 {"json", 0, boolean, "false", "",
-                  "like --output json, but an empty list of topics is null"},
-                 kTextOutput},
-       .connects = true,
-       .run = topic_ls},
+      topic_ls_command(),
       topic_info_command(),
       topic_edit_command(),
       topic_schema_command(),
       topic_peek_command(),
+      topic_message_command(),
+      topic_delete_message_command(),
+      topic_reschedule_command(),
+      topic_pause_command(),
+      topic_resume_command(),
+      topic_consumers_command(),
       topic_purge_command(),
       topic_redrive_command(),
       {.name = "rm",

@@ -6,6 +6,12 @@ namespace narad::cli {
 
 CommandSpec topic_group();
 CommandSpec topic_peek_command();
+CommandSpec topic_message_command();
+CommandSpec topic_delete_message_command();
+CommandSpec topic_reschedule_command();
+CommandSpec topic_pause_command();
+CommandSpec topic_resume_command();
+CommandSpec topic_consumers_command();
 CommandSpec topic_purge_command();
 CommandSpec topic_redrive_command();
 

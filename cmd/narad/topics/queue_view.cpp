@@ -1,6 +1,7 @@
 #include "cmd/narad/topics/queue_view.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/view_parts.h"
@@ -24,6 +25,15 @@ std::string dead_letter_text(const client::DeadLetter& origin) {
   return origin.detail.empty() ? text : cat(text, ", reason: ", origin.detail);
 }
 
+// Returns the rate with one decimal, or "-" if it is unknown.
+std::string per_second_text(std::optional<double> rate) {
+  if (!rate) return "-";
+  const auto tenths = static_cast<std::uint64_t>(std::round(std::clamp(*rate, 0.0, 1e15) * 10));
+  return cat(tenths / 10, '.', tenths % 10);
+}
+
+std::string cell_of(std::string_view text) { return text.empty() ? "-" : printable(text, false); }
+
 }  // namespace
 
 std::optional<double> parse_backoff_multiplier(std::string_view text) {
@@ -44,6 +54,12 @@ std::string topic_warnings(const client::TopicInfo& topic) {
   return out;
 }
 
+std::string paused_note(const client::TopicInfo& topic) {
+  if (!topic.paused) return "";
+  return cat("note: the topic is paused, so it delivers no messages until ",
+             printable(shell_command("narad topic resume", {topic.name}), false), "\n");
+}
+
 std::string backlog_note(const client::TopicInfo& topic) {
   const client::Backlog backlog = client::backlog_of(topic);
   if (backlog.messages == 0 && !topic.partial) return "";
@@ -57,7 +73,9 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs) {
     const std::string unavailable = counted(b.partitions_unavailable, "partition");
     rows.push_back({printable(b.topic, false), cat(b.messages), cat(b.ready), cat(b.in_flight),
                     cat(b.delayed), cat(b.exhausted),
-                    b.complete() ? "yes" : cat("no: ", unavailable, " unavailable")});
+                    b.complete() ? "yes" : cat("no: ", unavailable, " unavailable"),
+                    per_second_text(b.produced_per_second), per_second_text(b.settled_per_second),
+                    b.consumers ? cat(*b.consumers) : "-", b.paused ? "yes" : "no"});
   }
   return together(align({{"NAME"},
                          {"BACKLOG", true},
@@ -65,7 +83,11 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs) {
                          {"LEASED", true},
                          {"DELAYED", true},
                          {"EXHAUSTED", true},
-                         {"COMPLETE"}},
+                         {"COMPLETE"},
+                         {"PRODUCED/S", true},
+                         {"SETTLED/S", true},
+                         {"CONSUMERS", true},
+                         {"PAUSED"}},
                         rows));
 }
 
@@ -78,7 +100,10 @@ std::string backlogs_json(const std::vector<client::Backlog>& backlogs) {
         .member("delayed", b.delayed)
         .member("exhausted", b.exhausted);
     w.member("partitions_unavailable", b.partitions_unavailable).member("complete", b.complete());
-    w.end_object();
+    if (b.produced_per_second) w.member("produced_per_second", *b.produced_per_second);
+    if (b.settled_per_second) w.member("settled_per_second", *b.settled_per_second);
+    if (b.consumers) w.member("consumers", *b.consumers);
+    w.member("paused", b.paused).end_object();
   }
   return w.end_array().take() + '\n';
 }
@@ -110,6 +135,49 @@ std::string peeked_json(const client::Peeked& peeked) {
   return w.end_object().take();
 }
 
+std::string consumer_table(const client::ConsumerList& list) {
+  if (list.consumers.empty()) {
+    return list.unavailable_nodes.empty() ? "no consumers in the last five minutes\n"
+                                          : "no consumers on the nodes that reported\n";
+  }
+  std::vector<Row> rows;
+  for (const client::Consumer& c : list.consumers) {
+    rows.push_back({cell_of(c.user), cell_of(c.address), cell_of(c.api),
+                    time_of_ms(c.last_poll_at_ms), cat(c.waiting_polls), cat(c.deliveries),
+                    cell_of(c.client)});
+  }
+  // The client's name is last, because it may be long and have spaces.
+  const std::vector<Column> columns = {{"USER"},      {"ADDRESS"},       {"API"},
+                                       {"LAST POLL"}, {"WAITING", true}, {"DELIVERIES", true},
+                                       {"CLIENT"}};
+  return together(align(columns, rows));
+}
+
+std::string consumers_json(const client::ConsumerList& list) {
+  json::Writer w;
+  w.begin_object().key("consumers").begin_array();
+  for (const client::Consumer& c : list.consumers) {
+    w.begin_object().member("user", c.user).member("client", c.client).member("address", c.address);
+    w.member("api", c.api).member("last_poll_at_ms", c.last_poll_at_ms);
+    w.member("waiting_polls", c.waiting_polls).member("deliveries", c.deliveries).end_object();
+  }
+  w.end_array().member("truncated", list.truncated).key("unavailable_nodes").begin_array();
+  for (const client::UnavailableNode& n : list.unavailable_nodes) {
+    w.begin_object().member("node", n.node).member("error", n.error).end_object();
+  }
+  return w.end_array().end_object().take();
+}
+
+std::vector<std::string> consumer_list_gaps(const client::ConsumerList& list) {
+  std::vector<std::string> lines;
+  for (const client::UnavailableNode& n : list.unavailable_nodes) {
+    lines.push_back(
+        printable(cat("node ", n.node, " did not report its consumers: ", n.error), false));
+  }
+  if (list.truncated) lines.emplace_back("notice: there are more consumers than the nodes list");
+  return lines;
+}
+
 std::string redrive_summary(const client::Redrive& r) {
   const std::string_view sources = r.moved == 1 ? "its source" : "their sources";
   std::string text = cat("moved ", counted(r.moved, "message"), " from ", r.topic, " to ",
@@ -121,6 +189,9 @@ std::string redrive_summary(const client::Redrive& r) {
   if (r.skipped > 0) {
     text += cat("; ", counted(r.skipped, "was not ready and stays", "were not ready and stay"),
                 " in ", r.topic);
+  }
+  if (!r.missing_ids.empty()) {
+    text += cat("; ", counted(r.missing_ids.size(), "id was", "ids were"), " not found");
   }
   return printable(text, false) + '\n';
 }
@@ -137,6 +208,9 @@ std::vector<std::string> redrive_problems(const client::Redrive& r) {
   if (r.skipped > 0) {
     lines.push_back(cat("skipped ", counted(r.skipped, "leased, delayed or exhausted message"),
                         "; see ", shell_command("narad topic peek", {r.topic})));
+  }
+  for (const client::MessageId& id : r.missing_ids) {
+    lines.push_back(cat(r.topic, " has no unacked message ", id.text()));
   }
   for (const PartitionId partition : r.unavailable_partitions) {
     lines.push_back(
@@ -155,6 +229,11 @@ std::string redrive_json(const client::Redrive& r) {
   w.begin_object().member("id", r.id).member("topic", r.topic).member("state", r.state);
   w.member("to", r.options.to).member("started_at_ms", r.started_at_ms).member("total", r.total);
   w.member("moved", r.moved).member("refused", r.refused).member("skipped", r.skipped);
+  if (r.options.ids) {
+    w.key("missing_ids").begin_array();
+    for (const client::MessageId& id : r.missing_ids) w.value(id.text());
+    w.end_array();
+  }
   w.key("problems").begin_array();
   for (const std::string& problem : redrive_problems(r)) w.value(problem);
   return w.end_array().end_object().take();

@@ -1,6 +1,7 @@
 #pragma once
-// The text that the `narad topic` commands print about backlogs, peeked messages and redrives. Each
-// function returns whole lines, or nothing. Text from users and servers is escaped. Pure.
+// The text that the `narad topic` commands print about backlogs, peeked messages, consumers and
+// redrives. Each function returns whole lines, or nothing. Text from users and servers is escaped.
+// Pure.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@ namespace narad::cli {
 // Accepts a decimal number from 1 to 100 with at most two decimals.
 std::optional<double> parse_backoff_multiplier(std::string_view text);
 std::string topic_warnings(const client::TopicInfo& topic);
+std::string paused_note(const client::TopicInfo& topic);
 
 // Returns nothing if the topic is known to be empty.
 std::string backlog_note(const client::TopicInfo& topic);
@@ -25,6 +27,12 @@ std::string backlogs_json(const std::vector<client::Backlog>& backlogs);
 std::string peeked_text(const client::Peeked& peeked, std::int64_t utc_offset_s, bool for_terminal);
 // Returns one JSON object with the members of the API, without a newline.
 std::string peeked_json(const client::Peeked& peeked);
+
+std::string consumer_table(const client::ConsumerList& list);
+// Returns one JSON object, without a newline.
+std::string consumers_json(const client::ConsumerList& list);
+// Returns the reasons why the list may lack consumers, without newlines.
+std::vector<std::string> consumer_list_gaps(const client::ConsumerList& list);
 
 // Returns the line that begins with "moved". Scripts rely on its format.
 std::string redrive_summary(const client::Redrive& redrive);

@@ -28,7 +28,7 @@ TEST(BacklogView, MissingPartition_IsSaid) {
   topic.stats[1].owner_liveness = "dead";
   EXPECT_THAT(backlog_note(topic), ::testing::EndsWith("because 1 partition is unavailable\n"));
   EXPECT_THAT(backlog_table({client::backlog_of(topic)}),
-              ::testing::ContainsRegex("6 +3 +2 +1 +0 +no: 1 partition unavailable\n"));
+              ::testing::ContainsRegex("6 +3 +2 +1 +0 +no: 1 partition unavailable "));
   EXPECT_THAT(backlogs_json({client::backlog_of(topic)}),
               ::testing::HasSubstr(R"("complete":false)"));
 }
@@ -49,6 +49,34 @@ TEST(PeekView, HeadersAndReasons_StayOnTheirLines) {
   EXPECT_THAT(
       peeked_json(peeked),
       ::testing::EndsWith(R"("delivery_count":0,"state":"delayed","ready_at_ms":86400000})"));
+}
+
+TEST(BacklogView, RatesConsumersAndPause_AreShownIfKnown) {
+  const client::Backlog known{.topic = "a",
+                              .produced_per_second = 12.46,
+                              .settled_per_second = 0,
+                              .consumers = 2,
+                              .paused = true};
+  const std::string table = backlog_table({known, {.topic = "b"}});
+  EXPECT_THAT(table,
+              ::testing::ContainsRegex("yes +12[.]5 +0[.]0 +2 +yes\nb .*yes +- +- +- +no\n"));
+  EXPECT_THAT(backlogs_json({known}), ::testing::HasSubstr(R"("consumers":2,"paused":true})"));
+}
+
+TEST(ConsumerView, NameOfAClient_StaysOnItsLine) {
+  client::ConsumerList list;
+  list.consumers.push_back({"", "w\n\x1b[2J", "10.0.0.7", "native", 1000, 4, 9});
+  EXPECT_THAT(consumer_table(list),
+              ::testing::ContainsRegex("\n- +10.0.0.7 +native +1970-01-01T00:00:01Z +4 +9 +w"));
+  EXPECT_THAT(consumer_table(list), ::testing::EndsWith("w\\x0a\\x1b[2J\n"));
+}
+
+TEST(ConsumerView, NodeThatDoesNotReport_IsNotSaidToHaveNoConsumers) {
+  client::ConsumerList list;
+  list.unavailable_nodes.push_back({"n3", "the node is dead"});
+  EXPECT_EQ(consumer_table(list), "no consumers on the nodes that reported\n");
+  EXPECT_THAT(consumer_list_gaps(list),
+              ::testing::ElementsAre("node n3 did not report its consumers: the node is dead"));
 }
 
 TEST(RedriveView, WhatStays_IsCountedAndExplained) {
