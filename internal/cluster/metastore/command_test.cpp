@@ -26,6 +26,11 @@ std::vector<Command> one_of_each() {
   CreateTopic plain = create;
   plain.owner.clear();
   plain.schema.reset();
+  UpdateTopic pause;
+  pause.name = "orders";
+  pause.paused = true;
+  StartRedrive chosen{"dead", Incarnation(2), {}};
+  chosen.order.ids = chosen.order.missing_ids = {"0190abcd-0000-7000-8000-000000000001"};
   UpdateTopic update;
   update.name = "orders";
   update.incarnation = Incarnation(1);
@@ -140,7 +145,9 @@ std::vector<Command> one_of_each() {
       AdoptTopic{tiered,
                  {remote,
                   {.fork_from = Offset(3), .fork_to = Offset(9), .fork_released = true},
-                  {.acked = Offset(7)}}}};
+                  {.acked = Offset(7)}}},
+      pause,
+      chosen};
 }
 
 TEST(Command, Encoding_RoundTrips) {

@@ -52,6 +52,7 @@ Task<Result<Topic>> FakeBroker::create_topic(metastore::TopicSpec spec) {
   c.schema = spec.schema;
   c.strict_schema = spec.strict_schema;
   c.annotations = spec.annotations;
+  c.paused = spec.paused;
   if (spec.replication_factor > 1) {
     c.replication_factor = spec.replication_factor;
     c.min_in_sync = spec.min_in_sync;

@@ -155,11 +155,6 @@ Result<std::chrono::milliseconds> delay_until(UnixMillis due, UnixMillis now) {
   return bad_input("deliver_at must be at most 365 days from now");
 }
 
-Error delay_out_of_range() {
-  return bad_input(
-      cat("delay_ms must be an integer from 0 to ", kMessageDelayMax.count(), " (365 days)"));
-}
-
 Result<MessageQuery> parse_message_query(http::Query query) {
   MessageQuery out;
   NARAD_TRY(out.partition, produce_partition(query));

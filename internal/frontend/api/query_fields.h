@@ -37,7 +37,6 @@ struct ProduceQuery {
 Result<Schedule> parse_schedule(const http::Query& query);
 // Returns 0 for a time in the past, and fails for one beyond kMessageDelayMax.
 Result<std::chrono::milliseconds> delay_until(UnixMillis due, UnixMillis now);
-Error delay_out_of_range();  // for `delay_ms`
 Result<ProduceQuery> parse_produce_query(http::Query query);
 // Parses `partition` for a batch. `key` is refused, because each record has its own.
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query);

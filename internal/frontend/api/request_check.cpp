@@ -225,9 +225,9 @@ std::optional<std::string> objection_to_behaviour(const Spelling& name, std::str
   }
   if (!is_among(name, kMessageHazards)) return std::nullopt;
   if (name.resembles("message_id"))
-    return cat(
-        shown,
-        " is not read: send the header field X-Narad-Message-Id, or id in each message of a batch");
+    return cat(shown,
+               " is not supported: send the header field X-Narad-Message-Id, or id in each message "
+               "of a batch");
   return cat(shown,
              " is not supported: a producer cannot set a message's expiry, priority or group, "
              "or have it deduplicated");

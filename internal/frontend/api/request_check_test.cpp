@@ -213,6 +213,7 @@ TEST(RequestCheck, HarmlessParameter_IsNamedByEveryRoute) {
     const std::string limit = line == "GET /v1/backlog" ? "&limit=0" : "";  // it has no source
     const bool strict = line == "POST /v1/topics/t/purge" || line == "POST /v1/topics/t/redrives" ||
                         line == "POST /v1/cluster/import" ||
+                        line == "DELETE /v1/topics/t/messages/t" || line.ends_with("/reschedule") ||
                         line.starts_with("POST /v1/cluster/store/") || line.ends_with("/give-up") ||
                         line.ends_with("/release-fork");
     const auto response =
@@ -308,7 +309,7 @@ TEST(RequestCheck, DryRunOrFilterInAHeaderField_IsRefused) {
 
 TEST(RequestCheck, ProduceThatAsksForWhatItWouldNotGet_IsRefused) {
   CheckedFixture f;
-  for (const char* name : {"deliver_at", "runAt", "ttl", "priority", "after", "message_id"})
+  for (const char* name : {"deliver_after", "runAt", "ttl", "priority", "after", "message_id"})
     f.expect_refused(cat("POST /v1/topics/t/produce?", name, "=5 {}"), "is not supported");
   f.headers["X-Narad-Delay"] = "5s";
   f.expect_refused("POST /v1/topics/t/produce {}", "write delay=30s");

@@ -15,6 +15,7 @@ namespace {
 constexpr std::chrono::milliseconds kSearchWalWait = std::chrono::seconds(2);
 constexpr Nanos kSearchTimeMax = std::chrono::seconds(10);
 constexpr Nanos kChangeRetryTimeout = std::chrono::seconds(5);
+constexpr Nanos kFailoverWait = std::chrono::seconds(2);
 constexpr std::size_t kFoundMax = 100'000;
 
 Error unknown_message(const Topic& topic) {
@@ -50,6 +51,13 @@ struct Service::Located {
   }
 };
 
+// Both calls are safe to repeat, so they also outlast a broken connection or a quick failover.
+Task<bool> Service::may_ask_again(const Error& error, Deadline until, Deadline failover) {
+  const bool is_silent = error.code() == Errc::unreachable;
+  const Error cause = is_silent ? error.with_code(Errc::not_owner) : error;
+  co_return co_await may_retry(cause, is_silent ? failover : until);
+}
+
 Task<Result<PeekPage>> Service::search_at_owner(const Topic& topic, PartitionId partition,
                                                 IdSearch search) {
   NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
@@ -63,9 +71,10 @@ Task<Result<PeekPage>> Service::search_at_owner(const Topic& topic, PartitionId 
 Task<bool> Service::search_partition(const Topic& topic, PartitionId partition, IdSearch search,
                                      Deadline until, Located& out) {
   const bool only_first = search.records_max == 1;
+  const Deadline failover = Deadline::after(env_, kFailoverWait);
   while (!(only_first && out.count > 0)) {
     Result<PeekPage> page = co_await search_at_owner(topic, partition, search);
-    if (!page && co_await may_retry(page.error(), until)) continue;
+    if (!page && co_await may_ask_again(page.error(), until, failover)) continue;
     if (!page) {
       out.unsearched[partition] = page.error().text();
       co_return false;
@@ -144,13 +153,14 @@ Task<Result<messages::PlacedRecord>> Service::find(metastore::TopicRowPtr topic,
 }
 
 Task<Result<std::uint64_t>> Service::change_at_owner(wire::ChangeCall call, const Topic& topic) {
+  const Deadline failover = Deadline::after(env_, kFailoverWait);
   for (const Deadline until = Deadline::after(env_, kChangeRetryTimeout);;) {
     NARAD_CO_TRY(const Assignment row, assignment(topic, call.partition.partition));
     NARAD_CO_TRY(check_reachable(row.owner_node));
     auto asking = row.owner_node == node_id_ ? uses_.local.change(call)
                                              : uses_.remote->change(row.owner_node, call);
     Result<std::uint64_t> changed = co_await std::move(asking);
-    if (changed || !co_await may_retry(changed.error(), until)) co_return changed;
+    if (changed || !co_await may_ask_again(changed.error(), until, failover)) co_return changed;
   }
 }
 
@@ -173,7 +183,7 @@ Task<Result<void>> Service::change(metastore::TopicRowPtr row, messages::Message
   std::uint64_t changed = 0;
   for (const wire::ChangeCall& call : calls) {
     const Result<std::uint64_t> done = co_await change_at_owner(call, topic);
-    if (!done && done.error().code() == Errc::conflict) co_return done.error();
+    if (!done && done.error().code() == Errc::conflict && changed == 0) co_return done.error();
     if (!done) {
       co_return Error(Errc::unknown_outcome,
                       cat("partition ", call.partition.partition, " has not confirmed the change (",

@@ -69,6 +69,7 @@ class Service final : public messages::Queues {
 
   // These are in by_id.cpp.
   struct Located;
+  Task<bool> may_ask_again(const Error& error, Deadline until, Deadline failover);
   // Adds the partition's records to `out`, or the reason why it may have more.
   Task<bool> search_partition(const Topic& topic, PartitionId partition, IdSearch search,
                               Deadline until, Located& out);

@@ -29,7 +29,7 @@ Task<http::Response> serve_marker_query(tiering::Context& context, http::Request
 }  // namespace
 
 void StoreChoice::add_route(peer::Server& server) {
-  server.route("POST /peer/v1/store-marker", peer::Lane::data,
+  server.route("POST /peer/v1/store-marker", peer::Lane::quick,
                [this](peer::Sender, http::Request request) {
                  return serve_marker_query(context_, std::move(request));
                });
@@ -75,8 +75,8 @@ Task<Result<void>> StoreChoice::confirm(std::uint64_t store_id) {
     if (member->id == context_.node_id()) return;
     if (member->status != metastore::MemberStatus::alive) return unknown.push_back(member->id);
     peer::Call call(http::Method::post, "/peer/v1/store-marker", to_hex16(store_id));
-    answers[member->id] =
-        calls.add(peers_->call(member->id, peer::Lane::data, std::move(call), kMarkerQueryTimeout));
+    answers[member->id] = calls.add(
+        peers_->call(member->id, peer::Lane::quick, std::move(call), kMarkerQueryTimeout));
   });
   co_await calls.run();
   std::size_t seeing = 1;

@@ -179,7 +179,7 @@ TEST(ConsumerState, HistoryCutOrChanged_IsDamaged) {
     EXPECT_EQ(decode_history(changed).readability, Readability::damaged) << at;
     EXPECT_EQ(decode_history(ByteView(file).first(at)).readability, Readability::damaged) << at;
   }
-  for (const DeliveryCount impossible : {DeliveryCount{Offset(1), 1, 604'800'001},
+  for (const DeliveryCount impossible : {DeliveryCount{Offset(1), 1, 31'536'000'001},
                                          DeliveryCount{Offset(std::uint64_t{1} << 63), 1, 0}}) {
     EXPECT_EQ(decode_history(encode_history(77, UnixMillis(1), {{impossible}, {}})).readability,
               Readability::damaged);

@@ -92,6 +92,9 @@ TEST_F(OneMessage, NodeOrPartitionIsAway_TheAnswerIsNeverNotFound) {
 }
 
 TEST_F(OneMessage, WalCannotDispatch_TheAnswerIsNeverNotFound) {
+  options.wrap_target = [this](dispatch::CommitTarget& inner) {
+    return std::make_unique<ScriptedTarget>(inner, script);
+  };
   begin(1);
   script.refuse = [](const TopicPartition&) { return true; };
   const MessagePtr sent = accept(parent, 1);
@@ -136,6 +139,16 @@ TEST_F(OneMessage, OwnerIsLostRightAfterAReschedule_TheNewTimeHolds) {
   ASSERT_TRUE(reschedule(sent, 0ms));
   lose_owner();
   EXPECT_EQ(take(parent).size(), 1u);
+}
+
+TEST_F(OneMessage, OwnerHasJustBeenKilled_TheRequestWaitsForTheFailover) {
+  begin(3);
+  replicate();
+  const MessagePtr sent = accept(parent, 1);
+  c.sim.run_for(1s);
+  c.machine(2).kill(sim::Machine::Kill::process_exit);
+  EXPECT_TRUE(remove({sent->id, PartitionId(0), Offset(0)}));
+  EXPECT_TRUE(take(parent).empty());
 }
 
 TEST_F(OneMessage, Retention_LimitsARescheduleAndIsComparedWithTheWaitingMessages) {

@@ -82,6 +82,7 @@ TEST_F(Redrives, WithIds_MovesOnlyThoseAndNamesTheMissingOnes) {
   EXPECT_EQ(back[1].record.id, second->id);
   EXPECT_EQ(redrive({.to = "", .ids = {first->id}}).tally.moved, 0u);
   EXPECT_EQ(progress(dead).backlog, 4u);
+  EXPECT_EQ(row_of(dead)->topic.redrives.front().order.missing_ids, done.order.missing_ids);
 }
 
 TEST_F(Redrives, RecordWithoutAnId_KeepsItsDerivedIdInEveryCopy) {

@@ -63,7 +63,11 @@ CommandResult run(State& state, RaftIndex index, const StartRedrive& c) {
                   reasons::kRedriveRunning);
   }
   if (redrives.size() == kRedrivesKeptMax) redrives.erase(redrives.begin());
-  if (!redrives.empty()) redrives.back().order.ids = redrives.back().order.missing_ids = {};
+  if (!redrives.empty()) {
+    RedriveOrder& earlier = redrives.back().order;
+    earlier.ids = {};
+    earlier.missing_ids.resize(std::min(earlier.missing_ids.size(), kRedriveRefusalsKeptMax));
+  }
   redrives.push_back({index, c.order});
   find_redrive_work(redrives.back());
   state.versions.topics = index;

@@ -2,7 +2,6 @@
 
 #include <utility>
 #include "internal/frontend/api/options.h"
-#include "internal/frontend/api/query_fields.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/rfc3339.h"
 #include "pkg/base/shorten.h"
@@ -179,6 +178,11 @@ Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& 
     record.id = *id;
   }
   return ok();
+}
+
+Error delay_out_of_range() {
+  return bad_input(
+      cat("delay_ms must be an integer from 0 to ", kMessageDelayMax.count(), " (365 days)"));
 }
 
 Error unknown_field(std::string_view name) {

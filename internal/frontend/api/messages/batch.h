@@ -78,5 +78,6 @@ Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& 
 // The errors of both JSON formats for a field that is not known, and for one with two values.
 Error unknown_field(std::string_view name);
 Error repeated_field(std::string_view name);
+Error delay_out_of_range();  // for `delay_ms`
 
 }  // namespace narad::api

@@ -85,7 +85,10 @@ void write_redrive(json::Writer& w, const metastore::State& state, const std::st
   if (!r.order.ids.empty()) {
     w.key("ids").begin_array();
     for (const std::string& id : r.order.ids) w.value(id);
-    w.end_array().key("missing_ids").begin_array();
+    w.end_array();
+  }
+  if (!r.order.ids.empty() || !r.order.missing_ids.empty()) {
+    w.key("missing_ids").begin_array();
     for (const std::string& id : r.order.missing_ids) w.value(id);
     w.end_array();
   }

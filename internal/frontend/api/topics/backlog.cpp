@@ -83,9 +83,12 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
         .member("delayed", backlog.delayed)
         .member("exhausted", backlog.exhausted)
         .member("complete", backlog.partitions_unavailable == 0);
-    w.key("produced_per_second").raw(format_rate(backlog.produced_per_ks));
-    w.key("settled_per_second").raw(format_rate(backlog.settled_per_ks));
-    if (backlog.consumers) w.member("consumers", *backlog.consumers);
+    // Below feature level 12, some nodes report none of these.
+    if (backlog.consumers) {
+      w.key("produced_per_second").raw(format_rate(backlog.produced_per_ks));
+      w.key("settled_per_second").raw(format_rate(backlog.settled_per_ks));
+      w.member("consumers", *backlog.consumers);
+    }
     write_risks(w, risks_of(state, rows[i]->topic, backlog, now));
     w.end_object();
   }

@@ -68,6 +68,17 @@ TEST(Backlog, Contract3_ShowsOnlyTopicsThatTheCallerMayRead) {
   EXPECT_THAT(backlogs.asked, ElementsAre("orders"));
 }
 
+TEST(Backlog, RatesAndConsumers_AreShownOnceTheNodesReportThem) {
+  FakeBacklogs backlogs;
+  Fixture f(backlogs.options());
+  f.topic("a");
+  backlogs.each.produced_per_ks = 12'040;
+  backlogs.each.consumers = 2;
+  EXPECT_THAT(
+      f.get("/v1/backlog").body,
+      HasSubstr(R"("produced_per_second":12.040,"settled_per_second":0.000,"consumers":2})"));
+}
+
 TEST(Backlog, TopicAtRisk_SaysWhy) {
   FakeBacklogs backlogs;
   Fixture f(backlogs.options());
