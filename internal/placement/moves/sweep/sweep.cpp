@@ -150,6 +150,10 @@ Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
   if (!local) co_return unreadable(local.error());
   seen = std::move(local.value());
   Classification decision = co_await compare(copy, seen, owner.value());
+  // After a start, it takes a moment until the clock is trusted.
+  if (decision.verdict == SweepVerdict::quarantine && retry_after_ < kRetryMax / 2 &&
+      needs_clock(seen, owner.value(), terms(copy)))
+    co_return Classification{SweepVerdict::defer, std::move(decision.why)};
   const std::optional<LocalCopy> part = committed_part(seen, owner.value(), terms(copy));
   if (decision.verdict == SweepVerdict::quarantine && part) {
     // A new owner's high watermark is too low until its epoch has begun.

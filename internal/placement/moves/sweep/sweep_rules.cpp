@@ -115,6 +115,11 @@ bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms) {
   return false;
 }
 
+bool needs_clock(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
+  return !terms.clock_trusted && terms.retention_ms > 0 && !copy.segments.empty() &&
+         !owner.segments.empty() && copy.segments.front().base < owner.segments.front().base;
+}
+
 std::optional<LocalCopy> committed_part(const LocalCopy& copy, const Listing& owner,
                                         const SweepTerms& terms) {
   if (!copy.committed || !terms.replicated || terms.cuts_matter || copy.log != owner.log)

@@ -87,6 +87,9 @@ std::optional<LocalCopy> committed_part(const LocalCopy& copy, const Listing& ow
 
 // Whether it holds a record that retention keeps.
 bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms);
+// Whether the owner's retention may have removed segments of the copy, which this node cannot tell
+// while its clock is not trusted.
+bool needs_clock(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms);
 
 // Returns the segments with unexpired records that the owner has removed after uploading them. The
 // copy may be reclaimed only if the object store has each of them.
