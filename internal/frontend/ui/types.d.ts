@@ -7,7 +7,17 @@ type Props = Record<string, unknown>;
 type Content = View | string | number | false | null | undefined | Content[];
 type Tone = 'plain' | 'active' | 'good' | 'warn' | 'bad';
 
-interface Column<T> { title: string; class?: string; cell: (row: T) => Content }
+/** The parts of an address such as #/topics/NAME/messages/ID. Those that it lacks are empty. */
+interface Route { view: string; name: string; tab: string; id: string; query: URLSearchParams }
+interface OpenView { title: string; draw(page: Page): Content; close?(): void }
+/** Shows the outcome of a change, and reads again what it may have changed. */
+type Report = (tone: Tone, content: Content, warnings?: string[]) => void;
+
+interface Column<T> {
+  title: string; class?: string; cell: (row: T) => Content;
+  /** Sorts by this column, and says how the rows are sorted by it now. */
+  sort?: () => void; order?: 'ascending' | 'descending' | false;
+}
 interface Table<T> {
   /** Labels the table for screen readers, and identifies it among all tables. */
   name: string;
@@ -24,13 +34,13 @@ interface Question {
   verb: string; dismiss?: string;
   /** What to look at if the outcome is unknown. */
   check?: string;
-  dangerous?: boolean;
+  dangerous?: boolean; wide?: boolean;
   body: () => Content;
   /** The user cannot confirm while this returns false. */
   ready?: () => boolean;
 }
 
-type Get = (path: string) => Promise<any>;
+type Get = (path: string, timeoutMs?: number) => Promise<any>;
 interface Reading<T> {
   read: (get: Get) => Promise<T>;
   /** The pause between the end of one read and the start of the next. */
@@ -52,16 +62,29 @@ interface Sources {
   quarantine: Source<Quarantine>;
   topics: Source<Topic[]>;
   backlog: Source<Backlog>;
-  rates: Source<void>;
+  findings: Source<{ findings: Finding[] }>;
 }
 type Trends = import('./static/trends.js').Trends;
 /** What every section is drawn from. `now` is the node's clock, in Unix milliseconds. */
 interface Page { poller: import('./static/poller.js').Poller; sources: Sources; trends: Trends; user: WhoAmI; now: number }
 
+/** A topic with its figures, and the names of the topics whose dead letters it gets. */
+interface Queue { topic: Topic; stats: TopicBacklog | undefined; deadLettersOf: string[] }
+interface Figure {
+  title: string;
+  /** Negative if the figure does not apply, and undefined if it was not reported. */
+  of: (stats: TopicBacklog) => number | undefined;
+  text: (value: number) => string;
+  /** Nodes of a release below feature level 12 count as zero. */
+  recent?: boolean;
+  /** Every node reports a part of it, and not only the topic's owners. */
+  fromAllNodes?: boolean;
+}
+
 /** The part of a payload that is shown. `size` is that of the whole, in bytes. */
 interface Excerpt { size: number; binary: boolean; text: string; cut: boolean }
 interface ListedMessage extends PeekedMessage { excerpt: Excerpt }
-interface MessagePage { messages: ListedMessage[]; unavailable: { partition: number; error: string }[]; next: string }
+interface MessagePage { messages: ListedMessage[]; unavailable: { partition: number; error: string }[]; next: string; failure?: string }
 
 /** One node's copy of a partition. `change` is what a move does to it. */
 interface Copy {
@@ -73,8 +96,12 @@ interface Copy {
 
 interface WhoAmI {
   security: boolean; username?: string; admin: boolean; contract: number; time_ms: number;
-  feature_level: number; grants?: { action: string; patterns?: string[] }[];
+  feature_level: number; grants?: Grant[];
 }
+interface Grant { action: string; patterns?: string[] }
+interface Account { username: string; grants?: Grant[]; root?: boolean; created_at_ms?: number }
+interface AccessKey { access_key_id: string; created_at_ms: number; master_secret: string; secret_access_key?: string }
+interface Finding { severity: string; check: string; problem: string; affected: string[]; remedy: string }
 interface Unanswered { node: string; error: string }
 interface Reason { rule: string; detail: string; hopeless?: boolean }
 
@@ -136,6 +163,9 @@ interface Topic {
   name: string; id: string; owner?: string; partitions: number; retention_ms: number; visibility_timeout_ms: number;
   parent?: string; children?: string[]; replica?: boolean; fanout_delay_ms?: number;
   max_deliveries?: number; dead_letter_topic?: string; local_retention_ms?: number; warnings?: string[];
+  paused?: boolean; created_at?: number; dead_letter_topic_deleted?: boolean; replication_factor?: number; min_in_sync?: number;
+  redelivery_backoff_ms?: number; redelivery_backoff_multiplier?: number; redelivery_backoff_max_ms?: number;
+  max_in_flight_per_partition: number; max_acked_ahead_per_partition: number;
 }
 interface PartitionStats {
   index: number; owner_node?: string; owner_liveness?: string;
@@ -148,8 +178,14 @@ interface Backlog { topics: TopicBacklog[]; unavailable_nodes: Unanswered[] }
 interface TopicBacklog {
   name: string; id: string; partitions: number; partitions_unavailable: number;
   backlog: number; in_flight: number; size_bytes: number; oldest_age_seconds: number;
-  ready: number; delayed: number; exhausted: number;
+  ready: number; delayed: number; exhausted: number; produced_per_second: number; settled_per_second: number;
+  consumers?: number; paused?: boolean; expires_at?: number; dead_letter_link?: string;
 }
+interface Consumers { topic: string; consumers: Consumer[]; truncated: boolean; unavailable_nodes: Unanswered[] }
+interface Consumer {
+  user: string; client: string; address: string; api: string; last_poll_at_ms: number; waiting_polls: number; deliveries: number;
+}
+interface Due { delay_ms?: number; deliver_at?: string }
 
 /** As it is returned with `encoding=base64`. */
 interface PeekedMessage {
@@ -164,4 +200,5 @@ interface Purge { messages: number; complete: boolean; obstacles: string[] }
 interface Redrive {
   id: number; topic: string; state: string; to?: string; count?: number; rate?: number; user?: string; started_at_ms: number;
   total: number; moved: number; refused: number; skipped: number; refusals: string[]; unavailable_partitions: number[]; problem?: string;
+  missing_ids?: string[];
 }

@@ -21,6 +21,8 @@ export class ApiError extends Error {
     this.status = status;
     this.retryAfterMs = retryAfterMs;
     this.reasons = reasons;
+    /** Says which part of the change was made all the same. */
+    this.hint = '';
   }
 }
 
@@ -62,26 +64,30 @@ function decode(response, text) {
   } catch {
     // A proxy, for example, may respond with something else. The status then describes it.
   }
-  if (response.ok && body) return body;
+  if (response.ok && (body || response.status === 204)) return body;
   const fallback = response.ok ? 'the response is not JSON' : `HTTP status ${response.status}`;
   const retryAfterMs = 1000 * Number(response.headers.get('Retry-After')) || 0;
   const reasons = (response.headers.get('X-Narad-Reason') || '').split(/, */);
-  throw new ApiError((body && body.error) || fallback, response.status, retryAfterMs, reasons);
+  const error = new ApiError((body && body.error) || fallback, response.status, retryAfterMs, reasons);
+  error.hint = (response.status !== 401 && body && body.hint) || '';
+  throw error;
 }
 
 /**
- * Sends one request, and returns the decoded response and its length. Throws ApiError.
+ * Sends one request, and returns the decoded response, its length and its headers. Throws ApiError.
  * @param {string} method
  * @param {string} path such as "/v1/topics"
  * @param {object} [body]
- * @returns {Promise<{data: any, length: number}>}
+ * @param {number} [timeoutMs]
+ * @returns {Promise<{data: any, length: number, headers: Headers}>}
  */
-export async function request(method, path, body) {
+export async function request(method, path, body, timeoutMs = method === 'GET' ? READ_TIMEOUT_MS : WRITE_TIMEOUT_MS) {
+  // The browser would resolve such a name, and call another route.
+  if (/\/\.\.?([/?]|$)/.test(path)) throw new ApiError('"." and ".." cannot be used as names', 400);
   // X-Narad-Client selects contract 3, so the responses do not depend on the node's http.contract.
   const headers = new Headers({'X-Narad-Client': 'status-page'});
   if (authorization) headers.set('Authorization', authorization);
   if (method !== 'GET') headers.set('Content-Type', 'application/json');
-  const timeoutMs = method === 'GET' ? READ_TIMEOUT_MS : WRITE_TIMEOUT_MS;
   const abort = new AbortController();
   const timer = setTimeout(() => abort.abort(), timeoutMs);
   let response, text;
@@ -99,5 +105,5 @@ export async function request(method, path, body) {
     clearTimeout(timer);
   }
   if (response.status === 401 && headers.get('Authorization') === authorization) forgetLogin();
-  return {data: decode(response, text), length: text.length};
+  return {data: decode(response, text), length: text.length, headers: response.headers};
 }

@@ -1,18 +1,12 @@
 // The charts of a topic's rates and backlog. Each has a caption that gives its figures as text.
 import {h} from './dom.js';
-import {count, time} from './format.js';
+import {count, rounded, time} from './format.js';
 import {muted, unknown} from './widgets.js';
 
 const WIDTH = 600;
 const HEIGHT = 100;
 
 /** @typedef {{name: string, series: import('./series.js').Series}} Line */
-
-/** @param {number} n */
-function rounded(n) {
-  if (n >= 10) return count(Math.round(n));
-  return String(Number(n.toPrecision(2)));
-}
 
 /**
  * Returns the lowest of 1, 2, 5, 10, 20 and so on that is at least `n`.
@@ -24,14 +18,14 @@ function scaleFor(n) {
 }
 
 /**
- * Draws each span as a step, and leaves a gap where the value is unknown.
+ * Draws each span as a step, and leaves a gap where the value is unknown. A first value fills the width.
  * @param {Line['series']} series @param {number} from @param {number} to @param {number} top
  */
 function pathOf({starts, ends, values}, from, to, top) {
   const x = (/** @type {number} */ at) => (WIDTH * (at - from) / Math.max(1, to - from)).toFixed(1);
   return values.map((value, i) => {
     const y = (HEIGHT * (1 - value / top)).toFixed(1);
-    return `${i > 0 && ends[i - 1] === starts[i] ? `V${y}` : `M${x(starts[i])} ${y}`}H${x(ends[i])}`;
+    return `${i > 0 && ends[i - 1] === starts[i] ? `V${y}` : `M${x(starts[i])} ${y}`}H${to > from ? x(ends[i]) : WIDTH}`;
   }).join('');
 }
 
@@ -55,19 +49,25 @@ function chart(id, title, lines, current, from, to) {
       : lines.map((line, i) => h('p', null, h('span', {class: `sample line${i}`}), figures(line, current)))));
 }
 
-/**
- * @param {import('./trends.js').Trend} trend
- * @param {{rates: boolean, backlog: boolean}} read whether the last read of each chart's source succeeded
- */
-export function charts({backlog, rates, totals, offsets}, read) {
-  const rateLines = rates ? [{name: 'Produced', series: rates.produced}, {name: 'Settled', series: rates.settled}] : [];
-  const backlogLines = backlog.values.length > 0 ? [{name: 'Backlog', series: backlog}] : [];
-  // Both charts have the same time axis.
-  const times = [...rateLines, ...backlogLines].flatMap(({series}) => [series.starts[0], series.ends[series.ends.length - 1]]);
-  if (times.length === 0 || !totals || !offsets) times.push(Date.now());
-  const [from, to] = [Math.min(...times), Math.max(...times)];
-  const ratesAreCurrent = Boolean(read.rates && rates && offsets && rates.produced.ends.includes(offsets.at));
+/** @param {import('./trends.js').Trend} trend @param {boolean} read whether the last read succeeded */
+export function charts({backlog, produced, settled, at}, read) {
+  const known = backlog.values.length > 0;
+  const current = read && at !== undefined;
+  const to = at === undefined ? Date.now() : at;
+  const from = known ? backlog.starts[0] : to;
+  const rates = [{name: 'Produced', series: produced}, {name: 'Settled', series: settled}];
   return h('div', {key: 'charts', class: 'charts'},
-    chart('rates-chart', 'Messages per second', rateLines, ratesAreCurrent, from, to),
-    chart('backlog-chart', 'Unsettled messages', backlogLines, read.backlog && totals !== undefined, from, to));
+    chart('rates-chart', 'Messages per second', known ? rates : [], current, from, to),
+    chart('backlog-chart', 'Unsettled messages', known ? [{name: 'Backlog', series: backlog}] : [], current, from, to));
+}
+
+/**
+ * A chart that fits into a row of a table. It is faint while the value has not changed.
+ * @param {Line['series']} series
+ */
+export function sparkline(series) {
+  const {starts, ends, values} = series;
+  const d = pathOf(series, starts[0], ends[ends.length - 1], Math.max(1, ...values));
+  return h('svg', {class: 'sparkline', 'aria-hidden': 'true', viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none'},
+    h('path', {class: values.length > 1 ? 'line0' : 'flat', d}));
 }

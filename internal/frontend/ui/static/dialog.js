@@ -1,5 +1,6 @@
 // The modal dialog that confirms a change and then makes it.
-import {h, render} from './dom.js';
+import {focusFirstOf, h, render} from './dom.js';
+import {clearOutcome} from './outcome.js';
 import {button, note} from './widgets.js';
 
 const dialog = /** @type {HTMLDialogElement} */ (document.getElementById('dialog'));
@@ -10,6 +11,7 @@ export function closeDialog() {
 
 /** @param {import('./api.js').ApiError} error @param {string} check */
 function failureText(error, check) {
+  if (error.hint) return `The change failed: ${error.message}; ${error.hint}.`;
   // A node that knows that it made no change says so, also with a 503.
   if ((error.reasons || []).includes('nothing_changed')) return `The change failed: ${error.message}.`;
   const refused = error.status >= 400 && error.status < 500;
@@ -24,7 +26,7 @@ function failureText(error, check) {
  * @param {(form: FormData) => Promise<void>} change
  * @returns {() => void} draws the dialog again, unless it has been closed
  */
-export function confirm({title, verb, dismiss = 'Cancel', check = 'the moves', dangerous, body, ready = () => true}, change) {
+export function confirm({title, verb, dismiss = 'Cancel', check = 'the moves', dangerous, wide, body, ready = () => true}, change) {
   const opener = document.activeElement;
   const section = opener && opener.closest('section');
   let busy = false;
@@ -40,7 +42,12 @@ export function confirm({title, verb, dismiss = 'Cancel', check = 'the moves', d
     event.preventDefault();
     if (busy || !ready()) return;
     setState(true, '');
-    change(new FormData(/** @type {HTMLFormElement} */ (event.target))).then(closeDialog, error => {
+    clearOutcome();
+    const finish = () => {
+      busy = false;
+      closeDialog();
+    };
+    change(new FormData(/** @type {HTMLFormElement} */ (event.target))).then(finish, error => {
       setState(false, failureText(error, check));
       if (!dialog.open) dialog.showModal();  // a browser lets a repeated Escape close any dialog
     });
@@ -63,9 +70,11 @@ export function confirm({title, verb, dismiss = 'Cancel', check = 'the moves', d
     dialog.removeEventListener('cancel', stayWhileBusy);
     closed = true;
     clearInterval(timer);
-    if (section && opener && !opener.isConnected) section.focus({preventScroll: true});
+    if (!dialog.open && !busy) render(dialog, null);  // it may hold a password
+    if (opener && !opener.isConnected) focusFirstOf(section);
   }, {once: true});
   render(dialog, null);
+  dialog.classList.toggle('large', Boolean(wide));
   draw();
   dialog.showModal();
   return () => closed || draw();

@@ -10,8 +10,8 @@ const shown = new WeakMap();
 
 /**
  * Describes an element. A property whose name starts with "on" is an event handler, `key`
- * identifies the element among its siblings, and the others are attributes. Attributes and children
- * that are false, null or undefined are left out.
+ * identifies the element among its siblings, one such as ".value" sets the state of a field whenever it
+ * changes, and the others are attributes. Attributes and children that are false, null or undefined are left out.
  * @param {string} tag
  * @param {Props | null} [props]
  * @param {...Content} content
@@ -32,6 +32,7 @@ export function h(tag, props, ...content) {
 /** @param {any} element @param {string} name @param {unknown} value */
 function setProperty(element, name, value) {
   if (name.startsWith('on')) element[name] = value || null;
+  else if (name.startsWith('.')) element[name.slice(1)] = value;
   else if (value === false || value === null || value === undefined) element.removeAttribute(name);
   else element.setAttribute(name, value === true ? '' : printable(String(value)));
 }
@@ -86,8 +87,8 @@ function updateChildren(parent, views) {
 }
 
 /**
- * Makes the children of `root` match `content`. If the focused element goes away, its section gets
- * the focus, so that a keyboard user does not start again at the top of the page.
+ * Makes the children of `root` match `content`. If the focused element goes away, its section or else
+ * the view gets the focus, so that a keyboard user does not start again at the top of the page.
  * @param {Element} root
  * @param {Content} content
  */
@@ -96,8 +97,16 @@ export function render(root, content) {
   const section = focused && focused.closest('section');
   updateChildren(root, h('div', null, content).children);
   if (!focused || focused === document.activeElement) return;
-  const successor = /** @type {HTMLElement | null} */ (focused.isConnected ? focused : section);
-  if (successor) successor.focus({preventScroll: true});
+  focusFirstOf(focused, section);
+}
+
+/**
+ * Gives the focus to the first element that is still in the document, or else to the view.
+ * @param {(Element | null)[]} elements
+ */
+export function focusFirstOf(...elements) {
+  const successor = [...elements, document.querySelector('main')].find(element => element && element.isConnected);
+  if (successor) /** @type {HTMLElement} */ (successor).focus({preventScroll: true});
 }
 
 /** @type {() => Content} */

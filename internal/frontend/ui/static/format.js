@@ -44,6 +44,15 @@ export function count(n) {
 }
 
 /**
+ * Returns a rate or a mean, with at least two significant digits.
+ * @param {number} n
+ */
+export function rounded(n) {
+  if (n >= 10) return count(Math.round(n));
+  return String(Number(n.toPrecision(2)));
+}
+
+/**
  * Returns, for example, "1 move" or "2 moves".
  * @param {number} n
  * @param {string} one

@@ -1,23 +1,18 @@
-// Starts the page: asks for a login if the node needs one, then polls the node and draws the sections.
+// Starts the page: asks for a login if the node needs one, then polls the node and draws the view that the address names.
 import {forgetLogin} from './api.js';
 import {closeDialog} from './dialog.js';
 import {h, redraw, show} from './dom.js';
-import {drainsSection} from './drains.js';
 import {time} from './format.js';
-import {historySection} from './history.js';
 import {LOGIN_ENDED, signIn} from './login.js';
-import {mapSection} from './map.js';
-import {membersSection} from './members.js';
-import {movesSection} from './moves.js';
+import {notices} from './notices.js';
+import {clearOutcome, outcomeBar} from './outcome.js';
 import {Poller} from './poller.js';
-import {quarantineSection} from './quarantine.js';
-import {addSources, maySeeCluster} from './sources.js';
-import {notices, summary} from './summary.js';
-import {topicsSection} from './topics.js';
+import {maySeeCluster} from './rights.js';
+import {currentPlace, currentRoute} from './route.js';
+import {addSources} from './sources.js';
 import {Trends} from './trends.js';
+import {navigation, openView} from './views.js';
 import {badge, button, muted} from './widgets.js';
-
-const LINKS = ['Members', 'Partitions', 'Moves', 'Drains', 'Topics', 'History', 'Quarantine'];
 
 /** @param {Poller} poller */
 function signOut(poller) {
@@ -29,22 +24,13 @@ function signOut(poller) {
 /** @param {Page} page */
 function header({poller, sources, user}) {
   const pulse = maySeeCluster(user) ? sources.members : sources.backlog;
-  const links = maySeeCluster(user) ? LINKS : [];
   return h('header', {class: 'top'},
     h('h1', null, h('img', {src: 'icon.svg', alt: '', width: 16, height: 16}), 'Narad', muted(location.host)),
-    h('nav', {'aria-label': 'Sections'}, links.map(name => h('a', {href: `#${name.toLowerCase()}`}, name))),
+    navigation(user),
     h('div', {class: 'session'},
       pulse.updatedAt > 0 && badge(pulse.error ? 'bad' : 'good', `Updated ${time(pulse.updatedAt)}`),
       h('span', {id: 'user'}, user.security ? user.username : 'Security is off', !user.admin && muted(' (not an admin)')),
       user.security && button('Sign out', () => signOut(poller))));
-}
-
-/** @param {Page} page */
-function screen(page) {
-  const sections = maySeeCluster(page.user)
-    ? [summary, membersSection, mapSection, movesSection, drainsSection, topicsSection, historySection, quarantineSection]
-    : [topicsSection];
-  return [header(page), h('main', {key: 'status'}, notices(page), sections.map(draw => draw(page)))];
 }
 
 /**
@@ -57,23 +43,53 @@ function watch(first) {
     const poller = new Poller(redraw, resolve);
     const trends = new Trends();
     const sources = addSources(poller, trends, first);
-    poller.tick();
+    /** @type {{place: string, view: OpenView} | undefined} */
+    let open;
     show(() => {
       const user = sources.user.data || first;
       // The cluster's timestamps are compared with the node's clock, which may differ from the browser's.
       const now = user.time_ms + Date.now() - sources.user.updatedAt;
-      return screen({poller, sources, trends, user, now});
+      const page = {poller, sources, trends, user, now};
+      const place = currentPlace();
+      if (!open || open.place !== place) {
+        if (open && open.view.close) open.view.close();
+        open = {place, view: openView(page, currentRoute())};
+        document.title = `${open.view.title} · Narad · ${location.host}`;
+        window.scrollTo(0, 0);
+        poller.tick();
+        redraw();  // the map is laid out for the width that it gets now
+      }
+      return [header(page), h('main', {key: place, tabindex: -1}, notices(page), open.view.draw(page), outcomeBar())];
     });
   });
+}
+
+/**
+ * The key "/" goes to the view's first search field.
+ * @param {KeyboardEvent} event
+ */
+function focusSearch(event) {
+  const typing = /** @type {Element} */ (event.target).closest('input:not([type=checkbox]), textarea, select, dialog');
+  const search = /** @type {HTMLInputElement | null} */ (document.querySelector('main [type=search]'));
+  if (event.key !== '/' || event.ctrlKey || event.metaKey || typing || !search) return;
+  event.preventDefault();
+  search.focus();
+  search.select();
 }
 
 async function run() {
   document.title = `Narad · ${location.host}`;
   window.addEventListener('resize', redraw);
+  window.addEventListener('keydown', focusSearch);
+  window.addEventListener('hashchange', () => {
+    closeDialog();
+    redraw();
+  });
   for (let message = ''; ; message = LOGIN_ENDED) {
     await watch(await signIn(message));
     forgetLogin();
     closeDialog();
+    clearOutcome();
   }
 }
 

@@ -1,80 +1,31 @@
-// The list of a topic's unsettled messages. It is read on request, so that it holds still while the user reads it.
+// The list of a topic's unsettled messages, or the one with a given id. It is read on request, so that it holds still
+// while the user reads it and chooses messages.
 import {h, redraw} from './dom.js';
-import {bytes, count, partitionName, time} from './format.js';
-import {excerptOf, fromBase64, startOf} from './payload.js';
-import {topicPath} from './sources.js';
-import {badge, button, disclosure, empty, facts, muted, note, readFailure, table} from './widgets.js';
+import {count, time} from './format.js';
+import {canReschedule, deleteMessages, rescheduleMessages} from './message-actions.js';
+import {MESSAGE_COLUMNS, STATE_TONES, messageDetails} from './message.js';
+import {excerptOf} from './payload.js';
+import {startRedrive} from './redrives.js';
+import {hasQueueControl, mayRedrive} from './rights.js';
+import {address, go} from './route.js';
+import {messagePath, topicPath} from './sources.js';
+import {button, disclosure, empty, note, panel, readFailure, table} from './widgets.js';
 
 const PAGE_SIZE = 20;
 // The node may return an empty page that has a successor. One read follows this many.
 const EMPTY_PAGES_MAX = 10;
-const PREVIEW_LENGTH = 80;
 const UNAVAILABLE_NAMED_MAX = 5;
-// The browser needs the address of a download only until the download has started.
-const DOWNLOAD_MS = 10000;
-/** @type {Record<string, Tone>} */
-const STATE_TONES = {ready: 'good', leased: 'active', delayed: 'plain', exhausted: 'warn'};
-
-/** @param {PeekedMessage} message */
-const placeOf = message => `${message.partition}:${message.offset}`;
-
-/** @param {string} text */
-function preview(text) {
-  return text.length > PREVIEW_LENGTH ? `${startOf(text, PREVIEW_LENGTH)}…` : text;
-}
+// The node ends a search after 12 seconds, and then says why.
+const SEARCH_TIMEOUT_MS = 20000;
 
 /**
- * Shows a key or a header that is not text.
- * @param {string} base64
+ * Copies with the same id differ in their place.
+ * @param {PeekedMessage} message
  */
-function binaryValue(base64) {
-  return [muted('base64 '), h('code', null, base64)];
-}
+const placeOf = message => `${message.partition}:${message.offset}`;
 
-/** @param {PeekedMessage} message @param {(text: string) => string} shorten */
-function keyOf({key, key_encoding: encoding}, shorten = text => text) {
-  if (key === undefined) return muted('–');
-  return encoding ? binaryValue(shorten(key)) : h('code', null, shorten(key));
-}
-
-/** @param {PeekedMessage} message */
-function download(message) {
-  const link = document.createElement('a');
-  link.href = URL.createObjectURL(new Blob([fromBase64(message.payload)], {type: 'application/octet-stream'}));
-  link.download = `${message.id}.bin`;
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), DOWNLOAD_MS);
-}
-
-/** @param {DeadLetter} origin */
-function deadLetterFacts(origin) {
-  return facts([
-    ['Dead letter from', `${partitionName(origin)}, offset ${origin.offset}`],
-    ['Reason', [origin.reason, origin.detail && [': ', h('code', null, origin.detail)]]],
-    ['Deliveries there', count(origin.deliveries)],
-    ['First produced', time(origin.produced_at_ms)],
-  ]);
-}
-
-/** @param {ListedMessage} message */
-function messageDetails(message) {
-  const {excerpt, ready_at_ms: readyAt, lease_expires_at_ms: leasedUntil} = message;
-  /** @type {[string, Content][]} */
-  const about = [['Committed', time(message.timestamp * 1000)], ['Key', keyOf(message)]];
-  if (readyAt) about.push(['Ready at', time(readyAt)]);
-  if (leasedUntil) about.push(['Lease ends', time(leasedUntil)]);
-  const headers = Object.entries(message.headers || {});
-  const kind = `${bytes(excerpt.size)}${excerpt.binary ? ', binary, in hexadecimal' : ''}`;
-  return h('div', {class: 'details message'},
-    facts(about),
-    message.dead_letter && deadLetterFacts(message.dead_letter),
-    headers.length > 0 && h('ul', {class: 'headers', 'aria-label': 'Headers'}, headers.map(([name, value]) =>
-      h('li', null, h('code', null, `${name}: `), typeof value === 'string' ? h('code', null, value) : binaryValue(value.base64)))),
-    h('div', {class: 'tools'},
-      muted(`Payload: ${kind}.${excerpt.cut ? ' Only its start is shown.' : ''}`), button('Download', () => download(message))),
-    excerpt.size > 0 && h('pre', {tabindex: 0, role: 'group', 'aria-label': 'Payload'},
-      excerpt.text.split('\n').map((line, i) => [i > 0 && h('br'), line])));
-}
+/** @param {PeekedMessage} message @returns {ListedMessage} */
+const withExcerpt = message => ({...message, excerpt: excerptOf(message.payload)});
 
 /** @param {Get} get @param {string} topic @param {Record<string, string>} filter @param {string} token @returns {Promise<MessagePage>} */
 async function readPage(get, topic, filter, token) {
@@ -84,7 +35,7 @@ async function readPage(get, topic, filter, token) {
     // Without base64, a JSON payload would be part of the response, and JSON.parse() would round its numbers.
     const query = Object.entries({...filter, encoding: 'base64', limit: String(PAGE_SIZE), page_token: page.next});
     const found = await get(`${topicPath(topic)}/messages?${new URLSearchParams(query.filter(([, value]) => value))}`);
-    page.messages = found.messages.map((/** @type {PeekedMessage} */ message) => ({...message, excerpt: excerptOf(message.payload)}));
+    page.messages = found.messages.map(withExcerpt);
     page.unavailable.push(...found.unavailable_partitions);
     page.next = found.next_page_token;
     if (page.messages.length > 0 || !page.next) break;
@@ -92,37 +43,80 @@ async function readPage(get, topic, filter, token) {
   return page;
 }
 
+/** @param {Get} get @param {string} topic @param {string} id @returns {Promise<MessagePage>} */
+async function find(get, topic, id) {
+  try {
+    return {messages: [withExcerpt(await get(`${messagePath(topic, id)}?encoding=base64`, SEARCH_TIMEOUT_MS))], unavailable: [], next: ''};
+  } catch (thrown) {
+    // A search may be costly, so a failure is a result, and only the user repeats it.
+    const error = /** @type {import('./api.js').ApiError} */ (thrown);
+    return {messages: [], unavailable: [], next: '', failure: error.status === 404 ? undefined : error.message};
+  }
+}
+
 export class MessageList {
-  /** @param {import('./poller.js').Poller} poller @param {string} topic */
-  constructor(poller, topic) {
+  /** @param {import('./poller.js').Poller} poller @param {string} topic @param {Source<Redrive[]>} redrives @param {Report} report */
+  constructor(poller, topic, redrives, report) {
     this.poller = poller;
     this.topic = topic;
+    this.redrives = redrives;
+    this.report = report;
+    /** The id that is searched for, or "" for the list. */
+    this.id = '';
     this.filter = {state: '', partition: ''};
     /** The tokens of the pages up to the one that is shown. */
     this.tokens = [''];
     /** The place of the message whose details are shown. */
     this.opened = '';
+    /** @type {Set<string>} The places of the chosen messages. */
+    this.chosen = new Set();
     /** @type {Source<MessagePage> | undefined} */
     this.source = undefined;
-    this.load();
   }
 
   /** Reads the last page of `tokens`. A response to an earlier read is ignored. */
   load(tokens = this.tokens) {
     this.close();
     this.tokens = tokens;
-    const {topic, filter} = this;
-    this.source = this.poller.add({everyMs: Infinity, read: get => readPage(get, topic, filter, tokens[tokens.length - 1])});
+    this.chosen.clear();
+    const {topic, filter, id} = this;
+    this.source = this.poller.add({
+      everyMs: Infinity,
+      // The messages of a redrive are gone only when it ends.
+      trigger: () => (this.redrives.data || []).filter(r => r.state !== 'running').map(r => r.id).join(),
+      read: get => (id ? find(get, topic, id) : readPage(get, topic, filter, tokens[tokens.length - 1])),
+    });
     this.poller.tick();
     redraw();
+  }
+
+  /** Reads the page again after a change, and shows the old one meanwhile. */
+  refresh() {
+    this.chosen.clear();
+    if (this.source) this.source.refresh();
   }
 
   close() {
     if (this.source) this.poller.remove(this.source);
   }
 
+  searchForm() {
+    const onsubmit = (/** @type {Event} */ event) => {
+      event.preventDefault();
+      const id = String(new FormData(/** @type {HTMLFormElement} */ (event.target)).get('message')).trim();
+      if (id === this.id) this.load();
+      else go('topics', this.topic, 'messages', ...(id ? [id] : []));
+    };
+    return h('form', {key: 'search', class: 'tools', role: 'search', onsubmit},
+      h('input', {
+        'type': 'search', 'name': 'message', 'aria-label': 'Id of a message', 'aria-keyshortcuts': '/', 'placeholder': 'Id of a message',
+        'spellcheck': 'false', 'autocapitalize': 'none', 'autocomplete': 'off', '.value': this.id,
+      }),
+      h('button', null, 'Find'));
+  }
+
   /** @param {number} partitions */
-  tools(partitions) {
+  filters(partitions) {
     const onchange = (/** @type {Event} */ event) => {
       const field = /** @type {HTMLInputElement} */ (event.target);
       if (!field.reportValidity()) return;
@@ -130,11 +124,7 @@ export class MessageList {
       this.load(['']);
     };
     const {state, partition} = this.filter;
-    const page = this.source && this.source.data;
-    /** @type {(text: string, tokens: string[] | false) => View} */
-    const step = (text, tokens) => button(text, () => tokens && this.load(tokens),
-      {'aria-disabled': String(!tokens), 'aria-label': `${text} page of messages`});
-    return h('div', {key: 'tools', class: 'tools'},
+    return [
       h('select', {name: 'state', 'aria-label': 'State of the messages', onchange},
         h('option', {value: ''}, 'All states'),
         Object.keys(STATE_TONES).map(value => h('option', {value, selected: value === state}, value))),
@@ -142,47 +132,102 @@ export class MessageList {
         type: 'number', name: 'partition', min: 0, max: partitions - 1, value: partition, onchange,
         'aria-label': 'Partition of the messages', placeholder: 'All partitions',
       }),
+    ];
+  }
+
+  /** @param {Source<MessagePage>} source */
+  pager({data: page, updatedAt}) {
+    /** @type {(text: string, tokens: string[] | false) => View} */
+    const step = (text, tokens) => button(text, () => tokens && this.load(tokens),
+      {'aria-disabled': String(!tokens), 'aria-label': `${text} page of messages`});
+    return h('div', {key: 'pager', class: 'tools'},
+      h('span', {role: 'status', class: 'muted'}, page && `${this.id ? 'Read' : `Page ${this.tokens.length}, read`} at ${time(updatedAt)}`),
       button('Refresh', () => this.load()),
-      step('Previous', this.tokens.length > 1 && this.tokens.slice(0, -1)),
-      step('Next', page !== undefined && page.next !== '' && [...this.tokens, page.next]),
-      h('span', {role: 'status', class: 'muted'},
-        page && this.source && `Page ${this.tokens.length}, read at ${time(this.source.updatedAt)}`));
+      !this.id && [
+        step('Previous', this.tokens.length > 1 && this.tokens.slice(0, -1)),
+        step('Next', page !== undefined && page.next !== '' && [...this.tokens, page.next]),
+      ]);
+  }
+
+  /** @param {PeekedMessage[]} messages @param {Props} props */
+  checkbox(messages, props) {
+    const places = messages.map(placeOf);
+    const some = places.some(place => this.chosen.has(place));
+    const all = some && places.every(place => this.chosen.has(place));
+    const onchange = (/** @type {Event} */ event) => {
+      const {checked} = /** @type {HTMLInputElement} */ (event.target);
+      for (const place of places) {
+        if (checked) this.chosen.add(place);
+        else this.chosen.delete(place);
+      }
+      redraw();
+    };
+    return h('input', {'type': 'checkbox', '.checked': all, '.indeterminate': some && !all, onchange, ...props});
+  }
+
+  /** @param {WhoAmI} user @param {PeekedMessage[]} messages */
+  actions(user, messages) {
+    const {topic, report} = this;
+    const chosen = this.id ? messages : messages.filter(message => this.chosen.has(placeOf(message)));
+    /** @type {(text: string, possible: boolean, act: () => void) => View} */
+    const action = (text, possible, act) => button(text, () => possible && act(), {'aria-disabled': String(!possible)});
+    return h('div', {key: 'actions', id: 'message-actions', class: 'tools'},
+      !this.id && h('label', {class: 'choice'},
+        this.checkbox(messages, {'name': 'all', 'aria-label': 'Choose all messages of this page', 'disabled': messages.length === 0}),
+        `${count(chosen.length)} chosen`),
+      action('Reschedule…', chosen.some(canReschedule), () => rescheduleMessages(topic, chosen, report)),
+      mayRedrive(user, topic) && action('Redrive…', chosen.some(m => m.state === 'ready'), () => startRedrive(topic, report, chosen)),
+      action('Delete…', chosen.length > 0, () => deleteMessages(topic, chosen, report)));
   }
 
   /** @param {MessagePage} page */
-  rows({messages, unavailable, next}) {
-    const toggle = (/** @type {string} */ place) => { this.opened = this.opened === place ? '' : place; };
+  noMessages({next, failure}) {
+    if (failure) return note('warn', `Could not search for the message: ${failure}.`);
+    if (this.id) return empty('No unsettled message has this id. It is unknown, settled or expired.');
+    return empty(next ? 'No message was found so far. The next page searches further.' : 'No unsettled message was found.');
+  }
+
+  /** @param {WhoAmI} user @param {MessagePage} page */
+  rows(user, page) {
+    const {messages, unavailable} = page;
     const more = unavailable.length - UNAVAILABLE_NAMED_MAX;
-    const none = next ? 'No message was found so far. The next page searches further.' : 'No unsettled message was found.';
+    const controls = hasQueueControl(user) && !this.id;
+    const idCell = (/** @type {ListedMessage} */ m) => {
+      const open = this.opened === placeOf(m);
+      return this.id ? h('code', null, m.id) : [
+        controls && this.checkbox([m], {'aria-label': `Choose ${m.id}`}),
+        disclosure(m.id, open, () => { this.opened = open ? '' : placeOf(m); }),
+      ];
+    };
     return [
       unavailable.slice(0, UNAVAILABLE_NAMED_MAX).map(p => note('warn', `Partition ${p.partition} could not be read: ${p.error}`)),
       more > 0 && note('warn', `${count(more)} more could not be read.`),
-      messages.length === 0 ? empty(none) : table({
+      messages.length === 0 ? this.noMessages(page) : table({
         name: `messages of ${this.topic}`,
         pageSize: PAGE_SIZE,
         key: placeOf,
-        below: m => this.opened === placeOf(m) && messageDetails(m),
-        columns: [
-          {title: 'Id', class: 'id', cell: m => disclosure(m.id, this.opened === placeOf(m), () => toggle(placeOf(m)))},
-          {title: 'State', cell: m => badge(STATE_TONES[m.state] || 'plain', m.state)},
-          {title: 'Partition', class: 'number', cell: m => m.partition},
-          {title: 'Offset', class: 'number', cell: m => m.offset},
-          {title: 'Deliveries', class: 'number', cell: m => count(m.delivery_count)},
-          {title: 'Key', class: 'key', cell: m => keyOf(m, preview)},
-          {
-            title: 'Payload', class: 'payload',
-            cell: ({excerpt}) => (excerpt.binary ? muted(`binary, ${bytes(excerpt.size)}`) : h('code', null, preview(excerpt.text))),
-          },
-        ],
+        below: m => (this.id !== '' || this.opened === placeOf(m)) &&
+          messageDetails(m, controls && address('topics', this.topic, 'messages', m.id)),
+        columns: [{title: 'Id', class: 'id', cell: idCell}, ...MESSAGE_COLUMNS],
       }, messages),
     ];
   }
 
-  /** @param {number} partitions */
-  view(partitions) {
-    const {source} = this;
-    return h('div', {key: 'messages', id: 'messages', class: 'stack'},
-      this.tools(partitions),
-      source && [readFailure('the messages', source), source.data ? this.rows(source.data) : !source.error && empty('Loading…')]);
+  /** @param {WhoAmI} user @param {Topic} topic @param {string} id that of the address */
+  view(user, topic, id) {
+    if (!this.source || id !== this.id) {
+      this.id = id;
+      this.load();
+    }
+    const source = /** @type {Source<MessagePage>} */ (this.source);
+    const tools = [
+      id ? h('a', {href: address('topics', this.topic, 'messages')}, 'All messages') : this.filters(topic.partitions),
+      hasQueueControl(user) && this.searchForm(),
+    ];
+    return panel({id: 'messages', title: 'Unsettled messages', tools}, h('div', {class: 'stack'},
+      h('div', {key: 'bar', class: 'bar'},
+        hasQueueControl(user) && this.actions(user, source.data ? source.data.messages : []), this.pager(source)),
+      readFailure('the messages', source),
+      source.data ? this.rows(user, source.data) : !source.error && empty('Loading…')));
   }
 }

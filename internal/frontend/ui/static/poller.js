@@ -28,6 +28,10 @@ export class Source {
     this.notBefore = 0;
   }
 
+  enabled() {
+    return !this.reading.enabled || this.reading.enabled();
+  }
+
   /** Asks for a read as soon as one is allowed. */
   refresh() {
     this.dueAt = 0;
@@ -74,8 +78,8 @@ export class Poller {
     if (document.hidden) return;
     const now = performance.now();
     for (const source of this.sources) {
-      const {enabled, trigger} = source.reading;
-      if (source.busy || now < source.notBefore || (enabled && !enabled())) continue;
+      const {trigger} = source.reading;
+      if (source.busy || now < source.notBefore || !source.enabled()) continue;
       const current = trigger ? trigger() : '';
       if (now < source.dueAt && current === source.trigger) continue;
       source.trigger = current;
@@ -90,8 +94,8 @@ export class Poller {
     let length = 0;
     let waitMs = RETRY_MS;
     try {
-      source.data = await source.reading.read(async path => {
-        const response = await this.get(path);
+      source.data = await source.reading.read(async (path, timeoutMs) => {
+        const response = await this.get(path, timeoutMs);
         length += response.length;
         return response.data;
       });
@@ -118,14 +122,14 @@ export class Poller {
     this.nextRequestAt = Math.max(this.nextRequestAt, performance.now() + this.spacingMs);
   }
 
-  /** @param {string} path */
-  async get(path) {
+  /** @param {string} path @param {number} [timeoutMs] */
+  async get(path, timeoutMs) {
     this.lastInLine = this.lastInLine.then(() => this.pace());
     await this.lastInLine;
     const startedAt = performance.now();
     if (this.stopped) throw new Error('signed out');
     try {
-      const response = await request('GET', path);
+      const response = await request('GET', path, undefined, timeoutMs);
       this.spacingMs *= 0.97;
       return response;
     } catch (error) {

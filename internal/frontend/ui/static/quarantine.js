@@ -1,7 +1,6 @@
 // The quarantined copies, each with the command for its next step.
-import {h} from './dom.js';
 import {bytes, counted, shellCommand, time} from './format.js';
-import {badge, button, empty, muted, note, section, table, unanswered, unknown} from './widgets.js';
+import {badge, copyable, empty, muted, note, section, table, unanswered, unknown} from './widgets.js';
 
 /**
  * Returns the command that `narad cluster quarantine` also suggests.
@@ -15,11 +14,7 @@ function nextCommand({node, path, salvage}) {
 
 /** @param {QuarantinedCopy} copy */
 function commandLine(copy) {
-  const command = nextCommand(copy);
-  // Browsers offer the clipboard only over TLS and on localhost. Elsewhere a click selects the text.
-  const copyButton = navigator.clipboard &&
-    button('Copy', () => navigator.clipboard.writeText(command).catch(() => {}), {'aria-label': `Copy the command for ${copy.path}`});
-  return h('div', {class: 'command'}, h('code', null, command), copyButton);
+  return copyable(nextCommand(copy), `the command for ${copy.path}`);
 }
 
 /** @type {Column<QuarantinedCopy>[]} */

@@ -1,23 +1,65 @@
-// What the user may do with a topic. This only decides what the page offers: the node checks every request. Pure.
+// What the user may do, and what the cluster's feature level allows. This only decides what the page offers:
+// the node checks every request. Pure.
 
-export const QUEUE_FEATURE_LEVEL = 10;
+/** The feature levels that the page's actions need. */
+export const LEVEL = {retries: 5, replicas: 8, tiering: 9, queues: 10, accessKeys: 11, oneMessage: 12};
 
 /**
  * Whether the cluster can list, purge and redrive messages, and stores headers and delays.
  * @param {WhoAmI} user
  */
 export function hasQueues(user) {
-  return user.feature_level >= QUEUE_FEATURE_LEVEL;
+  return user.feature_level >= LEVEL.queues;
+}
+
+/** @param {WhoAmI} user */
+export function hasAccessKeys(user) {
+  return user.feature_level >= LEVEL.accessKeys;
+}
+
+/**
+ * Whether the cluster can act on one message, pause a topic, list consumers and delay for a year, and all nodes report rates.
+ * @param {WhoAmI} user
+ */
+export function hasQueueControl(user) {
+  return user.feature_level >= LEVEL.oneMessage;
+}
+
+/**
+ * Whether the user may read the routes under /v1/cluster.
+ * @param {WhoAmI} user
+ */
+export function maySeeCluster(user) {
+  return user.admin || user.contract < 3;
+}
+
+/** @param {{grants?: Grant[]}} user @param {string} action */
+export function patternsOf(user, action) {
+  return (user.grants || []).filter(grant => grant.action === action).flatMap(grant => grant.patterns || []);
 }
 
 /** @param {WhoAmI} user @param {'produce' | 'consume'} action @param {string} topic */
 export function may(user, action, topic) {
   const matches = (/** @type {string} */ pattern) => (pattern.endsWith('*') ? topic.startsWith(pattern.slice(0, -1)) : pattern === topic);
-  return user.admin || (user.grants || []).some(grant => grant.action === action && (grant.patterns || []).some(matches));
+  return user.admin || patternsOf(user, action).some(matches);
 }
 
-/** @param {WhoAmI} user @param {Topic} topic */
-export function mayPurge(user, topic) {
+/** @param {WhoAmI} user @param {'produce' | 'create'} action */
+export function mayOnSomeTopic(user, action) {
+  return user.admin || patternsOf(user, action).length > 0;
+}
+
+/** @param {WhoAmI} user @param {string} topic */
+export function mayBrowse(user, topic) {
+  return hasQueues(user) && may(user, 'consume', topic);
+}
+
+/**
+ * Whether the user may change, pause, purge and delete the topic, and see its consumers.
+ * @param {WhoAmI} user
+ * @param {Topic} topic
+ */
+export function mayManage(user, topic) {
   return user.admin || (topic.owner !== undefined && topic.owner === user.username);
 }
 
@@ -27,5 +69,32 @@ export function mayPurge(user, topic) {
  * @param {string} topic
  */
 export function mayRedrive(user, topic) {
-  return may(user, 'consume', topic) && (user.admin || (user.grants || []).some(grant => grant.action === 'produce'));
+  return mayBrowse(user, topic) && mayOnSomeTopic(user, 'produce');
+}
+
+/** @param {Account} account */
+export function isAdmin({root, grants = []}) {
+  return Boolean(root) || grants.some(grant => grant.action === 'admin');
+}
+
+/**
+ * Without security, every visitor has the rights of root.
+ * @param {WhoAmI} user
+ * @param {Account[]} accounts
+ */
+export function isRoot(user, accounts) {
+  return !user.security || accounts.some(account => account.root && account.username === user.username);
+}
+
+/** @param {WhoAmI} user @param {boolean} root whether the user is root @param {Account} account */
+export function rightsOver(user, root, account) {
+  const other = user.admin && account.username !== user.username;
+  const open = root || !account.root;
+  return {
+    keys: open,
+    // A change of the user's own password would end the page's login.
+    password: other && open,
+    grants: other && !account.root && (root || !isAdmin(account)),
+    remove: other && !account.root,
+  };
 }

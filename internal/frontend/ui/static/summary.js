@@ -1,56 +1,11 @@
-// The top of the page: the notices that affect everything below them, and the headline figures.
+// The headline figures of the cluster.
 import {h} from './dom.js';
 import {bytes, count, counted, rate, sum} from './format.js';
 import {isDown, livenessOf} from './members.js';
-import {maySeeCluster} from './sources.js';
 
-/** @param {string} id @param {Tone} tone @param {string} title @param {Content} content */
-function notice(id, tone, title, content) {
-  return h('p', {key: id, id, class: `notice ${tone}`}, h('strong', null, title), ' ', content);
-}
+/** @typedef {[Tone, string, string]} Tile the tone, the value and a remark */
 
-/**
- * Links to the pages of the other members. Those that were down at the last read come last.
- * @param {Sources} sources
- * @param {Member[]} members
- */
-function otherPages(sources, members) {
-  const others = members.filter(m => m.addr !== location.host && /^[\w.:[\]-]+$/.test(m.addr));
-  /** @type {(title: string, some: Member[]) => Content} */
-  const links = (title, some) => some.length > 0 &&
-    [title, some.slice(0, 8).map(m => [' ', h('a', {href: `${location.protocol}//${m.addr}/ui/`}, m.id)]), '.'];
-  return [
-    links(' Try another member:', others.filter(m => !isDown(sources, m))),
-    links(' Already dead or not responding:', others.filter(m => isDown(sources, m))),
-  ];
-}
-
-/** @param {Page} page */
-export function notices({sources, user}) {
-  const found = [];
-  const {error} = maySeeCluster(user) ? sources.members : sources.backlog;
-  const members = sources.members.data;
-  if (error && (error.status === 0 || error.status >= 502)) {
-    found.push(notice('unreachable', 'bad', `${location.host} does not respond.`,
-      ['Everything below is old. The page keeps trying.', members && otherPages(sources, members.members)]));
-  } else if (members && !members.leader) {
-    found.push(notice('no-leader', 'bad', 'This node knows of no leader.',
-      'It shows its own copy of the metadata, which may be out of date. Until a majority of the voters elects ' +
-      'a leader, no member is marked dead, no move finishes, and changes fail.'));
-  }
-  if (Object.values(sources).some(source => source.error && source.error.status === 429)) {
-    found.push(notice('rate-limited', 'warn', 'Your user is over its rate limit.', 'The page refreshes less often.'));
-  }
-  if (!maySeeCluster(user)) {
-    found.push(notice('topics-only', 'plain', 'Only admins may see members and moves on this cluster.',
-      'These are the topics that you own or have a grant for.'));
-  }
-  return h('div', {key: 'notices', role: 'status'}, found);
-}
-
-/** @typedef {[Tone, string, string]} Figure the tone, the value and a remark */
-
-/** @param {Members} data @param {Sources} sources @returns {Figure} */
+/** @param {Members} data @param {Sources} sources @returns {Tile} */
 function memberFigure({members, leader}, sources) {
   const [alive, unsure, dead, silent] = ['alive', 'last known alive', 'dead', 'not responding']
     .map(liveness => members.filter(m => livenessOf(sources, m) === liveness).length);
@@ -60,7 +15,7 @@ function memberFigure({members, leader}, sources) {
   return [dead || !leader ? 'bad' : 'warn', value, problems.join(', ')];
 }
 
-/** @param {Members} data @param {Sources} sources @returns {Figure} */
+/** @param {Members} data @param {Sources} sources @returns {Tile} */
 function partitionFigure({members, leader}, sources) {
   const total = count(sum(members, m => m.owned_partitions));
   const down = members.filter(m => m.owned_partitions > 0 && isDown(sources, m));
@@ -77,7 +32,7 @@ function partitionFigure({members, leader}, sources) {
   return [states.includes('dead') || !leader ? 'bad' : 'warn', total, unused ? `${where}, ${count(unused)} of them never used` : where];
 }
 
-/** @param {Moves} data @returns {Figure} */
+/** @param {Moves} data @returns {Tile} */
 function moveFigure({moves, paused, gentle, max_bytes_per_second: limit}) {
   const blocked = moves.filter(move => move.blocked_details).length;
   const value = count(moves.length);
@@ -92,7 +47,7 @@ function moveFigure({moves, paused, gentle, max_bytes_per_second: limit}) {
   return ['plain', value, `${atLeast}${bytes(left)} left at ${rate(sum(reports, r => r.bytes_per_second))}${throttled}`];
 }
 
-/** @param {Backlog} data @returns {Figure} */
+/** @param {Backlog} data @returns {Tile} */
 function backlogFigure({topics}) {
   const total = count(sum(topics, t => t.backlog));
   const missing = sum(topics, t => t.partitions_unavailable);
@@ -100,7 +55,7 @@ function backlogFigure({topics}) {
   return ['plain', total, `messages in ${counted(topics.length, 'topic')}`];
 }
 
-/** @param {Quarantine} data @returns {Figure} */
+/** @param {Quarantine} data @returns {Tile} */
 function quarantineFigure({copies, left_out, unanswered}) {
   const total = copies.length + left_out;
   const tone = total ? 'warn' : 'plain';
@@ -108,7 +63,7 @@ function quarantineFigure({copies, left_out, unanswered}) {
   return [tone, count(total), total ? `${total === 1 ? 'copy needs' : 'copies need'} attention` : 'no copies'];
 }
 
-/** @template T @param {string} title @param {Source<T>} source @param {(data: T) => Figure} figure */
+/** @template T @param {string} title @param {Source<T>} source @param {(data: T) => Tile} figure */
 function tile(title, source, figure) {
   const [tone, value, remark] = source.data ? figure(source.data) : ['plain', '–', source.error ? 'unknown' : 'loading'];
   const stale = source.data && source.error;
@@ -118,7 +73,7 @@ function tile(title, source, figure) {
 
 /** @param {Page} page */
 export function summary({sources}) {
-  return h('dl', {key: 'summary', id: 'summary'},
+  return h('dl', {key: 'summary', id: 'summary', class: 'tiles'},
     tile('Members', sources.members, data => memberFigure(data, sources)),
     tile('Partitions', sources.members, data => partitionFigure(data, sources)),
     tile('Moves', sources.moves, moveFigure),

@@ -96,6 +96,34 @@ export function readFailure(what, source) {
 }
 
 /**
+ * Text that the user will want to copy.
+ * @param {string} text
+ * @param {string} what names it for screen readers
+ */
+export function copyable(text, what) {
+  // Browsers offer the clipboard only over TLS and on localhost. Elsewhere a click selects the text.
+  const copyButton = navigator.clipboard &&
+    button('Copy', () => navigator.clipboard.writeText(text).catch(() => {}), {'aria-label': `Copy ${what}`});
+  return h('div', {class: 'command'}, h('code', null, text), copyButton);
+}
+
+/**
+ * The heading of the view of one topic or user.
+ * @param {[string, string] | null} up the title and the address of the list that it belongs to
+ * @param {Content} title
+ * @param {Content} [tools]
+ */
+export function heading(up, title, tools) {
+  return h('div', {key: 'heading', id: 'heading'}, h('h2', null, up && [h('a', {href: up[1]}, up[0]), muted(' / ')], title), tools);
+}
+
+/** @param {{id: string, title: string, tools?: Content}} about @param {Content[]} content */
+export function panel({id, title, tools}, ...content) {
+  return h('section', {key: id, id, tabindex: -1, 'aria-labelledby': `${id}-title`},
+    h('header', null, h('h2', {id: `${id}-title`}, title), h('div', {class: 'tools'}, tools)), content);
+}
+
+/**
  * A section of the page that shows one source. It keeps showing old data after a failed read, and
  * says so.
  * @template T
@@ -103,8 +131,7 @@ export function readFailure(what, source) {
  * @param {(data: T) => Content} body
  */
 export function section({id, title, what, source, tools}, body) {
-  return h('section', {key: id, id, tabindex: -1, 'aria-labelledby': `${id}-title`},
-    h('header', null, h('h2', {id: `${id}-title`}, title), h('div', {class: 'tools'}, tools)),
+  return panel({id, title, tools},
     readFailure(what, source),
     h('div', {class: source.error ? 'body stale' : 'body'},
       source.data ? body(source.data) : !source.error && empty('Loading…')));
@@ -153,7 +180,8 @@ export function table({name, columns, key, below, pageSize = 10}, rows) {
   });
   return h('div', {key: name, class: 'table'},
     h('table', {'aria-label': name},
-      h('thead', null, h('tr', null, columns.map(c => h('th', {scope: 'col', class: c.class}, c.title)))),
+      h('thead', null, h('tr', null, columns.map(c =>
+        h('th', {scope: 'col', class: c.class, 'aria-sort': c.order}, c.sort ? button(c.title, c.sort, {class: 'sort'}) : c.title)))),
       body),
     rows.length > pageSize && pager(name, page, pageSize, rows.length));
 }

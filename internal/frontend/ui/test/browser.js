@@ -43,6 +43,16 @@ class Browser {
     return this.send('POST', '/url', {url});
   }
 
+  /** Goes to a view of the page that is open, such as "topics/orders", and waits until it is drawn. */
+  async goTo(view) {
+    await this.run(hash => new Promise(resolve => {
+      if (location.hash === hash) return resolve();
+      window.addEventListener('hashchange', () => resolve(), {once: true});
+      location.hash = hash;
+    }), `#/${view}`);
+    await this.frames();
+  }
+
   /** Sets the size of the window, and the colour scheme: "light" or "dark". */
   async emulate({width, height, scheme = 'light', scale = 1}) {
     await this.devtools('Emulation.setDeviceMetricsOverride', {width, height, deviceScaleFactor: scale, mobile: false});
@@ -66,7 +76,7 @@ class Browser {
 
   /** Returns the text of the matching elements, with each run of white space as one space. */
   text(selector) {
-    return this.run(s => Array.from(document.querySelectorAll(s), e => e.innerText).join(' ').replace(/\s+/g, ' '), selector);
+    return this.run(s => Array.from(document.querySelectorAll(s), e => e.innerText).join(' ').replace(/\s+/g, ' ').trim(), selector);
   }
 
   /** Waits until the text of the matching elements contains a string, or matches a regular expression. */

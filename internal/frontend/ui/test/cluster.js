@@ -6,6 +6,7 @@ const {freePort, kill, launch, scratch, until} = require('./processes.js');
 
 // The password is not ASCII, to test how the page encodes it.
 const PASSWORD = 'pässword-✓';
+const JSON_TYPE = 'application/json';
 
 /** Starts one node, and returns it once it has logged the address of its status page. */
 async function startNode(binary, dataDir, env) {
@@ -30,15 +31,25 @@ async function ready(node) {
 }
 
 /** Calls the API of `node`, and returns the decoded response. Throws unless the call succeeds. */
-async function call(node, method, target, body, type = 'application/json') {
+async function call(node, method, target, body, headers = {}) {
   const response = await fetch(node.origin + target, {
     method,
-    headers: {'Authorization': `Basic ${Buffer.from(`admin:${PASSWORD}`).toString('base64')}`, 'Content-Type': type},
+    headers: {'Authorization': `Basic ${Buffer.from(`admin:${PASSWORD}`).toString('base64')}`, 'Content-Type': JSON_TYPE, ...headers},
     body: typeof body === 'object' ? JSON.stringify(body) : body,
   });
   const text = await response.text();
   if (!response.ok) throw new Error(`${method} ${target}: ${response.status} ${text}`);
   return text ? JSON.parse(text) : null;
+}
+
+/** Produces a JSON batch, waits until it is committed, and returns the ids. Nothing else may produce to the topic meanwhile. */
+async function produceTo(node, topic, messages) {
+  const target = `/v1/topics/${topic}`;
+  const watermark = async () => (await call(node, 'GET', target)).partition_stats.reduce((total, p) => total + p.high_watermark, 0);
+  const before = await watermark();
+  const accepted = await call(node, 'POST', `${target}/produce/batch`, {messages});
+  await until(`the messages of ${topic} to be committed`, async () => await watermark() === before + messages.length);
+  return accepted.ids;
 }
 
 class Cluster {
@@ -86,7 +97,7 @@ class Cluster {
     for (let sent = 0; sent < messages; sent += perBatch) {
       const lines = Array.from({length: Math.min(perBatch, messages - sent)}, (_, i) =>
         JSON.stringify({key: `k${sent + i}`, value: crypto.randomBytes(bytesEach * 3 / 4).toString('base64')}));
-      await this.call('POST', `/v1/topics/${topic}/produce:batch`, lines.join('\n'), 'application/x-ndjson');
+      await this.call('POST', `/v1/topics/${topic}/produce:batch`, lines.join('\n'), {'Content-Type': 'application/x-ndjson'});
     }
     await until(`the messages of ${topic} to be committed`, async () => {
       const stats = (await this.call('GET', `/v1/topics/${topic}`)).partition_stats;
@@ -99,4 +110,4 @@ class Cluster {
   }
 }
 
-module.exports = {Cluster, PASSWORD, call, ready, startNode};
+module.exports = {Cluster, PASSWORD, call, produceTo, ready, startNode};

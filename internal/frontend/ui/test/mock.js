@@ -44,7 +44,7 @@ function responses({suffix, replicated}, round) {
   };
   const silent = [{node: node(2), error: text('timeout')}];
   return {
-    '/v1/whoami': () => ({security: false, admin: true, contract: 2, time_ms: Date.now(), feature_level: 10}),
+    '/v1/whoami': () => ({security: false, admin: true, contract: 2, time_ms: Date.now(), feature_level: 12}),
     '/v1/cluster/members': () => ({leader: node(0), members}),
     '/v1/cluster/moves': () => ({
       moves: range(MOVES, i => ({...move(i), ...(unusual[i] || {report})})),
@@ -72,6 +72,10 @@ function responses({suffix, replicated}, round) {
       left_out: 0, unanswered: silent,
       copies: range(2000, i => ({node: node(i), kind: text('topic'), topic: topic(i), path: text(`/q/${i}`), bytes: 1, why: text('old')})),
     }),
+    '/v1/cluster/findings': () => ({findings: range(5, i => ({
+      severity: i ? 'warning' : 'critical', check: text(`check${i}`), problem: text('Something is wrong.'), remedy: text('Repair it.'),
+      affected: range(TOPICS, topic),
+    }))}),
     '/v1/topics': () => ({
       topics: range(TOPICS, t => ({name: topic(t), partitions: PARTITIONS_EACH, parent: t % 2 ? topic(t - 1) : undefined})),
     }),
@@ -79,7 +83,7 @@ function responses({suffix, replicated}, round) {
       unavailable_nodes: silent,
       topics: range(TOPICS, t => ({
         name: topic(t), partitions: PARTITIONS_EACH, partitions_unavailable: t === 0 ? 1 : 0, backlog: t, in_flight: 0, size_bytes: t,
-        ready: t, delayed: 0,
+        ready: t, delayed: 0, oldest_age_seconds: t, produced_per_second: t / 10, settled_per_second: 0, consumers: 1,
       })),
     }),
   };
@@ -135,6 +139,7 @@ function smallCluster() {
   const dead = [{node: 'n4', error: 'the node is dead'}];
   const topics = [{name: 'orders', partitions: 4}, {name: 'unused', partitions: 1}];
   const details = (topic, stat) => ({...topic, retention_ms: 0, visibility_timeout_ms: 1000, partition_stats: [{index: 0, ...stat}]});
+  const consumers = topic => ({topic, consumers: [], truncated: false, unavailable_nodes: dead});
   return {
     '/v1/cluster/members': {leader: 'n1', members},
     '/v1/cluster/disks': {
@@ -155,17 +160,20 @@ function smallCluster() {
       history: [{...move(0), outcome: 'cleared', why: 'aborted by ann'}, {...move(1), outcome: 'given'}],
     },
     '/v1/cluster/plans': {plans: []},
+    '/v1/cluster/findings': {findings: []},
     '/v1/cluster/quarantine': {copies: [], left_out: 0, unanswered: dead},
     '/v1/topics': {topics},
     '/v1/topics/orders': details(topics[0], {owner_node: 'n1', owner_liveness: 'unreachable'}),
     '/v1/topics/unused': details(topics[1], {owner_node: 'n4', owner_liveness: 'dead'}),
+    '/v1/topics/orders/consumers': consumers('orders'),
+    '/v1/topics/unused/consumers': consumers('unused'),
     '/v1/topics/orders/redrives': {redrives: []},
     '/v1/topics/unused/redrives': {redrives: []},
     '/v1/backlog': {
       unavailable_nodes: dead,
       topics: topics.map((topic, i) => ({
         ...topic, partitions_unavailable: 1 - i, backlog: i ? 0 : 7, in_flight: 0, size_bytes: 0, oldest_age_seconds: 0,
-        ready: i ? 0 : 7, delayed: 0,
+        ready: i ? 0 : 7, delayed: 0, produced_per_second: 0, settled_per_second: 0, consumers: 1,
       })),
     },
   };

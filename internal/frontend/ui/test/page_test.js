@@ -1,6 +1,6 @@
 // Drives the status page in a browser. The steps run in order, and each builds on the one before.
-//   node page_test.js NARAD_BINARY SCREENSHOT_DIRECTORY [queue]
-// With "queue", only the steps of queue_steps.js run.
+//   node page_test.js NARAD_BINARY SCREENSHOT_DIRECTORY [cluster|queue|console]
+// The last argument runs only the steps of this file, of queue_steps.js or of console_steps.js.
 'use strict';
 const assert = require('assert').strict;
 const {execFileSync} = require('child_process');
@@ -8,6 +8,7 @@ const fs = require('fs');
 const path = require('path');
 const {Browser, Key} = require('./browser.js');
 const {Cluster, PASSWORD, call, ready, startNode} = require('./cluster.js');
+const {addConsoleSteps} = require('./console_steps.js');
 const {replicatedCluster, smallCluster, startMock} = require('./mock.js');
 const {kill, scratch, until} = require('./processes.js');
 const {addQueueSteps} = require('./queue_steps.js');
@@ -45,6 +46,13 @@ async function confirm(verb) {
   await dialogClosed();
 }
 
+/** Sets fields of the dialog. */
+function fill(values) {
+  return browser.run(fields => {
+    for (const [name, value] of Object.entries(fields)) document.querySelector('dialog form').elements[name].value = value;
+  }, values);
+}
+
 async function switchUser(username, password) {
   await browser.click('button', 'Sign out');
   await browser.signIn(username, password);
@@ -56,7 +64,7 @@ async function assertNoMarkup() {
 }
 
 async function assertNoSidewaysScrolling() {
-  const overflowing = await browser.run(() => Array.from(document.querySelectorAll('html, .table, .node'))
+  const overflowing = await browser.run(() => Array.from(document.querySelectorAll('html, .table, .node, .tiles, dialog[open]'))
     .filter(e => e.scrollWidth > e.clientWidth).map(e => e.outerText.slice(0, 60)));
   assert.deepEqual(overflowing, []);
 }
@@ -80,6 +88,7 @@ step('it shows the members, and stores the login only for its tab', async () => 
   fs.mkdirSync(copy, {recursive: true});
   fs.writeFileSync(path.join(copy, 'data'), 'stranded');
   await browser.signIn('admin', PASSWORD);
+  await browser.click('.top a', 'Cluster');
   await browser.shows('#summary', '3 of 3 alive');
   await browser.shows(row('members', 'n1'), /n1 alive (leader|voter) \d+\.\d+\.\d+.* 127\.0\.0\.1:\d+ \d+ .* free/);
   await browser.shows('#partitions', 'moving out');
@@ -102,13 +111,14 @@ step('the Content-Security-Policy refuses markup', async () => {
 }, /TrustedHTML/);
 
 step('topics show their backlog and children', async () => {
-  await browser.shows(row('topics', 'orders'), 'children: orders-later 9 4,500 4,500 0 0');
+  await browser.click('.top a', 'Queues');
+  await browser.shows(row('topics', 'orders'), /children: orders-later \S+ 0 4,500 0 0 .* MiB 4,500/);
   await browser.shows(row('topics', 'orders-later'), 'delay child (1 min) of orders');
-  await browser.click('#topics button', 'orders');
+  await browser.click('#topics a', 'orders');
   await browser.shows('[aria-label="children of orders"]', 'orders-later delay child (1 min) 0');
   await browser.shows('[aria-label="partitions of orders"] [data-row="8"]', /8 n\d [1-9]\d+ 0 0 0 [1-9]\d+ .* MiB/);
   await save('topic');
-  await browser.click('#topics button', 'orders');
+  await browser.goTo('cluster');
 });
 
 step('an admin sets the throttle', async () => {
@@ -239,8 +249,12 @@ step('a killed node shows as dead, and its move as blocked', async () => {
   await browser.shows(row('members', 'n3'), /dead .* partitions? unavailable/);
   await browser.shows('#summary', /3 of 4 alive.* on members that are dead.* not counted/);
   await browser.shows('#moves', 'source_dead');
-  await browser.shows(row('topics', 'orders'), /≥ [\d,]+ .* of 9 partitions did not report/);
   await save('dead');
+  await browser.goTo('queues');
+  await browser.shows(row('topics', 'orders'), /≥ [\d,]+ .* of 9 partitions did not report/);
+  await browser.shows('#findings', /critical .* n3/);
+  await save('dead-queues');
+  await browser.goTo('cluster');
   await browser.click(labelled('Abort'));
   await browser.shows('dialog[open]', 'may hold the only copy');
   await confirm('Cancel');
@@ -286,7 +300,7 @@ step('the page follows a move of replicas between zones, from its start to its e
   const added = [...zoned.nodes.keys()].find(id => ![owner, kept, removed].includes(id));
   const {id} = await until('the move to start', () =>
     zoned.call('POST', '/v1/cluster/moves', {topic: 't', partition: 0, replicas: [owner, kept, added]}));
-  await browser.open(zoned.first.page);
+  await browser.open(`${zoned.first.page}#/cluster`);
   await browser.signIn('admin', PASSWORD);
   await browser.shows(row('members', added), new RegExp(`alive zone-${added} .* \\d \\d 1 1 in`));
   const route = `${owner}, ${kept}, ${removed} → ${owner}, ${kept}, ${added}`;
@@ -312,7 +326,7 @@ step('over TLS and with security off, it needs no login and can act', async () =
     {NARAD_SECURITY_ENABLED: 'false', NARAD_HTTP_TLS_CERT_FILE: cert, NARAD_HTTP_TLS_KEY_FILE: key});
   assert.match(node.page, /^https:/);
   await until('the node to be ready', () => node.child.output.includes('node ready'));
-  await browser.open(node.page);
+  await browser.open(`${node.page}#/cluster`);
   await browser.shows('#user', 'Security is off');
   await browser.shows('#summary', '1 of 1 alive');
   await browser.click('#moves button', 'Pause all');
@@ -328,14 +342,17 @@ step('with http.contract 3, an admin can act and other users see only their topi
   await ready(alone);
   await call(alone, 'POST', '/v1/users', VIEWER);
   for (const name of ['orders', 'salaries']) await call(alone, 'POST', '/v1/topics', {name});
-  await browser.open(alone.page);
+  await browser.open(`${alone.page}#/cluster`);
   await browser.signIn('admin', PASSWORD);
   await browser.click('#moves button', 'Pause all');
   await confirm('Pause all');
   await switchUser(VIEWER.username, VIEWER.password);
+  await browser.shows('main', /^Only admins may see members and moves on this cluster\. ?$/);
+  await browser.click('.top a', 'Queues');
   await browser.shows('#topics-only', 'Only admins');
-  await browser.shows(row('topics', 'orders'), '3 0 0');
-  assert.doesNotMatch(await browser.text('main'), /salaries|Quarantine/);
+  await browser.shows(row('topics', 'orders'), 'orders 0 0 0 0 0 –');
+  assert.doesNotMatch(await browser.text('body'), /salaries|Quarantine|Cluster|Users/);
+  assert.equal(await browser.count('#findings'), 0);
 });
 
 step('a user who is deleted returns to the login form', async () => {
@@ -351,8 +368,16 @@ step('markup and control characters in every name and message are shown as text'
   const mock = await startMock(alone, `${MARKUP}\u202e\u001b`);
   mock.replicated = true;
   await browser.open(mock.page);
+  for (const section of ['topics', 'findings']) await browser.shows(`#${section}`, `${MARKUP}\\u202e\\u001b`);
+  await browser.click('#findings summary');
+  await browser.shows('#findings', `What to do: Repair it.${MARKUP}`);
+  await assertNoMarkup();
+  await browser.emulate({width: 360, height: 740});
+  await assertNoSidewaysScrolling();
+  await browser.emulate(WIDE);
+  await browser.goTo('cluster');
   await browser.shows('#partitions', `Zone east${MARKUP}`);
-  for (const section of ['members', 'partitions', 'moves', 'drains', 'topics', 'history', 'quarantine']) {
+  for (const section of ['members', 'partitions', 'moves', 'drains', 'history', 'quarantine']) {
     await browser.shows(`#${section}`, `${MARKUP}\\u202e\\u001b`);
   }
   await browser.click('#moves button', 'Abort');
@@ -372,12 +397,13 @@ let small;
 step('a partition that was never used is empty everywhere, even if its owner is dead', async () => {
   small = await startMock(alone, '');
   small.bodies = smallCluster();
-  await browser.open(small.page);
+  await browser.open(`${small.page}#/cluster`);
   await browser.shows('#summary', /2 on members that are dead, 1 of them never used .* 1 partition not counted/);
-  await browser.shows(row('topics', 'unused'), '1 0 0 0 0 – 0 B');
-  await browser.click('#topics button', 'unused');
+  await browser.goTo('queues');
+  await browser.shows(row('topics', 'unused'), 'unused 0 0 0 0 0 – ≥ 1 1 0 B 0');
+  await browser.click('#topics a', 'unused');
   await browser.shows('[aria-label="partitions of unused"]', 'n4 dead never used 0 0 0 0 0 0 B');
-  await browser.click('#topics button', 'orders');
+  await browser.goTo('topics/orders');
   await browser.shows('[aria-label="partitions of orders"]', 'n1 not responding unknown unknown');
 });
 
@@ -392,11 +418,11 @@ step('a tiered topic shows its local and remote bytes, and its upload lag', asyn
       {index: 1, ...stats, remote_bytes: 0, upload_lag_bytes: 0, upload_lag_ms: 0},
     ],
   };
-  await browser.click('#topics button', 'unused');
+  await browser.goTo('topics/unused');
   await browser.shows('[aria-label="partitions of unused"]', /Local Remote Upload lag .* 100 B 900 B 70 B, 12 s .* 100 B 0 B none/i);
-  await browser.shows('#topics', /Local retention 5.0 s/i);
+  await browser.shows('#topic-partitions', /Local retention 5.0 s/i);
   small.bodies['/v1/topics/unused'] = untiered;
-  await browser.click('#topics button', 'orders');
+  await browser.goTo('cluster');
 });
 
 step('a move that receives no data names the throttle, and the dialog shows the exact rate', async () => {
@@ -456,7 +482,7 @@ let replicated;
 step('members show their zone, and how many replicas they follow and lack', async () => {
   replicated = await startMock(alone, '');
   replicated.bodies = replicatedCluster();
-  await browser.open(replicated.page);
+  await browser.open(`${replicated.page}#/cluster`);
   await browser.shows(row('members', 'n3'), /alive north .* 1 3 2 1 in/);
   await browser.shows(row('members', 'n4'), /dead – .* 2 1 1 –/);
   replicated.bodies['/v1/cluster/members'].members[1].draining = true;
@@ -504,17 +530,22 @@ step('moves of replicas show all replicas, in the list, the dialogs and the hist
 
 let large;
 
+async function reportLongestTask() {
+  await browser.frames();
+  // The time depends on the machine, so it is reported and not checked.
+  const longest = await browser.run(() => window.longestTaskMs);
+  console.log(`     the longest task of the browser took ${longest ? Math.round(longest) : 'under 50'} ms`);
+}
+
 step('10,000 partitions with three replicas need few elements, and can be searched', async () => {
   large = await startMock(alone, '');
   large.replicated = true;
-  await browser.open(large.page);
+  await browser.open(`${large.page}#/cluster`);
   await browser.shows('#summary', /10,000 .* not counted/);
   await browser.shows('#moves', /target_dead .* frozen 1\.5 s.* No data has arrived for 45 s.* Will not converge/);
   await browser.shows('[data-node=n9] .owned', '1,000');
   await browser.shows('[data-node=n9] .follows', '2,000');
-  await browser.shows('#topics', '1–15 of 2,000');
   await save('large');
-  assert.ok(![...large.requests.keys()].some(target => target.startsWith('/v1/topics/')), 'an idle topic must cost no request');
   assert.ok(await browser.count('*') < 4000, 'the number of elements must not grow with the partitions');
 
   await browser.run(() => {
@@ -529,14 +560,33 @@ step('10,000 partitions with three replicas need few elements, and can be search
   await browser.shows('#selected-partition', 'topic-1999/1 on n0');
   await browser.click('[aria-label="Highlight topics"]');
   await browser.press('topic-01');
-  await browser.click('[aria-label="Filter topics"]');
-  await browser.press('1999');
-  await browser.shows('#topics tbody', /^topic-1999 child of topic-1998 5 1,999/);
   await until('the layout to be read again', () => large.requests.get('/v1/cluster/layout') > layouts);
-  await browser.frames();
-  // The time depends on the machine, so it is reported and not checked.
-  const longest = await browser.run(() => window.longestTaskMs);
-  console.log(`     the longest task of the browser took ${longest ? Math.round(longest) : 'under 50'} ms`);
+  await reportLongestTask();
+});
+
+step('2,000 topics need few elements and requests, and can be sorted and searched', async () => {
+  await browser.run(() => { window.longestTaskMs = 0; });
+  await browser.goTo('queues');
+  await browser.shows('#topics', '1–25 of 2,000');
+  await browser.shows('#figures', 'Ready ≥ 1,999,000');
+  await browser.click('#findings summary');
+  await browser.shows('#findings', /topic-0019 and 1,980 more .* All 5 findings/);
+  assert.ok(await browser.count('*') < 1500, 'the number of elements must not grow with the topics');
+  await browser.click('[aria-label="Next page of topics"]');
+  await browser.shows('#topics tbody', /^topic-0025 /);
+  await browser.click('#topics thead button', 'Ready');
+  await browser.shows('#topics tbody', /^topic-1999 .* topic-1975 /);
+  await save('large-queues');
+  for (const width of [360, 900, 1100, WIDE.width]) {
+    await browser.emulate({...WIDE, width});
+    await assertNoSidewaysScrolling();
+  }
+  await browser.click('#topics thead button', 'Ready');
+  await browser.shows('#topics tbody', /^topic-0000 /);
+  await browser.press('/1999');
+  await browser.shows('#topics tbody', /^topic-1999 child of topic-1998 200 0 1,999 0 0 33 min 19 s ≥ 1 1 2.0 KiB 1,999$/);
+  assert.ok(![...large.requests.keys()].some(target => target.startsWith('/v1/topics/')), 'a topic in the list must cost no request');
+  await reportLongestTask();
 });
 
 step('it says when it is rate-limited, and recovers', async () => {
@@ -546,10 +596,14 @@ step('it says when it is rate-limited, and recovers', async () => {
   await until('the notice to go', async () => await browser.count('#rate-limited') === 0);
 }, / 429 /);
 
-// ---- the work queue
+// ---- the other files
 
-if (only === 'queue') steps.length = 0;
-addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm, switchUser, assertNoMarkup, assertNoSidewaysScrolling});
+const helpers = {
+  step, binary, browser, MARKUP, WIDE, row, save, fill, confirm, dialogClosed, switchUser, assertNoMarkup, assertNoSidewaysScrolling,
+};
+if (only && only !== 'cluster') steps.length = 0;
+if (!only || only === 'queue') addQueueSteps(helpers);
+if (!only || only === 'console') addConsoleSteps(helpers);
 
 async function main() {
   fs.mkdirSync(screenshots, {recursive: true});

@@ -4,7 +4,7 @@ const assert = require('assert').strict;
 const fs = require('fs');
 const path = require('path');
 const {Key} = require('./browser.js');
-const {PASSWORD, call, ready, startNode} = require('./cluster.js');
+const {PASSWORD, call, produceTo, ready, startNode} = require('./cluster.js');
 const {smallCluster, startMock} = require('./mock.js');
 const {kill, scratch, until} = require('./processes.js');
 
@@ -20,7 +20,8 @@ const base64 = data => Buffer.from(data).toString('base64');
 const message = (payload, more) => ({payload: base64(payload), payload_encoding: 'base64', partition: 0, ...more});
 
 /** Adds the steps. The argument has the helpers of page_test.js. */
-function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm, switchUser, assertNoMarkup, assertNoSidewaysScrolling}) {
+function addQueueSteps(helpers) {
+  const {step, binary, browser, MARKUP, WIDE, row, save, fill, confirm, switchUser, assertNoMarkup, assertNoSidewaysScrolling} = helpers;
   let node, mock, ids;
   const api = (method, target, body) => call(node, method, `/v1/topics/${target}`, body);
   const peek = async topic => (await api('GET', `${topic}/messages?encoding=base64`)).messages;
@@ -29,27 +30,19 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
   const act = text => browser.click('#topic-actions button', text);
   const openMessage = place => browser.click(`${row('messages', place)} .disclosure`);
   const listed = n => until(`${n} messages in the list`, async () => await browser.count('#messages tbody') === n);
-  const fill = values => browser.run(fields => {
-    for (const [name, value] of Object.entries(fields)) document.querySelector(`dialog [name=${name}]`).value = value;
-  }, values);
-
-  async function produce(topic, messages) {
-    const watermark = async () => (await api('GET', topic)).partition_stats.reduce((total, p) => total + p.high_watermark, 0);
-    const before = await watermark();
-    const accepted = await api('POST', `${topic}/produce/batch`, {messages});
-    await until(`the messages of ${topic} to be committed`, async () => await watermark() === before + messages.length);
-    return accepted.ids;
-  }
+  const browse = () => browser.click('#topic-tabs a', 'Messages');
+  const produce = (topic, messages) => produceTo(node, topic, messages);
 
   async function open(topic) {
-    await browser.click('#topics th button', topic);
-    await browser.shows(row('topics', topic), 'Retention');
+    await browser.click('.top a', 'Queues');
+    await browser.click('#topics th a', topic);
+    await browser.shows('#topic-partitions', 'High watermark');
   }
 
   step('a reload keeps the login, but only in its tab', async () => {
     node = await startNode(binary, path.join(scratch, 'queue'), {});
     await ready(node);
-    await until('the feature level of queues', async () => (await call(node, 'GET', '/v1/whoami')).feature_level >= 10);
+    await until('the feature level of queues', async () => (await call(node, 'GET', '/v1/whoami')).feature_level >= 12);
     await call(node, 'POST', '/v1/users', WORKER);
     for (const topic of [
       {name: 'busy'}, {name: 'jobs-dead'},
@@ -81,22 +74,21 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
   });
 
   step('topics show their ready, leased and delayed messages, and their warnings', async () => {
-    await browser.shows(row('topics', 'jobs'), '3 26 24 1 1');
+    await browser.shows(row('topics', 'jobs'), /dead letters go to jobs-dead \S+ 0 24 1 1 .* 26$/);
     await browser.shows(row('topics', 'slow'), 'raise the retention, or shorten the backoff');
-    await browser.run(() => performance.setResourceTimingBufferSize(10000));
     await produce('busy', [message('for the step that checks the charts')]);
   });
 
   step('messages are listed in pages, and by state and partition', async () => {
     await open('jobs');
-    await act('Browse messages');
+    await browse();
     await listed(20);
     await browser.shows(row('messages', '0:0'), 'leased 0 0 1 – leased');
     await browser.click('[aria-label="Next page of messages"]');
     await listed(6);
     assert.ok(await browser.hasFocus('[aria-label="Next page of messages"][aria-disabled=true]'));
     await browser.click('#messages option', 'delayed');
-    await browser.shows('#messages tbody', new RegExp(`^${ids[4]} delayed 0 5 0 – later$`));
+    await browser.shows('#messages tbody', new RegExp(`^${ids[4]} delayed until [-\\d :]+ 0 5 0 – later$`));
     await browser.click('#messages option', 'All states');
     await browser.click('#messages [name=partition]');
     await browser.press(`0${Key.enter}`);
@@ -127,13 +119,13 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
   step('a message is published with a key, headers and a delay', async () => {
     const payload = `${BIG_NUMBERS}\n✓`;
     await act('Publish…');
-    await fill({payload, key: 'ключ', headers: 'no colon', delay: '5', unit: '60000'});
+    await fill({payload, key: 'ключ', headers: 'no colon', due: 'delay', delay: '5', delay_unit: '60000'});
     await browser.click('dialog[open] button', 'Publish');
     await browser.shows('dialog [role=alert]', 'Nothing was changed: line 1 of the headers');
     await fill({headers: 'trace: a:b ✓\n\nsource:page'});
     await confirm('Publish');
     const sent = await until('the message', async () => (await peek('jobs')).find(m => m.key === 'ключ'));
-    await browser.shows('#topic-result', `Published the message ${sent.id}.`);
+    await browser.shows('#outcome', `Published the message ${sent.id}.`);
     assert.deepEqual([sent.payload, sent.headers, sent.state], [base64(payload), {trace: 'a:b ✓', source: 'page'}, 'delayed']);
     assert.ok(Math.abs(sent.ready_at_ms - sent.timestamp * 1000 - 300000) < 30000);
   });
@@ -144,11 +136,11 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
     for (const m of messages) await api('POST', `jobs/ack?mode=reject&reason=${reason}&receipt_handle=${m.receipt_handle}`);
     await until('the dead letters', async () => (await peek('jobs-dead')).length === 20);
     await open('jobs-dead');
-    await act('Browse messages');
+    await browse();
     await browser.click('#messages .disclosure');
     await browser.shows('.message', /Dead letter from jobs\/2, offset \d+ Reason rejected: <img.* Deliveries there 1/);
     await assertNoMarkup();
-    await act('Redrive…');
+    await act('Redrive all…');
     await fill({count: '2'});
     await confirm('Start redrive');
     await browser.shows('[aria-label="redrives of jobs-dead"]', /done each message's source 2 of 2 moved .* by admin/);
@@ -156,7 +148,7 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
   });
 
   step('a slow redrive to another topic shows its progress, and is cancelled', async () => {
-    await act('Redrive…');
+    await act('Redrive all…');
     await fill({to: 'missing', rate: '1'});
     await browser.click('dialog[open] button', 'Start redrive');
     await browser.shows('dialog [role=alert]', 'Nothing was changed: topic missing not found');
@@ -177,66 +169,59 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
     await act('Purge…');
     await browser.shows('dialog[open]', 'The topic holds 9 messages');
     await confirm('Purge');
-    await browser.shows('#topic-result', 'Purged 9 messages.');
-    await browser.shows(row('topics', 'jobs'), '3 0 0 0 0');
+    await browser.shows('#outcome', 'Purged 9 messages.');
+    await browser.shows('#figures', 'Ready 0 Leased 0 Delayed 0');
     assert.deepEqual(await peek('jobs'), []);
   });
 
   step('the charts cover the time before the topic was opened', async () => {
-    const reads = topic => browser.run(end => performance.getEntriesByType('resource').filter(e => e.name.endsWith(end)).length,
-      `/v1/topics/${topic}`);
-    await until('the page to read the active topic', () => reads('busy'));
     await produce('busy', Array.from({length: 99}, () => message('more')));
     await open('busy');
-    await browser.shows('#rates-chart figcaption', /Produced: .* highest [1-9].* Settled: 0 now, mean 0, highest 0/);
     await browser.shows('#backlog-chart figcaption', /Backlog: 100 now, mean [\d.]+, highest 100/);
     // The line starts at the left edge and at zero.
     assert.match(await browser.run(() => document.querySelector('#backlog-chart [role=img] path').getAttribute('d')), /^M0\.0 100\.0H/);
+    // The node's rates cover only the last seconds, so a slow page could miss a single burst.
+    await until('a rate in the chart', async () => {
+      await produce('busy', Array.from({length: 10}, () => message('more')));
+      return /Produced: .* highest [1-9].* Settled: 0 now, mean 0, highest 0/.test(await browser.text('#rates-chart figcaption'));
+    });
     await save('charts');
   });
 
-  step('trends have no false spikes, and their memory and requests are bounded', async () => {
+  step('trends have gaps instead of false values, and their memory is bounded', async () => {
     await browser.run('async () => { window.Trends = (await import("./trends.js")).Trends; }');
     const found = await browser.run(() => {
       const trends = new window.Trends();
-      const up = (watermark, backlog) => ({high_watermark: watermark, backlog});
-      const down = {high_watermark: 0, owner_liveness: 'dead'};
-      const ratesAfter = (id, start, samples) => {
-        samples.forEach((stats, i) => trends.addPartitions({name: 't', id, partition_stats: stats}, start + 5000 * i));
-        const {produced, settled} = trends.of({name: 't', id}).rates;
-        return [produced.starts, produced.values, settled.values];
-      };
-      const outage = ratesAfter('a', 0, [
-        [up(0, 0), up(9000, 0)], [up(50, 25), up(9000, 0)], [up(60, 25), down], [up(70, 25), up(9000, 0)],
-        [up(80, 50), up(9000, 0)],  // acks were forgotten
-        [up(90, 50), up(10, 0)],  // messages were lost
-        [up(90, 50), up(10, 0), up(20, 20)],  // a partition was added
-      ]);
-      const recreated = ratesAfter('b', 35000, [[up(50000, 0)], [up(50005, 0)]]);
-
-      const totals = (name, backlog, unavailable = 0) => ({name, id: 'a', backlog, size_bytes: 0, partitions_unavailable: unavailable});
+      const stats = (name, n, more) =>
+        ({name, id: 'a', backlog: n, produced_per_second: n, settled_per_second: 2 * n, partitions_unavailable: 0, ...more});
       for (let i = 0; i < 2000; i++) {
-        const busy = Array.from({length: 8}, (_, t) => totals(`busy${t}`, i % 2 ? 100 : 0));
-        trends.addBacklog([totals('idle', 7), totals('partial', i === 9 ? 1 : 7, i === 9 ? 1 : 0), ...busy], 5000 * i);
+        trends.add([
+          stats('idle', 7), stats('busy', i % 2 ? 100 : 0),
+          i === 9 ? stats('partial', 1, {partitions_unavailable: 1}) : stats('partial', 7),
+          i < 1999 ? stats('recreated', 500) : stats('recreated', 1, {id: 'b'}), ...(i < 5 ? [stats('deleted', 1)] : []),
+        ], 5000 * i);
       }
-      const [idle, partial, busy] = ['idle', 'partial', 'busy0'].map(name => trends.of({name, id: 'a'}).backlog);
+      const [idle, partial, busy] = ['idle', 'partial', 'busy'].map(name => trends.of({name, id: 'a'}));
       return {
-        outage, recreated, idle: idle.values, partial: partial.values, topics: trends.all.size,
-        busy: [busy.values.length, busy.starts[0], Math.round(busy.mean()), busy.highest],
-        followed: trends.followed.map(trend => trend.name).join(),
+        topics: trends.all.size, idle: idle.backlog.values, recreated: trends.of({name: 'recreated', id: 'b'}).produced.values,
+        partial: [partial.backlog.values, partial.produced.values, partial.settled.values, partial.settled.starts],
+        busy: [busy.backlog, busy.settled].map(line => [line.values.length, line.starts[0], Math.round(line.mean()), line.highest]),
       };
     });
     assert.deepEqual(found, {
-      outage: [[0, 15000, 25000], [10, 2, 4], [5, 0, 0]], recreated: [[35000], [1], [1]],
-      idle: [7], partial: [7, 7], topics: 10, busy: [120, 0, 50, 100], followed: 'busy0,busy1,busy2,busy3,busy4',
+      topics: 4, idle: [7], recreated: [1], partial: [[7, 7], [7, 7], [14, 14], [0, 50000]], busy: [[120, 0, 50, 100], [120, 0, 100, 200]],
     });
   });
 
   step('a user is offered only what its grants allow', async () => {
     await switchUser(WORKER.username, WORKER.password);
-    for (const [topic, offered] of [['jobs-dead', /^Browse messages Redrive… ?$/], ['busy', /^Publish… ?$/], ['slow', 'no grant']]) {
+    for (const [topic, offered] of [
+      ['jobs-dead', /^Redrive all… Overview Messages Settings$/],
+      ['busy', /^Publish… Overview Settings$/],
+      ['slow', /^You have no grant .*\. Overview Settings$/],
+    ]) {
       await open(topic);
-      await browser.shows('#topic-actions', offered);
+      await browser.shows('#topic-actions, #topic-tabs', offered);
     }
   });
 
@@ -260,16 +245,18 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
       {messages: [], next_page_token: '', unavailable_partitions: [{partition: 3, error: MARKUP}]};
     mock.bodies['/v1/topics/orders/redrives'] = {redrives: [{
       id: 7, topic: 'orders', state: 'running', started_at_ms: 1, total: 9, moved: 1, refused: 2, skipped: 1,
-      refusals: [`bad ${MARKUP}`], unavailable_partitions: [3], problem: 'node n4 is down',
+      refusals: [`bad ${MARKUP}`], unavailable_partitions: [3], problem: 'node n4 is down', missing_ids: [MARKUP],
     }]};
     await browser.open(mock.page);
-    await browser.shows(row('topics', 'orders'), /≥ 7 ≥ 7 ≥ 0 ≥ 0 .* the backlog is incomplete/);
+    await browser.shows(row('topics', 'orders'), /≥ 0 ≥ 0 ≥ 7 ≥ 0 ≥ 0 .* ≥ 7 1 of 4 .* the backlog is incomplete/);
     await open('orders');
-    await act('Browse messages');
+    await browser.shows('#rates-chart', 'No figures yet');
+    await browser.shows('#consumers', /The consumers on n4 could not be read.* the other nodes/);
+    await browse();
     await browser.shows('#messages', `Partition 3 could not be read: ${MARKUP}`);
     await browser.shows('[aria-label="redrives of orders"]',
       /1 of 9 moved .* n4 is down 2 messages were refused.* bad <img.* 1 message was not ready.* 1 partition was down/);
-    await browser.shows('#rates-chart', 'No figures yet');
+    await browser.shows('#redrives', `1 message was not found: ${MARKUP}`);
     await assertNoMarkup();
   });
 
@@ -292,21 +279,64 @@ function addQueueSteps({step, binary, browser, MARKUP, WIDE, row, save, confirm,
     await browser.click('dialog [name=partial]');
     await save('purge');
     await confirm('Purge');
-    await browser.shows('#topic-result', `Purged 7 messages. Others may be left: partition 3: ${MARKUP}`);
+    await browser.shows('#outcome', `Purged 7 messages. Others may be left: partition 3: ${MARKUP}`);
     assert.deepEqual(queries, ['dry_run=true', '', 'dry_run=true', 'partial=true']);
   }, /purge .* 503/);
+
+  step('after a failure among chosen messages, the dialog says what was done, and continues', async () => {
+    const asked = [];
+    const messages = ['a', 'b', 'c'].map((id, offset) => ({id, partition: 1, offset, state: 'ready', delivery_count: 0, payload: 'eA=='}));
+    mock.bodies['/v1/topics/orders/messages'] = {messages, next_page_token: '', unavailable_partitions: []};
+    for (const {id} of messages) {
+      mock.bodies[`/v1/topics/orders/messages/${id}`] = () => (asked.push(id) === 2 ? {error: 'node n4 is down'} : {});
+    }
+    await browser.click('#messages button', 'Refresh');
+    await listed(3);
+    await browser.click('#message-actions [name=all]');
+    await browser.click('#message-actions button[aria-disabled=false]', 'Delete…');
+    await browser.click('dialog[open] button', 'Delete');
+    await browser.shows('dialog[open]', /Deleted 1 message\. 2 left\. .* n4 is down; the messages before this one stay changed/);
+    await confirm('Delete');
+    await browser.shows('#outcome', 'Deleted 3 messages.');
+    assert.deepEqual(asked, ['a', 'b', 'b', 'c']);
+  }, /messages\/b.* 503/);
+
+  step('below feature level 12, the page offers nothing that needs it', async () => {
+    mock.bodies['/v1/whoami'] = {security: false, admin: true, contract: 2, time_ms: Date.now(), feature_level: 11};
+    mock.bodies['/v1/topics/orders/messages'] = {
+      messages: [{id: 'old', partition: 0, offset: 0, timestamp: 1, state: 'ready', delivery_count: 0, payload: 'eA=='}],
+      next_page_token: '', unavailable_partitions: [],
+    };
+    for (const topic of mock.bodies['/v1/backlog'].topics) delete topic.consumers;
+    await browser.goTo('queues');
+    await reload();
+    await browser.shows(row('topics', 'unused'), 'unused ≥ 0 ≥ 0 0 0 0 – 1 0 B');
+    assert.doesNotMatch(await browser.text('#topics thead, #topics select'), /consumers|Paused/i);
+    await open('orders');
+    await browser.shows('#topic-actions, #level', /^Publish… Redrive all… Purge… Pausing, .* need feature level 12\. .* 11\.$/);
+    assert.equal(await browser.count('#consumers'), 0);
+    await browse();
+    await listed(1);
+    assert.equal(await browser.count('#message-actions, #messages [type=checkbox], #messages [type=search]'), 0);
+    await act('Publish…');
+    await fill({payload: 'x', due: 'delay', delay: '8', delay_unit: '86400000'});
+    await browser.click('dialog[open] button', 'Publish');
+    await browser.shows('dialog [role=alert]', 'at most 7 days');
+    await confirm('Close');
+  });
 
   step('below the feature level of queues, the page says so and only publishes', async () => {
     mock.bodies['/v1/whoami'] = {security: false, admin: true, contract: 2, time_ms: Date.now(), feature_level: 9};
     mock.bodies['/v1/topics/orders/produce/batch'] = {accepted: 1};
     await reload();
     await open('orders');
-    await browser.shows('#topic-actions', /^Publish… Browsing, .* need feature level 10\. The cluster is at level 9\./);
+    await browser.shows('#topic-actions, #topic-tabs, #level',
+      /^Publish… Browsing, .* need feature level 10\. The cluster is at level 9\. Overview Settings$/);
     await act('Publish…');
     assert.equal(await browser.count('dialog [name=headers], dialog [name=delay]'), 0);
     await browser.press('x');
     await confirm('Publish');
-    await browser.shows('#topic-result', 'Published the message.');
+    await browser.shows('#outcome', 'Published the message.');
     await browser.open('about:blank');
     kill(node.child);
   });

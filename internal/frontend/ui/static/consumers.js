@@ -1,0 +1,25 @@
+// The consumers of one topic.
+import {h} from './dom.js';
+import {count, seconds} from './format.js';
+import {badge, empty, muted, note, section, table, unanswered} from './widgets.js';
+
+/** @param {Page} page @param {Source<Consumers>} source */
+export function consumersSection({now}, source) {
+  /** @type {Column<Consumer>[]} */
+  const columns = [
+    {title: 'Client', class: 'wide', cell: c => c.client || muted('no name')},
+    {title: 'User', cell: c => c.user || muted('–')},
+    {title: 'Address', class: 'address', cell: c => h('code', null, c.address)},
+    {title: 'API', cell: c => (c.api === 'sqs' ? 'SQS' : c.api)},
+    {title: 'Last poll', cell: c => (c.waiting_polls > 0 ? badge('good', 'now') : `${seconds((now - c.last_poll_at_ms) / 1000)} ago`)},
+    {title: 'Waiting polls', class: 'number', cell: c => count(c.waiting_polls)},
+    {title: 'Deliveries', class: 'number', cell: c => count(c.deliveries)},
+  ];
+  return section({id: 'consumers', title: 'Consumers', what: 'the consumers', source}, data => [
+    unanswered('consumers', data.unavailable_nodes),
+    data.consumers.length === 0
+      ? empty(`No consumer has polled ${data.unavailable_nodes.length > 0 ? 'the other nodes' : 'this topic'} in the last five minutes.`)
+      : table({name: `consumers of ${data.topic}`, key: c => [c.user, c.client, c.address, c.api].join(' '), columns}, data.consumers),
+    data.truncated && note('warn', 'There are more consumers than the cluster lists.'),
+  ]);
+}

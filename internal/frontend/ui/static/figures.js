@@ -1,0 +1,51 @@
+// A topic's figures, for the table of queues and for the tiles.
+import {h} from './dom.js';
+import {bytes, count, rounded, seconds} from './format.js';
+import {hasQueueControl} from './rights.js';
+import {muted, unknown} from './widgets.js';
+
+/** @type {Record<string, Figure>} By the name that the address uses for sorting. */
+export const FIGURES = {
+  ready: {title: 'Ready', of: s => s.ready, text: count},
+  leased: {title: 'Leased', of: s => s.in_flight, text: count},
+  delayed: {title: 'Delayed', of: s => s.delayed, text: count},
+  oldest: {title: 'Oldest due', of: s => (s.backlog > s.delayed ? s.oldest_age_seconds : -1), text: seconds},
+  produced: {title: 'Produced/s', of: s => s.produced_per_second, text: rounded, recent: true},
+  settled: {title: 'Settled/s', of: s => s.settled_per_second, text: rounded, recent: true},
+  consumers: {title: 'Consumers', of: s => s.consumers, text: count, fromAllNodes: true},
+  size: {title: 'Size', of: s => s.size_bytes, text: bytes},
+  backlog: {title: 'Backlog', of: s => s.backlog, text: count},
+};
+
+/**
+ * Shows a figure of one topic, or its sum over several. It is a lower bound if some partitions or nodes did not report.
+ * @param {Page} page
+ * @param {Figure} figure
+ * @param {TopicBacklog[] | undefined} topics
+ * @returns {Content}
+ */
+export function figureOf({user, sources}, {of, text, recent, fromAllNodes}, topics) {
+  if (!topics) return unknown();
+  let total = 0;
+  for (const stats of topics) {
+    const value = of(stats);
+    if (value === undefined) return unknown();
+    total += value;
+  }
+  const {data} = sources.backlog;
+  if (fromAllNodes) return data && data.unavailable_nodes.length > 0 ? `≥ ${text(total)}` : text(total);
+  if (topics.length > 0 && topics.every(s => s.partitions_unavailable >= s.partitions)) return unknown();
+  const partial = topics.some(s => s.partitions_unavailable > 0);
+  if (total < 0) return partial ? unknown() : muted('–');
+  if (partial || (recent && !hasQueueControl(user))) return `≥ ${text(total)}`;
+  return total === 0 ? muted(text(0)) : text(total);
+}
+
+/** @param {Page} page @param {string[]} names of figures @param {TopicBacklog[] | undefined} topics */
+export function figureTiles(page, names, topics) {
+  const {data, error} = page.sources.backlog;
+  return h('dl', {key: 'figures', id: 'figures', class: error ? 'tiles stale' : 'tiles'}, names.map(name =>
+    h('div', {key: name, class: 'plain'},
+      h('dt', null, FIGURES[name].title),
+      h('dd', {class: 'value'}, data || error ? figureOf(page, FIGURES[name], topics) : muted('–')))));
+}

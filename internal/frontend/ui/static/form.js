@@ -1,0 +1,84 @@
+// The fields of the dialogs, and the functions that read them. A value that cannot be sent throws an ApiError, which the dialog shows.
+import {ApiError} from './api.js';
+import {h} from './dom.js';
+import {muted} from './widgets.js';
+
+const DAY_MS = 86400000;
+/** @type {[string, number][]} */
+const UNITS = [['ms', 1], ['seconds', 1000], ['minutes', 60000], ['hours', 3600000], ['days', DAY_MS]];
+
+/** @param {string} problem */
+export function invalid(problem) {
+  return new ApiError(problem, 400);
+}
+
+/** @param {string} title @param {string} hint @param {Content} control */
+export function field(title, hint, control) {
+  return h('label', {class: 'field'}, h('span', null, title, hint && muted(` (${hint})`)), control);
+}
+
+/** @param {string} name @param {Props} [props] */
+export function textInput(name, props) {
+  return h('input', {name, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...props});
+}
+
+/** @param {FormData} form @param {string} name */
+export function textOf(form, name) {
+  return String(form.get(name) || '').trim();
+}
+
+/**
+ * A number and a unit. `ms` is shown exactly, in the largest unit that divides it, so that confirming it unchanged keeps it.
+ * @param {string} name
+ * @param {string} title
+ * @param {{ms?: number, unit?: number, placeholder?: string}} about
+ */
+export function durationInput(name, title, {ms, unit = 1000, placeholder}) {
+  const size = ms ? Math.max(...UNITS.map(([, n]) => n).filter(n => ms % n === 0)) : unit;
+  return h('span', {class: 'duration'},
+    h('input', {type: 'number', name, min: 0, step: 'any', value: ms ? ms / size : null, placeholder, 'aria-label': title}),
+    h('select', {name: `${name}_unit`, 'aria-label': `Unit of the ${title.toLowerCase()}`},
+      UNITS.map(([text, value]) => h('option', {value, selected: value === size}, text))));
+}
+
+/**
+ * Returns milliseconds, or undefined if the field is empty.
+ * @param {FormData} form
+ * @param {string} name
+ */
+export function durationOf(form, name) {
+  const text = textOf(form, name);
+  return text === '' ? undefined : Math.ceil(Number((Number(text) * Number(form.get(`${name}_unit`))).toFixed(3)));
+}
+
+/**
+ * Asks when a message is due: now, after a delay or at a time.
+ * @param {number} daysMax
+ * @param {boolean} autofocus
+ */
+export function dueFields(daysMax, autofocus = false) {
+  // Typing a delay or a time chooses it.
+  const oninput = (/** @type {Event} */ event) => {
+    const {name, form} = /** @type {HTMLInputElement} */ (event.target);
+    if (name !== 'due') /** @type {any} */ (form).elements.due.value = name === 'time' ? 'time' : 'delay';
+  };
+  /** @type {(value: string, text: string) => View} */
+  const choice = (value, text) => h('label', {class: 'choice'},
+    h('input', {type: 'radio', name: 'due', value, checked: value === 'now', autofocus: autofocus && value === 'now'}), text);
+  return h('fieldset', {class: 'due', oninput},
+    h('legend', null, 'Deliver', muted(` (within ${daysMax} days and the topic's retention)`)),
+    choice('now', 'Now'), h('span'),
+    choice('delay', 'After'), durationInput('delay', 'Delay', {unit: 60000}),
+    choice('time', 'At'), h('input', {type: 'datetime-local', name: 'time', 'aria-label': 'Time, in the time zone of this browser'}));
+}
+
+/** @param {FormData} form @param {number} daysMax @returns {Due} */
+export function dueOf(form, daysMax) {
+  const choice = form.get('due');
+  if (choice !== 'delay' && choice !== 'time') return {delay_ms: 0};
+  const at = new Date(textOf(form, 'time')).getTime();
+  const ms = choice === 'time' ? at - Date.now() : durationOf(form, 'delay');
+  if (ms === undefined || Number.isNaN(ms)) throw invalid(`the ${choice} is missing`);
+  if (ms > daysMax * DAY_MS) throw invalid(`a message can wait for at most ${daysMax} days`);
+  return choice === 'time' ? {deliver_at: new Date(at).toISOString()} : {delay_ms: ms};
+}

@@ -1,0 +1,91 @@
+// What is said about a topic besides its figures: its tags, its links to other topics and its problems.
+import {h, memoized} from './dom.js';
+import {count, counted, millis, time} from './format.js';
+import {topicLink} from './route.js';
+import {note} from './widgets.js';
+
+const TOPICS_NAMED_MAX = 3;
+
+/**
+ * Joins the list of topics with their figures, and with the topics whose dead letters they get.
+ * @type {(topics: Topic[] | undefined, backlog: Backlog | undefined) => Map<string, Queue>}
+ */
+export const queuesOf = memoized((topics, backlog) => {
+  const stats = new Map(backlog ? backlog.topics.map(t => [t.name, t]) : []);
+  /** @type {Map<string, Queue>} */
+  const queues = new Map((topics || []).map(topic => [topic.name, {topic, stats: stats.get(topic.name), deadLettersOf: []}]));
+  for (const topic of topics || []) {
+    const target = topic.dead_letter_topic && !topic.dead_letter_topic_deleted && queues.get(topic.dead_letter_topic);
+    if (target) target.deadLettersOf.push(topic.name);
+  }
+  return queues;
+});
+
+/**
+ * The figures are read more often than the list of topics.
+ * @param {Queue} queue
+ */
+export function isPaused({topic, stats}) {
+  return Boolean((stats || topic).paused);
+}
+
+/**
+ * Whether messages are ready and nobody polls, in a topic that is meant to have consumers.
+ * @param {Queue} queue
+ */
+export function isUnattended(queue) {
+  const {topic, stats, deadLettersOf} = queue;
+  return stats !== undefined && stats.ready > 0 && stats.consumers === 0 &&
+    !isPaused(queue) && !topic.children && !topic.replica && deadLettersOf.length === 0;
+}
+
+/** @param {Queue} queue */
+export function tags(queue) {
+  /** @type {(tone: Tone, text: string) => Content} */
+  const tag = (tone, text) => [' ', h('span', {class: `tag ${tone}`}, text)];
+  const {topic, stats, deadLettersOf} = queue;
+  return [
+    isPaused(queue) && tag('warn', 'paused'),
+    deadLettersOf.length > 0 && tag(stats && stats.backlog > 0 ? 'bad' : 'plain', 'dead letters'),
+    isUnattended(queue) && tag('warn', 'no consumers'),
+    topic.local_retention_ms !== undefined && tag('plain', 'tiered'),
+  ];
+}
+
+/** @param {{replica?: boolean}} child @param {number | undefined} delayMs */
+export function kindOfChild({replica}, delayMs) {
+  if (replica) return 'replica';
+  return delayMs ? `delay child (${millis(delayMs)})` : 'child';
+}
+
+/**
+ * Says where the topic's messages come from and go to, or returns nothing.
+ * @param {Queue} queue
+ * @param {(name: string) => Content} show
+ */
+export function relations({topic, deadLettersOf}, show = topicLink) {
+  const some = (/** @type {string[]} */ names) => [
+    names.slice(0, TOPICS_NAMED_MAX).map((name, i) => [i > 0 && ', ', show(name)]),
+    names.length > TOPICS_NAMED_MAX && ` and ${count(names.length - TOPICS_NAMED_MAX)} more`,
+  ];
+  const parts = [
+    topic.parent && [`${kindOfChild(topic, topic.fanout_delay_ms)} of `, show(topic.parent)],
+    topic.children && ['children: ', some(topic.children)],
+    deadLettersOf.length > 0 && ['dead letters of ', some(deadLettersOf)],
+    topic.dead_letter_topic && !topic.dead_letter_topic_deleted && ['dead letters go to ', show(topic.dead_letter_topic)],
+  ].filter(Boolean);
+  return parts.length > 0 && h('p', {class: 'relations'}, parts.map((part, i) => [i > 0 && '; ', part]));
+}
+
+/** @param {Queue} queue */
+export function problems({topic, stats}) {
+  const {partitions_unavailable: missing = 0, exhausted = 0, expires_at: expiresAt = 0} = stats || {};
+  return [
+    missing > 0 &&
+      note('warn', `${count(missing)} of ${counted(topic.partitions, 'partition')} did not report, so the backlog is incomplete.`),
+    exhausted > 0 && note('warn', `${counted(exhausted, 'message waits', 'messages wait')} for the dead-letter topic.`),
+    expiresAt > 0 && note('warn', `Retention deletes the oldest unsettled message at ${time(expiresAt * 1000)}.`),
+    topic.dead_letter_topic_deleted && note('warn', `The dead-letter topic ${topic.dead_letter_topic} was deleted. Name another.`),
+    (topic.warnings || []).map(warning => note('warn', warning)),
+  ];
+}

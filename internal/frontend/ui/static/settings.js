@@ -1,0 +1,172 @@
+// A topic's settings: one list that says how each is shown, asked for and sent.
+import {h} from './dom.js';
+import {durationInput, durationOf, field, textInput, textOf} from './form.js';
+import {count, millis} from './format.js';
+import {LEVEL} from './rights.js';
+import {muted} from './widgets.js';
+
+/**
+ * @typedef {object} Setting
+ * @property {keyof Topic} name the field of the API
+ * @property {string} title
+ * @property {'count' | 'decimal' | 'duration' | 'text'} kind
+ * @property {string} about
+ * @property {string} empty what an empty field means, in words
+ * @property {number | string} [reset] what is sent if a field is emptied
+ * @property {number} [unit] that of an empty duration
+ * @property {number} [level] the feature level that it needs
+ * @property {boolean} [rare] whether the dialog for a new topic folds it away
+ */
+
+const HOUR_MS = 3600000;
+const FOREVER = -1;
+
+/** @type {Setting[]} */
+const SETTINGS = [
+  {name: 'partitions', title: 'Partitions', kind: 'count', empty: 'default', about: 'Their number can only grow.'},
+  {
+    name: 'replication_factor', title: 'Copies', kind: 'count', empty: 'default', reset: 0, level: LEVEL.replicas,
+    about: 'How many nodes store each partition.',
+  },
+  {
+    name: 'retention_ms', title: 'Retention', kind: 'duration', empty: 'default', unit: 24 * HOUR_MS,
+    about: 'Then a message is deleted, even if it is unsettled.',
+  },
+  {
+    name: 'visibility_timeout_ms', title: 'Visibility timeout', kind: 'duration', empty: 'default', reset: 0,
+    about: 'How long a lease lasts.',
+  },
+  {
+    name: 'max_deliveries', title: 'Delivery limit', kind: 'count', empty: 'none', reset: 0, level: LEVEL.retries,
+    about: 'The failures that make a message a dead letter.',
+  },
+  {
+    name: 'dead_letter_topic', title: 'Dead-letter topic', kind: 'text', empty: 'none', reset: '', level: LEVEL.retries,
+    about: 'An existing topic. It is set together with the limit.',
+  },
+  {
+    name: 'redelivery_backoff_ms', title: 'Backoff', kind: 'duration', empty: 'none', reset: 0, level: LEVEL.retries, rare: true,
+    about: 'The wait after a failed delivery.',
+  },
+  {
+    name: 'redelivery_backoff_multiplier', title: 'Backoff multiplier', kind: 'decimal', empty: '1', reset: 1, level: LEVEL.queues,
+    rare: true, about: 'Each wait is this many times the one before.',
+  },
+  {
+    name: 'redelivery_backoff_max_ms', title: 'Longest backoff', kind: 'duration', empty: '12 hours', reset: 0, level: LEVEL.queues,
+    rare: true, unit: 60000, about: 'The limit of a growing backoff.',
+  },
+  {
+    name: 'min_in_sync', title: 'Copies in sync', kind: 'count', empty: 'default', reset: 0, level: LEVEL.replicas, rare: true,
+    about: 'How many nodes must sync a message to accept it.',
+  },
+  {
+    name: 'max_in_flight_per_partition', title: 'Leases per partition', kind: 'count', empty: 'default', reset: 0, rare: true,
+    about: 'With 1, a partition delivers in order.',
+  },
+  {
+    name: 'max_acked_ahead_per_partition', title: 'Acks ahead per partition', kind: 'count', empty: 'default', reset: 0, rare: true,
+    about: 'The most acks behind the oldest unacked message.',
+  },
+  {
+    name: 'local_retention_ms', title: 'Local retention', kind: 'duration', empty: 'off', reset: 0, level: LEVEL.tiering, rare: true,
+    unit: HOUR_MS, about: 'Older messages are only in the object store.',
+  },
+  {
+    name: 'owner', title: 'Owner', kind: 'text', empty: 'none', reset: '', level: LEVEL.oneMessage,
+    about: 'The user who may change, purge and delete the topic.',
+  },
+];
+
+/** @param {Topic} topic @param {Setting} setting */
+function valueOf(topic, {name}) {
+  // The API leaves both out for a topic with one copy.
+  if (name === 'replication_factor' || name === 'min_in_sync') return topic[name] || 1;
+  if (name === 'retention_ms') return topic[name] || FOREVER;
+  return /** @type {number | string | undefined} */ (topic[name]);
+}
+
+/** @param {Topic} topic @param {Setting} setting */
+function valueText(topic, setting) {
+  const value = valueOf(topic, setting);
+  if (value === undefined) return muted(setting.empty);
+  if (value === FOREVER) return 'for ever';
+  if (typeof value === 'string') return value;
+  return setting.kind === 'duration' ? millis(value) : count(value);
+}
+
+/** @param {Topic} topic */
+export function settingsList(topic) {
+  return h('dl', {class: 'settings'}, SETTINGS.map(setting => h('div', {key: setting.name},
+    h('dt', null, setting.title), h('dd', {class: 'value'}, valueText(topic, setting)), h('dd', {class: 'muted'}, setting.about))));
+}
+
+export class SettingsForm {
+  /** @param {WhoAmI} user @param {Queue} [queue] absent for a new topic */
+  constructor(user, queue) {
+    this.isNew = !queue;
+    this.settings = SETTINGS.filter(s => user.feature_level >= (s.level || 0) && (s.name !== 'owner' || (queue && user.admin)));
+    this.before = new Map(this.settings.map(s => [s.name, queue && valueOf(queue.topic, s)]));
+    // A broken link is restored by naming the topic again, so that has to count as a change.
+    this.linkIsBroken = queue !== undefined &&
+      Boolean(queue.topic.dead_letter_topic_deleted || (queue.stats && queue.stats.dead_letter_link));
+    if (this.linkIsBroken) this.before.set('dead_letter_topic', undefined);
+  }
+
+  /** @param {Setting} setting */
+  control({name, title, kind, unit, empty}) {
+    const value = this.before.get(name);
+    if (kind === 'duration') {
+      return durationInput(name, title, {ms: value === FOREVER ? undefined : Number(value), unit, placeholder: empty});
+    }
+    if (kind === 'text') {
+      const broken = name === 'dead_letter_topic' && this.linkIsBroken;
+      return textInput(name, {value, placeholder: broken ? 'name it to restore the link' : empty});
+    }
+    const grows = name === 'partitions' && !this.isNew;
+    return h('input', {
+      type: 'number', name, value, placeholder: empty, min: grows ? value : 1, required: grows, step: kind === 'decimal' ? 0.01 : 1,
+    });
+  }
+
+  /** @param {Setting[]} settings */
+  grid(settings) {
+    // Typing a retention ends "for ever".
+    const oninput = (/** @type {Event} */ event) => {
+      const {name, form} = /** @type {HTMLInputElement} */ (event.target);
+      if (name === 'retention_ms') /** @type {any} */ (form).elements.forever.checked = false;
+    };
+    return h('div', {class: 'fields', oninput}, settings.map(setting => h('div', null,
+      field(setting.title, '', this.control(setting)),
+      setting.name === 'retention_ms'
+        ? h('label', {class: 'choice hint'},
+          h('input', {type: 'checkbox', name: 'forever', checked: this.before.get('retention_ms') === FOREVER}), 'Keep messages for ever')
+        : h('p', {class: 'hint'}, setting.about))));
+  }
+
+  fields() {
+    if (!this.isNew) return this.grid(this.settings);
+    return [
+      this.grid(this.settings.filter(s => !s.rare)),
+      h('details', null, h('summary', null, 'More settings'), this.grid(this.settings.filter(s => s.rare))),
+    ];
+  }
+
+  /**
+   * Returns only the fields that the user has changed, so that another user's change to the others stays.
+   * @param {FormData} form
+   */
+  changes(form) {
+    /** @type {Record<string, unknown>} */
+    const body = {};
+    for (const {name, kind, reset} of this.settings) {
+      const text = textOf(form, name);
+      let value = text === '' ? undefined : {text, count: Number(text), decimal: Number(text), duration: durationOf(form, name)}[kind];
+      if (name === 'retention_ms' && form.has('forever')) value = FOREVER;
+      if (value === this.before.get(name)) continue;
+      if (value === undefined && name === 'retention_ms') body.reset_retention = true;
+      else body[name] = value === undefined ? reset : value;
+    }
+    return body;
+  }
+}

@@ -1,0 +1,71 @@
+// The dialogs that create, change, pause and delete a topic.
+import {request} from './api.js';
+import {confirm} from './dialog.js';
+import {h} from './dom.js';
+import {field, invalid, textInput, textOf} from './form.js';
+import {counted} from './format.js';
+import {relations} from './marks.js';
+import {showOutcome} from './outcome.js';
+import {patternsOf} from './rights.js';
+import {go} from './route.js';
+import {SettingsForm} from './settings.js';
+import {refreshTopics, topicPath} from './sources.js';
+import {note} from './widgets.js';
+
+/** @param {Page} page */
+export function createTopic({user, sources}) {
+  const settings = new SettingsForm(user);
+  const hint = user.admin ? 'letters, digits and . _ -' : `you may create ${patternsOf(user, 'create').join(', ')}`;
+  const fields = h('div', {class: 'stack'}, field('Name', hint, textInput('name', {required: true, autofocus: true})), settings.fields());
+  confirm({title: 'New topic', verb: 'Create topic', check: 'the queues', wide: true, body: () => fields}, async form => {
+    const {data} = await request('POST', '/v1/topics', {name: textOf(form, 'name'), ...settings.changes(form)});
+    refreshTopics(sources);
+    go('topics', data.name);
+    showOutcome('good', `Created ${data.name}.`, data.warnings);
+  });
+}
+
+/** @param {WhoAmI} user @param {Queue} queue @param {Report} report */
+export function editSettings(user, queue, report) {
+  const {name} = queue.topic;
+  const settings = new SettingsForm(user, queue);
+  const fields = settings.fields();
+  confirm({title: `Settings of ${name}`, verb: 'Save', check: 'the settings', wide: true, body: () => fields}, async form => {
+    const changes = settings.changes(form);
+    if (Object.keys(changes).length === 0) return report('plain', 'No setting was changed.');
+    const {data} = await request('PATCH', topicPath(name), changes);
+    report('good', 'Saved the settings.', data.warnings);
+  });
+}
+
+/** @param {string} name @param {boolean} paused false to resume @param {Report} report */
+export function pauseTopic(name, paused, report) {
+  const verb = paused ? 'Pause' : 'Resume';
+  const effect = paused
+    ? 'Consumers get no messages until you resume the topic. It still accepts messages and acks, and retention goes on.'
+    : 'Consumers get messages again at once.';
+  confirm({title: `${verb} ${name}?`, verb, check: 'the topic', body: () => h('p', null, effect)}, async () => {
+    await request('PATCH', topicPath(name), {paused});
+    report('good', `${verb}d ${name}.`);
+  });
+}
+
+/** @param {Page} page @param {Queue} queue */
+export function deleteTopic({sources}, queue) {
+  const {topic: {name}, stats, deadLettersOf} = queue;
+  const atLeast = stats && stats.partitions_unavailable > 0 ? 'at least ' : '';
+  const unsettled = stats && stats.backlog > 0 &&
+    [', of which ', h('strong', null, `${atLeast}${counted(stats.backlog, 'is', 'are')} unsettled`)];
+  const fields = h('div', {class: 'stack'},
+    h('p', null, 'This deletes the topic and all its messages', unsettled, '. It cannot be undone.'),
+    relations(queue, String),
+    deadLettersOf.length > 0 && note('warn', 'New dead letters will wait in their topics until those name another dead-letter topic.'),
+    field('Type the name of the topic to confirm', '', textInput('name', {required: true, autofocus: true})));
+  confirm({title: `Delete ${name}?`, verb: 'Delete topic', dangerous: true, check: 'the queues', body: () => fields}, async form => {
+    if (textOf(form, 'name') !== name) throw invalid(`the name is not ${name}`);
+    await request('DELETE', topicPath(name));
+    refreshTopics(sources);
+    go('queues');
+    showOutcome('good', `Deleted ${name}.`);
+  });
+}
