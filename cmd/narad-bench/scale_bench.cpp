@@ -24,7 +24,8 @@ constexpr const char* kPageRequests[] = {
     "/v1/cluster/members?detail=1", "/v1/cluster/disks",
     "/v1/cluster/layout?stale=1",   "/v1/cluster/plans",
     "/v1/cluster/quarantine",       "/v1/cluster/moves?history=1&limit=200",
-    "/v1/topics?limit=1000",        "/v1/backlog?limit=1000"};
+    "/v1/topics?limit=1000",        "/v1/backlog?limit=1000",
+    "/v1/cluster/findings"};
 
 struct Options {
   std::vector<std::size_t> sizes;

@@ -28,6 +28,7 @@ void describe(PartitionBacklog& m, json::Table& t) {
   t.optional("at_ack_limit", m.at_ack_limit);
   t.optional("produced_per_ks", m.produced_per_ks);
   t.optional("settled_per_ks", m.settled_per_ks);
+  t.optional("ready_age_ms", m.ready_age_ms);
 }
 
 void describe(TopicBacklog& m, json::Table& t) {

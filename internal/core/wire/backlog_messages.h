@@ -36,6 +36,7 @@ struct PartitionBacklog {
   bool at_ack_limit = false;          // max_acked_ahead_per_partition holds back ready messages
   std::uint64_t produced_per_ks = 0;  // in 1,000 seconds, at the current rate
   std::uint64_t settled_per_ks = 0;
+  std::uint64_t ready_age_ms = 0;  // of the oldest ready message
   friend bool operator==(const PartitionBacklog&, const PartitionBacklog&) = default;
 };
 

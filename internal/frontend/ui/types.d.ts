@@ -177,7 +177,7 @@ interface TopicDetails { topic: Topic & { partition_stats: PartitionStats[] }; c
 interface Backlog { topics: TopicBacklog[]; unavailable_nodes: Unanswered[] }
 interface TopicBacklog {
   name: string; id: string; partitions: number; partitions_unavailable: number;
-  backlog: number; in_flight: number; size_bytes: number; oldest_age_seconds: number;
+  backlog: number; in_flight: number; size_bytes: number; oldest_age_seconds: number; oldest_ready_age_seconds?: number;
   ready: number; delayed: number; exhausted: number; produced_per_second: number; settled_per_second: number;
   consumers?: number; paused?: boolean; expires_at?: number; dead_letter_link?: string;
 }

@@ -67,6 +67,7 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.partitions_at_ack_limit += reported->at_ack_limit ? 1 : 0;
     total.produced_per_ks += reported->produced_per_ks;
     total.settled_per_ks += reported->settled_per_ks;
+    total.ready_age_ms = std::max(total.ready_age_ms, reported->ready_age_ms);
   }
   return total;
 }
@@ -190,10 +191,10 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
       const bool at_limit =
           found->oldest_is_due && figures.exhausted == 0 && found->ready() > 0 &&
           std::cmp_greater_equal(figures.acked_ahead, topic->topic.max_acked_ahead_per_partition);
-      own.partitions.push_back({PartitionId(p), figures.backlog, figures.in_flight,
-                                figures.size_bytes, found->oldest_age_ms, figures.delayed,
-                                figures.exhausted, found->stored_for_ms, at_limit,
-                                found->per_ks.produced, found->per_ks.settled});
+      own.partitions.push_back(
+          {PartitionId(p), figures.backlog, figures.in_flight, figures.size_bytes,
+           found->oldest_age_ms, figures.delayed, figures.exhausted, found->stored_for_ms, at_limit,
+           found->per_ks.produced, found->per_ks.settled, found->ready_age_ms});
     }
     for (const ConsumerTable::Key key : consumers_.keys_of(env_.clock.mono(), own.incarnation))
       own.consumers.push_back(static_cast<std::uint32_t>(key >> 32));

@@ -120,6 +120,9 @@ std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
     found.stored_for_ms = since(oldest.committed);
     found.oldest_age_ms = since(std::max(oldest.committed, oldest.delayed_until));
     found.oldest_is_due = oldest.offset <= found.figures.first_unacked;
+    const OldestUnacked& ready = entry->oldest_ready ? *entry->oldest_ready : oldest;
+    if (found.ready() > 0)
+      found.ready_age_ms = since(std::max(ready.committed, ready.delayed_until));
   }
   return found;
 }
@@ -145,6 +148,7 @@ Task<void> BacklogTracker::refresh() {
   co_await read_closed();
   date_remote_records();
   co_await read_open();
+  co_await read_oldest_ready();
   co_await scan_closed();
 }
 
@@ -298,6 +302,32 @@ Task<void> BacklogTracker::read_open() {
     }
     if (committed)
       entry.oldest = OldestUnacked{first, *committed, true, false, due.value_or(UnixMillis(0))};
+  }
+}
+
+Task<void> BacklogTracker::read_oldest_ready() {
+  for (auto& [id, entry] : entries_) {
+    std::optional<Offset> first;
+    std::shared_ptr<Partition> log;
+    if (const auto open = find_open(id, entry.row)) {
+      first = open->delivery->first_ready();
+      log = open->log;
+    }
+    if (!first || !entry.oldest || entry.oldest->offset == *first) {
+      entry.oldest_ready.reset();
+      continue;
+    }
+    if (entry.oldest_ready && entry.oldest_ready->offset == *first) continue;
+    const auto remote = partitions_.remote_records(id);
+    if (remote && *first < remote->range().value_or(RemoteRange{}).end) {
+      if (const auto committed = uploaded_commit_time(*log, *remote, *first))
+        entry.oldest_ready = OldestUnacked{*first, *committed};
+    } else if (const auto record = co_await first_readable(std::move(log), *first)) {
+      const UnixMillis due =
+          due_time(record->attributes, record->commit_time).value_or(UnixMillis(0));
+      entry.oldest_ready = OldestUnacked{*first, record->commit_time, true, false,
+                                         std::min(due, env_.clock.wall_millis())};
+    }
   }
 }
 

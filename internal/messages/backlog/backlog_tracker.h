@@ -24,7 +24,8 @@ struct PartitionBacklog {
   // 0 if there is none.
   std::uint64_t oldest_age_ms = 0;
   std::uint64_t stored_for_ms = 0;
-  bool oldest_is_due = false;  // no delayed message is older
+  bool oldest_is_due = false;      // no delayed message is older
+  std::uint64_t ready_age_ms = 0;  // like oldest_age_ms, for the oldest ready message
   FlowRates::Counts per_ks = {};
 
   std::uint64_t ready() const {
@@ -73,6 +74,8 @@ class BacklogTracker {
     std::optional<UnixMillis> next_due;  // StoredBacklog::next_due, which outdates `figures`
     // Expires once the last opening of the partition has written its final state.
     std::weak_ptr<delivery::Delivery> opening;
+    // Set while the partition is open and its oldest due message is not ready, but another is.
+    std::optional<OldestUnacked> oldest_ready;
     FlowRates rates;  // of that opening
 
     bool age_needs_scan() const { return oldest && !oldest->exact && !oldest->remote; }
@@ -88,6 +91,7 @@ class BacklogTracker {
   void store(const Read& read);
   Task<void> read_closed();
   Task<void> read_open();
+  Task<void> read_oldest_ready();
   Task<void> scan_closed();
   void date_remote_records();
 

@@ -525,6 +525,14 @@ std::optional<Offset> Delivery::first_due() {
   return retained < bounds.hwm ? std::optional(retained) : std::nullopt;
 }
 
+std::optional<Offset> Delivery::first_ready() {
+  Impl& me = *impl_;
+  me.table.expire(me.now());
+  const LogBounds bounds = me.source->bounds();
+  const std::optional<Offset> first = me.table.lowest_free(bounds.hwm);
+  return first && *first < bounds.oldest ? first_due() : first;
+}
+
 void Delivery::expire_below(Offset end) {
   Impl& me = *impl_;
   if (me.closing || me.table.advance_to(std::min(end, me.source->bounds().hwm)) == 0) return;

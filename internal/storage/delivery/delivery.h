@@ -192,6 +192,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   void note_due_time(Offset offset, UnixMillis due);
   // Returns the oldest retained record that is neither settled nor delayed.
   std::optional<Offset> first_due();
+  // The same for the records that are also neither leased nor exhausted.
+  std::optional<Offset> first_ready();
   // Drops the records below `end`, as if retention had deleted them. REQUIRES (proof): it may.
   void expire_below(Offset end);
   // Returns true if a consumer is known to have acked the record.

@@ -163,6 +163,8 @@ class LeaseTable {
   // Whether some record would be delivered if no limit applied.
   bool has_free(Offset hwm) { return lowest_free(hwm).has_value(); }
 
+  // Returns the lowest deliverable offset below `hwm`.
+  std::optional<Offset> lowest_free(Offset hwm);
   // Returns the lowest record that is neither settled nor delayed.
   std::optional<Offset> first_due(Offset hwm);
   // Returns the first offset from `at` on that is not settled.
@@ -206,8 +208,6 @@ class LeaseTable {
   void follow(Nanos now, LogBounds bounds);
   // Advances fresh_ over settled and waiting records, and returns it if it is below `hwm`.
   std::optional<Offset> first_fresh(Offset hwm);
-  // Returns the lowest deliverable offset below `hwm`.
-  std::optional<Offset> lowest_free(Offset hwm);
   // Returns true if leasing this free record could let the waiting records grow without bound.
   bool too_many_wait(Offset offset) const;
   bool is_settled(Offset offset) const { return next_unsettled(offset) != offset; }

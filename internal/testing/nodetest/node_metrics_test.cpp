@@ -274,6 +274,31 @@ TEST(ClusterBacklog, MovedPartition_TakesItsSeriesAlong) {
       publishes(c, to, "narad_cluster_rpc_request_seconds_count{op=\"partitions_listing\"}"));
 }
 
+TEST(ClusterBacklog, SlowJobAndNewMessages_ShowInTheAgesAndTheRates) {
+  Cluster c(12);
+  ASSERT_TRUE(start_three(c, scraped()));
+  const Topic topic = c.on(1, c.broker(1).create_topic(topic_spec("orders", 1))).value();
+  c.sim.run_for(3s);
+  produce_some(c, topic, 0, 1);
+  c.sim.run_for(1s);
+  ASSERT_EQ(consume_once(c, 1, topic).value().size(), 1u);
+  c.sim.run_for(20s);
+  EXPECT_EQ(summary_at(c, 1).topics.at(0).produced_per_ks, 0u);
+  const auto before = c.machine(1).clock().wall_millis();
+  for (int i = 0; i < 6; ++i) {
+    Message message{topic.incarnation, topic.name, PartitionId(0), "", before, std::string("m")};
+    ASSERT_TRUE(c.on(1, c.broker(1).produce(std::make_shared<const Message>(std::move(message)))));
+  }
+  c.sim.run_for(3s);
+  const messages::TopicBacklog seen = summary_at(c, 1).topics.at(0);
+  EXPECT_GT(seen.oldest_age_ms, 20'000u);
+  EXPECT_NEAR(static_cast<double>(seen.ready_age_ms), 3'000, 500);
+  EXPECT_NEAR(static_cast<double>(seen.produced_per_ks), 850, 350);
+  ASSERT_TRUE(
+      c.on(1, c.running(1).node.queues().purge(c.broker(1).view()->topics.get("orders"), {})));
+  EXPECT_NEAR(static_cast<double>(summary_at(c, 1).topics.at(0).settled_per_ks), 1'000, 400);
+}
+
 TEST(ClusterBacklog, NodeThatIsDown_IsNamedAndTheRestIsAddedUp) {
   Cluster c(12);
   ASSERT_TRUE(start_three(c, scraped()));

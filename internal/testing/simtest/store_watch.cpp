@@ -208,7 +208,9 @@ std::string StoreWatch::find_orphan() const {
   });
   for (const auto& [key, bytes] : bucket_.objects) {
     // A marker stays behind if its id was not chosen, and the proposer could not find that out.
-    if (key.ends_with("/marker") || key.ends_with("/writer") || manifests.contains(key)) continue;
+    if (key.ends_with("/marker") || key.ends_with("/writer") || key.ends_with("/probe") ||
+        manifests.contains(key))
+      continue;
     const std::size_t name = key.rfind('/') + 1;
     const auto start = starts.find(key.substr(0, name));
     if (start != starts.end() && key.ends_with(tiering::kPositionName)) continue;

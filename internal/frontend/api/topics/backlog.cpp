@@ -44,7 +44,7 @@ std::set<Incarnation> dead_letter_topics(const metastore::State& state) {
 bool is_unattended(const Topic& topic, const messages::TopicBacklog& backlog) {
   return backlog.ready() > 0 && backlog.consumers == 0u && !topic.paused &&
          topic.children.empty() && !topic.replica &&
-         std::chrono::milliseconds(backlog.oldest_age_ms) > kConsumerMemory;
+         std::chrono::milliseconds(backlog.ready_age_ms) > kConsumerMemory;
 }
 
 std::string format_rate(std::uint64_t per_ks) {
@@ -85,6 +85,7 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
         .member("complete", backlog.partitions_unavailable == 0);
     // Below feature level 12, some nodes report none of these.
     if (backlog.consumers) {
+      w.member("oldest_ready_age_seconds", backlog.ready_age_ms / 1000);
       w.key("produced_per_second").raw(format_rate(backlog.produced_per_ks));
       w.key("settled_per_second").raw(format_rate(backlog.settled_per_ks));
       w.member("consumers", *backlog.consumers);

@@ -4,12 +4,17 @@ import {bytes, count, rounded, seconds} from './format.js';
 import {hasQueueControl} from './rights.js';
 import {muted, unknown} from './widgets.js';
 
+/** @param {TopicBacklog} stats Below feature level 12, the age may be that of a leased message. */
+function readyAge({ready, oldest_age_seconds: due, oldest_ready_age_seconds: age = due}) {
+  return ready > 0 ? age : -1;
+}
+
 /** @type {Record<string, Figure>} By the name that the address uses for sorting. */
 export const FIGURES = {
   ready: {title: 'Ready', of: s => s.ready, text: count},
   leased: {title: 'Leased', of: s => s.in_flight, text: count},
   delayed: {title: 'Delayed', of: s => s.delayed, text: count},
-  oldest: {title: 'Oldest due', of: s => (s.backlog > s.delayed ? s.oldest_age_seconds : -1), text: seconds},
+  oldest: {title: 'Oldest ready', of: readyAge, text: seconds},
   produced: {title: 'Produced/s', of: s => s.produced_per_second, text: rounded, recent: true},
   settled: {title: 'Settled/s', of: s => s.settled_per_second, text: rounded, recent: true},
   consumers: {title: 'Consumers', of: s => s.consumers, text: count, fromAllNodes: true},

@@ -83,7 +83,7 @@ function responses({suffix, replicated}, round) {
       unavailable_nodes: silent,
       topics: range(TOPICS, t => ({
         name: topic(t), partitions: PARTITIONS_EACH, partitions_unavailable: t === 0 ? 1 : 0, backlog: t, in_flight: 0, size_bytes: t,
-        ready: t, delayed: 0, oldest_age_seconds: t, produced_per_second: t / 10, settled_per_second: 0, consumers: 1,
+        ready: t, delayed: 0, oldest_age_seconds: t, oldest_ready_age_seconds: t, produced_per_second: t / 10, settled_per_second: 0, consumers: 1,
       })),
     }),
   };
@@ -173,7 +173,7 @@ function smallCluster() {
       unavailable_nodes: dead,
       topics: topics.map((topic, i) => ({
         ...topic, partitions_unavailable: 1 - i, backlog: i ? 0 : 7, in_flight: 0, size_bytes: 0, oldest_age_seconds: 0,
-        ready: i ? 0 : 7, delayed: 0, produced_per_second: 0, settled_per_second: 0, consumers: 1,
+        ready: i ? 0 : 7, delayed: 0, oldest_ready_age_seconds: 0, produced_per_second: 0, settled_per_second: 0, consumers: 1,
       })),
     },
   };
