@@ -169,7 +169,11 @@ class NaradRun {
 
   Sample flow() {
     add_clients();
-    return measure_flow(generator_, traffic_, pids_, options_.seconds);
+    // The producers' head start takes seconds to reach the consumers of many topics.
+    const double least_s = static_cast<double>(workload_.topics) / kTopicsSettledPerSecond;
+    return measure_flow(
+        generator_, traffic_, pids_,
+        workload_.topics == 1 ? options_.seconds : std::max(options_.seconds, least_s));
   }
 
   // Adds producers and consumers. With many topics, it also sends their first messages.

@@ -83,6 +83,10 @@ struct PlanOptions {
   Nanos idle_turn = std::chrono::microseconds(50);  // subtracted from each turn
   std::size_t large_batch_records = 16;
   std::uint64_t large_batch_bytes = 32u << 10;
+  // While records come less than brisk_gap apart, a commit for each would slow their producers,
+  // even on a loop that keeps up. A rest may then last brisk_rest_max.
+  Nanos brisk_gap = std::chrono::milliseconds(2);
+  Nanos brisk_rest_max = std::chrono::milliseconds(15);
   // Many busy partitions send in rounds (rounds.h) instead of resting. A round is long enough for
   // one batch in this many turns.
   std::size_t round_partitions_min = 16;
@@ -408,6 +412,8 @@ class Plan {
   Rounds rounds_;
   // The time of the last next_actions(), and when rounds_ is next adapted to the load.
   Nanos acted_at_{0};
+  Nanos dispatched_at_{0};                     // the last successful batch
+  Nanos record_gap_ = 2 * options_.brisk_gap;  // a moving average of the time between two records
   Nanos rounds_due_{0};
   // The sum of Batch::bytes over in_flight_.
   std::uint64_t in_flight_bytes_ = 0;

@@ -190,6 +190,25 @@ TEST_F(PlanTest, OnAnIdleLoop_OnlyALargeBatchIsFollowedByARest) {
   EXPECT_EQ(to_string(next[0].to), "t/0");
 }
 
+TEST_F(PlanTest, OnAnIdleLoop_PartitionsRestOnlyWhileRecordsComeBriskly) {
+  turns_take(options.idle_turn);
+  Nanos now{0};
+  // Each of two partitions gets a record in every period, and a batch takes most of that time.
+  const auto periods_without_batches = [&](Nanos period) {
+    int skipped = 0;
+    for (int n = 0; n < 300; ++n, now += period) {
+      offer("t", {0, 1});
+      const auto sends = act(now);
+      act(now + period * 4 / 5);
+      for (const auto& send : sends) done(send);
+      skipped += sends.size() < 2 ? 1 : 0;
+    }
+    return skipped;
+  };
+  EXPECT_EQ(periods_without_batches(3 * options.brisk_gap), 0);
+  EXPECT_GT(periods_without_batches(options.brisk_gap / 2), 20);
+}
+
 TEST_F(PlanTest, OnASlightlyBusyLoop_ARestLastsAFewTurns) {
   turns_take(options.idle_turn + 10us);
   offer("t", {0, 1, 2});

@@ -31,6 +31,9 @@ Nanos Plan::time_of_turns(std::int64_t turns) const {
 // Pauses a slot after its batch. Only other slots with records lengthen the pause, so a single
 // sequential producer is never delayed.
 void Plan::rest(Slot& slot, const Batch& batch, std::size_t records, Nanos now) {
+  const Nanos gap = std::min(now - std::exchange(dispatched_at_, now), options_.rest_max);
+  record_gap_ +=
+      (gap / std::max<std::int64_t>(static_cast<std::int64_t>(records), 1) - record_gap_) / 64;
   if (has_much(slot)) return;
   if (rounds_.active()) {
     if (slot.has_records()) wait_for_round(slot, now);
@@ -38,8 +41,10 @@ void Plan::rest(Slot& slot, const Batch& batch, std::size_t records, Nanos now) 
   }
   const std::int64_t busy = busy_partitions(batch.sent_at - options_.rest_max);
   Nanos pause = std::min(2 * (now - batch.sent_at) * busy, options_.rest_max);
-  if (records < options_.large_batch_records && batch.bytes < options_.large_batch_bytes)
-    pause = std::min(pause, time_of_turns(busy * options_.turns_per_batch));
+  if (records < options_.large_batch_records && batch.bytes < options_.large_batch_bytes) {
+    const Nanos brisk = record_gap_ < options_.brisk_gap ? options_.brisk_rest_max : Nanos(0);
+    pause = std::min(pause, std::max(brisk, time_of_turns(busy * options_.turns_per_batch)));
+  }
   if (pause > Nanos(0)) rest_until(slot, now + pause);
 }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include <memory>
 #include "internal/core/model/consumer.h"
 #include "internal/core/model/topic.h"
 #include "pkg/async/task.h"
@@ -31,23 +32,26 @@ class Consumers {
   class Poll {
    public:
     // `consumers` may be null.
-    Poll(Consumers* consumers, Incarnation topic, const Poller& who)
-        : consumers_(consumers),
-          topic_(topic),
-          key_(consumers ? consumers->begin(topic, who) : 0) {}
+    Poll(Consumers* consumers, Incarnation topic, const Poller& who) : topic_(topic) {
+      if (consumers == nullptr) return;
+      consumers_ = consumers->self_;
+      key_ = consumers->begin(topic, who);
+    }
     Poll(const Poll&) = delete;
     ~Poll() {
-      if (consumers_ != nullptr) consumers_->end(topic_, key_, deliveries_);
+      if (const auto consumers = consumers_.lock()) (*consumers)->end(topic_, key_, deliveries_);
     }
     void delivered(std::uint64_t messages) { deliveries_ = messages; }
 
    private:
-    Consumers* const consumers_;
+    std::weak_ptr<Consumers*> consumers_;
     const Incarnation topic_;
-    const std::uint64_t key_;
+    std::uint64_t key_ = 0;
     std::uint64_t deliveries_ = 0;
   };
 
+  Consumers() = default;
+  Consumers(const Consumers&) = delete;
   virtual ~Consumers() = default;
   // Asks every member, needs no leader, and returns within 2 s. Needs feature level 12.
   virtual Task<ConsumerList> list(Incarnation topic) = 0;
@@ -55,6 +59,9 @@ class Consumers {
  private:
   virtual std::uint64_t begin(Incarnation topic, const Poller& who) = 0;
   virtual void end(Incarnation topic, std::uint64_t key, std::uint64_t deliveries) = 0;
+
+  // A poll may outlive this object.
+  const std::shared_ptr<Consumers*> self_ = std::make_shared<Consumers*>(this);
 };
 
 }  // namespace narad::messages
