@@ -412,6 +412,7 @@ class Plan {
   Rounds rounds_;
   // The time of the last next_actions(), and when rounds_ is next adapted to the load.
   Nanos acted_at_{0};
+  Nanos crowded_until_{0};                     // many partitions have lately been busy at once
   Nanos dispatched_at_{0};                     // the last successful batch
   Nanos record_gap_ = 2 * options_.brisk_gap;  // a moving average of the time between two records
   Nanos rounds_due_{0};

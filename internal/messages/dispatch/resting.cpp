@@ -40,11 +40,12 @@ void Plan::rest(Slot& slot, const Batch& batch, std::size_t records, Nanos now) 
     return;
   }
   const std::int64_t busy = busy_partitions(batch.sent_at - options_.rest_max);
+  if (std::cmp_greater_equal(busy, options_.round_partitions_min))
+    crowded_until_ = now + options_.rest_max;
   Nanos pause = std::min(2 * (now - batch.sent_at) * busy, options_.rest_max);
   if (records < options_.large_batch_records && batch.bytes < options_.large_batch_bytes) {
     // With many partitions, so short a rest would gather nothing.
-    const bool gathers =
-        record_gap_ < options_.brisk_gap && std::cmp_less(busy, options_.round_partitions_min);
+    const bool gathers = record_gap_ < options_.brisk_gap && now >= crowded_until_;
     const Nanos brisk = gathers ? options_.brisk_rest_max : Nanos(0);
     pause = std::min(pause, std::max(brisk, time_of_turns(busy * options_.turns_per_batch)));
   }
