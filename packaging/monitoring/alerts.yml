@@ -55,7 +55,7 @@ groups:
       - alert: NaradNoConsumers
         expr: >-
           sum by (job, topic) (narad_ready_messages) > 0
-          unless on (job, topic) (narad_consumers or narad_topic_paused or narad_topic_role)
+          unless on (job, topic) (narad_consumers or narad_leased_messages > 0 or narad_topic_paused or narad_topic_role)
         for: 5m
         labels:
           severity: warning

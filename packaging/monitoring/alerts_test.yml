@@ -58,6 +58,8 @@ tests:
       - {series: 'narad_ready_messages{job="narad",instance="n1",topic="polled"}', values: 3x10}
       - {series: 'narad_consumers{job="narad",instance="n2",topic="polled"}', values: 1x10}
       - {series: 'narad_ready_messages{job="narad",instance="n1",topic="paused"}', values: 3x10}
+      - {series: 'narad_ready_messages{job="narad",instance="n1",topic="slow"}', values: 3x10}
+      - {series: 'narad_leased_messages{job="narad",instance="n2",topic="slow"}', values: 1x10}
       - {series: 'narad_topic_paused{job="narad",instance="n1",topic="paused"}', values: 1x10}
       - {series: 'narad_ready_messages{job="narad",instance="n1",topic="failed"}', values: 3x10}
       - {series: 'narad_topic_role{job="narad",instance="n1",topic="failed",role="dead_letter"}', values: 1x10}

@@ -110,6 +110,8 @@ Task<Result<int>> set_topic_paused(Session& s, bool paused) {
   } else {
     print_out(s.terminal, cat(done, ' ', name, "\n"));
   }
+  for (const std::string& warning : topic.value().warnings)
+    complain(s.terminal, "warning: " + warning);
   co_return 0;
 }
 

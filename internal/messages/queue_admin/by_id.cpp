@@ -112,7 +112,10 @@ Task<Service::Located> Service::search_accepted(const Topic& topic, std::optiona
                                                 IdSearch search) {
   // This node must know every member, and afterwards every partition that has got a message.
   Result<void> current = co_await uses_.broker.catch_up();
-  messages::PurgeReport wals = co_await empty_wals(topic, kSearchWalWait);
+  auto emptying = empty_wals(topic, kSearchWalWait);
+  messages::PurgeReport wals =
+      (co_await with_timeout(env_, kSearchWalWait * 3 / 2, std::move(emptying)))
+          .value_or(messages::PurgeReport{0, {"a node has not said what its ingress WAL holds"}});
   if (current) current = co_await uses_.broker.catch_up();
   Located out = co_await search_topic(topic, only, std::move(search));
   out.doubts = std::move(wals.obstacles);
@@ -135,8 +138,18 @@ Task<Result<Service::Located>> Service::locate(const Topic& topic, messages::Mes
                                                : search_accepted(topic, name.partition, narrow);
     found = co_await std::move(searching);
   }
-  // A message can be rerouted from the partition that its producer was told.
-  if (found.count == 0) found = co_await search_accepted(topic, std::nullopt, search);
+  // A message can be rerouted from the partition that its producer was told. But if the named copy
+  // is settled or cannot be read, no other must take its place.
+  bool looks_further = found.count == 0;
+  if (looks_further && name.offset) {
+    broker::ReplayRequest place{topic.name, topic.incarnation, *name.partition, *name.offset};
+    const auto stored = co_await uses_.broker.replay(std::move(place));
+    if (!stored && stored.error().code() != Errc::gone) found.doubts = {stored.error().text()};
+    looks_further =
+        stored && found.unsearched.empty() &&
+        (!stored.value() || stored.value()->id_at(topic.incarnation, *name.partition) != name.id);
+  }
+  if (looks_further) found = co_await search_accepted(topic, std::nullopt, search);
   if (found.count > 0) co_return found;
   NARAD_CO_TRY(assignment(topic, PartitionId(0)));
   if (found.obstacle().empty()) co_return unknown_message(topic);

@@ -9,6 +9,8 @@
 #include "internal/storage/partitions/old_logs.h"
 #include "internal/storage/partitions/record_source.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/bytes.h"
+#include "pkg/base/checksum.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
@@ -277,6 +279,14 @@ Task<TopicLock::Guard> Partitions::lock_directory(std::shared_ptr<TopicSlot> slo
   }
 }
 
+Mutex& Partitions::owner_turn_of(TopicLock::Stripe& stripe, const TopicPartition& id, bool is_new) {
+  if (!is_new) return stripe.owner_turn;
+  const std::uint64_t index = xxh3(as_bytes(id.topic), 0) + id.partition.value();
+  std::unique_ptr<Mutex>& turn = creation_turns_[index % creation_turns_.size()];
+  if (!turn) turn = std::make_unique<Mutex>(env_);
+  return *turn;
+}
+
 // The limit is checked under the topic's lock, so that opens that wait for the lock cannot all pass
 // it. Room is made without the lock, because closing a partition takes the lock of its own topic.
 Task<Result<TopicLock::Guard>> Partitions::lock_to_open(std::shared_ptr<TopicSlot> slot,
@@ -284,8 +294,10 @@ Task<Result<TopicLock::Guard>> Partitions::lock_to_open(std::shared_ptr<TopicSlo
                                                         OpenFor purpose) {
   const bool as_owner = purpose != OpenFor::follow;
   TopicLock::Stripe& stripe = slot->lock.stripe(id.partition);
+  const Result<Assignment> first = check(id, incarnation, !as_owner);
+  const bool is_new = as_owner && first && !first.value().used;
   Mutex::Guard owner_turn;
-  if (as_owner) owner_turn = co_await stripe.owner_turn.lock();
+  if (as_owner) owner_turn = co_await owner_turn_of(stripe, id, is_new).lock();
   auto turn = co_await stripe.open_turn.lock();
   for (;;) {
     NARAD_CO_TRY(const Assignment before, check(id, incarnation, !as_owner));
@@ -302,11 +314,14 @@ Task<Result<TopicLock::Guard>> Partitions::lock_to_open(std::shared_ptr<TopicSlo
       turn.release();
       owner_turn.release();
       while (there->being_marked) co_await stripe.marked.wait();
-      if (as_owner) owner_turn = co_await stripe.owner_turn.lock();
+      if (as_owner) owner_turn = co_await owner_turn_of(stripe, id, is_new).lock();
       turn = co_await stripe.open_turn.lock();
       continue;
     }
-    if (open_.contains(id) || has_room_for(1)) co_return std::move(guard);
+    if (open_.contains(id) || has_room_for(1)) {
+      if (is_new) guard.turn = std::move(owner_turn);
+      co_return std::move(guard);
+    }
     guard = {};
     if (!co_await close_idle_to_fit(1)) {
       co_return Error(Errc::unavailable,

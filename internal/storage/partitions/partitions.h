@@ -313,6 +313,8 @@ class Partitions {
   // leaves room for it. Fails as open() does.
   Task<Result<TopicLock::Guard>> lock_to_open(std::shared_ptr<TopicSlot> slot, TopicPartition id,
                                               Incarnation incarnation, OpenFor purpose);
+  // Returns the mutex that an open as the owner takes first.
+  Mutex& owner_turn_of(TopicLock::Stripe& stripe, const TopicPartition& id, bool is_new);
   bool has_room_for(std::size_t wanted) const;
   Task<Result<Pin>> open_now_or_wait(TopicPartition id, Incarnation incarnation, OpenFor purpose);
   Task<Result<void>> remove_whole_topic(std::string topic, Incarnation incarnation);
@@ -371,6 +373,10 @@ class Partitions {
   std::size_t forget_at_ = kTopicsKept;
   // Shared with the waiters, which may outlive this.
   std::shared_ptr<WakeListener> wake_listener_ = std::make_shared<WakeListener>();
+  // Each new partition that this node owns takes one of these, whatever its topic. Creating more at
+  // once would fill the blocking pools, here and on the followers, whose answers then come too
+  // late.
+  std::array<std::unique_ptr<Mutex>, TopicLock::kStripes> creation_turns_;
   std::uint64_t openings_ = 0;
   std::size_t opening_ = 0;  // partitions whose files are being opened
   std::map<std::string, std::string> vanished_;

@@ -22,6 +22,7 @@ class TopicLock {
   struct [[nodiscard]] Guard {
     Mutex::Guard mutex = {};
     std::unique_ptr<TopicLock, Leave> shared = {};  // null for the whole lock
+    Mutex::Guard turn = {};  // for the holder to fill, with one that ends together with the lock
   };
   // What the partitions of one stripe have in common.
   struct Stripe {

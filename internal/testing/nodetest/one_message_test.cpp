@@ -51,6 +51,9 @@ TEST_F(OneMessage, CopiesInSeveralPlaces_GoTogetherUnlessOneIsNamed) {
   EXPECT_EQ(find({first->id, PartitionId(2), Offset(0)}).value().first, PartitionId(2));
   EXPECT_EQ(find({first->id, PartitionId(0), Offset(7)}).value().second.record.id, first->id)
       << "a wrong place neither hides the message nor names another";
+  ASSERT_TRUE(remove({first->id, PartitionId(2), Offset(0)}));
+  EXPECT_EQ(remove({first->id, PartitionId(2), Offset(0)}).error().code(), Errc::not_found)
+      << "a repeat takes no other copy";
   ASSERT_TRUE(remove({first->id}));
   EXPECT_EQ(find({first->id}).error().code(), Errc::not_found);
   EXPECT_EQ(progress(parent).backlog, 3000u);

@@ -1,4 +1,4 @@
-// Many replicated partitions of one topic are opened at once, on three healthy nodes with slow
+// Many replicated partitions are opened at once, on three healthy nodes with slow
 // disks.
 #include <gtest/gtest.h>
 
@@ -12,15 +12,18 @@ namespace {
 using namespace std::chrono_literals;
 
 // Each node needs longer than replication.failover_after to open the partitions that it owns.
-void expect_smooth_burst(Nanos sync_latency, std::size_t threads) {
+void expect_smooth_burst(Nanos sync_latency, std::size_t threads, int topic_count = 1) {
   constexpr std::uint32_t kPartitions = 108;
   Cluster c(41);
   ASSERT_TRUE(start_three(c));
   ASSERT_TRUE(c.sim.run_until(
       [&] { return c.broker(1).view()->feature_level >= kReplicationFeatureLevel; }, 1min));
-  metastore::TopicSpec spec = topic_spec("t", kPartitions);
-  spec.replication_factor = 3;
-  const Topic topic = c.on(1, c.broker(1).create_topic(spec)).value();
+  std::vector<Topic> topics;
+  for (int n = 0; n < topic_count; ++n) {
+    metastore::TopicSpec spec = topic_spec(cat("t", n), kPartitions);
+    spec.replication_factor = 3;
+    topics.push_back(c.on(1, c.broker(1).create_topic(spec)).value());
+  }
   c.sim.run_for(1s);
   for (int i = 1; i <= 3; ++i) {
     c.machine(i).disk().faults.sync_latency = sync_latency;
@@ -28,9 +31,11 @@ void expect_smooth_burst(Nanos sync_latency, std::size_t threads) {
   }
 
   for (std::uint32_t p = 0; p < kPartitions; ++p) {
-    auto produce = c.broker(1).produce(message_for(topic, PartitionId(p), cat(p)));
-    c.running(1).tasks.spawn(
-        "produce", keep(std::move(produce), std::make_shared<std::optional<Result<void>>>()));
+    for (const Topic& topic : topics) {
+      auto produce = c.broker(1).produce(message_for(topic, PartitionId(p), cat(p)));
+      c.running(1).tasks.spawn(
+          "produce", keep(std::move(produce), std::make_shared<std::optional<Result<void>>>()));
+    }
   }
   c.sim.run_for(20s);
 
@@ -41,7 +46,7 @@ void expect_smooth_burst(Nanos sync_latency, std::size_t threads) {
       EXPECT_TRUE(metrics.find(cat("\n", name, " 0\n")) != metrics.npos) << name << " on n" << i;
     }
   }
-  EXPECT_EQ(consume_all(c, 1, topic).size(), kPartitions);
+  for (const Topic& topic : topics) EXPECT_EQ(consume_all(c, 1, topic).size(), kPartitions);
 }
 
 TEST(OpeningBurst, FirstMessagesForAllPartitions_DropNoFollowerAndAreNotRerouted) {
@@ -51,6 +56,8 @@ TEST(OpeningBurst, FirstMessagesForAllPartitions_DropNoFollowerAndAreNotRerouted
 TEST(OpeningBurst, SlowerDisksAndTheThreadsOfARealNode_DropNoFollowerEither) {
   expect_smooth_burst(20ms, 15);
 }
+
+TEST(OpeningBurst, SeveralTopicsAtOnce_DropNoFollowerEither) { expect_smooth_burst(10ms, 15, 6); }
 
 }  // namespace
 }  // namespace narad::node

@@ -42,8 +42,8 @@ std::set<Incarnation> dead_letter_topics(const metastore::State& state) {
 }
 
 bool is_unattended(const Topic& topic, const messages::TopicBacklog& backlog) {
-  return backlog.ready() > 0 && backlog.consumers == 0u && !topic.paused &&
-         topic.children.empty() && !topic.replica &&
+  return backlog.ready() > 0 && backlog.consumers == 0u && backlog.in_flight == 0 &&
+         !topic.paused && topic.children.empty() && !topic.replica &&
          std::chrono::milliseconds(backlog.ready_age_ms) > kConsumerMemory;
 }
 

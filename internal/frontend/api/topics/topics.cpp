@@ -11,6 +11,7 @@
 #include "internal/messages/interface/queues.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::api {
 namespace {
@@ -104,8 +105,13 @@ Task<Result<std::string>> change_settings(Context& context, const Call& call,
   std::string warning = co_await retention_warning(context, old, patch.retention_ms);
   NARAD_CO_TRY(co_await context.broker.alter_topic(name, std::move(patch)));
   // After the response, no node that has confirmed the pause grants a lease.
-  if (paused) (void)co_await context.admin.await_members();
-  co_return warning;
+  if (!paused) co_return warning;
+  const std::vector<std::string> unconfirmed = co_await context.admin.await_members();
+  if (unconfirmed.empty() || !*paused) co_return warning;
+  co_return cat(
+      warning, warning.empty() ? "" : "; ",
+      "these nodes have not confirmed the pause, and may grant leases until they learn of it: ",
+      joined(unconfirmed));
 }
 
 // Returns a JSON body, where fail() would return plain text for an owner that is down.
