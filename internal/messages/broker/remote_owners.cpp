@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include <algorithm>
 #include "pkg/base/text.h"
 
 namespace narad::broker {
@@ -116,7 +117,8 @@ Task<Result<PeekPage>> RemoteOwners::peek(std::string node, wire::PeekCall call)
 }
 
 Task<Result<std::uint64_t>> RemoteOwners::wait_for_wal(std::string node, wire::WalWaitCall call) {
-  const Nanos deadline = kReadDeadline + std::chrono::milliseconds(call.wait_ms);
+  const Nanos wait = std::chrono::milliseconds(call.wait_ms);
+  const Nanos deadline = wait + std::clamp<Nanos>(wait / 2, 1s, kReadDeadline);
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/wal-wait",
                                        wire::encode(call), deadline));
   co_return wire::decode_count(body);

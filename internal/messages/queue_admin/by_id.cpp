@@ -112,10 +112,7 @@ Task<Service::Located> Service::search_accepted(const Topic& topic, std::optiona
                                                 IdSearch search) {
   // This node must know every member, and afterwards every partition that has got a message.
   Result<void> current = co_await uses_.broker.catch_up();
-  auto emptying = empty_wals(topic, kSearchWalWait);
-  messages::PurgeReport wals =
-      (co_await with_timeout(env_, kSearchWalWait * 3 / 2, std::move(emptying)))
-          .value_or(messages::PurgeReport{0, {"a node has not said what its ingress WAL holds"}});
+  messages::PurgeReport wals = co_await empty_wals(topic, kSearchWalWait);
   if (current) current = co_await uses_.broker.catch_up();
   Located out = co_await search_topic(topic, only, std::move(search));
   out.doubts = std::move(wals.obstacles);
