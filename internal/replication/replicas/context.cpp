@@ -28,6 +28,7 @@ Context::Context(Env& env, Options options, metastore::Proposer& metastore,
       partitions(partitions),
       sending(env, options.bytes_per_second),
       receiving(env, options.bytes_per_second),
+      pauses(env, options.silence, metastore),
       changed(env),
       caller_(caller),
       unsettled_([this](const Topic& topic, const Assignment& row) {

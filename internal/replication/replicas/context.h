@@ -14,6 +14,7 @@
 #include "internal/replication/replicas/divergence.h"
 #include "internal/replication/replicas/in_sync.h"
 #include "internal/replication/replicas/messages.h"
+#include "internal/replication/replicas/pause_watch.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/storage/transfer/throttle.h"
 #include "pkg/async/event.h"
@@ -138,6 +139,7 @@ class Context {
   storage::Partitions& partitions;
   transfer::Throttle sending;
   transfer::Throttle receiving;
+  PauseWatch pauses;
   Event changed;  // notified when the first barrier has completed, and after each new view
   Stats stats;
   // Called by hand_over() before its proposal.

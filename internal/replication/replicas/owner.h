@@ -35,7 +35,9 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   bool doubts_consumers() const override { return doubts_consumers_; }
   Task<void> gather_consumers() override;
   std::string why_waiting() const override { return core_.refusal(); }
-  bool grants_leases() const override { return core_.handing() == Handing::no && !lacks_acks_; }
+  bool grants_leases() const override {
+    return core_.handing() == Handing::no && !lacks_acks_ && !context_.pauses.doubts_ownership();
+  }
   void call_followers() override;
   bool busy() const override;
   Task<void> stop() override;

@@ -89,6 +89,11 @@ void Service::start() {
   tasks_.spawn("replication: views", follow_views());
   tasks_.spawn("replication: lagging followers", open_lagging());
   tasks_.spawn("replication: hand-overs", hand_overs_.run());
+  tasks_.spawn("replication: pauses", context_.pauses.run([this] {
+    for (const auto& owned : context_.partitions.open_now()) {
+      if (owner_of(owned) != nullptr) context_.partitions.wake_topic(owned->id.topic);
+    }
+  }));
 }
 
 Task<void> Service::stop() {

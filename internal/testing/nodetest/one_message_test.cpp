@@ -154,6 +154,34 @@ TEST_F(OneMessage, OwnerHasJustBeenKilled_TheRequestWaitsForTheFailover) {
   EXPECT_TRUE(take(parent).empty());
 }
 
+TEST_F(OneMessage, OwnerWakesFromAPause_ItDoesNotDeliverWhatItsSuccessorHasDeleted) {
+  begin(3);
+  replicate();
+  const MessagePtr sent = accept(parent, 1);
+  c.sim.run_for(1s);
+  c.machine(2).pause();
+  wait_until([&] { return owner_of(c, parent) != 2; });
+  ASSERT_TRUE(remove({sent->id, PartitionId(0), Offset(0)}));
+  c.machine(2).resume();
+  api::ConsumeRequest request;
+  request.topic = parent.name;
+  request.incarnation = parent.incarnation;
+  const auto got = c.on(2, c.broker(2).consume(std::move(request)));
+  EXPECT_TRUE(!got || got.value().empty());
+}
+
+TEST_F(OneMessage, AllNodesWakeFromAPause_TheOwnerLeasesAgain) {
+  begin(3);
+  replicate();
+  accept(parent, 1);
+  c.sim.run_for(1s);
+  for (const int node : {1, 2, 3}) c.machine(node).pause();
+  c.sim.run_for(5s);
+  for (const int node : {1, 2, 3}) c.machine(node).resume();
+  c.sim.run_for(3s);
+  EXPECT_EQ(take(parent).size(), 1u);
+}
+
 TEST_F(OneMessage, Retention_LimitsARescheduleAndIsComparedWithTheWaitingMessages) {
   begin(3);
   set(parent, &metastore::TopicPatch::retention_ms, 36'000'000);

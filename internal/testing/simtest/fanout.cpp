@@ -167,7 +167,8 @@ void World::watch_fanout() {
     if (app.started() && app.node().broker().view() != shown_[static_cast<std::size_t>(node)]) {
       look();
     }
-    fanout_->stepped(stepped, app.started() ? &app.node() : nullptr);
+    fanout_->stepped(stepped, app.started() ? &app.node() : nullptr,
+                     app.may_commit() ? &app.node().partitions() : nullptr);
   });
 }
 

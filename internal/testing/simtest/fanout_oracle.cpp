@@ -111,7 +111,7 @@ bool FanoutOracle::belongs_in(const Link& link, const Record& source, PartitionI
 // Some link must allow the copy, in that partition and at this time.
 void FanoutOracle::check_copy(const LogName& log, std::uint64_t id, const StoredRecord& copy) {
   const auto sources = stored_.find({oracle_.topic_of(copy.payload)->second, id});
-  // A node that is stopping may open a log, and commit to it, without being observed.
+  // A node that is not ready yet may open a log, and commit to it, without being observed.
   if (sources == stored_.end()) return reach_.hit("fan-out: copy of an unobserved record");
   std::string problem = "is of a record from before the attach or after the detach";
   for (const Link& link : links_ | std::views::reverse) {

@@ -39,11 +39,12 @@ bool FanoutWatch::is_owner(const sim::Machine& machine, const storage::OpenParti
   return row != nullptr && row->owner_node == machine.host() && row->owned_by_move == open.by_move;
 }
 
-void FanoutWatch::stepped(sim::Machine& machine, node::Node* node) {
+void FanoutWatch::stepped(sim::Machine& machine, node::Node* node,
+                          storage::Partitions* partitions) {
   Observed& observed = machines_[machine.id()];
-  if (node != nullptr) {
-    observed.view = node->broker().view();
-    for (const auto& open : node->partitions().open_now()) {
+  if (node != nullptr) observed.view = node->broker().view();
+  if (partitions != nullptr && observed.view != nullptr) {
+    for (const auto& open : partitions->open_now()) {
       if (std::ranges::count(observed.logs, open->opening, &Followed::opening) == 0) {
         follow(machine, open);
       }

@@ -32,7 +32,8 @@ class FanoutWatch {
   void shown(const metastore::ViewPtr& state);
   // Call this after each step of the machine. `node` is null while it starts or stops; only the
   // logs that were open before are observed then.
-  void stepped(sim::Machine& machine, node::Node* node);
+  // `partitions` is null unless the node may commit, which it does while it stops.
+  void stepped(sim::Machine& machine, node::Node* node, storage::Partitions* partitions);
   // A cursor on the machine has skipped [from, to). It is reported at the end of the step.
   void dropped(int machine, const TopicPartition& parent, const std::string& child, Offset from,
                Offset to);

@@ -221,7 +221,9 @@ std::string ReplicaWatch::why_lacking(const LogName& log, const PartitionReplica
           (removable || committed->second.without_records.contains({it->first, at}))) {
         continue;
       }
-      return cat(replica.node, " lacks the committed frame at byte ", at, " of ", path);
+      return cat(replica.node, " lacks the committed frame at byte ", at, " of ", path, " (",
+                 committed->second.without_records.contains({it->first, at}) ? "no records, " : "",
+                 file.size(), " bytes synced)");
     }
   }
   return {};
