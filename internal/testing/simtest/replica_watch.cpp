@@ -74,6 +74,7 @@ sim::Machine& ReplicaWatch::machine_of(const PartitionReplica& replica) const {
 }
 
 void ReplicaWatch::shown(const metastore::ViewPtr& state) {
+  if (state->applied <= newest_->applied) return;
   const metastore::ViewPtr before = std::exchange(newest_, state);
   each_log(state.get(), [&](const LogName& log, const Topic& topic, const Assignment& row) {
     if (const auto* parent = state->topics.find(topic.parent)) {

@@ -145,6 +145,8 @@ void World::watch_replicas() {
     if (stepped.component<App>().started() &&
         running.broker().view() != shown_[static_cast<std::size_t>(node)])
       look();
+    // The in-sync sets still change while all nodes stop.
+    if (stepped.component<App>().stopping()) replicas_->shown(running.broker().view());
     const auto is_stopping = [](const auto& m) {
       return m->up() && m->template component<App>().stopping();
     };
