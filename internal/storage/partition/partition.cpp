@@ -303,6 +303,7 @@ std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
 Task<void> Partition::commit_group() {
   if (options_.remote && options_.remote->may_append() == Appending::undecided)
     co_await options_.remote->decide_appending();
+  if (!accepting_) co_return;  // commits were held during that wait
   std::vector<std::shared_ptr<Request>> group = next_group();
   if (group.empty()) co_return;
   std::vector<seglog::AppendBatch> batches;

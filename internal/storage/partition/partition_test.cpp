@@ -668,5 +668,46 @@ TEST_F(PartitionTest, AlternatingReadersOfABacklog_AreBothServedFromReadAhead) {
   EXPECT_LE(partition->stats().reads_disk, 10u);
 }
 
+// An object store that holds nothing, and takes a second to say so.
+class SlowStore final : public RemoteRecords {
+ public:
+  explicit SlowStore(Env& env) : env_(env) {}
+  std::optional<RemoteRange> range() override { return std::nullopt; }
+  Appending may_append() override { return appending_; }
+  Task<void> decide_appending() override {
+    co_await sleep_for(env_, 1s);
+    appending_ = Appending::allowed;
+  }
+  Result<void> prefetch(Offset) override { return ok(); }
+  Task<void> wait_for_store() override { co_return; }
+  Task<Result<RemoteFrames>> fetch(Offset) override { co_return Error(Errc::unavailable, "empty"); }
+  std::optional<UnixMillis> committed_at(Offset) override { return std::nullopt; }
+
+ private:
+  Env& env_;
+  Appending appending_ = Appending::undecided;
+};
+
+// An owner that changes disks holds commits, and then takes the log's end as final.
+TEST_F(PartitionTest, CommitsHeldWhileTheStoreIsAsked_AreNotWritten) {
+  options.replicated = true;
+  options.remote = std::make_shared<SlowStore>(env);
+  open();
+  partition->accept_commits();
+  const auto results = start({batch(1, 1, 2)});
+  solo.sim.run_for(500ms);
+  partition->hold_commits();
+  solo.sim.run_for(2s);
+  EXPECT_EQ(partition->view()->hwm, Offset(0));
+
+  partition->accept_commits();
+  solo.sim.run_for(1s);
+  EXPECT_EQ(partition->view()->hwm, Offset(2));
+  partition->commit_up_to(Offset(2));
+  solo.sim.run_for(1s);
+  ASSERT_TRUE(*results[0]);
+  EXPECT_TRUE(**results[0]);
+}
+
 }  // namespace
 }  // namespace narad
