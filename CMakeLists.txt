@@ -137,7 +137,8 @@ foreach(dir
     internal/cluster/membership internal/cluster/links
     internal/security
     internal/storage/partition internal/storage/delivery internal/storage/datadir internal/storage/fanout_cursors
-    internal/storage/transfer internal/storage/partitions internal/storage/tiering/format internal/storage/tiering
+    internal/storage/deduplication internal/storage/transfer internal/storage/partitions
+    internal/storage/tiering/format internal/storage/tiering
     internal/placement/spread internal/placement/planner internal/placement/balancer internal/placement/plans
     internal/placement/moves internal/placement/moves/host
     internal/messages/interface internal/messages/formats internal/messages/schemas internal/messages/ingress

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <stdexcept>
 
+#include <span>
 #include "cmd/narad-bench/figures.h"
 #include "cmd/narad/e2e/http.h"
 #include "pkg/base/text.h"
@@ -25,6 +26,14 @@ std::string headers(const NaradCalls& calls, std::string_view content_type) {
              "Content-Type: ", content_type, "\r\nContent-Length: ");
 }
 
+// Writes the lowest bits of `number`, four in each letter.
+void write_letters(std::uint64_t number, std::span<char> to) {
+  for (char& letter : to) {
+    letter = static_cast<char>('a' + (number & 15U));
+    number >>= 4U;
+  }
+}
+
 void require_status(const HttpResponse& response, int status) {
   if (response.status == status) return;
   throw std::runtime_error(
@@ -39,6 +48,10 @@ class NaradProducer : public Producer {
       calls.topics > 1 ? append_topic_path(calls.topics) : append(calls.topic_path);
       append("/produce?key=");
       append_key();
+      if (traffic.deduplicated) {
+        append("&deduplication_id=");
+        append_deduplication_id();
+      }
       append(cat(headers(calls, "application/octet-stream"), kPayloadBytes, "\r\n\r\n"));
       append_payload();
       return;
@@ -199,10 +212,9 @@ std::string_view Producer::request() {
   for (std::size_t i = 0; i < payloads_at_.size(); ++i) {
     const std::uint64_t number = traffic_.ledger.issue();
     write_payload(number, &request_[payloads_at_[i]]);
-    if (keys_at_.empty()) continue;
-    for (std::size_t digit = 0; digit < kKeyBytes; ++digit) {
-      request_[keys_at_[i] + digit] = static_cast<char>('a' + ((number >> (4 * digit)) & 15));
-    }
+    if (id_at_ != 0) write_letters(number, {&request_[id_at_], kIdBytes});
+    if (!keys_at_.empty())
+      write_letters(number % traffic_.keys, {&request_[keys_at_[i]], kKeyBytes});
   }
   if (traffic_.latencies_ms != nullptr) sent_at_ = Clock::now();
   if (traffic_.sent_at != nullptr) traffic_.sent_at->resize(traffic_.ledger.issued(), Clock::now());
@@ -218,6 +230,11 @@ void Producer::append_topic_path(std::size_t topics) {
 void Producer::append_key() {
   keys_at_.push_back(request_.size());
   request_.append(kKeyBytes, ' ');
+}
+
+void Producer::append_deduplication_id() {
+  id_at_ = request_.size();
+  request_.append(kIdBytes, ' ');
 }
 
 void Producer::append_payload() {

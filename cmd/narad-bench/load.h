@@ -20,6 +20,7 @@ namespace narad::e2e::peers {
 
 // The path of the topic that the Narad clients use by default.
 inline constexpr const char* kTopicPath = "/v1/topics/t";
+inline constexpr std::size_t kIdBytes = 16;
 inline constexpr std::uint64_t kUnlimited = std::numeric_limits<std::uint64_t>::max();
 
 // Returns the path of one of many topics. All have the same length. REQUIRES: number < 9000.
@@ -33,6 +34,8 @@ struct Traffic {
   // Producers pause once they have sent this many messages, or are this far ahead of the acks.
   std::uint64_t sent_max = kUnlimited;
   std::uint64_t ahead_max = kUnlimited;
+  std::uint64_t keys = kUnlimited;  // the messages go round this many
+  bool deduplicated = false;        // each single message has a deduplication id
   // If set, producers record the time of each request.
   std::vector<double>* latencies_ms = nullptr;
   // If set, producers record when they send each message, under its number.
@@ -56,10 +59,11 @@ class Producer : public Client {
   std::string_view request() override;
 
  protected:
-  // These four build the request.
+  // These build the request.
   void append(std::string_view text) { request_ += text; }
   void append_topic_path(std::size_t topics);  // each request goes to the next of these topics
   void append_key();
+  void append_deduplication_id();  // of kIdBytes; only in a request with one message
   void append_payload();
   std::size_t batch() const { return payloads_at_.size(); }
   // Records that the server has accepted every message of the request.
@@ -70,6 +74,7 @@ class Producer : public Client {
   std::string request_;
   std::size_t topics_ = 1;
   std::size_t topic_at_ = 0;
+  std::size_t id_at_ = 0;  // 0: the request has none
   std::vector<std::size_t> keys_at_;
   std::vector<std::size_t> payloads_at_;
   std::chrono::steady_clock::time_point sent_at_;

@@ -236,6 +236,7 @@ class Benchmark {
     if (io_threads != nullptr) narad.env["NARAD_HTTP_IO_THREADS"] = io_threads;
     Workload workload = row.workload;
     if (side == kSixPartitions) workload.partitions = 6;
+    if (side == kOrdinaryTopic) workload.promise = Workload::Promise::none;
     RunOptions run = options_.run;
     // Earlier releases reroute some first messages, and so store them twice.
     if (side == kBaseline && workload.kind == Workload::Kind::first_messages) run.verify = false;

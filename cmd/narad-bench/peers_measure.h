@@ -25,7 +25,10 @@ struct Workload {
     // The others are for Narad only.
     delivery,        // times each message of a light load, from its send to its delivery
     first_messages,  // times the messages that make new partitions create their files
+    owner_lost,      // kills the owner of a topic's only partition, which has 100,000 messages
   };
+  // What the topic of a cluster promises. NATS has only the first two.
+  enum class Promise { none, deduplication, order };
   Kind kind = Kind::produce;
   int connections = 1;         // a flow has this many producers and as many consumers
   int batch = 1;               // messages in a request
@@ -35,6 +38,8 @@ struct Workload {
   std::size_t topics = 1;      // each of several has one consumer; only for a cluster
   bool new_topic = false;      // a delivery is timed from the topic's first message on
   int sync_delay_ms = 0;       // added to every sync of a cluster
+  Promise promise = Promise::none;
+  std::uint64_t keys = 65'536;  // at most that many
 };
 
 struct RunOptions {
@@ -47,7 +52,7 @@ struct Sample {
   double p50_ms = 0;                              // for Kind::latency and Kind::delivery
   double p99_ms = 0;                              // for Kind::delivery
   double produce_p50_ms = 0, produce_p99_ms = 0;  // likewise
-  double elapsed_ms = 0;  // for Kind::failover and Kind::first_messages, which set nothing else
+  double elapsed_ms = 0;  // for the kinds that time one event, and set nothing else
   // CPU time for each message. The nodes of a cluster are added up.
   double server_us = 0;
   double main_thread_us = 0;

@@ -10,9 +10,10 @@ namespace narad::e2e::peers {
 namespace {
 
 constexpr std::array<const char*, kSides> kReferenceNames = {
-    "", "Redis", "NATS", "baseline", "no I/O threads", "6 partitions", "a produce"};
+    "",         "Redis", "NATS", "baseline", "no I/O threads", "6 partitions", "an ordinary topic",
+    "a produce"};
 constexpr std::array<const char*, kSides> kColours = {"#0969da", "#d1600a", "#1a7f37", "#8c959f",
-                                                      "#8c959f", "#8c959f", "#1a7f37"};
+                                                      "#8c959f", "#8c959f", "#8c959f", "#1a7f37"};
 
 double median(std::vector<double> values) {
   std::sort(values.begin(), values.end());

@@ -16,11 +16,13 @@ enum Side : std::size_t {
   kBaseline,
   kNoIoThreads,
   kSixPartitions,
+  kOrdinaryTopic,
   kProduce,  // the time of a produce in the same run of this build
   kSides
 };
 inline constexpr std::array<const char*, kSides> kSideNames = {
-    "This build", "Redis", "NATS", "Baseline", "No I/O threads", "6 partitions", "A produce"};
+    "This build",     "Redis",        "NATS",           "Baseline",
+    "No I/O threads", "6 partitions", "Ordinary topic", "A produce"};
 
 enum class Unit {
   messages_per_second,  // more is better; for the other units, less is better

@@ -22,6 +22,7 @@ bool has_replication(std::string_view version) {
 
 std::vector<Case> all_cases() {
   using enum Workload::Kind;
+  using Promise = Workload::Promise;
   constexpr Unit kRate = Unit::messages_per_second;
   return {
       {"produce", {produce, 64, 1}, {"Produce, 64 connections", kRate, kRedis, 1.15}},
@@ -76,6 +77,15 @@ std::vector<Case> all_cases() {
       {"cluster-first",
        on_cluster({first_messages, 64}, 600),
        {"Three nodes: first messages of 600 partitions", Unit::elapsed_ms, kBaseline, 0.2}},
+      {"cluster-deduplication",
+       on_cluster({.kind = produce, .connections = 64, .promise = Promise::deduplication}),
+       {"Three nodes: produce with deduplication", kRate, kNats, 1.2}},
+      {"cluster-ordered",
+       on_cluster({.kind = flow, .connections = 64, .promise = Promise::order, .keys = 1000}),
+       {"Three nodes: produce, consume and ack in order", kRate, kOrdinaryTopic, 0.6}},
+      {"cluster-window-failover",
+       on_cluster({.kind = owner_lost, .promise = Promise::deduplication}, 1),
+       {"Three nodes: pause after SIGKILL, 100,000 ids", Unit::elapsed_ms, kOrdinaryTopic}},
   };
 }
 
@@ -84,10 +94,10 @@ std::vector<Side> sides_of(const Case& row, const Rivals& rivals) {
   if (reference == kNoIoThreads) return {kThisBuild, kNoIoThreads};
   std::vector<Side> sides{kThisBuild};
   if ((reference == kRedis && rivals.redis) || (reference == kNats && rivals.nats) ||
-      reference == kSixPartitions) {
+      reference == kSixPartitions || reference == kOrdinaryTopic) {
     sides.push_back(reference);
   }
-  if (rivals.baseline_version &&
+  if (rivals.baseline_version && row.workload.promise == Workload::Promise::none &&
       (row.workload.nodes == 1 || has_replication(*rivals.baseline_version))) {
     sides.push_back(kBaseline);
   }

@@ -27,7 +27,8 @@ struct Rivals {
 };
 
 // Returns the sides that run in `row`, starting with this build. A baseline from before replication
-// is left out of the rows with several nodes, whose topic has a copy on each.
+// is left out of the rows with several nodes, whose topic has a copy on each. No baseline runs
+// on a topic with a deduplication window.
 std::vector<Side> sides_of(const Case& row, const Rivals& rivals);
 
 }  // namespace narad::e2e::peers

@@ -48,6 +48,8 @@ class NaradRun {
       http_.set_headers({{"Authorization", calls_.authorization}});
     }
     calls_.topics = workload.topics;
+    traffic_.keys = workload.keys;
+    traffic_.deduplicated = workload.promise != Workload::Promise::none;
     const auto probe = http_.post(cat(kTopicPath, "/consume"), "{\"ack\":[]}");
     calls_.carries_acks = probe && probe->status != 405;
   }
@@ -265,7 +267,9 @@ Sample run_node(const NaradServer& server, const std::string& directory, const W
 
 // The topic `t` exists even beside numbered ones.
 void create_replicated_topics(Cluster& cluster, const Workload& workload) {
-  const std::string fields = cat("\"partitions\":", workload.partitions);
+  std::string fields = cat("\"partitions\":", workload.partitions);
+  if (workload.promise != Workload::Promise::none) fields += R"(,"deduplication_window_ms":300000)";
+  if (workload.promise == Workload::Promise::order) fields += R"(,"ordered":true)";
   const Result<void> created = create_with_copies(cluster, "t", cluster.size(), fields);
   if (!created) throw std::runtime_error(created.error().text());
   for (std::size_t i = 0; workload.topics > 1 && i < workload.topics; ++i) {
@@ -290,6 +294,34 @@ std::string with_slow_syncs(const std::string& binary, const std::string& direct
   return script;
 }
 
+// Returns the time from the kill until the partition has a message that was sent after it.
+Sample lose_owner(Cluster& cluster) {
+  constexpr std::uint64_t kMessages = 100'000;
+  const std::string owner = copies_of(cluster.node(0), "t").at(0).owner;
+  std::size_t victim = 0;
+  while (Cluster::id(victim) != owner) ++victim;
+  const std::uint16_t port = cluster.node((victim + 1) % cluster.size()).port();
+  const auto holds = [port](std::uint64_t count) {
+    return soon([&] { return std::cmp_greater_equal(stored(port, "t"), count); });
+  };
+  Traffic traffic;
+  traffic.sent_max = kMessages;
+  Generator generator(port);
+  generator.add(narad_producer(traffic, {}, kBulkBatch));
+  generator.run_until([&] { return traffic.accepted == kMessages; });
+  if (!holds(kMessages)) throw std::runtime_error("the partition was not filled");
+
+  Http http(port);
+  const auto killed_at = Clock::now();
+  cluster.node(victim).kill9();
+  const auto answer = http.post(cat(kTopicPath, "/produce"), "after");
+  if (!answer || answer->status != 202 || !holds(kMessages + 1))
+    throw std::runtime_error("the partition did not fail over");
+  const Sample sample{.elapsed_ms = seconds_since(killed_at) * 1e3};
+  if (!cluster.node(victim).start()) throw std::runtime_error(cluster.node(victim).why());
+  return sample;
+}
+
 Sample run_cluster(const NaradServer& server, const std::string& directory,
                    const Workload& workload, const RunOptions& options) {
   ClusterOptions settings{
@@ -304,7 +336,9 @@ Sample run_cluster(const NaradServer& server, const std::string& directory,
   Sample sample;
   try {
     create_replicated_topics(cluster, workload);
-    sample = NaradRun(ports_of(cluster), pids, workload, options).run();
+    sample = workload.kind == Workload::Kind::owner_lost
+                 ? lose_owner(cluster)
+                 : NaradRun(ports_of(cluster), pids, workload, options).run();
   } catch (const std::runtime_error& error) {
     std::string text = error.what();
     for (std::size_t i = 0; i < cluster.size(); ++i) {

@@ -264,6 +264,7 @@ TEST(PeersRows, Row_RunsItsReferenceAndTheBaseline) {
   EXPECT_EQ(sides_in("batch", {}), Sides{kThisBuild});
   EXPECT_EQ(sides_in("cluster-batch", {}), Sides{kThisBuild});
   EXPECT_EQ(sides_in("cluster-partitions", {}), (Sides{kThisBuild, kSixPartitions}));
+  EXPECT_EQ(sides_in("cluster-ordered", all), (Sides{kThisBuild, kOrdinaryTopic}));
 }
 
 TEST(PeersRows, BaselineWithoutReplication_RunsOnlyOnOneNode) {

@@ -22,7 +22,8 @@ void fit_to_memory(NodeOptions& options, std::uint64_t limit_bytes) {
       {&options.response_bytes, 32 * kMiB},
       {&options.peer_body_bytes, 64 * kMiB},
   }};
-  // The other half is for open partitions, connections and the page cache.
+  // The other half is for open partitions with their ids and keys, connections and the page cache.
+  options.ordering_bytes_max = limit_bytes / 4;
   std::uint64_t available = limit_bytes / 2;
   std::uint64_t flexible = 0;
   for (const Budget& budget : budgets) {

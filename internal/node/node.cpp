@@ -412,6 +412,8 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.read_ahead_bytes = options.read_ahead_bytes;
   partition_options.max_disk_percent = config.moves.max_disk_percent;
   partition_options.cache_bytes = options.cache_bytes;
+  partition_options.ordering_bytes =
+      std::min(config.storage.ordering_memory_bytes, options.ordering_bytes_max);
   partition_options.open_max = [this] {
     return descriptors.partitions_max(listeners ? listeners->connections() : 0);
   };

@@ -57,10 +57,11 @@ struct NodeOptions {
   ingress::Options ingress;    // directory and backlog limit come from the configuration
   dispatch::Options dispatch;  // retry and grace come from the configuration
   std::size_t cache_bytes = 128u << 20;
-  std::uint64_t read_ahead_bytes = 64u << 20;   // for consumers, and as much again for fan-out
-  std::size_t request_body_bytes = 256u << 20;  // of clients, all connections together
-  std::size_t response_bytes = 256u << 20;      // not yet sent to clients
-  std::size_t peer_body_bytes = 512u << 20;     // of requests from other nodes
+  std::uint64_t read_ahead_bytes = 64u << 20;     // for consumers, and as much again for fan-out
+  std::size_t request_body_bytes = 256u << 20;    // of clients, all connections together
+  std::size_t response_bytes = 256u << 20;        // not yet sent to clients
+  std::size_t peer_body_bytes = 512u << 20;       // of requests from other nodes
+  std::uint64_t ordering_bytes_max = UINT64_MAX;  // limits storage.ordering_memory_bytes
   security::PasswordKeeper* password_keeper = nullptr;  // must outlive the node
   // Raft log entries between two snapshots. A tenth as many are kept after a snapshot covers them.
   std::uint64_t raft_snapshot_entries = raftnode::Options().snapshot_entries;

@@ -362,7 +362,7 @@ Task<Result<std::vector<client::ChildInfo>>> Client::children(std::string parent
 Task<Result<void>> Client::produce(std::string topic, std::string payload,
                                    client::ProduceOptions options) {
   if (!options.headers.empty() || options.delay != Nanos(0) || !options.id.empty() ||
-      options.deliver_at) {
+      options.deliver_at || !options.deduplication_id.empty()) {
     co_return co_await produce_as_batch(std::move(topic), std::move(payload), std::move(options));
   }
   std::string target = topic_target(topic, "/produce");
@@ -387,19 +387,13 @@ Task<Result<void>> Client::produce_as_batch(std::string topic, std::string paylo
                                             client::ProduceOptions options) {
   std::vector<client::BatchRecord> records;
   records.push_back({std::move(options.key), std::move(payload), std::move(options.headers),
-                     options.delay, options.id, options.deliver_at});
+                     options.delay, options.id, options.deliver_at,
+                     std::move(options.deduplication_id)});
   NARAD_CO_TRY(check_attributes_of(records.front()));
   std::vector<client::MessageId> ids;
   const auto sent = co_await produce_batch(std::move(topic), std::move(records), options.partition,
                                            client::Keys::generate_missing, &ids);
-  if (!sent) {
-    if (!client::refused_record(sent.error())) co_return sent.error();
-    // The caller has sent no batch, so the error names no record.
-    constexpr std::string_view kRecord = "record 1: ";
-    std::string text = sent.error().text();
-    text.erase(std::min(text.find(kRecord), text.size()), kRecord.size());
-    co_return Error(sent.error().code(), std::move(text));
-  }
+  if (!sent) co_return client::about_single_record(sent.error());
   if (options.accepted_id != nullptr) *options.accepted_id = ids.empty() ? options.id : ids.front();
   co_return ok();
 }
@@ -409,6 +403,14 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
                                                   std::optional<PartitionId> partition,
                                                   client::Keys keys,
                                                   std::vector<client::MessageId>* ids) {
+  NARAD_CO_TRY(std::string body, co_await post_batch(std::move(topic), records, partition, keys));
+  co_return client::decode_accepted(std::move(body), ids);
+}
+
+Task<Result<std::string>> Client::post_batch(std::string topic,
+                                             const std::vector<client::BatchRecord>& records,
+                                             std::optional<PartitionId> partition,
+                                             client::Keys keys) {
   if (records.empty() || records.size() > client::kBatchRecordsMax) {
     co_return Error(Errc::invalid_argument,
                     cat("a batch must have 1 to ", client::kBatchRecordsMax, " records"));
@@ -425,13 +427,13 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
     auto sent =
         co_await call(kAccepted, Method::post, target, std::move(lines), "application/x-ndjson");
     if (!sent) co_return without_line_number(sent.error());
-    co_return client::decode_accepted(std::move(sent.value().body), ids);
+    co_return std::move(sent.value().body);
   }
   if (keys == client::Keys::exact && std::ranges::any_of(records, needs_base64)) {
     std::string lines = client::encode_exact_batch(records);
     auto sent =
         co_await call(kAccepted, Method::post, target, std::move(lines), "application/x-ndjson");
-    if (sent) co_return client::decode_accepted(std::move(sent.value().body), ids);
+    if (sent) co_return std::move(sent.value().body);
     // An older server has stored nothing, and gets the binary batch.
     if (!sent.error().has(reasons::kPredatesKeyBase64)) {
       co_return explain_batch_refusal(sent.error());
@@ -441,7 +443,7 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
   auto sent = co_await call(kAccepted, Method::post, std::move(target), std::move(body),
                             std::string(kBinaryBatch));
   if (!sent) co_return explain_batch_refusal(sent.error());
-  co_return client::decode_accepted(std::move(sent.value().body), ids);
+  co_return std::move(sent.value().body);
 }
 
 Task<Result<std::vector<client::Received>>> Client::consume(std::string topic,

@@ -24,8 +24,8 @@
 //  nothing was sent, so the call is safe to retry, or Errc::unknown_outcome if it may have taken
 //  effect.
 //
-// Calls are not retried, except when a pooled connection turns out to be dead and the call is a
-// read or was not sent.
+// Only send() repeats a request. Other calls are not retried, except when a pooled connection turns
+// out to be dead and the call is a read or was not sent.
 #include <chrono>
 #include <memory>
 #include <string>
@@ -60,6 +60,21 @@ struct ProduceOptions {
   // Receives the id of the accepted message, which is empty below feature level 10. May be null.
   MessageId* accepted_id = nullptr;
   std::optional<UnixMillis> deliver_at{};  // instead of `delay`, as in a BatchRecord
+  std::string deduplication_id{};          // as in a BatchRecord
+};
+
+struct SendOptions {
+  std::optional<PartitionId> partition{};  // not for a topic with a deduplication window
+  Keys keys = Keys::generate_missing;
+  // No request is repeated later than this after the first. Keep it below the topic's window.
+  Nanos patience = std::chrono::seconds(20);
+};
+
+struct Sent {
+  // In the order of the records; none below feature level 10. A duplicate has its original's id.
+  std::vector<MessageId> ids;
+  // The indices of the records that an earlier call had stored.
+  std::vector<std::size_t> duplicates;
 };
 
 struct ConsumeOptions {
@@ -153,6 +168,13 @@ class Client {
                                             std::optional<PartitionId> partition = {},
                                             client::Keys keys = client::Keys::generate_missing,
                                             std::vector<client::MessageId>* ids = nullptr);
+  // Like produce_batch(), but gives an id to each record that has none. If the topic has a
+  // deduplication window, it then repeats a request whose outcome is unknown, and each record is
+  // stored once. In any other topic, the first failure is returned.
+  //
+  // To go on after an error, or in another process, set the ids or the deduplication ids yourself.
+  Task<Result<client::Sent>> send(std::string topic, std::vector<client::BatchRecord> records,
+                                  client::SendOptions options = {});
   // Leases up to `max` messages. Returns an empty list if none arrives within `wait`.
   Task<Result<std::vector<client::Received>>> consume(std::string topic,
                                                       client::ConsumeOptions options = {});
@@ -259,6 +281,10 @@ class Client {
   // the message, but it refuses one in a batch.
   Task<Result<void>> settle_as_batch(std::string topic, client::AckMode mode, std::string handle,
                                      client::SettleOptions options);
+  // Sends a batch once, and returns the body of the response.
+  Task<Result<std::string>> post_batch(std::string topic,
+                                       const std::vector<client::BatchRecord>& records,
+                                       std::optional<PartitionId> partition, client::Keys keys);
   // Produces one message as a batch. HTTP fields would change the case of header names and cannot
   // hold every text, and an older server would ignore them and the delay.
   Task<Result<void>> produce_as_batch(std::string topic, std::string payload,

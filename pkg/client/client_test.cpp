@@ -78,6 +78,38 @@ TEST(Client, Produce_SendsKeyPartitionAndBytes) {
   });
 }
 
+Task<Result<client::Sent>> send_one(Client& client) {
+  std::vector<client::BatchRecord> records{{"k", "v"}};
+  co_return co_await client.send("t", std::move(records));
+}
+
+TEST(Client, SendWithAnUnknownOutcome_IsRepeatedWithTheSameDeduplicationId) {
+  run([](Client& client, Script& script) -> Task<void> {
+    const std::string unknown = R"({"error":"maybe","code":"unknown_outcome"})";
+    script.first = {json_answer(503, unknown), json_answer(503, unknown)};
+    script.answer = json_answer(
+        202, R"({"accepted":1,"ids":["0190abcd-0000-7000-8000-000000000001"],"duplicates":[0]})");
+    const auto sent = co_await send_one(client);
+    EXPECT_THAT(sent.value().duplicates, ::testing::ElementsAre(0));
+    EXPECT_EQ(script.seen.size(), 3u);
+    EXPECT_THAT(script.seen.at(1).body, HasSubstr(R"("deduplication_id":")"));
+    EXPECT_EQ(script.seen.at(1).body, script.seen.at(2).body);
+
+    script.answer = json_answer(503, unknown);
+    EXPECT_TRUE(client::may_have_taken_effect((co_await send_one(client)).error()));
+    EXPECT_LT(script.seen.size(), 40u);
+  });
+}
+
+TEST(Client, SendToATopicWithoutAWindow_ReturnsItsFirstFailure) {
+  run([](Client& client, Script& script) -> Task<void> {
+    script.first = {json_answer(502, R"({"error":"maybe"})")};
+    script.answer = json_answer(400, R"({"error":"this topic has no deduplication window"})");
+    EXPECT_EQ((co_await send_one(client)).error().text(), "http 502: maybe");
+    EXPECT_EQ(script.seen.size(), 2u);
+  });
+}
+
 TEST(Client, RouteThatTheServerLacks_IsNamed) {
   run([](Client& client, Script& script) -> Task<void> {
     script.answer = http::text_response(404, "404 page not found");

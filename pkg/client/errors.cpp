@@ -134,6 +134,14 @@ std::optional<std::size_t> refused_record(const Error& error) {
   return number == 0 ? std::nullopt : std::optional(number);
 }
 
+Error about_single_record(const Error& error) {
+  if (!refused_record(error)) return error;
+  constexpr std::string_view kFirst = "record 1: ";
+  std::string text = error.text();
+  text.erase(std::min(text.find(kFirst), text.size()), kFirst.size());
+  return {error.code(), std::move(text)};
+}
+
 bool refused_attributes(const Error& error) {
   return error.number_of(reasons::kFeatureLevel) == kAttributesFeatureLevel ||
          error.has(reasons::kPredatesAttributes);

@@ -68,6 +68,8 @@ Result<TopicInfo> read_topic(json::Value value) {
     t.redelivery_backoff_multiplier = multiplier->as_double().value_or(1);
   }
   r.field("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms).field("paused", t.paused);
+  r.field("deduplication_window_ms", t.deduplication_window_ms).field("ordered", t.ordered);
+  r.field("deduplication_scope", t.deduplication_scope);
   NARAD_TRY(t.stats, read_list(r, "partition_stats", read_stats));
   return t;
 }
@@ -122,6 +124,7 @@ Result<Received> read_received(json::Value value) {
   r.field("key", m.key).field("payload_encoding", encoding).field("timestamp", m.timestamp_s);
   r.field("receipt_handle", m.receipt_handle).field("delivery_count", m.delivery_count);
   r.field("key_encoding", key_encoding).field("lease_expires_at_ms", m.lease_expires_at_ms);
+  r.field("deduplication_id", m.deduplication_id);
   const auto id = r.find("id", json::Kind::string);
   NARAD_TRY(r.finish());
   if (id) {
@@ -182,7 +185,8 @@ std::string encode_batch(const std::vector<BatchRecord>& records) {
 }
 
 bool fits_binary_batch(const BatchRecord& record) {
-  return !record.deliver_at && record.delay <= std::chrono::milliseconds(UINT32_MAX);
+  return !record.deliver_at && record.deduplication_id.empty() &&
+         record.delay <= std::chrono::milliseconds(UINT32_MAX);
 }
 
 std::string encode_exact_batch(const std::vector<BatchRecord>& records) {
@@ -200,6 +204,8 @@ std::string encode_text_batch(const std::vector<BatchRecord>& records, Keys keys
     if (!r.id.empty()) out += cat(R"(,"id":")", r.id.text(), '"');
     if (r.delay != r.delay.zero()) out += cat(R"(,"delay_ms":)", delay_ms_of(r));
     if (r.deliver_at) out += cat(R"(,"deliver_at":")", format_rfc3339(*r.deliver_at), '"');
+    if (!r.deduplication_id.empty())
+      append_json_string(out += R"(,"deduplication_id":)", r.deduplication_id);
     if (!r.headers.empty()) {
       json::Writer headers;
       write_headers(headers, r.headers);
@@ -244,6 +250,11 @@ std::string encode_new_topic(const NewTopic& topic) {
     w.member("redelivery_backoff_max_ms", topic.redelivery_backoff_max_ms);
   }
   if (topic.paused) w.member("paused", true);
+  if (topic.deduplication_window_ms != 0)
+    w.member("deduplication_window_ms", topic.deduplication_window_ms);
+  if (!topic.deduplication_scope.empty())
+    w.member("deduplication_scope", topic.deduplication_scope);
+  if (topic.ordered) w.member("ordered", true);
   w.end_object();
   return w.take();
 }
@@ -287,6 +298,10 @@ std::string encode_topic_change(const TopicChange& change) {
     w.member("redelivery_backoff_max_ms", *change.redelivery_backoff_max_ms);
   }
   if (change.paused) w.member("paused", *change.paused);
+  if (change.deduplication_window_ms != 0)
+    w.member("deduplication_window_ms", change.deduplication_window_ms);
+  if (!change.deduplication_scope.empty())
+    w.member("deduplication_scope", change.deduplication_scope);
   w.end_object();
   return w.take();
 }
@@ -323,7 +338,8 @@ Result<std::vector<SchemaVersion>> decode_schema_history(std::string text) {
   return versions;
 }
 
-Result<std::uint64_t> decode_accepted(std::string text, std::vector<MessageId>* ids) {
+Result<std::uint64_t> decode_accepted(std::string text, std::vector<MessageId>* ids,
+                                      std::vector<std::size_t>* duplicates) {
   // A node writes the count first, so the long list of ids need not be parsed to find it.
   constexpr std::string_view kStart = R"({"accepted":)";
   if (ids == nullptr && text.starts_with(kStart)) {
@@ -342,6 +358,12 @@ Result<std::uint64_t> decode_accepted(std::string text, std::vector<MessageId>* 
   if (ids == nullptr) return *count;
   ids->clear();
   json::Fields r(document.value().root(), kResponse);
+  r.each("duplicates", [duplicates](json::Value value) -> Result<void> {
+    const auto index = json::as<std::uint64_t>(value);
+    if (!index) return malformed("a duplicate has no index");
+    if (duplicates != nullptr) duplicates->push_back(*index);
+    return ok();
+  });
   r.each("ids", [ids](json::Value value) -> Result<void> {
     const auto id = MessageId::parse(json::as<std::string_view>(value).value_or(""));
     if (!id) return malformed("an id is not a UUID");

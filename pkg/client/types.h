@@ -93,6 +93,9 @@ struct TopicInfo {
   std::int64_t redelivery_backoff_max_ms = 0;  // 0 = 12 hours
   std::vector<std::string> warnings{};         // about settings that work against each other
   bool paused = false;                         // the topic grants no leases
+  std::int64_t deduplication_window_ms = 0;    // 0 = none
+  std::string deduplication_scope{};           // with a window: "key" or "topic"
+  bool ordered = false;
 };
 
 struct SchemaVersion {
@@ -141,7 +144,11 @@ struct NewTopic {
   std::optional<std::int64_t> local_retention_ms{};
   double redelivery_backoff_multiplier = 0;  // 1 to 100, with at most two decimals
   std::int64_t redelivery_backoff_max_ms = 0;
-  bool paused = false;  // needs feature level 12
+  // The rest needs feature level 12.
+  bool paused = false;
+  std::int64_t deduplication_window_ms = 0;
+  std::string deduplication_scope{};  // "key" or "topic"
+  bool ordered = false;
 };
 
 // 0 and empty mean "unchanged".
@@ -166,6 +173,9 @@ struct TopicChange {
   std::optional<double> redelivery_backoff_multiplier{};
   std::optional<std::int64_t> redelivery_backoff_max_ms{};
   std::optional<bool> paused{};  // unchanged if not set; needs feature level 12
+  // Only for a topic that has a window.
+  std::int64_t deduplication_window_ms = 0;
+  std::string deduplication_scope{};
 };
 
 struct Received {
@@ -183,6 +193,7 @@ struct Received {
   std::optional<DeadLetter> dead_letter{};
   // When the lease ends at the earliest, in Unix time by the server's clock. 0 if it is unknown.
   std::int64_t lease_expires_at_ms = 0;
+  std::string deduplication_id{};  // empty unless the topic has a window
 };
 
 // How a batch treats the keys of its records.
@@ -201,6 +212,8 @@ struct BatchRecord {
   // Instead of `delay`: when it may be delivered, by the server's clock. A time in the past means
   // now. A server that does not know the field refuses the batch.
   std::optional<UnixMillis> deliver_at{};
+  // Only for a topic with a deduplication window. Empty: the text of the id serves.
+  std::string deduplication_id{};
 
   bool has_attributes() const {
     return !headers.empty() || delay != delay.zero() || !id.empty() || deliver_at;
@@ -251,7 +264,8 @@ std::string encode_batch(const std::vector<BatchRecord>& records);
 std::string encode_exact_batch(const std::vector<BatchRecord>& records);
 // The same NDJSON, but with Keys::generate_missing the server may generate the absent keys.
 std::string encode_text_batch(const std::vector<BatchRecord>& records, Keys keys);
-// The binary formats have no `deliver_at`, and their delay is a u32 of milliseconds (49 days).
+// The binary formats have no `deliver_at` or `deduplication_id`, and their delay is a u32 of
+// milliseconds (49 days).
 bool fits_binary_batch(const BatchRecord& record);
 std::string encode_new_topic(const NewTopic& topic);
 std::string encode_topic_change(const TopicChange& change);
@@ -264,8 +278,10 @@ Result<TopicPage> decode_topic_page(std::string text);
 Result<std::vector<ChildInfo>> decode_children(std::string text);
 Result<std::vector<SchemaVersion>> decode_schema_history(std::string text);
 // Returns the count in the response to a batch. If `ids` is not null, it receives the messages'
-// ids, or none if the cluster gives none.
-Result<std::uint64_t> decode_accepted(std::string text, std::vector<MessageId>* ids);
+// ids, or none if the cluster gives none. If `duplicates` is not null either, it receives the
+// indices of those that were stored before.
+Result<std::uint64_t> decode_accepted(std::string text, std::vector<MessageId>* ids,
+                                      std::vector<std::size_t>* duplicates = nullptr);
 Result<Received> decode_received(std::string text);
 // Accepts an array of messages, or an object that holds the array in `messages`.
 Result<std::vector<Received>> decode_received_list(std::string text);
@@ -284,6 +300,9 @@ inline constexpr ErrorReason kNoResponse{"no_response"};
 // Returns whether a write that failed with `error` may have been carried out all the same. Sending
 // a produce again can then store its messages twice.
 bool may_have_taken_effect(const Error& error);
+
+// Returns the error of a batch with one record, without the number of that record.
+Error about_single_record(const Error& error);
 
 // Returns kAlreadyAcked or kLeaseLost for the error of an ack, extend or nack that got a 410.
 // Returns "" for any other error, and if the server does not say which.

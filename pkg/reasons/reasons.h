@@ -24,6 +24,8 @@ inline constexpr ErrorReason kRedriveRunning{"redrive_running"};
 inline constexpr ErrorReason kDataMissing{"data_missing"};
 // The records are in the object store, which has failed or has not delivered them yet.
 inline constexpr ErrorReason kObjectStore{"object_store"};
+// A partition or a node cannot remember more deduplication ids until older ones have expired.
+inline constexpr ErrorReason kDeduplicationFull{"deduplication_full"};
 
 inline constexpr const char* kHeader = "X-Narad-Reason";
 

@@ -56,7 +56,16 @@ class NatsProducer : public Producer {
   NatsProducer(Traffic& traffic, std::string_view inbox, int count)
       : Producer(traffic), session_(inbox) {
     for (int i = 0; i < count; ++i) {
-      append(cat("PUB t ", inbox, " ", kPayloadBytes, "\r\n"));
+      if (traffic.deduplicated) {
+        constexpr std::string_view kField = "NATS/1.0\r\nNats-Msg-Id: ";
+        constexpr std::size_t kHeaderBytes = kField.size() + kIdBytes + 4;
+        append(cat("HPUB t ", inbox, " ", kHeaderBytes, " ", kHeaderBytes + kPayloadBytes, "\r\n",
+                   kField));
+        append_deduplication_id();
+        append("\r\n\r\n");
+      } else {
+        append(cat("PUB t ", inbox, " ", kPayloadBytes, "\r\n"));
+      }
       append_payload();
       append("\r\n");
     }

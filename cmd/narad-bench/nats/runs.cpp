@@ -19,6 +19,7 @@ std::runtime_error wrong_count(std::uint64_t accepted, std::uint64_t stored) {
 
 Sample run_nats_load(NatsServers& servers, const Workload& workload, const RunOptions& options) {
   Traffic traffic;
+  traffic.deduplicated = workload.promise != Workload::Promise::none;
   Generator generator(servers.ports());
   const auto add_consumers = [&](int count, int batch, NatsAcks acks) {
     servers.create_consumer(acks);

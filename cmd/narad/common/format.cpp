@@ -112,6 +112,7 @@ void write_message_members(json::Writer& w, const client::Received& m, bool with
   if (with_handle && m.lease_expires_at_ms != 0)
     w.member("lease_expires_at_ms", m.lease_expires_at_ms);
   if (!m.id.empty()) w.member("id", m.id.text());
+  if (!m.deduplication_id.empty()) w.member("deduplication_id", m.deduplication_id);
   if (!m.headers.empty()) client::write_headers(w.key("headers"), m.headers);
   if (m.dead_letter) client::write_dead_letter(w.key("dead_letter"), *m.dead_letter);
 }

@@ -33,12 +33,29 @@ Result<client::ProduceOptions> read_produce_options(const Arguments& args) {
   NARAD_TRY(const DueFlags due, read_due_flags(args));
   options.delay = due.delay;
   options.deliver_at = due.deliver_at;
-  if (!args.given("id")) return options;
-  if (args.flag("lines") || args.integer("count") > 1) {
-    return refuse("--id names one message, so it cannot be combined with --lines or --count");
+  for (const char* flag : {"id", "deduplication-id"}) {
+    if (!args.given(flag) || (!args.flag("lines") && args.integer("count") <= 1)) continue;
+    return refuse(
+        cat("--", flag, " names one message, so it cannot be combined with --lines or --count"));
   }
-  NARAD_TRY(options.id, message_id_from(args.text("id")));
+  options.deduplication_id = args.text("deduplication-id");
+  if (args.given("deduplication-id") && options.deduplication_id.empty())
+    return refuse("--deduplication-id must not be empty");
+  if (args.given("id")) {
+    NARAD_TRY(options.id, message_id_from(args.text("id")));
+  }
   return options;
+}
+
+Task<Result<client::Sent>> send_one(Session& s, std::string message,
+                                    client::ProduceOptions options) {
+  std::vector<client::BatchRecord> records;
+  records.push_back({std::move(options.key), std::move(message), std::move(options.headers),
+                     options.delay, options.id, options.deliver_at,
+                     std::move(options.deduplication_id)});
+  auto sent = co_await s.client.send(s.args.operand(0), std::move(records), {options.partition});
+  if (!sent) co_return client::about_single_record(sent.error());
+  co_return sent;
 }
 
 Task<Result<int>> run_pub(Session& s) {
@@ -49,14 +66,13 @@ Task<Result<int>> run_pub(Session& s) {
   }
   NARAD_CO_TRY(auto message, read_message(s));
   std::int64_t count = s.args.integer("count");
-  const std::string& topic = s.args.operand(0);
   if (count <= 1) {
-    client::MessageId id;
-    options.accepted_id = &id;
-    NARAD_CO_TRY(co_await s.client.produce(topic, message, options));
+    NARAD_CO_TRY(const client::Sent sent, co_await send_one(s, message, options));
+    const client::MessageId id = sent.ids.empty() ? client::MessageId() : sent.ids.front();
     s.terminal.err(cat("accepted (", message.size(), " bytes)",
-                       id.empty() ? "" : cat(" id=", id.text()), "\n"));
-    print_accepted(s, 1, id.empty() ? "" : id.text());
+                       id.empty() ? "" : cat(" id=", id.text()),
+                       sent.duplicates.empty() ? "" : "; it was stored before", "\n"));
+    print_accepted(s, 1, id.empty() ? "" : id.text(), !sent.duplicates.empty());
     co_return 0;
   }
   std::int64_t rate = s.args.integer("rate");
@@ -68,7 +84,7 @@ Task<Result<int>> run_pub(Session& s) {
       Nanos now = s.env.clock.mono();
       if (due > now) co_await sleep_for(s.env, due - now);
     }
-    auto sent = co_await s.client.produce(topic, message, options);
+    auto sent = co_await send_one(s, message, options);
     if (!sent) co_return sent.error().with_context(cat("message ", i + 1, " of ", count));
   }
   Nanos took = s.env.clock.mono() - start;
@@ -101,6 +117,9 @@ CommandSpec pub_command() {
           "A message may have 64 headers, with 32 KiB of names and values in all. The headers and "
           "the schedule apply to every message that the command sends. A message must be due "
           "before the topic's retention deletes it.\n\n"
+          "If the topic has a deduplication window, a request whose outcome is unknown is repeated "
+          "for 20 seconds, and each message is stored once. With --deduplication-id, the whole "
+          "command is safe to repeat within the window.\n\n"
           "With --lines, each line of a file or of standard input is one message, and MESSAGE "
           "is the name of the file. Lines end with LF or CRLF and hold at most 1 MiB. Empty "
           "lines and a UTF-8 byte order mark are skipped. Lines are sent in batches, as soon as "
@@ -108,26 +127,29 @@ CommandSpec pub_command() {
           "lines were accepted.\n\n"
           "  narad pub orders --lines --file orders.jsonl\n"
           "  tail -f app.log | narad pub logs --lines",
-      .flags =
-          {{"key", 'k', text, "", "KEY",
-            "message key; messages with the same key go to the same partition and keep "
-            "their order, unless that partition is unavailable"},
-           {"partition", 0, integer, "-1", "N", "produce to this partition", kNone, kPartitionMax},
-           {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
-           {"binary-header", 0, list, "", "NAME=BASE64", "add a binary header; may be repeated"},
-           {"delay", 0, duration, "0", "DURATION",
-            "deliver the message only after this time, up to 365d"},
-           {"deliver-at", 0, text, "", "TIME",
-            "deliver the message only from this time on, in RFC 3339 with Z or an offset"},
-           {"id", 0, text, "", "UUID", "id of a single message (default: the broker makes one)"},
-           {"file", 'f', text, "", "PATH", "read the message from this file"},
-           {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
-           {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
-           {"rate", 0, integer, "0", "N",
-            "with --count or --lines, send N messages per second (0 = no limit)", 0, kRateMax},
-           {"output", 'o', choice, "text", "text|json",
-            "with json, also print the number of accepted messages, and the id of a single "
-            "one, on standard output"}},
+      .flags = {{"key", 'k', text, "", "KEY",
+                 "message key; messages with the same key go to the same partition and keep "
+                 "their order, unless that partition is unavailable"},
+                {"partition", 0, integer, "-1", "N", "produce to this partition", kNone,
+                 kPartitionMax},
+                {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
+                {"binary-header", 0, list, "", "NAME=BASE64",
+                 "add a binary header; may be repeated"},
+                {"delay", 0, duration, "0", "DURATION",
+                 "deliver the message only after this time, up to 365d"},
+                {"deliver-at", 0, text, "", "TIME",
+                 "deliver the message only from this time on, in RFC 3339 with Z or an offset"},
+                {"id", 0, text, "", "UUID", "id of a single message (default: a new one)"},
+                {"deduplication-id", 0, text, "", "ID",
+                 "store a single message only once within the topic's deduplication window"},
+                {"file", 'f', text, "", "PATH", "read the message from this file"},
+                {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
+                {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
+                {"rate", 0, integer, "0", "N",
+                 "with --count or --lines, send N messages per second (0 = no limit)", 0, kRateMax},
+                {"output", 'o', choice, "text", "text|json",
+                 "with json, also print the number of accepted messages, and the id of a single "
+                 "one, on standard output"}},
       .connects = true,
       .run = pub};
 }

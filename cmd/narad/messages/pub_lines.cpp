@@ -139,8 +139,8 @@ class LineSender {
                            {},
                            options_.deliver_at});
       }
-      const auto sent = co_await s_.client.produce_batch(s_.args.operand(0), std::move(records),
-                                                         options_.partition);
+      const auto sent =
+          co_await s_.client.send(s_.args.operand(0), std::move(records), {options_.partition});
       if (sent) {
         accepted_ += count;
         last_accepted_ = batch_[count - 1].number;
@@ -241,11 +241,12 @@ Task<Result<int>> pub_lines(Session& s, client::ProduceOptions options) {
   co_return status;
 }
 
-void print_accepted(Session& s, std::uint64_t messages, std::string_view id) {
+void print_accepted(Session& s, std::uint64_t messages, std::string_view id, bool duplicate) {
   if (s.args.text("output") != "json") return;
   json::Writer w;
   w.begin_object().member("accepted", messages);
   if (!id.empty()) w.member("id", id);
+  if (duplicate) w.member("duplicate", true);
   s.terminal.out(w.end_object().take() + '\n');
 }
 

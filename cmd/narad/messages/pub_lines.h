@@ -8,6 +8,7 @@ namespace narad::cli {
 // reports which lines were accepted. Returns the exit status.
 Task<Result<int>> pub_lines(Session& session, client::ProduceOptions options);
 // Prints the result of `narad pub` as JSON, if that was asked for. `id` may be empty.
-void print_accepted(Session& s, std::uint64_t messages, std::string_view id);
+void print_accepted(Session& s, std::uint64_t messages, std::string_view id,
+                    bool duplicate = false);
 
 }  // namespace narad::cli

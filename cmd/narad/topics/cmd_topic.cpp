@@ -7,6 +7,7 @@
 #include "cmd/narad/topics/queue_view.h"
 #include "cmd/narad/topics/replication_notes.h"
 #include "cmd/narad/topics/tiering_notes.h"
+#include "internal/core/model/ordering.h"
 #include "internal/core/model/topic.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
@@ -48,6 +49,13 @@ Nanos local_retention_of(const Arguments& args) {
 void write_local_retention(json::Writer& w, const Arguments& args) {
   if (args.given("local-retention"))
     w.member("local_retention_ms", millis(local_retention_of(args)));
+}
+
+void write_deduplication(json::Writer& w, const Arguments& args) {
+  if (args.given("deduplication-window"))
+    w.member("deduplication_window_ms", millis(args.duration("deduplication-window")));
+  if (args.given("deduplication-scope"))
+    w.member("deduplication_scope", args.text("deduplication-scope"));
 }
 
 // Returns the JSON text that --schema gives directly, as @FILE or as "-", or "" without the flag.
@@ -120,6 +128,10 @@ Result<void> check_setting_flags(const Arguments& args) {
   if (const std::int64_t total = retention_millis(args); total > 0 && millis(local) > total) {
     return refuse("--local-retention must not exceed --retention, which is the total");
   }
+  if (const std::int64_t window = millis(args.duration("deduplication-window"));
+      window != 0 && (window < kWindowMillisMin || window > kWindowMillisMax)) {
+    return refuse("--deduplication-window must be from 30s to 1h");
+  }
   if (millis(args.duration("redelivery-backoff")) > kRedeliveryBackoffMillisMax) {
     return refuse("--redelivery-backoff must be at most 12h");
   }
@@ -187,6 +199,8 @@ Task<Result<int>> add_topic(Session& s) {
   if (delay_ms > 0) w.member("fanout_delay_ms", delay_ms);
   if (s.args.text("from") == "earliest") w.member("from", "earliest");
   if (s.args.flag("replica")) w.member("replica", true);
+  write_deduplication(w, s.args);
+  if (s.args.flag("ordered")) w.member("ordered", true);
   w.end_object();
   if (parent.empty()) {
     if (delay_ms > 0) co_return refuse("--delay needs --parent");
@@ -233,6 +247,9 @@ std::string topics_json(const std::vector<client::TopicInfo>& topics) {
     if (t.replica) w.member("replica", true);
     if (t.local_retention_ms != 0) w.member("local_retention_ms", t.local_retention_ms);
     if (t.paused) w.member("paused", true);
+    if (t.deduplication_window_ms != 0)
+      w.member("deduplication_window_ms", t.deduplication_window_ms);
+    if (t.ordered) w.member("ordered", true);
     w.end_object();
   }
   w.end_array();
@@ -266,6 +283,9 @@ Task<Result<int>> list_topics(Session& s) {
   std::string out;
   for (const client::TopicInfo& t : topics) {
     out += cat(topic_row(t.name, cat(t.partitions), retention_text(t.retention_ms), role_text(t)),
+               t.ordered                        ? " (ordered)"
+               : t.deduplication_window_ms != 0 ? " (deduplicated)"
+                                                : "",
                t.paused ? " (paused)" : "", "\n");
   }
   print_out(s.terminal, out);
@@ -329,6 +349,7 @@ std::string edit_body(const Arguments& args, std::string_view schema, DefaultRet
     w.member("replication_factor", args.integer("replication-factor"));
   if (args.given("min-in-sync")) w.member("min_in_sync", args.integer("min-in-sync"));
   if (args.given("owner")) w.member("owner", args.text("owner"));
+  write_deduplication(w, args);
   write_schema_and_retries(w, args, schema);
   if (args.given("schema-base-version")) {
     w.member("schema_base_version", args.integer("schema-base-version"));
@@ -415,6 +436,21 @@ constexpr FlagSpec kRetention = {
     "retention",        0,
     FlagKind::duration, "0",
     "DURATION|forever", "how long to keep messages, such as 12h or 7d (0 = the server's default)"};
+constexpr FlagSpec kDeduplicationWindow = {
+    "deduplication-window",
+    0,
+    FlagKind::duration,
+    "0",
+    "DURATION",
+    "store a message once if it is sent again within this time, from 30s to 1h; it can be turned "
+    "on only in a new topic"};
+constexpr FlagSpec kDeduplicationScope = {"deduplication-scope",
+                                          0,
+                                          FlagKind::choice,
+                                          "key",
+                                          "key|topic",
+                                          "whether a deduplication id counts within its key, or in "
+                                          "the whole topic, which needs one partition"};
 constexpr FlagSpec kLocalRetention = {"local-retention",
                                       0,
                                       FlagKind::duration,
@@ -513,6 +549,8 @@ CommandSpec topic_add_command() {
           "Prints the new topic as JSON. Settings that you omit take the server's defaults.\n\n"
           "  narad topic add orders --partitions 6 --retention 7d\n\n"
           "In a cluster, give --replication-factor 3 so that the topic survives a lost disk.\n\n"
+          "With --deduplication-window or --ordered, the partition count is fixed.\n\n"
+          "  narad topic add payments --ordered --partitions 12\n\n"
           "With --local-retention, the topic is tiered: older messages are kept only in the object "
           "store that the nodes' tiering.store names. --retention stays the total.\n\n"
           "  narad topic add events --retention 90d --local-retention 1h\n\n"
@@ -539,6 +577,11 @@ CommandSpec topic_add_command() {
            kRedeliveryBackoff,
            kBackoffMultiplier,
            kBackoffMax,
+           {"ordered", 0, boolean, "false", "",
+            "deliver the messages of each key in order, to one consumer at a time; the "
+            "deduplication window is then 5m by default"},
+           kDeduplicationWindow,
+           kDeduplicationScope,
            {"parent", 0, text, "", "TOPIC", "create the topic as a fan-out child of this topic"},
            kDelay,
            kFrom,
@@ -596,6 +639,8 @@ CommandSpec topic_edit_command() {
            kRedeliveryBackoff,
            kBackoffMultiplier,
            kBackoffMax,
+           kDeduplicationWindow,
+           kDeduplicationScope,
            {"replication-factor", 0, integer, "0", "N", "new number of copies of each partition", 1,
             kReplicationFactorMax},
            kMinInSync,

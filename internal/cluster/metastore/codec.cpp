@@ -94,6 +94,9 @@ void describe(DecodedTopic& row, json::Table& f) {
   f.optional_objects("annotations", t.annotations, describe);
   f.optional("dead_letter_user", t.dead_letter_user);
   f.optional("paused", t.paused);
+  f.optional("deduplication_window_ms", t.ordering.window_ms);
+  f.optional("topic_scope", t.ordering.topic_scope);
+  f.optional("ordered", t.ordering.ordered);
   f("changed_at", row.changed_at);
 }
 

@@ -330,6 +330,9 @@ void describe(CreateTopic& c, json::Table& f) {
   f.optional("local_retention_ms", c.local_retention_ms);
   f.optional_objects("annotations", c.annotations, describe);
   f.optional("paused", c.paused);
+  f.optional("deduplication_window_ms", c.ordering.window_ms);
+  f.optional("topic_scope", c.ordering.topic_scope);
+  f.optional("ordered", c.ordering.ordered);
 }
 
 void describe(NewLink& c, json::Table& f) {
@@ -382,6 +385,9 @@ void describe(UpdateTopic& c, json::Table& f) {
   f.optional("removed_annotations", c.annotations.removed);
   f("owner", c.owner);
   f("paused", c.paused);
+  f("deduplication_window_ms", c.ordering.window_ms);
+  f("topic_scope", c.ordering.topic_scope);
+  f("ordered", c.ordering.ordered);
 }
 
 void describe(DeleteTopic& c, json::Table& f) {

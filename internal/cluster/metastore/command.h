@@ -69,6 +69,7 @@ struct CreateTopic {
   std::int64_t local_retention_ms = 0;       // any other value needs feature level 9 and a store id
   std::vector<Annotation> annotations = {};  // need feature level 11
   bool paused = false;                       // needs feature level 12
+  Ordering ordering = {};                    // likewise; a replica child gets its parent's
 };
 
 // Changes the settings that are present. The partition count may only grow; new partitions are
@@ -92,6 +93,7 @@ struct UpdateTopic {
   AnnotationPatch annotations = {};                     // needs feature level 11
   std::optional<std::string> owner = {};  // a user, or empty for none; needs feature level 12
   std::optional<bool> paused = {};        // needs feature level 12
+  OrderingPatch ordering = {};            // likewise
 };
 
 // Creates a topic whose records are in the object store, with one remote log for each partition. A

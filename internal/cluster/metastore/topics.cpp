@@ -39,6 +39,7 @@ CreateTopic create_command(Env& env, TopicSpec spec) {
   c.local_retention_ms = spec.local_retention_ms;
   c.annotations = std::move(spec.annotations);
   c.paused = spec.paused;
+  c.ordering = spec.ordering;
   // A topic with one copy needs no feature level, however it was asked for.
   if (spec.replication_factor > 1 || spec.min_in_sync > 1) {
     c.replication_factor = spec.replication_factor;
@@ -70,6 +71,9 @@ Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch
   // Below that level, no topic is paused.
   if (patch.paused == true || view->feature_level >= kOneMessageFeatureLevel)
     c.paused = patch.paused;
+  // A topic that stays ordinary needs no feature level.
+  NARAD_CO_TRY(patched(row->topic.ordering, patch.ordering, row->topic.partitions));
+  if (row->topic.ordering.deduplicates()) c.ordering = patch.ordering;
   // A topic that keeps one copy needs no feature level.
   if (row->topic.replicated() || patch.min_in_sync > 1u || patch.replication_factor > 1u) {
     c.min_in_sync = patch.min_in_sync;

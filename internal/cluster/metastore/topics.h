@@ -27,6 +27,7 @@ struct TopicSpec {
   std::int64_t local_retention_ms = 0;   // 0: not tiered
   std::vector<Annotation> annotations = {};
   bool paused = false;
+  Ordering ordering = {};
 };
 
 struct TopicPatch {
@@ -42,6 +43,7 @@ struct TopicPatch {
   AnnotationPatch annotations = {};
   std::optional<std::string> owner = {};
   std::optional<bool> paused = {};
+  OrderingPatch ordering = {};
 };
 
 // Returns the command that creates the topic, with a random incarnation and the current time.

@@ -113,6 +113,8 @@ class Schema {
     text("storage.compression_level", "", c.storage.compression_level);
     number("storage.idle_log_eviction_ms", "", c.storage.idle_log_eviction_ms);
     number("storage.reserve_bytes", "NARAD_STORAGE_RESERVE_BYTES", c.storage.reserve_bytes);
+    number("storage.ordering_memory_bytes", "NARAD_STORAGE_ORDERING_MEMORY_BYTES",
+           c.storage.ordering_memory_bytes);
     number("storage.consumer_offset_commit_interval_ms", "",
            c.storage.consumer_offset_commit_interval_ms);
     number("storage.cold_retention_walk_ms", "", c.storage.cold_retention_walk_ms);

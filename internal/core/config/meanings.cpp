@@ -102,6 +102,10 @@ constexpr Meaning kMeanings[] = {
     {"storage.reserve_bytes",
      "Space reserved on each volume so that acks and deletions still work when it is full. At most "
      "1/32 of the volume is used. 0 disables the reserve."},
+    {"storage.ordering_memory_bytes",
+     "Memory for the partitions that this node owns: three quarters for deduplication ids, at 64 "
+     "bytes each, and one quarter for the waiting messages of ordered topics. At most a quarter of "
+     "the cgroup's limit is used. At least 1048576."},
     {"storage.consumer_offset_commit_interval_ms",
      "The longest time for which an ack may stay unsynced. After a power loss, such messages are "
      "delivered again. From 10 to 60000."},

@@ -42,8 +42,16 @@ std::vector<Family> narad_families() {
   add("narad_bytes_consumed_total", counter, "Payload bytes returned to consumers.", tp);
   add("narad_produce_rejections_total", counter,
       "Produce requests that a rule of the topic rejected. The reason is schema, "
-      "delayed_child or waiting_limit.",
+      "delayed_child, waiting_limit or deduplication_full.",
       {"topic", "reason"});
+  add("narad_messages_deduplicated_total", counter,
+      "Messages that were not stored because their deduplication id was known.", {"topic"});
+  add("narad_ordering_memory_bytes", gauge,
+      "Memory in use for deduplication ids (use ids) and for the waiting messages of ordered "
+      "topics (use keys).",
+      {"use"});
+  add("narad_ordering_memory_limit_bytes", gauge,
+      "The limits of narad_ordering_memory_bytes, from storage.ordering_memory_bytes.", {"use"});
   add("narad_consume_wait_seconds", histogram,
       "Duration of consume requests, including the long poll, on the node that the client called. "
       "The outcome is hit, no_wait, timeout or cancelled.",

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::uint8_t kHasDelay = 1;
 constexpr std::uint8_t kReturned = 2;
+constexpr std::uint8_t kHasDeduplicationId = 4;
 
 bool is_header_name_character(char c) {
   const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
@@ -87,7 +88,8 @@ std::string encode_attributes(const MessageAttributes& attributes) {
   if (attributes == MessageAttributes()) return {};
   Bytes bytes;
   ByteWriter out(bytes);
-  out.u8((attributes.delay ? kHasDelay : 0) | (attributes.returned ? kReturned : 0));
+  out.u8((attributes.delay ? kHasDelay : 0) | (attributes.returned ? kReturned : 0) |
+         (attributes.deduplication_id.empty() ? 0 : kHasDeduplicationId));
   if (attributes.delay) {
     out.u64(static_cast<std::uint64_t>(attributes.delay->due.value()));
     out.varint(static_cast<std::uint64_t>(attributes.delay->length.count()));
@@ -109,6 +111,7 @@ std::string encode_attributes(const MessageAttributes& attributes) {
     out.u8(header.binary ? 1 : 0);
     put_attribute_text(out, header.value);
   }
+  if (!attributes.deduplication_id.empty()) put_attribute_text(out, attributes.deduplication_id);
   return to_text(bytes);
 }
 
@@ -125,7 +128,20 @@ MessageAttributes decode_attributes(std::string_view encoded) {
     header.binary = in.u8() != 0;
     header.value = take_attribute_text(in);
   }
+  if ((flags & kHasDeduplicationId) != 0) out.deduplication_id = take_attribute_text(in);
   return in.ok() ? out : MessageAttributes();
+}
+
+std::string attributes_of_copy(std::string_view encoded, const MessageId& place) {
+  MessageAttributes attributes = decode_attributes(encoded);
+  attributes.deduplication_id = to_string(place);
+  return encode_attributes(attributes);
+}
+
+std::string deduplication_id_of(std::string_view encoded, const MessageId& id) {
+  const bool has_own = (ByteReader(as_bytes(encoded)).u8() & kHasDeduplicationId) != 0;
+  std::string own = has_own ? decode_attributes(encoded).deduplication_id : std::string();
+  return own.empty() ? to_string(id) : own;
 }
 
 std::optional<UnixMillis> due_time(std::string_view encoded, UnixMillis committed) {

@@ -1,15 +1,17 @@
 #pragma once
-// What a message carries besides its id, key and payload: headers, a delay, and where it was
-// dead-lettered from. The WAL, the logs and the calls between nodes treat the encoded form as
-// opaque bytes, which are empty for a message without attributes. Needs feature level 10. Pure.
+// What a message carries besides its id, key and payload: headers, a delay, a deduplication id, and
+// where it was dead-lettered from. The WAL, the logs and the calls between nodes treat the encoded
+// form as opaque bytes, which are empty for a message without attributes. Needs feature level 10.
+// Pure.
 //
-//   u8 flags: 1 has a delay, 2 returned
+//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id
 //   with a delay: i64 due time in Unix ms, varint delay in ms
 //   varint number of origins, each {string topic, u64 incarnation, varint partition, varint offset,
 //     u8 rejected, string detail, varint deliveries, i64 time first produced}
 //   varint number of headers, each {string name, u8 binary, string value}
+//   with a deduplication id: string id
 //
-// A string is a varint length and the bytes. Anything after the headers is ignored.
+// A string is a varint length and the bytes. Anything after these fields is ignored.
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -17,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "internal/core/model/message_id.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 
@@ -66,6 +69,8 @@ struct MessageAttributes {
   std::vector<DeadLetterOrigin> origins = {};  // the latest is last
   // A redrive has returned the message to its source, whose children have it already.
   bool returned = false;
+  // Counts only in a topic with a window. If it is empty, the text of the message's id does.
+  std::string deduplication_id = {};
   friend bool operator==(const MessageAttributes&, const MessageAttributes&) = default;
 };
 
@@ -76,6 +81,13 @@ Result<void> check_headers(const std::vector<MessageHeader>& headers);
 std::string encode_attributes(const MessageAttributes& attributes);
 // Malformed bytes give no attributes, so that they never keep a message from its consumers.
 MessageAttributes decode_attributes(std::string_view encoded);
+
+// Returns the attributes of the copy of a record for a topic with a window. `place` is the
+// derived_id() of the record's place. The producer's own id would not do: two messages that were
+// sent with one id, a window apart, may be copied together.
+std::string attributes_of_copy(std::string_view encoded, const MessageId& place);
+// Returns MessageAttributes::deduplication_id, or else the text of `id`.
+std::string deduplication_id_of(std::string_view encoded, const MessageId& id);
 
 // These read only the first bytes of the encoded form.
 //

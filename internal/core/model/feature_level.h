@@ -17,7 +17,7 @@
 //  12  probes of the links between nodes, the record of members that were removed while dead,
 //      expiry of active segments, the makers of dead-letter links, changes of a topic's owner, the
 //      object store's writer, forks and manifests, actions on one message, delays of more than a
-//      week, paused topics, and the lists of consumers
+//      week, paused topics, the lists of consumers, deduplication and ordered topics
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -40,6 +40,7 @@ inline constexpr std::uint64_t kPartialFailuresFeatureLevel = 12;
 inline constexpr std::uint64_t kFairQueueFeatureLevel = 12;
 inline constexpr std::uint64_t kStoreWriterFeatureLevel = 12;
 inline constexpr std::uint64_t kOneMessageFeatureLevel = 12;
+inline constexpr std::uint64_t kOrderingFeatureLevel = 12;
 inline constexpr std::uint64_t kSupportedFeatureLevel = 12;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;

@@ -87,6 +87,7 @@ void describe_listing(Listing& m, json::Table& t) {
   describe_acked(m, t);
   if (t.has("deliveries", !m.deliveries.empty()))
     t.base64("deliveries", m.deliveries, kDeliveriesBytesMax);
+  if (t.has("leases", !m.leases.empty())) t.base64("leases", m.leases, kLeasesBytesMax);
   links_field(t, m.links);
   if (t.has("cursors", true)) t.objects("cursors", m.cursors, describe_cursor, kSidecarsMax);
   t("hwm", m.hwm);

@@ -20,6 +20,7 @@ inline constexpr std::uint64_t kAckedRunsMax = 1 << 16;
 inline constexpr std::uint64_t kPackedRunsMax = 1 << 21;
 inline constexpr std::uint64_t kPackedRunBytesMax = 8u << 20;
 inline constexpr std::uint64_t kDeliveriesBytesMax = 14u << 20;
+inline constexpr std::uint64_t kLeasesBytesMax = 14u << 20;
 inline constexpr std::uint64_t kChunkBytesMax = 8u << 20;
 inline constexpr std::size_t kMissingRangesMax = 1000;
 
@@ -67,6 +68,8 @@ struct Listing {
   // The content of `consumer.deliveries`, which the destination verifies. Empty below feature level
   // 5, and if there is nothing to tell.
   std::string deliveries;
+  // The content of `consumer.leases`, during the freeze of an ordered partition. Otherwise empty.
+  std::string leases;
   std::vector<ChildLink> links;
   std::vector<Sidecar> cursors;
   Offset hwm{0};

@@ -58,10 +58,19 @@ struct CommitBatch {
   bool keeps_mark = false;
 };
 
+// Where a topic with a deduplication window has stored a message, or the original of a duplicate.
+struct Placement {
+  Offset offset{0};
+  MessageId id = {};
+  bool duplicate = false;
+  friend bool operator==(const Placement&, const Placement&) = default;
+};
+
 struct CommitOutcome {
   Offset first{0};             // of the first record appended (meaningless if appended == 0)
   std::uint32_t appended = 0;  // records written by this call
   std::uint32_t known = 0;     // duplicates: records that were already committed
+  std::vector<Placement> places = {};  // for each record, if the topic has a window
 };
 
 struct StoredRecord {
@@ -75,7 +84,10 @@ struct StoredRecord {
   std::size_t bytes() const { return key.size() + payload.size() + attributes.size(); }
   // Returns the id that clients see, given the record's topic and partition.
   MessageId id_at(Incarnation topic, PartitionId partition) const {
-    return id.empty() ? derived_id(topic, partition, offset, commit_time) : id;
+    return id.empty() ? place_id(topic, partition) : id;
+  }
+  MessageId place_id(Incarnation topic, PartitionId partition) const {
+    return derived_id(topic, partition, offset, commit_time);
   }
 };
 

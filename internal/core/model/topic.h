@@ -4,9 +4,11 @@
 #include <string>
 #include <vector>
 
+#include <algorithm>
 #include "internal/core/model/annotations.h"
 #include "internal/core/model/backoff.h"
 #include "internal/core/model/names.h"
+#include "internal/core/model/ordering.h"
 #include "internal/core/model/redrive.h"
 #include "internal/core/model/remote_log.h"
 
@@ -87,7 +89,14 @@ struct Topic {
   std::string dead_letter_user = {};
   // Consumers get no new leases. Everything else goes on.
   bool paused = false;
+  // With a window, the partition count is fixed, and no message passes through an ingress WAL.
+  Ordering ordering = {};
 
+  // Returns the age at which segments are deleted, or 0. A new owner finds the ids of the window in
+  // them, so they outlast a shorter retention.
+  std::int64_t kept_ms() const {
+    return retention_ms == 0 ? 0 : std::max(retention_ms, ordering.window_ms);
+  }
   Backoff backoff() const {
     return {redelivery_backoff_ms, redelivery_backoff_percent, redelivery_backoff_max_ms};
   }

@@ -168,6 +168,12 @@ std::string encode(const CommitOutcome& outcome) {
   out.number(outcome.first.value());
   out.number(outcome.appended);
   out.number(outcome.known);
+  if (!outcome.places.empty()) out.number(outcome.places.size());
+  for (const Placement& place : outcome.places) {
+    out.number(place.offset.value());
+    out.string(place.id.view());
+    out.u8(place.duplicate ? 1 : 0);
+  }
   return out.take();
 }
 
@@ -177,6 +183,9 @@ Result<CommitOutcome> decode_commit_outcome(std::string_view body) {
   outcome.first = Offset(in.number());
   outcome.appended = in.u32();
   outcome.known = in.u32();
+  outcome.places.resize(in.has_trailer() ? in.count(3 + MessageId::kBytes) : 0);
+  for (Placement& place : outcome.places)
+    place = {Offset(in.number()), MessageId::from_bytes(in.view()), in.flag()};
   NARAD_TRY(in.finish());
   return outcome;
 }

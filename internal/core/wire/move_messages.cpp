@@ -119,6 +119,7 @@ Listing page_of(Listing whole, std::optional<Offset> before, std::size_t most) {
   if (before) {
     whole.acked_ahead.clear();
     whole.deliveries.clear();
+    whole.leases.clear();
     whole.links.clear();
     whole.cursors.clear();
     whole.marker.reset();

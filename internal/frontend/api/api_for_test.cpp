@@ -1,4 +1,5 @@
 #include "internal/frontend/api/api_for_test.h"
+#include "internal/core/model/attributes.h"
 
 namespace narad::api {
 
@@ -144,6 +145,22 @@ Task<Result<void>> FakeBroker::produce(MessagePtr message) {
   if (refuse_produce) co_return *refuse_produce;
   produced.push_back(std::move(message));
   co_return ok();
+}
+
+Task<Result<std::vector<Placement>>> FakeBroker::send(std::vector<MessagePtr> messages) {
+  if (refuse_produce) co_return *refuse_produce;
+  const auto id_of = [](const MessagePtr& m) {
+    return m->key + deduplication_id_of(m->attributes, m->id);
+  };
+  std::vector<Placement> places;
+  for (const MessagePtr& message : messages) {
+    const auto index = static_cast<std::size_t>(std::ranges::find(produced, id_of(message), id_of) -
+                                                produced.begin());
+    const bool duplicate = index < produced.size();
+    if (!duplicate) produced.push_back(message);
+    places.push_back({Offset(index), produced[index]->id, duplicate});
+  }
+  co_return places;
 }
 
 Task<Result<void>> FakeBroker::produce_batch(std::vector<MessagePtr> messages) {

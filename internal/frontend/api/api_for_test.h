@@ -87,6 +87,8 @@ class FakeBroker final : public Broker, public operations::Admin {
   Task<Result<void>> detach_child(std::string parent, std::string child) override;
   Task<Result<void>> produce(MessagePtr message) override;
   Task<Result<void>> produce_batch(std::vector<MessagePtr> messages) override;
+  // Its offsets are the indices of `produced`.
+  Task<Result<std::vector<Placement>>> send(std::vector<MessagePtr> messages) override;
   Task<Result<std::vector<LeasedMessage>>> consume(ConsumeRequest request) override;
   Task<Result<std::optional<StoredRecord>>> replay(ReplayRequest request) override;
   Task<Result<void>> settle(std::string, Incarnation, ReceiptHandle handle,

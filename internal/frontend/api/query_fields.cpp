@@ -179,18 +179,25 @@ Result<ProduceQuery> parse_produce_query(http::Query query) {
   NARAD_TRY(auto key, single(query, "key"));
   NARAD_TRY(out.partition, produce_partition(query));
   NARAD_TRY(out.schedule, parse_schedule(query));
+  NARAD_TRY(auto deduplication_id, single(query, "deduplication_id"));
+  if (deduplication_id) {
+    NARAD_TRY(check_deduplication_id(*deduplication_id));
+    out.deduplication_id = std::move(*deduplication_id);
+  }
   if (key) out.key = std::move(*key);
   return out;
 }
 
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query) {
-  if (query.count("key") > 0)
-    return bad_input("key is not allowed in the query of a batch: set it on each record");
+  for (const std::string_view name : {"key", "deduplication_id"}) {
+    if (query.count(name) == 0) continue;
+    return bad_input(cat(name, " is not allowed in the query of a batch: set it on each record"));
+  }
   return produce_partition(query);
 }
 
 Result<void> check_json_batch_query(http::Query query) {
-  for (const std::string_view name : {"key", "partition"}) {
+  for (const std::string_view name : {"key", "partition", "deduplication_id"}) {
     if (query.count(name) == 0) continue;
     return bad_input(cat(name, " is not allowed in the query of a batch: set it on each message"));
   }

@@ -32,6 +32,7 @@ struct ProduceQuery {
   std::string key;                         // any bytes; empty if none is given
   std::optional<std::uint64_t> partition;  // not yet checked against the topic
   Schedule schedule = {};
+  std::string deduplication_id = {};
 };
 // Parses `delay` or `deliver_at` for any produce route, rounded up to a millisecond.
 Result<Schedule> parse_schedule(const http::Query& query);

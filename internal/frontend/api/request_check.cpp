@@ -228,9 +228,14 @@ std::optional<std::string> objection_to_behaviour(const Spelling& name, std::str
     return cat(shown,
                " is not supported: send the header field X-Narad-Message-Id, or id in each message "
                "of a batch");
+  if (name.resembles("dedup") || name.resembles("deduplication_id") ||
+      name.resembles("idempotency_key")) {
+    return cat(shown,
+               " is not read: give the topic a deduplication window, and write deduplication_id in "
+               "the query, or in each message of a batch");
+  }
   return cat(shown,
-             " is not supported: a producer cannot set a message's expiry, priority or group, "
-             "or have it deduplicated");
+             " is not supported: a producer cannot set a message's expiry, priority or group");
 }
 
 // Returns the reason to refuse a produce because of one of its header fields.

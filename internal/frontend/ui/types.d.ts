@@ -163,6 +163,7 @@ interface Topic {
   name: string; id: string; owner?: string; partitions: number; retention_ms: number; visibility_timeout_ms: number;
   parent?: string; children?: string[]; replica?: boolean; fanout_delay_ms?: number;
   max_deliveries?: number; dead_letter_topic?: string; local_retention_ms?: number; warnings?: string[];
+  ordered?: boolean; deduplication_window_ms?: number; deduplication_scope?: string;
   paused?: boolean; created_at?: number; dead_letter_topic_deleted?: boolean; replication_factor?: number; min_in_sync?: number;
   redelivery_backoff_ms?: number; redelivery_backoff_multiplier?: number; redelivery_backoff_max_ms?: number;
   max_in_flight_per_partition: number; max_acked_ahead_per_partition: number;

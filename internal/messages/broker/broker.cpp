@@ -518,6 +518,9 @@ Task<Result<Broker::Messages>> Broker::ask_owner(std::string owner, const Consum
                               now, env_.clock.wall_millis());
   if (part) {
     const metastore::ViewPtr current = view();
+    // The leases of an ordered topic go with their partition.
+    const metastore::TopicRow* topic = current->topics.find(request.topic);
+    if (topic == nullptr || topic->topic.ordering.ordered) co_return part;
     for (const LeasedMessage& message : part.value())
       lessors_.note(*current, {request.topic, message.handle.partition}, owner);
   } else if (part.error().code() == Errc::unreachable && now - began >= kSlowFailure &&

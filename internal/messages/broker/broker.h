@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include <span>
 #include "internal/cluster/membership/read_index_batcher.h"
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/messages/broker/drain.h"
@@ -73,6 +74,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
       std::string topic, std::optional<PartitionId> partition) override;
   Task<Result<void>> produce(MessagePtr message) override;
   Task<Result<void>> produce_batch(std::vector<MessagePtr> messages) override;
+  Task<Result<std::vector<Placement>>> send(std::vector<MessagePtr> messages) override;
   Task<Result<std::vector<LeasedMessage>>> consume(ConsumeRequest request) override;
   Task<Result<std::optional<StoredRecord>>> replay(ReplayRequest request) override;
   Task<Result<void>> settle(std::string topic, Incarnation incarnation, ReceiptHandle handle,
@@ -106,6 +108,12 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   Result<Drain::Admitted> admit();
   // Returns the other live nodes that own partitions of the topic.
   std::vector<std::string> owners_elsewhere(const metastore::TopicRow& row) const;
+
+  // These are in broker_send.cpp. They commit the messages at `indices`, which have one partition.
+  Task<Result<void>> send_to_partition(const std::vector<MessagePtr>& messages,
+                                       std::span<const std::size_t> indices,
+                                       std::vector<Placement>& places);
+  Task<Result<CommitOutcome>> commit_patiently(TopicPartition partition, CommitBatch batch);
 
   // A result, and whether it only means that the node that was asked is not the owner. Nodes learn
   // of a new owner at different times, so such a request is retried for a while.

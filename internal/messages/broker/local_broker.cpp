@@ -6,7 +6,10 @@
 
 #include "internal/core/model/attributes.h"
 #include "internal/core/model/store_errors.h"
+#include "internal/storage/deduplication/deduplicator.h"
+#include "internal/storage/delivery/ordered/lease_journal.h"
 #include "internal/storage/partitions/upload_lag.h"
+#include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -78,6 +81,17 @@ bool is_small(const CommitBatch& batch) {
   std::size_t bytes = 0;
   for (const CommitRecord& record : batch.records) bytes += record.message->bytes();
   return bytes <= kBytesMax;
+}
+
+// Returns the offset that the record at `index` of a batch has got, unless it was a duplicate.
+std::optional<Offset> new_offset(const CommitOutcome& outcome, std::size_t index) {
+  if (!outcome.places.empty()) {
+    const Placement& place = outcome.places[index];
+    return place.duplicate ? std::nullopt : std::optional(place.offset);
+  }
+  // Duplicates from the same origin are at the start of a batch.
+  if (index < outcome.known) return std::nullopt;
+  return outcome.first.plus(index - outcome.known);
 }
 
 }  // namespace
@@ -347,10 +361,22 @@ Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnati
   }
   std::map<PartitionId, std::vector<std::size_t>> by_partition;
   for (std::size_t i = 0; i < handles.size(); ++i) by_partition[handles[i].partition].push_back(i);
+  const Topic& settings = found.value()->topic;
+  ConcurrentTasks commits(env_);
+  std::map<PartitionId, ConcurrentTasks::Slot<Result<void>>> committed;
   for (const auto& [partition, indices] : by_partition) {
     const auto& assignments = found.value()->assignments;
     if (partition.value() >= assignments.size() || !assignments[partition.value()].used) continue;
-    co_await settle_in(found.value()->topic, handles, indices, how, results);
+    if (settings.ordering.ordered) {
+      committed[partition] = commits.add(settle_in_order(settings, handles, indices, how, results));
+    } else {
+      co_await settle_in(settings, handles, indices, how, results);
+    }
+  }
+  if (!committed.empty()) co_await commits.run();
+  for (const auto& [partition, outcome] : committed) {
+    if (outcome->value()) continue;
+    for (const std::size_t i : by_partition[partition]) results[i] = outcome->value();
   }
   co_return results;
 }
@@ -365,12 +391,46 @@ Task<void> LocalBroker::settle_in(const Topic& topic, const std::vector<ReceiptH
     for (std::size_t i : indices) results[i] = may.error();
     co_return;
   }
+  co_await apply_settlements(pin.value(), topic, handles, indices, how, results);
+}
+
+// Even a stale handle waits for an entry of its own. Followers refuse that of a replaced owner, and
+// "already acked" must not be said of an ack that a failover can still undo.
+Task<Result<void>> LocalBroker::settle_in_order(const Topic& topic,
+                                                const std::vector<ReceiptHandle>& handles,
+                                                const std::vector<std::size_t>& indices,
+                                                const Settlement& how,
+                                                std::vector<Result<void>>& results) {
+  const TopicPartition id{topic.name, handles[indices.front()].partition};
+  const Deadline deadline = Deadline::after(env_, delivery::kLeaseCommitTimeout);
+  NARAD_CO_TRY(const storage::Pin pin,
+               co_await partitions_.open(id, topic.incarnation, storage::OpenFor::read));
+  delivery::LeaseJournal& journal = *pin->delivery->journal();
+  const Result<void> ready = co_await journal.ready(deadline);
+  NARAD_CO_TRY(may_settle(id, topic.incarnation));
+  NARAD_CO_TRY(ready);
+  // The listing of a freeze has the leases as they were when it began.
+  if (!may_lease(id, topic.incarnation))
+    co_return Error(Errc::not_owner, cat("partition ", to_string(id), " is changing its owner"));
+  co_await apply_settlements(pin, topic, handles, indices, how, results);
+  journal.entry();
+  const Result<void> committed = co_await journal.commit(deadline);
+  if (committed) co_return ok();
+  co_return Error(Errc::unreachable, cat("the settlement may or may not last, so repeat it: ",
+                                         committed.error().text()));
+}
+
+Task<void> LocalBroker::apply_settlements(const storage::Pin& pin, const Topic& topic,
+                                          const std::vector<ReceiptHandle>& handles,
+                                          const std::vector<std::size_t>& indices,
+                                          const Settlement& how,
+                                          std::vector<Result<void>>& results) {
   std::vector<delivery::Lease> leases;
   leases.reserve(indices.size());
   for (std::size_t i : indices) {
     leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
   }
-  delivery::Delivery& consumers = *pin.value()->delivery;
+  delivery::Delivery& consumers = *pin->delivery;
   consumers.set_retry_rules(retry_rules_of(topic));
   const Nanos visibility = lease_length(topic, how.visibility);
   const auto statuses = consumers.settle_many(how, leases, visibility);
@@ -378,7 +438,7 @@ Task<void> LocalBroker::settle_in(const Topic& topic, const std::vector<ReceiptH
     Result<void>& result = results[indices[k]];
     result = outcome_of(statuses[k], consumers, leases[k].offset);
     if (result || !how.late || is_already_acked(result.error())) continue;
-    result = co_await settle_late(pin.value(), handles[indices[k]], how.mode, visibility);
+    result = co_await settle_late(pin, handles[indices[k]], how.mode, visibility);
   }
 }
 
@@ -449,8 +509,7 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
-  // By their distance from the end of the batch, because duplicates are left out at its start.
-  std::vector<std::pair<std::size_t, UnixMillis>> delayed;
+  std::vector<std::pair<std::size_t, UnixMillis>> delayed;  // by their indices
   delivery::IdSummary ids;
   for (std::size_t i = 0; i < batch.records.size(); ++i) {
     const Message& message = *batch.records[i].message;
@@ -458,14 +517,20 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
     const std::string& attributes = message.attributes;
     if (attributes.empty()) continue;
     const auto due = due_time(attributes, env_.clock.wall_millis());
-    if (due) delayed.emplace_back(batch.records.size() - i, *due);
+    if (due) delayed.emplace_back(i, *due);
   }
-  NARAD_CO_TRY(const CommitOutcome outcome, co_await pin->log->commit(std::move(batch)));
+  Ordering ordering;
+  if (pin->deduplicator) {
+    NARAD_CO_TRY(const auto topic, row(id.topic, batch.incarnation));
+    ordering = topic->topic.ordering;
+  }
+  auto committing = pin->deduplicator ? pin->deduplicator->commit(std::move(batch), ordering)
+                                      : pin->log->commit(std::move(batch));
+  NARAD_CO_TRY(CommitOutcome outcome, co_await std::move(committing));
   if (outcome.appended > 0)
     pin->delivery->note_committed({outcome.first, outcome.first.plus(outcome.appended)}, ids);
-  for (const auto& [from_end, due] : delayed) {
-    if (from_end > outcome.appended) continue;
-    pin->delivery->note_due_time(outcome.first.plus(outcome.appended - from_end), due);
+  for (const auto& [index, due] : delayed) {
+    if (const auto offset = new_offset(outcome, index)) pin->delivery->note_due_time(*offset, due);
   }
   co_return outcome;
 }

@@ -131,6 +131,15 @@ class LocalBroker {
   Task<void> settle_in(const Topic& topic, const std::vector<ReceiptHandle>& handles,
                        const std::vector<std::size_t>& indices, const Settlement& how,
                        std::vector<Result<void>>& results);
+  // Calls apply_settlements() when the journal of leases is ready, and waits until that has
+  // committed the outcome. After an error, `results` do not count.
+  Task<Result<void>> settle_in_order(const Topic& topic, const std::vector<ReceiptHandle>& handles,
+                                     const std::vector<std::size_t>& indices, const Settlement& how,
+                                     std::vector<Result<void>>& results);
+  Task<void> apply_settlements(const storage::Pin& pin, const Topic& topic,
+                               const std::vector<ReceiptHandle>& handles,
+                               const std::vector<std::size_t>& indices, const Settlement& how,
+                               std::vector<Result<void>>& results);
   Task<Result<void>> settle_late(const storage::Pin& pin, ReceiptHandle handle, SettleMode mode,
                                  Nanos visibility);
   // Opens a partition that this node owns. Returns nullopt if it has never been used.

@@ -31,14 +31,20 @@ Result<Target> target_of(const metastore::State& state, const std::string& sourc
                      shell_command("narad topic edit", {source},
                                    cat("--dead-letter-topic ", shell_quote(name)))));
   }
-  return Target{name, target->topic.incarnation, target->topic.partitions};
+  return Target{name,
+                target->topic.incarnation,
+                target->topic.partitions,
+                {},
+                target->topic.ordering.deduplicates()};
 }
 
-void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin) {
+void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin, bool deduplicated) {
   MessageAttributes attributes = decode_attributes(record.attributes);
   std::vector<DeadLetterOrigin>& origins = attributes.origins;
   record.id = record.id_at(origin.incarnation, origin.partition);
   origin.offset = record.offset;
+  attributes.deduplication_id =
+      deduplicated ? to_string(record.place_id(origin.incarnation, origin.partition)) : "";
   origin.produced_at =
       origins.empty() ? record.id.time().value_or(record.commit_time) : origins.front().produced_at;
   if (origins.size() >= kOriginsOfMessageMax) origins.erase(origins.begin());

@@ -17,6 +17,7 @@ struct Target {
   Incarnation incarnation{0};
   std::uint32_t partitions = 0;
   std::vector<PartitionId> away = {};  // those that take no commits, ascending
+  bool deduplicates = false;           // its keys must then stay in their partitions
 };
 
 // Returns the dead-letter topic of that incarnation of `source`. Errors: not_found if the source
@@ -27,7 +28,8 @@ Result<Target> target_of(const metastore::State& state, const std::string& sourc
 
 // Turns the record into its dead letter, which keeps its id and headers and says where it is from.
 // `origin` needs no offset and no time. Needs feature level 10.
-void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin);
+// `deduplicated` says that the dead-letter topic has a window.
+void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin, bool deduplicated = false);
 
 // The records that go to one partition of the target, in their original order.
 struct Part {

@@ -187,16 +187,18 @@ Task<Result<bool>> Service::move_batch(Source source) {
     commits->handles.emplace(message.record.offset, message.handle);
     if (local_.feature_level() >= kQueueFeatureLevel) {
       const Source& from = commits->source;
-      make_dead_letter(message.record, {.topic = from.id.topic,
-                                        .incarnation = from.incarnation,
-                                        .partition = from.id.partition,
-                                        .rejected = message.rejection.has_value(),
-                                        .detail = message.rejection.value_or(""),
-                                        .deliveries = message.delivery_count});
+      make_dead_letter(message.record,
+                       {.topic = from.id.topic,
+                        .incarnation = from.incarnation,
+                        .partition = from.id.partition,
+                        .rejected = message.rejection.has_value(),
+                        .detail = message.rejection.value_or(""),
+                        .deliveries = message.delivery_count},
+                       target.value().deduplicates);
     }
     records.push_back(std::move(message.record));
   }
-  target.value().away = partitions_away(target.value());
+  if (!target.value().deduplicates) target.value().away = partitions_away(target.value());
   for (Part& part : split(std::move(records), target.value(), env_.clock.wall_millis())) {
     ++commits->left;
     tasks_.spawn("dead letters: commit", move_part(std::move(part), commits));

@@ -56,7 +56,11 @@ bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limit
   message->payload = std::move(record.payload);
   const PartitionId from = cursor.parent.id.partition;
   message->id = stores_ids_ ? record.id_at(cursor.parent.ownership.incarnation, from) : record.id;
-  message->attributes = std::move(record.attributes);
+  message->attributes =
+      cursor.deduplicated
+          ? attributes_of_copy(record.attributes,
+                               record.place_id(cursor.parent.ownership.incarnation, from))
+          : std::move(record.attributes);
   messages_.push_back(std::move(message));
   bytes_ += size;
   end_ = end_.next();

@@ -33,8 +33,8 @@ std::vector<CursorSpec> cursors_to_run(const metastore::State& state, const std:
         const auto epoch = child ? parse_hex16(child->topic.attach_epoch) : std::nullopt;
         if (!epoch) continue;
         const Topic& topic = child->topic;
-        cursors.push_back(
-            {partition, name, topic.incarnation, *epoch, topic.fanout_delay_ms, topic.replica});
+        cursors.push_back({partition, name, topic.incarnation, *epoch, topic.fanout_delay_ms,
+                           topic.replica, topic.ordering.deduplicates()});
       }
     }
   });

@@ -32,6 +32,7 @@ struct CursorSpec {
   std::uint64_t epoch = 0;  // of the attachment
   std::int64_t delay_ms = 0;
   bool replica = false;
+  bool deduplicated = false;  // the child has a window
   friend bool operator==(const CursorSpec&, const CursorSpec&) = default;
 };
 

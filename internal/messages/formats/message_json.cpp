@@ -109,6 +109,10 @@ void append_message(std::string& out, const Topic& topic, PartitionId partition,
   out += R"(,"id":")";
   append_message_id(out, record.id_at(topic.incarnation, partition));
   out += '"';
+  if (topic.ordering.deduplicates()) {
+    out += R"(,"deduplication_id":)";
+    append_json_string(out, deduplication_id_of(record.attributes, record.id));
+  }
   if (!record.attributes.empty()) append_attributes(out, decode_attributes(record.attributes));
   out += '}';
 }

@@ -150,6 +150,11 @@ class Interface {
   // the node is shutting down).
   virtual Task<Result<void>> produce(MessagePtr message) = 0;
   virtual Task<Result<void>> produce_batch(std::vector<MessagePtr> messages) = 0;
+  // Takes their place for a topic with a deduplication window. On success, the messages are
+  // committed, or were before. Returns a placement for each. Errors: not_found, unavailable (with
+  // reasons::kDeduplicationFull, or because this node takes no messages), and unknown_outcome.
+  // After the last two, some of the messages may be stored.
+  virtual Task<Result<std::vector<Placement>>> send(std::vector<MessagePtr> messages) = 0;
   // Leases messages. Returns an empty vector if none became available within the wait. Errors:
   // not_found, not_owner, data_loss, unavailable (including when none of the eligible partitions
   // can be read).

@@ -51,6 +51,7 @@ Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWai
 
 Task<messages::PurgeReport> Service::empty_wals(const Topic& topic,
                                                 std::chrono::milliseconds wait) {
+  if (topic.ordering.deduplicates()) co_return messages::PurgeReport();  // it bypasses them
   std::map<std::string, ConcurrentTasks::Slot<Result<std::uint64_t>>> answers{{node_id_, nullptr}};
   uses_.metastore.view()->members.for_each([&](const auto& member) { answers[member->id]; });
   const wire::WalWaitCall call{topic.name, topic.incarnation,

@@ -1,9 +1,10 @@
-// Checks a partition's consumer state: `consumer.offset`, `consumer.acks` and
-// `consumer.deliveries`.
+// Checks a partition's consumer state: `consumer.offset`, `consumer.acks`,
+// `consumer.deliveries` and `consumer.leases`.
 #include <algorithm>
 
 #include "internal/offline/fsck/parts.h"
 #include "internal/storage/delivery/consumer_state.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
@@ -26,6 +27,7 @@ class ConsumerCheck {
         snapshot_path_(join_path(directory, delivery::kSnapshotFileName)),
         journal_path_(join_path(directory, delivery::kJournalFileName)),
         history_path_(join_path(directory, delivery::kHistoryFileName)),
+        leases_path_(join_path(directory, delivery::kLeasesFileName)),
         incarnation_(incarnation),
         hwm_(hwm) {}
 
@@ -33,6 +35,7 @@ class ConsumerCheck {
     check_snapshot();
     check_journal();
     check_history();
+    check_leases();
   }
 
  private:
@@ -113,6 +116,22 @@ class ConsumerCheck {
         "none needed: the node starts its delivery counts again, and loses no message or ack";
   }
 
+  void check_leases() {
+    const auto bytes = small_file(in_, leases_path_, delivery::kConsumerFileBytesMax).bytes;
+    if (!bytes) return;
+    const delivery::DecodedLeases leases =
+        delivery::decode_leases(*bytes, incarnation_.value_or(Incarnation(0)).value());
+    if (leases.readability == Readability::unknown_version) {
+      report_newer_format(in_, leases_path_, leases.problem);
+    } else if (leases.readability == Readability::damaged) {
+      in_.report.problem(Code::consumer_journal_damaged, leases_path_, leases.problem).remedy =
+          "none needed if another replica has the leases. Otherwise stop the topic's consumers "
+          "before you start the node, which may deliver the messages that they hold again";
+    } else if (const Offset reach = delivery::reach_of(leases.state); reach > hwm_) {
+      check_runs(leases_path_, {{hwm_, reach}});
+    }
+  }
+
   bool usable(const std::string& path, Readability readability, const std::string& problem,
               std::uint64_t identity) {
     if (readability == Readability::unknown_version) {
@@ -153,6 +172,7 @@ class ConsumerCheck {
   const std::string snapshot_path_;
   const std::string journal_path_;
   const std::string history_path_;
+  const std::string leases_path_;
   const std::optional<Incarnation> incarnation_;
   const Offset hwm_;
   std::optional<std::uint64_t> follows_;  // sequence of the snapshot

@@ -7,6 +7,7 @@
 #include "internal/storage/datadir/quarantine_note.h"
 #include "internal/storage/datadir/quarantine_salvage.h"
 #include "internal/storage/delivery/consumer_files.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 #include "internal/storage/tiering/format/list_file.h"
 #include "internal/storage/transfer/staging_rules.h"
@@ -36,10 +37,10 @@ constexpr const char* kNothingLost =
 bool is_side_file(std::string_view name) {
   return name == seglog::kHwmName || name == delivery::kSnapshotFileName ||
          name == delivery::kJournalFileName || name == delivery::kHistoryFileName ||
-         name == kMoveMarkerFileName || name == transfer::kStagingRecordName ||
-         name == datadir::kQuarantineNoteName || name == datadir::kSalvageRecordName ||
-         name == tiering::kListName || name == seglog::kCopiedName ||
-         fanout::is_cursor_file_name(name) ||
+         name == delivery::kLeasesFileName || name == kMoveMarkerFileName ||
+         name == transfer::kStagingRecordName || name == datadir::kQuarantineNoteName ||
+         name == datadir::kSalvageRecordName || name == tiering::kListName ||
+         name == seglog::kCopiedName || fanout::is_cursor_file_name(name) ||
          seglog::parse_log_file_name(name, seglog::kStartSuffix);
 }
 
@@ -298,9 +299,9 @@ class PartitionCheck {
   // Every record that consumers have acked was committed.
   void read_consumer_position() {
     if (!copy_.incarnation) return;
-    delivery::ConsumerStateReport ignored;  // check_consumer_state() gives the details
+    delivery::ConsumerStateReport state;  // check_consumer_state() gives the details
     const auto stored =
-        delivery::stored_positions(in_.fs, directory_, copy_.incarnation->value(), ignored);
+        delivery::stored_positions(in_.fs, directory_, copy_.incarnation->value(), state);
     if (!stored) {
       in_.report.unchecked(directory_, stored.error());
       return;
@@ -311,6 +312,7 @@ class PartitionCheck {
       copy_.acked_ahead += run.end.minus(run.begin);
       acked_end_ = run.end;
     }
+    acked_end_ = std::max(acked_end_, state.leases_reach);
   }
 
   // A .sum file is not synced, so a crash may tear it.

@@ -3,6 +3,7 @@
 
 #include "internal/offline/fsck/check.h"
 #include "internal/offline/fsck/store_testing.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "pkg/base/checksum.h"
 #include "pkg/seglog/read.h"
 #include "pkg/sim/rng.h"
@@ -269,6 +270,22 @@ TEST(CheckConsumer, DeliveryCounts_AreVerified) {
   EXPECT_THAT(check(*fs).findings(), IsEmpty());
   ASSERT_TRUE(fs->corrupt(path, delivery::kConsumerHeaderBytes + 1, std::byte{2}));
   EXPECT_EQ(check(*fs).findings().at(0).code, Code::delivery_counts_damaged);
+}
+
+TEST(CheckConsumer, Leases_AreVerified) {
+  auto fs = partition();
+  const std::string path = join_path(kPartition, delivery::kLeasesFileName);
+  const auto store = [&](Offset leased) {
+    const delivery::LeaseState state{{}, {}, {{leased, 1, 2, 1, 1000}}};
+    testing::must(replace_file(
+        *fs, path, delivery::encode_leases(testing::kIncarnation.value(), {1, 1}, state)));
+  };
+  store(Offset(1'000'000));
+  EXPECT_EQ(check(*fs).findings().at(0).code, Code::consumer_ahead_of_log);
+  store(Offset(0));
+  EXPECT_THAT(check(*fs).findings(), IsEmpty());
+  ASSERT_TRUE(fs->corrupt(path, delivery::kConsumerHeaderBytes + 1, std::byte{2}));
+  EXPECT_EQ(check(*fs).findings().at(0).code, Code::consumer_journal_damaged);
 }
 
 TEST(CheckConsumer, TornLastEntry_IsANoteAndDamageBeforeOthersAProblem) {

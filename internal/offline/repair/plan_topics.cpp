@@ -8,6 +8,7 @@
 #include "internal/offline/repair/plan_parts.h"
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/delivery/consumer_state.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/names.h"
@@ -238,8 +239,24 @@ class TopicPlanner {
          {set_aside(path)}});
   }
 
+  void plan_leases(const PartitionFacts& partition, Incarnation incarnation) {
+    const ConsumerFacts& consumer = partition.consumer;
+    const bool foreign = consumer.leases_written_for.value_or(incarnation) != incarnation;
+    if (consumer.leases_problem.empty() && !foreign) return;
+    const FileRef path = file(partition, delivery::kLeasesFileName);
+    const bool keeps = consumer.readable_leases && !foreign;
+    plan_.steps.push_back(
+        {cat(full_path(survey_, path), " ",
+             foreign ? "belongs to another incarnation of the topic" : consumer.leases_problem),
+         keeps ? "keep the entries before the damage" : "set it aside",
+         {"Unless another replica has the leases, messages that were leased or just acked are "
+          "available at once"},
+         {keeps ? write_file(path, *consumer.readable_leases) : set_aside(path)}});
+  }
+
   void plan_consumer(const PartitionFacts& partition, Incarnation incarnation) {
     plan_delivery_counts(partition, incarnation);
+    plan_leases(partition, incarnation);
     const ConsumerFacts& consumer = partition.consumer;
     const bool foreign = std::ranges::any_of(
         consumer.written_for, [&](Incarnation other) { return other != incarnation; });

@@ -6,6 +6,7 @@
 #include "internal/storage/datadir/identity_file.h"
 #include "internal/storage/delivery/consumer_state.h"
 #include "internal/storage/delivery/offset_set.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"
@@ -124,6 +125,23 @@ Result<void> read_delivery_counts(FileSystem& fs, const std::string& directory,
   return ok();
 }
 
+Result<void> read_lease_facts(FileSystem& fs, const std::string& directory,
+                              PartitionFacts& partition) {
+  NARAD_TRY(const auto file, read_if_present(fs, join_path(directory, delivery::kLeasesFileName),
+                                             delivery::kConsumerFileBytesMax));
+  if (!file) return ok();
+  const delivery::DecodedLeases leases = delivery::decode_leases(*file, 0);
+  partition.newer |= leases.readability == Readability::unknown_version;
+  partition.consumer.leases_problem = leases.problem;
+  if (leases.version.sequence == 0) return ok();
+  partition.consumer.leases_written_for = Incarnation(leases.identity);
+  if (!leases.problem.empty()) {
+    partition.consumer.readable_leases =
+        delivery::encode_leases(leases.identity, leases.version, leases.state);
+  }
+  return ok();
+}
+
 Result<PartitionFacts> read_partition(FileSystem& fs, const std::string& directory,
                                       PartitionId id) {
   PartitionFacts partition;
@@ -147,6 +165,7 @@ Result<PartitionFacts> read_partition(FileSystem& fs, const std::string& directo
   partition.newer |= partition.hwm.health == Health::newer;
   NARAD_TRY(read_consumer_state(fs, directory, partition));
   NARAD_TRY(read_delivery_counts(fs, directory, partition));
+  NARAD_TRY(read_lease_facts(fs, directory, partition));
   return partition;
 }
 

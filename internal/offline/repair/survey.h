@@ -47,6 +47,10 @@ struct ConsumerFacts {
   // Of consumer.deliveries, which is independent of the other files.
   std::string counts_problem;
   std::optional<Incarnation> counts_written_for;
+  // Of consumer.leases, likewise.
+  std::string leases_problem;
+  std::optional<Incarnation> leases_written_for;
+  std::optional<Bytes> readable_leases;  // a file with the entries before the damage
 };
 
 struct PartitionFacts {

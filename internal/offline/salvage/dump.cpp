@@ -11,6 +11,7 @@
 #include "internal/offline/salvage/selection.h"
 #include "internal/storage/datadir/quarantine_note.h"
 #include "internal/storage/delivery/consumer_state.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/text.h"
@@ -110,7 +111,8 @@ class Dumper {
     if (name == seglog::kHwmName || fanout::is_cursor_file_name(name)) limit = two_slot::kFileBytes;
     if (name == kMoveMarkerFileName) limit = kMarkerFileBytesMax;
     if (name == transfer::kStagingRecordName) limit = transfer::kStagingRecordBytesMax;
-    if (name == delivery::kSnapshotFileName || name == delivery::kJournalFileName) {
+    if (name == delivery::kSnapshotFileName || name == delivery::kJournalFileName ||
+        name == delivery::kLeasesFileName) {
       limit = delivery::kConsumerFileBytesMax;
     }
     if (name == delivery::kHistoryFileName) limit = delivery::kHistoryFileBytesMax;
@@ -141,6 +143,8 @@ class Dumper {
       }
     } else if (name == delivery::kHistoryFileName) {
       delivery_counts(join_path(copy.directory, name), delivery::decode_history(bytes));
+    } else if (name == delivery::kLeasesFileName) {
+      leases(join_path(copy.directory, name), delivery::decode_leases(bytes, 0));
     } else {
       cursor(copy, name, bytes);
     }
@@ -170,6 +174,23 @@ class Dumper {
       emit(line("rejection")
                .number("offset", rejection.offset.value())
                .text("reason", rejection.reason));
+    }
+  }
+
+  void leases(const std::string& path, const delivery::DecodedLeases& decoded) {
+    if (!decoded.problem.empty())
+      unreadable(Error(Errc::data_loss, cat(path, " ", decoded.problem)));
+    if (decoded.version.sequence == 0) return;
+    emit(line("consumer_leases")
+             .number("owner_epoch", decoded.version.epoch)
+             .number("entry", decoded.version.sequence)
+             .number("frontier", decoded.state.positions.frontier.value())
+             .raw("acked_ahead", runs_json(decoded.state.positions.acked_ahead)));
+    for (const delivery::StoredLease& lease : decoded.state.leases) {
+      emit(line("lease")
+               .number("offset", lease.offset.value())
+               .number("deliveries", lease.deliveries)
+               .number("length_ms", lease.length_ms));
     }
   }
 

@@ -11,6 +11,7 @@
 #include "internal/offline/salvage/outbox.h"
 #include "internal/offline/salvage/store_for_test.h"
 #include "internal/storage/delivery/consumer_files.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "pkg/json/text.h"
 #include "pkg/reasons/reasons.h"
 #include "pkg/sqlite/generation_store.h"
@@ -330,6 +331,17 @@ TEST(Dump, Rejection_IsShownWithItsEscapedReason) {
       to_text(delivery::encode_history(kIncarnation.value(), UnixMillis(5), history)));
   const std::string text = dump_text(fs, kCopy, {.frames = false, .records = false});
   EXPECT_NE(text.find(R"(rejection offset=12 reason="no \u001b[2J")"), text.npos) << text;
+}
+
+TEST(Dump, StoredLeases_AreShown) {
+  sim::SimFs fs;
+  fill_copy(fs);
+  const delivery::LeaseState state{{Offset(11), {}}, {}, {{Offset(12), 1, 2, 3, 4000}}};
+  put(fs, join_path(kCopy, delivery::kLeasesFileName),
+      to_text(delivery::encode_leases(kIncarnation.value(), {5, 6}, state)));
+  const std::string text = dump_text(fs, kCopy, {.frames = false, .records = false});
+  EXPECT_NE(text.find("consumer_leases owner_epoch=5 entry=6 frontier=11"), text.npos) << text;
+  EXPECT_NE(text.find("lease offset=12 deliveries=3 length_ms=4000"), text.npos) << text;
 }
 
 TEST(Dump, RaftEntries_HaveNoPasswordHashAndChangeNoFile) {

@@ -5,6 +5,7 @@
 
 #include "internal/messages/backlog/backlog_tracker.h"
 #include "internal/operations/monitor/gauge_values.h"
+#include "internal/storage/deduplication/deduplicator.h"
 #include "pkg/base/text.h"
 
 namespace narad::monitor {
@@ -36,6 +37,7 @@ constexpr GaugeSeries kGauges[] = {
 struct Counted {
   seglog::LogStats log;
   delivery::DeliveryStats consumers;
+  std::uint64_t duplicates = 0;
 };
 enum class By : std::uint8_t { partition, topic };
 struct CounterSeries {
@@ -68,6 +70,8 @@ constexpr CounterSeries kCounters[] = {
                   [](const Counted& c) { return c.consumers.settled_total(); }},
     CounterSeries{"narad_nack_total", By::topic,
                   [](const Counted& c) { return c.consumers.nacked_total; }},
+    CounterSeries{"narad_messages_deduplicated_total", By::topic,
+                  [](const Counted& c) { return c.duplicates; }},
 };
 
 }  // namespace
@@ -251,11 +255,17 @@ void NodeMetrics::publish_totals(const storage::Partitions& partitions) {
   registry_.gauge("narad_partitions_total").set(d(open.size()));
   registry_.gauge("narad_open_partition_logs").set(d(open.size()));
   registry_.gauge("narad_partitions_latched").set(d(latched));
+  for (const auto& [use, memory] :
+       {std::pair("ids", partitions.id_memory()), std::pair("keys", partitions.key_memory())}) {
+    registry_.gauge("narad_ordering_memory_bytes", {use}).set(d(memory.used));
+    registry_.gauge("narad_ordering_memory_limit_bytes", {use}).set(d(memory.limit));
+  }
 }
 
 void NodeMetrics::add_totals(const storage::OpenPartition& partition) {
   static_assert(std::size(kCounters) == Totals().size());
-  const Counted counted{partition.log->stats().log, partition.delivery->stats()};
+  const Counted counted{partition.log->stats().log, partition.delivery->stats(),
+                        partition.deduplicator ? partition.deduplicator->duplicates() : 0};
   Totals& totals = totals_[partition.opening];
   for (std::size_t i = 0; i < totals.size(); ++i) {
     const std::uint64_t now = kCounters[i].value(counted);

@@ -58,7 +58,7 @@ class NodeMetrics {
     std::uint64_t stored_for_ms = 0;  // the maximum
   };
   using Gauges = std::array<double, 7>;          // a partition's values, one per family
-  using Totals = std::array<std::uint64_t, 12>;  // likewise, since it was opened
+  using Totals = std::array<std::uint64_t, 13>;  // likewise, since it was opened
 
   // Each also notes that the partition or the topic has series.
   metrics::LabelValues labels_of(const TopicPartition& id);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/model/attributes.h"
 #include "internal/core/model/data_missing.h"
 #include "internal/offline/salvage/copy_reader.h"
 #include "internal/operations/quarantine/copy_files.h"
@@ -243,10 +244,10 @@ std::vector<CommitRecord> PartScan::classify(Batch& batch,
     } else {
       count_stranded(report, offset, record.key.size() + record.payload.size());
       const TopicPartition& home = order_.to.partition;
-      if (record.id.empty() && order_.stores_ids) {
-        record.id =
-            derived_id(order_.to.incarnation, home.partition, Offset(record.number), record.time);
-      }
+      const MessageId place =
+          derived_id(order_.to.incarnation, home.partition, Offset(record.number), record.time);
+      if (record.id.empty() && order_.stores_ids) record.id = place;
+      if (order_.deduplicated) record.attributes = attributes_of_copy(record.attributes, place);
       stranded.push_back(
           {offset ? Sequence(record.number + 1) : kNoSequence,
            std::make_shared<const Message>(Message{

@@ -322,6 +322,7 @@ Task<Result<void>> Service::Impl::advance(Job& job, SalvageRecord& progress) {
     if (part.done) continue;
     ScanOrder order{job.copy.path_of(job.copy.parts[i]), job.destination(job.copy.parts[i])};
     order.stores_ids = metastore.view()->feature_level >= kQueueFeatureLevel;
+    order.deduplicated = job.topic && job.topic->topic.ordering.deduplicates();
     order.owner_optional = job.request.action == CopyAction::remove;
     order.remote = remote_of(order.to.partition);
     if (job.sends()) order.target = target;

@@ -217,6 +217,7 @@ class TopicInStore {
         t.redelivery_backoff_ms, {}, {}, t.redelivery_backoff_percent, t.redelivery_backoff_max_ms};
     c.annotations = t.annotations;
     c.paused = t.paused;
+    c.ordering = t.ordering;
     metastore::Command command = metastore::AdoptTopic{std::move(c), manifest_.logs};
     NARAD_CO_TRY(metastore::require_done(co_await context_.metastore.propose(std::move(command))));
     co_return ok();

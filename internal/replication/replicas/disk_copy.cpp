@@ -4,6 +4,7 @@
 #include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/divergence.h"
 #include "internal/replication/replicas/replica_files.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -95,13 +96,16 @@ Task<Result<void>> DiskCopy::append(seglog::LogViewPtr source, seglog::Chunk chu
   co_return begun;
 }
 
-Task<Result<void>> DiskCopy::close(Offset committed, std::string consumers) {
+Task<Result<void>> DiskCopy::close(Offset committed, std::string consumers, Bytes leases) {
   return run([files = files_, committed, consumers = std::move(consumers),
-              incarnation = incarnation_,
+              leases = std::move(leases), incarnation = incarnation_,
               now = context_.env.clock.wall_millis()](FileSystem& fs) -> Result<std::string> {
     const std::unique_ptr<seglog::SegmentedLog> log = std::move(files->log);
     log->set_committed(committed);
     NARAD_TRY(log->close());
+    if (!leases.empty()) {
+      NARAD_TRY(replace_file(fs, join_path(log->directory(), delivery::kLeasesFileName), leases));
+    }
     if (consumers.empty()) return std::string();
     NARAD_TRY(store_consumer_copy(fs, log->directory(), incarnation, consumers, now));
     return std::string();

@@ -27,7 +27,8 @@ class DiskCopy {
   // `chunk` continues at end(source).
   Task<Result<void>> append(seglog::LogViewPtr source, seglog::Chunk chunk);
   // Stores the high watermark and the consumer state (consumer_copy.h), and closes the copy.
-  Task<Result<void>> close(Offset committed, std::string consumers);
+  // `leases` is the journal of an ordered partition, or empty.
+  Task<Result<void>> close(Offset committed, std::string consumers, Bytes leases);
 
  private:
   // Shared with the blocking jobs, which outlive a cancelled call.

@@ -21,7 +21,12 @@ std::shared_ptr<FollowerRole> role_of(const storage::Pin& followed) {
 }  // namespace
 
 FollowerRole::FollowerRole(Env& env, const storage::OpenPartition& opened)
-    : env_(env), incarnation_(opened.incarnation), log_(opened.log), storing_(env), tasks_(env) {}
+    : env_(env),
+      incarnation_(opened.incarnation),
+      log_(opened.log),
+      storing_(env),
+      storing_leases_(env),
+      tasks_(env) {}
 
 void FollowerRole::keep(std::string consumers) {
   consumers_ = std::move(consumers);
@@ -63,6 +68,7 @@ Task<Result<std::string>> FollowerRole::offer() {
   const auto turn = co_await storing_.lock();
   if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
   writer_.reset();
+  leases_.reset();  // the job may rewrite the file
   auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_,
               end = log_->view()->hwm, now = env_.clock.wall_millis()] {
     return offer_consumers(fs, directory, incarnation, end, now);
@@ -74,10 +80,39 @@ Task<Result<void>> FollowerRole::forget_from(Offset from) {
   const auto turn = co_await storing_.lock();
   if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
   writer_.reset();
+  leases_.reset();
   auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_, from] {
     return forget_consumers_from(fs, directory, incarnation, from);
   };
   co_return co_await blocking(env_, "follower consumer state", std::move(job));
+}
+
+Task<Result<HeldLeases>> FollowerRole::take_leases(AppendCall& call, bool log_is_level) {
+  const auto turn = co_await storing_leases_.lock();
+  if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
+  if (!leases_)
+    leases_ =
+        std::make_shared<delivery::LeaseFile>(env_.fs, log_->directory(), incarnation_.value());
+  const auto file = leases_;
+  delivery::LeaseUpdate update =
+      std::exchange(call.leases, std::nullopt).value_or(delivery::LeaseUpdate());
+  HeldLeases held;
+  if (call.asks_leases) {
+    auto job = [&fs = env_.fs, directory = log_->directory(), identity = incarnation_.value(),
+                known = update.version]() -> Result<std::string> {
+      NARAD_TRY(const auto own, delivery::read_leases(fs, directory, identity));
+      if (own.version <= known) return std::string();
+      return to_text(delivery::encode_leases(identity, own.version, own.state));
+    };
+    NARAD_CO_TRY(held.offer, co_await blocking(env_, "follower leases", std::move(job)));
+    co_return held;  // the caller's journal has not begun, so no entry counts
+  }
+  if (log_is_level && !update.bytes.empty()) {
+    auto job = [file, update = std::move(update)] { return file->follow(update); };
+    NARAD_CO_TRY(co_await blocking(env_, "follower leases", std::move(job)));
+  }
+  if (file->written().epoch == call.to.epoch.value()) held.sequence = file->written().sequence;
+  co_return held;
 }
 
 Task<void> FollowerRole::stop() {
@@ -86,6 +121,8 @@ Task<void> FollowerRole::stop() {
   (void)co_await store();
   co_await tasks_.stop();
   writer_.reset();
+  (void)co_await storing_leases_
+      .lock();  // an entry that is confirmed must be there for the next owner
   // An append that was admitted in the last epoch ends before this node acts as the owner.
   (void)co_await log_->quiesced_view();
 }
@@ -300,7 +337,7 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
   state.matched = true;
   if (state.last_epoch == call.to.epoch && state.end.offset >= call.committed)
     context_.note_complete(call.to.id, state);
-  NARAD_CO_TRY(co_await take_consumers(call, pin, state));
+  NARAD_CO_TRY(co_await take_consumers(caller, call, pin, state));
   if (state.consumers) state.consumers->own = std::move(offered);
   if (const auto& sealed = *log->view()->sealed;
       !sealed.empty() && sealed.front().end <= call.oldest) {
@@ -312,14 +349,19 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
   co_return state;
 }
 
-Task<Result<void>> Followers::take_consumers(AppendCall& call, const storage::Pin& pin,
-                                             ReplicaState& state) {
+Task<Result<void>> Followers::take_consumers(const std::string& caller, AppendCall& call,
+                                             const storage::Pin& pin, ReplicaState& state) {
   const auto role = role_of(pin);
   if (!role) co_return Error(Errc::unavailable, "the partition is closing");
   // The consumer state refers to records up to the caller's high watermark.
   if (!call.consumers.empty() && state.end.offset >= call.committed) {
     role->keep(std::move(call.consumers));
     state.took_consumers = true;
+  }
+  if (call.leases) {
+    NARAD_CO_TRY(check(caller, call.to));
+    NARAD_CO_TRY(state.leases,
+                 co_await role->take_leases(call, state.end.offset >= call.committed));
   }
   if (call.stores_consumers) {
     // A new owner discards the acks above its stored high watermark.

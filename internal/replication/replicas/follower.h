@@ -26,6 +26,8 @@ class FollowerRole final : public storage::ReplicaRole {
   Task<Result<std::string>> offer();
   // Calls forget_consumers_from().
   Task<Result<void>> forget_from(Offset from);
+  // Handles the journal of leases in a call. It stores the bytes only if `log_is_level`.
+  Task<Result<HeldLeases>> take_leases(AppendCall& call, bool log_is_level);
   HeldConsumers held() const { return {digest_, consumers_.empty() && !storing_.locked()}; }
   Task<Result<void>> wait_until_shared() override { co_return ok(); }
   bool busy() const override { return false; }
@@ -47,6 +49,8 @@ class FollowerRole final : public storage::ReplicaRole {
   bool scheduled_ = false;
   bool stopped_ = false;
   Mutex storing_;
+  std::shared_ptr<delivery::LeaseFile> leases_;  // shared with its job; null until it is needed
+  Mutex storing_leases_;
   TaskGroup tasks_;
 };
 
@@ -76,8 +80,9 @@ class Followers {
                                                   const AppendCall& call);
   Task<Result<void>> cut(const std::string& caller, const ReplicaRef& ref, seglog::Position at);
   Task<Result<void>> replace(const std::string& caller, const AppendCall& call, OldFiles old);
-  // Handles the consumer state of a call whose records have been appended.
-  Task<Result<void>> take_consumers(AppendCall& call, const storage::Pin& pin, ReplicaState& state);
+  // Handles the consumer state and the leases of a call whose records have been appended.
+  Task<Result<void>> take_consumers(const std::string& caller, AppendCall& call,
+                                    const storage::Pin& pin, ReplicaState& state);
   Task<Result<ReplicaState>> apply(const std::string& caller, AppendCall& call, storage::Pin pin);
 
   Context& context_;

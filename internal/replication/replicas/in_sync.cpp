@@ -18,26 +18,39 @@ const FollowerProgress* InSync::find(const PartitionReplica& replica) const {
   return found == followers_.end() ? nullptr : &*found;
 }
 
-std::optional<Offset> InSync::high_watermark(const Assignment& row, Offset own_end) const {
-  std::optional<Offset> lowest = own_end;
+template <class Visit>
+void InSync::for_each_awaited(const Assignment& row, Visit visit) const {
   const auto wait_for = [&](const PartitionReplica& member) {
-    if (member.node == row.owner_node && member.disk == row.owner_disk) return;
-    const FollowerProgress* follower = find(member);
-    if (follower == nullptr || !follower->has_marker || !follower->confirmed) lowest.reset();
-    if (lowest) lowest = std::min(*lowest, *follower->confirmed);
+    if (member.node != row.owner_node || member.disk != row.owner_disk) visit(find(member));
   };
   std::ranges::for_each(row.in_sync, wait_for);
   if (admission_pending(row)) std::ranges::for_each(proposed_, wait_for);
   for (const FollowerProgress& follower : followers_) {
     if (follower.joining && !follower.failing) wait_for(follower.replica);
   }
+}
+
+std::optional<Offset> InSync::high_watermark(const Assignment& row, Offset own_end) const {
+  std::optional<Offset> lowest = own_end;
+  for_each_awaited(row, [&](const FollowerProgress* follower) {
+    if (follower == nullptr || !follower->has_marker || !follower->confirmed) lowest.reset();
+    if (lowest) lowest = std::min(*lowest, *follower->confirmed);
+  });
   return lowest;
+}
+
+std::uint64_t InSync::committed_leases(const Assignment& row, std::uint64_t own_last) const {
+  for_each_awaited(row, [&](const FollowerProgress* follower) {
+    own_last = std::min(own_last, follower != nullptr ? follower->leases : 0);
+  });
+  return own_last;
 }
 
 std::vector<PartitionReplica> InSync::wanted(const Assignment& row, Offset committed) const {
   std::vector<PartitionReplica> members = row.in_sync;
   for (const FollowerProgress& follower : followers_) {
-    const bool level = follower.has_marker && follower.confirmed >= committed;
+    const bool level = follower.has_marker && follower.confirmed >= committed &&
+                       follower.leases >= leases_required_;
     if (level && !follower.failing && !row.is_in_sync(follower.replica)) {
       members.push_back(follower.replica);
     }

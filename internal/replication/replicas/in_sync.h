@@ -21,6 +21,7 @@ struct FollowerProgress {
   // It is outside the in-sync set, and has caught up. Commits wait for it, so that it stays level
   // with the high watermark until it is admitted.
   bool joining = false;
+  std::uint64_t leases = 0;  // of an ordered partition: the last entry of the journal that it has
 };
 
 class InSync {
@@ -36,6 +37,11 @@ class InSync {
   // records. Returns nullopt until the epoch's marker is committed.
   std::optional<Offset> high_watermark(const Assignment& row, Offset own_end) const;
 
+  // The same for the journal of an ordered partition's leases. Returns the last committed entry.
+  std::uint64_t committed_leases(const Assignment& row, std::uint64_t own_last) const;
+  // From now on, a follower is admitted only with the entries up to this one.
+  void require_leases(std::uint64_t sequence) { leases_required_ = sequence; }
+
   // Returns the in-sync set to propose, if any. It equals the current one if the entry is to raise
   // only the version, which withdraws an admission.
   std::optional<std::vector<PartitionReplica>> proposal(const Assignment& row,
@@ -50,10 +56,14 @@ class InSync {
 
  private:
   const FollowerProgress* find(const PartitionReplica& replica) const;
+  // Calls `visit` for each follower that commits wait for, with null if its disk is lost.
+  template <class Visit>
+  void for_each_awaited(const Assignment& row, Visit visit) const;
   std::vector<PartitionReplica> wanted(const Assignment& row, Offset committed) const;
 
   std::uint32_t min_in_sync_;
   std::vector<FollowerProgress> followers_;
+  std::uint64_t leases_required_ = 0;
   RaftIndex proposed_at_{0};  // the version that `proposed_` was proposed for
   std::vector<PartitionReplica> proposed_;
 };

@@ -10,6 +10,8 @@ constexpr std::uint8_t kBodyVersion = 1;
 constexpr int kAsksConsumers = 1;
 constexpr int kStoresConsumers = 2;
 constexpr int kHasChunkAge = 4;
+constexpr int kHasLeases = 8;
+constexpr int kAsksLeases = 16;
 
 void write_text(ByteWriter& out, std::string_view text) {
   out.varint(text.size());
@@ -79,6 +81,9 @@ std::string encode(const ReplicaState& state) {
   out.u64(state.consumers->digest);
   out.u8(state.consumers->stored ? 1 : 0);
   write_text(out, state.consumers->own);
+  if (!state.leases) return to_text(bytes);
+  out.varint(state.leases->sequence);
+  write_text(out, state.leases->offer);
   return to_text(bytes);
 }
 
@@ -90,6 +95,7 @@ Result<ReplicaState> decode_state(std::string_view body) {
                      in.u8() != 0};
   if (in.ok() && in.remaining() > 0)
     state.consumers = HeldConsumers{in.u64(), in.u8() != 0, read_text(in)};
+  if (in.ok() && in.remaining() > 0) state.leases = HeldLeases{in.varint(), read_text(in)};
   return if_well_formed(in, std::move(state));
 }
 
@@ -106,10 +112,18 @@ std::string encode(const AppendCall& call) {
   // Releases up to 0.12.0 ignore these flags, which come last.
   const int flags = (call.asks_consumers ? kAsksConsumers : 0) |
                     (call.stores_consumers ? kStoresConsumers : 0) |
-                    (call.chunk_age_ms != 0 ? kHasChunkAge : 0);
+                    (call.chunk_age_ms != 0 ? kHasChunkAge : 0) | (call.leases ? kHasLeases : 0) |
+                    (call.asks_leases ? kAsksLeases : 0);
   Bytes last;
   if (flags != 0) ByteWriter(last).u8(static_cast<std::uint8_t>(flags));
   if (call.chunk_age_ms != 0) ByteWriter(last).varint(call.chunk_age_ms);
+  if (call.leases) {
+    ByteWriter leases(last);
+    for (const std::uint64_t number :
+         {call.leases->version.epoch, call.leases->version.sequence, call.leases->after})
+      leases.varint(number);
+    write_text(leases, call.leases->bytes);
+  }
   const std::string trailer = to_text(last);
   if (!call.chunk) return to_text(bytes) + trailer;
   write_position(out, call.chunk->from);
@@ -143,6 +157,9 @@ Result<AppendCall> decode_append(std::string_view body) {
   call.asks_consumers = (flags & kAsksConsumers) != 0;
   call.stores_consumers = (flags & kStoresConsumers) != 0;
   if ((flags & kHasChunkAge) != 0) call.chunk_age_ms = in.varint();
+  call.asks_leases = (flags & kAsksLeases) != 0;
+  if ((flags & kHasLeases) != 0)
+    call.leases = delivery::LeaseUpdate{{in.varint(), in.varint()}, in.varint(), read_text(in)};
   const bool own_epoch_last = call.markers.empty() || call.markers.back().epoch == call.to.epoch;
   if (call.to.epoch == RaftIndex(0) || call.log == LogId(0) || !own_epoch_last) in.fail();
   return if_well_formed(in, std::move(call));

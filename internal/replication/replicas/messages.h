@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "internal/core/model/names.h"
+#include "internal/storage/delivery/ordered/lease_file.h"
 #include "pkg/base/result.h"
 #include "pkg/seglog/chunk.h"
 #include "pkg/seglog/view.h"
@@ -29,6 +30,13 @@ struct HeldConsumers {
   friend bool operator==(const HeldConsumers&, const HeldConsumers&) = default;
 };
 
+// What a follower of an ordered partition says about its journal of leases.
+struct HeldLeases {
+  std::uint64_t sequence = 0;  // of the last entry that it has synced in the caller's epoch, or 0
+  std::string offer = {};      // its file, if the call asked for that and it is the later one
+  friend bool operator==(const HeldLeases&, const HeldLeases&) = default;
+};
+
 // What a replica holds. It is the response to both calls.
 struct ReplicaState {
   LogId log{0};             // 0 if the replica has no usable log
@@ -41,6 +49,7 @@ struct ReplicaState {
   bool matched = false;
   bool took_consumers = false;
   std::optional<HeldConsumers> consumers = {};
+  std::optional<HeldLeases> leases = {};  // only together with `consumers`
   friend bool operator==(const ReplicaState&, const ReplicaState&) = default;
 };
 
@@ -59,6 +68,9 @@ struct AppendCall {
   bool asks_consumers = false;     // the follower is to return its own
   bool stores_consumers = false;   // the follower is to make its copy durable before it responds
   std::uint64_t chunk_age_ms = 0;  // travels in place of Chunk::modified, so clocks may differ
+  // In every call of an ordered partition. It has no bytes unless the follower lacks some.
+  std::optional<delivery::LeaseUpdate> leases = {};
+  bool asks_leases = false;  // the follower is to return a journal that is later than `leases`
 };
 
 std::string encode(const ReplicaRef& ref);

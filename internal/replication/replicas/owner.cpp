@@ -23,6 +23,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       ownership_(opened->by_move),
       log_(opened->log),
       delivery_(opened->delivery),
+      leases_(delivery_->journal()),
       reopen_(std::move(reopen)),
       core_(context.options.silence, context.env.clock.mono()),
       capture_(context.env, opened),
@@ -36,6 +37,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       tasks_(context.env) {
   if (lacks_acks_) delivery_->rewrite();
   log_->observe_writes(this);
+  if (leases_ != nullptr) leases_->observe(this);
   tasks_.spawn("replica owner", run());
   tasks_.spawn("replica owner: watch", watch());
   tasks_.spawn("replica owner: consumer state", capture_consumers());
@@ -45,12 +47,13 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
 
 Task<void> Owner::stop() {
   if (std::exchange(stopped_, true)) co_return;
-  log_->refuse_commits(
+  refuse_commits(
       Error(refusal_code(), cat("partition ", to_string(id_), " is closing on this node")));
   progress_.notify_all();
   co_await tasks_.stop();
   if (senders_) co_await senders_->stop();
   log_->observe_writes(nullptr);
+  if (leases_ != nullptr) leases_->observe(nullptr);
   if (has_led_) context_.note_complete(id_, own_state());
   if (const Row row = current(); row && core_.may_resume(*row) && !log_->writing_since()) {
     context_.pause_writing(id_, own_state());
@@ -62,6 +65,13 @@ Row Owner::current() const {
   Row row = context_.row(id_, incarnation_);
   const bool ours = row && row->owner_node == context_.node_id && row->owned_by_move == ownership_;
   return ours ? row : Row{};
+}
+
+OwnLog Owner::own_log() const {
+  OwnLog own{log_->view()->end(), log_->hwm(), log_->accepts_commits()};
+  if (leases_ != nullptr)
+    own.leases = leases_->written_in(core_.epoch().value_or(RaftIndex(0)).value());
+  return own;
 }
 
 bool Owner::busy() const { return changing_disks_ || core_.busy(own_log()); }
@@ -193,6 +203,7 @@ Task<void> Owner::lead() {
   core_.begin_epoch(*row, row.min_in_sync);
   senders_ = std::make_unique<TaskGroup>(context_.env);
   for (std::size_t i = 0; i < core_.followers(); ++i) senders_->spawn("replica sender", send_to(i));
+  if (leases_ != nullptr) senders_->spawn("replica owner: leases", begin_leases());
   update();
   for (; row && core_.leads(*row); row = current()) {
     if (core_.on_row(*row)) {
@@ -208,7 +219,7 @@ Task<void> Owner::lead() {
     }
   }
   row = {};
-  if (core_.refusal().empty()) log_->hold_commits();
+  hold_commits();
   co_await senders_->stop();
   senders_.reset();
   core_.end_epoch(context_.env.clock.mono());
@@ -269,9 +280,20 @@ void Owner::refuse(std::string why) {
                    {"partition", to_string(id_)}, {"why", why});
   }
   core_.refuse(std::move(why));
-  log_->refuse_commits(Error(
-      refusal_code(), cat("partition ", to_string(id_), " takes no commits: ", core_.refusal())));
+  refuse_commits(Error(refusal_code(),
+                       cat("partition ", to_string(id_), " takes no commits: ", core_.refusal())));
   progress_.notify_all();
+}
+
+void Owner::hold_commits() {
+  if (!core_.refusal().empty()) return;
+  log_->hold_commits();
+  if (leases_ != nullptr) leases_->hold();
+}
+
+void Owner::refuse_commits(const Error& why) {
+  log_->refuse_commits(why);
+  if (leases_ != nullptr) leases_->refuse(why);
 }
 
 void Owner::update() {
@@ -286,6 +308,7 @@ void Owner::update() {
     news_.notify_all();
   }
   while (!recent_.empty() && recent_.front().end <= log_->hwm()) recent_.pop_front();
+  if (leases_ != nullptr) leases_->confirm(todo.leases);
   if (todo.began_waiting) activity_.notify_all();
   if (todo.proposes) decide_.notify_all();
   if (!todo.refusal.empty()) refuse(std::move(todo.refusal));
@@ -296,6 +319,7 @@ void Owner::update() {
     }
     core_.on_accepting();
     log_->accept_commits();
+    if (leases_ != nullptr) leases_->accept();
   }
   progress_.notify_all();
 }
@@ -318,7 +342,8 @@ Task<void> Owner::watch() {
 bool Owner::check_delays(Nanos awake_since) {
   const Nanos now = context_.env.clock.mono();
   if (core_.fail_overdue_calls(now, awake_since)) update();
-  const std::optional<Nanos> writing_since = log_->writing_since();
+  std::optional<Nanos> writing_since = log_->writing_since();
+  if (!writing_since && leases_ != nullptr) writing_since = leases_->writing_since();
   const bool hangs = writing_since &&
                      now - std::max(*writing_since, awake_since) > context_.options.silence * 3 / 2;
   if (hangs && !std::exchange(resigning_, true))

@@ -5,7 +5,8 @@
 // nothing but the markers. Runs on the node's loop. See docs/internals/replication.md.
 //
 // owner.cpp has the epochs and the proposals, owner_sending.cpp the calls to the followers,
-// owner_consumers.cpp the consumer state, owner_hand_over.cpp the planned change of owner, and
+// owner_consumers.cpp the consumer state, owner_leases.cpp the leases of an ordered partition,
+// owner_hand_over.cpp the planned change of owner, and
 // owner_move.cpp its part in a move.
 #include <deque>
 #include <memory>
@@ -19,12 +20,15 @@
 #include "internal/replication/replicas/disk_copy.h"
 #include "internal/replication/replicas/move_progress.h"
 #include "internal/replication/replicas/owner_core.h"
+#include "internal/storage/delivery/ordered/lease_journal.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::replication {
 
-class Owner final : public storage::ReplicaRole, private WriteObserver {
+class Owner final : public storage::ReplicaRole,
+                    private WriteObserver,
+                    private delivery::LeaseObserver {
  public:
   // `reopen` has the partition closed, which ends this object. It must not wait for that.
   Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& opened,
@@ -61,10 +65,13 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   void written(seglog::Chunk frames) override;
   void wrote_nothing() override { progress_.notify_all(); }
   void write_failed(const Error& why) override;
+  void leases_writing() override { activity_.notify_all(); }
+  void leases_written() override;
+  void leases_failed(const Error& why) override { write_failed(why); }
 
   // Returns an empty row once this ownership has ended.
   Row current() const;
-  OwnLog own_log() const { return {log_->view()->end(), log_->hwm(), log_->accepts_commits()}; }
+  OwnLog own_log() const;
   ReplicaState own_state() const { return state_of(*log_->view(), log_->known_committed()); }
 
   Task<void> run();
@@ -77,6 +84,9 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   // Applies what has become known: commits records, and lets new ones in or not.
   void update();
   void refuse(std::string why);
+  // These apply to the log, and to the journal of leases.
+  void hold_commits();
+  void refuse_commits(const Error& why);
   // Returns the code with which commits are refused. `not_owner` makes their senders look again.
   Errc refusal_code() const { return current() ? Errc::unavailable : Errc::not_owner; }
   // Notices calls, writes and commits that take too long.
@@ -122,12 +132,18 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   Task<void> merge_offers();
   Task<void> merge(ConsumerCopy offer);
 
+  // Lets the journal write in this epoch, once the followers have offered theirs.
+  Task<void> begin_leases();
+  void add_leases(std::size_t follower, AppendCall& call);
+  void take_lease_offer(std::size_t follower, std::string offer);
+
   Context& context_;
   const TopicPartition id_;
   const Incarnation incarnation_;
   const RaftIndex ownership_;  // Assignment::owned_by_move
   const std::shared_ptr<Partition> log_;
   const std::shared_ptr<delivery::Delivery> delivery_;
+  delivery::LeaseJournal* const leases_;  // null unless the topic is ordered
   const std::function<void()> reopen_;
 
   OwnerCore core_;
@@ -144,6 +160,9 @@ class Owner final : public storage::ReplicaRole, private WriteObserver {
   std::deque<ConsumerCopy> offers_;  // that wait to be merged
   bool lacks_acks_;                  // its own consumer state was damaged
   bool doubts_consumers_;
+  // The latest journal of leases that a follower has offered, until begin_leases() has ended.
+  std::string lease_offer_;
+  delivery::LeaseVersion lease_offer_version_;
 
   Event decide_;       // wakes run()
   Event news_;         // wakes the senders

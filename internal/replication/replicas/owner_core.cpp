@@ -66,12 +66,18 @@ OwnerCore::Update OwnerCore::update(const Assignment& row, std::uint32_t min_in_
   in_sync.set_min_in_sync(min_in_sync);
 
   const std::optional<Offset> confirmed = in_sync.high_watermark(row, log.end.offset);
-  if (confirmed > log.committed) todo.commit = confirmed;
+  if (confirmed > log.committed && !current().fenced) todo.commit = confirmed;
   const bool all_confirmed = confirmed == log.end.offset;
   if (todo.commit || all_confirmed) waiting_since_.reset();
   if (!all_confirmed && !waiting_since_) {
     waiting_since_ = now;
     todo.began_waiting = true;
+  }
+
+  if (log.leases) {
+    if (!current().fenced) todo.leases = in_sync.committed_leases(row, *log.leases);
+    current().leases = std::max(current().leases, todo.leases);
+    in_sync.require_leases(current().leases);
   }
 
   const Offset committed = todo.commit.value_or(log.committed);
@@ -118,7 +124,7 @@ std::optional<std::vector<PartitionReplica>> OwnerCore::next_proposal(const Assi
 OwnerCore::News OwnerCore::news_for(std::size_t i, const OwnLog& log) const {
   const Link& link = current().links[i];
   if (link.call_due || link.end != log.end || !link.has_offered || lacks_consumers(link) ||
-      owes_storage(link))
+      owes_storage(link) || follower(i).leases < log.leases)
     return News::urgent;
   if (link.committed == log.committed)
     return link.stored < link.consumers ? News::storage : News::none;
@@ -158,6 +164,12 @@ void OwnerCore::describe_log(AppendCall& call, const seglog::LogView& view,
   call.end = log.end.offset;
 }
 
+bool OwnerCore::sends_leases(std::size_t i, const std::optional<seglog::Chunk>& chunk,
+                             const OwnLog& log) const {
+  const Offset reaches = chunk ? chunk->end : end_of(i).value_or(seglog::Position{}).offset;
+  return follower(i).leases < log.leases && reaches >= log.committed;
+}
+
 void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::LogView& view,
                               const OwnLog& log, std::size_t content_bytes_max, Nanos now) {
   Link& link = current().links[i];
@@ -167,8 +179,9 @@ void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::Log
   // A copy of the consumer state must not be ahead of the follower's log.
   const Offset reaches =
       call.chunk ? call.chunk->end : link.end.value_or(seglog::Position{}).offset;
-  const bool fits =
-      consumers_.size() + (call.chunk ? call.chunk->bytes.size() : 0) <= content_bytes_max;
+  const std::size_t lease_bytes = call.leases ? call.leases->bytes.size() : 0;
+  const bool fits = consumers_.size() + lease_bytes + (call.chunk ? call.chunk->bytes.size() : 0) <=
+                    content_bytes_max;
   if (lacks_consumers(link) && reaches >= call.committed && fits) call.consumers = consumers_;
   call.asks_consumers = !link.has_offered;
   call.stores_consumers =
@@ -179,7 +192,8 @@ void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::Log
                consumers_digest_,
                consumers_version_,
                call.committed,
-               view.end()};
+               view.end(),
+               lease_bytes > 0 && call.leases->after == 0};
   if (!call.throttled) link.called_at = now;
 }
 
@@ -195,6 +209,10 @@ Result<void> OwnerCore::on_answer(std::size_t i, const ReplicaState& state, cons
       state.end.offset >= sent.committed) {
     return Error(Errc::unavailable, "the follower did not take the consumer state");
   }
+  progress.leases = state.leases ? state.leases->sequence : 0;
+  if (sent.all_leases && progress.leases == 0 && state.matched &&
+      state.end.offset >= sent.committed)
+    return Error(Errc::unavailable, "the follower did not take the journal of leases");
   if (state.matched && state.end > log.end) {
     return Error(Errc::data_loss, "a follower has bytes of this epoch that the owner's log lacks");
   }
@@ -308,6 +326,7 @@ bool OwnerCore::busy(const OwnLog& log) const {
   if (!refusal_.empty()) return false;
   for (std::size_t i = 0; i < followers(); ++i) {
     if (!follower(i).failing && end_of(i) != log.end) return true;
+    if (!follower(i).failing && follower(i).leases < log.leases) return true;
     if (!follower(i).failing && current().links[i].stored < consumers_version_) return true;
   }
   return false;

@@ -21,6 +21,9 @@ struct OwnLog {
   seglog::Position end;  // of its synced records
   Offset committed{0};
   bool accepts_commits = false;
+  // Only in an ordered partition: the last entry of its journal of leases that is durable. It is 0
+  // until the journal has been written in this epoch.
+  std::optional<std::uint64_t> leases = {};
 };
 
 // The steps of a planned change of the owner, or of its disk.
@@ -68,6 +71,7 @@ class OwnerCore {
     bool accept = false;                // let new commits in again, and call on_accepting()
     bool proposes = false;              // next_proposal() has one
     bool began_waiting = false;         // commits_overdue() has something to time
+    std::uint64_t leases = 0;  // the entries of the journal of leases up to this one are committed
   };
   // Applies what has become known.
   Update update(const Assignment& row, std::uint32_t min_in_sync, const OwnLog& log, Nanos now);
@@ -107,8 +111,13 @@ class OwnerCore {
   seglog::Position send_from(std::size_t i, const seglog::LogView& view) const;
   // Fills in the epoch, and what every call says about the owner's log.
   void describe_log(AppendCall& call, const seglog::LogView& view, const OwnLog& log) const;
-  // Fills in the rest of a call, whose `to`, `chunk` and `throttled` are set. `view` is that of
-  // send_from(). The consumer state is added only if the call stays within `content_bytes_max`.
+  // Whether a call with this chunk is to carry the entries after FollowerProgress::leases. The
+  // journal of leases must not be ahead of the follower's log.
+  bool sends_leases(std::size_t i, const std::optional<seglog::Chunk>& chunk,
+                    const OwnLog& log) const;
+  // Fills in the rest of a call, whose `to`, `chunk`, `throttled` and `leases` are set. `view` is
+  // that of send_from(). The consumer state is added only if the call stays within
+  // `content_bytes_max`.
   void complete_call(std::size_t i, AppendCall& call, const seglog::LogView& view,
                      const OwnLog& log, std::size_t content_bytes_max, Nanos now);
   // Takes the answer to that call. `row` is null if the ownership has ended. After an error, call
@@ -165,6 +174,7 @@ class OwnerCore {
     std::uint64_t consumers_version = 0;
     Offset committed{0};
     seglog::Position own_end = {};  // where the owner's log ended when the call was prepared
+    bool all_leases = false;        // the call carried the whole journal of leases
   };
   // The calls to one follower.
   struct Link {
@@ -189,6 +199,7 @@ class OwnerCore {
     std::vector<Link> links = {};                     // in the order of InSync::followers()
     std::vector<PartitionReplica> seen_in_sync = {};  // as of the last on_row()
     bool fenced = false;
+    std::uint64_t leases = 1;  // an entry of the journal of leases that includes all committed ones
   };
 
   Epoch& current();

@@ -31,7 +31,7 @@ Task<void> Owner::hand_over_ended() {
 Task<void> Owner::pause_serving() {
   (void)co_await delivery_->wait_for_leases(Deadline::after(context_.env, kLeaseSettling));
   core_.set_handing(Handing::flushing);
-  if (core_.refusal().empty()) log_->hold_commits();
+  hold_commits();
   news_.notify_all();
   capture_due_.notify_all();
 }
@@ -45,7 +45,8 @@ void Owner::resume_serving() {
 }
 
 bool Owner::is_quiet(const Assignment& row) const {
-  return core_.epoch() == row.owner_epoch && !log_->writing_since() && capture_.is_current();
+  return core_.epoch() == row.owner_epoch && !log_->writing_since() && capture_.is_current() &&
+         (leases_ == nullptr || leases_->all_committed());
 }
 
 Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave) {

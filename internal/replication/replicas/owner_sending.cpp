@@ -110,6 +110,7 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
     }
   }
   const Nanos began = context_.env.clock.mono();
+  if (leases_ != nullptr) add_leases(follower, call);
   core_.complete_call(follower, call, *view, own_log(), kCallContentBytesMax, began);
   if (!call.throttled) activity_.notify_all();
   NARAD_CO_TRY(const ReplicaState state,
@@ -123,6 +124,8 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
   const Result<void> taken = core_.on_answer(follower, state, current().assignment, own_log());
   if (!taken && taken.error().code() == Errc::data_loss) write_failed(taken.error());
   if (taken && state.matched && state.consumers) take_offer(state.consumers->own);
+  if (taken && state.leases && !state.leases->offer.empty())
+    take_lease_offer(follower, state.leases->offer);
   co_return taken;
 }
 

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "internal/storage/delivery/offset_set.h"
+#include "internal/storage/delivery/ordered/lease_file.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -46,6 +47,15 @@ Error unknown_version(const std::string& path, const std::string& problem) {
   return Error(Errc::unavailable, cat(path, " ", problem,
                                       "; the file was not changed: run the release that wrote it, "
                                       "or move the file away to deliver its records again"));
+}
+
+void add_runs(ConsumerPositions& positions, const std::vector<OffsetRun>& runs) {
+  OffsetSet acked;
+  for (const OffsetRun& run : positions.acked_ahead) acked.insert(run);
+  for (const OffsetRun& run : runs) acked.insert(run);
+  positions.frontier = acked.run_end(positions.frontier);
+  acked.erase({Offset(0), positions.frontier});
+  positions.acked_ahead = acked.runs();
 }
 
 bool clamp_positions(ConsumerPositions& positions, Offset hwm) {
@@ -136,16 +146,12 @@ Result<ConsumerPositions> ConsumerFiles::load(ConsumerStateReport& report) {
       report.unreadable.push_back(
           cat(snapshot_path, " is missing, though ", kJournalFileName, " continues it", kAllAgain));
     }
-    OffsetSet acked;
-    for (const OffsetRun& run : positions.acked_ahead) acked.insert(run);
+    std::vector<OffsetRun> runs;
     for (const JournalEntry& entry : journal.entries) {
       sequence_last_ = std::max(sequence_last_, entry.sequence);
-      if (entry.sequence != follows) continue;
-      for (const OffsetRun& run : entry.runs) acked.insert(run);
+      if (entry.sequence == follows) runs.insert(runs.end(), entry.runs.begin(), entry.runs.end());
     }
-    positions.frontier = acked.run_end(positions.frontier);
-    acked.erase({Offset(0), positions.frontier});
-    positions.acked_ahead = acked.runs();
+    add_runs(positions, runs);
   }
   return positions;
 }
@@ -201,7 +207,14 @@ Result<void> ConsumerFiles::add_to_journal(const Bytes& entry) {
 
 Result<ConsumerPositions> stored_positions(FileSystem& fs, std::string directory,
                                            std::uint64_t identity, ConsumerStateReport& report) {
-  return ConsumerFiles(fs, std::move(directory), identity).load(report);
+  NARAD_TRY(const DecodedLeases leases, read_leases(fs, directory, identity));
+  NARAD_TRY(ConsumerPositions positions,
+            ConsumerFiles(fs, std::move(directory), identity).load(report));
+  report.leases_reach = reach_of(leases.state);
+  if (report.leases_reach == Offset(0)) return positions;
+  positions.frontier = std::max(positions.frontier, leases.state.positions.frontier);
+  add_runs(positions, leases.state.positions.acked_ahead);
+  return positions;
 }
 
 Result<Offset> acked_end(FileSystem& fs, std::string directory, std::uint64_t identity) {
@@ -209,11 +222,12 @@ Result<Offset> acked_end(FileSystem& fs, std::string directory, std::uint64_t id
   NARAD_TRY(const ConsumerPositions positions,
             stored_positions(fs, std::move(directory), identity, report));
   const auto& runs = positions.acked_ahead;
-  return runs.empty() ? positions.frontier : std::max(positions.frontier, runs.back().end);
+  return std::max(report.leases_reach, runs.empty() ? positions.frontier : runs.back().end);
 }
 
 Result<ConsumerStateReport> clamp_consumer_state(FileSystem& fs, std::string directory,
                                                  std::uint64_t identity, Offset hwm) {
+  NARAD_TRY(load_leases(fs, directory, identity, hwm));
   NARAD_TRY(auto opened, ConsumerFiles::open(fs, std::move(directory), identity, hwm));
   return std::move(opened.report);
 }

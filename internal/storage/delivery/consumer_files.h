@@ -29,6 +29,7 @@ struct ConsumerStateReport {
   // Positions at or above the HWM were discarded, and the rest was stored before open() returned.
   bool clamped = false;
   Offset frontier_before{0};  // as stored, before the clamp
+  Offset leases_reach{0};  // from stored_positions(): the end of what `consumer.leases` refers to
 };
 
 // The two files of one partition. Every call blocks: use it inside jobs, one at a time.
@@ -84,13 +85,13 @@ struct ConsumerFiles::Opened {
   ConsumerStateReport report;
 };
 
-// Returns the stored state without clamping it, and describes unusable files in `report`. Changes
-// nothing; errors are as for ConsumerFiles::open().
+// Returns the stored state, with the settlements in `consumer.leases`. It does not clamp it, and
+// describes unusable files in `report`. Changes nothing; errors are as for ConsumerFiles::open().
 Result<ConsumerPositions> stored_positions(FileSystem& fs, std::string directory,
                                            std::uint64_t identity, ConsumerStateReport& report);
 
-// Returns one past the highest acked offset in the stored state. All records below it were once
-// committed. Changes nothing; errors are as for ConsumerFiles::open().
+// Returns one past the highest acked or leased offset in the stored state. All records below it
+// were once committed. Changes nothing; errors are as for ConsumerFiles::open().
 Result<Offset> acked_end(FileSystem& fs, std::string directory, std::uint64_t identity);
 
 // Clamps the stored state to `hwm` without keeping it open. Call it whenever a partition is opened,

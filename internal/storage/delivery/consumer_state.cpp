@@ -1,69 +1,17 @@
 #include "internal/storage/delivery/consumer_state.h"
 
-#include <array>
 #include <optional>
 #include <utility>
 
 #include "internal/core/model/attributes.h"
 #include "internal/core/model/receipt.h"
+#include "internal/storage/delivery/state_frames.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 
 namespace narad::delivery {
 namespace {
-
-constexpr std::size_t kHeaderChecksumAt = 24;
-constexpr std::size_t kEntryChecksumAt = 8;
-// Offsets fit a signed 64-bit integer everywhere (receipt handles, JSON).
-constexpr std::uint64_t kOffsetEndMax = 0x7fff'ffff'ffff'ffff;
-
-void put_header(Bytes& out, std::uint32_t magic, SnapshotId id,
-                std::uint32_t version = kConsumerStateVersion) {
-  ByteWriter to(out);
-  to.u32(magic);
-  to.u32(version);
-  to.u64(id.identity);
-  to.u64(id.sequence);
-  to.u64(xxh3(ByteView(out).first(kHeaderChecksumAt), 0));
-}
-
-struct Header {
-  Readability readability = Readability::damaged;
-  std::string problem;
-  std::uint32_t version = 0;
-  SnapshotId id;
-};
-
-Header take_header(ByteView file, std::uint32_t magic) {
-  Header out;
-  if (file.size() < kConsumerHeaderBytes) {
-    out.problem = cat("is ", file.size(), " bytes long, shorter than its header");
-    return out;
-  }
-  ByteReader in(file);
-  if (in.u32() != magic) {
-    out.problem = "does not begin with its magic number";
-    return out;
-  }
-  const std::uint32_t version = in.u32();
-  const SnapshotId id{in.u64(), in.u64()};
-  if (in.u64() != xxh3(file.first(kHeaderChecksumAt), 0)) {
-    out.problem = "has a header whose checksum does not match";
-    return out;
-  }
-  out.version = version;
-  out.id = id;
-  const bool is_history = magic == kHistoryMagic;
-  if (version == 0 || version > (is_history ? kFullHistoryVersion : kConsumerStateVersion)) {
-    out.readability = Readability::unknown_version;
-    out.problem = cat("has version ", version, ", and this release knows ",
-                      is_history ? "versions 1 to 3" : "version 1", " only");
-    return out;
-  }
-  out.readability = Readability::intact;
-  return out;
-}
 
 void put_runs(Bytes& out, const std::vector<OffsetRun>& runs, Offset base) {
   ByteWriter to(out);
@@ -99,14 +47,6 @@ std::optional<std::vector<OffsetRun>> take_runs(ByteReader& in, Offset base, boo
   return runs;
 }
 
-// Checksum of an entry, its checksum field counted as zero.
-std::uint64_t entry_checksum(ByteView entry, std::uint64_t identity) {
-  std::array<std::byte, kJournalEntryHeaderBytes> header;
-  std::copy_n(entry.begin(), header.size(), header.begin());
-  store_le(header.data() + kEntryChecksumAt, std::uint64_t{0});
-  return xxh3(entry.subspan(header.size()), xxh3(header, identity));
-}
-
 }  // namespace
 
 Bytes encode_snapshot(SnapshotId id, const ConsumerPositions& positions) {
@@ -131,9 +71,7 @@ Bytes encode_journal_entry(SnapshotId id, const std::vector<OffsetRun>& runs) {
   NARAD_ASSERT(!runs.empty());
   Bytes out(kJournalEntryHeaderBytes);
   put_runs(out, runs, Offset(0));
-  store_le(out.data(), static_cast<std::uint32_t>(out.size() - kJournalEntryHeaderBytes));
-  store_le(out.data() + 16, id.sequence);
-  store_le(out.data() + kEntryChecksumAt, entry_checksum(out, id.identity));
+  seal_entry(out, id);
   return out;
 }
 
@@ -166,21 +104,6 @@ DecodedSnapshot decode_snapshot(ByteView file) {
   return out;
 }
 
-namespace {
-
-// The size of the entry at the start of `bytes` if its checksum is right.
-std::optional<std::size_t> verified_entry(ByteView bytes, std::uint64_t identity) {
-  if (bytes.size() < kJournalEntryHeaderBytes) return std::nullopt;
-  ByteReader fields(bytes);
-  const std::uint32_t length = fields.u32();
-  if (fields.u32() != 0 || length > bytes.size() - kJournalEntryHeaderBytes) return std::nullopt;
-  const ByteView entry = bytes.first(kJournalEntryHeaderBytes + length);
-  if (fields.u64() != entry_checksum(entry, identity)) return std::nullopt;
-  return entry.size();
-}
-
-}  // namespace
-
 DecodedJournal decode_journal(ByteView file) {
   DecodedJournal out;
   Header header = take_header(file, kJournalMagic);
@@ -196,7 +119,7 @@ DecodedJournal decode_journal(ByteView file) {
     out.problem = cat("has an entry at byte ", at, " that does not verify");
     const auto size = verified_entry(rest, out.identity);
     if (!size) return out;
-    const auto sequence = load_le<std::uint64_t>(rest.data() + 16);
+    const auto sequence = sequence_of_entry(rest);
     ByteReader in(rest.first(*size).subspan(kJournalEntryHeaderBytes));
     auto runs = take_runs(in, Offset(0), true);
     if (!runs || runs->empty()) return out;
@@ -210,7 +133,7 @@ DecodedJournal decode_journal(ByteView file) {
 
 std::optional<std::uint64_t> find_journal_entry(ByteView file, std::uint64_t from,
                                                 std::uint64_t identity) {
-  for (std::uint64_t at = from; at + kJournalEntryHeaderBytes < file.size(); ++at) {
+  for (std::uint64_t at = from; at + kJournalEntryHeaderBytes <= file.size(); ++at) {
     if (verified_entry(file.subspan(at), identity)) return at;
   }
   return std::nullopt;

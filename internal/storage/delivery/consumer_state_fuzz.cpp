@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "internal/storage/delivery/consumer_state.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "pkg/base/checksum.h"
 
 using namespace narad;
@@ -69,6 +70,15 @@ void try_history(ByteView file) {
   check(!clamp_history(out.history, Offset(3)));
 }
 
+void try_leases(ByteView file) {
+  DecodedLeases out = decode_leases(file, 0);
+  check(out.problem.empty() == (out.readability == Readability::intact));
+  check_runs(out.state.positions.acked_ahead, out.state.positions.frontier, false);
+  check(decode_leases(encode_leases(7, {1, 1}, out.state), 7).state == out.state);
+  clamp_leases(out.state, Offset(3));
+  check(reach_of(out.state) <= Offset(3));
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -122,5 +132,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
            xxh3(ByteView(entry).subspan(header.size()), xxh3(header, id.identity)));
   journal.insert(journal.end(), entry.begin(), entry.end());
   try_journal(journal);
+
+  // Leases, and those whose second entry has this content.
+  try_leases(input);
+  Bytes leases = encode_leases(id.identity, {1, id.sequence - 1}, {});
+  leases.insert(leases.end(), entry.begin(), entry.end());
+  try_leases(leases);
   return 0;
 }

@@ -40,6 +40,14 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
   };
   auto result = co_await blocking(env, "open consumer state", std::move(job));
   if (!result) co_return result.error().with_context(to_string(config.partition));
+  Result<DecodedLeases> leases = DecodedLeases();
+  if (config.ordered) {
+    auto load = [fs, directory = config.directory, identity = config.identity, hwm] {
+      return load_leases(*fs, directory, identity, hwm);
+    };
+    leases = co_await blocking(env, "open leases", std::move(load));
+  }
+  if (!leases) co_return leases.error().with_context(to_string(config.partition));
   ConsumerFiles::Opened opened = std::move(result.value().first);
 
   const ConsumerStateReport report = std::move(opened.report);
@@ -62,6 +70,7 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
   impl->counters.state_unreadable_total = report.unreadable.size();
   Impl& me = *impl;
   me.adopt(result.value().second);
+  if (me.config.ordered) me.open_ordered(leases.value());
   std::shared_ptr<Delivery> out(new Delivery(std::move(impl)));
   me.tasks.spawn("delivery: save", Impl::write_states(me));
   me.tasks.spawn("delivery: save counts", Impl::write_histories(me));
@@ -84,6 +93,7 @@ Task<Result<void>> Delivery::close() {
   while (me.calls > 0) co_await me.call_ended.wait();
   me.changed.notify_all();
   me.hurry.notify_all();
+  if (me.ordered) co_await me.ordered->journal.close();
   co_await Impl::save_history(me, true);
   while (!me.writer_ended) co_await me.saved.wait();
   co_await me.tasks.stop();
@@ -92,39 +102,6 @@ Task<Result<void>> Delivery::close() {
 
 // ---- consume ------------------------------------------------------------------------------
 
-struct Delivery::Impl::Taken {
-  explicit Taken(Impl& i) : impl(i) { ++impl.calls; }
-  Taken(const Taken&) = delete;
-  ~Taken() {
-    const std::size_t in_result = returned ? 0 : next;
-    release_rest();
-    for (std::size_t n = in_result; n-- > 0;) (void)impl.table.release(impl.now(), leases[n]);
-    if (in_result > 0) impl.offer_and_arm();
-    if (--impl.calls == 0) impl.call_ended.notify_all();
-  }
-  bool done() const { return next == leases.size(); }
-  // Goes backwards, so that the first of them is next.
-  void release_rest() {
-    for (std::size_t n = leases.size(); n-- > next;) release(leases[n]);
-    next = leases.size();
-    impl.offer_and_arm();
-  }
-  void release_next() { release(leases[next++]); }
-  // No consumer has seen the lease, so it is not a delivery even if it has expired.
-  void release(Lease lease) {
-    if (impl.table.release(impl.now(), lease) == SettleStatus::stale && !exhausted) {
-      impl.table.discount(lease);
-    }
-  }
-
-  Impl& impl;
-  std::vector<Lease> leases;  // in the order of their turns
-  std::size_t next = 0;       // earlier leases are in the result, or lost
-  std::uint64_t bytes = 0;    // of the records in the result
-  bool exhausted = false;     // ConsumeOptions::exhausted
-  bool returned = false;      // the caller gets the result
-};
-
 Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   NARAD_ASSERT(options.records_max > 0);
   auto self = shared_from_this();
@@ -132,9 +109,10 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   ConsumeResult out;
   if (me.closing) co_return closing_error(me.config.partition);
   me.caps = options.caps;
+  const bool in_order = me.ordered && !options.exhausted;
   // No lease runs while records come from the object store, and no waiter is woken for them again.
   if (const LogBounds bounds = me.source->bounds();
-      me.table.frontier() < bounds.local && !options.exhausted) {
+      me.table.frontier() < bounds.local && !options.exhausted && !in_order) {
     const std::optional<Offset> next = me.table.next_to_lease(me.now(), bounds, options.caps);
     me.log_dropped();
     if (auto fetched = next ? me.source->prefetch(*next) : ok(); !fetched) {
@@ -146,20 +124,19 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   // Retry if every leased record proved unreadable or not due, or its lease expired during the
   // read.
   for (int round = 0; out.records.empty() && round < kRoundsMax; ++round) {
+    if (in_order) {
+      NARAD_CO_TRY(co_await me.prepare_in_order(options.records_max));
+      if (me.closing) co_return closing_error(me.config.partition);
+    }
     if (options.may_lease && !options.may_lease()) break;
     if (me.source->bounds().hwm < me.table.position_end()) {
       auto stored = co_await me.go_back_to_hwm();
       if (!stored) co_return stored.error();
     }
-    const LogBounds bounds = me.source->bounds();
     taken.leases.clear();
     taken.next = 0;
     me.offer();  // count new records first, because reserve() would hide them
-    out.outcome = options.exhausted
-                      ? me.table.reserve_exhausted(me.now(), bounds, options.visibility,
-                                                   options.records_max, taken.leases)
-                      : me.table.reserve(me.now(), bounds, options.caps, options.visibility,
-                                         options.records_max, taken.leases);
+    out.outcome = me.reserve(taken, options);
     me.log_dropped();
     me.offer_and_arm();
     if (out.outcome != ReserveOutcome::leased) break;
@@ -170,9 +147,13 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
       co_return closing_error(me.config.partition);
     }
     taken.release_rest();
+    if (in_order) me.keep_prefixes(taken, out);
     if (out.records.empty()) out.outcome = ReserveOutcome::all_reserved;
     // Records may remain when the attempts run out, so make offer() wake waiters again.
     if (round + 1 == kRoundsMax) me.offered = 0;
+  }
+  if (in_order && !out.records.empty()) {
+    NARAD_CO_TRY(co_await me.ordered->journal.commit(Deadline::after(me.env, kLeaseCommitTimeout)));
   }
   taken.returned = true;
   if (options.exhausted) co_return out;
@@ -185,6 +166,17 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   }
   me.counters.delivered_total += out.records.size();
   co_return out;
+}
+
+ReserveOutcome Delivery::Impl::reserve(Taken& taken, const ConsumeOptions& options) {
+  const LogBounds bounds = source->bounds();
+  if (options.exhausted) {
+    return table.reserve_exhausted(now(), bounds, options.visibility, options.records_max,
+                                   taken.leases);
+  }
+  if (ordered) return reserve_in_order(taken, options);
+  return table.reserve(now(), bounds, options.caps, options.visibility, options.records_max,
+                       taken.leases);
 }
 
 DeliveryLimits Delivery::Impl::limits_of(ReserveOutcome outcome) {
@@ -290,7 +282,7 @@ Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions optio
 // table, and the remaining records go to the read-ahead buffer.
 Result<void> Delivery::Impl::accept(Taken& taken, ReadBatch batch, ConsumeOptions options,
                                     ConsumeResult& out) {
-  if (!batch.lost.empty()) skip_lost(taken, batch.lost);
+  if (!batch.lost.empty()) skip_lost(std::span(taken.leases).subspan(taken.next), batch.lost);
   const Nanos at = now();
   std::size_t n = 0;  // of the batch
   for (Offset last{0}; !taken.done() && taken.leases[taken.next].offset < batch.next;) {
@@ -315,14 +307,13 @@ Result<void> Delivery::Impl::accept(Taken& taken, ReadBatch batch, ConsumeOption
   return ok();
 }
 
-void Delivery::Impl::skip_lost(Taken& taken, const std::vector<OffsetRun>& runs) {
+void Delivery::Impl::skip_lost(std::span<const Lease> unread, const std::vector<OffsetRun>& runs) {
   const Nanos at = now();
   const Offset hwm = source->bounds().hwm;
   std::uint64_t lost = 0;
   offer();  // count new records before the ready count drops
   for (const OffsetRun& run : runs) {
-    for (std::size_t n = taken.next; n < taken.leases.size(); ++n) {
-      const Lease lease = taken.leases[n];
+    for (const Lease& lease : unread) {
       if (run.begin <= lease.offset && lease.offset < run.end && table.lose(at, lease)) ++lost;
     }
     lost += table.mark_lost(run, hwm);
@@ -353,6 +344,11 @@ Task<Result<void>> Delivery::Impl::go_back_to_hwm() {
                   {"topic", config.partition.topic}, {"partition", config.partition.partition},
                   {"frontier", table.frontier()}, {"hwm", hwm});
   table.clamp(hwm);
+  if (ordered) {
+    follow_changes();
+    ordered->keys.scan_again();
+    ordered->journal.rewrite();
+  }
   ahead.clear();
   ids = {};
   went_back = true;
@@ -368,7 +364,7 @@ Task<bool> Delivery::wait_for_messages(LeaseCaps caps, Deadline deadline) {
   for (;;) {
     if (me.closing) co_return false;
     me.caps = caps;
-    if (me.table.ready(me.now(), me.source->bounds(), caps) > 0) {
+    if (me.ready() > 0) {
       ticket.used();
       co_return true;
     }
@@ -381,7 +377,7 @@ Task<bool> Delivery::wait_for_leases(Deadline deadline) {
   Impl& me = *impl_;
   for (;;) {
     me.table.expire(me.now());
-    if (!me.table.has_leases()) co_return true;
+    if (!me.table.has_leases() || me.ordered) co_return true;
     if (me.closing || deadline.passed(me.env)) co_return false;
     co_await me.leases_ended.wait_for(deadline.left(me.env));
   }
@@ -409,6 +405,7 @@ SettleStatus Delivery::Impl::settle(const Settlement& how, Lease lease, Nanos vi
     case SettleMode::extend:
       status = table.extend(at, lease, visibility);
       if (status == SettleStatus::done) ++counters.extended_total;
+      if (status == SettleStatus::done && ordered) note_held(lease, visibility);
       break;
     case SettleMode::nack:
       status = table.nack(at, lease, how.delay);
@@ -457,6 +454,7 @@ SettleStatus Delivery::settle_late(SettleMode mode, Lease lease, Nanos visibilit
   Impl& me = *impl_;
   if (me.closing || lease.offset >= me.source->bounds().hwm) return SettleStatus::stale;
   const bool ack = mode == SettleMode::ack;
+  if (me.ordered && !ack) return SettleStatus::stale;  // its key may have another holder
   const SettleStatus status = ack ? me.table.ack_late(me.now(), lease.offset)
                                   : me.table.extend_late(me.now(), lease, visibility);
   if (status == SettleStatus::done) {

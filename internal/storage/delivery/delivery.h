@@ -15,11 +15,15 @@
 //
 // Delivery counts and delays are written by a separate task, kHistoryInterval after they change,
 // and by close(). A crash lowers them to the last write (history_file.h).
+//
+// An ordered partition also records its leases and settlements in a journal (ordered/). consume()
+// waits for that journal, and whoever settles must do so too.
 #include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "internal/core/model/memory_budget.h"
 #include "internal/core/model/receipt.h"
 #include "internal/storage/delivery/consumer_files.h"
 #include "internal/storage/delivery/id_index.h"
@@ -32,6 +36,8 @@
 #include "pkg/async/turns.h"
 
 namespace narad::delivery {
+
+class LeaseJournal;
 
 inline constexpr Nanos kJournalTick = std::chrono::milliseconds(100);
 // Delay before a failed write is retried.
@@ -58,6 +64,10 @@ struct DeliveryConfig {
   std::function<HistoryScope()> history_scope;
   // Called when records have become exhausted. Must not call the Delivery. May be empty.
   std::function<void()> on_exhausted;
+  bool ordered = false;
+  // These two count only if it is ordered.
+  bool replicated = false;                   // see LeaseJournal::Options
+  std::shared_ptr<MemoryBudget> key_memory;  // null: no limit
 };
 
 struct ConsumeOptions {
@@ -144,7 +154,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // delivery closes first.
   Task<bool> wait_for_messages(LeaseCaps caps, Deadline deadline);
   // Returns true once no lease is live, or false if the deadline passes or the delivery closes
-  // first.
+  // first. It does not wait for the leases of an ordered partition, which the next owner takes
+  // over.
   Task<bool> wait_for_leases(Deadline deadline);
   // Returns this partition's long-poll queue, for callers that wait for several things at once.
   const std::shared_ptr<Waiters>& waiters() const { return waiters_; }
@@ -201,6 +212,13 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Call with the topic's current settings before consuming or settling. Cheap if they are the
   // same.
   void set_retry_rules(RetryRules rules);
+
+  // Returns null unless the partition is ordered.
+  LeaseJournal* journal();
+  // Lets the journal of a replicated partition write in that epoch. If it has not written yet, and
+  // `offer` is a later journal, that replaces its own. REQUIRES: `offer` is empty, or refers only
+  // to records below the high watermark.
+  void begin_lease_epoch(std::uint64_t epoch, std::string_view offer);
 
   // On success, every ack so far is on disk.
   Task<Result<void>> flush();

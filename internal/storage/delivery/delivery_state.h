@@ -4,9 +4,12 @@
 #include <optional>
 #include <utility>
 
+#include <span>
 #include "internal/storage/delivery/delivery.h"
 #include "internal/storage/delivery/history_file.h"
 #include "internal/storage/delivery/leases.h"
+#include "internal/storage/delivery/ordered/key_table.h"
+#include "internal/storage/delivery/ordered/lease_journal.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::delivery {
@@ -91,12 +94,28 @@ struct Delivery::Impl {
   Event call_ended;
   TaskGroup tasks;
 
+  // What only an ordered partition has.
+  struct Ordered {
+    Ordered(Impl& me, LeaseJournal::Options options)
+        : keys(me.table),
+          journal(me.env, std::move(options)),
+          memory(me.config.key_memory),
+          scan_lock(me.env) {}
+    std::vector<TableChange> changes;  // that the keys and the journal have not followed yet
+    KeyTable keys;
+    LeaseJournal journal;
+    MemoryShare memory;
+    Mutex scan_lock;
+  };
+  std::optional<Ordered> ordered;
+
   Nanos now() const { return env.clock.mono(); }
 
   // Call after every change to the table or the log. Wakes one waiter per record that has become
   // ready since the last call. Waking one per ready record each time would let a few records make
   // all waiters poll repeatedly.
   void offer() {
+    if (ordered) follow_changes();
     if (!table.has_leases()) leases_ended.notify_all();
     if (table.history_version() != history_version) note_history();
     const bool topic_waits = config.topic_waiters && config.topic_waiters->wanted();
@@ -104,7 +123,7 @@ struct Delivery::Impl {
       offered = 0;  // a new waiter polls before it waits
       return;
     }
-    const std::uint64_t count = table.ready(now(), source->bounds(), caps);
+    const std::uint64_t count = ready();
     const std::uint64_t more = count - std::min(count, offered);
     offered = count;
     waiters->wake(more);
@@ -114,6 +133,10 @@ struct Delivery::Impl {
   void offer_and_arm() {
     offer();
     if (auto next = table.next_expiry(); next && *next < armed) lease_added.notify_all();
+  }
+  // Returns an upper bound on the consumers that would find a record.
+  std::uint64_t ready() {
+    return ordered ? ready_in_order() : table.ready(now(), source->bounds(), caps);
   }
   void log_dropped();
   void note_history();
@@ -169,12 +192,66 @@ struct Delivery::Impl {
   struct Taken;
   Task<Result<void>> read_taken(Taken& taken, ConsumeOptions options, ConsumeResult& out);
   Result<void> accept(Taken& taken, ReadBatch batch, ConsumeOptions options, ConsumeResult& out);
-  void skip_lost(Taken& taken, const std::vector<OffsetRun>& runs);
+  // Of the leased records, it skips only those of `unread`.
+  void skip_lost(std::span<const Lease> unread, const std::vector<OffsetRun>& runs);
   void take_from_memory(Taken& taken, std::uint64_t bytes_max, ConsumeResult& out);
   void hand_out(Taken& taken, StoredRecord record, ConsumeResult& out);
   // Adds the wanted records of a read that began at `from` to the page. Returns where to go on.
   Offset take_matches(Offset from, ReadBatch batch, const IdSearch& search, PeekPage& page);
   DeliveryLimits limits_of(ReserveOutcome outcome);
+  ReserveOutcome reserve(Taken& taken, const ConsumeOptions& options);
+
+  // ---- ordered/delivery_ordered.cpp
+  void open_ordered(const DecodedLeases& stored);
+  void resume_leases(const LeaseState& state);
+  LeaseState describe_leases();
+  void follow_changes();
+  void note_held(Lease lease, Nanos length);
+  // Catches up with the clock and the log, and returns how many more leases the caps allow.
+  std::uint64_t room_in_order();
+  std::uint64_t ready_in_order();
+  bool scan_is_full() const;
+  // Returns once reserve_in_order() is worth calling.
+  Task<Result<void>> prepare_in_order(std::size_t records_max);
+  Task<Result<void>> scan();
+  ReserveOutcome reserve_in_order(Taken& taken, const ConsumeOptions& options);
+  // Takes out of the result whatever follows a record of its key that is not in it.
+  void keep_prefixes(Taken& taken, ConsumeResult& out);
+};
+
+struct Delivery::Impl::Taken {
+  explicit Taken(Impl& i) : impl(i) { ++impl.calls; }
+  Taken(const Taken&) = delete;
+  ~Taken() {
+    const std::size_t in_result = returned ? 0 : next;
+    // A consume that could not even try must wake nobody, or waiting ones would poll without end.
+    if (!leases.empty()) release_rest();
+    for (std::size_t n = in_result; n-- > 0;) (void)impl.table.release(impl.now(), leases[n]);
+    if (in_result > 0) impl.offer_and_arm();
+    if (--impl.calls == 0) impl.call_ended.notify_all();
+  }
+  bool done() const { return next == leases.size(); }
+  // Goes backwards, so that the first of them is next.
+  void release_rest() {
+    for (std::size_t n = leases.size(); n-- > next;) release(leases[n]);
+    next = leases.size();
+    impl.offer_and_arm();
+  }
+  void release_next() { release(leases[next++]); }
+  // No consumer has seen the lease, so it is not a delivery even if it has expired.
+  void release(Lease lease) {
+    if (impl.table.release(impl.now(), lease) == SettleStatus::stale && !exhausted) {
+      impl.table.discount(lease);
+    }
+  }
+
+  Impl& impl;
+  std::vector<Lease> leases;  // in the order of their turns, or ascending in an ordered partition
+  std::vector<std::uint64_t> keys;  // of those leases, in an ordered partition
+  std::size_t next = 0;             // earlier leases are in the result, or lost
+  std::uint64_t bytes = 0;          // of the records in the result
+  bool exhausted = false;           // ConsumeOptions::exhausted
+  bool returned = false;            // the caller gets the result
 };
 
 }  // namespace narad::delivery

@@ -8,6 +8,7 @@
 namespace narad::delivery {
 namespace {
 constexpr std::size_t kNotAckedRunsMax = 1024;
+using Change = TableChange::Kind;
 }  // namespace
 
 std::string_view to_string(ReserveOutcome outcome) {
@@ -197,6 +198,22 @@ void LeaseTable::lease(Offset offset, Nanos expiry, std::vector<Lease>& out) {
   hold(offset, expiry, deliveries, out);
 }
 
+void LeaseTable::lease_chosen(Offset offset, Nanos expiry, std::vector<Lease>& out) {
+  return_fresh(offset);
+  lease(offset, expiry, out);
+}
+
+bool LeaseTable::resume(Lease lease, Nanos expiry) {
+  const Offset offset = lease.offset;
+  if (is_settled(offset) || leases_.contains(offset)) return false;
+  return_fresh(offset.next());
+  forget({offset, offset.next()});
+  const std::uint32_t deliveries = std::min(lease.deliveries, RetryIndex::kDeliveriesMax);
+  leases_.emplace(offset, Held{lease.nonce, expiry, deliveries});
+  push_slot(Slot{expiry, offset, lease.nonce});
+  return true;
+}
+
 void LeaseTable::hold(Offset offset, Nanos expiry, std::uint32_t deliveries,
                       std::vector<Lease>& out) {
   const LeaseNonce nonce = next_nonce_;
@@ -230,6 +247,7 @@ SettleStatus LeaseTable::ack(Nanos now, Lease lease) {
 }
 
 void LeaseTable::note_acked(Offset offset) {
+  report(Change::settled, offset);
   if (!not_acked_.empty() && offset <= not_acked_.last()) {
     not_acked_.erase(offset);
     limit_not_acked();
@@ -285,12 +303,8 @@ SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
   if (is_settled(offset) || leases_.contains(offset) || (is_waiting(offset) && !last.ran_out)) {
     return SettleStatus::stale;
   }
-  return_fresh(offset.next());
   // A lease that ran out was counted as a failure, and now continues.
-  const std::uint32_t deliveries = last.deliveries + (last.ran_out ? 0 : 1);
-  forget({offset, offset.next()});
-  leases_.emplace(offset, Held{lease.nonce, now + visibility, deliveries});
-  push_slot(Slot{now + visibility, offset, lease.nonce});
+  resume({offset, lease.nonce, last.deliveries + (last.ran_out ? 0 : 1)}, now + visibility);
   ++history_version_;
   return SettleStatus::done;
 }
@@ -369,6 +383,7 @@ void LeaseTable::delay(Offset offset, Nanos due) {
     return;
   if (retries_.delayed() + exhausted_.size() >= kWaitingMessagesMax) return;
   retries_.put(offset, {0, due});
+  report(Change::other, offset);
   ++history_version_;
 }
 
@@ -405,6 +420,7 @@ void LeaseTable::discount(Lease lease) {
 }
 
 void LeaseTable::erase_lease(Leases::iterator it) {
+  if (it->second.deliveries > 0) report(Change::lease_ended, it->first);
   if (it->second.deliveries == 0) {
     withdraw({it->first, it->first.next()});
     --exhausted_leases_;
@@ -436,6 +452,7 @@ void LeaseTable::put_back(Offset offset, std::uint32_t deliveries, std::optional
     returned_.insert({offset, offset.next()}, Returned::after(deliveries));
   }
   retries_.put(offset, {deliveries, due, ran_out});
+  report(Change::other, offset);
 }
 
 void LeaseTable::withdraw(OffsetRun range) {
@@ -490,6 +507,7 @@ bool LeaseTable::lose(Nanos now, Lease lease) {
   erase_lease(it);
   rejected_.erase(lease.offset);
   lost_.insert(lease.offset);
+  report(Change::other, lease.offset);
   note_not_acked({lease.offset, lease.offset.next()});
   absorb();
   compact_slots();
@@ -521,6 +539,7 @@ std::uint64_t LeaseTable::mark_lost(OffsetRun range, Offset hwm) {
     from = leased.next();
   }
   mark(from, range.end);
+  report(Change::other, range);
   absorb();
   return newly;
 }
@@ -539,6 +558,7 @@ std::uint64_t LeaseTable::expire(Nanos now) {
   }
   if (expired > 0) compact_slots();
   while (const std::optional<Offset> due = retries_.pop_due(now)) {
+    report(Change::other, *due);
     if (*due < fresh_)
       returned_.insert({*due, due->next()}, Returned::after(stored_deliveries(*due)));
   }
@@ -580,6 +600,7 @@ std::uint64_t LeaseTable::purge(Offset end) {
   if (retries_.size() != entries) ++history_version_;
   for (const OffsetRun& run : acked_.gaps_in(range)) note_not_acked(run);
   frontier_ = end;
+  report(Change::settled, range);
   absorb();
   compact_slots();
   return unsettled;
@@ -603,6 +624,7 @@ std::vector<OffsetRun> LeaseTable::adopt(const ConsumerPositions& other, Offset 
     note_not_acked(run);
     lost_.erase(run);
     acked_.insert(run);
+    report(Change::settled, run);
   }
   if (retries_.size() != entries) ++history_version_;
   absorb();

@@ -1,8 +1,8 @@
 #pragma once
 // LeaseTable tracks which records of one partition are acked, which are leased to a consumer, and
 // which to deliver next. It does no I/O: the caller passes in the monotonic time and the log's
-// bounds. Delivery (delivery.h) owns it and makes acks and delivery counts durable. Leases are
-// never stored, so after a restart every unacked record is delivered again.
+// bounds. Delivery (delivery.h) owns it and makes acks and delivery counts durable. Only an
+// ordered partition stores its leases. In any other, a restart delivers every unacked record again.
 //
 // Every offset at or above the frontier is in exactly one state: acked ahead, lost (unreadable),
 // leased, returned (expired or nacked), delayed (not due yet), exhausted (it has used up its
@@ -22,6 +22,17 @@
 #include "pkg/base/text.h"
 
 namespace narad::delivery {
+
+// What an ordered partition must know about the calls of a LeaseTable, apart from new leases.
+struct TableChange {
+  enum class Kind : std::uint8_t {
+    lease_ended,  // of a consumer
+    settled,      // some of the records may have been settled before
+    other,        // the records have begun or ceased to wait, or have proved unreadable
+  };
+  Kind kind = Kind::other;
+  OffsetRun records;
+};
 
 class LeaseTable {
  public:
@@ -172,6 +183,31 @@ class LeaseTable {
   // Describes a record without its content. REQUIRES: it is not settled; expire(now) was called.
   PeekedRecord describe(Nanos now, Offset offset) const;
 
+  bool is_settled(Offset offset) const { return next_unsettled(offset) != offset; }
+  bool is_waiting(Offset offset) const {
+    return exhausted_.contains(offset) || retries_.find(offset).value_or(RetryIndex::Entry()).due;
+  }
+
+  // ---- For an ordered partition, whose KeyTable takes the place of reserve().
+  // Appends every later change to `changes`, which must outlive the table.
+  void report_to(std::vector<TableChange>& changes) { changes_ = &changes; }
+  // Ends the leases and delays that are over, and skips the records that retention has deleted.
+  void follow(Nanos now, LogBounds bounds);
+  // Whether the record is free, and a consumer has had it.
+  bool came_back(Offset offset) const { return returned_.was_seen(offset); }
+  // REQUIRES: the record is below the HWM, and is not settled, leased or waiting.
+  void lease_chosen(Offset offset, Nanos expiry, std::vector<Lease>& out);
+  // Resumes a stored lease. Returns false if the record is settled or leased. REQUIRES: it is below
+  // the HWM, and the lease counts a delivery.
+  bool resume(Lease lease, Nanos expiry);
+  // Returns the leases of consumers with their ends, ascending.
+  std::vector<std::pair<Lease, Nanos>> consumer_leases() const;
+  // Returns the deliveries of the record's lease, or 0 unless a consumer holds it.
+  std::uint32_t deliveries_held(Offset offset) const;
+  // Return and add to DeliveryHistory::acked.
+  std::vector<OffsetRun> known_acks() const;
+  void add_known_acks(const std::vector<OffsetRun>& runs);
+
   // Checks the whole table and aborts, naming the violated invariant. Visits every entry.
   void check_invariants() const;
 
@@ -205,15 +241,14 @@ class LeaseTable {
   // Returns why reserve() would lease nothing, or `leased` with what the caps allow.
   ReserveOutcome check_caps(LogBounds bounds, LeaseCaps caps, Allowance& allowed);
   std::optional<Offset> next_in_turn(Offset hwm, Allowance allowed);
-  void follow(Nanos now, LogBounds bounds);
+  void report(TableChange::Kind kind, OffsetRun records) {
+    if (changes_ != nullptr) changes_->push_back({kind, records});
+  }
+  void report(TableChange::Kind kind, Offset offset) { report(kind, {offset, offset.next()}); }
   // Advances fresh_ over settled and waiting records, and returns it if it is below `hwm`.
   std::optional<Offset> first_fresh(Offset hwm);
   // Returns true if leasing this free record could let the waiting records grow without bound.
   bool too_many_wait(Offset offset) const;
-  bool is_settled(Offset offset) const { return next_unsettled(offset) != offset; }
-  bool is_waiting(Offset offset) const {
-    return exhausted_.contains(offset) || retries_.find(offset).value_or(RetryIndex::Entry()).due;
-  }
   std::uint32_t stored_deliveries(Offset offset) const {
     return retries_.find(offset).value_or(RetryIndex::Entry()).deliveries;
   }
@@ -279,6 +314,7 @@ class LeaseTable {
   std::uint64_t history_version_ = 0;
   std::uint64_t exhausted_total_ = 0;
   std::uint64_t dead_lettered_total_ = 0;
+  std::vector<TableChange>* changes_ = nullptr;
 };
 
 // Derives a table's first nonce from 64 random bits. A random start keeps receipt handles from

@@ -10,7 +10,7 @@ namespace narad::delivery {
 
 void LeaseTable::restore(Nanos now, const DeliveryHistory& history) {
   NARAD_ASSERT(leases_.empty() && retries_.empty());
-  for (const OffsetRun& run : history.acked) not_acked_.erase(run);
+  add_known_acks(history.acked);
   for (const DeliveryCount& count : history.counts) {
     if (is_settled(count.offset)) continue;
     const auto& all = history.rejections;
@@ -51,13 +51,35 @@ DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {
   for (const auto& [offset, reason] : rejected_) {
     if (full) out.rejections.push_back({offset, reason});
   }
+  out.acked = known_acks();
+  return out;
+}
 
+void LeaseTable::add_known_acks(const std::vector<OffsetRun>& runs) {
+  for (const OffsetRun& run : runs) not_acked_.erase(run);
+}
+
+std::vector<OffsetRun> LeaseTable::known_acks() const {
   OffsetSet acked;
   for (const OffsetRun& run : acked_.runs(kHistoryRunsMax)) acked.insert(run);
   if (frontier_ > Offset(0)) acked.insert({Offset(0), frontier_});
   for (const OffsetRun& run : not_acked_.runs()) acked.erase(run);
-  out.acked = acked.runs(kHistoryRunsMax);
-  return out;
+  return acked.runs(kHistoryRunsMax);
+}
+
+std::vector<std::pair<Lease, Nanos>> LeaseTable::consumer_leases() const {
+  std::vector<std::pair<Lease, Nanos>> all;
+  for (const auto& [offset, held] : leases_) {
+    if (held.deliveries > 0)
+      all.emplace_back(Lease{offset, held.nonce, held.deliveries}, held.expiry);
+  }
+  std::ranges::sort(all, {}, [](const auto& item) { return item.first.offset; });
+  return all;
+}
+
+std::uint32_t LeaseTable::deliveries_held(Offset offset) const {
+  const auto held = leases_.find(offset);
+  return held == leases_.end() ? 0 : held->second.deliveries;
 }
 
 void LeaseTable::mark_rescheduled(std::vector<DeliveryCount>& counts) const {

@@ -25,6 +25,10 @@ class Returned {
   bool empty() const { return size() == 0; }
   std::uint64_t size() const { return sets_[0].size() + sets_[1].size() + sets_[2].size(); }
   std::optional<Offset> lowest() const;
+  // Whether the record is here, and a consumer has had it.
+  bool was_seen(Offset offset) const {
+    return of(Kind::first_retry).contains(offset) || of(Kind::repeated).contains(offset);
+  }
   // Visits every run.
   OffsetSet all() const;
 

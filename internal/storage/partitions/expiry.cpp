@@ -78,7 +78,7 @@ std::vector<Expiry::Place> Expiry::find_due(bool closed_too) {
   std::map<TopicPartition, Next> known = std::exchange(next_, {});
   earliest_ = kNeverDue;
   view->topics.for_each([&](const metastore::TopicRowPtr& topic) {
-    const std::int64_t retention_ms = topic->topic.retention_ms;
+    const std::int64_t retention_ms = topic->topic.kept_ms();
     for (std::uint32_t p = 0; retention_ms > 0 && p < topic->assignments.size(); ++p) {
       const Assignment& row = topic->assignments[p];
       if (!row.used || row.disk_on(self) == nullptr) continue;
@@ -153,8 +153,7 @@ Task<Result<UnixMillis>> Expiry::visit(Place place) {
   if (ages.expired_below == Offset(0)) co_return next;
 
   const metastore::TopicRowPtr topic = metastore_.view()->topics.get(place.id.topic);
-  if (!topic || topic->topic.retention_ms != place.retention_ms || !clock_.trusted())
-    co_return wall;
+  if (!topic || topic->topic.kept_ms() != place.retention_ms || !clock_.trusted()) co_return wall;
   const auto removed =
       co_await partitions_.retain_one(place.id, place.row, {now, place.retention_ms, true});
   const bool complete = removed && removed.value().oldest >= ages.expired_below;
@@ -184,7 +183,7 @@ Task<Result<std::optional<UnixMillis>>> Expiry::seal(const Place& place, UnixMil
   NARAD_CO_TRY(const Ages ages, co_await read_ages(place, now));
   const metastore::TopicRowPtr topic = metastore_.view()->topics.get(place.id.topic);
   if (!ages.active_expired || !topic || topic->topic.incarnation != place.row.incarnation ||
-      topic->topic.retention_ms != place.retention_ms || !clock_.trusted()) {
+      topic->topic.kept_ms() != place.retention_ms || !clock_.trusted()) {
     co_return std::optional<UnixMillis>();
   }
   // The destination of a move expects no new segment after the freeze.
@@ -225,7 +224,7 @@ void Expiry::warn_of_grace(const OpenPartition& partition, std::int64_t retentio
 bool Expiry::segment_is_old(const TopicPartition& id, UnixMillis active_since) {
   const metastore::ViewPtr view = metastore_.view();
   const metastore::TopicRow* topic = view->topics.find(id.topic);
-  const std::int64_t retention_ms = topic != nullptr ? topic->topic.retention_ms : 0;
+  const std::int64_t retention_ms = topic != nullptr ? topic->topic.kept_ms() : 0;
   if (retention_ms == 0 || view->expiry_since == UnixMillis(0) ||
       env_.clock.wall_millis().value() - active_since.value() <= segment_span_ms(retention_ms)) {
     return false;

@@ -6,6 +6,7 @@
 #include "internal/core/model/data_missing.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/storage/datadir/names.h"
+#include "internal/storage/deduplication/deduplicator.h"
 #include "internal/storage/partitions/old_logs.h"
 #include "internal/storage/partitions/record_source.h"
 #include "pkg/base/assert.h"
@@ -522,6 +523,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
                                ", which ", following ? "its follower " : "its owner ",
                                options_.node_id, " does not have"));
   }
+  const Ordering ordering = metastore_.view()->topics.find(id.topic)->topic.ordering;
   auto opened = std::make_shared<OpenPartition>();
   opened->id = id;
   opened->opening = ++openings_;
@@ -548,6 +550,9 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   config.topic_waiters = slot->waiters;
   config.read_ahead = read_ahead_;
   config.journal_tick = options_.ack_sync_interval;
+  config.ordered = ordering.ordered;
+  config.replicated = row.replicated();
+  config.key_memory = key_memory_;
   config.may_store_history = [this] {
     return metastore_.view()->feature_level >= kClientsFeatureLevel;
   };
@@ -569,6 +574,9 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     co_return error;
   }
   opened->delivery = std::move(delivery.value());
+  if (ordering.deduplicates())
+    opened->deduplicator =
+        std::make_shared<deduplication::Deduplicator>(env_, opened->log, id_memory_);
   if (options_.opened) options_.opened(*opened);
   if (row.replicated() && host_ != nullptr) {
     opened->role = host_->start_role(opened);
@@ -588,6 +596,7 @@ Task<void> Partitions::close(std::shared_ptr<OpenPartition> partition) {
                    {"partition", to_string(partition->id)}, {"error", closed.error()});
   }
   co_await partition->log->close();
+  if (partition->deduplicator) co_await partition->deduplicator->stop();
   if (options_.closed) options_.closed(*partition);
 }
 

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/metastore.h"
+#include "internal/core/model/memory_budget.h"
 #include "internal/storage/datadir/data_dir.h"
 #include "internal/storage/delivery/delivery.h"
 #include "internal/storage/partition/partition.h"
@@ -27,6 +28,10 @@
 #include "pkg/async/event.h"
 #include "pkg/async/shield.h"
 #include "pkg/seglog/retention.h"
+
+namespace narad::deduplication {
+class Deduplicator;
+}
 
 namespace narad::storage {
 
@@ -73,6 +78,8 @@ struct OpenPartition {
   // True while the metastore entry that marks its first use is pending. It is not usable until
   // then.
   bool being_marked = false;
+  // Null unless this node owns the partition, and its topic has a window.
+  std::shared_ptr<deduplication::Deduplicator> deduplicator;
 
   bool follower() const { return delivery == nullptr; }
 };
@@ -100,7 +107,9 @@ struct PartitionsOptions {
   Nanos idle_close{0};                         // 0: never
   std::uint64_t read_ahead_bytes = 64u << 20;  // of all deliveries together
   std::size_t cache_bytes = 128u << 20;        // of recent records, of all partitions together
-  std::uint32_t max_disk_percent = 100;        // above it, a disk is nearly full
+  // For the deduplication ids and the keys of all partitions. The ids get three quarters.
+  std::uint64_t ordering_bytes = 512u << 20;
+  std::uint32_t max_disk_percent = 100;  // above it, a disk is nearly full
   // Returns the current limit on open partitions. Idle ones are closed to stay within it. Empty: no
   // limit.
   std::function<std::uint64_t()> open_max;
@@ -183,6 +192,8 @@ class Partitions {
   const datadir::DataDir& data() const { return data_; }
   DiskHealth& health() { return health_; }
   const DiskHealth& health() const { return health_; }
+  const MemoryBudget& id_memory() const { return *id_memory_; }
+  const MemoryBudget& key_memory() const { return *key_memory_; }
 
   // Returns the waiting consumers of a topic, which all of its partitions share.
   std::shared_ptr<delivery::Waiters> topic_waiters(const std::string& topic);
@@ -368,6 +379,10 @@ class Partitions {
   ReplicaHost* host_ = nullptr;
   std::shared_ptr<delivery::ReadAheadBudget> read_ahead_;
   std::shared_ptr<CacheBudget> cache_;
+  const std::shared_ptr<MemoryBudget> id_memory_ =
+      std::make_shared<MemoryBudget>(MemoryBudget{options_.ordering_bytes / 4 * 3});
+  const std::shared_ptr<MemoryBudget> key_memory_ =
+      std::make_shared<MemoryBudget>(MemoryBudget{options_.ordering_bytes / 4});
   std::map<TopicPartition, std::shared_ptr<OpenPartition>> open_;
   std::map<std::string, std::shared_ptr<TopicSlot>> topics_;
   std::size_t forget_at_ = kTopicsKept;

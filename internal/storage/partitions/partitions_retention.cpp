@@ -24,7 +24,7 @@ Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
       const TopicPartition id{row->topic.name, PartitionId(p)};
       const bool closed = !open_.contains(id);
       if (closed && !closed_too) continue;
-      const std::int64_t retention_ms = row->topic.retention_ms;
+      const std::int64_t retention_ms = row->topic.kept_ms();
       const seglog::RetentionRule rule{misdated.age_at(now, retention_ms), retention_ms, trusted};
       auto outcome = co_await retain_one(id, assignment, rule);
       if (!outcome) {

@@ -154,9 +154,12 @@ Task<Result<void>> Keeper::remove_uploaded(Place place, LocalLog local, ChainPtr
   const Offset shared =
       ends_[place.prefix()].at(proven, place.remote().end, place.remote().version);
   if (!place.topic().tiered() || !in_sync || proven == RaftIndex(0)) co_return ok();
-  const UnixMillis cutoff(needs_space(place) ? INT64_MAX
-                                             : context_.env.clock.wall_millis().value() -
-                                                   place.topic().local_retention_ms);
+  // A new owner needs the segments of a deduplication window, even if the disk is full.
+  const std::int64_t kept_ms = std::max(needs_space(place) ? 0 : place.topic().local_retention_ms,
+                                        place.topic().ordering.window_ms);
+  if (place.topic().ordering.deduplicates() && !context_.clock.trusted()) co_return ok();
+  const UnixMillis cutoff(kept_ms == 0 ? INT64_MAX
+                                       : context_.env.clock.wall_millis().value() - kept_ms);
   Offset end = local.view->oldest();
   Result<void> confirmed = ok();
   for (std::size_t n = 0; n < kRemovalsMax && confirmed; ++n) {

@@ -92,7 +92,7 @@ class Comparison {
   // Whether the partition has no record that is within its retention.
   bool has_expired() const {
     if (end_ == Offset(0) && place_.remote().empty()) return true;
-    const std::int64_t retention_ms = place_.topic().retention_ms;
+    const std::int64_t retention_ms = place_.topic().kept_ms();
     const UnixMillis last = log_->stats().log.last_commit;
     return retention_ms > 0 && context_.clock.trusted() && last > UnixMillis(0) &&
            context_.env.clock.wall_millis().value() - last.value() > retention_ms;

@@ -84,7 +84,7 @@ bool Upkeep::is_worth_uploading(const Place& place, const LocalLog& local) const
 }
 
 Task<Result<void>> Upkeep::expire(Place place, LocalLog local) {
-  const std::int64_t retention_ms = place.topic().retention_ms;
+  const std::int64_t retention_ms = place.topic().kept_ms();
   if (retention_ms == 0) co_return ok();
   const ChainPtr chain = co_await context_.catalog.stored(place);
   if (!context_.clock.trusted()) co_return ok();

@@ -120,6 +120,7 @@ Task<void> App::main() {
     start_retry_workload();
   } else if (world_.replicas_) {
     if (index_ == 0) clients_.spawn("replication operator", replication_operator());
+    if (world_.order_) start_ordered_workload();
     if (index_ == 1 && world_.plan_.option("fair_partitions", 0) != 0)
       clients_.spawn("fairness", operate(fairness_workload()));
     if (index_ < 2 && world_.plan_.option("replica_moves", 0) != 0)

@@ -15,6 +15,7 @@
 #include "internal/node/node.h"
 #include "internal/testing/simtest/fsck_check.h"
 #include "internal/testing/simtest/knobs.h"
+#include "internal/testing/simtest/order_oracle.h"
 #include "internal/testing/simtest/ownership.h"
 #include "internal/testing/simtest/queue_oracle.h"
 #include "internal/testing/simtest/world.h"
@@ -45,6 +46,7 @@ inline constexpr std::uint32_t kRetryClientTopics = 2;
 // The topics of the scenario "replication": three that clients use, and a child of the first.
 inline constexpr const char* kReplicationTopics[] = {"orders", "short", "clicks", "feed"};
 inline constexpr std::uint32_t kReplicationClientTopics = 3;
+inline constexpr const char* kOrderedTopic = "ledger";  // of the scenario "ordered"
 
 // The range of clock rates in runs with moves. Any two clocks differ by less than a factor of two.
 inline constexpr sim::Ppm kSlowestClock = 700'000, kFastestClock = 1'350'000;
@@ -210,6 +212,10 @@ class World {
   // ---- replicated topics (replication.cpp)
   void watch_replicas();
   bool await_replicas();
+  // ---- the ordered topic (ordered.cpp)
+  // Sends and consumes what is left.
+  bool await_ordered();
+  void check_order(const std::string& why);
   // ---- moves of replicas (replica_moves.cpp)
   // Lifts the pauses that the operator has left.
   bool release_replica_moves();
@@ -366,6 +372,7 @@ class World {
   std::shared_ptr<QueueOracle> queues_;     // likewise
   std::shared_ptr<ReplicaWatch> replicas_;  // null outside the scenario "replication"
   std::shared_ptr<StoreWatch> store_;       // null outside the scenario "tiering"
+  std::unique_ptr<OrderOracle> order_;      // null outside the scenario "ordered"
   std::set<int> stopped_cleanly_;           // nodes whose process is idle after a clean stop
   bool check_crashes_ = true;               // fsck checks each node that goes down
   Rng operator_random_;
@@ -517,6 +524,7 @@ class App {
   void check_lag();
   void each_owned(const std::function<void(const LogName&, const delivery::DeliveryStats*)>& look);
   void start_read_back();
+  Task<bool> finish_ordered();
   // Returns true if the node's state may be read.
   bool started() const { return ready_ && !stopping_; }
   // A node that is stopping still commits.
@@ -560,6 +568,16 @@ class App {
   Task<bool> send_jobs(FairRun& run);
   Task<bool> work_on_jobs(FairRun& run);
   std::vector<Offset> ends_of_jobs(FairRun& run);
+
+  // These are in ordered.cpp.
+  void start_ordered_workload();
+  // Returns null once the faults are over.
+  Task<metastore::TopicRowPtr> ordered_topic();
+  Task<void> ordered_producer(std::uint32_t index);
+  Task<void> send_ordered(Rng& random, Topic topic, std::vector<OrderOracle::Name> names);
+  Task<void> ordered_consumer(std::uint32_t index);
+  Task<void> consume_ordered(Rng& random, Topic topic);
+  Task<bool> settle_ordered(Topic topic, api::LeasedMessage message, Settlement how);
 
   Task<void> replication_operator();
   Task<void> tiering_operator();

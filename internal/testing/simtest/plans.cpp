@@ -410,6 +410,7 @@ const std::vector<ScenarioInfo>& scenarios() {
       {kReplicationScenario, replication_plan_of},
       {kLastingScenario, lasting_plan_of},
       {kFairnessScenario, fairness_plan_of},
+      {kOrderedScenario, ordered_plan_of},
       {kTieringScenario, tiering_plan_of},
       {kWalkScenario, [](std::uint64_t seed) { return walk_plan(seed); }},
   };
@@ -437,6 +438,7 @@ std::vector<std::string> required_marks(std::string_view scenario) {
   if (scenario == kRecoveryScenario) return recovery_marks();
   if (scenario == kLastingScenario) return lasting_marks();
   if (scenario == kFairnessScenario) return fairness_marks();
+  if (scenario == kOrderedScenario) return ordered_marks();
   if (scenario == kDisksScenario) return disk_marks();
   if (scenario == kFanoutScenario) return fanout_marks();
   if (scenario == kRetriesScenario) return retry_marks();

@@ -100,6 +100,7 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
   expires_after_["short"] = short_retention();
   if (knobs_.fanout) watch_fanout();
   if (knobs_.replication_factor > 1) watch_replicas();
+  if (plan_.option("ordered", 0) != 0) order_ = std::make_unique<OrderOracle>();
   if (knobs_.max_deliveries != 0) {
     retries_ = std::make_shared<RetryOracle>(oracle_, knobs_.max_deliveries);
     queues_ = std::make_shared<QueueOracle>(oracle_);
@@ -366,7 +367,8 @@ RunResult World::run() {
   }
   // Lost data comes first: a decommission waits for such partitions, and for messages to them.
   if (give_up_lost_data() && (!replicas_ || release_replica_moves()) && end_decommission() &&
-      await_replicas() && await_rebuilt_logs() && deliver_everything() && await_store()) {
+      await_replicas() && await_ordered() && await_rebuilt_logs() && deliver_everything() &&
+      await_store()) {
     for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }

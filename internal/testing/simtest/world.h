@@ -78,6 +78,11 @@ inline constexpr const char* kFairnessScenario = "fairness";
 sim::Plan fairness_plan_of(std::uint64_t seed);
 std::vector<std::string> fairness_marks();
 
+// Runs of "replication" with an ordered topic, whose promises OrderOracle checks.
+inline constexpr const char* kOrderedScenario = "ordered";
+sim::Plan ordered_plan_of(std::uint64_t seed);
+std::vector<std::string> ordered_marks();
+
 // A run of "replication", "cluster", "fanout", "recovery" or "retries" in which an operator tiers
 // the topics, and a simulated S3 has faults. The option "tiering" turns that on.
 inline constexpr const char* kTieringScenario = "tiering";

@@ -146,6 +146,12 @@ CommandResult run(State& state, RaftIndex index, const CreateChild& c) {
                   cat("a replica must have as many partitions as its parent, and ", c.link.parent,
                       " has ", parent->topic.partitions, ": leave out the partition count"));
   }
+  if (c.replica && c.topic.ordering != Ordering() && c.topic.ordering != parent->topic.ordering) {
+    return refuse(
+        ResultCode::conflict,
+        "a replica has its parent's settings for order and deduplication: leave them out");
+  }
+  if (c.replica) child.topic.ordering = parent->topic.ordering;
   link_child(state, index, *parent, child, c.link);
   child.topic.replica = c.replica;
   Topic topic = store_new_topic(state, index, std::move(child), c.nodes);

@@ -35,6 +35,8 @@ std::string settings_problem(const State& state, const Topic& t) {
                t.retention_ms, "), which is the total");
   }
   if (t.tiered() && state.store_id == 0) return "the cluster has no object store yet";
+  if (const auto valid = check_ordering(t.ordering, t.partitions); !valid)
+    return valid.error().text();
   return replication_problem(t);
 }
 
@@ -172,6 +174,7 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
   row.topic.created_at_s = c.created_at_s;
   row.topic.owner = c.owner;
   row.topic.paused = c.paused;
+  row.topic.ordering = c.ordering;
   row.topic.replication_factor = std::max(c.replication_factor, 1u);
   row.topic.min_in_sync = resolve_min_in_sync(c.min_in_sync, row.topic);
   if (auto problem = settings_problem(state, row.topic); !problem.empty()) return invalid(problem);
@@ -238,6 +241,9 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
   }
   row.topic.owner = c.owner.value_or(row.topic.owner);
   row.topic.paused = c.paused.value_or(row.topic.paused);
+  const auto ordering = patched(row.topic.ordering, c.ordering, row.topic.partitions);
+  if (!ordering) return refuse(ordering.error());
+  row.topic.ordering = ordering.value();
   if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());
   if (auto set = annotate(row.topic, c.annotations); !set) return refuse(set.error());
   if (auto set = set_replication(state, *old, c, row.topic); !set) return refuse(set.error());
@@ -248,6 +254,11 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
       return refuse(ResultCode::conflict,
                     cat(c.name, " is a replica and grows with its parent: add partitions to ",
                         row.topic.parent));
+    }
+    if (row.topic.ordering.deduplicates()) {
+      return refuse(ResultCode::conflict,
+                    "a topic with a deduplication window keeps its partition count, because keys "
+                    "would change their partitions: create a new topic");
     }
     if (*c.partitions <= before) {
       return invalid(cat("partitions can only grow: the topic has ", before));

@@ -60,6 +60,12 @@ bool pauses_or_picks_messages(const Command& command) {
   return start != nullptr && !start->order.ids.empty();
 }
 
+bool sets_ordering(const Command& command) {
+  if (const CreateTopic* create = created_topic(command)) return create->ordering != Ordering();
+  const auto* update = std::get_if<UpdateTopic>(&command);
+  return update != nullptr && !update->ordering.empty();
+}
+
 bool uses_store_writer(const Command& command) {
   if (const auto* c = std::get_if<RegisterMember>(&command)) return !c->store_fault.empty();
   if (const auto* c = std::get_if<SetRemoteLog>(&command)) return c->remote.fork_to != Offset(0);
@@ -101,6 +107,7 @@ std::uint64_t level_needed(const Command& command) {
   if (member != nullptr && member->outlived != RaftIndex(0)) return kPartialFailuresFeatureLevel;
   if (uses_fair_queue_features(command)) return kFairQueueFeatureLevel;
   if (pauses_or_picks_messages(command)) return kOneMessageFeatureLevel;
+  if (sets_ordering(command)) return kOrderingFeatureLevel;
   if (uses_store_writer(command)) return kStoreWriterFeatureLevel;
   if (uses_sqs_features(command)) return kSqsFeatureLevel;
   if (uses_queue_features(command)) return kQueueFeatureLevel;

@@ -21,7 +21,8 @@ inline constexpr std::array kBlockTexts{
         "source_dead",
         "FROM, which has the partition, is dead. TO takes over automatically after 2 minutes "
         "(moves.force_promote_after) if "
-        "its copy is complete and the move is not paused. If the copy is incomplete, restart FROM "
+        "its copy is complete, the move is not paused, and the topic has no deduplication window. "
+        "Otherwise restart FROM "
         "with its disks. Do not abort the move: if FROM's disk is lost, TO has the only copy"},
     BlockText{
         "target_dead",

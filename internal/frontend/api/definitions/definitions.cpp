@@ -5,6 +5,7 @@
 #include <set>
 
 #include "internal/frontend/api/topics/retry_settings.h"
+#include "internal/frontend/api/topics/topic_json.h"
 #include "internal/frontend/api/users/user_json.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
@@ -69,6 +70,7 @@ void write_topic_definition(json::Writer& w, const metastore::TopicRow& row) {
     w.end_array();
   }
   if (t.paused) w.member("paused", true);
+  write_ordering_fields(w, t.ordering);
   write_annotations(w, t.annotations);
   w.end_object();
 }
@@ -188,9 +190,17 @@ Result<void> take_topic_member(const json::Member& m, TopicDefinition& t, RetryF
   if (m.name == "fanout_delay_ms")
     return take_number(v, t.fanout_delay_ms, 0, kFanoutDelayMillisMax);
   if (m.name == "schemas") return take_schemas(v, t.schemas);
-  if (m.name == "replica" || m.name == "paused") {
+  if (m.name == "deduplication_window_ms") return take_number(v, s.ordering.window_ms);
+  if (m.name == "deduplication_scope") {
+    NARAD_TRY(s.ordering.topic_scope,
+              parse_topic_scope(json::as<std::string_view>(v).value_or("")));
+    return ok();
+  }
+  if (m.name == "replica" || m.name == "paused" || m.name == "ordered") {
     if (!v.is(json::Kind::boolean)) return bad_input("expected true or false");
-    (m.name == "replica" ? t.replica : s.paused.emplace()) = v.as_bool();
+    (m.name == "replica" ? t.replica
+                         : (m.name == "paused" ? s.paused : s.ordering.ordered).emplace()) =
+        v.as_bool();
     return ok();
   }
   for (const auto& [group, prefix] : kAnnotationGroups) {

@@ -46,6 +46,12 @@ std::string reduce_to_changes(metastore::TopicPatch& patch, const Topic& t) {
   changes.compare("owner", patch.owner, t.owner);
   if (patch.paused == t.paused) patch.paused.reset();
   if (patch.paused) changes.add(*patch.paused ? "pause" : "resume");
+  OrderingPatch& ordering = patch.ordering;
+  changes.compare("deduplication_window_ms", ordering.window_ms, t.ordering.window_ms);
+  if (ordering.topic_scope == t.ordering.topic_scope) ordering.topic_scope.reset();
+  if (ordering.topic_scope) changes.add("deduplication_scope");
+  if (ordering.ordered == t.ordering.ordered) ordering.ordered.reset();
+  if (ordering.ordered) changes.add("ordered");
   const std::optional<std::uint32_t> min_in_sync = patch.min_in_sync;
   changes.compare("min_in_sync", patch.min_in_sync, std::max(t.min_in_sync, t.pending_min_in_sync));
   if (changes.compare("replication_factor", patch.replication_factor, t.replication_factor))
@@ -182,6 +188,7 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
   body.name = wanted.name;
   body.parent = wanted.parent;
   body.replica = wanted.replica;
+  if (!wanted.replica) body.ordering = s.ordering;
   body.partitions = s.partitions.value_or(0);
   body.replication_factor = s.replication_factor.value_or(0);
   body.min_in_sync = s.min_in_sync.value_or(0);

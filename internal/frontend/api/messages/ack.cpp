@@ -104,6 +104,15 @@ std::optional<std::uint64_t> level_lacking(const Context& context, const Settlem
   return context.broker.view()->feature_level < level ? std::optional(level) : std::nullopt;
 }
 
+// A late ack would unlock a key under its new holder, and a late extend would add a second holder.
+std::optional<http::Response> refuse_late(const Topic& topic, const Settlement& how) {
+  if (!how.late || !topic.ordering.ordered) return std::nullopt;
+  return http::error_response(
+      400,
+      "an ordered topic takes no late settlements, because another consumer "
+      "may have the key: leave out late, and extend leases in time");
+}
+
 // Returns the end of a lease that is extended from now on, or nullopt for any other mode.
 std::optional<UnixMillis> extended_until(const Context& context, const Topic& topic,
                                          const Settlement& how) {
@@ -200,6 +209,7 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
+  if (auto refusal = refuse_late(row->topic, batch.how)) co_return std::move(*refusal);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, batch.how);
   HandleList list;
   list.handles.reserve(batch.handles.size());
@@ -285,6 +295,7 @@ Task<http::Response> ack(Context& context, http::Request request) {
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
+  if (auto refusal = refuse_late(row->topic, how)) co_return std::move(*refusal);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, how);
   auto settled =
       co_await context.broker.settle(name, row->topic.incarnation, query.value().handle, how);

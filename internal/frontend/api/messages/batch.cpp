@@ -1,6 +1,7 @@
 #include "internal/frontend/api/messages/batch.h"
 
 #include <utility>
+#include "internal/core/model/ordering.h"
 #include "internal/frontend/api/options.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/rfc3339.h"
@@ -73,19 +74,20 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   const json::Value object = document.value().root();
   if (!object.is(json::Kind::object)) return bad_input("invalid json: expected an object");
   std::optional<json::Value> key, key_base64, value, value_base64, headers, delay_ms, deliver_at,
-      id;
+      id, deduplication_id;
   for (std::size_t i = 0; i < object.size(); ++i) {
     const json::Member m = object.member(i);
     const auto is = [&m](std::string_view name) { return http::equal_ignoring_case(m.name, name); };
-    std::optional<json::Value>* const field = is("key")            ? &key
-                                              : is("value")        ? &value
-                                              : is("key_base64")   ? &key_base64
-                                              : is("value_base64") ? &value_base64
-                                              : is("headers")      ? &headers
-                                              : is("delay_ms")     ? &delay_ms
-                                              : is("deliver_at")   ? &deliver_at
-                                              : is("id")           ? &id
-                                                                   : nullptr;
+    std::optional<json::Value>* const field = is("key")                ? &key
+                                              : is("value")            ? &value
+                                              : is("key_base64")       ? &key_base64
+                                              : is("value_base64")     ? &value_base64
+                                              : is("headers")          ? &headers
+                                              : is("delay_ms")         ? &delay_ms
+                                              : is("deliver_at")       ? &deliver_at
+                                              : is("id")               ? &id
+                                              : is("deduplication_id") ? &deduplication_id
+                                                                       : nullptr;
     if (field == nullptr) return unknown_field(m.name);
     if (*field && (*field)->raw() != m.value.raw()) return repeated_field(m.name);
     *field = m.value;
@@ -107,17 +109,12 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
     NARAD_TRY(record.value, base64_field("value_base64", *value_base64));
   }
   NARAD_TRY(check_record(record.key, record.key_rule, record.value));
-  if (headers) {
-    NARAD_TRY(read_extra_field(ExtraField::headers, *headers, record));
-  }
-  if (delay_ms) {
-    NARAD_TRY(read_extra_field(ExtraField::delay_ms, *delay_ms, record));
-  }
-  if (deliver_at) {
-    NARAD_TRY(read_extra_field(ExtraField::deliver_at, *deliver_at, record));
-  }
-  if (id) {
-    NARAD_TRY(read_extra_field(ExtraField::id, *id, record));
+  for (const auto& [field, given] :
+       {std::pair(ExtraField::headers, headers), std::pair(ExtraField::delay_ms, delay_ms),
+        std::pair(ExtraField::deliver_at, deliver_at), std::pair(ExtraField::id, id),
+        std::pair(ExtraField::deduplication_id, deduplication_id)}) {
+    if (!given) continue;
+    NARAD_TRY(read_extra_field(field, *given, record));
   }
   return record;
 }
@@ -171,6 +168,9 @@ Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& 
     const auto due = parse_rfc3339(json::as<std::string_view>(value).value_or(""));
     if (!due) return due.error().with_context("deliver_at");
     record.deliver_at = due.value();
+  } else if (field == ExtraField::deduplication_id) {
+    record.deduplication_id = json::as<std::string_view>(value).value_or("");
+    return check_deduplication_id(record.deduplication_id);
   } else {
     const auto id = parse_message_id(json::as<std::string_view>(value).value_or(""));
     if (!id)

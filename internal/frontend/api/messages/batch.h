@@ -18,7 +18,7 @@
 // `payload_encoding`, `key`, `key_encoding` and `partition`. Without an encoding, the message is
 // the payload's JSON text, byte for byte, so a string keeps its quotes.
 //
-// Both JSON formats also take `headers`, `id`, and `delay_ms` or `deliver_at`.
+// Both JSON formats also take `headers`, `id`, `deduplication_id`, and `delay_ms` or `deliver_at`.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -51,6 +51,8 @@ struct BatchRecord {
   std::optional<std::chrono::milliseconds> delay = {};
   MessageId id = {};                          // empty: the node makes one
   std::optional<UnixMillis> deliver_at = {};  // the handler derives `delay` from it
+  std::string deduplication_id = {};          // empty: the id serves
+  bool id_is_new = false;                     // this node has made it
 
   bool is_delayed() const { return delay && delay->count() > 0; }
   bool needs_queue_level() const { return !headers.empty() || is_delayed() || !id.empty(); }
@@ -70,9 +72,9 @@ Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body,
                                                     KeyRule rule = KeyRule::text);
 Result<std::vector<BatchRecord>> parse_json_batch(std::string_view body);
 
-// Reads the field `headers`, `delay_ms`, `deliver_at` or `id` of either JSON format, in that order.
-// Null leaves it out.
-enum class ExtraField : std::uint8_t { headers, delay_ms, deliver_at, id };
+// Reads the field `headers`, `delay_ms`, `deliver_at`, `id` or `deduplication_id` of either JSON
+// format, in that order. Null leaves it out.
+enum class ExtraField : std::uint8_t { headers, delay_ms, deliver_at, id, deduplication_id };
 Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& record);
 
 // The errors of both JSON formats for a field that is not known, and for one with two values.

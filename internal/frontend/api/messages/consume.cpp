@@ -27,13 +27,16 @@ bool accepts_lines(const http::Request& request) {
 }
 
 // Returns whether the Accept header names the binary batch with a quality at least that of the
-// other two types.
-bool accepts_binary(const http::Request& request) {
+// other two types. That format has no deduplication ids, so a topic with them prefers JSON.
+bool accepts_binary(const http::Request& request, const Topic& topic) {
   const auto quality = [&request](std::string_view type) {
     return http::accept_quality(request.headers, "Accept", type).value_or(0);
   };
   const std::optional<std::string_view> accept = request.headers.get("Accept");
   if (accept == kBinaryWithIds || accept == kBinary) return true;  // the usual cases
+  if (topic.ordering.deduplicates() &&
+      accept.value_or("").find("application/json") != std::string_view::npos)
+    return false;
   const int binary = quality(kBinary);
   return binary > 0 && binary >= quality("application/json") && binary >= quality(kLines);
 }
@@ -289,7 +292,7 @@ Task<http::Response> consume(Context& context, http::Request request) {
     http::Response response = co_await replay(context, row->topic, std::move(wanted), format);
     co_return finished(std::move(response), query, acks);
   }
-  const bool binary = query.max && accepts_binary(request);
+  const bool binary = query.max && accepts_binary(request, row->topic);
   const Shape& shape = binary ? kWrapped : shape_of(context, request, query, format);
   ConsumeRequest wanted = lease_request(row->topic, partition, query);
   wanted.bytes_max = shape.lease_bytes_max;

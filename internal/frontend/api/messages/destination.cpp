@@ -4,8 +4,10 @@
 #include <charconv>
 #include <set>
 
+#include "internal/frontend/api/messages/new_messages.h"
 #include "internal/messages/interface/queues.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::api {
 namespace {
@@ -83,12 +85,37 @@ Result<void> check_delay(const Context& context, const Destination& to, const Ba
   return ok();
 }
 
+Result<void> check_ordering_rules(const Destination& to, const BatchRecord& record) {
+  const Ordering& ordering = to.ordering();
+  if (!ordering.deduplicates() && !record.deduplication_id.empty()) {
+    return bad_input(
+        "this topic has no deduplication window, so deduplication_id would have no effect: leave "
+        "it out, or create a topic with deduplication_window_ms");
+  }
+  if (ordering.deduplicates() && record.partition) {
+    return bad_input(
+        "a topic with a deduplication window chooses the partition itself, so that a repeat meets "
+        "its original: leave out partition");
+  }
+  if (ordering.ordered && record.key.empty())
+    return bad_input("an ordered topic keeps the order within each key: give the message a key");
+  return ok();
+}
+
 void place(Context& context, const Destination& to, BatchRecord& record, UnixMillis now) {
   const Topic& topic = to.row->topic;
   if (to.stores_ids && record.id.empty()) {
     if (!context.ids)
       context.ids = MessageIdSource{context.env.random.next(), context.env.random.next()};
     record.id = context.ids->next(now);
+    record.id_is_new = true;
+  }
+  // A repeat must reach the same partition, so it gets neither a generated key nor a turn.
+  if (to.ordering().deduplicates() && record.key.empty()) {
+    const std::string& own = record.deduplication_id;
+    record.partition =
+        partition_of_key(own.empty() ? to_string(record.id) : own, topic.partitions).value();
+    return;
   }
   const bool may_lack_key = record.key_rule == KeyRule::exact && to.exact_keys;
   if (record.key.empty() && !may_lack_key) record.key = next_key(context);
@@ -112,6 +139,20 @@ Task<Result<void>> admit_delayed(Context& context, const Destination& to,
     co_return admitted;
   }
   co_return ok();
+}
+
+Task<Result<std::vector<Placement>>> send_once(Context& context, const Destination& to,
+                                               std::span<BatchRecord> records, UnixMillis now) {
+  auto places = co_await context.broker.send(make_messages(to.row->topic, records, now));
+  if (!places && places.error().has(reasons::kDeduplicationFull))
+    context.http_metrics.rejected(to.row->topic.name, "deduplication_full");
+  for (std::size_t i = 0; places && i < records.size(); ++i) {
+    Placement& place = places.value()[i];
+    // The broker has repeated a commit whose response was lost.
+    if (records[i].id_is_new && place.id == records[i].id) place.duplicate = false;
+    records[i].id = place.id;
+  }
+  co_return places;
 }
 
 }  // namespace narad::api

@@ -17,6 +17,8 @@ struct Destination {
   bool stores_ids = false;        // and headers and delays
   bool long_delays = false;       // beyond kShortDelayMax
   std::uint32_t keyless_run = 1;  // this many messages without a key go to one partition in a row
+
+  const Ordering& ordering() const { return row->topic.ordering; }
 };
 
 // Errors: not_found, and conflict for a delay child. The API reports them before any other error
@@ -31,11 +33,19 @@ Task<Result<std::optional<schemas::InvalidPayload>>> check_schema(
 // Refuses a delay that retention would outrun, in the topic or in a child that gets a copy.
 Result<void> check_delay(const Context& context, const Destination& to, const BatchRecord& record);
 
+// Refuses what the topic's settings for order and deduplication rule out.
+Result<void> check_ordering_rules(const Destination& to, const BatchRecord& record);
+
 // Gives the record its final id, key and partition. REQUIRES: its partition, if it has one, exists.
 void place(Context& context, const Destination& to, BatchRecord& record, UnixMillis now);
 // Refuses delayed records while too many messages wait in their partitions. REQUIRES: the records
 // have been placed.
 Task<Result<void>> admit_delayed(Context& context, const Destination& to,
                                  std::span<const BatchRecord> records);
+
+// Stores the records in a topic with a window, and returns their placements. A duplicate gets its
+// original's id. Errors: those of Broker::send(). REQUIRES: the records have been placed.
+Task<Result<std::vector<Placement>>> send_once(Context& context, const Destination& to,
+                                               std::span<BatchRecord> records, UnixMillis now);
 
 }  // namespace narad::api

@@ -76,6 +76,7 @@ struct Fields {
   std::string_view delay_ms = kNull;
   std::string_view deliver_at = kNull;
   std::string_view id = kNull;
+  std::string_view deduplication_id = kNull;
 };
 
 Result<Fields> split_message(std::string_view message) {
@@ -88,7 +89,8 @@ Result<Fields> split_message(std::string_view message) {
                                {"headers", &Fields::headers},
                                {"delay_ms", &Fields::delay_ms},
                                {"deliver_at", &Fields::deliver_at},
-                               {"id", &Fields::id}};
+                               {"id", &Fields::id},
+                               {"deduplication_id", &Fields::deduplication_id}};
   if (message.front() != '{') return bad_input("invalid json: expected an object");
   Fields fields;
   Items items(message);
@@ -163,6 +165,7 @@ Result<BatchRecord> parse_message(std::string_view message) {
   NARAD_TRY(read_extra_text(ExtraField::delay_ms, fields.delay_ms, record));
   NARAD_TRY(read_extra_text(ExtraField::deliver_at, fields.deliver_at, record));
   NARAD_TRY(read_extra_text(ExtraField::id, fields.id, record));
+  NARAD_TRY(read_extra_text(ExtraField::deduplication_id, fields.deduplication_id, record));
   return record;
 }
 

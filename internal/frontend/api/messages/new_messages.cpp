@@ -23,8 +23,9 @@ void fill(Message& message, const Topic& topic, BatchRecord& record, UnixMillis 
   message.key = std::move(record.key);
   message.accepted_at = now;
   message.id = record.id;
-  if (record.headers.empty() && !record.is_delayed()) return;
+  if (record.headers.empty() && !record.is_delayed() && record.deduplication_id.empty()) return;
   MessageAttributes attributes{std::move(record.headers)};
+  attributes.deduplication_id = record.deduplication_id;
   // `now` is rounded down, and a message must not be early.
   if (record.is_delayed())
     attributes.delay = {record.deliver_at.value_or(now.plus(record.delay->count() + 1)),

@@ -9,6 +9,8 @@
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "pkg/base/text.h"
+#include "pkg/json/writer.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::api {
 namespace {
@@ -63,7 +65,8 @@ Task<std::optional<http::Response>> require_level(Context& context, Destination&
   co_return refusal;
 }
 
-std::string accepted_body(const Destination& to, const Records& records) {
+std::string accepted_body(const Destination& to, const Records& records,
+                          std::span<const Placement> places = {}) {
   std::string body = cat(R"({"accepted":)", records.size());
   if (!to.stores_ids) return body + "}\n";
   body.reserve(body.size() + 16 + 39 * records.size());
@@ -72,8 +75,24 @@ std::string accepted_body(const Destination& to, const Records& records) {
     if (&record != records.data()) body += R"(",")";
     append_message_id(body, record.id);
   }
-  body += "\"]}\n";
-  return body;
+  if (places.empty()) return std::move(body) + "\"]}\n";
+  body += R"("],"duplicates":[)";
+  for (std::size_t i = 0; i < places.size(); ++i) {
+    if (places[i].duplicate) body += cat(body.ends_with('[') ? "" : ",", i);
+  }
+  return std::move(body) + "]}\n";
+}
+
+// The two failures after which a client must repeat the request with the same ids have a `code`.
+http::Response send_failed(LogSink& log, const Error& error) {
+  const bool full = error.has(reasons::kDeduplicationFull);
+  if (!full && error.code() != Errc::unknown_outcome) return fail(log, "produce", error);
+  json::Writer w;
+  w.begin_object().member("error", error.text());
+  w.member("code", std::string_view(full ? "deduplication_full" : "unknown_outcome")).end_object();
+  http::Response response = with_reasons(http::json_response(503, w.take() + "\n"), error);
+  response.headers.add("Retry-After", "1");
+  return response;
 }
 
 // What the route, the query and the headers of a batch request say.
@@ -101,7 +120,8 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
   std::size_t count = 0;
   while (count < records->size() && in_range) {
     BatchRecord& record = (*records)[count++];
-    in_range = check_partition(to, record.partition);
+    in_range = check_ordering_rules(to, record);
+    if (in_range) in_range = check_partition(to, record.partition);
     if (in_range && (record.delay || record.deliver_at))
       in_range = resolve_delay(context, to, record);
   }
@@ -111,6 +131,8 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
     if (invalid) co_return about(invalid->index, invalid->error);
   }
   if (!in_range) co_return about(count - 1, in_range.error());
+  if (head.partition && to.ordering().deduplicates())
+    co_return check_ordering_rules(to, {.key = {}, .value = {}, .partition = head.partition});
   co_return check_partition(to, head.partition);
 }
 
@@ -168,6 +190,11 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
     const auto admitted = co_await admit_delayed(context, to.value(), *records);
     if (!admitted) co_return fail(log, "produce", admitted.error());
   }
+  if (to.value().ordering().deduplicates()) {
+    const auto places = co_await send_once(context, to.value(), *records, now);
+    if (!places) co_return send_failed(log, places.error());
+    co_return http::json_response(202, accepted_body(to.value(), *records, places.value()));
+  }
   auto messages = make_messages(to.value().row->topic, *records, now);
   auto accepted = co_await context.broker.produce_batch(std::move(messages));
   if (!accepted) co_return fail(log, "produce", accepted.error());
@@ -193,6 +220,7 @@ Result<BatchRecord> describe_single(const Context& context, const http::Request&
   record.partition = query.partition;
   record.delay = query.schedule.delay;
   record.deliver_at = query.schedule.deliver_at;
+  record.deduplication_id = std::move(query.deduplication_id);
   NARAD_TRY(record.id, given_id(request.headers));
   if (record.key_rule == KeyRule::text && has_binary_key(record)) {
     return bad_input("key is not valid UTF-8");
@@ -229,6 +257,8 @@ Task<http::Response> produce(Context& context, http::Request request) {
     if (const auto& invalid = checked.value()) co_return fail(log, "produce", invalid->error);
     std::swap(shared->front().value, record.value);
   }
+  if (const auto allowed = check_ordering_rules(to.value(), record); !allowed)
+    co_return fail(log, "produce", allowed.error());
   if (const auto in_range = check_partition(to.value(), record.partition); !in_range) {
     co_return fail(log, "produce", in_range.error());
   }
@@ -247,12 +277,18 @@ Task<http::Response> produce(Context& context, http::Request request) {
     const auto admitted = co_await admit_delayed(context, to.value(), {&record, 1});
     if (!admitted) co_return fail(log, "produce", admitted.error());
   }
-  MessagePtr message = make_message(to.value().row->topic, record, now);
-  const PartitionId partition = message->partition;
-  auto accepted = co_await context.broker.produce(std::move(message));
-  if (!accepted) co_return fail(log, "produce", accepted.error());
   http::Response response = http::empty_response(202);
-  response.headers.add("X-Narad-Partition", std::to_string(partition.value()));
+  response.headers.add("X-Narad-Partition", std::to_string(record.partition.value_or(0)));
+  if (to.value().ordering().deduplicates()) {
+    const auto places = co_await send_once(context, to.value(), {&record, 1}, now);
+    if (!places) co_return send_failed(log, places.error());
+    response.headers.add("X-Narad-Offset", cat(places.value().front().offset));
+    if (places.value().front().duplicate) response.headers.add("X-Narad-Duplicate", "true");
+  } else {
+    auto accepted =
+        co_await context.broker.produce(make_message(to.value().row->topic, record, now));
+    if (!accepted) co_return fail(log, "produce", accepted.error());
+  }
   if (!record.id.empty()) response.headers.add(kMessageIdHeader, to_string(record.id));
   co_return response;
 }

@@ -24,6 +24,19 @@ Result<void> refuse_other_delay_field(json::Value body, std::string_view other,
                        "\"; this request calls the delay \"", own, "\""));
 }
 
+// Reads the last fields of a body, which are those for order and deduplication.
+Result<void> finish_with_ordering(json::Decoder& d, OrderingPatch& out) {
+  std::optional<std::string> scope;
+  d.field("deduplication_window_ms", out.window_ms)
+      .field("deduplication_scope", scope)
+      .field("ordered", out.ordered);
+  NARAD_TRY(d.finish());
+  if (scope) {
+    NARAD_TRY(out.topic_scope, parse_topic_scope(*scope));
+  }
+  return ok();
+}
+
 void write_fields(json::Writer& w, const Topic& t, std::string_view warning = {}) {
   w.member("name", t.name)
       .member("id", to_hex16(t.incarnation.value()))
@@ -56,6 +69,7 @@ void write_fields(json::Writer& w, const Topic& t, std::string_view warning = {}
   if (t.fanout_delay_ms != 0) w.member("fanout_delay_ms", t.fanout_delay_ms);
   if (t.replica) w.member("replica", true);
   if (t.paused) w.member("paused", true);
+  write_ordering_fields(w, t.ordering);
 }
 
 const ChildLag* find_lag(const std::vector<ChildLag>& lags, const std::string& child) {
@@ -197,6 +211,13 @@ std::vector<const metastore::TopicRow*> copies_of(const metastore::State& state,
   return copies;
 }
 
+void write_ordering_fields(json::Writer& w, const Ordering& ordering) {
+  if (!ordering.deduplicates()) return;
+  w.member("deduplication_window_ms", ordering.window_ms);
+  w.member("deduplication_scope", ordering.scope_name());
+  if (ordering.ordered) w.member("ordered", true);
+}
+
 std::string topic_body(const Topic& topic, std::string_view warning) {
   json::Writer w;
   w.begin_object();
@@ -286,7 +307,7 @@ Result<NewTopic> read_create(std::string body, bool contract_3) {
       .field("paused", out.paused)
       .field("owner", owner_ignored);
   read_retry_fields(d, out.retries);
-  NARAD_TRY(d.finish());
+  NARAD_TRY(finish_with_ordering(d, out.ordering));
   if (!contract_3 && out.retention_ms == 0) out.retention_ms.reset();
   return out;
 }
@@ -307,8 +328,11 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
   spec.schema = std::move(body.schema);
   spec.paused = body.paused;
   spec.partitions = static_cast<std::uint32_t>(body.partitions);
+  spec.ordering = new_ordering(body.ordering);
+  if (spec.partitions == 0 && spec.ordering.topic_scope && !body.replica) spec.partitions = 1;
   // For a child, 0 stands for the parent's count.
   if (spec.partitions == 0 && link.parent.empty()) spec.partitions = options.default_partitions;
+  NARAD_TRY(check_ordering(spec.ordering, std::max(spec.partitions, 1U)));
   NARAD_TRY(spec.retention_ms, resolve_retention(body.retention_ms, options, contract_3));
   NARAD_TRY(spec.local_retention_ms, resolve_local_retention(body.local_retention_ms.value_or(0)));
   NARAD_TRY(spec.visibility_timeout_ms, resolve("visibility_timeout_ms", body.visibility_timeout_ms,
@@ -353,7 +377,7 @@ bool TopicChange::has_settings() const {
   return settings.retention_ms || settings.local_retention_ms || settings.visibility_timeout_ms ||
          settings.max_in_flight_per_partition || settings.max_acked_ahead_per_partition ||
          !settings.retries.empty() || settings.min_in_sync || settings.replication_factor ||
-         settings.owner || settings.paused;
+         settings.owner || settings.paused || !settings.ordering.empty();
 }
 
 Result<TopicChange> parse_change(std::string body, const Options& options, bool contract_3) {
@@ -378,7 +402,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
       .raw("schema", change.schema)
       .field("schema_base_version", change.schema_base_version);
   read_retry_fields(d, retries);
-  NARAD_TRY(d.finish());
+  NARAD_TRY(finish_with_ordering(d, change.settings.ordering));
   if (factor) {
     NARAD_TRY(const std::uint32_t copies, resolve_copies("replication_factor", *factor));
     change.settings.replication_factor = copies != 0 ? copies : options.default_replication_factor;
@@ -415,8 +439,8 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
         "nothing to change: give partitions, retention_ms, local_retention_ms, "
         "visibility_timeout_ms, "
         "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
-        "max_deliveries, dead_letter_topic, replication_factor, min_in_sync, owner, paused or "
-        "schema");
+        "max_deliveries, dead_letter_topic, replication_factor, min_in_sync, owner, paused, "
+        "deduplication_window_ms, deduplication_scope or schema");
   }
   return change;
 }

@@ -15,6 +15,8 @@ namespace narad::api {
 // The longest name of a new topic under contract 3.
 inline constexpr std::size_t kNewNameBytesMax = 200;
 
+// Writes nothing for an ordinary topic.
+void write_ordering_fields(json::Writer& w, const Ordering& ordering);
 // Returns the topic object, `{"name":…}`.
 std::string topic_body(const Topic& topic, std::string_view warning = {});
 // Returns the topic object with its schema and `partition_stats` added, and with `partial` if an
@@ -45,6 +47,7 @@ struct NewTopic {
   std::int64_t replication_factor = 0, min_in_sync = 0;
   std::optional<std::int64_t> local_retention_ms;  // not set: none, or the parent's for a replica
   bool paused = false;
+  OrderingPatch ordering = {};
 };
 // A `retention_ms` of 0 selects the default under contract 2, and means for ever under contract 3.
 Result<NewTopic> read_create(std::string body, bool contract_3);

@@ -75,6 +75,7 @@ std::uint64_t level_for_change(const metastore::TopicPatch& patch, const Topic& 
 
 std::uint64_t level_for_new(const metastore::TopicSpec& spec) {
   if (spec.paused) return kOneMessageFeatureLevel;
+  if (spec.ordering.deduplicates()) return kOrderingFeatureLevel;
   if (spec.local_retention_ms > 0) return kTieringFeatureLevel;
   return spec.replication_factor > 1 ? kReplicationFeatureLevel : 0;
 }

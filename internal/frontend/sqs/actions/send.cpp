@@ -30,6 +30,7 @@ Result<void> prepare_message(Call& call, const api::Destination& to, SentMessage
   if (!record.delay)
     record.delay = std::chrono::seconds(stored_number(call.topic(), "DelaySeconds"));
   NARAD_TRY(api::check_delay(call.context, to, record));
+  NARAD_TRY(api::check_ordering_rules(to, record));
   api::place(call.context, to, record, now);
   return ok();
 }
@@ -68,9 +69,13 @@ Task<Reply> send_message(Call& call) {
   if (needs_admission(to, message.record)) {
     NARAD_CO_TRY(co_await admit_message(call, to, message.record));
   }
-  MessagePtr made = api::make_message(to.row->topic, message.record, now);
-  NARAD_CO_TRY(co_await context.broker.produce(std::move(made)));
-  note_send(call);
+  if (to.ordering().deduplicates()) {
+    NARAD_CO_TRY(co_await api::send_once(context, to, {&message.record, 1}, now));
+  } else {
+    MessagePtr made = api::make_message(to.row->topic, message.record, now);
+    NARAD_CO_TRY(co_await context.broker.produce(std::move(made)));
+    note_send(call);
+  }
   json::Writer w;
   write_sent_message(w.begin_object(), message);
   co_return w.end_object().take();
@@ -109,7 +114,9 @@ Task<Reply> send_message_batch(Call& call) {
       results[i] = co_await admit_message(call, to, record);
     if (results[i]) accepted.push_back(api::make_message(to.row->topic, record, now));
   }
-  if (!accepted.empty()) {
+  if (!accepted.empty() && to.ordering().deduplicates()) {
+    NARAD_CO_TRY(co_await context.broker.send(std::move(accepted)));
+  } else if (!accepted.empty()) {
     NARAD_CO_TRY(co_await context.broker.produce_batch(std::move(accepted)));
     note_send(call);
   }

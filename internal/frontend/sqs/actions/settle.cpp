@@ -13,10 +13,10 @@ enum class Change : std::uint8_t { remove, visibility };
 // The new visibility timeout in seconds, or nullopt for a deletion.
 using Timeout = std::optional<std::int64_t>;
 
-Settlement settlement_for(Timeout timeout_s) {
+Settlement settlement_for(const Topic& topic, Timeout timeout_s) {
   if (timeout_s == 0) return {SettleMode::nack, std::chrono::milliseconds(0)};
   Settlement how(timeout_s ? SettleMode::extend : SettleMode::ack);
-  how.late = true;
+  how.late = !topic.ordering.ordered;
   if (timeout_s) how.visibility = std::chrono::seconds(*timeout_s);
   return how;
 }
@@ -52,7 +52,7 @@ Task<Reply> change_one(Call& call, Change change) {
   const Topic& topic = call.topic();
   NARAD_CO_TRY(const auto read, read_change(topic, call.parameters, change));
   Result<void> settled = co_await call.context.broker.settle(
-      topic.name, topic.incarnation, read.first, settlement_for(read.second));
+      topic.name, topic.incarnation, read.first, settlement_for(topic, read.second));
   NARAD_CO_TRY(outcome_for(read.second, std::move(settled)));
   co_return empty_reply();
 }
@@ -78,7 +78,7 @@ Task<Reply> change_each(Call& call, Change change, std::string_view entry_type) 
   }
   for (const auto& [timeout_s, group] : groups) {
     auto settled = co_await call.context.broker.settle_batch(
-        topic.name, topic.incarnation, group.handles, settlement_for(timeout_s));
+        topic.name, topic.incarnation, group.handles, settlement_for(topic, timeout_s));
     for (std::size_t k = 0; k < group.entries.size(); ++k) {
       results[group.entries[k]] = outcome_for(timeout_s, std::move(settled[k]));
     }

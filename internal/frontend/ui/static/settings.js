@@ -9,13 +9,14 @@ import {muted} from './widgets.js';
  * @typedef {object} Setting
  * @property {keyof Topic} name the field of the API
  * @property {string} title
- * @property {'count' | 'decimal' | 'duration' | 'text'} kind
+ * @property {'count' | 'decimal' | 'duration' | 'text' | 'switch'} kind
  * @property {string} about
  * @property {string} empty what an empty field means, in words
  * @property {number | string} [reset] what is sent if a field is emptied
  * @property {number} [unit] that of an empty duration
  * @property {number} [level] the feature level that it needs
  * @property {boolean} [rare] whether the dialog for a new topic folds it away
+ * @property {(topic: Topic) => boolean} [fixed] whether an existing topic cannot change it
  */
 
 const HOUR_MS = 3600000;
@@ -23,7 +24,10 @@ const FOREVER = -1;
 
 /** @type {Setting[]} */
 const SETTINGS = [
-  {name: 'partitions', title: 'Partitions', kind: 'count', empty: 'default', about: 'Their number can only grow.'},
+  {
+    name: 'partitions', title: 'Partitions', kind: 'count', empty: 'default', about: 'Their number can only grow.',
+    fixed: topic => topic.deduplication_window_ms !== undefined,
+  },
   {
     name: 'replication_factor', title: 'Copies', kind: 'count', empty: 'default', reset: 0, level: LEVEL.replicas,
     about: 'How many nodes store each partition.',
@@ -43,6 +47,15 @@ const SETTINGS = [
   {
     name: 'dead_letter_topic', title: 'Dead-letter topic', kind: 'text', empty: 'none', reset: '', level: LEVEL.retries,
     about: 'An existing topic. It is set together with the limit.',
+  },
+  {
+    name: 'ordered', title: 'Ordered', kind: 'switch', empty: 'no', level: LEVEL.ordering, rare: true, fixed: () => true,
+    about: 'Each key goes in order, to one consumer at a time.',
+  },
+  {
+    name: 'deduplication_window_ms', title: 'Deduplication window', kind: 'duration', empty: 'none', reset: 0, level: LEVEL.ordering,
+    rare: true, unit: 60000, fixed: topic => topic.deduplication_window_ms === undefined,
+    about: 'A repeat within this time is stored once. It fixes the partition count.',
   },
   {
     name: 'redelivery_backoff_ms', title: 'Backoff', kind: 'duration', empty: 'none', reset: 0, level: LEVEL.retries, rare: true,
@@ -83,7 +96,7 @@ function valueOf(topic, {name}) {
   // The API leaves both out for a topic with one copy.
   if (name === 'replication_factor' || name === 'min_in_sync') return topic[name] || 1;
   if (name === 'retention_ms') return topic[name] || FOREVER;
-  return /** @type {number | string | undefined} */ (topic[name]);
+  return /** @type {number | string | boolean | undefined} */ (topic[name]);
 }
 
 /** @param {Topic} topic @param {Setting} setting */
@@ -92,6 +105,7 @@ function valueText(topic, setting) {
   if (value === undefined) return muted(setting.empty);
   if (value === FOREVER) return 'for ever';
   if (typeof value === 'string') return value;
+  if (typeof value === 'boolean') return 'yes';
   return setting.kind === 'duration' ? millis(value) : count(value);
 }
 
@@ -105,7 +119,8 @@ export class SettingsForm {
   /** @param {WhoAmI} user @param {Queue} [queue] absent for a new topic */
   constructor(user, queue) {
     this.isNew = !queue;
-    this.settings = SETTINGS.filter(s => user.feature_level >= (s.level || 0) && (s.name !== 'owner' || (queue && user.admin)));
+    this.settings = SETTINGS.filter(s => user.feature_level >= (s.level || 0) && (s.name !== 'owner' || (queue && user.admin)) &&
+      !(queue && s.fixed && s.fixed(queue.topic)));
     this.before = new Map(this.settings.map(s => [s.name, queue && valueOf(queue.topic, s)]));
     // A broken link is restored by naming the topic again, so that has to count as a change.
     this.linkIsBroken = queue !== undefined &&
@@ -116,6 +131,7 @@ export class SettingsForm {
   /** @param {Setting} setting */
   control({name, title, kind, unit, empty}) {
     const value = this.before.get(name);
+    if (kind === 'switch') return h('input', {type: 'checkbox', name});
     if (kind === 'duration') {
       return durationInput(name, title, {ms: value === FOREVER ? undefined : Number(value), unit, placeholder: empty});
     }
@@ -161,7 +177,8 @@ export class SettingsForm {
     const body = {};
     for (const {name, kind, reset} of this.settings) {
       const text = textOf(form, name);
-      let value = text === '' ? undefined : {text, count: Number(text), decimal: Number(text), duration: durationOf(form, name)}[kind];
+      const values = {text, count: Number(text), decimal: Number(text), duration: durationOf(form, name), switch: true};
+      let value = text === '' ? undefined : values[kind];
       if (name === 'retention_ms' && form.has('forever')) value = FOREVER;
       if (value === this.before.get(name)) continue;
       if (value === undefined && name === 'retention_ms') body.reset_retention = true;

@@ -4,6 +4,7 @@
 
 #include "internal/placement/moves/destination/copy_rules.h"
 #include "internal/storage/delivery/consumer_state.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "pkg/base/assert.h"
 
@@ -27,6 +28,12 @@ void add_consumer_state(const transfer::Staging& staging, UnixMillis now, Offset
     (void)delivery::clamp_history(deliveries.history, hwm);
     files.push_back({delivery::kHistoryFileName,
                      delivery::encode_history(id.identity, now, deliveries.history)});
+  }
+  delivery::DecodedLeases leases = delivery::decode_leases(as_bytes(listing.leases), id.identity);
+  if (leases.readability == delivery::Readability::intact) {
+    delivery::clamp_leases(leases.state, hwm);
+    files.push_back({delivery::kLeasesFileName,
+                     delivery::encode_leases(id.identity, leases.version, leases.state)});
   }
 }
 

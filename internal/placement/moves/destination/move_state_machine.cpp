@@ -267,7 +267,8 @@ void MoveStateMachine::on_install_checked(Nanos now, std::optional<Found> instal
     stage_ = Action::wait;
     return;
   }
-  if (promotable(now) && promotion_ != Promotion::declined && promotion_ != Promotion::chosen) {
+  if (!key_.needs_operator && promotable(now) && promotion_ != Promotion::declined &&
+      promotion_ != Promotion::chosen) {
     stage_ = Action::heartbeat_age;
     return;
   }

@@ -94,6 +94,9 @@ struct MoveKey {
   std::string source;  // node id of the owner
   std::string self;    // node id of the destination
   std::string disk;    // disk id at the destination
+  // Only an operator may promote the copy. The topic has a deduplication window, and a
+  // force-promote could strand a message whose repeat would then be stored out of order.
+  bool needs_operator = false;
   friend bool operator==(const MoveKey&, const MoveKey&) = default;
 };
 

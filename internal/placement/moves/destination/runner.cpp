@@ -96,6 +96,7 @@ bool Runner::Impl::read_assignments() {
     key.source = a.owner_node;
     key.self = context.node_id;
     key.disk = a.target_disk;
+    key.needs_operator = row.topic.ordering.deduplicates();
     const bool begun = start_worker(std::move(key));
     if (begun && needs_slot) --free_slots;
     all = begun && all;

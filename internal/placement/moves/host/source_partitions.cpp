@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/storage/delivery/ordered/lease_journal.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "internal/storage/transfer/serve.h"
 #include "pkg/async/timeout.h"
@@ -101,6 +102,9 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
     if (now->feature_level >= kClientsFeatureLevel) {
       set_deliveries(listing, *pin->delivery, frozen, env_.clock.wall_millis());
     }
+    if (const delivery::LeaseJournal* journal = pin->delivery->journal();
+        journal != nullptr && frozen)
+      listing.leases = to_text(journal->snapshot());
   }
 
   const UnixMillis listed_at = env_.clock.wall_millis();

@@ -1,0 +1,149 @@
+// Topics with a deduplication window, and ordered ones, in requests and responses.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "internal/core/model/attributes.h"
+#include "internal/frontend/api/api_for_test.h"
+#include "pkg/reasons/reasons.h"
+
+namespace narad::api {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+std::string outcome_text(const http::Response& response) {
+  return cat(response.status, ' ', response.body);
+}
+auto fails_with(int status, const char* text) {
+  return AllOf(StartsWith(cat(status, ' ')), HasSubstr(text));
+}
+
+struct OrderingFixture : Fixture {
+  OrderingFixture() {
+    broker.apply(
+        metastore::RaiseFeatureLevel{kOrderingFeatureLevel, broker.view()->versions.members});
+    topic("plain");
+    topic("once", R"(,"deduplication_window_ms":60000)");
+    topic("ordered", R"(,"ordered":true)");
+  }
+  std::string create(std::string_view fields) {
+    return outcome_text(post("/v1/topics", cat(R"({"name":"new",)", fields, '}')));
+  }
+  std::string change(std::string_view name, std::string_view fields) {
+    return outcome_text(patch(cat("/v1/topics/", name), cat('{', fields, '}')));
+  }
+  http::Response produce(std::string_view rest, std::string body = "m") {
+    return post(cat("/v1/topics/", rest), std::move(body));
+  }
+};
+
+TEST(OrderingSettings, NewTopic_GetsDefaultsOrAClearRefusal) {
+  OrderingFixture f;
+  EXPECT_THAT(
+      f.get("/v1/topics/ordered").body,
+      HasSubstr(R"("deduplication_window_ms":300000,"deduplication_scope":"key","ordered":true)"));
+  EXPECT_THAT(f.get("/v1/topics/plain").body, ::testing::Not(HasSubstr("deduplication")));
+  EXPECT_THAT(f.create(R"("deduplication_window_ms":29999)"), fails_with(400, "30s"));
+  EXPECT_THAT(f.create(R"("deduplication_window_ms":3600001)"), fails_with(400, "1h"));
+  EXPECT_THAT(f.create(R"("ordered":true,"deduplication_window_ms":0)"),
+              fails_with(400, "needs a window"));
+  EXPECT_THAT(f.create(R"("ordered":true,"deduplication_scope":"queue")"),
+              fails_with(400, "deduplication_scope must be"));
+  EXPECT_THAT(f.create(R"("ordered":true,"deduplication_scope":"topic","partitions":2)"),
+              fails_with(400, "exactly one partition"));
+  EXPECT_THAT(f.create(R"("ordered":true,"deduplication_scope":"topic")"),
+              AllOf(StartsWith("201"), HasSubstr(R"("partitions":1,)")));
+}
+
+TEST(OrderingSettings, BelowTheFeatureLevel_CreationIsAConflict) {
+  Fixture f;
+  EXPECT_THAT(outcome_text(f.post("/v1/topics", R"({"name":"t","ordered":true})")),
+              fails_with(409, "feature level"));
+}
+
+TEST(OrderingSettings, ExistingTopic_ChangesOnlyTheLengthOfItsWindow) {
+  OrderingFixture f;
+  EXPECT_THAT(f.change("once", R"("deduplication_window_ms":90000)"),
+              AllOf(StartsWith("200"), HasSubstr(":90000")));
+  EXPECT_THAT(f.change("once", R"("deduplication_window_ms":0)"), fails_with(409, "new topic"));
+  EXPECT_THAT(f.change("plain", R"("deduplication_window_ms":60000)"),
+              fails_with(409, "new topic"));
+  EXPECT_THAT(f.change("once", R"("ordered":true)"), fails_with(409, "new topic"));
+  EXPECT_THAT(f.change("once", R"("partitions":50)"), fails_with(409, "partition count"));
+  EXPECT_THAT(f.change("once", R"("deduplication_scope":"topic")"),
+              fails_with(409, "one partition"));
+}
+
+TEST(OrderingSettings, ReplicaChild_InheritsThemAndAnExportRestoresBoth) {
+  OrderingFixture f;
+  EXPECT_THAT(f.create(R"("parent":"ordered","replica":true)"), HasSubstr(R"("ordered":true)"));
+  const std::string file = f.post("/v1/cluster/export").body;
+  ASSERT_THAT(file, HasSubstr("deduplication_window_ms"));
+  Fixture other;
+  other.broker.apply(
+      metastore::RaiseFeatureLevel{kOrderingFeatureLevel, other.broker.view()->versions.members});
+  for (int round = 0; round < 2; ++round)
+    ASSERT_THAT(outcome_text(other.post("/v1/cluster/import", file)), StartsWith("200"));
+  EXPECT_EQ(other.post("/v1/cluster/export").body, file);
+}
+
+TEST(ProduceOnce, Repeat_GetsTheIdAndPlaceOfItsOriginal) {
+  OrderingFixture f;
+  const http::Response first = f.produce("once/produce?deduplication_id=pay%207");
+  const http::Response again = f.produce("once/produce?deduplication_id=pay%207");
+  ASSERT_EQ(f.broker.produced.size(), 1u);
+  EXPECT_EQ(f.broker.produced[0]->key, "") << "a generated key would differ in the repeat";
+  EXPECT_EQ(decode_attributes(f.broker.produced[0]->attributes).deduplication_id, "pay 7");
+  EXPECT_EQ(again.status, 202);
+  for (const char* name : {"X-Narad-Message-Id", "X-Narad-Partition", "X-Narad-Offset"})
+    EXPECT_EQ(again.headers.get(name), first.headers.get(name).value()) << name;
+  EXPECT_FALSE(first.headers.get("X-Narad-Duplicate"));
+  EXPECT_EQ(again.headers.get("X-Narad-Duplicate"), "true");
+}
+
+TEST(ProduceOnce, BothJsonBatches_ListTheirDuplicates) {
+  OrderingFixture f;
+  EXPECT_THAT(f.produce("once/produce/batch", R"({"messages":[{"payload":1,"deduplication_id":"x"},
+      {"payload":2},{"payload":1,"deduplication_id":"x"}]})")
+                  .body,
+              HasSubstr(R"("duplicates":[2]})"));
+  f.headers["Content-Type"] = "application/x-ndjson";
+  EXPECT_THAT(f.produce("once/produce:batch", R"({"value":1,"deduplication_id":"x"})").body,
+              HasSubstr(cat(f.broker.produced.at(0)->id, R"("],"duplicates":[0]})")));
+}
+
+TEST(ProduceOnce, RequestThatWouldBreakAPromise_IsRefused) {
+  OrderingFixture f;
+  const auto refusal = [&](std::string_view rest) { return outcome_text(f.produce(rest)); };
+  EXPECT_THAT(refusal("plain/produce?deduplication_id=x"), fails_with(400, "no deduplication"));
+  EXPECT_THAT(refusal("once/produce?partition=0"), fails_with(400, "leave out partition"));
+  EXPECT_THAT(refusal("ordered/produce"), fails_with(400, "give the message a key"));
+  for (const std::string& id : {std::string(129, 'x'), std::string("%C3%A9"), std::string("a%0A")})
+    EXPECT_THAT(refusal("once/produce?deduplication_id=" + id), fails_with(400, "printable"));
+  EXPECT_TRUE(f.broker.produced.empty());
+}
+
+TEST(ProduceOnce, Failure_HasACodeAndAsksForARepeat) {
+  OrderingFixture f;
+  f.broker.refuse_produce = Error(Errc::unknown_outcome, "maybe");
+  EXPECT_THAT(outcome_text(f.produce("once/produce")),
+              fails_with(503, R"("code":"unknown_outcome")"));
+  f.broker.refuse_produce =
+      Error(Errc::unavailable, "full").with_reason(reasons::kDeduplicationFull);
+  const http::Response full = f.produce("once/produce");
+  EXPECT_THAT(outcome_text(full), fails_with(503, R"("code":"deduplication_full")"));
+  EXPECT_TRUE(full.headers.get("Retry-After"));
+}
+
+TEST(OrderedTopic, LateSettlement_IsRefused) {
+  OrderingFixture f;
+  EXPECT_THAT(outcome_text(f.post("/v1/topics/ordered/ack?receipt_handle=0:1:2&late=true")),
+              fails_with(400, "no late settlements"));
+  EXPECT_TRUE(f.broker.settled.empty());
+  EXPECT_EQ(f.post("/v1/topics/once/ack?receipt_handle=0:1:2&late=true").status, 204);
+}
+
+}  // namespace
+}  // namespace narad::api

@@ -1,0 +1,225 @@
+#include "internal/storage/deduplication/deduplicator.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "internal/core/model/attributes.h"
+#include "pkg/reasons/reasons.h"
+
+namespace narad::deduplication {
+namespace {
+
+constexpr std::size_t kReadRecords = 4096;
+constexpr std::size_t kReadBytes = 1U << 20U;
+constexpr Nanos kExpiryTick = std::chrono::seconds(1);
+
+}  // namespace
+
+Deduplicator::Deduplicator(Env& env, std::shared_ptr<Partition> log,
+                           std::shared_ptr<MemoryBudget> budget)
+    : env_(env),
+      log_(std::move(log)),
+      seeds_{env.random.next(), env.random.next()},
+      memory_(std::move(budget)),
+      progress_(env),
+      commits_(env),
+      tasks_(env) {}
+
+Task<void> Deduplicator::stop() {
+  co_await commits_.drain();
+  co_await tasks_.stop();
+  memory_.set(0);
+}
+
+Task<Result<CommitOutcome>> Deduplicator::commit(CommitBatch batch, Ordering rules) {
+  if (log_->closed()) co_return co_await log_->commit(std::move(batch));  // which says so
+  auto filtered = filter_and_commit(std::move(batch), rules);
+  co_return co_await commits_.run("deduplicate", std::move(filtered));
+}
+
+Digest Deduplicator::digest(std::string_view key, std::string_view attributes,
+                            const MessageId& id) const {
+  return digest_of(seeds_, rules_.topic_scope ? "" : key, deduplication_id_of(attributes, id));
+}
+
+// A longer window takes in older records, and another scope needs other digests.
+void Deduplicator::follow(const Ordering& rules) {
+  if (rules.window_ms > rules_.window_ms || rules.topic_scope != rules_.topic_scope) {
+    window_ = {};
+    unread_ = Offset(0);
+  }
+  rules_ = rules;
+}
+
+Task<Result<CommitOutcome>> Deduplicator::filter_and_commit(CommitBatch batch, Ordering rules) {
+  follow(rules);
+  for (;;) {
+    if (unread_ && !catching_up_) {
+      NARAD_CO_TRY(co_await catch_up(batch.incarnation, batch.assignment_index));
+      continue;
+    }
+    std::vector<Digest> digests;
+    digests.reserve(batch.records.size());
+    for (const CommitRecord& record : batch.records) {
+      const Message& message = *record.message;
+      digests.push_back(digest(message.key, message.attributes, message.id));
+    }
+    const auto is_claimed = [this](const Digest& one) { return claimed_.contains(one); };
+    if (!catching_up_ && std::ranges::none_of(digests, is_claimed))
+      co_return co_await commit_new(std::move(batch), std::move(digests));
+    co_await progress_.wait();
+  }
+}
+
+Task<Result<CommitOutcome>> Deduplicator::commit_new(CommitBatch batch,
+                                                     std::vector<Digest> digests) {
+  expire();
+  CommitOutcome outcome;
+  outcome.places.resize(digests.size());
+  std::vector<CommitRecord> records = std::exchange(batch.records, {});
+  std::map<Digest, std::size_t> firsts;  // of each new id, its first record
+  std::vector<std::size_t> fresh;        // those records, in their order
+  for (std::size_t i = 0; i < records.size(); ++i) {
+    if (const auto original = window_.find(digests[i])) {
+      outcome.places[i] = *original;
+    } else if (firsts.emplace(digests[i], i).second) {
+      outcome.places[i].id = records[i].message->id;
+      fresh.push_back(i);
+      batch.records.push_back(std::move(records[i]));
+    }
+  }
+  if (!fresh.empty()) {
+    NARAD_CO_TRY(check_room(fresh.size()));
+    for (const std::size_t i : fresh) claimed_.insert(digests[i]);
+    expire();
+    const Offset before = log_->hwm();
+    const Result<CommitOutcome> committed = co_await log_->commit(std::move(batch));
+    for (const std::size_t i : fresh) claimed_.erase(digests[i]);
+    progress_.notify_all();
+    if (!committed) {
+      if (committed.error().code() == Errc::unknown_outcome)
+        unread_ = std::min(unread_.value_or(before), before);
+      expire();
+      co_return committed.error();
+    }
+    outcome.first = committed.value().first;
+    outcome.appended = committed.value().appended;
+    // The log leaves out the first records of a batch if it has them from the same origin.
+    const std::size_t known = committed.value().known;
+    for (std::size_t n = 0; n < fresh.size(); ++n) {
+      Placement& place = outcome.places[fresh[n]];
+      place.duplicate = n < known;
+      if (place.duplicate) continue;
+      place.offset = outcome.first.plus(n - known);
+      window_.add(digests[fresh[n]], place.offset, place.id, env_.clock.mono());
+    }
+    expire();
+  }
+  for (std::size_t i = 0; i < digests.size(); ++i) {
+    const auto first = firsts.find(digests[i]);
+    if (first == firsts.end() || first->second == i) continue;
+    outcome.places[i] = outcome.places[first->second];
+    outcome.places[i].duplicate = true;
+  }
+  outcome.known = static_cast<std::uint32_t>(digests.size()) - outcome.appended;
+  duplicates_ += outcome.known;
+  co_return outcome;
+}
+
+Result<void> Deduplicator::check_room(std::size_t ids) const {
+  const bool partition_full = window_.size() + claimed_.size() + ids > kWindowIdsMax;
+  if (!partition_full && ids * IdWindow::kBytesPerId <= memory_.left()) return ok();
+  const std::string name = to_string(log_->name());
+  return Error(Errc::unavailable,
+               partition_full
+                   ? cat("partition ", name, " remembers at most ", kWindowIdsMax,
+                         " deduplication ids: send less, or shorten deduplication_window_ms")
+                   : cat("the owner of partition ", name,
+                         " has no memory for more deduplication ids: send less, shorten "
+                         "deduplication_window_ms, or raise storage.ordering_memory_bytes"))
+      .with_reason(reasons::kDeduplicationFull);
+}
+
+// ---- reading the log ---------------------------------------------------------------------------
+
+Task<Result<void>> Deduplicator::catch_up(Incarnation incarnation, RaftIndex assignment_index) {
+  const Offset from = std::exchange(unread_, std::nullopt).value_or(Offset(0));
+  catching_up_ = true;
+  // An empty batch returns once all that was written before it is committed. Until then, the log
+  // may have records above its high watermark, which reads do not show.
+  CommitBatch nothing;
+  nothing.incarnation = incarnation;
+  nothing.assignment_index = assignment_index;
+  const Result<CommitOutcome> flushed = co_await log_->commit(std::move(nothing));
+  Result<void> read = flushed ? ok() : Result<void>(flushed.error());
+  if (read) read = co_await read_from(from);
+  if (!read) unread_ = std::min(unread_.value_or(from), from);
+  catching_up_ = false;
+  progress_.notify_all();
+  expire();
+  co_return read;
+}
+
+// Commit times never fall, so the window is the end of the log. The local segments hold all of it.
+Task<Result<Offset>> Deduplicator::first_in_window(Offset from) {
+  Offset high = log_->hwm();
+  const Offset limit(high.value() - std::min(high.value(), kWindowIdsMax));
+  Offset low = std::min(high, std::max({from, log_->local_oldest(), limit}));
+  for (Offset probe(high.value() - 1); low < high; probe = low.plus(high.minus(low) / 2)) {
+    const Result<ReadBatch> read = co_await log_->read(probe, 1, 0);
+    if (!read && read.error().code() != Errc::gone) co_return read.error();
+    const auto has_expired = [&](const StoredRecord& record) {
+      return record.commit_time.plus(rules_.window_ms) <= env_.clock.wall_millis();
+    };
+    if (!read || std::ranges::any_of(read.value().records, has_expired)) {
+      low = probe.next();
+    } else {
+      high = probe;
+    }
+  }
+  co_return low;
+}
+
+Task<Result<void>> Deduplicator::read_from(Offset from) {
+  NARAD_CO_TRY(Offset next, co_await first_in_window(from));
+  for (const Offset end = log_->hwm(); next < end;) {
+    const Result<ReadBatch> read = co_await log_->read(next, kReadRecords, kReadBytes);
+    if (!read && read.error().code() == Errc::gone && log_->oldest() > next) {
+      next = log_->oldest();
+      continue;
+    }
+    if (!read) co_return read.error();
+    const UnixMillis wall = env_.clock.wall_millis();
+    const Nanos now = env_.clock.mono();
+    for (const StoredRecord& record : read.value().records) {
+      const Nanos age = age_of(record, wall, rules_.window_ms);
+      if (age >= length()) continue;
+      window_.add(digest(record.key, record.attributes, record.id), record.offset, record.id,
+                  now - age);
+    }
+    next = read.value().next;
+  }
+  co_return ok();
+}
+
+// ---- expiry ------------------------------------------------------------------------------------
+
+void Deduplicator::expire() {
+  window_.expire(env_.clock.mono() - length());
+  memory_.set((window_.size() + claimed_.size()) * IdWindow::kBytesPerId);
+  if (window_.size() > 0 && !std::exchange(expiring_, true))
+    tasks_.spawn("deduplicate: expire", expire_later());
+}
+
+// Returns the memory of a partition that gets no more messages.
+Task<void> Deduplicator::expire_later() {
+  while (const std::optional<Nanos> oldest = window_.oldest()) {
+    const Nanos left = *oldest + length() - env_.clock.mono();
+    co_await sleep_for(env_, std::clamp<Nanos>(left, kExpiryTick, 10 * kExpiryTick));
+    expire();
+  }
+  expiring_ = false;
+}
+
+}  // namespace narad::deduplication

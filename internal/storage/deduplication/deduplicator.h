@@ -1,0 +1,65 @@
+#pragma once
+// Deduplicator commits to one owned partition the records whose ids its window lacks. Every commit
+// of a topic with a window must pass through it. Runs on the node's loop.
+//
+// An id enters the window only once its record is committed. Until then it is claimed, and a repeat
+// waits for the outcome. So a duplicate is never confirmed before its original, and a record that
+// was not stored never keeps its repeat out.
+#include <memory>
+#include <set>
+
+#include "internal/core/model/memory_budget.h"
+#include "internal/core/model/ordering.h"
+#include "internal/storage/deduplication/id_window.h"
+#include "internal/storage/partition/partition.h"
+#include "pkg/async/shield.h"
+
+namespace narad::deduplication {
+
+class Deduplicator {
+ public:
+  Deduplicator(Env& env, std::shared_ptr<Partition> log, std::shared_ptr<MemoryBudget> budget);
+
+  // Like Partition::commit(), and the outcome has `places`. It runs to its end even if the caller
+  // is cancelled. Also fails with unavailable and reasons::kDeduplicationFull, and with the errors
+  // of reading the log.
+  Task<Result<CommitOutcome>> commit(CommitBatch batch, Ordering rules);
+  // REQUIRES: the log is closed.
+  Task<void> stop();
+
+  std::uint64_t duplicates() const { return duplicates_; }
+
+ private:
+  Task<Result<CommitOutcome>> filter_and_commit(CommitBatch batch, Ordering rules);
+  // REQUIRES: the window is complete, and none of the digests is claimed.
+  Task<Result<CommitOutcome>> commit_new(CommitBatch batch, std::vector<Digest> digests);
+  Result<void> check_room(std::size_t ids) const;
+  void follow(const Ordering& rules);
+  // Adds the records from `unread_` on to the window.
+  Task<Result<void>> catch_up(Incarnation incarnation, RaftIndex assignment_index);
+  Task<Result<void>> read_from(Offset from);
+  Task<Result<Offset>> first_in_window(Offset from);
+  Digest digest(std::string_view key, std::string_view attributes, const MessageId& id) const;
+  Nanos length() const { return std::chrono::milliseconds(rules_.window_ms); }
+  void expire();
+  Task<void> expire_later();
+
+  Env& env_;
+  const std::shared_ptr<Partition> log_;
+  const Digest seeds_;
+  Ordering rules_;
+  IdWindow window_;
+  std::set<Digest> claimed_;
+  // The window may lack records from here on: those of earlier owners, and those of commits whose
+  // outcome is unknown.
+  std::optional<Offset> unread_ = Offset(0);
+  bool catching_up_ = false;
+  bool expiring_ = false;
+  std::uint64_t duplicates_ = 0;
+  MemoryShare memory_;
+  Event progress_;  // a claim or a catch-up has ended
+  Shield commits_;
+  TaskGroup tasks_;
+};
+
+}  // namespace narad::deduplication

@@ -1,0 +1,81 @@
+#pragma once
+// KeyTable chooses the records to lease in an ordered partition. A scan of the log appends each
+// unsettled record to the queue of its key. A key is ready if none of its records is leased, and
+// the first does not wait. A batch is a prefix of a queue. Pure.
+//
+// Keys are 64-bit hashes, so a collision only makes two keys wait for each other. Keys whose first
+// record is new go by its offset. Those whose first record has come back take turns, and get every
+// second one, so that a failing message holds back only its own key.
+#include <absl/container/btree_map.h>
+#include <absl/container/btree_set.h>
+
+#include <optional>
+#include <unordered_map>
+#include <vector>
+
+#include <algorithm>
+#include "internal/storage/delivery/leases.h"
+
+namespace narad::delivery {
+
+// The journal stores it, so it must not change. A record without a key is a key of its own.
+std::uint64_t key_hash(const StoredRecord& record);
+
+class KeyTable {
+ public:
+  // `table` must outlive this object. Pass each of its changes to follow() before any other call.
+  explicit KeyTable(LeaseTable& table) : table_(table) {}
+  void follow(const TableChange& change);
+
+  // Returns the first unsettled record that has not been scanned.
+  Offset scan_position() const { return table_.next_unsettled(scanned_); }
+  // Queues the record, unless it is settled or was scanned before.
+  void add(Offset offset, std::uint64_t key);
+  // Passes over unreadable records.
+  void skip_to(Offset end) { scanned_ = std::max(scanned_, end); }
+  // Forgets all queues, and keeps the locks.
+  void scan_again();
+  // Locks the key for a lease that the table has restored. The scan need not have reached it.
+  void lock(Offset offset, std::uint64_t key);
+
+  // Leases up to `count` records of ready keys, and appends them to `out`.
+  void reserve(Nanos expiry, std::size_t count, std::vector<Lease>& out);
+  // Returns the first record that reserve() would lease.
+  std::optional<Offset> next() const;
+  // REQUIRES: a consumer holds the record.
+  std::uint64_t key_of(Offset offset) const { return locks_.at(offset); }
+
+  std::size_t ready_keys() const { return fresh_.size() + returned_.size(); }
+  bool has_fresh_key() const { return !fresh_.empty(); }
+  std::uint64_t queued() const { return queued_; }
+  // An estimate of its memory.
+  std::uint64_t bytes() const { return 12 * queued_ + 160 * keys_.size(); }
+
+ private:
+  struct Key {
+    std::vector<Offset> queue;
+    std::uint32_t first = 0;  // the queue begins here
+    std::uint32_t locks = 0;
+    std::uint64_t turn = 0;  // its place in `returned_`, or 0
+
+    bool empty() const { return first == queue.size(); }
+  };
+
+  // Drops the settled records at the front of the key's queue, and decides whether it is ready.
+  void refresh(std::uint64_t hash);
+  bool returned_is_next() const { return !returned_.empty() && (fresh_.empty() || returned_turn_); }
+  void reserve_of(std::uint64_t hash, Nanos expiry, std::size_t count, std::vector<Lease>& out);
+
+  LeaseTable& table_;
+  std::unordered_map<std::uint64_t, Key> keys_;
+  std::unordered_map<Offset, std::uint64_t> locks_;  // the keys of the leased records
+  absl::btree_map<Offset, std::uint64_t> heads_;     // the keys, by their first records
+  absl::btree_set<Offset> fresh_;                    // the first records of some ready keys
+  absl::btree_map<std::uint64_t, Offset> returned_;  // those of the others, by their turns
+  std::uint64_t turns_ = 0;
+  bool returned_turn_ = false;
+  Offset scanned_{0};
+  std::uint64_t queued_ = 0;
+};
+
+}  // namespace narad::delivery

@@ -1,0 +1,80 @@
+#pragma once
+// The format of `consumer.leases`, the journal of an ordered partition's leases and settlements. It
+// has the header and the entries of consumer_state.h. The header's sequence is the owner's epoch,
+// and the entries are numbered consecutively. The first describes the whole state. Pure.
+//
+// An entry is a list of operations. Each is a u8 kind and an offset, which is the zigzag varint
+// distance from the offset of the operation before it in the entry:
+//   1 held:    u64 hash of the key, u32 nonce, varint deliveries, varint length of the lease in ms
+//   2 ended:   nothing; the lease is over
+//   3 settled: varint number of records, whose leases are over too
+//   4 acked:   the same, and a consumer is known to have acked them
+#include <string>
+#include <vector>
+
+#include "internal/storage/delivery/consumer_state.h"
+
+namespace narad::delivery {
+
+inline constexpr std::uint32_t kLeasesMagic = 0x4c43'524e;  // "NRCL"
+inline constexpr const char* kLeasesFileName = "consumer.leases";
+
+// Of two journals of one partition, the one with the higher version is the later.
+struct LeaseVersion {
+  std::uint64_t epoch = 0;
+  std::uint64_t sequence = 0;  // of the last entry; 0: there is no journal
+  friend auto operator<=>(const LeaseVersion&, const LeaseVersion&) = default;
+};
+
+struct StoredLease {
+  Offset offset{0};
+  std::uint64_t key = 0;
+  std::uint32_t nonce = 0;
+  std::uint32_t deliveries = 1;
+  std::uint64_t length_ms = 0;
+  friend bool operator==(const StoredLease&, const StoredLease&) = default;
+};
+
+struct LeaseState {
+  ConsumerPositions positions;
+  std::vector<OffsetRun> acked = {};     // as in DeliveryHistory
+  std::vector<StoredLease> leases = {};  // ascending
+  friend bool operator==(const LeaseState&, const LeaseState&) = default;
+};
+// Returns the offset after the last record that the state refers to. All below it were committed.
+Offset reach_of(const LeaseState& state);
+
+// Collects the operations of one entry.
+class LeaseEntry {
+ public:
+  void held(const StoredLease& lease);
+  void ended(Offset offset);
+  void settled(OffsetRun records, bool acked);
+  // Returns the entry, and begins the next.
+  Bytes take(SnapshotId id);
+
+ private:
+  void begin(std::uint8_t kind, Offset offset);
+
+  Bytes bytes_ = Bytes(kJournalEntryHeaderBytes);
+  Offset last_{0};
+};
+
+// Returns a whole file with one entry. REQUIRES: the version's sequence is not 0.
+Bytes encode_leases(std::uint64_t identity, LeaseVersion version, const LeaseState& state);
+
+struct DecodedLeases {
+  // A file is intact if only its last entry is incomplete, which is normal after a crash.
+  Readability readability = Readability::damaged;
+  std::string problem;
+  std::uint64_t identity = 0;  // if the header verifies
+  // These describe the entries before the first that does not verify.
+  LeaseVersion version;
+  LeaseState state;
+};
+// A file of another `identity` counts as damaged and empty. 0 accepts any.
+DecodedLeases decode_leases(ByteView file, std::uint64_t identity);
+// Removes the offsets at or above `hwm`.
+void clamp_leases(LeaseState& state, Offset hwm);
+
+}  // namespace narad::delivery

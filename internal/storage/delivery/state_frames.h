@@ -1,0 +1,30 @@
+#pragma once
+// The header that all files of consumer state begin with, and the entries of their journals.
+// consumer_state.h has the formats. Private to this directory. Pure.
+#include "internal/storage/delivery/consumer_state.h"
+
+namespace narad::delivery {
+
+// Offsets fit a signed 64-bit integer everywhere (receipt handles, JSON).
+inline constexpr std::uint64_t kOffsetEndMax = 0x7fff'ffff'ffff'ffff;
+
+struct Header {
+  Readability readability = Readability::damaged;
+  std::string problem;
+  std::uint32_t version = 0;
+  SnapshotId id;
+};
+
+// REQUIRES: `out` is empty.
+void put_header(Bytes& out, std::uint32_t magic, SnapshotId id,
+                std::uint32_t version = kConsumerStateVersion);
+Header take_header(ByteView file, std::uint32_t magic);
+
+// Fills in the first kJournalEntryHeaderBytes of an entry whose body is complete.
+void seal_entry(Bytes& out, SnapshotId id);
+// Returns the size of the entry at the start of `bytes` if its checksum is right.
+std::optional<std::size_t> verified_entry(ByteView bytes, std::uint64_t identity);
+// REQUIRES: the entry is verified.
+std::uint64_t sequence_of_entry(ByteView entry);
+
+}  // namespace narad::delivery

@@ -1,0 +1,512 @@
+// Deduplication windows and ordered topics on whole nodes. A message is written as "a1": its key is
+// the letter, and the whole text is its payload and its deduplication id.
+#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/testing/nodetest/queue_for_test.h"
+#include "internal/testing/nodetest/tiering_for_test.h"
+#include "pkg/reasons/reasons.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using Texts = std::vector<std::string>;
+
+constexpr Ordering kWindow{.window_ms = 300'000};
+constexpr Ordering kOrdered{.window_ms = 300'000, .ordered = true};
+
+std::vector<MessagePtr> messages_of(const Topic& topic, const Texts& texts, UnixMillis now,
+                                    MessageIdSource& ids, std::chrono::milliseconds delay = {}) {
+  std::vector<MessagePtr> messages;
+  for (const std::string& text : texts) {
+    MessageAttributes attributes;
+    attributes.deduplication_id = text;
+    if (delay > 0ms) attributes.delay = {now.plus(delay.count()), delay};
+    messages.push_back(std::make_shared<const Message>(
+        Message{topic.incarnation, topic.name, PartitionId(0), text.substr(0, 1), now, text,
+                ids.next(now), encode_attributes(attributes)}));
+  }
+  return messages;
+}
+
+Texts texts_of(const std::vector<api::LeasedMessage>& leased) {
+  Texts texts;
+  for (const api::LeasedMessage& message : leased) texts.push_back(message.record.payload);
+  return texts;
+}
+
+Texts numbered(char key, int count) {
+  Texts texts;
+  for (int n = 0; n < count; ++n) texts.push_back(cat(key, n));
+  return texts;
+}
+
+class OrderedTest : public QueueTest {
+ protected:
+  // Makes `parent` a topic with these settings.
+  void begin_with(int nodes, Ordering ordering, std::int64_t retention_ms = 0) {
+    begin(nodes);
+    wait_until([&] { return c.broker(1).view()->feature_level >= kOrderingFeatureLevel; });
+    parent = create("payments", ordering, retention_ms);
+    if (nodes > 1) place(parent, 2);
+  }
+  static metastore::TopicSpec spec_of(std::string name, Ordering ordering) {
+    metastore::TopicSpec spec = topic_spec(std::move(name), 1);
+    spec.ordering = ordering;
+    spec.visibility_timeout_ms = 600'000;
+    return spec;
+  }
+  Topic create(std::string name, Ordering ordering, std::int64_t retention_ms = 0) {
+    metastore::TopicSpec spec = spec_of(std::move(name), ordering);
+    spec.retention_ms = retention_ms;
+    return c.on(1, c.broker(1).create_topic(spec)).value();
+  }
+  std::vector<MessagePtr> make(const Texts& texts, std::chrono::milliseconds delay = {}) {
+    return messages_of(parent, texts, c.machine(1).clock().wall_millis(), ids_, delay);
+  }
+  Result<std::vector<Placement>> attempt(const Texts& texts, int node = 1) {
+    return c.on(node, c.broker(node).send(make(texts)));
+  }
+  Placement put(const std::string& text, int node = 1) { return attempt({text}, node).value()[0]; }
+  Texts stored(const Topic& topic) {
+    Texts texts;
+    for (const StoredRecord& record : records(topic)) texts.push_back(record.payload);
+    return texts;
+  }
+  void ack_all(const Topic& topic, const std::vector<api::LeasedMessage>& leased) {
+    for (const api::LeasedMessage& message : leased)
+      ASSERT_TRUE(settle(topic, message, SettleMode::ack));
+  }
+  // Blocks the messages of `node` to the others, and with `both_ways` theirs too.
+  void cut_off(int node, bool both_ways = true) {
+    for (int other = 1; other <= 3; ++other) {
+      if (other == node) continue;
+      c.net.block(c.machine(node).id(), c.machine(other).id());
+      if (both_ways) c.net.block(c.machine(other).id(), c.machine(node).id());
+    }
+  }
+  Result<void> ack_at(int node, const api::LeasedMessage& message) {
+    return c.on(node, c.broker(node).settle(parent.name, parent.incarnation, message.handle,
+                                            SettleMode::ack));
+  }
+  // Calls `check` after each way in which a partition can begin anew.
+  void through_every_change(const std::function<void()>& check) {
+    const std::vector<std::pair<const char*, std::function<void()>>> changes{
+        {"restart", [&] { restart(2, true); }},
+        {"crash", [&] { restart(2, false); }},
+        {"move", [&] { ASSERT_TRUE(move_to(c, parent, 3)); }},
+        {"replicas", [&] { replicate(); }},
+        {"hand-over", [&] { ASSERT_TRUE(move_to(c, parent, 2)); }},
+        {"failover", [&] { lose_owner(); }}};
+    for (const auto& [name, change] : changes) {
+      SCOPED_TRACE(name);
+      ASSERT_NO_FATAL_FAILURE(change());
+      c.sim.run_for(5s);
+      ASSERT_NO_FATAL_FAILURE(check());
+    }
+  }
+
+ private:
+  MessageIdSource ids_{3, 4};
+};
+
+// ---- the window --------------------------------------------------------------------------------
+
+using Window = OrderedTest;
+
+TEST_F(Window, Repeat_GetsTheOriginalsPlaceThroughAnyNodeAndAfterEveryChange) {
+  begin_with(3, kWindow);
+  const Placement first = put("a1");
+  EXPECT_FALSE(first.duplicate);
+  ack_all(parent, take(parent));
+  const Placement again{first.offset, first.id, true};
+  for (const int node : {1, 2, 3}) EXPECT_EQ(put("a1", node), again);
+  through_every_change([&] { EXPECT_EQ(put("a1"), again); });
+  EXPECT_THAT(stored(parent), ElementsAre("a1"));
+}
+
+TEST_F(Window, RepeatWithinOneBatch_IsStoredOnce) {
+  begin_with(1, kWindow);
+  put("a1");
+  const std::vector<Placement> places = attempt({"a2", "a1", "a2", "a3"}).value();
+  EXPECT_EQ(places[2], (Placement{Offset(1), places[0].id, true}));
+  EXPECT_TRUE(places[1].duplicate);
+  EXPECT_EQ(places[3].offset, Offset(2));
+  EXPECT_THAT(stored(parent), ElementsAre("a1", "a2", "a3"));
+}
+
+TEST_F(Window, IdIsKeptForTheWindowAndNoLonger_WhateverRetentionOrAPurgeDoes) {
+  options.log.segment_bytes = 1000;
+  begin_with(1, kWindow, 60'000);
+  put("a1");
+  for (const std::string& text : numbered('b', 40)) put(text);
+  EXPECT_EQ(c.on(1, queues().purge(row_of(parent), {})).value().messages, 41u);
+  c.sim.run_for(280s);
+  restart(1, false);
+  EXPECT_TRUE(put("a1").duplicate);
+  c.sim.run_for(25s);
+  EXPECT_FALSE(put("a1").duplicate);
+  EXPECT_TRUE(put("a1").duplicate);
+}
+
+TEST_F(Window, ScopeAndLengthChange_TheStoredIdsFollow) {
+  begin_with(1, {.window_ms = 30'000});
+  Message other_key = *make({"a1"})[0];
+  other_key.key = "b";
+  const auto send_other = [&] {
+    return c.on(1, c.broker(1).send({std::make_shared<const Message>(other_key)})).value()[0];
+  };
+  put("a1");
+  EXPECT_FALSE(send_other().duplicate);
+  c.sim.run_for(40s);
+  set(parent, &metastore::TopicPatch::ordering, OrderingPatch{60'000, true});
+  other_key.key = "c";
+  EXPECT_TRUE(send_other().duplicate);
+}
+
+TEST_F(Window, WrittenButNotConfirmedWhenTheOwnerDies_TheRepeatFindsIt) {
+  begin_with(3, kWindow);
+  replicate();
+  put("a1");
+  // The followers store the record, and the owner does not hear of it.
+  for (const int follower : {1, 3}) c.net.block(c.machine(follower).id(), c.machine(2).id());
+  const auto outcome = std::make_shared<std::optional<Result<std::vector<Placement>>>>();
+  c.running(2).tasks.spawn("send", keep(c.broker(2).send(make({"a2"})), outcome));
+  c.sim.run_for(100ms);
+  ASSERT_FALSE(*outcome);
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  Result<std::vector<Placement>> repeat = attempt({"a2"});
+  for (int n = 0; n < 5 && !repeat; ++n) repeat = attempt({"a2"});
+  EXPECT_TRUE(repeat.value()[0].duplicate);
+  EXPECT_THAT(stored(parent), ElementsAre("a1", "a2"));
+}
+
+TEST_F(Window, PartitionCannotCommit_TheSendFailsSoonAndNothingArrivesLater) {
+  begin_with(3, kWindow);
+  put("a1");
+  restart(2, false, [&] {
+    const Nanos began = c.sim.now();
+    const Error error = attempt({"a2"}).error();
+    EXPECT_EQ(error.code(), Errc::unknown_outcome);
+    EXPECT_THAT(error.text(), HasSubstr("repeat the request with the same ids"));
+    EXPECT_LT(c.sim.now() - began, 6s);
+  });
+  c.sim.run_for(30s);
+  EXPECT_THAT(stored(parent), ElementsAre("a1"));
+  EXPECT_FALSE(put("a2").duplicate);
+}
+
+TEST_F(Window, MemoryIsUsedUp_NewIdsAreRefusedUntilOldOnesExpire) {
+  configure = [](Config& config) { config.storage.ordering_memory_bytes = 1U << 20U; };
+  begin_with(1, kWindow);
+  ASSERT_TRUE(attempt(numbered('a', 12'288)));
+  EXPECT_EQ(c.running(1).node.partitions().id_memory().used, 768U << 10U);
+  const Error error = attempt({"b1"}).error();
+  EXPECT_TRUE(error.has(reasons::kDeduplicationFull));
+  EXPECT_THAT(error.text(), HasSubstr("storage.ordering_memory_bytes"));
+  EXPECT_TRUE(put("a0").duplicate) << "no id is forgotten early, and a repeat needs no room";
+  c.sim.run_for(302s);
+  EXPECT_EQ(c.running(1).node.partitions().id_memory().used, 0u);
+  EXPECT_FALSE(put("b1").duplicate);
+}
+
+TEST_F(Window, SourceOfAMoveDies_TheCopyIsNotPromotedWithoutAnOperator) {
+  begin_with(3, kWindow);
+  put("a1");
+  order_move(c, parent, 3);
+  wait_until([&] { return !segments_in(c.machine(3), "/.moves/").empty(); });
+  c.sim.run_for(1ms);
+  restart(2, false, [&] {
+    c.sim.run_for(5min);
+    EXPECT_EQ(owner_of(c, parent), 2);
+  });
+  wait_until([&] { return owner_of(c, parent) == 3; });
+  EXPECT_TRUE(put("a1").duplicate);
+}
+
+TEST_F(Window, OneIdAWindowApart_BothReachTheChildThatCopiesThemTogether) {
+  begin_with(1, {.window_ms = 30'000});
+  const Topic child =
+      c.on(1, c.broker(1).create_child({spec_of("audit", kOrdered), link()})).value();
+  script.refuse = [](const TopicPartition&) { return true; };
+  put("a1");
+  c.sim.run_for(35s);
+  put("a1");
+  script.refuse = nullptr;
+  script.answers_to_lose = 1;
+  catch_up();
+  EXPECT_THAT(stored(child), ElementsAre("a1", "a1"));
+}
+
+using TieredWindow = Tiering;
+
+TEST_F(TieredWindow, ShortLocalRetention_KeepsTheWindowOnTheNodeAndOrderInTheStore) {
+  metastore::TopicSpec spec = topic_spec("t", 1);
+  spec.ordering = {.window_ms = 60'000, .ordered = true};
+  ASSERT_TRUE(sim.run_until(
+      [&] { return broker(1).view()->feature_level >= kOrderingFeatureLevel; }, 1min));
+  topic = on(1, broker(1).create_topic(spec)).value();
+  ASSERT_TRUE(alter(1000));
+  MessageIdSource ids(3, 4);
+  const auto put = [&](const std::string& text) {
+    const UnixMillis now = machine(1).clock().wall_millis();
+    return on(1, broker(1).send(messages_of(topic, {text}, now, ids))).value()[0];
+  };
+  const Texts texts = numbered('a', 200);
+  for (const std::string& text : texts) put(text);
+  sim.run_for(20s);
+  const int owner = owner_of(*this, topic);
+  ASSERT_GT(objects().size(), 1u);
+  restart(owner);
+  EXPECT_TRUE(put("a0").duplicate);
+  ASSERT_TRUE(sim.run_until([&] { return local(owner).size() == 1; }, 5min));
+
+  Texts delivered;
+  for (int round = 0; round < 100 && delivered.size() < texts.size(); ++round) {
+    const auto got = on(1, broker(1).consume({topic.name, topic.incarnation, {}, 30, 5s}));
+    for (const api::LeasedMessage& message : got.value()) {
+      delivered.push_back(message.record.payload);
+      ASSERT_TRUE(on(1, broker(1).settle("t", topic.incarnation, message.handle, SettleMode::ack)));
+    }
+  }
+  EXPECT_EQ(delivered, texts);
+}
+
+// ---- order -------------------------------------------------------------------------------------
+
+using InOrder = OrderedTest;
+
+TEST_F(InOrder, KeyWithALease_WaitsWhileOthersGoOn) {
+  begin_with(1, kOrdered);
+  ASSERT_TRUE(attempt({"a1", "a2", "b1", "a3", "b2"}));
+  const auto first = take(parent, 1);
+  EXPECT_THAT(texts_of(first), ElementsAre("a1"));
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("b1", "b2"));
+  EXPECT_THAT(take(parent), IsEmpty());
+  ASSERT_TRUE(settle(parent, first.at(0), SettleMode::nack));
+  const auto batch = take(parent, 2);
+  ASSERT_THAT(texts_of(batch), ElementsAre("a1", "a2"));
+  ASSERT_TRUE(settle(parent, batch[0], SettleMode::ack));
+  EXPECT_THAT(take(parent), IsEmpty());
+  ASSERT_TRUE(settle(parent, batch[1], SettleMode::ack));
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("a3"));
+}
+
+TEST_F(InOrder, LongPoll_WakesWhenAnAckUnlocksAKey) {
+  begin_with(3, kOrdered);
+  ASSERT_TRUE(attempt({"a1", "a2"}));
+  const auto first = take(parent, 1);
+  const auto got = std::make_shared<std::optional<Result<std::vector<api::LeasedMessage>>>>();
+  c.running(3).tasks.spawn(
+      "poll", keep(c.broker(3).consume({parent.name, parent.incarnation, {}, 10, 20s}), got));
+  c.sim.run_for(2s);
+  ASSERT_FALSE(*got);
+  ack_all(parent, first);
+  c.sim.run_for(100ms);
+  ASSERT_TRUE(*got);
+  EXPECT_THAT(texts_of((*got)->value()), ElementsAre("a2"));
+}
+
+TEST_F(InOrder, KeyWithALargeBacklog_BlocksNoOther) {
+  begin_with(1, kOrdered);
+  set(parent, &metastore::TopicPatch::max_acked_ahead_per_partition, 1);
+  ASSERT_TRUE(attempt(numbered('a', 20'000)));
+  ASSERT_EQ(take(parent, 1).size(), 1u);
+  for (const std::string& text : numbered('b', 5)) {
+    put(text);
+    const auto got = take(parent);
+    ASSERT_THAT(texts_of(got), ElementsAre(text));
+    ack_all(parent, got);
+  }
+}
+
+TEST_F(InOrder, MemoryForKeysIsUsedUp_TheLimitIsNamedAndDeliveryGoesOn) {
+  configure = [](Config& config) { config.storage.ordering_memory_bytes = 1U << 20U; };
+  begin_with(1, {.window_ms = 30'000, .ordered = true});
+  for (int round = 0; round < 3; ++round, c.sim.run_for(35s))
+    ASSERT_TRUE(attempt(numbered('a', 10'000)));
+  put("b1");
+  auto held = take(parent, 1);
+  EXPECT_THAT(take(parent), IsEmpty());
+  EXPECT_EQ(limits, static_cast<DeliveryLimits>(DeliveryLimit::waiting));
+  for (int round = 0; round < 400 && !held.empty() && held.back().record.key != "b"; ++round) {
+    ack_all(parent, held);
+    held = take(parent, 50);
+    if (const auto other = take(parent, 1); !other.empty()) held = other;
+  }
+  EXPECT_THAT(texts_of(held), ::testing::Contains("b1"));
+}
+
+TEST_F(InOrder, LeasesAndAcks_SurviveEveryChange) {
+  begin_with(3, kOrdered);
+  ASSERT_TRUE(attempt(numbered('a', 8)));
+  auto held = take(parent, 1);
+  int next = 1;
+  through_every_change([&] {
+    ASSERT_THAT(take(parent), IsEmpty());
+    ack_all(parent, held);
+    held = take(parent, 1);
+    ASSERT_THAT(texts_of(held), ElementsAre(cat('a', next++)));
+    EXPECT_EQ(held[0].delivery_count, 1u);
+  });
+}
+
+TEST_F(InOrder, StoredLease_RunsOutAndCountsAsADelivery) {
+  begin_with(1, kOrdered);
+  put("a1");
+  ASSERT_EQ(take(parent, 1, 20s).size(), 1u);
+  restart(1, false);
+  EXPECT_THAT(take(parent), IsEmpty());
+  c.sim.run_for(20s);
+  EXPECT_EQ(take(parent).at(0).delivery_count, 2u);
+}
+
+TEST_F(InOrder, FirstOfABatchIsReleased_ItWaitsForTheSecondEvenAfterARestart) {
+  options.log.frame_raw_bytes = 100;
+  begin_with(1, kOrdered);
+  ASSERT_TRUE(attempt({"a1"}));
+  ASSERT_TRUE(attempt(numbered('b', 3000)));
+  const auto one = take(parent, 2);
+  ASSERT_THAT(texts_of(one), ElementsAre("a1", "b0"));
+  ASSERT_TRUE(attempt({"a2"}));
+  ASSERT_THAT(take(parent), IsEmpty());
+  ASSERT_TRUE(settle(parent, one[0], SettleMode::release));
+  const auto both = take(parent);
+  ASSERT_THAT(texts_of(both), ElementsAre("a1", "a2"));
+  ASSERT_TRUE(settle(parent, both[0], SettleMode::release));
+  restart(1, false);
+  EXPECT_THAT(take(parent), IsEmpty());
+  ASSERT_TRUE(settle(parent, both[1], SettleMode::release));
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("a1", "a2"));
+}
+
+TEST_F(InOrder, AllNodesLosePowerAndTheOwnerStaysAway_TheLeaseHolds) {
+  begin_with(3, kOrdered);
+  replicate();
+  put("a1");
+  const auto held = take(parent);
+  for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  for (const int node : {1, 3}) c.machine(node).boot();
+  wait_until([&] { return c.ready(1) && owner_of(c, parent) != 2; });
+  c.sim.run_for(5s);
+  EXPECT_THAT(take(parent), IsEmpty());
+  ack_all(parent, held);
+}
+
+TEST_F(InOrder, OwnerIsCutOff_ItLeasesAndSettlesNothing) {
+  begin_with(3, kOrdered);
+  replicate();
+  ASSERT_TRUE(attempt({"a1", "b1"}));
+  const auto held = take(parent, 1);
+  cut_off(2);
+  const auto got = c.on(2, c.broker(2).consume({parent.name, parent.incarnation, {}, 10, 0s}));
+  EXPECT_TRUE(!got || got.value().empty());
+  for (int n = 0; n < 2; ++n) {
+    const Result<void> acked = ack_at(2, held.at(0));
+    ASSERT_FALSE(acked);
+    EXPECT_NE(acked.error().code(), Errc::gone);
+  }
+  wait_until([&] { return owner_of(c, parent) != 2; });
+  c.sim.run_for(5s);
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("b1"));
+  ack_all(parent, held);
+}
+
+TEST_F(InOrder, AckReachesNoFollower_ItsRepeatIsNotToldThatItIsAcked) {
+  begin_with(3, kOrdered);
+  replicate();
+  put("a1");
+  const auto held = take(parent);
+  cut_off(2);
+  const auto first = std::make_shared<std::optional<Result<void>>>();
+  c.running(2).tasks.spawn("ack", keep(c.broker(2).settle(parent.name, parent.incarnation,
+                                                          held.at(0).handle, SettleMode::ack),
+                                       first));
+  c.sim.run_for(20ms);
+  EXPECT_FALSE(is_already_acked(ack_at(2, held[0]).error()));
+}
+
+TEST_F(InOrder, JournalOfTheOwnerIsDamaged_AFollowersLeasesAreUsed) {
+  begin_with(3, kOrdered);
+  replicate();
+  put("a1");
+  const auto held = take(parent);
+  for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  int damaged = 0;
+  for (const std::string& path : c.machine(2).disk().all_paths()) {
+    if (path.ends_with(delivery::kLeasesFileName))
+      damaged += c.machine(2).disk().corrupt(path, 10, std::byte{1}) ? 1 : 0;
+  }
+  ASSERT_EQ(damaged, 1);
+  for (const int node : {1, 2, 3}) c.machine(node).boot();
+  wait_until([&] { return c.all_ready(); });
+  c.sim.run_for(10s);
+  EXPECT_THAT(take(parent), IsEmpty());
+  ack_all(parent, held);
+}
+
+TEST_F(InOrder, DelayOrBackoff_HoldsBackOnlyItsKey) {
+  begin_with(1, kOrdered);
+  ASSERT_TRUE(c.on(1, c.broker(1).send(make({"a1"}, 60s))));
+  ASSERT_TRUE(attempt({"a2", "b1", "b2", "c1"}));
+  const auto first = take(parent, 1);
+  ASSERT_THAT(texts_of(first), ElementsAre("b1"));
+  ASSERT_TRUE(settle(parent, first[0], {SettleMode::nack, 30s}));
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("c1"));
+  restart(1, true);
+  EXPECT_THAT(take(parent), IsEmpty());
+  c.sim.run_for(30s);
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("b1", "b2"));
+  c.sim.run_for(30s);
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("a1", "a2"));
+}
+
+TEST_F(InOrder, DeadLetter_FreesItsKeyOnceItIsStoredAndReturnsAtTheEnd) {
+  begin_with(3, kOrdered);
+  const Topic dead = create("dead", kOrdered);
+  place(dead, 3);
+  set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 1, "dead"});
+  ASSERT_TRUE(attempt({"a1", "a2"}));
+  restart(3, true, [&] {
+    ASSERT_TRUE(settle(parent, take(parent, 1).at(0), SettleMode::nack));
+    c.sim.run_for(2s);
+    EXPECT_THAT(take(parent), IsEmpty());
+  });
+  wait_until([&] { return progress(parent).backlog == 1; });
+  EXPECT_THAT(stored(dead), ElementsAre("a1"));
+  ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(dead), {})));
+  wait_until([&] { return !row_of(dead)->topic.redrives.back().running(); });
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("a2", "a1"));
+}
+
+TEST_F(InOrder, PauseAndActionsOnOneMessage_KeepTheOrder) {
+  begin_with(3, kOrdered);
+  replicate();
+  const std::vector<Placement> places = attempt({"a1", "a2", "a3"}).value();
+  set(parent, &metastore::TopicPatch::paused, true);
+  EXPECT_THAT(take(parent), IsEmpty());
+  ASSERT_TRUE(c.on(1, queues().change(row_of(parent), {places[0].id}, std::nullopt)));
+  ASSERT_TRUE(c.on(1, queues().change(row_of(parent), {places[1].id}, 60s)));
+  set(parent, &metastore::TopicPatch::paused, false);
+  lose_owner();
+  EXPECT_THAT(take(parent), IsEmpty());
+  ASSERT_TRUE(c.on(1, queues().change(row_of(parent), {places[1].id}, 0s)));
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("a2", "a3"));
+}
+
+TEST_F(InOrder, Purge_EndsTheLeasesForGood) {
+  begin_with(3, kOrdered);
+  replicate();
+  ASSERT_TRUE(attempt({"a1", "a2"}));
+  const auto held = take(parent, 1);
+  EXPECT_EQ(c.on(1, queues().purge(row_of(parent), {})).value().messages, 2u);
+  lose_owner();
+  put("a3");
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("a3"));
+  EXPECT_EQ(settle(parent, held.at(0), SettleMode::ack).error().code(), Errc::gone);
+}
+
+}  // namespace
+}  // namespace narad::node
