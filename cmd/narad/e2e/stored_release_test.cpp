@@ -227,6 +227,18 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
     }
   }
 
+  // The stored lease still locks its key, and its handle still settles.
+  void expect_ordered() {
+    const json::value* ordered = expected_.as_object().if_contains("ordered");
+    if (ordered == nullptr) return;
+    const std::string consume = "/v1/topics/payments/consume?max=10";
+    EXPECT_EQ(get(consume).at(0).at("deduplication_id"), ordered->at("ready"));
+    EXPECT_EQ(admin("GET", consume).status, 204);
+    const std::string handle = url_encode(text_of(ordered->at("receipt_handle")));
+    ASSERT_EQ(admin("POST", "/v1/topics/payments/ack?receipt_handle=" + handle).status, 204);
+    EXPECT_EQ(get(consume).at(0).at("deduplication_id"), ordered->at("behind_the_lease"));
+  }
+
   // The stored key still signs, and each stored request has the same response.
   void expect_sqs() {
     const json::value* sqs = expected_.as_object().if_contains("sqs");
@@ -292,6 +304,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   ASSERT_NO_FATAL_FAILURE(finish_replica_move());
   expect_queue();
   expect_topics();
+  expect_ordered();
   expect_sqs();
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 

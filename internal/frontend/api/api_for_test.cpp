@@ -54,6 +54,7 @@ Task<Result<Topic>> FakeBroker::create_topic(metastore::TopicSpec spec) {
   c.strict_schema = spec.strict_schema;
   c.annotations = spec.annotations;
   c.paused = spec.paused;
+  c.ordering = spec.ordering;
   if (spec.replication_factor > 1) {
     c.replication_factor = spec.replication_factor;
     c.min_in_sync = spec.min_in_sync;
@@ -78,6 +79,7 @@ Task<Result<Topic>> FakeBroker::alter_topic(std::string name, metastore::TopicPa
   c.partitions = patch.partitions;
   c.retries = patch.retries;
   c.owner = patch.owner;
+  if (view_->feature_level >= kOrderingFeatureLevel) c.ordering = patch.ordering;
   co_return topic_of(apply(c));
 }
 

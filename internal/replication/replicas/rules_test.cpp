@@ -92,6 +92,23 @@ TEST(InSync, Admission_NeedsTheWatermarkAndTheMarker) {
   EXPECT_EQ(in_sync.proposal(row, Offset(5)), std::nullopt);
 }
 
+TEST(InSync, AdmissionToAnOrderedPartition_NeedsTheCommittedLeases) {
+  const Assignment row = row_with("ab");
+  InSync in_sync(row, 2);
+  confirm(in_sync, 0, 5);
+  confirm(in_sync, 1, 5);
+  in_sync.followers()[0].leases = 3;
+  in_sync.followers()[1].leases = 2;
+  EXPECT_EQ(in_sync.committed_leases(row, 4), 3u);
+  in_sync.require_leases(3);
+  EXPECT_EQ(in_sync.proposal(row, Offset(5)), std::nullopt);
+  in_sync.followers()[1].leases = 3;
+  ASSERT_EQ(in_sync.proposal(row, Offset(5)), members("abc"));
+  in_sync.proposing(row, members("abc"));
+  in_sync.followers()[0].leases = 4;
+  EXPECT_EQ(in_sync.committed_leases(row, 4), 3u);
+}
+
 TEST(InSync, MemberThatLostRecords_IsDropped) {
   const Assignment row = row_with("abc");
   InSync in_sync(row, 2);

@@ -86,12 +86,16 @@ Task<Result<void>> WriterWatch::look() {
   // On a copy of the store, a write would make the other nodes' store look like the copy.
   const bool renews =
       leads() && !context_.options.read_only && (has_seen_current_ || others().healthy == 0);
-  Result<void> renewed = ok();
-  if (renews) renewed = co_await renew(view, read.value(), sighting);
-  if (renews && renewed) sees_old_ = false;
-  if (!renews) written_ = 0;
   // A store may allow reads and refuse writes. The others try too, to show whose fault that is.
-  if (!renews && may_write() && (context_.store.last_put_failed() || others().failing > 0)) {
+  const bool probes =
+      !renews && may_write() && (context_.store.last_put_failed() || others().failing > 0);
+  // The latest pulse is no proof: it may have been on its way when the store was exchanged.
+  Result<void> renewed = ok();
+  if (renews || probes) renewed = co_await context_.store.check_now();
+  if (!renews || !renewed) written_ = 0;
+  if (renews && renewed) renewed = co_await renew(view, read.value(), sighting);
+  if (renews && renewed) sees_old_ = false;
+  if (probes && renewed) {
     renewed = co_await context_.store.put(probe_key(view->store_id),
                                           objstore::content_of("A node has tested its writes.\n"));
   }

@@ -213,7 +213,7 @@ TEST_F(Window, MemoryIsUsedUp_NewIdsAreRefusedUntilOldOnesExpire) {
 }
 
 TEST_F(Window, SourceOfAMoveDies_TheCopyIsNotPromotedWithoutAnOperator) {
-  begin_with(3, kWindow);
+  begin_with(3, {.window_ms = 3'600'000});
   put("a1");
   order_move(c, parent, 3);
   wait_until([&] { return !segments_in(c.machine(3), "/.moves/").empty(); });
@@ -474,7 +474,8 @@ TEST_F(InOrder, DeadLetter_FreesItsKeyOnceItIsStoredAndReturnsAtTheEnd) {
     c.sim.run_for(2s);
     EXPECT_THAT(take(parent), IsEmpty());
   });
-  wait_until([&] { return progress(parent).backlog == 1; });
+  c.sim.run_for(15s);
+  EXPECT_EQ(progress(parent).backlog, 1u);
   EXPECT_THAT(stored(dead), ElementsAre("a1"));
   ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(dead), {})));
   wait_until([&] { return !row_of(dead)->topic.redrives.back().running(); });

@@ -126,7 +126,9 @@ TEST_F(StoreSafety, RestoredWhileTheStoreIsDown_CommitsAndKeepsTheForkUntilItIsR
   const std::vector<std::string> common = objects();
   produce(60);
   std::vector<std::string> fork = objects();
-  std::erase_if(fork, [&](const std::string& key) { return std::ranges::count(common, key) > 0; });
+  // The backup has the first 80 records.
+  std::erase_if(fork, [](const std::string& key) { return segment_of(key).end <= Offset(80); });
+  ASSERT_THAT(fork, Not(IsEmpty()));
   bucket.faults.down = true;
   restore(backup);
   produce(100);

@@ -132,6 +132,10 @@ TEST_F(Tiering, AnotherStore_IsNeitherWrittenNorTrusted) {
   create_on({"n2"});
   ASSERT_TRUE(alter(60'000));
   produce(60);
+  // No write is on its way just after a pulse.
+  const std::string writer = tiering::writer_key(broker(1).view()->store_id);
+  const auto pulse = bucket.objects.at(writer);
+  ASSERT_TRUE(sim.run_until([&] { return bucket.objects.at(writer) != pulse; }, 1min));
   const auto ours = std::exchange(bucket.objects, {});
   sim.run_for(20s);
   produce(40);
@@ -143,6 +147,17 @@ TEST_F(Tiering, AnotherStore_IsNeitherWrittenNorTrusted) {
   sim.run_for(30s);
   EXPECT_THAT(local(2), SizeIs(1));
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(Tiering, AnotherStoreGetsThePulseThatWasOnItsWay_NothingMoreIsWritten) {
+  create_tiered({"n2"});
+  const std::string writer = tiering::writer_key(broker(1).view()->store_id);
+  const auto pulse = bucket.objects.at(writer);
+  ASSERT_TRUE(sim.run_until([&] { return bucket.objects.at(writer) != pulse; }, 1min));
+  std::erase_if(bucket.objects, [&](const auto& object) { return object.first != writer; });
+  const auto other = bucket.objects;
+  sim.run_for(2min);
+  EXPECT_EQ(bucket.objects, other);
 }
 
 TEST_F(Tiering, StoreIsUnmountedJustAfterItWasChecked_NoSegmentIsRemoved) {

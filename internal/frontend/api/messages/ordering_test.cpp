@@ -111,7 +111,7 @@ TEST(ProduceOnce, BothJsonBatches_ListTheirDuplicates) {
               HasSubstr(R"("duplicates":[2]})"));
   f.headers["Content-Type"] = "application/x-ndjson";
   EXPECT_THAT(f.produce("once/produce:batch", R"({"value":1,"deduplication_id":"x"})").body,
-              HasSubstr(cat(f.broker.produced.at(0)->id, R"("],"duplicates":[0]})")));
+              HasSubstr(cat(to_string(f.broker.produced.at(0)->id), R"("],"duplicates":[0]})")));
 }
 
 TEST(ProduceOnce, RequestThatWouldBreakAPromise_IsRefused) {

@@ -46,11 +46,11 @@ struct KeyBench : Bench {
 
 TEST(KeyTable, Batch_IsAPrefixOfEachKeyAndEndsBeforeAWaitingRecord) {
   KeyBench b("abaaab");
-  b.table.delay(Offset(3), 1min);
+  b.table.delay(Offset(3), 1s);
   EXPECT_EQ(b.lease(10), (Offsets{0, 2, 1, 5}));
   for (const std::uint64_t offset : {0, 2}) b.ack(b.end(offset));
   EXPECT_EQ(b.lease(10), Offsets());
-  b.now = 1min;
+  b.now = 1s;
   EXPECT_EQ(b.lease(2), (Offsets{3, 4}));
 }
 
@@ -82,7 +82,7 @@ TEST(KeyTable, RecordsWithoutAKey_ShareNoLock) {
 // Checks order and progress against a plain list of the unsettled records.
 TEST(KeyTable, RandomSettlements_NeverPassAnEarlierRecordAndLeaveNoKeyIdle) {
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
-    Rng random(seed);
+    sim::Rng random(seed);
     std::string log;
     std::set<std::uint64_t> open;
     for (std::uint64_t i = 0; i < 200; ++i) {
