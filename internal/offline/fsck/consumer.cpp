@@ -127,8 +127,6 @@ class ConsumerCheck {
       in_.report.problem(Code::consumer_journal_damaged, leases_path_, leases.problem).remedy =
           "none needed if another replica has the leases. Otherwise stop the topic's consumers "
           "before you start the node, which may deliver the messages that they hold again";
-    } else if (const Offset reach = delivery::reach_of(leases.state); reach > hwm_) {
-      check_runs(leases_path_, {{hwm_, reach}});
     }
   }
 

@@ -281,8 +281,8 @@ TEST(CheckConsumer, Leases_AreVerified) {
         *fs, path, delivery::encode_leases(testing::kIncarnation.value(), {1, 1}, state)));
   };
   store(Offset(1'000'000));
-  EXPECT_THAT(check(*fs).findings(),
-              ::testing::Contains(::testing::Field(&Finding::code, Code::consumer_ahead_of_log)));
+  // A leased record was committed, so the log has lost it.
+  EXPECT_EQ(check(*fs).findings().at(0).offsets, (Span{60, 1'000'001}));
   store(Offset(0));
   EXPECT_THAT(check(*fs).findings(), IsEmpty());
   ASSERT_TRUE(fs->corrupt(path, delivery::kConsumerHeaderBytes + 1, std::byte{2}));

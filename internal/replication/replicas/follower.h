@@ -9,6 +9,7 @@
 #include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/context.h"
 #include "internal/replication/replicas/replica_files.h"
+#include "internal/storage/delivery/ordered/lease_file.h"
 #include "pkg/async/task_group.h"
 
 namespace narad::replication {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "internal/core/model/names.h"
-#include "internal/storage/delivery/ordered/lease_file.h"
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "pkg/base/result.h"
 #include "pkg/seglog/chunk.h"
 #include "pkg/seglog/view.h"

@@ -19,14 +19,6 @@ Result<DecodedLeases> read_leases(FileSystem& fs, const std::string& directory,
 Result<DecodedLeases> load_leases(FileSystem& fs, const std::string& directory,
                                   std::uint64_t identity, Offset hwm);
 
-// A part of an owner's journal, on its way to a file.
-struct LeaseUpdate {
-  LeaseVersion version;     // of the journal with these bytes
-  std::uint64_t after = 0;  // the entry that they follow; 0 if they are a whole file
-  std::string bytes = {};
-  friend bool operator==(const LeaseUpdate&, const LeaseUpdate&) = default;
-};
-
 // Appends only to a file that it has written itself, because the page cache may hold bytes of
 // another writer that are not on the disk.
 class LeaseFile {

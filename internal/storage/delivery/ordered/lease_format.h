@@ -26,6 +26,14 @@ struct LeaseVersion {
   friend auto operator<=>(const LeaseVersion&, const LeaseVersion&) = default;
 };
 
+// A part of an owner's journal, on its way to a file.
+struct LeaseUpdate {
+  LeaseVersion version;     // of the journal with these bytes
+  std::uint64_t after = 0;  // the entry that they follow; 0 if they are a whole file
+  std::string bytes = {};
+  friend bool operator==(const LeaseUpdate&, const LeaseUpdate&) = default;
+};
+
 struct StoredLease {
   Offset offset{0};
   std::uint64_t key = 0;
