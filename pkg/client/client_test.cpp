@@ -42,7 +42,9 @@ http::Response json_answer(int status, std::string body) {
 template <class Use>
 Task<void> with_server(Env& env, Use use, std::string user, std::string base) {
   auto script = std::make_shared<Script>();
-  http::Admit admit = [](http::Request&) { return http::Admission{16u << 20, true, false, {}}; };
+  http::Admit admit = [](http::Request&) {
+    return http::Admission{16u << 20, true, false, nullptr, {}};
+  };
   http::Handler handler = [&env, script](http::Request request) {
     return handle(env, script, std::move(request));
   };

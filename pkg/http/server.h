@@ -105,6 +105,8 @@ struct Admission {
   std::uint64_t body_bytes_max = std::uint64_t{1} << 20;
   bool cancel_when_gone = false;       // as in RouteOptions
   bool handler_refuses_large = false;  // as in RouteOptions
+  // If set, it decides in place of cancel_when_gone, once the body has arrived. Must not block.
+  bool (*cancels_when_gone)(const Request&) = nullptr;
   // Called before memory is allocated for a body that may exceed kSmallBodyMax. Its duration counts
   // towards the read timeout. If it returns a response, that is sent in place of the handler's, and
   // the connection is closed.

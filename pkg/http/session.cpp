@@ -233,7 +233,8 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   const bool must_close = body == Body::too_large || !parser.keep_alive() || s.over_limit_;
 
   s.enter(Phase::handling);
-  if (admission.cancel_when_gone) watch(self);
+  const auto decides = admission.cancels_when_gone;
+  if (decides != nullptr ? decides(request) : admission.cancel_when_gone) watch(self);
   Response response;
   std::exception_ptr error;
   try {

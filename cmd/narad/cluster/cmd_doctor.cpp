@@ -118,6 +118,8 @@ CommandSpec doctor_command() {
               "- dead_letter_link: the grants of a dead-letter link's maker, or of the topic's "
               "owner, do not allow the link.\n"
               "- child_link: the owner of a child may consume it, but not its parent.\n"
+              "- queue_not_protected: an SQS queue has a Policy or an encryption attribute, which "
+              "has no effect.\n"
               "- messages_expired, consumers_behind, new_dead_letters, dead_letters_stuck, "
               "dispatch_behind, fanout_behind, move_blocked, store_failing, leader_unstable, "
               "server_errors, slow_node: the condition of an alert holds on a node. The finding "

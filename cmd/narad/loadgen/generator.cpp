@@ -109,10 +109,16 @@ std::string Generator::payload(std::uint64_t index) const {
 }
 
 Task<Result<void>> Generator::send(Share share) {
-  if (settings_.batch == 1)
-    co_return co_await client_.produce(settings_.topic, payload(share.first));
+  const auto key_of = [keys = settings_.keys](std::uint64_t number) {
+    return keys == 0 ? std::string() : cat('k', number % keys);
+  };
+  if (settings_.batch == 1) {
+    client::ProduceOptions options{key_of(share.first)};
+    co_return co_await client_.produce(settings_.topic, payload(share.first), std::move(options));
+  }
   std::vector<client::BatchRecord> records(share.count);
-  for (std::uint64_t i = 0; i < share.count; ++i) records[i].value = payload(share.first + i);
+  for (std::uint64_t i = 0; i < share.count; ++i)
+    records[i] = {key_of(share.first + i), payload(share.first + i)};
   auto sent = co_await client_.produce_batch(settings_.topic, std::move(records));
   if (!sent) co_return sent.error();
   co_return ok();

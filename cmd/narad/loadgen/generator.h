@@ -24,7 +24,8 @@ struct Settings {
   double rate = 0;          // messages a second; 0 = closed loop
   Nanos duration{0};        // of the produce phase; 0 = no limit
   bool consume = false;
-  bool verify = false;  // account for every message in a Ledger
+  bool verify = false;     // account for every message in a Ledger
+  std::uint64_t keys = 0;  // the messages take this many keys in turn; 0 = they have none
 };
 
 // The results of producing or of consuming.

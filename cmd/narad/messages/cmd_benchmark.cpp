@@ -28,6 +28,7 @@ loadgen::Settings read_settings(const Arguments& args) {
   s.workers = static_cast<std::size_t>(args.integer("workers"));
   s.batch = static_cast<std::uint64_t>(args.integer("batch"));
   s.rate = static_cast<double>(args.integer("rate"));
+  s.keys = static_cast<std::uint64_t>(args.integer("keys"));
   s.verify = args.flag("verify");
   s.consume = args.flag("consume") || s.verify;
   return s;
@@ -215,6 +216,9 @@ CommandSpec bench_command() {
                 {"consume", 0, boolean, "false", "",
                  "after producing, consume and ack all messages in the topic"},
                 {"batch", 0, integer, "1", "N", "messages per request", 1, client::kConsumeMax},
+                {"keys", 0, integer, "0", "N",
+                 "give the messages this many different keys; an ordered topic needs some", 0,
+                 kCountMax},
                 {"duration", 0, duration, "0", "DURATION",
                  "stop producing after this time, or at --count if you also give that; requests "
                  "that --rate scheduled before the end are still sent"},

@@ -127,29 +127,28 @@ CommandSpec pub_command() {
           "lines were accepted.\n\n"
           "  narad pub orders --lines --file orders.jsonl\n"
           "  tail -f app.log | narad pub logs --lines",
-      .flags = {{"key", 'k', text, "", "KEY",
-                 "message key; messages with the same key go to the same partition and keep "
-                 "their order, unless that partition is unavailable"},
-                {"partition", 0, integer, "-1", "N", "produce to this partition", kNone,
-                 kPartitionMax},
-                {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
-                {"binary-header", 0, list, "", "NAME=BASE64",
-                 "add a binary header; may be repeated"},
-                {"delay", 0, duration, "0", "DURATION",
-                 "deliver the message only after this time, up to 365d"},
-                {"deliver-at", 0, text, "", "TIME",
-                 "deliver the message only from this time on, in RFC 3339 with Z or an offset"},
-                {"id", 0, text, "", "UUID", "id of a single message (default: a new one)"},
-                {"deduplication-id", 0, text, "", "ID",
-                 "store a single message only once within the topic's deduplication window"},
-                {"file", 'f', text, "", "PATH", "read the message from this file"},
-                {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
-                {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
-                {"rate", 0, integer, "0", "N",
-                 "with --count or --lines, send N messages per second (0 = no limit)", 0, kRateMax},
-                {"output", 'o', choice, "text", "text|json",
-                 "with json, also print the number of accepted messages, and the id of a single "
-                 "one, on standard output"}},
+      .flags =
+          {{"key", 'k', text, "", "KEY",
+            "message key; messages with the same key go to the same partition and keep "
+            "their order, which an ordinary topic gives up while that partition is unavailable"},
+           {"partition", 0, integer, "-1", "N", "produce to this partition", kNone, kPartitionMax},
+           {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
+           {"binary-header", 0, list, "", "NAME=BASE64", "add a binary header; may be repeated"},
+           {"delay", 0, duration, "0", "DURATION",
+            "deliver the message only after this time, up to 365d"},
+           {"deliver-at", 0, text, "", "TIME",
+            "deliver the message only from this time on, in RFC 3339 with Z or an offset"},
+           {"id", 0, text, "", "UUID", "id of a single message (default: a new one)"},
+           {"deduplication-id", 0, text, "", "ID",
+            "store a single message only once within the topic's deduplication window"},
+           {"file", 'f', text, "", "PATH", "read the message from this file"},
+           {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
+           {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
+           {"rate", 0, integer, "0", "N",
+            "with --count or --lines, send N messages per second (0 = no limit)", 0, kRateMax},
+           {"output", 'o', choice, "text", "text|json",
+            "with json, also print the number of accepted messages, and the id of a single "
+            "one, on standard output"}},
       .connects = true,
       .run = pub};
 }

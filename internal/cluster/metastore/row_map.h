@@ -86,6 +86,23 @@ class RowMap {
     }
   }
 
+  // Like for_each(), but may pass over rows that `earlier` has too. It is quick if this map was
+  // made from a copy of `earlier` by a few changes.
+  template <class Fn>
+  void for_each_since(const RowMap& earlier, Fn fn) const {
+    auto old = earlier.chunks_.begin();
+    for (const auto& chunk : chunks_) {
+      while (old != earlier.chunks_.end() && *old != chunk &&
+             (*old)->front()->key() < chunk->front()->key())
+        ++old;
+      if (old != earlier.chunks_.end() && *old == chunk) {
+        ++old;
+      } else {
+        for (const Ptr& row : *chunk) fn(row);
+      }
+    }
+  }
+
   // Up to `limit` rows whose keys are strictly greater than `key`, ascending.
   std::vector<Ptr> after(std::string_view key, std::size_t limit) const {
     std::vector<Ptr> out;

@@ -51,7 +51,8 @@ constexpr Meaning kMeanings[] = {
      "does."},
     {"http.max_consume_in_flight_per_identity",
      "Limit on the consume requests in progress on this node for each user, or for each client "
-     "address if security is off. A batch counts as its max. Above the limit, requests get 429. 0 "
+     "address if security is off. A batch counts as its max, and an SQS receive as one. Above the "
+     "limit, requests get 429. 0 "
      "means no limit. With http.contract 3, the default is 1024."},
     {"http.max_produce_in_flight_per_identity",
      "The same limit for produce requests. A batch counts as its number of messages."},

@@ -26,6 +26,13 @@ std::string to_string(const ReceiptHandle& handle);
 // largest PartitionId, which no topic has, so using that handle fails with `gone`.
 Result<ReceiptHandle> parse_receipt_handle(std::string_view text);
 
+// A client's name for a consume of an ordered topic, which is stored with its leases.
+struct ReceiveAttempt {
+  std::uint64_t id = 0;  // 0: none
+  // Take no new lease. Return those that the attempt still holds, and start their time again.
+  bool repeats = false;
+};
+
 enum class SettleMode : std::uint8_t {
   ack,
   extend,

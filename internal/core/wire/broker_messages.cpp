@@ -197,8 +197,13 @@ std::string encode(const ConsumeCall& call) {
   out.u8(call.partition ? 1 : 0);
   out.number(call.partition ? call.partition->value() : 0);
   out.number(call.max);
-  if (call.bytes_max != 0 || call.visibility) out.number(call.bytes_max);
-  if (call.visibility) put_duration(out, call.visibility);
+  const bool has_attempt = call.attempt.id != 0;
+  if (call.bytes_max != 0 || call.visibility || has_attempt) out.number(call.bytes_max);
+  if (call.visibility || has_attempt) put_duration(out, call.visibility);
+  if (has_attempt) {
+    out.u64(call.attempt.id);
+    out.u8(call.attempt.repeats ? 1 : 0);
+  }
   return out.take();
 }
 
@@ -214,6 +219,7 @@ Result<ConsumeCall> decode_consume(std::string_view body) {
   if (call.max == 0 || call.max > kItemsMax) in.fail();
   if (in.has_trailer()) call.bytes_max = in.number();
   if (in.has_trailer()) call.visibility = take_visibility(in);
+  if (in.has_trailer()) call.attempt = {in.u64(), in.flag()};
   NARAD_TRY(in.finish());
   return call;
 }

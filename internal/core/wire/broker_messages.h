@@ -38,6 +38,7 @@ struct ConsumeCall {
   std::uint32_t max = 1;
   std::uint64_t bytes_max = 0;                               // level 5; 0: the owner's own limit
   std::optional<std::chrono::milliseconds> visibility = {};  // level 10
+  ReceiveAttempt attempt = {};                               // level 12
 };
 struct LeasedRecord {
   ReceiptHandle handle;

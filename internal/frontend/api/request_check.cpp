@@ -231,8 +231,9 @@ std::optional<std::string> objection_to_behaviour(const Spelling& name, std::str
   if (name.resembles("dedup") || name.resembles("deduplication_id") ||
       name.resembles("idempotency_key")) {
     return cat(shown,
-               " is not read: give the topic a deduplication window, and write deduplication_id in "
-               "the query, or in each message of a batch");
+               " is not read: a topic with a deduplication window takes deduplication_id in the "
+               "query of a "
+               "single produce, or as a field of each message of a batch");
   }
   return cat(shown,
              " is not supported: a producer cannot set a message's expiry, priority or group");

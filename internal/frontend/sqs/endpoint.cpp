@@ -7,6 +7,8 @@
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/names.h"
+#include "internal/frontend/sqs/query/form.h"
+#include "internal/frontend/sqs/query/xml.h"
 #include "internal/frontend/sqs/signature.h"
 
 namespace narad::sqs {
@@ -27,11 +29,49 @@ const Action& action_of(const http::Request& request) {
   return all_actions()[static_cast<std::size_t>(request.match.route->id - kFirstRouteId)];
 }
 
-Error body_too_large(const Action& action) {
-  return fault(action.run == send_message_batch ? Fault::batch_request_too_long
-                                                : Fault::invalid_parameter_value,
+bool is_get_or_post(const http::Request& request) {
+  return request.method == http::Method::post || request.method == http::Method::get;
+}
+
+Error body_too_large(const http::Request& request) {
+  const bool batch = request.match.route != nullptr && action_of(request).run == send_message_batch;
+  return fault(batch ? Fault::batch_request_too_long : Fault::invalid_parameter_value,
                cat("The request is too large: a message or a batch must be shorter than ",
                    kMessageBytes.most, " bytes."));
+}
+
+// Fails unless the request is for one of the actions, and is signed for its service if it is
+// signed.
+Result<void> check_action(const http::Request& request, const Result<Signature>& signature) {
+  const std::string_view service =
+      signature ? std::string_view(signature.value().scope.service) : "";
+  if (request.match.route != nullptr) {
+    const std::string_view own = action_of(request).name == kCallerIdentity ? "sts" : "sqs";
+    if (service.empty() || service == own) return ok();
+    // Other services have actions with the same names, such as AddPermission.
+    if (!uses_query(request) || service == "sqs" || service == "sts") {
+      return fault(Fault::signature_does_not_match,
+                   cat("The Credential must be scoped to the service ", own, '.'));
+    }
+  }
+  const std::string action = uses_query(request)
+                                 ? action_in_form(request)
+                                 : std::string(request.headers.get("X-Amz-Target").value_or(""));
+  if (!service.empty() && service != "sqs") {
+    return fault(Fault::invalid_action,
+                 cat("Narad does not offer ", service == "sts" ? "the action " : "the service ",
+                     service == "sts" ? std::string_view(action) : service,
+                     ". This endpoint serves only SQS, and GetCallerIdentity of STS."));
+  }
+  if (request.body_too_large && uses_query(request)) return body_too_large(request);
+  if (action.empty() || !is_get_or_post(request)) {
+    return fault(
+        Fault::missing_parameter,
+        "This endpoint serves SQS. Send a POST with the header X-Amz-Target, or a GET or a "
+        "POST with the parameter Action.");
+  }
+  return fault(Fault::invalid_action,
+               cat("The action ", action, " is not valid for this endpoint."));
 }
 
 Error unknown_key() {
@@ -43,7 +83,7 @@ Error unknown_key() {
 // Returns why an action may not run now, apart from the cluster's feature level.
 Result<void> check_may_run(api::Context& context, const Action& action,
                            const http::Request& request) {
-  if (request.body_too_large) return body_too_large(action);
+  if (request.body_too_large) return body_too_large(request);
   if (action.audit.empty()) return ok();
   const std::string why = context.broker.readiness().data_lost;
   if (why.empty()) return ok();
@@ -71,20 +111,32 @@ Endpoint::Endpoint(api::Context& context, EndpointOptions options)
 
 Endpoint::~Endpoint() = default;
 
+const http::Route* Endpoint::route_of(std::string_view action) const {
+  const std::span<const Action> actions = all_actions();
+  const auto found = std::ranges::find(actions, action, &Action::name);
+  if (found == actions.end()) return nullptr;
+  return &routes_[static_cast<std::size_t>(found - actions.begin())];
+}
+
 http::Admission Endpoint::admit(http::Request& request) {
   api::begin_call(context_.security, false, request);
   http::Admission admission;
   admission.handler_refuses_large = true;
   admission.body_bytes_max = http::Admission::kSmallBodyMax;
-  const std::string_view target = request.headers.get("X-Amz-Target").value_or("");
-  if (request.method != http::Method::post || !target.starts_with(kTargetPrefix)) return admission;
-  const std::span<const Action> actions = all_actions();
-  const auto action =
-      std::ranges::find(actions, target.substr(kTargetPrefix.size()), &Action::name);
-  if (action == actions.end()) return admission;
-  request.match.route = &routes_[static_cast<std::size_t>(action - actions.begin())];
+  if (uses_query(request)) {
+    if (!is_get_or_post(request)) return admission;
+    admission.cancels_when_gone = [](const http::Request& whole) {
+      return action_in_form(whole) == "ReceiveMessage";
+    };
+  } else {
+    const std::string_view target = request.headers.get("X-Amz-Target").value_or("");
+    if (request.method != http::Method::post || !target.starts_with(kTargetPrefix))
+      return admission;
+    request.match.route = route_of(target.substr(kTargetPrefix.size()));
+    if (request.match.route == nullptr) return admission;
+    admission.cancel_when_gone = action_of(request).run == receive_message;
+  }
   admission.body_bytes_max = kRequestBytesMax;
-  admission.cancel_when_gone = action->run == receive_message;
   // Memory for request bodies is shared, so a client without a key may send only a small one.
   if (context_.security.enabled()) {
     admission.before_large_body = std::bind_front(&Endpoint::refuse_before_body, this);
@@ -92,24 +144,21 @@ http::Admission Endpoint::admit(http::Request& request) {
   return admission;
 }
 
-std::optional<http::Response> Endpoint::refuse_unservable(const http::Request& request) const {
+Result<void> Endpoint::check_servable(const http::Request& request) const {
   const api::Options& options = context_.options;
-  // A page of another site cannot send X-Amz-Target without a preflight, which is never allowed.
-  if (options.local_hosts_only) {
-    const auto why = api::check_host(request.headers, options);
-    if (why) return fault_response(Error(Errc::forbidden, *why));
+  std::optional<std::string> why;
+  if (options.local_hosts_only) why = api::check_host(request.headers, options);
+  // A page of another site can send a form, but neither sign it nor send X-Amz-Target, which needs
+  // a preflight. Over plain HTTP, a browser's GET does not say which page has made it.
+  if (!why && uses_query(request) && !context_.security.enabled()) {
+    why = api::check_origin(request.headers, options);
+    if (request.method == http::Method::get &&
+        request.headers.get("User-Agent").value_or("").starts_with("Mozilla/"))
+      why = "while security is off, a browser may not call an action with GET";
   }
-  if (request.match.route == nullptr) {
-    if (request.path().starts_with("/v1/")) {
-      return http::error_response(404, "this is the SQS endpoint; Narad's own API is at http.addr");
-    }
-    const std::optional<std::string_view> target = request.headers.get("X-Amz-Target");
-    if (!target || request.method != http::Method::post) return query_protocol_response();
-    return fault_response(fault(Fault::invalid_action,
-                                cat("The action ", *target, " is not valid for this endpoint.")));
-  }
-  if (ready_()) return std::nullopt;
-  return fault_response(Error(Errc::unavailable, "this node is not ready; see its /readyz"));
+  if (why) return Error(Errc::forbidden, *why);
+  if (ready_()) return ok();
+  return Error(Errc::unavailable, "this node is not ready; see its /readyz");
 }
 
 Task<Result<void>> Endpoint::find_signer(const Result<Signature>& signature) {
@@ -127,13 +176,12 @@ Task<Result<void>> Endpoint::find_signer(const Result<Signature>& signature) {
 
 Task<std::optional<http::Response>> Endpoint::refuse_before_body(const http::Request& request) {
   const Nanos began = context_.env.clock.mono();
-  std::optional<http::Response> refusal = refuse_unservable(request);
-  if (!refusal) {
-    const Result<Signature> signature = read_signature(request.headers);
-    const Result<void> known = co_await find_signer(signature);
-    if (!known) refusal = fault_response(known.error());
-  }
-  if (refusal) finish(request, *refusal, 0, began);
+  const Result<Signature> signature = read_signature(request);
+  Result<void> may = check_servable(request);
+  if (may) may = co_await find_signer(signature);
+  if (may) co_return std::nullopt;
+  http::Response refusal = fault_response(may.error());
+  finish(request, refusal, 0, began);
   co_return refusal;
 }
 
@@ -141,7 +189,7 @@ Task<Result<void>> Endpoint::authenticate(http::Request& request,
                                           const Result<Signature>& signature) {
   NARAD_CO_TRY(co_await find_signer(signature));
   // A body that was not read cannot be verified.
-  if (request.body_too_large) co_return body_too_large(action_of(request));
+  if (request.body_too_large) co_return body_too_large(request);
   objstore::Sha256 body_hash{};
   if (request.body.size() <= kHashInlineBytesMax) {
     body_hash = objstore::sha256(as_bytes(request.body));
@@ -188,6 +236,11 @@ Task<http::Response> Endpoint::run(const Action& action, http::Request& request,
     may = co_await require_level(context_);
   }
   if (!may) co_return failure(request, may.error());
+  if (uses_query(request)) {
+    Result<std::string> text = form_as_json(request, action.name, action.access != Access::own);
+    if (!text) co_return failure(request, text.error());
+    request.body = std::move(text).value();
+  }
   const auto body = parse_request_body(std::move(request.body));
   if (!body) co_return failure(request, body.error());
   Call call{*shared_, context_, request, Parameters(body.value().root()), region};
@@ -221,8 +274,12 @@ Task<http::Response> Endpoint::run(const Action& action, http::Request& request,
 void Endpoint::finish(const http::Request& request, http::Response& response,
                       std::uint64_t bytes_in, Nanos began) {
   const Nanos now = context_.env.clock.mono();
-  response.headers.add("x-amzn-RequestId",
-                       to_string(request_ids_.next(context_.env.clock.wall_millis())));
+  const std::string id = to_string(request_ids_.next(context_.env.clock.wall_millis()));
+  response.headers.add("x-amzn-RequestId", id);
+  if (uses_query(request) && response.content_type == kJsonType) {
+    convert_to_xml(response, request.match.route != nullptr ? action_of(request).name : "", id);
+    response.no_store = true;  // the request may have been a GET
+  }
   if (const security::Caller& caller = api::call_of(request).caller) {
     context_.security.rates().charge(caller->username, bytes_in + response.body.size(), now);
   }
@@ -234,16 +291,23 @@ Task<http::Response> Endpoint::handle(http::Request&& request) {
   const metrics::InFlight counted(context_.http_metrics.in_flight());
   const Nanos began = context_.env.clock.mono();
   const std::uint64_t bytes_in = request.body.size();
-  std::optional<http::Response> response = refuse_unservable(request);
+  if (uses_query(request) && is_get_or_post(request))
+    request.match.route = route_of(action_in_form(request));
   // Even without security, the signature says which region the client expects in ARNs.
-  const Result<Signature> signature = read_signature(request.headers);
-  if (!response && context_.security.enabled()) {
-    const Result<void> authentic = co_await authenticate(request, signature);
-    if (!authentic) response = fault_response(authentic.error());
-  }
-  if (!response) {
+  const Result<Signature> signature = read_signature(request);
+  Result<void> may = check_action(request, signature);
+  if (may) may = check_servable(request);
+  if (may && context_.security.enabled()) may = co_await authenticate(request, signature);
+  std::optional<http::Response> response;
+  if (request.match.route == nullptr && request.path().starts_with("/v1/")) {
+    response =
+        http::error_response(404, "this is the SQS endpoint; Narad's own API is at http.addr");
+  } else if (!may) {
+    response = fault_response(may.error());
+  } else {
     const Action& action = action_of(request);
-    const std::string_view region = signature ? signature.value().scope.region : kDefaultRegion;
+    const std::string_view region =
+        signature ? std::string_view(signature.value().scope.region) : kDefaultRegion;
     Task<http::Response> running = run(action, request, region);
     if (!action.audit.empty() && context_.security.audit().enabled()) {
       api::AuditedWrite write(request, action.audit);

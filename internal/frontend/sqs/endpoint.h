@@ -1,5 +1,5 @@
 #pragma once
-// Endpoint serves the JSON protocol of Amazon SQS for an http::Server. It verifies each request's
+// Endpoint serves both protocols of Amazon SQS for an http::Server. It verifies each request's
 // signature, runs its action, and records metrics and audit lines. It runs on the node's event loop
 // and has no durable state. The owner must stop the server before destroying it.
 #include <functional>
@@ -37,14 +37,16 @@ class Endpoint {
   Endpoint(const Endpoint&) = delete;
   ~Endpoint();
 
-  // Finds the action of a request whose headers have arrived. May be called on an I/O thread.
+  // Sets the limits of a request whose headers have arrived. May be called on an I/O thread.
   http::Admission admit(http::Request& request);
   // REQUIRES: the request went through admit(), and lives until the task has ended.
   Task<http::Response> handle(http::Request&& request);
 
  private:
-  // Refuses what is not a request for one of the actions, and any request before the node is ready.
-  std::optional<http::Response> refuse_unservable(const http::Request& request) const;
+  // Returns null for an unknown action.
+  const http::Route* route_of(std::string_view action) const;
+  // Refuses what a foreign web page may have sent, and any request before the node is ready.
+  Result<void> check_servable(const http::Request& request) const;
   // Checks that a signature is well-formed and current, and that its key exists.
   Task<Result<void>> find_signer(const Result<Signature>& signature);
   Task<std::optional<http::Response>> refuse_before_body(const http::Request& request);

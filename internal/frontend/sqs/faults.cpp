@@ -1,5 +1,6 @@
 #include "internal/frontend/sqs/faults.h"
 
+#include "internal/frontend/sqs/parameters.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
@@ -25,8 +26,6 @@ FaultInfo info_of(Fault fault) {
       return {"IncompleteSignatureException", "IncompleteSignature", 400};
     case Fault::invalid_action:
       return {"UnknownOperationException", "InvalidAction", 400};
-    case Fault::invalid_address:
-      return {"InvalidAddress", "InvalidAddress", 404};
     case Fault::invalid_attribute_name:
       return {"InvalidAttributeName", "InvalidAttributeName", 400};
     case Fault::invalid_attribute_value:
@@ -106,6 +105,27 @@ Fault fault_for(Errc code) {
   return Fault::internal_failure;
 }
 
+std::string in_terms_of_sqs(std::string text) {
+  constexpr std::pair<std::string_view, std::string_view> kTerms[] = {
+      {"retention_ms", "MessageRetentionPeriod"},
+      {"visibility_timeout_ms", "VisibilityTimeout"},
+      {"max_deliveries", "maxReceiveCount"},
+      {"dead_letter_topic", "deadLetterTargetArn"},
+      {"delay_ms", "DelaySeconds"},
+      {"deduplication_id", "MessageDeduplicationId"},
+      {"deduplication_scope", "DeduplicationScope"}};
+  const auto is_in_word = [&text](std::size_t at) {
+    return at < text.size() && is_plain_name({&text[at], 1});
+  };
+  for (const auto& [native, own] : kTerms) {
+    for (std::size_t at = 0; (at = text.find(native, at)) != text.npos; ++at) {
+      if (!is_in_word(at - 1) && !is_in_word(at + native.size()))
+        text.replace(at, native.size(), own);
+    }
+  }
+  return text;
+}
+
 }  // namespace
 
 Error fault(Fault fault, std::string text) {
@@ -119,7 +139,8 @@ FaultInfo fault_of(const Error& error) {
 
 std::string fault_text(const Error& error) {
   if (fault_of(error).status == 500) return "The request failed. The node's log has the cause.";
-  return abridged(error.text(), kFaultTextBytesMax);
+  std::string text = abridged(error.text(), kFaultTextBytesMax);
+  return error.os_errno() >= kFirstFaultErrno ? text : in_terms_of_sqs(std::move(text));
 }
 
 http::Response fault_response(const Error& error) {
@@ -131,17 +152,6 @@ http::Response fault_response(const Error& error) {
   response.headers.add("x-amzn-query-error",
                        cat(info.code, info.by_sender() ? ";Sender" : ";Receiver"));
   return response;
-}
-
-http::Response query_protocol_response() {
-  return {400,
-          cat("<?xml version=\"1.0\"?><ErrorResponse><Error><Type>Sender</Type><Code>",
-              info_of(Fault::unsupported_operation).code,
-              "</Code><Message>Narad speaks only the JSON protocol of SQS, and not the older Query "
-              "protocol. Upgrade the SDK to a release from November 2023 or later, or send a POST "
-              "with an X-Amz-Target header.</Message></Error></ErrorResponse>"),
-          "text/xml",
-          {}};
 }
 
 Error missing_parameter(std::string_view name) {

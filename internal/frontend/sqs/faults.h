@@ -19,7 +19,6 @@ enum class Fault : std::uint8_t {
   incomplete_signature,
   internal_failure,
   invalid_action,
-  invalid_address,
   invalid_attribute_name,
   invalid_attribute_value,
   invalid_batch_entry_id,
@@ -55,11 +54,10 @@ struct FaultInfo {
 Error fault(Fault fault, std::string text);
 // Returns how an error is reported. For one of the broker, its Errc decides.
 FaultInfo fault_of(const Error& error);
-// Returns the text for the client, which never reveals an internal failure's details.
+// Returns the text for the client, which never reveals an internal failure's details. It names the
+// queue's attributes in place of the topic's settings.
 std::string fault_text(const Error& error);
 http::Response fault_response(const Error& error);
-// Refuses a request in the Query protocol, with the XML that such a client can show.
-http::Response query_protocol_response();
 
 // These have AWS's wording, which some clients match.
 Error missing_parameter(std::string_view name);

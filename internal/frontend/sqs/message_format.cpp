@@ -11,6 +11,7 @@
 #include "pkg/base/text.h"
 #include "pkg/http/ascii.h"
 #include "pkg/json/fields.h"
+#include "pkg/objstore/sha256.h"
 
 namespace narad::sqs {
 namespace {
@@ -148,6 +149,14 @@ Result<MessageHeaders> to_headers(Attributes attributes, Attributes system) {
   return headers;
 }
 
+// A proxy may have added the field, so one that cannot be stored does not fail the send.
+void add_trace(MessageHeaders& headers, std::string_view trace) {
+  if (trace.empty()) return;
+  headers.push_back({std::string(kTraceHeader), std::string(trace)});
+  if (!is_utf8(trace) || has_forbidden_character(trace) || !check_headers(headers))
+    headers.pop_back();
+}
+
 // Returns the attributes that the headers stand for, sorted by name.
 Attributes to_attributes(const MessageHeaders& headers) {
   const auto listed = std::ranges::find(headers, kTypesHeader, &MessageHeader::name);
@@ -178,6 +187,21 @@ bool is_wanted(const std::vector<std::string_view>& patterns, std::string_view n
   });
 }
 
+// FIFO clients need a group for every message. A native one may have any key, or none.
+void add_fifo_attributes(TextMap& all, const Delivery& delivery, const MessageAttributes& stored) {
+  const StoredRecord& record = delivery.leased.record;
+  const PartitionId partition = delivery.leased.handle.partition;
+  const std::string id = to_string(record.id_at(delivery.topic.incarnation, partition));
+  if (!all.contains("MessageGroupId")) {
+    all["MessageGroupId"] =
+        record.key.empty() ? id : objstore::to_hex(objstore::sha256(as_bytes(record.key)));
+  }
+  const bool has_own = stored.origins.empty() && !stored.deduplication_id.empty();
+  all["MessageDeduplicationId"] = has_own ? stored.deduplication_id : id;
+  all["SequenceNumber"] = sequence_number(partition, record.offset);
+  if (!stored.origins.empty()) all["SentTimestamp"] = cat(record.commit_time);
+}
+
 void write_system_attributes(json::Writer& w, const Delivery& delivery,
                              const MessageAttributes& stored, const WantedAttributes& wanted) {
   const StoredRecord& record = delivery.leased.record;
@@ -191,6 +215,7 @@ void write_system_attributes(json::Writer& w, const Delivery& delivery,
               {"ApproximateReceiveCount", cat(receives)},
               {"ApproximateFirstReceiveTimestamp", cat(std::max(sent, delivery.first_received))}};
   if (is_group_id(record.key)) all["MessageGroupId"] = record.key;
+  if (delivery.topic.ordering.ordered) add_fifo_attributes(all, delivery, stored);
   if (!stored.origins.empty()) {
     all["DeadLetterQueueSourceArn"] = queue_arn(delivery.region, stored.origins.back().topic);
   }
@@ -248,44 +273,46 @@ std::string md5_of_attributes(const Attributes& attributes) {
   return md5_of_body(bytes);
 }
 
-Result<SentMessage> read_sent_message(const Parameters& parameters) {
+Result<std::string_view> read_id(const Parameters& parameters, std::string_view name) {
+  NARAD_TRY(const auto value, parameters.find(name, json::Kind::string));
+  if (!value) return std::string_view();
+  if (is_group_id(value->as_string())) return value->as_string();
+  return invalid_parameter(name, value->as_string(),
+                           "Must be 1 to 128 letters, digits and punctuation characters");
+}
+
+Result<SentMessage> read_sent_message(const Parameters& parameters, std::string_view trace) {
   NARAD_TRY(const std::string_view body, parameters.required_text("MessageBody"));
   if (has_forbidden_character(body)) {
     return fault(Fault::invalid_message_contents,
                  cat("The message body has an invalid character: ", kAllowedCharacters, '.'));
   }
-  NARAD_TRY(const auto deduplication, parameters.text("MessageDeduplicationId"));
-  if (!deduplication.empty()) {
-    return invalid_parameter("MessageDeduplicationId", deduplication,
-                             "It is only for FIFO queues, which Narad does not support");
-  }
-  NARAD_TRY(const std::string_view group, parameters.text("MessageGroupId"));
-  if (!group.empty() && !is_group_id(group)) {
-    return invalid_parameter("MessageGroupId", group,
-                             "Must be 1 to 128 letters, digits and punctuation characters");
-  }
+  NARAD_TRY(const std::string_view group, read_id(parameters, "MessageGroupId"));
   SentMessage out{{std::string(group), std::string(body), api::KeyRule::exact},
                   body.size(),
                   md5_of_body(body),
                   "",
                   ""};
+  NARAD_TRY(out.record.deduplication_id, read_id(parameters, "MessageDeduplicationId"));
   NARAD_TRY(const auto delay_s, parameters.number("DelaySeconds", kDelaySeconds));
   if (delay_s) out.record.delay = std::chrono::seconds(*delay_s);
   NARAD_TRY(Attributes attributes, read_attributes(parameters, "MessageAttributes"));
   NARAD_TRY(Attributes system, read_attributes(parameters, "MessageSystemAttributes"));
-  if (attributes.empty() && system.empty()) return out;
+  if (attributes.empty() && system.empty() && trace.empty()) return out;
   for (const MessageAttribute& a : attributes) {
     out.bytes += a.name.size() + a.type.size() + a.value.size();
   }
   if (!attributes.empty()) out.attributes_md5 = md5_of_attributes(attributes);
   if (!system.empty()) out.system_attributes_md5 = md5_of_attributes(system);
   NARAD_TRY(out.record.headers, to_headers(std::move(attributes), std::move(system)));
+  if (out.system_attributes_md5.empty()) add_trace(out.record.headers, trace);
   return out;
 }
 
 void write_sent_message(json::Writer& w, const SentMessage& m) {
   w.member("MessageId", to_string(m.record.id)).member("MD5OfMessageBody", m.body_md5);
   if (!m.attributes_md5.empty()) w.member("MD5OfMessageAttributes", m.attributes_md5);
+  if (!m.sequence_number.empty()) w.member("SequenceNumber", m.sequence_number);
   if (m.system_attributes_md5.empty()) return;
   w.member("MD5OfMessageSystemAttributes", m.system_attributes_md5);
 }
@@ -304,7 +331,10 @@ void write_received_message(json::Writer& w, const Delivery& delivery,
                             const WantedAttributes& wanted) {
   const auto& [record, handle] = std::tie(delivery.leased.record, delivery.leased.handle);
   const Incarnation queue = delivery.topic.incarnation;
-  const bool is_text = is_utf8(record.payload);
+  const auto is_lost_in_xml = [&delivery](std::string_view text) {
+    return delivery.in_xml && has_forbidden_character(text);
+  };
+  const bool is_text = is_utf8(record.payload) && !is_lost_in_xml(record.payload);
   const std::string base64 = is_text ? "" : to_base64(as_bytes(record.payload));
   const std::string& body = is_text ? record.payload : base64;
   w.begin_object().member("MessageId", to_string(record.id_at(queue, handle.partition)));
@@ -317,6 +347,9 @@ void write_received_message(json::Writer& w, const Delivery& delivery,
   std::erase_if(attributes, [&](const MessageAttribute& a) {
     return !is_wanted(wanted.message, a.name) || (!is_text && a.name == kEncodingAttribute);
   });
+  for (MessageAttribute& a : attributes) {
+    if (!a.binary() && is_lost_in_xml(a.value)) a.type = "Binary";
+  }
   if (!is_text) {
     const auto at =
         std::ranges::lower_bound(attributes, kEncodingAttribute, {}, &MessageAttribute::name);

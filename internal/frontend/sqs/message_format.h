@@ -17,7 +17,7 @@ namespace narad::sqs {
 
 inline constexpr std::string_view kTypesHeader = "sqs!types";
 inline constexpr std::string_view kTraceHeader = "sqs!trace";
-// The attribute that marks a body as the base64 of a payload that is not UTF-8.
+// The attribute that marks a body as the base64 of a payload that is not text.
 inline constexpr std::string_view kEncodingAttribute = "Narad.BodyEncoding";
 
 struct MessageAttribute {
@@ -40,8 +40,12 @@ struct SentMessage {
   std::string body_md5;
   std::string attributes_md5;  // this and the next are empty without such attributes
   std::string system_attributes_md5;
+  std::string sequence_number = {};  // once it is stored in a FIFO queue
 };
-Result<SentMessage> read_sent_message(const Parameters& parameters);
+// `trace` is the request's X-Amzn-Trace-Id, which stands in for a missing AWSTraceHeader.
+Result<SentMessage> read_sent_message(const Parameters& parameters, std::string_view trace = {});
+// Reads a parameter with the syntax of MessageGroupId. Returns an empty text if it is absent.
+Result<std::string_view> read_id(const Parameters& parameters, std::string_view name);
 // Adds the members of the result to an open object. REQUIRES: the record has its id.
 void write_sent_message(json::Writer& w, const SentMessage& message);
 
@@ -57,6 +61,7 @@ struct Delivery {
   const broker::LeasedMessage& leased;
   UnixMillis first_received{0};
   std::string_view region;
+  bool in_xml = false;  // what XML cannot carry counts as binary
 };
 // Writes one element of `Messages`.
 void write_received_message(json::Writer& w, const Delivery& delivery,

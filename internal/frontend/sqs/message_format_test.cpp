@@ -73,11 +73,12 @@ TEST(SqsMessage, InvalidAttribute_IsRefused) {
             "InvalidParameterValue");
 }
 
-TEST(SqsMessage, BodyOutsideXmlOrForFifo_IsRefused) {
+TEST(SqsMessage, BodyOutsideXmlOrInvalidId_IsRefused) {
   EXPECT_EQ(code_of(sent_with(R"("MessageBody":"\t\n\r😀")")), "ok");
   EXPECT_EQ(code_of(sent_with(R"("MessageBody":"\u0000")")), "InvalidMessageContents");
   EXPECT_EQ(code_of(sent_with(R"("MessageBody":"\uffff")")), "InvalidMessageContents");
-  EXPECT_EQ(code_of(sent_with(R"("MessageDeduplicationId":"d")")), "InvalidParameterValue");
+  EXPECT_EQ(code_of(sent_with(R"("MessageDeduplicationId":"d d")")), "InvalidParameterValue");
+  EXPECT_EQ(code_of(sent_with(R"("MessageGroupId":"")")), "InvalidParameterValue");
   EXPECT_EQ(code_of(sent_with(R"("DelaySeconds":901)")), "InvalidParameterValue");
 }
 

@@ -15,10 +15,7 @@ Result<std::string_view> name_in_url(std::string_view url) {
   std::string_view path = url.substr(0, url.find('?'));
   if (path.ends_with('/')) path.remove_suffix(1);
   const std::size_t scheme = path.find("://"), slash = path.rfind('/');
-  if (scheme != path.npos && slash == scheme + 2) {
-    return fault(Fault::invalid_address,
-                 cat("The address ", url, " is not valid for this endpoint: it names no queue."));
-  }
+  if (scheme != path.npos && slash == scheme + 2) return no_such_queue();
   return slash == path.npos ? path : path.substr(slash + 1);
 }
 
@@ -31,6 +28,10 @@ std::optional<std::string_view> name_in_arn(std::string_view arn) {
   const std::string_view name = arn.substr(arn.rfind(':') + 1);
   if (!arn.substr(arn.find(':', 4)).starts_with(":sqs:") || name.empty()) return std::nullopt;
   return name;
+}
+
+std::string sequence_number(PartitionId partition, Offset offset) {
+  return cat(10'000'000'000'000'000'000ULL + 128 * offset.value() + partition.value());
 }
 
 std::string receipt_text(Incarnation queue, const ReceiptHandle& handle) {

@@ -49,7 +49,7 @@ TEST(SqsNames, UrlOrArn_NamesTheQueueOnAnyHostAndAccount) {
   for (const char* url : {"https://sqs.eu-west-1.amazonaws.com/123/q", "http://h/1/q/?x=/", "q"}) {
     EXPECT_EQ(name_in_url(url).value(), "q");
   }
-  EXPECT_EQ(code_of(name_in_url("http://h/")), "InvalidAddress");
+  EXPECT_EQ(code_of(name_in_url("http://h/")), "AWS.SimpleQueueService.NonExistentQueue");
   EXPECT_EQ(name_in_arn("arn:aws-cn:sqs:cn-north-1:123:q"), "q");
   for (const char* arn : {"arn:aws:sns:r:1:q", "arn:aws:sqs:r:1:", "arn:aws:sqs:r:q", "q"}) {
     EXPECT_EQ(name_in_arn(arn), std::nullopt) << arn;

@@ -14,6 +14,7 @@ namespace narad::sqs {
 namespace {
 
 constexpr std::string_view kAttributePrefix = "sqs:", kTagPrefix = "tag:";
+constexpr std::string_view kReusePeriod = "KmsDataKeyReusePeriodSeconds", kUsualReusePeriod = "300";
 constexpr Range kRetentionSeconds{60, 1'209'600};
 constexpr std::size_t kAttributeBytesMax = 8192;
 constexpr std::size_t kTagsMax = 50, kTagKeyCharactersMax = 128, kTagValueCharactersMax = 256;
@@ -27,7 +28,7 @@ constexpr std::array<StoredAttribute, 9> kStoredAttributes{{
     {"DelaySeconds", "0", kDelaySeconds},
     {"MaximumMessageSize", "1048576", kMessageBytes},
     {"ReceiveMessageWaitTimeSeconds", "0", kWaitSeconds},
-    {"KmsDataKeyReusePeriodSeconds", "", Range{60, 86'400}},
+    {kReusePeriod, "", Range{60, 86'400}},
     {"KmsMasterKeyId"},
     {"SqsManagedSseEnabled", "false"},
     {"Policy"},
@@ -53,11 +54,20 @@ Result<std::int64_t> attribute_number(std::string_view name, std::string_view te
   return invalid_value(name, cat("an integer from ", range.least, " to ", range.most));
 }
 
+bool is_fifo_attribute(std::string_view name) {
+  return std::ranges::count(kFifoAttributes, name) > 0;
+}
+
+Result<bool> attribute_flag(std::string_view name, std::string_view text) {
+  const bool set = http::equal_ignoring_case(text, "true");
+  if (set || http::equal_ignoring_case(text, "false")) return set;
+  return invalid_value(name, "true or false");
+}
+
 Error unknown_attribute(std::string_view name) {
-  const bool fifo = std::ranges::count(kFifoAttributes, name) > 0;
   return fault(Fault::invalid_attribute_name,
                cat("Unknown Attribute ", name, '.',
-                   fifo ? " It is only for FIFO queues, which Narad does not support." : ""));
+                   is_fifo_attribute(name) ? " It is only for FIFO queues." : ""));
 }
 
 Result<void> check_stored(const StoredAttribute& attribute, const std::string& value) {
@@ -68,9 +78,7 @@ Result<void> check_stored(const StoredAttribute& attribute, const std::string& v
   if (attribute.range) {
     NARAD_TRY(attribute_number(name, value, *attribute.range));
   } else if (name == "SqsManagedSseEnabled") {
-    const bool valid =
-        http::equal_ignoring_case(value, "true") || http::equal_ignoring_case(value, "false");
-    if (!valid) return invalid_value(name, "true or false");
+    NARAD_TRY(attribute_flag(name, value));
   } else if (name == "Policy" && !value.empty()) {
     return check_access_policy(value);
   } else if (name == "RedriveAllowPolicy" && !value.empty()) {
@@ -107,6 +115,44 @@ Result<void> add_to_patch(metastore::TopicPatch& patch, const std::string& name,
   return ok();
 }
 
+Result<void> add_fifo_to_patch(metastore::TopicPatch& patch, const std::string& name,
+                               std::string value) {
+  if (name == "DeduplicationScope") {
+    if (value != "queue" && value != "messageGroup")
+      return invalid_value(name, "queue or messageGroup");
+    patch.ordering.topic_scope = value == "queue";
+    return ok();
+  }
+  if (name == "FifoThroughputLimit") {
+    if (value != "perQueue" && value != "perMessageGroupId")
+      return invalid_value(name, "perQueue or perMessageGroupId");
+  } else {
+    NARAD_TRY(const bool set, attribute_flag(name, value));
+    if (name == "FifoQueue") {
+      if (set) return ok();
+      return invalid_value(name, "true, because a queue cannot change its type");
+    }
+    value = set ? "true" : "false";
+  }
+  patch.annotations.set.push_back({cat(kAttributePrefix, name), std::move(value)});
+  return ok();
+}
+
+Result<void> check_scope(const Topic& queue, const TextMap& attributes,
+                         const OrderingPatch& patch) {
+  if (!patch.topic_scope.value_or(queue.ordering.topic_scope)) return ok();
+  if (queue.partitions > 1) {
+    return invalid_value("DeduplicationScope",
+                         "messageGroup, because the queue has several partitions");
+  }
+  const auto given = attributes.find("FifoThroughputLimit");
+  if (given == attributes.end() && !patch.topic_scope) return ok();
+  const std::string_view limit =
+      given != attributes.end() ? given->second : stored_attribute(queue, "FifoThroughputLimit");
+  if (limit != "perMessageGroupId") return ok();
+  return invalid_value("FifoThroughputLimit", "perQueue while DeduplicationScope is queue");
+}
+
 bool is_redrive_policy_of(const Topic& topic, std::string_view text) {
   const auto policy = parse_redrive_policy(text);
   return policy && policy.value() == RedrivePolicy{topic.dead_letter_topic, topic.max_deliveries};
@@ -117,6 +163,26 @@ bool is_true(const TextMap& attributes, std::string_view name) {
   return found != attributes.end() && http::equal_ignoring_case(found->second, "true");
 }
 
+// Turning one kind on turns the other off. The reuse period goes with its key.
+Result<void> keep_one_encryption(const TextMap& attributes, AnnotationPatch& patch) {
+  const auto key = attributes.find("KmsMasterKeyId");
+  const bool names_key = key != attributes.end();
+  const bool by_key = names_key && !key->second.empty();
+  const bool managed = is_true(attributes, "SqsManagedSseEnabled");
+  if (by_key && managed) {
+    return fault(Fault::invalid_attribute_name,
+                 "You can use one type of server-side encryption (SSE) at one time. You can either "
+                 "enable KMS SSE or SQS SSE.");
+  }
+  const auto unset = [&](std::string_view name) {
+    if (!attributes.contains(name)) patch.removed.push_back(cat(kAttributePrefix, name));
+  };
+  if (by_key) unset("SqsManagedSseEnabled");
+  if (managed) unset("KmsMasterKeyId");
+  if (managed || (names_key && !by_key)) unset(kReusePeriod);
+  return ok();
+}
+
 std::size_t characters_in(std::string_view utf8) {
   return static_cast<std::size_t>(
       std::ranges::count_if(utf8, [](char c) { return (c & 0xc0) != 0x80; }));
@@ -124,28 +190,33 @@ std::size_t characters_in(std::string_view utf8) {
 
 }  // namespace
 
-Result<void> refuse_fifo(std::string_view name, const TextMap& attributes) {
-  const bool by_name = name.ends_with(".fifo"), by_attribute = is_true(attributes, "FifoQueue");
-  if (!by_name && !by_attribute) return ok();
-  // With only one of the two, the request is invalid on AWS too.
-  return fault(
-      by_name && by_attribute ? Fault::unsupported_operation : Fault::invalid_parameter_value,
-      "Narad does not support FIFO queues. Leave out the attribute FifoQueue, and the "
-      "suffix .fifo of the name.");
+Result<Topic> blank_queue(std::string_view name, const TextMap& attributes) {
+  constexpr std::string_view kSuffix = ".fifo";
+  const bool fifo = is_true(attributes, "FifoQueue");
+  if (fifo != name.ends_with(kSuffix) || name.size() > 80 ||
+      !is_plain_name(name.substr(0, name.size() - (fifo ? kSuffix.size() : 0)))) {
+    return invalid_parameter(
+        "QueueName", name,
+        "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length. It "
+        "must end with .fifo if and only if the attribute FifoQueue is true");
+  }
+  Topic queue;
+  queue.partitions = 1;
+  if (fifo) queue.ordering = {kOrderedWindowMillis, true, true};
+  return queue;
 }
 
-Result<metastore::TopicPatch> patch_for_attributes(const TextMap& attributes, UnixMillis now) {
+Result<metastore::TopicPatch> patch_for_attributes(const Topic& queue, const TextMap& attributes,
+                                                   UnixMillis now) {
   metastore::TopicPatch patch;
   for (const auto& [name, value] : attributes) {
-    NARAD_TRY(add_to_patch(patch, name, value));
+    const bool for_fifo = queue.ordering.ordered && is_fifo_attribute(name);
+    NARAD_TRY(for_fifo ? add_fifo_to_patch(patch, name, value) : add_to_patch(patch, name, value));
   }
-  const auto kms_key = attributes.find("KmsMasterKeyId");
-  if (is_true(attributes, "SqsManagedSseEnabled") && kms_key != attributes.end() &&
-      !kms_key->second.empty()) {
-    return fault(Fault::invalid_attribute_name,
-                 "You can use one type of server-side encryption (SSE) at one time. You can either "
-                 "enable KMS SSE or SQS SSE.");
+  if (queue.ordering.ordered) {
+    NARAD_TRY(check_scope(queue, attributes, patch.ordering));
   }
+  NARAD_TRY(keep_one_encryption(attributes, patch.annotations));
   if (attributes.empty()) return patch;
   patch.annotations.set.push_back(
       {cat(kAttributePrefix, "LastModifiedTimestamp"), cat(now.value() / 1000)});
@@ -164,7 +235,20 @@ TextMap attributes_of(const Topic& topic, std::string_view region) {
     const std::string_view value = stored_attribute(topic, attribute.name);
     if (!value.empty()) out.emplace(attribute.name, value);
   }
-  if (out.contains("KmsMasterKeyId")) out.emplace("KmsDataKeyReusePeriodSeconds", "300");
+  if (out.contains("KmsMasterKeyId")) {
+    out.emplace(kReusePeriod, kUsualReusePeriod);
+    out["SqsManagedSseEnabled"] = "false";  // an earlier release may have stored both
+  } else if (stored_attribute(topic, kReusePeriod) == kUsualReusePeriod) {
+    out.erase(std::string(kReusePeriod));
+  }
+  if (topic.ordering.ordered) {
+    const std::string_view limit = stored_attribute(topic, "FifoThroughputLimit");
+    out["FifoQueue"] = "true";
+    out["ContentBasedDeduplication"] =
+        stored_flag(topic, "ContentBasedDeduplication") ? "true" : "false";
+    out["DeduplicationScope"] = topic.ordering.topic_scope ? "queue" : "messageGroup";
+    out["FifoThroughputLimit"] = limit.empty() ? "perQueue" : limit;
+  }
   // The native API may have changed the settings since.
   if (topic.max_deliveries == 0) {
     out.erase("RedrivePolicy");
@@ -176,16 +260,18 @@ TextMap attributes_of(const Topic& topic, std::string_view region) {
 
 std::optional<std::string> first_difference(const Topic& topic, const TextMap& attributes) {
   TextMap current = attributes_of(topic, kDefaultRegion);
+  current.emplace(kReusePeriod, kUsualReusePeriod);
   for (const auto& [name, value] : attributes) {
     if (name == "RedrivePolicy" && is_redrive_policy_of(topic, value)) continue;
     const std::string& has = current[name];
+    if ((has == "true" || has == "false") && http::equal_ignoring_case(has, value)) continue;
     if (json::compact(has).value_or(has) != json::compact(value).value_or(value)) return name;
   }
   return std::nullopt;
 }
 
 bool is_attribute_name(std::string_view name) {
-  return find_stored(name) != nullptr || std::ranges::count(kFifoAttributes, name) > 0;
+  return find_stored(name) != nullptr || is_fifo_attribute(name);
 }
 
 std::string_view stored_attribute(const Topic& topic, std::string_view name) {
@@ -201,6 +287,10 @@ std::string_view stored_attribute(const Topic& topic, std::string_view name) {
 
 std::int64_t stored_number(const Topic& topic, std::string_view name) {
   return parse_number<std::int64_t>(stored_attribute(topic, name)).value_or(0);
+}
+
+bool stored_flag(const Topic& topic, std::string_view name) {
+  return http::equal_ignoring_case(stored_attribute(topic, name), "true");
 }
 
 TextMap tags_of(const Topic& topic) {

@@ -1,8 +1,9 @@
 #pragma once
 // Translates between the attributes and tags of a queue and the row of its topic. Pure.
 //
-// VisibilityTimeout, MessageRetentionPeriod and RedrivePolicy are settings of the topic. The other
-// attributes are annotations named "sqs:NAME", and the tags are annotations named "tag:KEY".
+// VisibilityTimeout, MessageRetentionPeriod, RedrivePolicy, FifoQueue and DeduplicationScope are
+// settings of the topic. The other attributes are annotations named "sqs:NAME", and the tags are
+// annotations named "tag:KEY".
 #include <span>
 #include <string_view>
 
@@ -14,22 +15,25 @@ namespace narad::sqs {
 // The lease of a topic must have a length, so this one stands for a VisibilityTimeout of 0.
 inline constexpr std::int64_t kNoVisibilityMillis = 1;
 
-// Fails if a new queue with this name and these attributes would be a FIFO queue.
-Result<void> refuse_fifo(std::string_view name, const TextMap& attributes);
+// Returns the kind of topic that a new queue needs, before its attributes are set: an ordered one
+// for a FIFO queue. Fails for an invalid name.
+Result<Topic> blank_queue(std::string_view name, const TextMap& attributes);
 // Returns the change that sets the attributes. Does not check that a dead-letter queue exists.
-Result<metastore::TopicPatch> patch_for_attributes(const TextMap& attributes, UnixMillis now);
+Result<metastore::TopicPatch> patch_for_attributes(const Topic& queue, const TextMap& attributes,
+                                                   UnixMillis now);
 // Returns the attributes that the queue has, without the counts of its messages.
 TextMap attributes_of(const Topic& topic, std::string_view region);
 // Returns the first of the attributes that the queue does not have with that value. REQUIRES:
 // patch_for_attributes() accepts them.
 std::optional<std::string> first_difference(const Topic& topic, const TextMap& attributes);
-// Whether GetQueueAttributes knows the name, even if no standard queue has such an attribute.
+// Whether GetQueueAttributes knows the name, even if the queue has no such attribute.
 bool is_attribute_name(std::string_view name);
 
 // Returns a stored attribute or its default, or an empty text.
 std::string_view stored_attribute(const Topic& topic, std::string_view name);
 // The same for a numeric attribute that has a default.
 std::int64_t stored_number(const Topic& topic, std::string_view name);
+bool stored_flag(const Topic& topic, std::string_view name);
 
 TextMap tags_of(const Topic& topic);
 // Returns the annotations that add `tags` to a queue that has `existing`.

@@ -5,6 +5,7 @@
 
 #include "internal/frontend/sqs/policies.h"
 #include "internal/frontend/sqs/sqs_for_test.h"
+#include "internal/frontend/sqs/unbound_sources.h"
 #include "pkg/base/text.h"
 
 namespace narad::sqs {
@@ -65,10 +66,55 @@ TEST(SqsAttributes, WhatNaradWouldNotHonour_IsRefusedByName) {
   EXPECT_EQ(
       code_of(with_attributes({}, {{"KmsMasterKeyId", "k"}, {"SqsManagedSseEnabled", "true"}})),
       "InvalidAttributeName");
-  EXPECT_EQ(code_of(refuse_fifo("q.fifo", {{"FifoQueue", "true"}})),
-            "AWS.SimpleQueueService.UnsupportedOperation");
-  EXPECT_EQ(code_of(refuse_fifo("q.fifo", {})), "InvalidParameterValue");
-  EXPECT_EQ(code_of(refuse_fifo("q", {{"FifoQueue", "True"}})), "InvalidParameterValue");
+}
+
+TEST(SqsFifo, NameAndAttribute_MustAgree) {
+  const TextMap fifo{{"FifoQueue", "True"}};
+  EXPECT_TRUE(blank_queue(std::string(75, 'q') + ".fifo", fifo).value().ordering.ordered);
+  EXPECT_FALSE(blank_queue("q", {}).value().ordering.deduplicates());
+  for (const std::string& name :
+       {std::string(76, 'q') + ".fifo", std::string(".fifo"), std::string("q")})
+    EXPECT_EQ(code_of(blank_queue(name, fifo)), "InvalidParameterValue") << name;
+  EXPECT_EQ(code_of(blank_queue("q.fifo", {})), "InvalidParameterValue");
+}
+
+TEST(SqsEncryption, OneKind_ReplacesTheOther) {
+  Topic queue = with_attributes({}, {{"SqsManagedSseEnabled", "true"}}).value();
+  queue = with_attributes(queue, {{"KmsMasterKeyId", "k"}, {"KmsDataKeyReusePeriodSeconds", "900"}})
+              .value();
+  EXPECT_FALSE(stored_flag(queue, "SqsManagedSseEnabled"));
+  for (const TextMap& change :
+       {TextMap{{"SqsManagedSseEnabled", "true"}}, TextMap{{"KmsMasterKeyId", ""}},
+        TextMap{{"KmsMasterKeyId", ""}, {"KmsDataKeyReusePeriodSeconds", "300"}}}) {
+    const Topic changed = with_attributes(queue, change).value();
+    EXPECT_EQ(attributes_of(changed, "r").count("KmsMasterKeyId"), 0u);
+    EXPECT_EQ(attributes_of(changed, "r").count("KmsDataKeyReusePeriodSeconds"), 0u);
+    EXPECT_EQ(first_difference(changed, change), std::nullopt);
+  }
+}
+
+TEST(UnboundSources, FollowChangesAmongManyTopics) {
+  metastore::State state;
+  const auto put = [&state](int number, std::string target, std::uint64_t incarnation) {
+    metastore::TopicRow row;
+    row.topic.name = cat('t', number);
+    row.topic.dead_letter_topic = std::move(target);
+    row.topic.dead_letter_incarnation = Incarnation(incarnation);
+    state.topics.put(std::make_shared<const metastore::TopicRow>(std::move(row)));
+  };
+  for (int n = 0; n < 1000; ++n) put(n, "dead", 1);
+  UnboundSources sources;
+  EXPECT_EQ(sources.of(state, "dead").size(), 0u);
+  const metastore::State before = state;
+  for (const int n : {5, 500, 2000}) put(n, "dead", 0);
+  std::size_t examined = 0;
+  state.topics.for_each_since(before.topics, [&examined](const auto&) { ++examined; });
+  EXPECT_LT(examined, 200u);
+  EXPECT_EQ(sources.of(state, "other").size(), 0u);
+  EXPECT_EQ(sources.of(state, "dead").size(), 3u);
+  put(5, "dead", 2);
+  state.topics.erase("t500");
+  EXPECT_EQ(sources.of(state, "dead").at(0)->topic.name, "t2000");
 }
 
 TEST(SqsPolicies, RedriveAllowPolicy_AllowsOnlyTheListedSources) {

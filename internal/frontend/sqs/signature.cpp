@@ -64,12 +64,13 @@ Result<void> read_credential(std::string_view credential, Signature& out) {
   const std::string_view date = take_until(credential, '/');
   out.scope.region = take_until(credential, '/');
   out.scope.service = take_until(credential, '/');
-  if (credential != "aws4_request" || !is_plain_name(out.scope.region)) {
+  if (credential != "aws4_request" || !is_plain_name(out.scope.region) ||
+      !is_plain_name(out.scope.service)) {
     return incomplete("The Credential must have the form KEY/DATE/REGION/sqs/aws4_request");
   }
-  if (out.scope.service != "sqs" || date != std::string_view(out.scope.timestamp).substr(0, 8)) {
+  if (date != std::string_view(out.scope.timestamp).substr(0, 8)) {
     return fault(Fault::signature_does_not_match,
-                 "The Credential must be scoped to the service sqs, and to the day in X-Amz-Date.");
+                 "The Credential must be scoped to the day in X-Amz-Date.");
   }
   return ok();
 }
@@ -83,46 +84,79 @@ sigv4::Pairs query_pairs(std::string_view query) {
   while (!query.empty()) {
     std::string_view value = take_until(query, '&');
     const std::string_view name = take_until(value, '=');
-    pairs.emplace_back(decoded(name), decoded(value));
+    if (name != "X-Amz-Signature") pairs.emplace_back(decoded(name), decoded(value));
   }
   return pairs;
 }
 
-}  // namespace
+// The parts of a signature, as the request spells them.
+struct SignatureTexts {
+  std::string credential, timestamp, signed_headers, value;
+  std::optional<std::chrono::seconds> lifetime = {};
+};
 
-Result<Signature> read_signature(const http::Headers& headers) {
-  std::string_view parts = headers.get("Authorization").value_or("");
+Result<SignatureTexts> texts_in_url(const http::Query& query) {
+  const auto text = [&query](std::string_view name) { return query.first(name).value_or(""); };
+  if (cat(text("X-Amz-Algorithm"), ' ') != kSignatureScheme)
+    return incomplete("X-Amz-Algorithm must be AWS4-HMAC-SHA256");
+  const auto lifetime = parse_number<std::uint32_t>(text("X-Amz-Expires"));
+  if (query.count("X-Amz-Expires") > 0 && (!lifetime || *lifetime > kPresignedLifetimeMax.count()))
+    return incomplete(cat("X-Amz-Expires must be from 0 to ", kPresignedLifetimeMax.count()));
+  return SignatureTexts{text("X-Amz-Credential"), text("X-Amz-Date"), text("X-Amz-SignedHeaders"),
+                        text("X-Amz-Signature"),
+                        lifetime ? std::chrono::seconds(*lifetime) : kClockSkewMax};
+}
+
+Result<SignatureTexts> texts_of(const http::Request& request) {
+  std::string_view parts = request.headers.get("Authorization").value_or("");
   if (parts.empty()) {
+    const http::Query query(request.query());
+    if (query.count("X-Amz-Signature") > 0) return texts_in_url(query);
     return fault(Fault::missing_authentication_token,
-                 "The request is not signed. Make an access key with narad user key add.");
+                 "The request is not signed with Signature Version 4. Make an access key with "
+                 "narad user key add.");
   }
   if (!parts.starts_with(kSignatureScheme)) {
     return incomplete("The Authorization header must have a signature of type AWS4-HMAC-SHA256");
   }
   parts.remove_prefix(kSignatureScheme.size());
+  return SignatureTexts{std::string(authorization_part(parts, "Credential=")),
+                        std::string(request.headers.get("X-Amz-Date").value_or("")),
+                        std::string(authorization_part(parts, "SignedHeaders=")),
+                        std::string(authorization_part(parts, "Signature="))};
+}
+
+}  // namespace
+
+Result<Signature> read_signature(const http::Request& request) {
+  NARAD_TRY(SignatureTexts texts, texts_of(request));
   Signature out;
-  out.scope.timestamp = headers.get("X-Amz-Date").value_or("");
+  out.lifetime = texts.lifetime;
+  out.scope.timestamp = std::move(texts.timestamp);
   const std::optional<UnixMillis> signed_at = parse_amz_date(out.scope.timestamp);
   if (!signed_at) return incomplete("X-Amz-Date must have a time such as 20260131T235959Z");
   out.signed_at = *signed_at;
-  const auto value = objstore::parse_sha256(authorization_part(parts, "Signature="));
+  const auto value = objstore::parse_sha256(texts.value);
   if (!value) return incomplete("The Signature must have 64 lower-case hexadecimal digits");
   out.value = *value;
-  out.signed_headers = authorization_part(parts, "SignedHeaders=");
+  out.signed_headers = std::move(texts.signed_headers);
   if (std::cmp_greater_equal(std::ranges::count(out.signed_headers, ';'), kSignedHeadersMax)) {
     return incomplete(cat("SignedHeaders may name at most ", kSignedHeadersMax, " headers"));
   }
   for (const std::string_view name : {"host", "x-amz-date", "x-amz-target"}) {
-    if (lists_header(out.signed_headers, name)) continue;
-    return incomplete(cat("SignedHeaders must include ", name));
+    const bool is_used = name == "host" || request.headers.get(name);
+    if (is_used && !lists_header(out.signed_headers, name))
+      return incomplete(cat("SignedHeaders must include ", name));
   }
-  NARAD_TRY(read_credential(authorization_part(parts, "Credential="), out));
+  NARAD_TRY(read_credential(texts.credential, out));
   return out;
 }
 
 Result<void> check_signature_time(const Signature& signature, UnixMillis now) {
   const std::chrono::milliseconds age(now.value() - signature.signed_at.value());
-  if (std::chrono::abs(age) <= kClockSkewMax) return ok();
+  if (signature.lifetime && age > *signature.lifetime)
+    return fault(Fault::signature_does_not_match, "Signature expired: X-Amz-Expires has passed.");
+  if (age >= -kClockSkewMax && (signature.lifetime || age <= kClockSkewMax)) return ok();
   return fault(
       Fault::signature_does_not_match,
       cat(age.count() > 0 ? "Signature expired: " : "Signature not yet current: ",

@@ -9,18 +9,21 @@
 namespace narad::sqs {
 
 inline constexpr std::chrono::minutes kClockSkewMax{15};
+inline constexpr std::chrono::seconds kPresignedLifetimeMax = std::chrono::days(7);
 
-// What a request says about its signature. The views point into the request's headers.
+// What a request says about its signature.
 struct Signature {
-  std::string_view key_id;
+  std::string key_id;
   objstore::sigv4::Scope scope;
   UnixMillis signed_at{0};
-  std::string_view signed_headers;  // separated by ';'
+  std::string signed_headers;                    // separated by ';'
+  std::optional<std::chrono::seconds> lifetime;  // set if the signature is in the URL
   objstore::Sha256 value{};
 };
 
-// Fails unless the signature is for SQS, and covers the host, the time and the action.
-Result<Signature> read_signature(const http::Headers& headers);
+// Reads the Authorization header, or else the parameters of a presigned URL. Fails unless the
+// signature covers the host, the time and the action.
+Result<Signature> read_signature(const http::Request& request);
 Result<void> check_signature_time(const Signature& signature, UnixMillis now);
 // Compares in constant time. `body_hash` is computed by the caller, and never taken from a header.
 Result<void> verify_signature(const http::Request& request, const Signature& signature,

@@ -36,7 +36,7 @@ struct BotocoreRequest {
     request.method = http::Method::post;
     request.target = target;
     for (const auto& [name, value] : headers) request.headers.add(name, value);
-    NARAD_TRY(const Signature signature, read_signature(request.headers));
+    NARAD_TRY(const Signature signature, read_signature(request));
     NARAD_TRY(check_signature_time(signature, now));
     return verify_signature(request, signature, objstore::sha256(as_bytes(body)),
                             objstore::sigv4::signing_key(secret, signature.scope));
@@ -82,6 +82,28 @@ TEST(SqsSignature, IsValidForFifteenMinutesInBothDirections) {
     EXPECT_EQ(code_of(BotocoreRequest().verify(kSignedAt.plus(sign * 900'001))),
               "SignatureDoesNotMatch");
   }
+}
+
+TEST(SqsSignature, InTheUrl_LastsAsLongAsItSays) {
+  const std::string url =
+      "/?Action=ListQueues&X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=NKIAEXAMPLE%2F2026"
+      "0131%2Feu-west-1%2Fsqs%2Faws4_request&X-Amz-Date=20260131T235959Z&X-Amz-Expires=3600&X-A"
+      "mz-SignedHeaders=host&X-Amz-Signature=733816dc3f8f7643de1b1ca821bd7dd1441fb5d765d07f14c2"
+      "c5538d4ce5d1d1";
+  const auto verify = [](std::string target, std::int64_t after_ms) {
+    const BotocoreRequest request{std::move(target), "", "secret", {{"Host", "queue.example"}}};
+    return std::string(code_of(request.verify(kSignedAt.plus(after_ms))));
+  };
+  const auto changed = [&url](std::string_view from, std::string_view to) {
+    return std::string(url).replace(url.find(from), from.size(), to);
+  };
+  EXPECT_EQ(verify(url, 3'600'000), "ok");
+  EXPECT_EQ(verify(url, 3'600'001), "SignatureDoesNotMatch");
+  EXPECT_EQ(verify(url, -900'001), "SignatureDoesNotMatch");
+  EXPECT_EQ(verify(url + "&QueueNamePrefix=a", 0), "SignatureDoesNotMatch");
+  EXPECT_EQ(verify(changed("=3600", "=7200"), 0), "SignatureDoesNotMatch");
+  EXPECT_EQ(verify(changed("=3600", "=604801"), 0), "IncompleteSignature");
+  EXPECT_EQ(verify(changed("SHA256", "SHA1"), 0), "IncompleteSignature");
 }
 
 TEST(SqsSignature, MalformedOrCoveringTooLittle_IsIncomplete) {

@@ -28,7 +28,7 @@ void fuzz_signature(std::string_view lines) {
     if (line.starts_with('/')) request.target = line;
     request.headers.add(line.substr(0, line.find(':')), line.substr(line.find(':') + 1));
   }
-  const Result<Signature> signature = read_signature(request.headers);
+  const Result<Signature> signature = read_signature(request);
   if (!accepted(signature)) return;
   NARAD_ASSERT(accepted(check_signature_time(signature.value(), signature.value().signed_at)));
   accepted(check_signature_time(signature.value(), UnixMillis(0)));
@@ -61,8 +61,8 @@ void fuzz_message(const Parameters& given) {
 }
 
 void fuzz_attributes(const TextMap& attributes) {
-  accepted(refuse_fifo("q", attributes));
-  Result<Topic> topic = with_attributes({}, attributes);
+  Result<Topic> topic =
+      with_attributes(blank_queue("q.fifo", attributes).value_or(Topic()), attributes);
   if (!accepted(topic)) return;
   const auto difference = first_difference(topic.value(), attributes);
   // These two are settings of the topic, and read back without leading zeros.

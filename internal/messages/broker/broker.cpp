@@ -37,11 +37,12 @@ wire::ConsumeCall consume_call(const ConsumeRequest& request, std::uint64_t feat
           request.partition,
           request.max,
           feature_level >= kClientsFeatureLevel ? request.bytes_max : 0,
-          request.visibility};
+          request.visibility,
+          request.attempt};
 }
 
 LeaseTerms terms_of(const ConsumeRequest& request) {
-  return {request.bytes_max, request.visibility, request.limits};
+  return {request.bytes_max, request.visibility, request.limits, false, request.attempt};
 }
 
 template <class T>
@@ -256,6 +257,7 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
   };
   std::optional<Deadline> failover_due;  // set while no partition is available
   std::optional<Error> store;            // why the last poll could not read from the object store
+  bool attempt_is_new = request.attempt.id == 0;  // or known to hold no lease
   try {
     for (bool first = true;; first = false) {
       Unavailable unavailable;
@@ -265,7 +267,9 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
         break;
       }
       const UnixMillis asked_at = env_.clock.wall_millis();
-      auto found = co_await poll(request, ticket, unavailable, first);
+      Result<Messages> found = Messages();
+      if (!attempt_is_new) found = co_await repeat_attempt(request, attempt_is_new);
+      if (found.value().empty()) found = co_await poll(request, ticket, unavailable, first);
       if (is_fetching(found, unavailable.store))
         found = co_await poll_until_fetched(request, ticket, unavailable);
       if (!found && request.outlasts_outage && found.error().code() == Errc::unavailable) break;
@@ -294,7 +298,7 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
       if (next == Next::give_up) break;
       if (next == Next::poll_again) continue;
       Nanos timeout = deadline.left(env_);
-      if (unavailable.partitions > 0) {
+      if (unavailable.partitions > 0 || !attempt_is_new) {
         timeout = std::min(timeout, kRepollUncovered);  // nothing announces their return
       } else if (remote_ != nullptr) {
         timeout = std::min(timeout, next == Next::wait ? kRepoll : kRepollUncovered);
@@ -401,6 +405,36 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
     NARAD_CO_TRY(found, co_await poll_any(request, ticket, unavailable));
   }
   if (!found.empty() && found.size() < request.max) co_await fill_up(request, found, skipped_here);
+  co_return found;
+}
+
+Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& complete) {
+  Messages found;
+  const auto topic = row(request.topic, request.incarnation);
+  if (!topic) co_return found;
+  std::set<std::string> owners;
+  for (const Assignment& assignment : topic.value()->assignments)
+    owners.insert(assignment.owner_node);
+  request.attempt.repeats = true;
+  request.limits = nullptr;
+  complete = true;
+  for (const std::string& owner : owners) {
+    Result<Messages> part = Error(Errc::owner_down, "");
+    if (owner == node_id_) {
+      part = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
+                                     nullptr, terms_of(request));
+    } else if (remote_ != nullptr && answers_soon(owner)) {
+      wire::ConsumeCall call = consume_call(request, local_.feature_level());
+      auto asked = remote_->consume(owner, std::move(call), kAskDeadline, nullptr, nullptr);
+      part = co_await failovers_.while_owner(std::move(asked), owner, request.topic, std::nullopt,
+                                             Errc::not_owner);
+    }
+    complete = complete && part;
+    if (!part) continue;
+    request.max -= static_cast<std::uint32_t>(part.value().size());
+    std::ranges::move(part.value(), std::back_inserter(found));
+    if (request.max == 0) break;
+  }
   co_return found;
 }
 

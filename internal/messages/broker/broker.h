@@ -139,6 +139,9 @@ class Broker final : public Interface, public dispatch::CommitTarget {
                               Unavailable& unavailable, bool first);
   Task<Result<Messages>> poll_any(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
                                   Unavailable& unavailable);
+  // Returns the leases that the request's attempt holds. Sets `complete` if every owner has
+  // responded.
+  Task<Messages> repeat_attempt(ConsumeRequest request, bool& complete);
   Task<Result<Messages>> poll_here(const ConsumeRequest& request, std::uint32_t* failed);
   Task<Result<Messages>> ask_owner(std::string owner, const ConsumeRequest& request,
                                    std::uint32_t* failed);

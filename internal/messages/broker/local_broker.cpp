@@ -159,11 +159,13 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     if (assignment.owner_node != node_id_ || (!assignment.used && !is_being_rebuilt(assignment)))
       continue;
     if (bytes >= bytes_max) break;
-    if (!pinned) rotations_.of(*metastore_.view(), incarnation).next = p + 1;
+    if (!pinned && !terms.attempt.repeats)
+      rotations_.of(*metastore_.view(), incarnation).next = p + 1;
     delivery::ConsumeOptions options;
     options.records_max = max - messages.size();
     options.bytes_max = bytes_max - bytes;
     options.visibility = lease_length(topic->topic, terms.visibility);
+    options.attempt = terms.attempt;
     auto part = co_await consume_from(TopicPartition{name, PartitionId(p)}, topic,
                                       std::move(options), terms.limits);
     if (!part) {

@@ -22,6 +22,7 @@ struct LeaseTerms {
   std::optional<std::chrono::milliseconds> visibility = {};
   DeliveryLimits* limits = nullptr;
   bool for_peer = false;  // the client is another node's
+  ReceiveAttempt attempt = {};
 };
 
 // Returns the limit on keys and payloads in one response, across partitions, for a request with

@@ -36,7 +36,7 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   wire::ConsumeCall& c = call.value();
   std::uint32_t unavailable = 0;
   DeliveryLimits limits = 0;
-  const LeaseTerms terms{c.bytes_max, c.visibility, &limits, true};
+  const LeaseTerms terms{c.bytes_max, c.visibility, &limits, true, c.attempt};
   auto found = co_await local->consume(std::move(c.topic), c.incarnation, c.partition, c.max,
                                        &unavailable, terms);
   if (!found) co_return refuse(found.error(), unavailable);

@@ -38,6 +38,9 @@ struct ConsumeRequest {
   DeliveryLimits* limits = nullptr;
   // While no partition is available, waits for all of `wait`, and then ends empty and not in error.
   bool outlasts_outage = false;
+  // Only for an ordered topic. While leases of a request with this id last, they are returned in
+  // place of new ones.
+  ReceiveAttempt attempt = {};
 };
 
 struct LeasedMessage {

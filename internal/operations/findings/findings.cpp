@@ -304,6 +304,13 @@ void check_queue(const QueueFacts& q, Collector& out) {
              "with --max-deliveries 0."},
             q.topic);
   }
+  if (!q.ineffective_attributes.empty()) {
+    out.add({warning, "queue_not_protected",
+             "SQS queues have a Policy or an encryption attribute, which Narad does not enforce.",
+             "Limit access with grants, and encrypt the disks. Then remove the attribute with "
+             "SetQueueAttributes, or ignore this check."},
+            cat(q.topic, ": ", q.ineffective_attributes));
+  }
   if (!q.parent_link.empty()) {
     out.add(
         {warning, "child_link", "Children let their owner read a parent that it may not consume.",

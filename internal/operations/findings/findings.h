@@ -52,6 +52,7 @@ struct QueueFacts {
   std::string parent_link = {};
   bool paused = false;
   bool unattended = false;  // messages have been ready for minutes, and no consumer has polled
+  std::string ineffective_attributes = {};  // those of an SQS queue that promise a protection
 };
 
 struct Facts {
@@ -87,10 +88,11 @@ inline constexpr std::string_view kChecks[] = {"data_lost",          "no_leader"
                                                "topic_paused",       "no_consumers",
                                                "consumers_behind",   "dead_letters_stuck",
                                                "new_dead_letters",   "dead_letter_link",
-                                               "child_link",         "dispatch_behind",
-                                               "fanout_behind",      "move_blocked",
-                                               "store_failing",      "leader_unstable",
-                                               "server_errors",      "slow_node"};
+                                               "child_link",         "queue_not_protected",
+                                               "dispatch_behind",    "fanout_behind",
+                                               "move_blocked",       "store_failing",
+                                               "leader_unstable",    "server_errors",
+                                               "slow_node"};
 
 struct Finding {
   Severity severity = Severity::warning;

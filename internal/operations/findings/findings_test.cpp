@@ -136,12 +136,14 @@ TEST(Doctor, TopicsAtRisk_AreNamed) {
                   {"e", 0, "revoked"},
                   {"f", 0, "", 0, false, "doubtful"},
                   {.topic = "g", .paused = true},
-                  {.topic = "h", .unattended = true}};
-  EXPECT_THAT(diagnosis(facts),
-              ElementsAre(HasSubstr("! overdue_messages [d: kept until 1970-01-01T00:01:00"),
-                          HasSubstr("expiring_messages [c: from 1970"),
-                          "ack_limit [b: 2 partitions]", "topic_paused [g]", "no_consumers [h]",
-                          "dead_letter_link [e]", "child_link [f]"));
+                  {.topic = "h", .unattended = true},
+                  {.topic = "i", .ineffective_attributes = "Policy"}};
+  EXPECT_THAT(
+      diagnosis(facts),
+      ElementsAre(HasSubstr("! overdue_messages [d: kept until 1970-01-01T00:01:00"),
+                  HasSubstr("expiring_messages [c: from 1970"), "ack_limit [b: 2 partitions]",
+                  "topic_paused [g]", "no_consumers [h]", "dead_letter_link [e]", "child_link [f]",
+                  "queue_not_protected [i: Policy]"));
 }
 
 TEST(Doctor, EveryTroubleAndAlertOfANode_IsAFinding) {

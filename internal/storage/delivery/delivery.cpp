@@ -120,6 +120,10 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
     }
   }
   Impl::Taken taken(me);
+  if (options.attempt.repeats) {
+    if (in_order) co_return co_await me.repeat_attempt(std::move(options));
+    co_return out;
+  }
   taken.exhausted = options.exhausted;
   // Retry if every leased record proved unreadable or not due, or its lease expired during the
   // read.
@@ -154,6 +158,10 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   }
   if (in_order && !out.records.empty()) {
     NARAD_CO_TRY(co_await me.ordered->journal.commit(Deadline::after(me.env, kLeaseCommitTimeout)));
+    for (const LeasedRecord& leased : out.records) {
+      if (me.table.is_live(me.now(), {leased.record.offset, leased.nonce}))
+        me.ordered->attempts.set_stage(leased.record.offset, Attempts::Stage::granted);
+    }
   }
   taken.returned = true;
   if (options.exhausted) co_return out;
@@ -412,7 +420,8 @@ SettleStatus Delivery::Impl::settle(const Settlement& how, Lease lease, Nanos vi
       if (status == SettleStatus::done) ++counters.nacked_total;
       break;
     case SettleMode::release:
-      status = table.pass(at, lease);
+      // A node releases what it could not pass on, but a repeat may have reached the client.
+      if (!ordered || !ordered->attempts.is_repeated(lease.offset)) status = table.pass(at, lease);
       break;
     case SettleMode::reject:
       status = table.reject(at, lease, how.reason);

@@ -80,6 +80,7 @@ struct ConsumeOptions {
   std::function<bool()> may_lease;
   // Lease exhausted records for `visibility` instead (LeaseTable::reserve_exhausted).
   bool exhausted = false;
+  ReceiveAttempt attempt;  // counts only in an ordered partition
 };
 
 struct LeasedRecord {

@@ -8,6 +8,7 @@
 #include "internal/storage/delivery/delivery.h"
 #include "internal/storage/delivery/history_file.h"
 #include "internal/storage/delivery/leases.h"
+#include "internal/storage/delivery/ordered/attempts.h"
 #include "internal/storage/delivery/ordered/key_table.h"
 #include "internal/storage/delivery/ordered/lease_journal.h"
 #include "pkg/async/timeout.h"
@@ -103,6 +104,7 @@ struct Delivery::Impl {
           scan_lock(me.env) {}
     std::vector<TableChange> changes;  // that the keys and the journal have not followed yet
     KeyTable keys;
+    Attempts attempts;
     LeaseJournal journal;
     MemoryShare memory;
     Mutex scan_lock;
@@ -217,6 +219,7 @@ struct Delivery::Impl {
   ReserveOutcome reserve_in_order(Taken& taken, const ConsumeOptions& options);
   // Takes out of the result whatever follows a record of its key that is not in it.
   void keep_prefixes(Taken& taken, ConsumeResult& out);
+  Task<Result<ConsumeResult>> repeat_attempt(ConsumeOptions options);
 };
 
 struct Delivery::Impl::Taken {

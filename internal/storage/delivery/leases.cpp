@@ -553,7 +553,14 @@ std::uint64_t LeaseTable::expire(Nanos now) {
     const Slot slot = slots_.back();
     slots_.pop_back();
     if (!slot_is_live(slot)) continue;
-    give_back(leases_.find(slot.offset), slot.expiry, std::nullopt, true);
+    const auto lease = leases_.find(slot.offset);
+    if (const std::uint32_t held = lease->second.deliveries;
+        held > 0 && is_behind_ && is_behind_(slot.offset)) {
+      erase_lease(lease);
+      put_back(slot.offset, held - 1, std::nullopt);
+    } else {
+      give_back(lease, slot.expiry, std::nullopt, true);
+    }
     ++expired;
   }
   if (expired > 0) compact_slots();

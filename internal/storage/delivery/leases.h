@@ -16,6 +16,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include <functional>
 #include "internal/storage/delivery/offset_set.h"
 #include "internal/storage/delivery/retry_index.h"
 #include "internal/storage/delivery/returned.h"
@@ -191,6 +192,9 @@ class LeaseTable {
   // ---- For an ordered partition, whose KeyTable takes the place of reserve().
   // Appends every later change to `changes`, which must outlive the table.
   void report_to(std::vector<TableChange>& changes) { changes_ = &changes; }
+  // A lease that runs out counts no delivery if `is_behind` its key's first unsettled record, since
+  // its consumer may never have reached it. The function must not change the table.
+  void excuse_expiries(std::function<bool(Offset)> is_behind) { is_behind_ = std::move(is_behind); }
   // Ends the leases and delays that are over, and skips the records that retention has deleted.
   void follow(Nanos now, LogBounds bounds);
   // Whether the record is free, and a consumer has had it.
@@ -315,6 +319,7 @@ class LeaseTable {
   std::uint64_t exhausted_total_ = 0;
   std::uint64_t dead_lettered_total_ = 0;
   std::vector<TableChange>* changes_ = nullptr;
+  std::function<bool(Offset)> is_behind_;
 };
 
 // Derives a table's first nonce from 64 random bits. A random start keeps receipt handles from

@@ -353,6 +353,20 @@ TEST_F(InOrder, LeasesAndAcks_SurviveEveryChange) {
   });
 }
 
+TEST_F(InOrder, LeaseOfARepeatedAttempt_IsNotReleasedByTheFirstRequest) {
+  begin_with(1, kOrdered);
+  put("a1");
+  api::ConsumeRequest request{parent.name, parent.incarnation, {}, 10};
+  request.attempt.id = 7;
+  const auto consume = [&] { return c.on(1, c.broker(1).consume(request)).value(); };
+  ASSERT_TRUE(settle(parent, consume().at(0), SettleMode::release));
+  const auto first = consume();
+  EXPECT_EQ(consume().at(0).handle, first.at(0).handle);
+  EXPECT_FALSE(settle(parent, first[0], SettleMode::release));
+  EXPECT_THAT(take(parent), IsEmpty());
+  ack_all(parent, first);
+}
+
 TEST_F(InOrder, StoredLease_RunsOutAndCountsAsADelivery) {
   begin_with(1, kOrdered);
   put("a1");
@@ -480,6 +494,19 @@ TEST_F(InOrder, DeadLetter_FreesItsKeyOnceItIsStoredAndReturnsAtTheEnd) {
   ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(dead), {})));
   wait_until([&] { return !row_of(dead)->topic.redrives.back().running(); });
   EXPECT_THAT(texts_of(take(parent)), ElementsAre("a2", "a1"));
+}
+
+TEST_F(InOrder, MessageThatKillsItsWorker_TakesNoOtherOfItsBatchToTheDeadLetters) {
+  begin_with(1, kOrdered);
+  const Topic dead = create("dead", kOrdered);
+  set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 2, "dead"});
+  ASSERT_TRUE(attempt({"a1", "a2", "a3"}));
+  for (int round = 0; round < 2; ++round, c.sim.run_for(5s))
+    ASSERT_THAT(texts_of(take(parent, 10, 1s)), ElementsAre("a1", "a2", "a3"));
+  EXPECT_THAT(stored(dead), ElementsAre("a1"));
+  const auto rest = take(parent);
+  ASSERT_THAT(texts_of(rest), ElementsAre("a2", "a3"));
+  EXPECT_EQ(rest[0].delivery_count, 1u);
 }
 
 TEST_F(InOrder, PauseAndActionsOnOneMessage_KeepTheOrder) {

@@ -231,6 +231,36 @@ TEST(SqsNodes, HandleOfAnEndedLease_StillDeletes_ButDoesNotTakeTheMessageBack) {
   EXPECT_EQ(c.sqs(1, "ReceiveMessage").body, "{}");
 }
 
+TEST(SqsNodes, RepeatedAttempt_GetsTheSameMessagesThroughAnyNodeAndAfterAFailover) {
+  SqsCluster c;
+  ASSERT_EQ(c.native(1, http::Method::post, "/v1/topics", R"({"name":"q","ordered":true})").status,
+            201);
+  for (int n = 0; n < 20; ++n) {
+    ASSERT_EQ(
+        c.sqs(1, "SendMessage",
+              cat(R"("MessageBody":"m","MessageDeduplicationId":"d","MessageGroupId":"g)", n, '"'))
+            .code(),
+        "ok");
+  }
+  const auto receive = [&c](int node, std::string_view attempt) {
+    return c.sqs(node, "ReceiveMessage",
+                 cat(R"("WaitTimeSeconds":5,"VisibilityTimeout":60,"ReceiveRequestAttemptId":")",
+                     attempt, '"'));
+  };
+  const SqsAnswer first = receive(1, "a");
+  ASSERT_NE(first["ReceiptHandle"], "");
+  for (const int node : {2, 3, 1}) {
+    c.sim.run_for(40s);  // each repeat starts the timeout again
+    EXPECT_EQ(receive(node, "a").body, first.body);
+  }
+  EXPECT_NE(receive(1, "b")["MessageId"], first["MessageId"]);
+  c.machine(1).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(10s);
+  EXPECT_EQ(receive(2, "a").body, first.body);
+  EXPECT_EQ(c.settle(3, first).code(), "ok");
+  EXPECT_NE(receive(2, "a")["MessageId"], first["MessageId"]);
+}
+
 TEST(SqsNodes, RequestWithoutItsOwnSignature_ChangesNothing) {
   SqsCluster c;
   ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");

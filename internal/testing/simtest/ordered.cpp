@@ -44,6 +44,7 @@ std::vector<std::string> ordered_marks() {
           "order: unknown outcome of a send",
           "order: batch of one key",
           "order: repeated ack",
+          "order: repeated attempt",
           "order: lease outlived its owner",
           "order: lease left to expire",
           "log: took over leases that only a follower had"};
@@ -137,8 +138,18 @@ Task<void> App::consume_ordered(Rng& random, Topic topic) {
   const Nanos asked = world_.sim_.now();
   const auto max = static_cast<std::uint32_t>(random.range(1, 6));
   api::ConsumeRequest request{topic.name, topic.incarnation, {}, max, 300ms};
-  auto got = co_await node_.broker().consume(std::move(request));
+  if (random.below(2) == 0) request.attempt.id = random.next();
+  auto got = co_await node_.broker().consume(request);
+  if (request.attempt.id != 0 && (!got || random.below(8) == 0)) {  // the response is lost
+    const auto lost = std::exchange(got, co_await node_.broker().consume(request));
+    world_.reach_.hit("order: repeated attempt",
+                      lost && got && !lost.value().empty() && !got.value().empty() &&
+                          lost.value()[0].handle == got.value()[0].handle);
+  }
   if (!got) co_return;
+  // The leases of an attempt are given back as SQS does it.
+  const Settlement give_back =
+      request.attempt.id != 0 ? Settlement(SettleMode::nack, 0ms) : SettleMode::release;
   std::vector<OrderOracle::Delivery> batch;
   std::set<std::string> keys;
   for (const api::LeasedMessage& message : got.value()) {
@@ -163,7 +174,7 @@ Task<void> App::consume_ordered(Rng& random, Topic topic) {
     Settlement how(SettleMode::ack);
     if (dice >= 20 && dice < 35)
       how = {SettleMode::nack, std::chrono::milliseconds(dice % 3 * 100)};
-    if (failed.contains(message.record.key) || dice == 35) how = SettleMode::release;
+    if (failed.contains(message.record.key) || dice == 35) how = give_back;
     const bool done = co_await settle_ordered(topic, message, how);
     if (!done || how.mode != SettleMode::ack) failed.insert(message.record.key);
     if (how.mode == SettleMode::ack && (!done || dice == 36)) {

@@ -9,16 +9,33 @@ namespace {
 
 char lower_case(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
+char upper_case(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
+
+// Returns the first other topic with this name in any case. It follows only the spellings with
+// which some topic's name begins.
+std::optional<std::string> find_other_spelling(const State& state, std::string_view name) {
+  for (std::vector<std::string> pending{""}; !pending.empty();) {
+    const std::string prefix = std::move(pending.back());
+    pending.pop_back();
+    const bool exists = state.topics.contains(prefix);
+    if (prefix.size() == name.size()) {
+      if (exists && prefix != name) return prefix;
+      continue;
+    }
+    const std::vector<TopicRowPtr> next = state.topics.after(prefix, 1);
+    if (next.empty() || !next.front()->topic.name.starts_with(prefix)) continue;
+    const char c = name[prefix.size()];
+    pending.push_back(prefix + lower_case(c));
+    if (upper_case(c) != lower_case(c)) pending.push_back(prefix + upper_case(c));
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Result<void> check_letter_case(const State& state, std::string_view name) {
-  const std::string* similar = nullptr;
-  state.topics.for_each([&](const TopicRowPtr& row) {
-    const std::string& other = row->topic.name;
-    if (similar != nullptr || other == name) return;
-    if (std::ranges::equal(other, name, {}, lower_case, lower_case)) similar = &other;
-  });
-  if (similar == nullptr) return ok();
+  const std::optional<std::string> similar = find_other_spelling(state, name);
+  if (!similar) return ok();
   return Error(Errc::conflict,
                cat("topic name ", name, " differs only in letter case from the existing topic ",
                    *similar, ": use that topic, or choose another name"));

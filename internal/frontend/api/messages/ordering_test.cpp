@@ -45,6 +45,8 @@ TEST(OrderingSettings, NewTopic_GetsDefaultsOrAClearRefusal) {
       f.get("/v1/topics/ordered").body,
       HasSubstr(R"("deduplication_window_ms":300000,"deduplication_scope":"key","ordered":true)"));
   EXPECT_THAT(f.get("/v1/topics/plain").body, ::testing::Not(HasSubstr("deduplication")));
+  EXPECT_THAT(f.get("/v1/topics/ordered").body, HasSubstr("holds back its key"));
+  EXPECT_THAT(f.create(R"("deduplication_scope":"key")"), fails_with(400, "needs a window"));
   EXPECT_THAT(f.create(R"("deduplication_window_ms":29999)"), fails_with(400, "30s"));
   EXPECT_THAT(f.create(R"("deduplication_window_ms":3600001)"), fails_with(400, "1h"));
   EXPECT_THAT(f.create(R"("ordered":true,"deduplication_window_ms":0)"),
@@ -101,6 +103,16 @@ TEST(ProduceOnce, Repeat_GetsTheIdAndPlaceOfItsOriginal) {
     EXPECT_EQ(again.headers.get(name), first.headers.get(name).value()) << name;
   EXPECT_FALSE(first.headers.get("X-Narad-Duplicate"));
   EXPECT_EQ(again.headers.get("X-Narad-Duplicate"), "true");
+}
+
+TEST(ProduceOnce, IdempotencyKey_IsTheDeduplicationIdOfASingleMessage) {
+  OrderingFixture f;
+  f.headers["Idempotency-Key"] = "pay-7";
+  EXPECT_FALSE(f.produce("once/produce").headers.get("X-Narad-Duplicate"));
+  EXPECT_TRUE(f.produce("once/produce").headers.get("X-Narad-Duplicate"));
+  EXPECT_THAT(outcome_text(f.produce("once/produce/batch", R"({"messages":[{"payload":1}]})")),
+              fails_with(400, "Idempotency-Key"));
+  EXPECT_EQ(f.produce("plain/produce").status, 202);
 }
 
 TEST(ProduceOnce, BothJsonBatches_ListTheirDuplicates) {

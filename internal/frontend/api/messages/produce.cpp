@@ -83,6 +83,9 @@ std::string accepted_body(const Destination& to, const Records& records,
   return std::move(body) + "]}\n";
 }
 
+// On a topic with a window, it stands in for deduplication_id.
+constexpr std::string_view kIdempotencyKeyHeader = "Idempotency-Key";
+
 // The two failures after which a client must repeat the request with the same ids have a `code`.
 http::Response send_failed(LogSink& log, const Error& error) {
   const bool full = error.has(reasons::kDeduplicationFull);
@@ -191,6 +194,10 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
     if (!admitted) co_return fail(log, "produce", admitted.error());
   }
   if (to.value().ordering().deduplicates()) {
+    if (request.headers.get(kIdempotencyKeyHeader)) {
+      co_return http::error_response(
+          400, "a batch takes no Idempotency-Key: set deduplication_id on each message");
+    }
     const auto places = co_await send_once(context, to.value(), *records, now);
     if (!places) co_return send_failed(log, places.error());
     co_return http::json_response(202, accepted_body(to.value(), *records, places.value()));
@@ -256,6 +263,13 @@ Task<http::Response> produce(Context& context, http::Request request) {
     if (!checked) co_return fail(log, "produce", checked.error());
     if (const auto& invalid = checked.value()) co_return fail(log, "produce", invalid->error);
     std::swap(shared->front().value, record.value);
+  }
+  if (const auto key = request.headers.get(kIdempotencyKeyHeader);
+      key && to.value().ordering().deduplicates() && record.deduplication_id.empty()) {
+    if (const auto valid = check_deduplication_id(*key); !valid)
+      co_return fail(log, "produce",
+                     valid.error().with_context(std::string(kIdempotencyKeyHeader)));
+    record.deduplication_id = *key;
   }
   if (const auto allowed = check_ordering_rules(to.value(), record); !allowed)
     co_return fail(log, "produce", allowed.error());

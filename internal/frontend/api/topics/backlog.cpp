@@ -8,10 +8,22 @@
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "pkg/http/ascii.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
+
+// The SQS endpoint stores these attributes of a queue, so that tools can set them.
+std::string ineffective_attributes_of(const Topic& topic) {
+  std::string names;
+  for (const auto& [name, value] : topic.annotations) {
+    if (name == "sqs:Policy" || name == "sqs:KmsMasterKeyId" ||
+        (name == "sqs:SqsManagedSseEnabled" && http::equal_ignoring_case(value, "true")))
+      names += cat(names.empty() ? "" : ", ", name.substr(name.find(':') + 1));
+  }
+  return names;
+}
 
 findings::QueueFacts risks_of(const metastore::State& state, const Topic& topic,
                               const messages::TopicBacklog& backlog, UnixMillis now) {
@@ -117,6 +129,7 @@ Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context,
       const Topic& topic = rows[i]->topic;
       if (!may_read(context.options, caller, topic)) continue;
       all.push_back(risks_of(*view, topic, summary.topics[i], context.env.clock.wall_millis()));
+      all.back().ineffective_attributes = ineffective_attributes_of(topic);
       all.back().unattended = summary.has_all_consumers &&
                               is_unattended(topic, summary.topics[i]) &&
                               !dead_letters.contains(topic.incarnation);

@@ -127,7 +127,13 @@ Task<std::optional<http::Response>> refuse_retries(Context& context, const Call&
 
 void write_retry_fields(json::Writer& w, const Topic& topic, std::string_view warning) {
   if (topic.redelivery_backoff_ms != 0) write_backoff_fields(w, topic);
-  if (const std::string own = backoff_warning(topic); !own.empty() || !warning.empty()) {
+  std::string own = backoff_warning(topic);
+  if (topic.ordering.ordered && topic.max_deliveries == 0 && topic.redelivery_backoff_ms == 0) {
+    own =
+        "a message that always fails is delivered again at once and holds back its key until "
+        "retention ends: set max_deliveries with a dead_letter_topic, or redelivery_backoff_ms";
+  }
+  if (!own.empty() || !warning.empty()) {
     w.key("warnings").begin_array();
     if (!own.empty()) w.value(own);
     if (!warning.empty()) w.value(warning);

@@ -329,6 +329,8 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
   spec.paused = body.paused;
   spec.partitions = static_cast<std::uint32_t>(body.partitions);
   spec.ordering = new_ordering(body.ordering);
+  if (body.ordering.topic_scope && !spec.ordering.deduplicates() && !body.replica)
+    return bad_input("deduplication_scope needs a window: set deduplication_window_ms or ordered");
   if (spec.partitions == 0 && spec.ordering.topic_scope && !body.replica) spec.partitions = 1;
   // For a child, 0 stands for the parent's count.
   if (spec.partitions == 0 && link.parent.empty()) spec.partitions = options.default_partitions;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/frontend/api/status.h"
+#include "internal/frontend/sqs/names.h"
 
 namespace narad::sqs {
 
@@ -31,8 +32,17 @@ std::span<const Action> all_actions() {
       {"StartMessageMoveTask", start_message_move_task, Access::own, "start_redrive"},
       {"ListMessageMoveTasks", list_message_move_tasks, Access::own},
       {"CancelMessageMoveTask", cancel_message_move_task, Access::own, "cancel_redrive"},
+      {kCallerIdentity, get_caller_identity, Access::own},
   };
   return kActions;
+}
+
+Task<Reply> get_caller_identity(Call& call) {
+  const std::string_view user = security::name_of(call.caller());
+  json::Writer w;
+  w.begin_object().member("UserId", user.empty() ? kAccount : user).member("Account", kAccount);
+  w.member("Arn", cat("arn:aws:iam::", kAccount, user.empty() ? ":root" : ":user/", user));
+  co_return w.end_object().take();
 }
 
 Result<void> require_grant(const Call& call, GrantAction action, std::string_view queue) {
@@ -103,21 +113,26 @@ Reply batch_reply(const std::vector<BatchEntry>& entries, const std::vector<Resu
   const auto by_node = [](const Result<void>& r) { return !r && !fault_of(r.error()).by_sender(); };
   if (std::ranges::all_of(results, by_node)) return results.front().error();
   json::Writer w;
-  w.begin_object().key("Successful").begin_array();
-  for (std::size_t i = 0; i < entries.size(); ++i) {
-    if (!results[i]) continue;
-    w.begin_object().member("Id", entries[i].id);
-    if (write_success) write_success(w, i);
-    w.end_object();
+  w.begin_object();
+  for (const bool succeeded : {true, false}) {
+    // Some SDKs take an empty list of failures for a failure.
+    if (std::ranges::count(results, succeeded, &Result<void>::has_value) == 0) continue;
+    w.key(succeeded ? "Successful" : "Failed").begin_array();
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      if (results[i].has_value() != succeeded) continue;
+      w.begin_object().member("Id", entries[i].id);
+      if (!succeeded) {
+        const FaultInfo info = fault_of(results[i].error());
+        w.member("SenderFault", info.by_sender()).member("Code", info.code);
+        w.member("Message", fault_text(results[i].error()));
+      } else if (write_success) {
+        write_success(w, i);
+      }
+      w.end_object();
+    }
+    w.end_array();
   }
-  w.end_array().key("Failed").begin_array();
-  for (std::size_t i = 0; i < entries.size(); ++i) {
-    if (results[i]) continue;
-    const FaultInfo info = fault_of(results[i].error());
-    w.begin_object().member("Id", entries[i].id).member("SenderFault", info.by_sender());
-    w.member("Code", info.code).member("Message", fault_text(results[i].error())).end_object();
-  }
-  return w.end_array().end_object().take();
+  return w.end_object().take();
 }
 
 }  // namespace narad::sqs

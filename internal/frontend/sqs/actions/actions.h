@@ -9,6 +9,7 @@
 #include "internal/frontend/sqs/faults.h"
 #include "internal/frontend/sqs/parameters.h"
 #include "internal/frontend/sqs/recent_messages.h"
+#include "internal/frontend/sqs/unbound_sources.h"
 #include "internal/messages/interface/queues.h"
 #include "pkg/json/writer.h"
 
@@ -22,6 +23,7 @@ struct Shared {
   ExpectedArrivals sends = {};         // a message reaches its partition after the response
   ExpectedArrivals dead_letters = {};  // a receive may move one to the dead-letter queue
   FirstReceives first_receives = {};
+  UnboundSources unbound_sources = {};
   // The queues that are being purged. A request's frame may outlive this object.
   const std::shared_ptr<std::set<Incarnation>> purging = std::make_shared<std::set<Incarnation>>();
 };
@@ -61,6 +63,9 @@ struct Action {
   std::string_view audit = {};  // the action in the audit log; empty unless it changes a queue
 };
 std::span<const Action> all_actions();
+
+// actions.cpp
+Task<Reply> get_caller_identity(Call& call);
 
 // queues.cpp
 Task<Reply> create_queue(Call& call);

@@ -34,6 +34,8 @@ std::string failure_of(const Redrive& redrive) {
     return cat(redrive.tally.refused, " messages stay; the first is at ",
                redrive.tally.refusals[0]);
   }
+  if (redrive.tally.skipped > 0)
+    return cat(redrive.tally.skipped, " messages stay, because they were in flight or delayed");
   return redrive.order.unavailable.empty() ? "" : "the owners of some partitions were down";
 }
 
@@ -72,6 +74,10 @@ Task<Reply> start_message_move_task(Call& call) {
   }
   if (!destination.empty()) {
     NARAD_CO_TRY(const auto to, co_await queue_by_arn(call, "DestinationArn", Access::produce));
+    if (to->topic.ordering.ordered != source.ordering.ordered) {
+      co_return invalid_parameter("DestinationArn", destination,
+                                  "The destination must be the same type of queue as the source");
+    }
     request.to = to->topic.name;
     call.audit_as(cat(source.name, " to ", request.to));
   }

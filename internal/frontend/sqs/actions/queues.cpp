@@ -55,7 +55,7 @@ Reply list_reply(const Call& call, std::string_view member,
 
 // Checks the dead-letter queue that `retries` gives to the queue `source`, if any, and notes who
 // does so.
-Result<void> check_dead_letter_queue(const Call& call, std::string_view source,
+Result<void> check_dead_letter_queue(const Call& call, std::string_view source, bool is_fifo,
                                      metastore::RetryPatch& retries) {
   const std::string name = retries.dead_letter_topic.value_or("");
   if (name.empty()) return ok();
@@ -67,6 +67,10 @@ Result<void> check_dead_letter_queue(const Call& call, std::string_view source,
   if (target == nullptr) {
     return invalid_parameter("RedrivePolicy", name, "Dead letter target does not exist");
   }
+  if (target->topic.ordering.ordered != is_fifo) {
+    return invalid_parameter("RedrivePolicy", name,
+                             "Dead-letter queue must be same type of queue as the source");
+  }
   const std::string_view policy = stored_attribute(target->topic, "RedriveAllowPolicy");
   if (policy.empty()) return ok();
   NARAD_TRY(const bool allowed, allows_source(policy, source));
@@ -76,15 +80,15 @@ Result<void> check_dead_letter_queue(const Call& call, std::string_view source,
 }
 
 Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view name,
-                                           metastore::TopicPatch patch) {
-  if (!is_plain_name(name)) {
-    return invalid_parameter("QueueName", name,
-                             "Can only include alphanumeric characters, hyphens, or underscores. "
-                             "1 to 80 in length");
-  }
+                                           const TextMap& attributes) {
+  NARAD_TRY(const Topic blank, blank_queue(name, attributes));
+  NARAD_TRY(metastore::TopicPatch patch,
+            patch_for_attributes(blank, attributes, call.context.env.clock.wall_millis()));
   const api::Options& options = call.context.options;
   api::NewTopic defaults;
   defaults.name = name;
+  if (blank.ordering.ordered)
+    defaults.ordering = {.topic_scope = patch.ordering.topic_scope.value_or(true), .ordered = true};
   NARAD_TRY(metastore::ChildSpec resolved,
             api::resolve_create(std::move(defaults), options, false));
   metastore::TopicSpec spec = std::move(resolved.topic);
@@ -97,7 +101,7 @@ Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view na
   NARAD_TRY(const TextMap tags, call.parameters.text_map("tags"));
   NARAD_TRY(spec.annotations, tag_annotations(tags, {}));
   std::ranges::move(patch.annotations.set, std::back_inserter(spec.annotations));
-  NARAD_TRY(check_dead_letter_queue(call, name, spec.retries));
+  NARAD_TRY(check_dead_letter_queue(call, name, spec.ordering.ordered, spec.retries));
   NARAD_TRY(metastore::check_a_member_stays(*call.context.broker.view()));
   return spec;
 }
@@ -105,20 +109,16 @@ Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view na
 // A RedrivePolicy names its target, but a topic is bound to one incarnation. So a queue that is
 // made again takes the place of the deleted one, in each policy that the caller could have set.
 Task<Result<void>> adopt_sources(Call& call, const Topic& target) {
-  std::vector<metastore::TopicRowPtr> sources;
-  call.context.broker.view()->topics.for_each([&](const metastore::TopicRowPtr& row) {
-    const Topic& source = row->topic;
-    if (source.dead_letter_topic == target.name &&
-        source.dead_letter_incarnation != target.incarnation &&
-        security::may_manage(call.caller(), &source)) {
-      sources.push_back(row);
-    }
-  });
+  const std::vector<metastore::TopicRowPtr> sources =
+      call.shared.unbound_sources.of(*call.context.broker.view(), target.name);
   metastore::TopicPatch patch;
   patch.retries.dead_letter_topic = target.name;
   for (const metastore::TopicRowPtr& source : sources) {
-    if (!check_dead_letter_queue(call, source->topic.name, patch.retries)) continue;
-    const auto changed = co_await call.context.broker.alter_topic(source->topic.name, patch);
+    const Topic& topic = source->topic;
+    if (!security::may_manage(call.caller(), &topic) ||
+        !check_dead_letter_queue(call, topic.name, topic.ordering.ordered, patch.retries))
+      continue;
+    const auto changed = co_await call.context.broker.alter_topic(topic.name, patch);
     // The SDK repeats CreateQueue, and with it this step, only if the node is at fault.
     if (!changed && !fault_of(changed.error()).by_sender()) co_return changed.error();
   }
@@ -164,11 +164,9 @@ Task<Reply> create_queue(Call& call) {
   call.audit_as(std::string(name));
   NARAD_CO_TRY(require_grant(call, GrantAction::create, name));
   NARAD_CO_TRY(const TextMap attributes, call.parameters.text_map("Attributes"));
-  NARAD_CO_TRY(refuse_fifo(name, attributes));
-  NARAD_CO_TRY(auto patch, patch_for_attributes(attributes, call.context.env.clock.wall_millis()));
   (void)co_await broker.catch_up();  // without a leader, an existing queue is still found
   if (!broker.view()->topics.contains(name)) {
-    NARAD_CO_TRY(metastore::TopicSpec spec, spec_of_queue(call, name, std::move(patch)));
+    NARAD_CO_TRY(metastore::TopicSpec spec, spec_of_queue(call, name, attributes));
     const auto created = co_await broker.create_topic(std::move(spec));
     if (created) {
       NARAD_CO_TRY(co_await adopt_sources(call, created.value()));
@@ -178,6 +176,10 @@ Task<Reply> create_queue(Call& call) {
     NARAD_CO_TRY(co_await broker.catch_up());
   }
   NARAD_CO_TRY(const metastore::TopicRowPtr row, known_queue(call, name, Access::own));
+  // Only the queue's type counts here, so that a scope that it cannot have is a difference.
+  Topic of_its_type;
+  of_its_type.ordering.ordered = row->topic.ordering.ordered;
+  NARAD_CO_TRY(patch_for_attributes(of_its_type, attributes, UnixMillis(0)));
   if (const auto differs = first_difference(row->topic, attributes)) {
     co_return fault(Fault::queue_name_exists,
                     cat("A queue already exists with the same name and a different value for "
@@ -234,8 +236,10 @@ Task<Reply> get_queue_attributes(Call& call) {
 Task<Reply> set_queue_attributes(Call& call) {
   NARAD_CO_TRY(const TextMap attributes, call.parameters.text_map("Attributes"));
   if (attributes.empty()) co_return missing_parameter("Attributes");
-  NARAD_CO_TRY(auto patch, patch_for_attributes(attributes, call.context.env.clock.wall_millis()));
-  NARAD_CO_TRY(check_dead_letter_queue(call, call.topic().name, patch.retries));
+  const Topic& topic = call.topic();
+  NARAD_CO_TRY(auto patch,
+               patch_for_attributes(topic, attributes, call.context.env.clock.wall_millis()));
+  NARAD_CO_TRY(check_dead_letter_queue(call, topic.name, topic.ordering.ordered, patch.retries));
   co_return co_await change_queue(call, std::move(patch));
 }
 

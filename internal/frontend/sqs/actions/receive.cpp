@@ -3,7 +3,9 @@
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/limits.h"
 #include "internal/frontend/sqs/message_format.h"
+#include "internal/frontend/sqs/query/form.h"
 #include "internal/frontend/sqs/queue_attributes.h"
+#include "pkg/base/checksum.h"
 
 namespace narad::sqs {
 namespace {
@@ -37,6 +39,10 @@ Result<Receive> read_receive(const Call& call) {
   out.stays_visible =
       broker::lease_length(topic, out.consume.visibility).count() <= kNoVisibilityMillis;
   if (out.stays_visible) out.consume.visibility = kBriefLease;
+  if (!topic.ordering.ordered) return out;
+  NARAD_TRY(const std::string_view attempt, read_id(given, "ReceiveRequestAttemptId"));
+  const std::uint64_t user = xxh3(as_bytes(security::name_of(call.caller())), 0);
+  if (!attempt.empty()) out.consume.attempt.id = xxh3(as_bytes(attempt), user);
   return out;
 }
 
@@ -50,6 +56,17 @@ Task<Result<LeasedMessages>> lease_messages(Call& call, broker::ConsumeRequest r
   auto leased = co_await call.context.broker.consume(std::move(request));
   if (topic.max_deliveries > 0) dead_letters.expect(topic.dead_letter_incarnation, clock.mono());
   co_return leased;
+}
+
+// As on AWS, the messages of a group follow each other.
+void sort_by_group(LeasedMessages& messages) {
+  for (std::size_t i = 1; i < messages.size(); ++i) {
+    const auto place = messages.begin() + static_cast<std::ptrdiff_t>(i);
+    const auto next = std::find_if(place, messages.end(), [&](const broker::LeasedMessage& later) {
+      return later.record.key == messages[i - 1].record.key;
+    });
+    if (next != messages.end()) std::rotate(place, next, next + 1);
+  }
 }
 
 // If the time is forgotten, the earliest possible one stands for it.
@@ -74,11 +91,12 @@ Task<void> give_back(Call& call, const LeasedMessages& messages, Settlement how)
                                                   std::move(handles), std::move(how));
 }
 
-// SQS reports its limit only to a short poll. A topic's own lower limit just delays messages.
+// SQS reports its limit only to a short poll of a standard queue. A topic's own lower limit just
+// delays messages.
 Reply reply_without_messages(const Topic& topic, Nanos wait, DeliveryLimits limits) {
   const bool full = (limits & static_cast<DeliveryLimits>(DeliveryLimit::in_flight)) != 0 &&
                     topic.max_in_flight_per_partition >= in_flight_share(topic.partitions);
-  if (!full || wait > Nanos(0)) return empty_reply();
+  if (!full || wait > Nanos(0) || topic.ordering.ordered) return empty_reply();
   return fault(Fault::over_limit,
                "The queue has too many messages in flight. Delete those that are done.");
 }
@@ -89,7 +107,8 @@ Task<Reply> receive_message(Call& call) {
   api::Context& context = call.context;
   NARAD_CO_TRY(Receive receive, read_receive(call));
   NARAD_CO_TRY(const WantedAttributes wanted, read_wanted_attributes(call.parameters));
-  const api::InFlightLimit::Permit permit(context.consumes, call.request, receive.consume.max);
+  // It counts as one, because idle workers usually ask for ten messages.
+  const api::InFlightLimit::Permit permit(context.consumes, call.request, 1);
   if (!permit.granted()) co_return too_many_in_flight(context.consumes);
   co_await await_recent_sends(call);
   DeliveryLimits limits = 0;
@@ -97,14 +116,16 @@ Task<Reply> receive_message(Call& call) {
   messages::Poller who = api::poller_of(call.request, security::name_of(call.caller()));
   who.uses_sqs = true;
   messages::Consumers::Poll poll(context.options.consumers, call.topic().incarnation, who);
-  NARAD_CO_TRY(const LeasedMessages messages, co_await lease_messages(call, receive.consume));
+  NARAD_CO_TRY(LeasedMessages messages, co_await lease_messages(call, receive.consume));
   if (messages.empty())
     co_return reply_without_messages(call.topic(), receive.consume.wait, limits);
+  if (call.topic().ordering.ordered) sort_by_group(messages);
 
   json::Writer w;
   w.begin_object().key("Messages").begin_array();
   for (const broker::LeasedMessage& message : messages) {
-    write_received_message(w, {call.topic(), message, first_receive_of(call, message), call.region},
+    const UnixMillis first = first_receive_of(call, message);
+    write_received_message(w, {call.topic(), message, first, call.region, uses_query(call.request)},
                            wanted);
   }
   http::Response response;

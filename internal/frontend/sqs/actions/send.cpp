@@ -3,7 +3,9 @@
 #include "internal/frontend/api/messages/new_messages.h"
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/message_format.h"
+#include "internal/frontend/sqs/names.h"
 #include "internal/frontend/sqs/queue_attributes.h"
+#include "pkg/objstore/sigv4.h"
 
 namespace narad::sqs {
 namespace {
@@ -17,6 +19,27 @@ Result<api::Destination> destination_of(Call& call) {
   return to;
 }
 
+Result<SentMessage> read_message(const Call& call, const Parameters& given) {
+  return read_sent_message(given, call.request.headers.get("X-Amzn-Trace-Id").value_or(""));
+}
+
+// A FIFO queue needs both ids. In a batch, a missing one fails the whole request.
+Result<void> complete_ids(const Topic& topic, api::BatchRecord& record, bool in_batch) {
+  if (!topic.ordering.ordered) return ok();
+  if (record.key.empty()) {
+    const Error missing = missing_parameter("MessageGroupId");
+    return in_batch ? fault(Fault::invalid_parameter_value, missing.text()) : missing;
+  }
+  if (!record.deduplication_id.empty()) return ok();
+  if (!stored_flag(topic, "ContentBasedDeduplication")) {
+    return fault(Fault::invalid_parameter_value,
+                 "The queue should either have ContentBasedDeduplication enabled or "
+                 "MessageDeduplicationId provided explicitly");
+  }
+  record.deduplication_id = objstore::to_hex(objstore::sha256(as_bytes(record.value)));
+  return ok();
+}
+
 // Applies the queue's attributes, and gives the message its id and its partition.
 Result<void> prepare_message(Call& call, const api::Destination& to, SentMessage& message,
                              UnixMillis now) {
@@ -27,10 +50,17 @@ Result<void> prepare_message(Call& call, const api::Destination& to, SentMessage
             " bytes."));
   }
   api::BatchRecord& record = message.record;
-  if (!record.delay)
+  if (!to.ordering().deduplicates() && !record.deduplication_id.empty()) {
+    return invalid_parameter("MessageDeduplicationId", record.deduplication_id,
+                             "It is only for FIFO queues");
+  }
+  if (to.ordering().ordered && record.is_delayed()) {
+    return invalid_parameter("DelaySeconds", cat(record.delay->count() / 1000),
+                             "A FIFO queue has only a delay for all its messages");
+  }
+  if (!record.delay || to.ordering().ordered)
     record.delay = std::chrono::seconds(stored_number(call.topic(), "DelaySeconds"));
   NARAD_TRY(api::check_delay(call.context, to, record));
-  NARAD_TRY(api::check_ordering_rules(to, record));
   api::place(call.context, to, record, now);
   return ok();
 }
@@ -52,6 +82,22 @@ Task<Result<void>> admit_message(Call& call, const api::Destination& to,
   co_return co_await api::admit_delayed(call.context, to, {&record, 1});
 }
 
+// Stores the messages in a topic with a window. A duplicate gets its original's id and number.
+Task<Result<void>> store_once(Call& call, const api::Destination& to,
+                              const std::vector<SentMessage*>& messages, UnixMillis now) {
+  std::vector<api::BatchRecord> records;
+  records.reserve(messages.size());
+  for (SentMessage* message : messages) records.push_back(std::move(message->record));
+  NARAD_CO_TRY(const auto places, co_await api::send_once(call.context, to, records, now));
+  for (std::size_t i = 0; i < messages.size(); ++i) {
+    messages[i]->record.id = places[i].id;
+    const PartitionId partition(static_cast<std::uint32_t>(records[i].partition.value_or(0)));
+    if (to.ordering().ordered)
+      messages[i]->sequence_number = sequence_number(partition, places[i].offset);
+  }
+  co_return ok();
+}
+
 void note_send(Call& call) {
   call.shared.sends.expect(call.topic().incarnation, call.context.env.clock.mono());
 }
@@ -60,7 +106,8 @@ void note_send(Call& call) {
 
 Task<Reply> send_message(Call& call) {
   api::Context& context = call.context;
-  NARAD_CO_TRY(SentMessage message, read_sent_message(call.parameters));
+  NARAD_CO_TRY(SentMessage message, read_message(call, call.parameters));
+  NARAD_CO_TRY(complete_ids(call.topic(), message.record, false));
   NARAD_CO_TRY(const api::Destination to, destination_of(call));
   const api::InFlightLimit::Permit permit(context.produces, call.request, 1);
   if (!permit.granted()) co_return too_many_in_flight(context.produces);
@@ -70,7 +117,8 @@ Task<Reply> send_message(Call& call) {
     NARAD_CO_TRY(co_await admit_message(call, to, message.record));
   }
   if (to.ordering().deduplicates()) {
-    NARAD_CO_TRY(co_await api::send_once(context, to, {&message.record, 1}, now));
+    const std::vector<SentMessage*> one{&message};
+    NARAD_CO_TRY(co_await store_once(call, to, one, now));
   } else {
     MessagePtr made = api::make_message(to.row->topic, message.record, now);
     NARAD_CO_TRY(co_await context.broker.produce(std::move(made)));
@@ -88,10 +136,11 @@ Task<Reply> send_message_batch(Call& call) {
   std::vector<Result<void>> results(entries.size(), ok());
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < entries.size(); ++i) {
-    auto read = read_sent_message(entries[i].parameters);
+    auto read = read_message(call, entries[i].parameters);
     if (read) {
       messages[i] = std::move(read.value());
       bytes += messages[i].bytes;
+      NARAD_CO_TRY(complete_ids(call.topic(), messages[i].record, true));
     } else {
       results[i] = read.error();
     }
@@ -106,18 +155,22 @@ Task<Reply> send_message_batch(Call& call) {
   if (!permit.granted()) co_return too_many_in_flight(context.produces);
 
   const UnixMillis now = context.env.clock.wall_millis();
-  std::vector<MessagePtr> accepted;
+  std::vector<SentMessage*> accepted;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     api::BatchRecord& record = messages[i].record;
     if (results[i]) results[i] = prepare_message(call, to, messages[i], now);
     if (results[i] && needs_admission(to, record))
       results[i] = co_await admit_message(call, to, record);
-    if (results[i]) accepted.push_back(api::make_message(to.row->topic, record, now));
+    if (results[i]) accepted.push_back(&messages[i]);
   }
   if (!accepted.empty() && to.ordering().deduplicates()) {
-    NARAD_CO_TRY(co_await context.broker.send(std::move(accepted)));
+    NARAD_CO_TRY(co_await store_once(call, to, accepted, now));
   } else if (!accepted.empty()) {
-    NARAD_CO_TRY(co_await context.broker.produce_batch(std::move(accepted)));
+    std::vector<MessagePtr> made;
+    made.reserve(accepted.size());
+    for (SentMessage* message : accepted)
+      made.push_back(api::make_message(to.row->topic, message->record, now));
+    NARAD_CO_TRY(co_await context.broker.produce_batch(std::move(made)));
     note_send(call);
   }
   co_return batch_reply(entries, results, [&messages](json::Writer& w, std::size_t i) {

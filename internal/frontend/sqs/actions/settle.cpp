@@ -1,5 +1,5 @@
-// DeleteMessage and ChangeMessageVisibility, singly and in batches. As on AWS, a handle still works
-// after its visibility timeout, so both are late settlements.
+// DeleteMessage and ChangeMessageVisibility, singly and in batches. As on AWS, a handle of a
+// standard queue still works after its visibility timeout, so both are late settlements there.
 #include <map>
 
 #include "internal/frontend/sqs/actions/actions.h"
@@ -21,8 +21,12 @@ Settlement settlement_for(const Topic& topic, Timeout timeout_s) {
   return how;
 }
 
-Result<void> outcome_for(Timeout timeout_s, Result<void> settled) {
+Result<void> outcome_for(const Topic& topic, Timeout timeout_s, Result<void> settled) {
   if (settled || settled.error().code() != Errc::gone) return settled;
+  if (topic.ordering.ordered && !is_already_acked(settled.error())) {
+    return bad_input(
+        "Value for parameter ReceiptHandle is invalid. Reason: The receipt handle has expired.");
+  }
   if (!timeout_s) return ok();  // deleting is idempotent
   if (is_already_acked(settled.error())) {
     return bad_input(
@@ -53,7 +57,7 @@ Task<Reply> change_one(Call& call, Change change) {
   NARAD_CO_TRY(const auto read, read_change(topic, call.parameters, change));
   Result<void> settled = co_await call.context.broker.settle(
       topic.name, topic.incarnation, read.first, settlement_for(topic, read.second));
-  NARAD_CO_TRY(outcome_for(read.second, std::move(settled)));
+  NARAD_CO_TRY(outcome_for(topic, read.second, std::move(settled)));
   co_return empty_reply();
 }
 
@@ -80,7 +84,7 @@ Task<Reply> change_each(Call& call, Change change, std::string_view entry_type) 
     auto settled = co_await call.context.broker.settle_batch(
         topic.name, topic.incarnation, group.handles, settlement_for(topic, timeout_s));
     for (std::size_t k = 0; k < group.entries.size(); ++k) {
-      results[group.entries[k]] = outcome_for(timeout_s, std::move(settled[k]));
+      results[group.entries[k]] = outcome_for(topic, timeout_s, std::move(settled[k]));
     }
   }
   co_return batch_reply(entries, results);

@@ -38,7 +38,7 @@ Task<Reply> remove_permission(Call& call) {
   const auto rest = without_statement(stored_attribute(call.topic(), "Policy"), label);
   if (!rest) co_return invalid_parameter("Label", label, "can't find label on existing policy");
   const UnixMillis now = call.context.env.clock.wall_millis();
-  NARAD_CO_TRY(auto patch, patch_for_attributes({{"Policy", *rest}}, now));
+  NARAD_CO_TRY(auto patch, patch_for_attributes(call.topic(), {{"Policy", *rest}}, now));
   co_return co_await change_queue(call, std::move(patch));
 }
 

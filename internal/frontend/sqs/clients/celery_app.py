@@ -11,6 +11,7 @@ from celery import Celery
 app = Celery("celery_app", broker="sqs://")
 # A message whose receive or deletion was lost with a node returns after the visibility timeout.
 app.conf.broker_transport_options = {"visibility_timeout": 10}
+app.conf.task_default_queue = os.environ["QUEUE"]
 app.conf.task_acks_late = True
 app.conf.worker_prefetch_multiplier = 0  # the worker polls even while it is busy
 
@@ -27,4 +28,14 @@ def work(task: Any, name: str) -> None:
     part.rename(f"{name}.done")
 
 
+def append(name: str) -> None:
+    """Adds its name to the file `order`. The tenth waits until the file `killed` exists."""
+    while name == "9" and not Path("killed").exists():
+        Path("running").touch()
+        time.sleep(0.05)
+    with Path("order").open("a") as order:
+        order.write(name + "\n")
+
+
 app.task(work, name="work", bind=True)
+app.task(append, name="append")

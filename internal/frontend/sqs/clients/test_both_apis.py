@@ -54,3 +54,11 @@ def test_native_topic_is_a_queue_whose_schema_applies(node, sqs):
     sqs.send_message(QueueUrl=url, MessageBody='{"order":1}')
     with refused("InvalidParameterValue", "order"):
         sqs.send_message(QueueUrl=url, MessageBody="{}")
+
+
+def test_doctor_names_the_attributes_that_protect_nothing(node, sqs):
+    policy = '{"Statement":[{"Effect":"Deny"}]}'
+    queue = Queue(sqs, Policy=policy, KmsMasterKeyId="alias/mine")
+    findings = node.call("GET", "/v1/cluster/findings")["findings"]
+    affected = next(finding["affected"] for finding in findings if finding["check"] == "queue_not_protected")
+    assert f"{queue.name}: KmsMasterKeyId, Policy" in affected

@@ -6,32 +6,21 @@ import time
 import pytest
 
 from calls import Queue, connect
-from manual import example, replace_once
-from nodes import Cluster, Process, is_ready, run
-
-
-def start_haproxy(cluster):
-    address = cluster.reserve_address()
-    configuration = replace_once(example("sqs.md", "A cluster", "haproxy"), "bind :9324", f"bind {address}")
-    for number, node in enumerate(cluster.nodes, 1):
-        configuration = replace_once(configuration, f"10.0.0.{number}:9324", node.settings["NARAD_SQS_ADDR"])
-    (cluster.directory / "haproxy.cfg").write_text(configuration)
-    haproxy = cluster.enter_context(Process(cluster.directory / "haproxy.log", ["haproxy", "-f", "haproxy.cfg"]))
-    haproxy.wait_until("HAProxy is ready", lambda: is_ready(f"http://{address}"))
-    return f"http://{address}"
+from haproxy import start_haproxy
+from nodes import Cluster, Process, run
 
 
 class Deployment:
-    def __init__(self, cluster):
+    def __init__(self, cluster, queue, concurrency):
         self.nodes = cluster.start()
         self.directory = cluster.directory
-        self.key = self.nodes[0].add_user("shop", "create:celery", "produce:celery", "consume:celery")
-        self.variables = self.key.variables(start_haproxy(cluster))
-        command = ["celery", "-A", "celery_app", "worker", "--concurrency=2"]
+        self.key = self.nodes[0].add_user("shop", "create:celery*", "produce:celery*", "consume:celery*")
+        self.variables = self.key.variables(start_haproxy(cluster)) | {"QUEUE": queue}
+        command = ["celery", "-A", "celery_app", "worker", f"--concurrency={concurrency}"]
         self.worker = cluster.enter_context(Process(self.directory / "worker.log", command, self.variables))
 
-    def submit(self, names, countdown=None):
-        program = f"from celery_app import app\nfor name in {names}: app.send_task('work', [name], countdown={countdown})"
+    def submit(self, names, countdown=None, task="work"):
+        program = f"from celery_app import app\nfor name in {names}: app.send_task('{task}', [name], countdown={countdown})"
         run("python", "-c", program, env=self.variables)
 
     def kill(self, victim):
@@ -46,9 +35,14 @@ class Deployment:
 
 
 @pytest.fixture
-def deployment(tmp_path):
-    with Cluster(tmp_path, size=3, settings={"NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR": "3"}) as cluster:
-        yield Deployment(cluster)
+def cluster(tmp_path):
+    with Cluster(tmp_path, size=3, settings={"NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR": "3"}) as made:
+        yield made
+
+
+@pytest.fixture
+def deployment(cluster):
+    return Deployment(cluster, "celery", concurrency=2)
 
 
 def test_every_task_completes_although_a_node_is_killed(deployment):
@@ -75,3 +69,16 @@ def test_worker_survives_the_loss_of_its_first_poll(deployment):
     deployment.kill(polled[0])
     deployment.submit(["task"])
     assert deployment.results(["task"])[0]["retries"] == 1
+
+
+def test_tasks_of_a_fifo_queue_keep_their_order_although_its_owner_is_killed(cluster):
+    deployment = Deployment(cluster, "celery.fifo", concurrency=1)
+    names = [str(number) for number in range(40)]
+    deployment.submit(names[:20], task="append")
+    deployment.worker.wait_until("a task is running", (deployment.directory / "running").exists)
+    owner = deployment.nodes[0].call("GET", "/v1/topics/celery.fifo")["partition_stats"][0]["owner_node"]
+    deployment.kill(next(node for node in deployment.nodes if node.name == owner))
+    deployment.submit(names[20:], task="append")
+    Queue(connect(deployment.nodes[0], deployment.key), "celery.fifo").wait_for_counts()
+    assert list(dict.fromkeys((deployment.directory / "order").read_text().split())) == names
+    assert deployment.nodes[0].call("GET", "/v1/topics/celery.fifo")["partition_stats"][0]["high_watermark"] == len(names)

@@ -6,7 +6,6 @@ import signal
 import struct
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from xml.etree import ElementTree
 
 import pytest
 from botocore.exceptions import ClientError
@@ -23,7 +22,6 @@ ERRORS = {
     "IncompleteSignature": (400, "IncompleteSignatureException"),
     "InternalFailure": (500, "InternalFailure"),  # no test: a failing disk gives ServiceUnavailable
     "InvalidAction": (400, "UnknownOperationException"),
-    "InvalidAddress": (404, "InvalidAddress"),
     "InvalidAttributeName": (400, "InvalidAttributeName"),
     "InvalidAttributeValue": (400, "InvalidAttributeValue"),
     "InvalidClientTokenId": (403, "UnrecognizedClientException"),
@@ -52,7 +50,6 @@ ERRORS = {
 
 INVALID_CALLS = {
     "AccessDenied": lambda queue: Queue(queue.sqs, "without-a-grant"),
-    "InvalidAddress": lambda queue: queue.sqs.purge_queue(QueueUrl="http://localhost"),
     "InvalidAttributeName": lambda queue: queue.attributes("Colour"),
     "InvalidAttributeValue": lambda queue: queue.set_queue_attributes(Attributes={"DelaySeconds": "soon"}),
     "InvalidMessageContents": lambda queue: queue.send_message(MessageBody="\0"),
@@ -145,17 +142,6 @@ def test_unknown_key(node, key):
 
 def test_wrong_secret(node, key):
     assert_is("SignatureDoesNotMatch", error_of(connect(node, replace(key, secret=key.secret + "x")).list_queues))
-
-
-def test_query_protocol_gets_an_error_in_xml(node):
-    form = {"Content-Type": "application/x-www-form-urlencoded"}
-    for response in (
-        fetch("POST", node.sqs_url, b"Action=ListQueues&Version=2012-11-05", form),
-        fetch("GET", node.sqs_url + "/?Action=ListQueues&Version=2012-11-05", None, {}),
-    ):
-        document = ElementTree.fromstring(response.body)
-        assert (response.status, document.findtext("Error/Code")) == (400, OLD + "UnsupportedOperation")
-        assert "Query protocol" in document.findtext("Error/Message")
 
 
 def test_error_has_its_code_without_the_header_that_asks_for_it(node, key):

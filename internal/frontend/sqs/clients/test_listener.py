@@ -90,5 +90,13 @@ def test_any_node_serves_any_queue(tmp_path):
         messages = receiver.take(10)
         assert sorted(message["Body"] for message in messages) == list("0123456789")
         handles = [{"Id": message["Body"], "ReceiptHandle": message["ReceiptHandle"]} for message in messages]
-        assert deleter.delete_message_batch(Entries=handles)["Failed"] == []
+        assert "Failed" not in deleter.delete_message_batch(Entries=handles)
         sender.wait_for_counts()
+
+
+def test_idle_poll_for_ten_messages_counts_as_one(tmp_path):
+    with Cluster(tmp_path, settings={"NARAD_HTTP_MAX_CONSUME_IN_FLIGHT_PER_IDENTITY": "3"}) as cluster, ThreadPoolExecutor(3) as pool:
+        node = cluster.start()[0]
+        queue = Queue(connect(node, node.add_key("admin")))
+        polls = [pool.submit(queue.receive_message, MaxNumberOfMessages=10, WaitTimeSeconds=2) for _ in range(3)]
+        assert ["Messages" in poll.result() for poll in polls] == [False] * 3

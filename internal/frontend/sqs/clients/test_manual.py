@@ -17,6 +17,12 @@ def test_boto3_example_prints_and_deletes_its_message(node, shop):
     Queue(connect(node, shop), "shop-orders").wait_for_counts()
 
 
+def test_fifo_example_stores_its_message_once(node, shop):
+    program = "import boto3\nsqs = boto3.client('sqs')\n" + example("sqs.md", "FIFO queues", "python") * 2
+    run("python", "-c", program, env=shop.variables(node.sqs_url))
+    Queue(connect(node, shop), "shop-payments.fifo").wait_for_counts(visible=1)
+
+
 def test_celery_example_runs_its_task(node, shop, tmp_path):
     (tmp_path / "tasks.py").write_text(example("sqs.md", "Celery", "python"))
     with Process(tmp_path / "worker.log", ["bash", "-ec", example("sqs.md", "Celery", "sh")], shop.variables(node.sqs_url)) as worker:

@@ -5,7 +5,7 @@ import uuid
 
 import pytest
 
-from calls import MIB, Queue, attributes_md5, body_md5, entries, refused, text_attribute
+from calls import MIB, Queue, attributes_md5, body_md5, connect, entries, refused, text_attribute
 
 ATTRIBUTES = {
     "text": text_attribute("grüße 🙂"),
@@ -22,7 +22,7 @@ def ids(results):
 
 
 def failures(response):
-    return [(failure["Id"], failure["Code"], failure["SenderFault"]) for failure in response["Failed"]]
+    return [(failure["Id"], failure["Code"], failure["SenderFault"]) for failure in response.get("Failed", [])]
 
 
 @pytest.mark.parametrize("body", ["plain", '{ "a" : 1.0 }', '"quoted"', " \t\r\n<&>\\", "é\ud7ff\ue000\ufffd\U0010ffff"], ids=ascii)
@@ -295,3 +295,21 @@ def test_batch_with_invalid_ids_is_refused_as_a_whole(queue, action):
     ]:
         with refused("AWS.SimpleQueueService." + code):
             getattr(queue, action)(Entries=[{"Id": name} for name in names])
+
+
+def test_batch_leaves_out_an_empty_list(queue):
+    assert "Failed" not in queue.send_message_batch(Entries=entries("m"))
+    assert "Successful" not in queue.send_message_batch(Entries=entries("\0"))
+
+
+def test_trace_header_of_the_request_yields_to_the_attribute(node, key):
+    queue = Queue(connect(node, key))
+    queue.sqs.meta.events.register("before-sign", lambda request, **_: request.headers.add_header("X-Amzn-Trace-Id", "Root=1"))
+    assert "MD5OfMessageSystemAttributes" not in queue.send_message(MessageBody="Root=1")
+    queue.send_message(MessageBody="Root=2", MessageSystemAttributes={"AWSTraceHeader": text_attribute("Root=2")})
+    assert all(m["Attributes"]["AWSTraceHeader"] == m["Body"] for m in queue.take(2, AttributeNames=["All"]))
+
+
+def test_error_names_the_attribute_and_not_the_setting(sqs):
+    with refused("InvalidParameterValue", "raise MessageRetentionPeriod"):
+        Queue(sqs, MessageRetentionPeriod="60").send_message(MessageBody="m", DelaySeconds=900)

@@ -68,11 +68,6 @@ def test_name_with_another_character_is_refused(sqs, name):
         Queue(sqs, name)
 
 
-def test_fifo_queue_is_refused_by_name(sqs):
-    with refused(UNSUPPORTED, "FIFO"):
-        Queue(sqs, unique_name() + ".fifo", FifoQueue="true")
-
-
 def test_creating_again_fails_only_if_an_attribute_differs(sqs):
     queue = Queue(sqs, VisibilityTimeout="5", DelaySeconds="2")
     assert Queue(sqs, queue.name).url == queue.url

@@ -53,8 +53,10 @@ void Delivery::Impl::resume_leases(const LeaseState& state) {
   table.add_known_acks(state.acked);
   for (const StoredLease& lease : state.leases) {
     const Nanos expiry = now() + std::chrono::milliseconds(lease.length_ms);
-    if (table.resume({lease.offset, LeaseNonce(lease.nonce), lease.deliveries}, expiry))
-      ordered->keys.lock(lease.offset, lease.key);
+    const Lease resumed{lease.offset, LeaseNonce(lease.nonce), lease.deliveries};
+    if (!table.resume(resumed, expiry)) continue;
+    ordered->keys.lock(lease.offset, lease.key);
+    ordered->attempts.add(lease.attempt, resumed, Attempts::Stage::repeated);
   }
 }
 
@@ -80,7 +82,8 @@ LeaseState Delivery::Impl::describe_leases() {
   for (const auto& [lease, expiry] : table.consumer_leases()) {
     state.leases.push_back({lease.offset, ordered->keys.key_of(lease.offset),
                             static_cast<std::uint32_t>(lease.nonce.value()), lease.deliveries,
-                            whole_millis(expiry - now())});
+                            whole_millis(expiry - now()),
+                            ordered->attempts.attempt_of(lease.offset)});
   }
   return state;
 }
@@ -95,6 +98,7 @@ void Delivery::Impl::follow_changes() {
                                        change.records.count() == 1 && table.was_acked(first));
     } else if (change.kind == TableChange::Kind::lease_ended) {
       ordered->journal.entry().ended(first);
+      ordered->attempts.end(first);
     }
     ordered->keys.follow(change);
   }
@@ -108,7 +112,7 @@ void Delivery::Impl::note_held(Lease lease, Nanos length) {
   follow_changes();
   ordered->journal.entry().held({lease.offset, ordered->keys.key_of(lease.offset),
                                  static_cast<std::uint32_t>(lease.nonce.value()), deliveries,
-                                 whole_millis(length)});
+                                 whole_millis(length), ordered->attempts.attempt_of(lease.offset)});
 }
 
 // ---- scanning ----------------------------------------------------------------------------------
@@ -197,6 +201,7 @@ ReserveOutcome Delivery::Impl::reserve_in_order(Taken& taken, const ConsumeOptio
   taken.keys.clear();
   for (const Lease& lease : taken.leases) {
     taken.keys.push_back(ordered->keys.key_of(lease.offset));
+    ordered->attempts.add(options.attempt.id, lease, Attempts::Stage::taken);
     note_held(lease, options.visibility);
   }
   if (!taken.leases.empty()) return ReserveOutcome::leased;
@@ -221,6 +226,37 @@ void Delivery::Impl::keep_prefixes(Taken& taken, ConsumeResult& out) {
     if (was_read) ++record;
   }
   offer_and_arm();
+}
+
+Task<Result<ConsumeResult>> Delivery::Impl::repeat_attempt(ConsumeOptions options) {
+  const Deadline deadline = Deadline::after(env, kLeaseCommitTimeout);
+  NARAD_CO_TRY(co_await ordered->journal.ready(deadline));
+  ConsumeResult out;
+  for (const Lease& lease : ordered->attempts.granted_to(options.attempt.id, options.records_max)) {
+    NARAD_CO_TRY(source->prefetch(lease.offset));
+    NARAD_CO_TRY(ReadBatch read, co_await source->read(lease.offset, 1, 0));
+    if (read.records.empty() || read.records.front().offset != lease.offset) break;
+    out.records.push_back({std::move(read.records.front()), lease.nonce, lease.deliveries});
+  }
+  if (options.may_lease && !options.may_lease()) co_return ConsumeResult();
+  // A lease that has ended takes the later ones of its key out of the response.
+  std::unordered_set<std::uint64_t> interrupted;
+  std::erase_if(out.records, [&](const LeasedRecord& leased) {
+    const Lease lease{leased.record.offset, leased.nonce};
+    const std::uint64_t key = key_hash(leased.record);
+    if (interrupted.contains(key) ||
+        settle(SettleMode::extend, lease, options.visibility, now()) != SettleStatus::done) {
+      interrupted.insert(key);
+      return true;
+    }
+    ordered->attempts.set_stage(lease.offset, Attempts::Stage::repeated);
+    return false;
+  });
+  if (out.records.empty()) co_return out;
+  offer_and_arm();
+  NARAD_CO_TRY(co_await ordered->journal.commit(deadline));
+  out.outcome = ReserveOutcome::leased;
+  co_return out;
 }
 
 }  // namespace narad::delivery

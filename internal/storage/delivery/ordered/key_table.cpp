@@ -80,6 +80,16 @@ void KeyTable::refresh(std::uint64_t hash) {
   }
 }
 
+bool KeyTable::is_behind(Offset offset) const {
+  const auto lock = locks_.find(offset);
+  if (lock == locks_.end()) return false;
+  const Key& key = keys_.at(lock->second);
+  for (std::size_t i = key.first; i < key.queue.size() && key.queue[i] < offset; ++i) {
+    if (!table_.is_settled(key.queue[i])) return true;
+  }
+  return false;
+}
+
 std::optional<Offset> KeyTable::next() const {
   if (returned_is_next()) return returned_.begin()->second;
   return fresh_.empty() ? std::nullopt : std::optional(*fresh_.begin());

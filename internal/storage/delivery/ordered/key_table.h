@@ -24,7 +24,10 @@ std::uint64_t key_hash(const StoredRecord& record);
 class KeyTable {
  public:
   // `table` must outlive this object. Pass each of its changes to follow() before any other call.
-  explicit KeyTable(LeaseTable& table) : table_(table) {}
+  explicit KeyTable(LeaseTable& table) : table_(table) {
+    table.excuse_expiries([this](Offset offset) { return is_behind(offset); });
+  }
+  KeyTable(const KeyTable&) = delete;
   void follow(const TableChange& change);
 
   // Returns the first unsettled record that has not been scanned.
@@ -63,6 +66,8 @@ class KeyTable {
 
   // Drops the settled records at the front of the key's queue, and decides whether it is ready.
   void refresh(std::uint64_t hash);
+  // Whether an earlier record of a leased one's key is known to be unsettled.
+  bool is_behind(Offset offset) const;
   bool returned_is_next() const { return !returned_.empty() && (fresh_.empty() || returned_turn_); }
   void reserve_of(std::uint64_t hash, Nanos expiry, std::size_t count, std::vector<Lease>& out);
 

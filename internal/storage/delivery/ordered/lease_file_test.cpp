@@ -12,7 +12,7 @@ constexpr std::uint64_t kLeasesIdentity = 7;
 LeaseState some_leases() {
   return {{Offset(2), {{Offset(5), Offset(7)}}},
           {{Offset(5), Offset(6)}},
-          {{Offset(2), 11, 21, 1, 30'000}, {Offset(9), 12, 22, 3, 1}}};
+          {{Offset(2), 11, 21, 1, 30'000}, {Offset(9), 12, 22, 3, 1, 77}}};
 }
 
 // Acks record 2, ends the lease of 9, and leases 4.

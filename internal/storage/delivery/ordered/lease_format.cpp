@@ -10,7 +10,7 @@
 namespace narad::delivery {
 namespace {
 
-constexpr std::uint8_t kHeld = 1, kEnded = 2, kSettled = 3, kAcked = 4;
+constexpr std::uint8_t kHeld = 1, kEnded = 2, kSettled = 3, kAcked = 4, kHeldForAttempt = 5;
 // Topics cap their leases at a century, so that adding one to a clock cannot overflow.
 constexpr std::uint64_t kLeaseMillisMax = 101ULL * 365 * 24 * 3'600'000;
 
@@ -46,9 +46,10 @@ class Replay {
       leases_.erase(offset);
       return true;
     }
-    if (kind == kHeld) {
-      const StoredLease lease{offset, in.u64(), in.u32(), static_cast<std::uint32_t>(in.varint()),
-                              in.varint()};
+    if (kind == kHeld || kind == kHeldForAttempt) {
+      const StoredLease lease{offset,      in.u64(),
+                              in.u32(),    static_cast<std::uint32_t>(in.varint()),
+                              in.varint(), kind == kHeld ? 0 : in.u64()};
       if (!in.ok() || lease.deliveries == 0 || lease.length_ms > kLeaseMillisMax) return false;
       leases_[offset] = lease;
       return true;
@@ -95,12 +96,13 @@ void LeaseEntry::begin(std::uint8_t kind, Offset offset) {
 }
 
 void LeaseEntry::held(const StoredLease& lease) {
-  begin(kHeld, lease.offset);
+  begin(lease.attempt == 0 ? kHeld : kHeldForAttempt, lease.offset);
   ByteWriter out(bytes_);
   out.u64(lease.key);
   out.u32(lease.nonce);
   out.varint(lease.deliveries);
   out.varint(lease.length_ms);
+  if (lease.attempt != 0) out.u64(lease.attempt);
 }
 
 void LeaseEntry::ended(Offset offset) { begin(kEnded, offset); }

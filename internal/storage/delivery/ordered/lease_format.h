@@ -9,6 +9,7 @@
 //   2 ended:   nothing; the lease is over
 //   3 settled: varint number of records, whose leases are over too
 //   4 acked:   the same, and a consumer is known to have acked them
+//   5 held for an attempt: as 1, and then the u64 attempt
 #include <string>
 #include <vector>
 
@@ -40,6 +41,7 @@ struct StoredLease {
   std::uint32_t nonce = 0;
   std::uint32_t deliveries = 1;
   std::uint64_t length_ms = 0;
+  std::uint64_t attempt = 0;  // see attempts.h
   friend bool operator==(const StoredLease&, const StoredLease&) = default;
 };
 
