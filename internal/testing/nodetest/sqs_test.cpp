@@ -277,7 +277,7 @@ TEST(SqsNodes, RequestWithoutItsOwnSignature_ChangesNothing) {
   }
   http::ClientRequest plain(http::Method::post, "/");
   plain.body = "Action=PurgeQueue";
-  EXPECT_THAT(c.send(1, plain).body, HasSubstr("<Message>Narad speaks only the JSON protocol"));
+  EXPECT_THAT(c.send(1, plain).body, HasSubstr("<Code>MissingAuthenticationToken<"));
   plain.headers.add("X-Amz-Target", "AmazonSQS.PurgeQueue");
   EXPECT_EQ(c.send(1, plain).code(), "MissingAuthenticationToken");
   EXPECT_EQ(c.sqs(1, "ReceiveMessage", R"("WaitTimeSeconds":2)").body, "{}");
