@@ -349,6 +349,17 @@ Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnati
   // A partition that was never used has no leases.
   std::vector<Result<void>> results(handles.size(), Result<void>(lease_lost()));
   auto found = row(topic, incarnation);
+  // The leases of an ordered topic outlast an owner, whose metadata may be from before their time.
+  const auto seems_unused = [&found](const ReceiptHandle& handle) {
+    const std::vector<Assignment>& assignments = found.value()->assignments;
+    return handle.partition.value() >= assignments.size() ||
+           !assignments[handle.partition.value()].used;
+  };
+  if (found && found.value()->topic.ordering.ordered &&
+      std::ranges::any_of(handles, seems_unused)) {
+    const auto current = co_await metastore_.barrier(delivery::kLeaseCommitTimeout);
+    found = current ? row(topic, incarnation) : current.error().with_code(Errc::unavailable);
+  }
   if (!found) {
     results.assign(handles.size(), Result<void>(found.error()));
     co_return results;
@@ -367,8 +378,7 @@ Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnati
   ConcurrentTasks commits(env_);
   std::map<PartitionId, ConcurrentTasks::Slot<Result<void>>> committed;
   for (const auto& [partition, indices] : by_partition) {
-    const auto& assignments = found.value()->assignments;
-    if (partition.value() >= assignments.size() || !assignments[partition.value()].used) continue;
+    if (seems_unused(handles[indices.front()])) continue;
     if (settings.ordering.ordered) {
       committed[partition] = commits.add(settle_in_order(settings, handles, indices, how, results));
     } else {
