@@ -193,12 +193,18 @@ std::size_t characters_in(std::string_view utf8) {
 Result<Topic> blank_queue(std::string_view name, const TextMap& attributes) {
   constexpr std::string_view kSuffix = ".fifo";
   const bool fifo = is_true(attributes, "FifoQueue");
-  if (fifo != name.ends_with(kSuffix) || name.size() > 80 ||
+  if (const auto given = attributes.find("FifoQueue"); given != attributes.end()) {
+    NARAD_TRY(attribute_flag(given->first, given->second));
+  }
+  if (fifo != name.ends_with(kSuffix)) {
+    return invalid_parameter(
+        "QueueName", name, "It must end with .fifo if and only if the attribute FifoQueue is true");
+  }
+  if (name.size() > 80 ||
       !is_plain_name(name.substr(0, name.size() - (fifo ? kSuffix.size() : 0)))) {
     return invalid_parameter(
         "QueueName", name,
-        "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length. It "
-        "must end with .fifo if and only if the attribute FifoQueue is true");
+        "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length");
   }
   Topic queue;
   queue.partitions = 1;

@@ -181,7 +181,8 @@ Result<void> verify_signature(const http::Request& request, const Signature& sig
   if (CRYPTO_memcmp(expected.data(), signature.value.data(), expected.size()) == 0) return ok();
   return fault(Fault::signature_does_not_match,
                "The request signature we calculated does not match the signature you provided. "
-               "Check the secret access key, and that no proxy changes the Host header, the path "
+               "Check the secret access key and the method, and that no proxy changes the Host "
+               "header, the path "
                "or the body.");
 }
 

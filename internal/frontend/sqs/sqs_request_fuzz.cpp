@@ -61,8 +61,8 @@ void fuzz_message(const Parameters& given) {
 }
 
 void fuzz_attributes(const TextMap& attributes) {
-  Result<Topic> topic =
-      with_attributes(blank_queue("q.fifo", attributes).value_or(Topic()), attributes);
+  const Result<Topic> fifo = blank_queue("q.fifo", attributes);
+  Result<Topic> topic = with_attributes(accepted(fifo) ? fifo.value() : Topic(), attributes);
   if (!accepted(topic)) return;
   const auto difference = first_difference(topic.value(), attributes);
   // These two are settings of the topic, and read back without leading zeros.

@@ -7,6 +7,7 @@
 #include "internal/messages/schemas/schemas.h"
 #include "internal/security/rates.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/checksum.h"
 #include "pkg/base/shorten.h"
 #include "pkg/metrics/registry.h"
 
@@ -32,6 +33,22 @@ struct Redriver::Schemas {
 };
 
 // One batch of one partition.
+// In an ordered topic, a message that is not ready keeps the later ones of its key with it.
+struct Redriver::StayingKeys {
+  RaftIndex redrive{0};
+  std::map<std::uint64_t, Offset> firsts;  // by the hash of the key
+
+  // A step that has failed is taken again, so a record may be seen twice.
+  bool may_move(const StoredRecord& record, bool is_ready) {
+    if (record.key.empty()) return is_ready;
+    const auto [first, added] = firsts.try_emplace(xxh3(as_bytes(record.key), 0), record.offset);
+    if (first->second < record.offset) return false;
+    first->second = record.offset;
+    if (is_ready) firsts.erase(first);
+    return is_ready;
+  }
+};
+
 struct Redriver::Step {
   // The messages for one partition of a target, and the handles that settle their originals.
   struct Part {
@@ -45,8 +62,9 @@ struct Redriver::Step {
   std::map<TopicPartition, Part> parts = {};
   std::uint64_t bytes = 0;  // of the parts
   RedriveTally staying = {};
-  bool looks_ahead = false;           // reads more records than it may move, because many stay
-  std::optional<Offset> cut_at = {};  // the first record that was read but not examined
+  bool looks_ahead = false;             // reads more records than it may move, because many stay
+  StayingKeys* staying_keys = nullptr;  // null unless the topic is ordered
+  std::optional<Offset> cut_at = {};    // the first record that was read but not examined
 
   TopicPartition source() const { return {row->topic.name, PartitionId(redrive.partition)}; }
 };
@@ -80,6 +98,7 @@ Task<void> Redriver::watch() {
 
 Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
   bool some_stayed = false;
+  StayingKeys staying_keys;
   for (Nanos pause = kRedrivePauseMin;;) {
     const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(topic);
     const bool same_topic = row && row->topic.incarnation == incarnation;
@@ -93,6 +112,9 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     const Nanos began = env_.clock.mono();
     Step step{row, *redrive, {topic, incarnation, redrive->id, redrive->steps, redrive->next}};
     step.looks_ahead = some_stayed;
+    if (std::exchange(staying_keys.redrive, redrive->id) != redrive->id)
+      staying_keys.firsts.clear();
+    if (row->topic.ordering.ordered) step.staying_keys = &staying_keys;
     const Result<void> taken = co_await take_step(step);
     some_stayed = step.report.tally.refused + step.report.tally.skipped > 0;
     const std::uint64_t moved = step.report.tally.moved;
@@ -172,7 +194,9 @@ Task<Result<void>> Redriver::sort_out(Step& step, std::vector<PeekedRecord> reco
       step.cut_at = peeked.record.offset;
       break;
     }
-    if (peeked.state != MessageState::ready) {
+    const bool is_ready = peeked.state == MessageState::ready;
+    if (step.staying_keys != nullptr ? !step.staying_keys->may_move(peeked.record, is_ready)
+                                     : !is_ready) {
       ++step.staying.skipped;
       continue;
     }

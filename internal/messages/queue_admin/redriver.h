@@ -45,6 +45,7 @@ class Redriver {
 
  private:
   struct Schemas;
+  struct StayingKeys;
   struct Step;
 
   Task<void> watch();

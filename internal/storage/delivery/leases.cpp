@@ -432,12 +432,15 @@ void LeaseTable::give_back(Leases::iterator it, Nanos at, std::optional<Nanos> d
                            bool ran_out) {
   const Offset offset = it->first;
   const bool consumer = it->second.deliveries > 0;
-  const std::uint32_t deliveries = consumer ? it->second.deliveries : stored_deliveries(offset);
-  const Nanos wait = delay.value_or(std::chrono::milliseconds(rules_.backoff.after(deliveries)));
+  const bool excused = consumer && is_behind_ && is_behind_(offset) && !rejected_.contains(offset);
+  const std::uint32_t deliveries =
+      consumer ? it->second.deliveries - (excused ? 1 : 0) : stored_deliveries(offset);
+  const Nanos wait =
+      delay.value_or(std::chrono::milliseconds(excused ? 0 : rules_.backoff.after(deliveries)));
   erase_lease(it);
   put_back(offset, deliveries,
            consumer && wait > Nanos(0) ? std::optional(at + wait) : std::nullopt,
-           consumer && ran_out);
+           consumer && ran_out && !excused);
   if (!consumer) return;
   ++history_version_;
   if (is_exhausted(offset, deliveries)) ++exhausted_total_;
@@ -553,14 +556,7 @@ std::uint64_t LeaseTable::expire(Nanos now) {
     const Slot slot = slots_.back();
     slots_.pop_back();
     if (!slot_is_live(slot)) continue;
-    const auto lease = leases_.find(slot.offset);
-    if (const std::uint32_t held = lease->second.deliveries;
-        held > 0 && is_behind_ && is_behind_(slot.offset)) {
-      erase_lease(lease);
-      put_back(slot.offset, held - 1, std::nullopt);
-    } else {
-      give_back(lease, slot.expiry, std::nullopt, true);
-    }
+    give_back(leases_.find(slot.offset), slot.expiry, std::nullopt, true);
     ++expired;
   }
   if (expired > 0) compact_slots();

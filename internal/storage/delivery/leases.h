@@ -192,9 +192,9 @@ class LeaseTable {
   // ---- For an ordered partition, whose KeyTable takes the place of reserve().
   // Appends every later change to `changes`, which must outlive the table.
   void report_to(std::vector<TableChange>& changes) { changes_ = &changes; }
-  // A lease that runs out counts no delivery if `is_behind` its key's first unsettled record, since
+  // A nack or an expiry counts no delivery if `is_behind` its key's first unsettled record, since
   // its consumer may never have reached it. The function must not change the table.
-  void excuse_expiries(std::function<bool(Offset)> is_behind) { is_behind_ = std::move(is_behind); }
+  void excuse_failures(std::function<bool(Offset)> is_behind) { is_behind_ = std::move(is_behind); }
   // Ends the leases and delays that are over, and skips the records that retention has deleted.
   void follow(Nanos now, LogBounds bounds);
   // Whether the record is free, and a consumer has had it.

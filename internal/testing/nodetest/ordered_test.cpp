@@ -501,12 +501,26 @@ TEST_F(InOrder, MessageThatKillsItsWorker_TakesNoOtherOfItsBatchToTheDeadLetters
   const Topic dead = create("dead", kOrdered);
   set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 2, "dead"});
   ASSERT_TRUE(attempt({"a1", "a2", "a3"}));
-  for (int round = 0; round < 2; ++round, c.sim.run_for(5s))
-    ASSERT_THAT(texts_of(take(parent, 10, 1s)), ElementsAre("a1", "a2", "a3"));
+  ASSERT_THAT(texts_of(take(parent, 10, 1s)), ElementsAre("a1", "a2", "a3"));
+  c.sim.run_for(5s);
+  const auto again = take(parent);
+  for (const std::size_t n : {2, 0, 1}) ASSERT_TRUE(settle(parent, again.at(n), SettleMode::nack));
+  c.sim.run_for(5s);
   EXPECT_THAT(stored(dead), ElementsAre("a1"));
   const auto rest = take(parent);
   ASSERT_THAT(texts_of(rest), ElementsAre("a2", "a3"));
   EXPECT_EQ(rest[0].delivery_count, 1u);
+}
+
+TEST_F(InOrder, Redrive_LeavesWhatFollowsALeasedMessageOfItsKey) {
+  begin_with(1, kOrdered);
+  const Topic other = create("other", kOrdered);
+  ASSERT_TRUE(attempt({"a1", "b1", "a2", "b2"}));
+  ASSERT_EQ(take(parent, 1).size(), 1u);
+  ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(parent), {"other", 0, 1})));
+  wait_until([&] { return !row_of(parent)->topic.redrives.back().running(); });
+  EXPECT_THAT(stored(other), ElementsAre("b1", "b2"));
+  EXPECT_EQ(row_of(parent)->topic.redrives.back().tally.skipped, 2u);
 }
 
 TEST_F(InOrder, PauseAndActionsOnOneMessage_KeepTheOrder) {

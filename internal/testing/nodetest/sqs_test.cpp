@@ -261,6 +261,19 @@ TEST(SqsNodes, RepeatedAttempt_GetsTheSameMessagesThroughAnyNodeAndAfterAFailove
   EXPECT_NE(receive(2, "a")["MessageId"], first["MessageId"]);
 }
 
+TEST(SqsNodes, Counts_AreRefusedWhileNoPartitionReports) {
+  SqsCluster c(39, [](Config& config) { config.topic.default_replication_factor = 1; });
+  ASSERT_EQ(c.native(1, http::Method::post, "/v1/topics", R"({"name":"q","partitions":1})").status,
+            201);
+  ASSERT_EQ(c.sqs(1, "SendMessage", R"("MessageBody":"m")").code(), "ok");
+  const std::string all = R"("AttributeNames":["All"])";
+  ASSERT_EQ(c.sqs(1, "GetQueueAttributes", all)["ApproximateNumberOfMessages"], "1");
+  const int owner = c.broker(1).view()->topics.get("q")->assignments[0].owner_node[1] - '0';
+  c.machine(owner).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(5s);
+  EXPECT_EQ(c.sqs(owner % 3 + 1, "GetQueueAttributes", all).code(), "ServiceUnavailable");
+}
+
 TEST(SqsNodes, RequestWithoutItsOwnSignature_ChangesNothing) {
   SqsCluster c;
   ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");

@@ -75,6 +75,7 @@ Nanos OrderOracle::ending(const Delivery& lease, bool acks) {
   Key& key = keys_.at(lease.name.key);
   key.messages[lease.name.number].ack_sent |= acks;
   const auto held = key.leases.extract({lease.name.number, lease.nonce});
+  if (held && acks) key.acking.insert({held.key(), held.mapped()});
   return held ? held.mapped() : Nanos(0);
 }
 
@@ -83,6 +84,10 @@ std::string OrderOracle::ended(const Delivery& lease, bool acks, Answer answer, 
   Sent& message = keys_.at(lease.name.key).messages[lease.name.number];
   const bool is_gone = answer == Answer::already_acked || answer == Answer::lease_lost;
   if (is_gone && now < live_until) return cat("a live lease of ", text_of(lease.name), " was lost");
+  const auto& acking = keys_.at(lease.name.key).acking;
+  if (const auto first = acking.find({lease.name.number, lease.nonce});
+      answer == Answer::lease_lost && first != acking.end() && now < first->second)
+    return cat("a repeated ack of ", text_of(lease.name), " was told that its lease is lost");
   if (answer == Answer::already_acked && !message.ack_sent)
     return cat(text_of(lease.name), " counts as acked, and nobody has acked it");
   if (!message.settled_at && (answer == Answer::already_acked || (acks && answer == Answer::done)))

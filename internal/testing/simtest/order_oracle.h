@@ -56,6 +56,8 @@ class OrderOracle {
   struct Key {
     std::vector<Sent> messages;
     std::map<std::pair<std::size_t, std::uint64_t>, Nanos> leases;  // by number and nonce
+    std::map<std::pair<std::size_t, std::uint64_t>, Nanos>
+        acking;  // those that only an ack has ended
   };
 
   static std::string text_of(const Name& name) {

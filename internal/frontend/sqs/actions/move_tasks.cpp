@@ -35,7 +35,9 @@ std::string failure_of(const Redrive& redrive) {
                redrive.tally.refusals[0]);
   }
   if (redrive.tally.skipped > 0)
-    return cat(redrive.tally.skipped, " messages stay, because they were in flight or delayed");
+    return cat(redrive.tally.skipped,
+               " of the messages stayed, because they or earlier ones of their FIFO group were in "
+               "flight or delayed");
   return redrive.order.unavailable.empty() ? "" : "the owners of some partitions were down";
 }
 

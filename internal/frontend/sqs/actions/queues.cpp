@@ -126,10 +126,16 @@ Task<Result<void>> adopt_sources(Call& call, const Topic& target) {
 }
 
 // A partition whose owner does not respond is left out. No consumer can get its messages either.
+// Without any, the queue would look empty.
 Task<Result<void>> add_counts(Call& call, TextMap& attributes) {
   co_await await_recent_sends(call);
   NARAD_CO_TRY(const auto stats,
                co_await call.context.broker.partial_partition_stats(call.topic().name, {}));
+  const auto has_counts = [](const broker::PartitionStat& stat) {
+    return stat.consumers.has_value();
+  };
+  if (std::ranges::none_of(stats, has_counts))
+    co_return Error(Errc::unavailable, "no partition of the queue has reported its messages");
   std::uint64_t all = 0, hidden = 0, delayed = 0;
   for (const broker::PartitionStat& stat : stats) {
     const ConsumerProgress progress = stat.consumers.value_or(ConsumerProgress());

@@ -23,13 +23,10 @@ Result<SentMessage> read_message(const Call& call, const Parameters& given) {
   return read_sent_message(given, call.request.headers.get("X-Amzn-Trace-Id").value_or(""));
 }
 
-// A FIFO queue needs both ids. In a batch, a missing one fails the whole request.
-Result<void> complete_ids(const Topic& topic, api::BatchRecord& record, bool in_batch) {
+// A FIFO queue needs both ids.
+Result<void> complete_ids(const Topic& topic, api::BatchRecord& record) {
   if (!topic.ordering.ordered) return ok();
-  if (record.key.empty()) {
-    const Error missing = missing_parameter("MessageGroupId");
-    return in_batch ? fault(Fault::invalid_parameter_value, missing.text()) : missing;
-  }
+  if (record.key.empty()) return missing_parameter("MessageGroupId");
   if (!record.deduplication_id.empty()) return ok();
   if (!stored_flag(topic, "ContentBasedDeduplication")) {
     return fault(Fault::invalid_parameter_value,
@@ -107,7 +104,7 @@ void note_send(Call& call) {
 Task<Reply> send_message(Call& call) {
   api::Context& context = call.context;
   NARAD_CO_TRY(SentMessage message, read_message(call, call.parameters));
-  NARAD_CO_TRY(complete_ids(call.topic(), message.record, false));
+  NARAD_CO_TRY(complete_ids(call.topic(), message.record));
   NARAD_CO_TRY(const api::Destination to, destination_of(call));
   const api::InFlightLimit::Permit permit(context.produces, call.request, 1);
   if (!permit.granted()) co_return too_many_in_flight(context.produces);
@@ -140,7 +137,11 @@ Task<Reply> send_message_batch(Call& call) {
     if (read) {
       messages[i] = std::move(read.value());
       bytes += messages[i].bytes;
-      NARAD_CO_TRY(complete_ids(call.topic(), messages[i].record, true));
+      // As on AWS, this fails the whole request.
+      if (const auto complete = complete_ids(call.topic(), messages[i].record); !complete) {
+        co_return fault(Fault::invalid_parameter_value,
+                        cat(complete.error().text(), " (entry ", entries[i].id, ')'));
+      }
     } else {
       results[i] = read.error();
     }

@@ -25,7 +25,7 @@ class KeyTable {
  public:
   // `table` must outlive this object. Pass each of its changes to follow() before any other call.
   explicit KeyTable(LeaseTable& table) : table_(table) {
-    table.excuse_expiries([this](Offset offset) { return is_behind(offset); });
+    table.excuse_failures([this](Offset offset) { return is_behind(offset); });
   }
   KeyTable(const KeyTable&) = delete;
   void follow(const TableChange& change);
