@@ -383,9 +383,16 @@ class World {
   std::set<int> wiped_;             // the nodes that lost their disks
   std::string wiped_disk_;          // the contents of the last one's disk.id
   std::set<int> consumers_rotted_;  // the nodes that have not restarted since
-  std::set<int> damaged_;           // the nodes whose disks lost a part of their data
-  std::set<int> off_;               // machines that do not boot by themselves
-  std::set<int> former_;            // running members of an epoch that has ended
+  struct RottedLeases {
+    int node = 0;
+    std::string path;
+    Bytes start;  // of the file, up to the byte in which `bit` is flipped
+    std::byte bit{};
+  };
+  std::vector<RottedLeases> rotted_leases_;
+  std::set<int> damaged_;  // the nodes whose disks lost a part of their data
+  std::set<int> off_;      // machines that do not boot by themselves
+  std::set<int> former_;   // running members of an epoch that has ended
   // The disks of nodes that stay off. The operator salvages them offline.
   std::vector<std::unique_ptr<sim::SimFs>> retired_disks_;
   int command_crashes_ = 0;

@@ -2,6 +2,7 @@
 // the promise of min_in_sync, faults that are aimed at a commit, and proposals without a reply.
 #include <algorithm>
 
+#include "internal/storage/delivery/ordered/lease_format.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 #include "internal/testing/simtest/disks.h"
 #include "internal/testing/simtest/parts.h"
@@ -208,6 +209,15 @@ void World::within_promise(int node, bool with_raft_log, std::function<void()> l
 void World::note_disk_lost(int node, const char* how) {
   look();
   reach_.hit(cat("replicas: ", how));
+  // A damaged journal stays unnoticed until it is rewritten. With it, this loss would be one too
+  // many.
+  for (const RottedLeases& rotted : rotted_leases_) {
+    sim::SimFs& disk = machine(rotted.node).disk();
+    Bytes start = disk.seen_bytes(rotted.path).value_or(Bytes());
+    start.resize(rotted.start.size());
+    if (rotted.node != node && start == rotted.start)
+      (void)disk.corrupt(rotted.path, start.size() - 1, rotted.bit);
+  }
   if (!damaged_.empty() && replicas_->excused().empty()) reach_.hit("replicas: lost after healing");
   replicas_->excuse(node);
   if (replicas_->excused().size() > 1) reach_.hit("replicas: two disks lost at once");
@@ -278,6 +288,11 @@ void World::rot_consumers(int node, std::uint64_t number) {
     if (!name.starts_with("consumer.") && !fanout::is_cursor_file_name(name)) continue;
     const std::size_t size = disk.seen_bytes(path).value_or(Bytes()).size();
     if (size == 0 || !disk.corrupt(path, number / 8 % size, std::byte{1} << (number % 8))) continue;
+    if (name == delivery::kLeasesFileName) {
+      Bytes start = disk.seen_bytes(path).value_or(Bytes());
+      start.resize(number / 8 % size + 1);
+      rotted_leases_.push_back({node, path, std::move(start), std::byte{1} << (number % 8)});
+    }
     // Damage to the snapshot also makes the journal useless.
     if (fsck_) fsck_->stays_damaged(path.substr(0, path.rfind('.') + 1).substr(path.find('/', 1)));
   }
