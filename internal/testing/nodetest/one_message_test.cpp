@@ -1,5 +1,6 @@
 // Finding, deleting and rescheduling one message, pauses, and the list of consumers, on whole
 // nodes.
+#include "internal/messages/interface/backlogs.h"
 #include "internal/testing/nodetest/queue_for_test.h"
 
 namespace narad::node {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
+#include "internal/storage/partitions/partitions.h"
 #include "internal/testing/simtest/fanout_oracle.h"
 
 namespace narad::node {

@@ -276,7 +276,7 @@ void World::rot_replica(int node, std::uint64_t number) {
   if (!machine(node).disk().corrupt(frame.path, at, std::byte{1} << (number % 8))) return;
   sim_.note(sim::kWorld, cat("rot at byte ", at, " of ", host_of(node), ":", frame.path));
   note_disk_lost(node, "frame rotted");
-  replicas_->rotted(frame.path, frame.at);
+  replicas_->rotted(node, frame.path, frame.at);
   if (fsck_) fsck_->replica_rotted(parent_path(frame.path));
 }
 

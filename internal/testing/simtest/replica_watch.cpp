@@ -108,7 +108,8 @@ void ReplicaWatch::shown(const metastore::ViewPtr& state) {
   });
 }
 
-void ReplicaWatch::rotted(const std::string& path, std::uint64_t at) {
+void ReplicaWatch::rotted(int node, const std::string& path, std::uint64_t at) {
+  rot_sites_.emplace(node, path, at);
   rotted_.emplace(within_disk(path), at);
 }
 
@@ -218,7 +219,9 @@ std::string ReplicaWatch::why_lacking(const LogName& log, const PartitionReplica
     for (const auto& [at, frame] : it->second) {
       if (holds_frame(file, at, frame)) continue;
       if (at + frame.size() <= file.size() && lasting_rot_.contains({name, at})) continue;
-      if (rot_may_remain && at + frame.size() <= file.size() && rotted_.contains({name, at}) &&
+      const bool may_be_rot = rot_may_remain && at + frame.size() <= file.size();
+      if (may_be_rot && rot_sites_.contains({machine_of(replica).id(), path, at})) continue;
+      if (may_be_rot && rotted_.contains({name, at}) &&
           (removable || committed->second.without_records.contains({it->first, at}))) {
         continue;
       }

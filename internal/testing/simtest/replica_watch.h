@@ -46,7 +46,7 @@ class ReplicaWatch {
   void excuse(int node) { excused_.insert(node); }
   // The frame has rotted on one node. If it holds no record, or its records can expire, the other
   // replicas may have nothing to restore it from in time. A follower then copies it as it is.
-  void rotted(const std::string& path, std::uint64_t at);
+  void rotted(int node, const std::string& path, std::uint64_t at);
   // The segments in which a rotted frame without records may stay: a replica that could have
   // restored it was replaced first.
   const std::set<std::pair<std::string, std::uint64_t>>& lasting_rot() const {
@@ -119,6 +119,8 @@ class ReplicaWatch {
   std::set<int> excused_;
   std::set<std::pair<std::string, std::uint64_t>> rotted_;  // frames, by path and position
   std::set<std::pair<std::string, std::uint64_t>> lasting_rot_;
+  // By node too. A copy that was no replica for a while may return with rot that a scrub must find.
+  std::set<std::tuple<int, std::string, std::uint64_t>> rot_sites_;
   bool reported_ = false;  // a replica that lacks one frame would fail every later check too
 };
 

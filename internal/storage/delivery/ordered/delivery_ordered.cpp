@@ -54,7 +54,12 @@ void Delivery::Impl::resume_leases(const LeaseState& state) {
   for (const StoredLease& lease : state.leases) {
     const Nanos expiry = now() + std::chrono::milliseconds(lease.length_ms);
     const Lease resumed{lease.offset, LeaseNonce(lease.nonce), lease.deliveries};
-    if (!table.resume(resumed, expiry)) continue;
+    if (!table.resume(resumed, expiry)) {
+      // The other consumer files have its holder's ack, which the journal did not get in time.
+      if (table.is_settled(lease.offset))
+        table.add_known_acks({{lease.offset, lease.offset.next()}});
+      continue;
+    }
     ordered->keys.lock(lease.offset, lease.key);
     ordered->attempts.add(lease.attempt, resumed, Attempts::Stage::repeated);
   }
