@@ -201,7 +201,7 @@ std::string encode(const ConsumeCall& call) {
   if (call.bytes_max != 0 || call.visibility || has_attempt) out.number(call.bytes_max);
   if (call.visibility || has_attempt) put_duration(out, call.visibility);
   if (has_attempt) {
-    out.u64(call.attempt.id);
+    out.number(call.attempt.id);
     out.u8(call.attempt.repeats ? 1 : 0);
   }
   return out.take();
@@ -219,7 +219,7 @@ Result<ConsumeCall> decode_consume(std::string_view body) {
   if (call.max == 0 || call.max > kItemsMax) in.fail();
   if (in.has_trailer()) call.bytes_max = in.number();
   if (in.has_trailer()) call.visibility = take_visibility(in);
-  if (in.has_trailer()) call.attempt = {in.u64(), in.flag()};
+  if (in.has_trailer()) call.attempt = {in.number(), in.flag()};
   NARAD_TRY(in.finish());
   return call;
 }
