@@ -113,7 +113,10 @@ Task<bool> App::consume_and_fail(Rng& random, Topic topic, bool drain) {
     for (const api::LeasedMessage& message : got.value()) {
       note_delivery(log, message.record, asked,
                     std::chrono::milliseconds(topic.visibility_timeout_ms));
-      oracle.delivered(log, message.record, message.delivery_count, world_.moment().changes);
+      // A response that was held up across a move may be the former owner's.
+      const bool same_owner = asked.changes == world_.moment().changes;
+      oracle.delivered(log, message.record, message.delivery_count,
+                       same_owner ? asked.changes : UINT64_MAX);
     }
     oracle.consume_ended(call, true);
     for (const api::LeasedMessage& message : got.value()) {
