@@ -127,6 +127,7 @@ DeliveryHistory Delivery::Impl::history(HistoryScope scope) {
 }
 
 void Delivery::Impl::remember_stored(DeliveryHistory history) {
+  stores_due_times = std::ranges::any_of(history.counts, &DeliveryCount::rescheduled);
   if (history.counts.size() <= kRememberedCountsMax) history_stored = std::move(history);
 }
 
@@ -166,6 +167,9 @@ Task<void> Delivery::Impl::save_history(Impl& me, bool last) {
   if (!me.history_file_exists && !(may_store && may_store())) co_return;
   DeliveryHistory history = me.history();
   if (history == me.history_stored) co_return;
+  // The new file forgets the due time of a settled message, so the settlement is stored first.
+  if (!me.closing && me.counters.unsaved_acks > 0 && me.stores_due_times)
+    (void)co_await me.flush_now();
   me.history_stored.reset();
   auto job = [fs = &me.env.fs, directory = me.config.directory, identity = me.config.identity,
               history, now = me.env.clock.wall_millis()] {

@@ -82,6 +82,7 @@ struct Delivery::Impl {
   std::optional<DeliveryHistory> history_stored;  // nullopt: unknown, or too large to keep
   bool history_unsaved = false;
   bool history_file_exists = false;
+  bool stores_due_times = false;  // that file has a rescheduled message
   bool history_failing = false;
   bool history_closed = false;
 

@@ -297,6 +297,8 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
 
 void App::note_delivery(const LogName& log, const StoredRecord& record, const World::Moment& asked,
                         Nanos visibility) {
+  if (world_.retries_ && log.partition.topic == kDeadLetterTopic)
+    world_.retries_->dead_letter_delivered(Oracle::id_of(record.payload).value_or(0));
   world_.look();
   const auto owner = world_.owner_of(log);
   if (!owner) return world_.oracle_.seen(log, record);

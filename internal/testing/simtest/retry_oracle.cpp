@@ -84,6 +84,9 @@ RetryOracle::Totals RetryOracle::check_read_back() {
   }
   for (const auto& [id, message] : messages_) {
     if (found.contains(id) || message.acks > 0 || !oracle_.was_accepted(id)) continue;
+    const auto is_contested = [this](const auto& log) { return oracle_.contested(log.first); };
+    if (consumed_letters_.contains(id) && std::ranges::any_of(dead_letters_, is_contested))
+      continue;
     oracle_.violation(
         cat("message ", id, " of ", message.topic, " is neither acked nor dead-lettered"));
   }

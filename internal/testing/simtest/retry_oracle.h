@@ -51,6 +51,8 @@ class RetryOracle {
   bool disks_are_sound() const { return !disks_fail_; }
 
   // A whole log of the dead-letter topic was read back. Replaces what was read from it before.
+  // A salvage leaves out the dead letters that a consumer has acked in a replaced copy.
+  void dead_letter_delivered(std::uint64_t id) { consumed_letters_.insert(id); }
   void dead_letters_read(const LogName& log, std::vector<StoredRecord> records) {
     dead_letters_[log] = std::move(records);
   }
@@ -84,6 +86,7 @@ class RetryOracle {
   std::map<std::uint64_t, Tracked> messages_;
   std::map<std::uint64_t, Call> unanswered_;
   std::map<LogName, std::vector<StoredRecord>> dead_letters_;
+  std::set<std::uint64_t> consumed_letters_;
   std::set<std::tuple<LogName, Offset, std::uint32_t, std::uint64_t>> used_up_;  // see failed()
 };
 
