@@ -39,7 +39,10 @@ TEST(ClusterReasons, PeersAreSilent_TheNodeNamesThem) {
   const Ran ran = members(port);
   EXPECT_NE(ran.exit.code, 0) << ran.out;
   EXPECT_THAT(ran.err, HasSubstr("waiting to hear from"));
-  EXPECT_THAT(cluster.node(0).child().out(), HasSubstr("waiting to hear from"));
+  // Another thread writes the log.
+  EXPECT_TRUE(soon([&] {
+    return cluster.node(0).child().out().find("waiting to hear from") != std::string::npos;
+  }));
   // The second peer is named alone once the first one is there.
   cluster.node(1).launch();
   EXPECT_TRUE(soon([&] {
