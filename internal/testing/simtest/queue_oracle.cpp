@@ -44,7 +44,8 @@ void QueueOracle::delivered(const LogName& log, const StoredRecord& record, std:
   if (tracked.deleted_at < asked)
     oracle_.violation(cat("message ", at->first, " was delivered after it was deleted"));
   if (tracked.rescheduled_at < asked && latest < tracked.new_due)
-    oracle_.violation(cat("message ", at->first, " was delivered ", tracked.new_due.minus(latest), " ms before its new due time"));
+    oracle_.violation(cat("message ", at->first, " was delivered ", tracked.new_due.minus(latest),
+                          " ms before its new due time"));
   for (auto purge = purges_.upper_bound(tracked.accepted_at); purge != purges_.end(); ++purge) {
     if (purge->second > asked) continue;
     return oracle_.violation(cat("message ", at->first, " was delivered after it was purged"));
