@@ -83,7 +83,8 @@ function responses({suffix, replicated}, round) {
       unavailable_nodes: silent,
       topics: range(TOPICS, t => ({
         name: topic(t), partitions: PARTITIONS_EACH, partitions_unavailable: t === 0 ? 1 : 0, backlog: t, in_flight: 0, size_bytes: t,
-        ready: t, delayed: 0, oldest_age_seconds: t, oldest_ready_age_seconds: t, produced_per_second: t / 10, settled_per_second: 0, consumers: 1,
+        ready: t, delayed: 0, oldest_age_seconds: t, oldest_ready_age_seconds: t, produced_per_second: t / 10, settled_per_second: 0,
+        consumers: 1,
       })),
     }),
   };
