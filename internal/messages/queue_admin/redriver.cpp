@@ -32,7 +32,6 @@ struct Redriver::Schemas {
   schemas::PayloadValidator validator;
 };
 
-// One batch of one partition.
 // In an ordered topic, a message that is not ready keeps the later ones of its key with it.
 struct Redriver::StayingKeys {
   RaftIndex redrive{0};
@@ -49,6 +48,7 @@ struct Redriver::StayingKeys {
   }
 };
 
+// One batch of one partition.
 struct Redriver::Step {
   // The messages for one partition of a target, and the handles that settle their originals.
   struct Part {
