@@ -244,6 +244,7 @@ Result<void> check_tls(const Config& config, const NodeOptions& options) {
 Result<Endpoint> http_endpoint(Env& env, const Config& config) {
   NARAD_TRY(Endpoint at, parse_endpoint(config.http.addr));
   if (!config.security.enabled && !is_loopback(at)) {
+    // Operator: Turn on `security.enabled`, or restrict access to the address.
     NARAD_LOG_WARN(env.log,
                    "security.enabled=false: anyone who can reach this address has full access",
                    {"http_addr", config.http.addr});
@@ -330,6 +331,10 @@ Task<Result<void>> Node::Impl::open_data() {
   NARAD_CO_TRY(data, co_await blocking(env, "data directory", std::move(open)));
   for (const datadir::Disk& disk : data->disks()) {
     if (!disk.missing.empty()) {
+      // Operator: A directory in `storage.data_dirs` is unreadable or belongs to another node, or a
+      // disk is in none of them. Meanwhile no empty directory becomes a new disk. Unless
+      // `disk taken back` follows, do what `why` says: usually mount the disk and restart. If it is
+      // lost, [give it up](operate/backup-and-restore.md#an-additional-disk) by the id in `why`.
       NARAD_LOG_ERROR(env.log, "disk missing; requests for its partitions fail with 503",
                       {"path", disk.path}, {"why", disk.missing});
     }
@@ -760,6 +765,7 @@ void Node::Impl::start_loops() {
 Task<void> Node::Impl::become_member() {
   auto formed = co_await plane->form();
   if (!formed) {
+    // Operator: The node exits. See [Start failures](operate/troubleshooting.md#start-failures).
     NARAD_LOG_ERROR(env.log, "this node cannot become a member of its cluster",
                     {"error", formed.error()});
     env.process.exit(kExitFailure, formed.error().text());
@@ -797,6 +803,8 @@ Task<void> Node::Impl::serve_anyway() {
     (void)co_await metastore->changed().wait_for(kMembershipPoll);
   }
   if (ready) co_return;
+  // Operator: The node is ready and accepts messages, but has not caught up since it started. Start
+  // the other voters.
   NARAD_LOG_WARN(env.log, "no leader for 60 s; serving from local metadata",
                  {"why", joined(plane->why_not_ready(), "; ")});
   become_ready();
@@ -923,6 +931,7 @@ Task<void> Node::Impl::close_parts() {
   if (moves) co_await moves->stop();
   if (ingress) {
     if (auto closed = co_await ingress->close(); !closed) {
+      // Operator: Nothing is lost. Check the disk.
       NARAD_LOG_WARN(env.log, "ingress WAL not closed cleanly; the next start checks it",
                      {"error", closed.error()});
     }

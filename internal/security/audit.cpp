@@ -87,6 +87,7 @@ Task<void> Audit::write_batch(std::vector<std::shared_ptr<Line>> batch) {
   const Result<void> written = co_await blocking(env_, "audit", std::move(job));
   for (const auto& line : batch) {
     if (!written) {
+      // Operator: `line` holds the missing entry. Free space, or correct `audit.file`.
       NARAD_LOG_ERROR(env_.log, "an audit line could not be written", {"file", path_},
                       {"error", written.error()}, {"line", line->text});
     }

@@ -150,6 +150,8 @@ Task<void> Authenticator::run_check(std::shared_ptr<Check> check) {
   if (right) {
     remember(*check, right.value());
   } else {
+    // Operator: The login was refused, because memory is short or the stored hash is damaged. In
+    // the second case, set a new password.
     NARAD_LOG_ERROR(env_.log, "a password could not be checked", {"error", right.error()});
     if (check->row != nullptr) failures_.unchecked(check->username, env_.clock.mono());
   }

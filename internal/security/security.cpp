@@ -57,6 +57,7 @@ Task<Result<void>> Security::start() {
   if (enabled()) {
     tasks_.spawn("root user", seed_loop());
   } else if (rates_.limited()) {
+    // Operator: Turn on `security.enabled`, or remove the limits.
     NARAD_LOG_WARN(env_.log,
                    "limits.* are per user: with security.enabled=false nothing is limited");
   }
@@ -83,6 +84,7 @@ Task<void> Security::seed_loop() {
       const bool ours = root != nullptr && root->password_hash == hashed;
       if (ours) announce_root(password);
       if (!has_administrator(*view)) {
+        // Operator: Until then, no user can administer the cluster.
         NARAD_LOG_WARN(env_.log,
                        "no user has the admin grant: start once with security.enabled=false on "
                        "loopback and give a user the admin grant");
@@ -104,6 +106,8 @@ Task<void> Security::seed_loop() {
     auto root = co_await seed(password, hashed);
     if (root) co_return announce_root(password);
     if (root.error().code() != Errc::exists && !std::exchange(warned, true)) {
+      // Operator: The metastore accepts no changes yet, or the generated password cannot be
+      // written. Start the other nodes, or free disk space.
       NARAD_LOG_WARN(env_.log, "cannot create the first user yet; retrying",
                      {"error", root.error()});
     }
@@ -114,6 +118,7 @@ Task<void> Security::seed_loop() {
 void Security::announce_root(const std::string& password) {
   if (options_.admin_password.empty()) {
     if (options_.log_password || options_.password_keeper == nullptr) {
+      // Operator: Change the [admin password](operate/security.md#the-admin-user).
       NARAD_LOG_WARN(env_.log, "first user made; its password is shown this once",
                      {"user", kRootUser}, {"password", password});
     } else {

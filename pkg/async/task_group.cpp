@@ -76,6 +76,7 @@ std::weak_ptr<asio::cancellation_signal> TaskGroup::spawn_one(const char* name, 
         if (!error || is_cancellation(error)) return;
         Env& env = member.state->env;
         const std::string what = describe(error);
+        // Operator: Report a bug.
         NARAD_LOG_ERROR(env.log, "task failed", {"task", (*member.place)->name}, {"error", what});
         env.process.exit(kExitFailure, cat("task ", (*member.place)->name, " failed: ", what));
       };

@@ -431,6 +431,7 @@ Task<Response> Session::after_failure(std::shared_ptr<ServerState> server,
     what = e.what();
   } catch (...) {
   }
+  // Operator: Report a bug.
   NARAD_LOG_ERROR(server->env.log, "request handler failed", {"error", what});
   co_return json_response(500, R"({"error":"internal server panic"})");
 }

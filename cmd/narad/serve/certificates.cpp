@@ -68,6 +68,8 @@ Result<void> Certificates::open(Use& use, const TlsFiles& files) {
   if (files.cert_file.empty()) return ok();
   NARAD_TRY(auto loaded, LoadedTls::load(files));
   if (const auto checked = check_certificate(loaded); !checked) {
+    // Operator: The certificate for clients (`use` is `http`) or for other nodes (`cluster`) is
+    // faulty. Replace the files and send SIGHUP.
     NARAD_LOG_ERROR(env_.log, "starting with a TLS certificate that peers will reject",
                     {"use", use.name}, {"error", checked.error()});
   }
@@ -113,6 +115,8 @@ Task<bool> Certificates::renew(Use& use, TlsFiles files) {
 }
 
 void Certificates::refuse(const Use& use, const Error& why) {
+  // Operator: The new ones [cannot work](operate/security.md#renew-certificates). Fix them and send
+  // SIGHUP again.
   NARAD_LOG_ERROR(env_.log, "cannot reload the TLS certificates; keeping the current ones",
                   {"use", use.name}, {"error", why});
 }
@@ -130,6 +134,8 @@ void Certificates::adopt(Use& use, LoadedTls loaded) {
 
 void Certificates::warn(const Use& use, const std::string& why) {
   if (why.empty()) return;
+  // Operator: The files are in use, but lack a name or have another CA. Check that the peers are
+  // prepared for `why`, or correct the files and send SIGHUP.
   NARAD_LOG_WARN(env_.log, "some peers may reject the TLS certificates", {"use", use.name},
                  {"why", why});
 }

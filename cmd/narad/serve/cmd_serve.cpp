@@ -156,6 +156,8 @@ struct Serving {
 void notify(Serving& s, std::string_view state) {
   const auto sent = s.manager.notify(state);
   if (!sent && !std::exchange(s.notify_failed, true)) {
+    // Operator: The socket in `NOTIFY_SOCKET` accepts no messages, so systemd may restart the node.
+    // Outside systemd, unset the variable.
     NARAD_LOG_WARN(s.env.log, "cannot notify the service manager", {"error", sent.error()});
   }
 }
@@ -170,6 +172,7 @@ Task<void> stop_node(Serving& s) {
 Task<void> reload(Serving& s) {
   auto fresh = s.sources.load();
   if (!fresh) {
+    // Operator: Correct the configuration and send SIGHUP again.
     NARAD_LOG_ERROR(s.env.log, "reload failed; keeping the current settings",
                     {"error", fresh.error()});
     co_return;
@@ -177,6 +180,8 @@ Task<void> reload(Serving& s) {
   s.runtime.set_log_level(level_of(fresh.value().log.level));
   co_await s.certificates.reload(fresh.value());
   if (auto reloaded = co_await s.store_env.reload(fresh.value()); !reloaded) {
+    // Operator: The audit log or the object store's CA file could not be opened again. Fix `error`
+    // and send SIGHUP again.
     NARAD_LOG_ERROR(s.env.log, "reload is incomplete", {"error", reloaded.error()});
   }
   if (auto reloaded = co_await s.node.reload(); !reloaded) {
@@ -186,6 +191,8 @@ Task<void> reload(Serving& s) {
       changes_that_need_a_restart(s.started_with, fresh.value());
   s.node.await_restart(unapplied);
   for (const std::string& setting : unapplied) {
+    // Operator: SIGHUP applies only the log level and the certificates.
+    // [Restart](operate/restart.md) the node.
     NARAD_LOG_WARN(s.env.log, "a changed setting was not applied; it needs a restart",
                    {"setting", setting});
   }
@@ -232,6 +239,7 @@ Task<int> serve_until_stopped(Serving& s) {
   if (started || s.stopping) {
     while (!s.stopped) co_await s.ended.wait();
   } else {
+    // Operator: The node exits. See [Start failures](operate/troubleshooting.md#start-failures).
     NARAD_LOG_ERROR(s.env.log, "start failed", {"error", started.error()});
   }
   co_await s.tasks.stop();
@@ -241,6 +249,7 @@ Task<int> serve_until_stopped(Serving& s) {
 
 void warn_of_unknown_variables(LogSink& log, const ConfigInput& input) {
   for (const UnknownVariable& unknown : unknown_variables(input.env)) {
+    // Operator: Correct or remove the `NARAD_*` variable. `did_you_mean` gives the nearest setting.
     NARAD_LOG_WARN(log, "unknown environment variable; it is ignored", {"name", unknown.name},
                    {"did_you_mean", unknown.nearest});
   }
@@ -285,6 +294,7 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   Env env = with_fs(runtime.env(), reserve);
   warn_of_unknown_variables(env.log, sources.input);
   for (const std::string& setting : config.value().ignored) {
+    // Operator: You can remove `setting`.
     NARAD_LOG_WARN(env.log, "this setting is accepted for compatibility and has no effect",
                    {"setting", setting});
   }

@@ -102,6 +102,8 @@ void LinkWatch::look(const std::string& node, Link& link) {
     if (route.direct()) {
       NARAD_LOG_INFO(env_.log, "calls to a node take the direct route again", {"node", node});
     } else {
+      // Operator: This node calls `node` by way of `through`. [Repair the
+      // link](operate/network.md).
       NARAD_LOG_WARN(env_.log, "the link to a node is broken; calls take a detour", {"node", node},
                      {"through", route.via.empty() ? "connections that it opens" : route.via});
     }
@@ -128,6 +130,7 @@ void LinkWatch::judge(const std::string& node) {
   }
   // The connection that carries only Raft's small messages may be the last that reaches it.
   peers_.cut(node, peer::Lane::pulse);
+  // Operator: `node` is treated as dead. Check its MTU and its firewall.
   NARAD_LOG_WARN(env_.log, "excluding a node: it runs, but full packets do not pass",
                  {"node", node});
 }

@@ -27,6 +27,7 @@ Task<bool> hand_over_leadership(Env& env, Consensus& consensus, Nanos limit) {
   std::string node = member->node;
   auto handed = co_await consensus.transfer_leadership(node, limit);
   if (!handed) {
+    // Operator: Metadata changes pause during that election.
     NARAD_LOG_WARN(env.log,
                    "leadership transfer failed; if this node stops, the others will elect a leader",
                    {"to", node}, {"why", handed.error()});
@@ -131,6 +132,8 @@ Task<void> Controller::mark(metastore::MarkDead entry) {
     (void)co_await consensus_.barrier(options_.barrier_deadline);
   }
   if (result && result.value().done()) {
+    // Operator: The node has been silent for 30 seconds. Its partitions with messages wait for it,
+    // unless they can fail over. Restart it with its disks.
     NARAD_LOG_WARN(env_.log, "member marked dead: its heartbeats timed out", {"node", id});
   }
   leadership_.liveness.mark_ended(id);

@@ -103,6 +103,8 @@ void Failover::report(const std::vector<PlannedChange>& plan) {
     const std::string first = to_string(TopicPartition{change.name, change.partition});
     if (is_failover(key.first)) {
       failovers_ += changes.size();
+      // Operator: Node `from` or its disk failed. Restart or repair it, and it catches up. If it
+      // was only slow, raise `replication.failover_after`.
       NARAD_LOG_WARN(env_.log, "partitions failed over to other replicas", {"from", key.second},
                      {"why", describe(key.first)}, {"partitions", changes.size()},
                      {"first", first});

@@ -56,6 +56,12 @@ Task<void> Heartbeater::run() {
 }
 
 void Heartbeater::fail(std::string why) {
+  // Operator: This node cannot reach a leader, so partitions that are moving away from it refuse
+  // commits. That is normal during a start or an election. Otherwise check the network, and that
+  // most voters run. If `why` says `registered to another data directory`, two directories have
+  // used this node id, for example after a start without the mount, and this node refuses messages.
+  // Stop the process with the wrong directory; the other is admitted within seconds. Keep both
+  // directories: either may hold the only copy of messages.
   if (why != trouble_) NARAD_LOG_WARN(env_.log, "heartbeat not answered", {"why", why});
   trouble_ = std::move(why);
   ++failures_;

@@ -223,6 +223,7 @@ Task<void> Metastore::Impl::write_loop() {
     if (done || dead) continue;
     ++stats.write_failures;
     if (stop_writer) break;  // the log still has every entry
+    // Operator: Nothing is lost. Check the disk.
     NARAD_LOG_ERROR(env.log, "metastore state cannot be written; the log grows until it can",
                     {"error", done.error()});
     co_await sleep_for(env, kWriteRetry);
@@ -449,6 +450,7 @@ Task<Result<std::unique_ptr<Metastore>>> Metastore::open(Env& env, std::string d
   auto job = [&fs = env.fs, directory, how] { return open_storage(fs, directory, how); };
   NARAD_CO_TRY(Storage storage, co_await blocking(env, "metastore open", std::move(job)));
   if (!storage.repaired.empty()) {
+    // Operator: Check the disk.
     NARAD_LOG_ERROR(env.log,
                     "metastore state was damaged; it was rebuilt from the snapshot and the log, "
                     "and the damaged file was kept beside it",
@@ -570,6 +572,7 @@ Task<void> Metastore::close() {
   auto job = [storage] { return close_storage(*storage); };
   const Result<void> closed = co_await blocking(impl.env, "metastore close", std::move(job));
   if (closed) co_return;
+  // Operator: Nothing is lost. Check the disk.
   NARAD_LOG_ERROR(impl.env.log, "metastore not closed cleanly: the next start checks it",
                   {"error", closed.error()});
 }

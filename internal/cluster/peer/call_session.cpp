@@ -178,6 +178,7 @@ Task<void> CallSession::answer(std::shared_ptr<CallSession> self, std::shared_pt
     throw;
   } catch (...) {
     if (!is_cancellation(std::current_exception())) {
+      // Operator: Report a bug.
       NARAD_LOG_ERROR(self->env_.log, "handler of a call failed",
                       {"from", to_string(self->stream_->peer())});
       response = http::error_response(500, "internal server panic");

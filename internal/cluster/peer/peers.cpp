@@ -286,6 +286,8 @@ void Peers::State::note_failure(Pool& pool, const Endpoint& at, std::string why)
   const std::uint64_t jitter = env.random.next() % spread;
   pool.retry_at = env.clock.mono() + pool.backoff - Nanos(static_cast<std::int64_t>(jitter));
   if (pool.last_error != why)
+    // Operator: Normal while a cluster starts. Otherwise check that the node runs, and its
+    // `cluster.addr`, secret and TLS settings. Logged again only when `error` changes.
     NARAD_LOG_WARN(env.log, "cannot connect to a node", {"node", pool.node},
                    {"lane", to_string(pool.lane)}, {"addr", to_string(at)}, {"error", why});
   pool.last_error = std::move(why);

@@ -122,6 +122,8 @@ Task<void> Server::State::accept_all(std::shared_ptr<State> s, Listener* listene
     if (ec) {
       // Out of descriptors, or the peer disconnected before accept(). Later accepts may succeed.
       if (s->stats.accept_errors++ % 1000 == 0)
+        // Operator: Usually the limit on [open files](operate/disks-and-limits.md#open-files) is
+        // too low.
         NARAD_LOG_WARN(s->env.log, "cannot accept a cluster connection", {"error", ec.message()});
       co_await sleep_for(s->env, kAcceptPause);
       continue;
@@ -221,10 +223,12 @@ void Server::State::log_refusal(const Handshake& h, const Endpoint& from) {
   const std::uint64_t suppressed = std::exchange(q.suppressed, 0);
   q.until = now + kLogPause;
   if (h.end == Handshake::End::refused_by_them)
+    // Operator: See `reason`, and `a configured peer does not answer`.
     NARAD_LOG_WARN(env.log, "a node refused this one", {"from", to_string(from)},
                    {"node", h.who ? h.who->node_id : ""}, {"kind", kind}, {"reason", h.why},
                    {"not_logged_before", suppressed});
   else
+    // Operator: See `reason`, and `a configured peer does not answer`.
     NARAD_LOG_WARN(env.log, "refused a cluster connection", {"from", to_string(from)},
                    {"node", h.who ? h.who->node_id : ""}, {"kind", kind}, {"reason", h.why},
                    {"not_logged_before", suppressed});

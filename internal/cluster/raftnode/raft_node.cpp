@@ -242,6 +242,10 @@ void RaftNode::Impl::pump() {
   if (core->fault() && !fault_reported) {
     fault_reported = true;
     trouble = core->fault()->text();
+    // Operator: This node's metadata contradicts the leader's. The node applies no more changes, is
+    // not ready, and stops its heartbeats. The others continue if they are a majority. Stop the
+    // node. If `error` says `its disk has lost entries`, do steps 3 and 4 of [Restore a
+    // node](operate/backup-and-restore.md#restore-a-node). Otherwise keep its disk for diagnosis.
     NARAD_LOG_ERROR(env.log, "metadata replica has stopped", {"error", *core->fault()});
     abandon(*core->fault());
     notify_status();
@@ -325,6 +329,8 @@ Task<void> RaftNode::Impl::send_chunk(raft::Message m) {
   };
   auto bytes = co_await blocking(env, "snapshot chunk", std::move(job));
   if (!bytes) {
+    // Operator: The follower cannot catch up until this leader has written a new one. If it recurs,
+    // check the disk.
     NARAD_LOG_WARN(env.log, "snapshot cannot be read for a follower", {"error", bytes.error()});
     if (core) core->snapshot_lost(*m.snapshot);
     wake.notify_all();
@@ -466,6 +472,7 @@ Task<bool> RaftNode::Impl::check_write(Result<void> written, const char* what) {
 Task<void> RaftNode::Impl::restart_core(Error why) {
   ++failures;
   trouble = why.text();
+  // Operator: Metadata cannot be changed through this node. Check the disk.
   NARAD_LOG_ERROR(env.log, "metastore cannot write", {"error", why});
   abandon(why);
   was_empty = core && core->membership().current().empty();
@@ -512,6 +519,7 @@ Task<void> RaftNode::Impl::store_compaction() {
   auto sweep = [store = store, keep] { return store->remove_snapshots_but(keep); };
   const Result<void> swept = co_await blocking(env, "old snapshots", std::move(sweep));
   if (!swept) {
+    // Operator: Nothing is lost. Check the disk.
     NARAD_LOG_WARN(env.log, "old snapshot cannot be removed", {"error", swept.error()});
   }
   compacting = false;
@@ -551,6 +559,7 @@ Task<void> RaftNode::Impl::flush_lazy() {
   auto job = [store = store, batch] { return store->write({batch.get()}); };
   const Result<void> written = co_await blocking(env, "raft log", std::move(job));
   if (!written) {
+    // Operator: Nothing is lost. Check the disk.
     NARAD_LOG_WARN(env.log, "commit index not stored", {"error", written.error()});
   }
 }
@@ -572,6 +581,7 @@ Task<void> RaftNode::Impl::install(std::shared_ptr<const raft::SnapshotMeta> met
   Result<void> replaced =
       damaged ? accepted : co_await machine.install(store->path_of(*meta), *meta);
   if (!replaced && replaced.error().code() == Errc::data_loss) {
+    // Operator: This node cannot catch up yet. If it recurs, check the disk.
     NARAD_LOG_WARN(env.log, "received snapshot is damaged; asking again",
                    {"error", replaced.error()});
     auto cancel = [store = store] { return store->cancel_install(); };
@@ -646,6 +656,7 @@ Task<void> RaftNode::Impl::compact_once() {
   }
   if (!outcome) {
     ++snapshot_failures;
+    // Operator: Nothing is lost. Check the disk.
     NARAD_LOG_WARN(env.log, "metastore cannot write a snapshot; the log grows until it can",
                    {"error", outcome.error()});
     co_return;

@@ -22,6 +22,7 @@ http::Response fail(LogSink& log, std::string_view op, const Error& error) {
     }
     return with_reasons(std::move(response), error);
   }
+  // Operator: A request got 500. If `error` names a file, check the disk. Otherwise report a bug.
   NARAD_LOG_ERROR(log, "request failed", {"op", op}, {"code", to_string(error.code())},
                   {"error", error});
   return http::error_response(status, cat(op, " failed"));

@@ -151,6 +151,7 @@ Task<void> Drain::remember(RaftIndex drain_id) {
   if (written && refusing_ && drain_id_ == drain_id) durable_ = true;
   const std::string trouble = written ? std::string() : std::string(written.error().text());
   if (!trouble.empty() && trouble != trouble_) {
+    // Operator: Check the disk.
     NARAD_LOG_WARN(env_.log,
                    "cannot write the draining file; the decommission of this node is blocked until "
                    "the write succeeds",

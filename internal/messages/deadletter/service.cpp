@@ -139,6 +139,9 @@ Task<void> Service::attempt(Source source) {
   if (report == Schedule::Report::nothing) co_return;
   registry_.counter("narad_dead_letter_failures_total", {source.id.topic}).add(1);
   if (report != Schedule::Report::warn) co_return;
+  // Operator: The attempts have failed for 10 seconds. Fix the
+  // [cause](retries.md#when-the-dead-letter-topic-cannot-take-a-message). Logged once a minute for
+  // each topic.
   NARAD_LOG_WARN(env_.log, "cannot move messages to the dead-letter topic; they are kept",
                  {"partition", to_string(source.id)}, {"error", moved.error()});
 }

@@ -171,6 +171,8 @@ Task<void> Dispatcher::State::read(ReadRequest request) {
   read_again = env.clock.mono() + o.plan.retry;
   if (read_error != records.error().text()) {
     read_error = records.error().text();
+    // Operator: That record and all later ones wait. Check the disk. On the stopped node,
+    // `narad fsck wal DIR` shows what is readable, and a [repair](operate/repair.md) keeps it.
     NARAD_LOG_ERROR(env.log,
                     "records cannot be read from the ingress WAL for dispatch; trying again",
                     {"from", request.from}, {"error", records.error()});
@@ -222,6 +224,8 @@ Task<void> Dispatcher::State::send(Send next) {
   const HealthChange change = plan->on_result(id, result, now);
   if (change == HealthChange::began_failing) {
     const std::string why = outcome && !*outcome ? outcome->error().text() : "no answer in time";
+    // Operator: Commits have failed for a second. The records wait in this node's WAL, or are
+    // [rerouted](guarantees.md#order). Check the partition's owner and its disk.
     NARAD_LOG_WARN(env.log, "a partition takes no records; trying again",
                    {"partition", to_string(to)}, {"error", why});
   } else if (change == HealthChange::recovered) {
@@ -245,6 +249,8 @@ void Dispatcher::State::note_gone_answer(const std::string& topic,
   std::string why = answer ? answer->error().text() : "no answer in time";
   std::string& noted = gone_errors[topic];
   if (noted == why) return;
+  // Operator: They wait in the WAL. The metadata may be from an older backup: restore the correct
+  // one.
   NARAD_LOG_WARN(env.log, "records of an unknown topic are kept: its deletion is not confirmed",
                  {"topic", topic}, {"why", why});
   noted = std::move(why);
@@ -260,6 +266,8 @@ Task<void> Dispatcher::State::confirm(ConfirmGone question) {
   plan->on_gone(question.topic, question.incarnation, gone, env.clock.mono());
   const std::uint64_t discarded = plan->stats().discarded - before;
   if (discarded > 0) {
+    // Operator: If the topic was recreated while producers ran, the records may have been meant for
+    // the new one: send them again.
     NARAD_LOG_WARN(env.log, "discarded records of a deleted topic", {"topic", question.topic},
                    {"incarnation", to_hex16(question.incarnation.value())}, {"records", discarded});
   }

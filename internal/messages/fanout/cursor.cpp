@@ -317,6 +317,9 @@ void Cursor::finish_batch() {
   const std::uint64_t dropped = progress_->advance(batch.end());
   if (dropped == 0) return;
   shared_.metrics.dropped(spec_, dropped);
+  // Operator: The child does not get the offsets from `from` up to `to`, unless it had them before
+  // its cursor file was lost. Raise the parent's retention. If they had not expired, check the
+  // parent's disk.
   NARAD_LOG_WARN(env_.log, "fan-out skipped records that had expired or were unreadable",
                  {"partition", to_string(spec_.parent.id)}, {"child", spec_.child},
                  {"from", batch.from()}, {"to", batch.end()});
@@ -382,6 +385,10 @@ Task<void> Cursor::back_off(Error why) {
   const Nanos now = env_.clock.mono();
   if (!failing_since_) failing_since_ = now;
   if (now - *failing_since_ >= kWarnAfter && !std::exchange(warned_, true)) {
+    // Operator: Nothing has been copied for 10 seconds, usually because a child's owner is down or
+    // a disk is full. Fix `error` before the parent's retention passes. If `fanout-<child>.offset`
+    // is unreadable, remove it; the child then gets duplicates. `fan-out has resumed` marks the
+    // end.
     NARAD_LOG_WARN(env_.log, "fan-out is stalled; retrying",
                    {"partition", to_string(spec_.parent.id)}, {"child", spec_.child},
                    {"error", why});

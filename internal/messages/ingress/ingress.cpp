@@ -540,6 +540,7 @@ void Ingress::Impl::group_failed(Group& group, const Error& error) {
   stats.reason = error.text();
   if (state != State::open) return;
   state = State::refusing;
+  // Operator: Producers get 503, and can use another node. Check the disk.
   NARAD_LOG_WARN(env.log, "ingress refuses messages until its disk takes writes again",
                  {"directory", o.directory}, {"error", error});
 }
@@ -593,6 +594,7 @@ Task<void> Ingress::Impl::shrink() {
   if (done.rolled) {
     ++stats.shrinks;
   } else if (state == State::open) {  // otherwise the disk problem is already logged
+    // Operator: Nothing is lost. Check the disk.
     NARAD_LOG_WARN(env.log, "an idle ingress WAL could not be made smaller",
                    {"error", done.rolled.error()});
   }
@@ -612,11 +614,13 @@ Task<Result<void>> Ingress::Impl::open_wal() {
 void Ingress::Impl::opened(Opened files) {
   const Inspection& found = files.inspection;
   for (const std::string& remark : found.remarks) {
+    // Operator: Normal after a crash.
     NARAD_LOG_WARN(env.log,
                    "ingress WAL: recovery found an anomaly that affects no acknowledged record",
                    {"what", remark});
   }
   if (found.cut) {
+    // Operator: Normal after a crash. No accepted message is affected.
     NARAD_LOG_WARN(env.log, "ingress WAL: truncated writes whose sync never completed",
                    {"file", found.cut->path}, {"from_byte", found.cut->at},
                    {"bytes", found.cut->bytes}, {"first_sequence", found.cut->first_lost});
@@ -652,6 +656,7 @@ Task<void> Ingress::Impl::open_loop() {
     Result<void> result = co_await open_wal();
     if (result) break;
     if (result.error().text() != stats.reason) {
+      // Operator: This node still accepts no messages. Fix `error`.
       NARAD_LOG_ERROR(env.log, "ingress WAL stays closed", {"error", result.error()});
     }
     stats.reason = result.error().text();
@@ -721,6 +726,7 @@ Task<void> Ingress::Impl::store_checkpoint() {
     ++stats.checkpoint_failures;
     const Error& error = done.stored ? done.removed.error() : done.stored.error();
     if (!checkpoint_failing) {
+      // Operator: Check the disk.
       NARAD_LOG_WARN(env.log, "ingress checkpoint not stored; nothing is lost, it is tried again",
                      {"checkpoint", lowest}, {"error", error});
     }
@@ -767,6 +773,8 @@ Task<Sequence> Ingress::Impl::compact_run(std::vector<SegmentInfo> run) {
   if (!result) {
     compact_again = env.clock.mono() + kCompactionRetry;
     if (!std::exchange(compaction_failing, true)) {
+      // Operator: Space around records that wait for a partition cannot be freed. Nothing is lost.
+      // Check the disk, and bring back the partition that `/readyz` names.
       NARAD_LOG_WARN(env.log, "ingress WAL not compacted; trying again", {"error", result.error()});
     }
     co_return run.front().end;
@@ -828,6 +836,7 @@ Task<Result<void>> Ingress::start() {
   if (result) co_return ok();
   self->stats.reason = result.error().text();
   if (is_refusal(result.error())) co_return result.error();
+  // Operator: This node accepts no new messages, and keeps those that it has. Fix `error`.
   NARAD_LOG_ERROR(self->env.log, "ingress WAL cannot be opened; trying again",
                   {"directory", self->o.directory}, {"error", result.error()});
   self->loop_started();
@@ -860,6 +869,7 @@ Task<Result<void>> Ingress::close() {
   };
   Result<void> result = co_await blocking(self->env, "wal close", std::move(job));
   if (!result) {
+    // Operator: Nothing is lost. Check the disk.
     NARAD_LOG_WARN(self->env.log,
                    "ingress WAL not marked clean; the next start copies its last segment",
                    {"error", result.error()});

@@ -237,6 +237,8 @@ Task<wire::DiskReports> Disks::survey() {
   if (caught_up && expected != data_.identity().expected_disk_ids) {
     const Result<> updated = co_await update_expected(std::move(expected));
     if (!std::exchange(write_failed_, !updated) && !updated) {
+      // Operator: The disk is not reported as [drained](operate/disks.md#replace-a-disk) until
+      // then. Check the disk of `storage.data_dir`.
       NARAD_LOG_WARN(env_.log, "cannot record the drain of a disk in node.json; retrying",
                      {"error", updated.error()});
     }

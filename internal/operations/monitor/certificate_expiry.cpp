@@ -61,9 +61,13 @@ void CertificateExpiry::log_expiring(std::string_view use, const Certificate& ce
   logged_[key] = due ? now : last->second;
   if (!due) return;
   if (expired) {
+    // Operator: New connections that depend on `subject` fail. [Renew
+    // it](operate/security.md#renew-certificates), or remove an unused CA. Logged daily.
     NARAD_LOG_ERROR(env_.log, "a TLS certificate has expired; replace it and send SIGHUP",
                     {"use", use}, {"subject", certificate.subject}, {"expires", expires});
   } else {
+    // Operator: `subject` expires within 14 days. [Renew
+    // it](operate/security.md#renew-certificates), or remove an unused CA. Logged daily.
     NARAD_LOG_WARN(env_.log, "a TLS certificate expires soon; replace it and send SIGHUP",
                    {"use", use}, {"subject", certificate.subject}, {"expires", expires});
   }

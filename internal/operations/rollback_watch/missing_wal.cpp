@@ -20,6 +20,7 @@ Task<bool> report_missing_wal(Env& env, const metastore::Proposer& metastore, st
   // A read error is reported when the WAL is opened.
   const bool lost = there && !there.value();
   if (lost) {
+    // Operator: If the wrong disk is mounted, stop the node and mount the right one.
     NARAD_LOG_ERROR(
         env.log,
         "the ingress WAL is missing although partitions hold data: messages that were accepted but "

@@ -230,6 +230,8 @@ Task<void> Balancer::abort_moves(std::vector<metastore::ClearTarget> clears,
   for (std::size_t i = 0; i < clears.size(); ++i) {
     if (!results[i] || !results[i]->done()) continue;
     const TopicPartition tp{clears[i].name, clears[i].partition};
+    // Operator: The destination is dead, leaving or gone, or its disk is missing or
+    // [faulty](operate/disks.md#disk-faults). The planner chooses another if necessary.
     NARAD_LOG_WARN(env_.log, "move cancelled by the leader", {"partition", to_string(tp)},
                    {"to", clears[i].target_node}, {"move", clears[i].move_id},
                    {"why", clears[i].reason});
@@ -419,6 +421,7 @@ void Balancer::report_blocked_moves() {
     report_.blocked.push_back(m);
     for (const std::string_view block : m.blocks) {
       if (!logged_.insert(cat("move ", m.move_id, " ", block)).second) continue;
+      // Operator: Look up `why` under [Blocked moves](operate/troubleshooting.md#blocked-moves).
       NARAD_LOG_ERROR(env_.log, "a move is blocked", {"partition", to_string(m.partition)},
                       {"from", m.from}, {"to", m.to}, {"move", m.move_id}, {"why", block},
                       {"detail", metastore::explain_block(block, m.from, m.to)});
@@ -437,12 +440,14 @@ void Balancer::log_drain_reasons(const DrainVerdict& verdict) {
                            r.rule == DrainRule::ingress_backlog ||
                            r.rule == DrainRule::stale_copies;
     if (r.hopeless || r.rule == DrainRule::move_target) {
+      // Operator: [Look up](operate/scale-out-and-in.md#why-a-node-cannot-leave) `rule`.
       NARAD_LOG_ERROR(env_.log, "decommission is blocked", {"node", verdict.node},
                       {"rule", to_string(r.rule)}, {"why", r.detail});
     } else if (transient) {
       NARAD_LOG_INFO(env_.log, "decommission is waiting", {"node", verdict.node},
                      {"rule", to_string(r.rule)}, {"why", r.detail});
     } else {
+      // Operator: [Look up](operate/scale-out-and-in.md#why-a-node-cannot-leave) `rule`.
       NARAD_LOG_WARN(env_.log, "decommission is waiting", {"node", verdict.node},
                      {"rule", to_string(r.rule)}, {"why", r.detail});
     }

@@ -60,6 +60,8 @@ Task<void> Balancer::move_replicas(RebalanceOutcome& out) {
   if (plan.unplaced == 0) {
     logged_.erase("unplaced replicas");
   } else if (logged_.insert("unplaced replicas").second) {
+    // Operator: Every other member has a replica already, receives no partitions or lacks the
+    // space. Start the missing node, add one, or free space.
     NARAD_LOG_WARN(env_.log, "replicas need a replacement, but no other node has room for them",
                    {"partitions", plan.unplaced}, {"first", to_string(plan.first_unplaced)});
   }

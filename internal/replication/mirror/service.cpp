@@ -110,6 +110,8 @@ Task<void> Service::open_store() {
     const Result<void> opened = co_await store_.open();
     if (opened) break;
     if (!logged) {
+      // Operator: Meanwhile this node is no mirror, cannot dispatch what it has mirrored, and
+      // cannot be decommissioned. Check the disk of `mirror/`.
       NARAD_LOG_ERROR(env_.log, "cannot list the mirrored records; trying again",
                       {"error", opened.error()});
     }
@@ -126,6 +128,8 @@ void Service::publish() {
 void Service::note(Watch& watch, const StoredFile& file, const Result<void>& result) {
   if (result || !watch.trouble.empty()) return;
   watch.trouble = result.error().text();
+  // Operator: An unreadable file's records cannot be dispatched. Check the disk. If `error` names a
+  // format version, start the newer release.
   NARAD_LOG_WARN(env_.log, "cannot read, compact or remove a mirror file; trying again",
                  {"file", file.path}, {"error", result.error()});
 }

@@ -56,6 +56,7 @@ Task<Result<void>> FollowerRole::store() {
   writer_ = writer;
   if (stored) co_return ok();
   if (consumers_.empty()) digest_ = 0;
+  // Operator: Check the disk.
   NARAD_LOG_WARN(
       env_.log,
       "a follower cannot store consumer state; a failover would deliver acked messages again",

@@ -190,6 +190,9 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
   if (takeover.lost_up_to != Offset(0)) {
     const Offset end = log_->view()->hwm;
     ++context_.stats.losses;
+    // Operator: More disks were lost or rolled back than `min_in_sync` allows, or an operator
+    // accepted the loss. The offsets are used again. Salvage the copies that returning replicas
+    // quarantine.
     NARAD_LOG_ERROR(context_.env.log, "committed records are lost: no in-sync replica has them",
                     {"partition", to_string(id_)}, {"from", end}, {"to", takeover.lost_up_to});
     NARAD_CO_TRY(co_await log_->give_up_from(end));
@@ -276,6 +279,8 @@ void Owner::write_failed(const Error& why) {
 void Owner::refuse(std::string why) {
   if (stopped_ || why == core_.refusal()) return;
   if (core_.refusal().empty() && current()) {
+    // Operator: New messages are rerouted, or wait in the ingress WAL. Start the node in `why`, or
+    // check its disk and network.
     NARAD_LOG_WARN(context_.env.log, "commits to a replicated partition wait",
                    {"partition", to_string(id_)}, {"why", why});
   }

@@ -89,6 +89,7 @@ Task<void> Owner::change_disks() {
     if (disk != wanted_disk()) continue;
     if (!changed &&
         std::exchange(move_->last_error, changed.error().text()) != changed.error().text()) {
+      // Operator: The replica stays where it is. Check `disk`, or abort the move.
       NARAD_LOG_WARN(context_.env.log, "cannot move a replica to another disk; trying again",
                      {"partition", to_string(id_)}, {"disk", disk}, {"error", changed.error()});
     }

@@ -28,6 +28,8 @@ Result<void> set_aside(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
     const std::string note = cat("the owner lacks offsets ", old.lost->from, " to ",
                                  old.lost->to.value() - 1, ", which may have been committed");
     NARAD_TRY(const std::string path, datadir::quarantine_partition(fs, disk, id, note));
+    // Operator: This replica has quarantined its log at `path`, and copies the owner's. Salvage the
+    // copy.
     NARAD_LOG_ERROR(log,
                     "the owner lacks records of this replica that may have been committed; they "
                     "are delivered only after a salvage",
@@ -38,6 +40,8 @@ Result<void> set_aside(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
   NARAD_TRY(const std::string path,
             datadir::quarantine_partition(
                 fs, disk, id, "this replica's log could not be continued from the owner's"));
+  // Operator: Its files were unusable, or had nothing in common with the owner's. Once the replica
+  // is in sync, [compare and remove](operate/salvage.md) the old copy.
   NARAD_LOG_WARN(log, "quarantined a replica's log that cannot be continued; copying it again",
                  {"partition", to_string(id)}, {"path", path});
   return ok();

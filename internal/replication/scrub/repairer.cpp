@@ -84,6 +84,7 @@ Task<Result<bool>> Repairer::repair(TopicPartition id, Offset segment) {
   turn->failure = repaired.error();
   turn->failed_segment = segment;
   turn->retry_at = env_.clock.mono() + kRepairRetry;
+  // Operator: Nothing is skipped. Start the node that `error` names, or check the disk.
   NARAD_LOG_WARN(env_.log, "damage in a replica cannot be repaired now; reads of it wait",
                  {"partition", to_string(id)}, {"segment", segment}, {"error", repaired.error()});
   co_return repaired;
@@ -164,6 +165,7 @@ Task<Result<bool>> Repairer::restore_some(std::shared_ptr<Partition> log, LogRan
       return files.restore(*frames);
     };
     NARAD_CO_TRY(co_await log->with_log("replica restore", std::move(restore)));
+    // Operator: Nothing is lost. Replace the disk if this repeats.
     NARAD_LOG_WARN(env_.log, "restored damaged frames from another replica; check this node's disk",
                    {"partition", to_string(call.id)}, {"from", frames->from.offset},
                    {"to", frames->end}, {"bytes", frames->bytes.size()}, {"source", node});
@@ -189,6 +191,8 @@ Task<Result<Fetched>> Repairer::fetch(std::string node, std::string_view path, F
 void Repairer::report_lost(const TopicPartition& id, const LogRange& damage) {
   if (reported_.size() >= kReportedMax) reported_.clear();
   if (!reported_.emplace(id, damage.from.offset).second) return;
+  // Operator: Consumers skip `from` up to `to`. Check the disks, and [salvage](operate/salvage.md)
+  // the records from a backup.
   NARAD_LOG_ERROR(env_.log, "records are damaged, and no other replica has them",
                   {"partition", to_string(id)}, {"from", damage.from.offset},
                   {"to", damage.to.offset});
@@ -213,6 +217,7 @@ Task<Result<void>> Repairer::open_and_repair(TopicPartition id, Incarnation inca
 }
 
 Task<Result<void>> Repairer::repair_consumers(TopicPartition id, Incarnation incarnation) {
+  // Operator: The other replicas supply it. Check the disk.
   NARAD_LOG_WARN(env_.log, "a replica's consumer state is damaged; it is being written again",
                  {"partition", to_string(id)});
   NARAD_CO_TRY(const storage::Pin pin, co_await open(id, incarnation));

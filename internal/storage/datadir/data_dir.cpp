@@ -539,6 +539,8 @@ Result<void> remove_leftovers(FileSystem& fs, const Disk& disk, std::string_view
 void warn_if_link(FileSystem& fs, LogSink& log, const std::string& path) {
   const auto stat = fs.stat_link(path);
   if (!stat || !stat.value().is_link) return;
+  // Operator: The directory of a deleted topic or a stale copy was a link. Remove its target if you
+  // do not need it.
   NARAD_LOG_WARN(log, "removing a symbolic link; the files that it points to are kept",
                  {"path", path});
 }
@@ -565,6 +567,7 @@ Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
   if (present.value() != incarnation) return ok();
   const auto quarantined = find_quarantined_in_topic(fs, disk, topic);
   if (!quarantined) {
+    // Operator: Check the disk.
     NARAD_LOG_WARN(log,
                    "cannot list the quarantined copies of a deleted topic; removing them without "
                    "logging each one",
@@ -572,6 +575,7 @@ Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
   }
   for (const QuarantinedCopy& copy :
        quarantined ? quarantined.value() : std::vector<QuarantinedCopy>()) {
+    // Operator: The copy cannot be salvaged any more.
     NARAD_LOG_WARN(log, "a quarantined copy is removed because its topic was deleted",
                    {"topic", topic}, {"path", copy.path}, {"bytes", copy.bytes}, {"why", copy.why});
   }
@@ -628,6 +632,9 @@ Result<void> quarantine_without(FileSystem& fs, LogSink& log, const Disk& disk,
                 fs, disk, tp, "holds data that recovery cut from the log; no other node has it"));
   NARAD_TRY(const FileStat stat, fs.stat_link(quarantined_path));
   if (stat.is_link) return ok();  // nothing is removed through a link
+  // Operator: A move does not copy `.cut` and `.stray` files. Remove `path` if they came from a
+  // crash (`recovery truncated a commit`) and the disk is healthy. Otherwise they may hold the last
+  // bytes of lost records.
   NARAD_LOG_WARN(
       log, "removing a partition copy; the data that recovery cut from its log stays in quarantine",
       {"partition", to_string(tp)}, {"path", quarantined_path});

@@ -52,6 +52,7 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
 
   const ConsumerStateReport report = std::move(opened.report);
   for (const std::string& problem : report.unreadable) {
+    // Operator: Some messages may be delivered again. Check the disk.
     NARAD_LOG_WARN(env.log, "consumer state is damaged or incomplete",
                    {"topic", config.partition.topic}, {"partition", config.partition.partition},
                    {"problem", problem});
@@ -62,6 +63,7 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
                    {"what", report.torn});
   }
   if (report.clamped) {
+    // Operator: The disk has lost data. Some messages may be delivered again. Check the disk.
     NARAD_LOG_WARN(env.log, "consumer positions above the high watermark were discarded",
                    {"topic", config.partition.topic}, {"partition", config.partition.partition},
                    {"frontier", report.frontier_before}, {"hwm", hwm});
@@ -329,6 +331,8 @@ void Delivery::Impl::skip_lost(std::span<const Lease> unread, const std::vector<
   if (lost == 0) return;
   counters.corrupt_skipped_total += lost;
   note_unsaved();  // the frontier may have moved
+  // Operator: `narad_consumer_corrupt_skipped_total` counts them, and `narad fsck` finds the
+  // damaged file. Restore it, or accept the loss.
   NARAD_LOG_ERROR(env.log, "records cannot be read and are skipped",
                   {"topic", config.partition.topic}, {"partition", config.partition.partition},
                   {"records", lost}, {"first", runs.front().begin}, {"end", runs.back().end});
@@ -338,6 +342,8 @@ void Delivery::Impl::log_dropped() {
   const std::uint64_t dropped = table.dropped_total() - dropped_logged;
   if (dropped == 0) return;
   dropped_logged = table.dropped_total();
+  // Operator: Raise the topic's retention, or consume faster. After a restore, the backup may
+  // instead have [lacked its oldest segments](operate/fsck.md#missing-files).
   NARAD_LOG_WARN(env.log, "retention deleted records that no consumer had acked",
                  {"topic", config.partition.topic}, {"partition", config.partition.partition},
                  {"records", dropped}, {"frontier", table.frontier()});
@@ -348,6 +354,7 @@ void Delivery::Impl::log_dropped() {
 // the state above the HWM and stores the result before leasing continues.
 Task<Result<void>> Delivery::Impl::go_back_to_hwm() {
   const Offset hwm = source->bounds().hwm;
+  // Operator: The disk has lost data. Some messages may be delivered again. Check the disk.
   NARAD_LOG_ERROR(env.log, "the high watermark decreased; acks above it were discarded",
                   {"topic", config.partition.topic}, {"partition", config.partition.partition},
                   {"frontier", table.frontier()}, {"hwm", hwm});

@@ -94,6 +94,7 @@ Task<Result<void>> Delivery::Impl::save(Impl& me, bool last) {
     me.unsaved = true;
     ++me.counters.write_failures_total;
     if (!std::exchange(me.failing, true)) {
+      // Operator: Check the disk.
       NARAD_LOG_ERROR(
           me.env.log, "acks cannot be stored; they would be delivered again after a crash",
           {"topic", me.config.partition.topic}, {"partition", me.config.partition.partition},
@@ -114,6 +115,7 @@ void Delivery::Impl::adopt(const LoadedHistory& loaded) {
   }
   history_unsaved = true;
   ++counters.state_unreadable_total;
+  // Operator: Messages may exceed `max_deliveries`, and backoffs may end early. Check the disk.
   NARAD_LOG_WARN(env.log, "stored delivery counts cannot be used; counting starts again",
                  {"topic", config.partition.topic}, {"partition", config.partition.partition},
                  {"problem", loaded.problem});
@@ -184,6 +186,7 @@ Task<void> Delivery::Impl::save_history(Impl& me, bool last) {
   me.history_unsaved = true;
   me.history_changed.notify_all();
   if (was_failing) co_return;
+  // Operator: Messages may exceed `max_deliveries`, and backoffs may end early. Check the disk.
   NARAD_LOG_WARN(me.env.log, "delivery counts cannot be stored; they may be lower after a restart",
                  {"topic", me.config.partition.topic}, {"partition", me.config.partition.partition},
                  {"error", stored.error()});

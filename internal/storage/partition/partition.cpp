@@ -44,11 +44,14 @@ bool log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
                    {"directory", options.directory});
   }
   if (report.hwm_missing) {
+    // Operator: Nothing is lost. Check the disk.
     NARAD_LOG_WARN(env.log, "partition has no readable high watermark file; it was rebuilt",
                    {"partition", name}, {"hwm", log.hwm()});
   }
   if (options.replicated) {
     if (report.cut_bytes > 0 || !report.lost.empty() || log.committed() > log.hwm()) {
+      // Operator: Normal after a power failure, or a restart while the replica was catching up.
+      // Otherwise check the disk.
       NARAD_LOG_WARN(
           env.log,
           "a replica's log is damaged or incomplete; other replicas will supply what it lacks",
@@ -63,6 +66,8 @@ bool log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
       dispatched |= options.dispatched && options.dispatched(mark.origin, mark.last);
     }
     if (dispatched) {
+      // Operator: The disk lost data that it had reported as synced. Replace it, and [restore from
+      // a backup](operate/backup-and-restore.md).
       NARAD_LOG_ERROR(
           env.log,
           "recovery truncated damaged records that the ingress WAL had already dispatched; they "
@@ -70,6 +75,7 @@ bool log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
           {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
           {"offset", report.cut_from}, {"directory", options.directory});
     } else {
+      // Operator: Normal after a crash. The commit had not been confirmed.
       NARAD_LOG_WARN(
           env.log,
           "recovery truncated a commit whose sync never completed (bytes kept in the .cut file)",
@@ -78,12 +84,14 @@ bool log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
     }
   }
   for (const std::string& stray : report.strays) {
+    // Operator: Find out which program wrote into the partition's directory.
     NARAD_LOG_ERROR(env.log,
                     "quarantined a file that is named like a segment but is not one; it would have "
                     "hidden the records from the offset in its name onwards",
                     {"partition", name}, {"file", stray});
   }
   if (report.ended_below) {
+    // Operator: Replace the disk.
     NARAD_LOG_ERROR(env.log,
                     "the log ends before records that consumers have acked: they were committed, "
                     "and the disk has lost them; their offsets will not be reused",
@@ -91,6 +99,8 @@ bool log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
                     {"directory", options.directory});
   }
   for (const seglog::LostRange& lost : report.lost) {
+    // Operator: Consumers skip them. `narad fsck` finds the damaged file. Restore it, or accept the
+    // loss.
     NARAD_LOG_ERROR(env.log, "records are lost: their bytes are damaged or missing",
                     {"partition", name}, {"from", lost.from}, {"to", lost.to},
                     {"directory", options.directory});
@@ -187,6 +197,12 @@ void Partition::take_log_state() {
   latched_text_ = log_->latched() ? log_->latched()->text() : std::string();
   if (latched() && !was_latched) {
     repair_due_ = env_.clock.mono();  // the first attempt is made at once
+    // Operator: After a failed sync, the node tries every 10 seconds to copy the active segment to
+    // a new file; `narad_partitions_latched` counts such partitions. If it does not recover,
+    // replace the disk while it is readable. If `reason` says `read-only`, the partition can still
+    // be consumed and moved: make the disk writable, or [drain
+    // it](operate/disks.md#a-disk-that-cannot-be-written). If it says `not enough disk space`,
+    // [free](operate/disks-and-limits.md#a-full-disk) 64 MiB; no restart is needed.
     NARAD_LOG_ERROR(env_.log, "partition takes no commits", {"partition", to_string(name())},
                     {"reason", latched_text_});
   }
@@ -326,6 +342,7 @@ Task<void> Partition::commit_group() {
   std::optional<Error> failed;
   if (!staged) {
     failed = as_unavailable(staged.error()).with_context(cat("partition ", to_string(name())));
+    // Operator: The records wait in the ingress WAL of the node that accepted them. Check the disk.
     NARAD_LOG_WARN(env_.log, "commit failed", {"partition", to_string(name())},
                    {"error", staged.error()});
   } else if (options_.gate) {
@@ -475,6 +492,7 @@ Task<void> Partition::maintain() {
     hwm_due_at_latest_.reset();
     hwm_due_.reset();  // set again below if it is still behind
     if (!written) {
+      // Operator: Nothing is lost. Check the disk.
       NARAD_LOG_WARN(env_.log, "high watermark not written; trying again",
                      {"partition", to_string(name())}, {"error", written.error()});
     }
@@ -491,6 +509,7 @@ Task<void> Partition::maintain() {
                      {"partition", to_string(name())});
     } else {
       ++stats_.repairs_failed;
+      // Operator: Check the disk.
       NARAD_LOG_WARN(env_.log, "copying the active segment to a new file failed; trying again",
                      {"partition", to_string(name())}, {"error", repaired.error()});
     }
@@ -501,6 +520,7 @@ Task<void> Partition::close_log() {
   auto close = [log = log_] { return log->close(); };
   auto closed = co_await blocking(env_, "partition.close", std::move(close));
   if (!closed) {
+    // Operator: Nothing is lost. Check the disk.
     NARAD_LOG_WARN(env_.log, "partition not closed cleanly; the next open will check it",
                    {"partition", to_string(name())}, {"error", closed.error()});
   }

@@ -180,6 +180,7 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
       if (view->oldest() != settled->oldest()) continue;
     }
     ++stats_.read_errors;
+    // Operator: The consumer or move was told to retry. Check the disk.
     NARAD_LOG_WARN(env_.log, "read failed", {"partition", to_string(name())}, {"from", from},
                    {"error", read.error()});
     co_return as_unavailable(read.error());

@@ -67,6 +67,7 @@ Task<void> ClockWatch::start(bool has_topics) {
   }
   if (!clock_.right(Nanos(0))) {
     warned_ = true;
+    // Operator: The node's `clock` file is missing.
     NARAD_LOG_WARN(env_.log,
                    "cannot verify the wall clock: nothing expires on this node until other members "
                    "confirm the time or the node has run for a day; check that NTP sets the clock",
@@ -88,11 +89,13 @@ bool ClockWatch::trusted() {
   const bool trusted = clock_.check(reading, alone);
   if (trusted && warned_) {
     warned_ = false;
+    // Operator: If the node waited for a day, check that `clock` is the correct time.
     NARAD_LOG_WARN(env_.log, "the wall clock is trusted again: expiry resumes",
                    {"clock", date(reading.wall)});
   } else if (!trusted && right && !warned_ && (alone || last_heard_ || !clock_.vouches(reading))) {
     // The condition avoids a warning at every start, before the leader has responded.
     warned_ = true;
+    // Operator: `by` is the source of `expected`. See [Clocks](operate/troubleshooting.md#clocks).
     NARAD_LOG_WARN(
         env_.log,
         "the wall clock differs from the expected time: nothing expires on this node until they "
@@ -128,6 +131,7 @@ Task<void> ClockWatch::remember() {
     written_at_ = reading.steady;
     written_misdated_ = memory.misdated;
   } else if (trouble != trouble_) {
+    // Operator: Check the disk.
     NARAD_LOG_WARN(
         env_.log,
         "cannot write the clock file: after a restart, expiry on this node may be delayed by a day",

@@ -59,6 +59,8 @@ void DiskHealth::log_changes() {
     if (now.empty()) {
       NARAD_LOG_INFO(env_.log, "a disk receives partitions again", {"path", path});
     } else {
+      // Operator: Look up `fault` under [Disk faults](operate/disks.md#disk-faults).
+      // `a disk receives partitions again` marks its end.
       NARAD_LOG_WARN(env_.log, "a disk has a fault and receives no partitions", {"path", path},
                      {"fault", now}, {"error", known.found.error});
     }

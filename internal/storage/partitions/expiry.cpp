@@ -214,6 +214,8 @@ std::optional<UnixMillis> Expiry::grace_of(const OpenPartition& partition,
 void Expiry::warn_of_grace(const OpenPartition& partition, std::int64_t retention_ms) {
   const std::optional<UnixMillis> until = grace_of(partition, retention_ms);
   if (until && named_.insert(partition.id.topic).second) {
+    // Operator: They are deleted at `kept_until`. See [Messages past their
+    // retention](operate/upgrade.md#messages-past-their-retention).
     NARAD_LOG_WARN(env_.log,
                    "a topic has unacked messages that were past their retention at the upgrade; "
                    "consume them, or raise the retention",

@@ -62,6 +62,7 @@ Result<bool> is_old_log(FileSystem& fs, const Candidate& c) {
 }
 
 void log_failure(LogSink& log, const Candidate& c, const Error& error) {
+  // Operator: The node retries every 15 seconds, and never serves the old log. Check the disk.
   NARAD_LOG_WARN(log, "cannot check or quarantine a copy of a partition that was reset",
                  {"directory", datadir::partition_path(c.disk, c.id)}, {"error", error});
 }
@@ -87,6 +88,7 @@ Result<std::string> quarantine_old_log(FileSystem& fs, LogSink& log, const datad
   const std::string why = cat("an operator reset the partition (move ", row.reset_id,
                               " in the history), and its new log has none of these records");
   NARAD_TRY(std::string path, datadir::quarantine_partition(fs, disk, id, why));
+  // Operator: The partition has none of the records from before the reset.
   NARAD_LOG_ERROR(log,
                   "quarantined the old log of a partition that was reset; recover its records with "
                   "narad cluster quarantine salvage",

@@ -469,6 +469,8 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   NARAD_CO_TRY(std::string quarantined,
                co_await blocking(env_, "partition directory", std::move(prepare)));
   if (!quarantined.empty()) {
+    // Operator: The metastore has no record that the earlier topic of this name was deleted.
+    // Salvage the copy.
     NARAD_LOG_WARN(env_.log, "quarantined the directory of an earlier incarnation of the topic",
                    {"topic", id.topic}, {"path", quarantined});
   }
@@ -591,6 +593,7 @@ Task<void> Partitions::close(std::shared_ptr<OpenPartition> partition) {
   if (partition->follower()) co_return co_await partition->log->close();
   // Delivery first: it reads the log until it is closed.
   if (auto closed = co_await partition->delivery->close(); !closed) {
+    // Operator: Check the disk.
     NARAD_LOG_WARN(env_.log,
                    "cannot save consumer state; recently acked messages will be delivered again",
                    {"partition", to_string(partition->id)}, {"error", closed.error()});

@@ -54,6 +54,7 @@ Task<void> retention_loop(Env& env, const datadir::DataDir& data, Partitions& pa
     if (closed_too && trusted) closed_due = env.clock.mono() + options.closed_interval;
     auto removed = co_await partitions.apply_retention(now, trusted, clock.misdated(), closed_too);
     if (!removed) {
+      // Operator: Nothing expired there in this pass. Fix `error`.
       NARAD_LOG_WARN(env.log, "retention failed for at least one partition",
                      {"error", removed.error()});
       continue;

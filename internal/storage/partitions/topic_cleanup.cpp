@@ -22,6 +22,7 @@ Task<void> TopicCleanup::finish_removals(std::vector<datadir::Disk> disks) {
     if (!disk.missing.empty()) continue;
     auto job = [&fs = env_.fs, disk] { return datadir::finish_deletes(fs, disk); };
     if (auto done = co_await blocking(env_, "finish removals", std::move(job)); !done) {
+      // Operator: It stays in `.deleted/`. Check the disk.
       NARAD_LOG_ERROR(env_.log, "deleted data could not be removed; the next start tries again",
                       {"error", done.error()});
     }
@@ -52,10 +53,12 @@ Task<Result<void>> TopicCleanup::search(std::vector<datadir::Disk> disks) {
   auto find = [&fs = env_.fs, disks] { return datadir::find_quarantined(fs, disks); };
   const auto quarantined = co_await blocking(env_, "quarantine", std::move(find));
   if (!quarantined) {
+    // Operator: The node serves normally. Check the disk.
     NARAD_LOG_WARN(env_.log, "the quarantine cannot be listed", {"error", quarantined.error()});
     co_return ok();
   }
   for (const QuarantinedCopy& copy : quarantined.value()) {
+    // Operator: Logged for each copy at every start.
     NARAD_LOG_ERROR(env_.log,
                     "a copy is in quarantine and Narad never removes it. Recover its records with "
                     "narad cluster quarantine salvage, then remove it with narad cluster "
@@ -90,12 +93,17 @@ Task<Result<void>> TopicCleanup::sweep_directory(Partitions& partitions,
   auto swept = co_await partitions.sweep_directory(found.disk, found.topic);
   if (!swept && swept.error().code() == Errc::data_loss) {
     // This needs an operator. It must not block the other topics.
+    // Operator: Its `topic.incarnation` file is missing or damaged. The topic's partitions get 503
+    // here, and its stale copies can block a decommission. If the directory belongs to the current
+    // topic, write the 16 hexadecimal digits from `why` into the file, and restart.
     NARAD_LOG_ERROR(env_.log, "topic directory is damaged; leaving it unchanged",
                     {"topic", found.topic}, {"why", swept.error()});
     co_return ok();
   }
   NARAD_CO_TRY(const std::string quarantined, std::move(swept));
   if (!quarantined.empty()) {
+    // Operator: The metadata is from an older backup, or the directory is from elsewhere. Check
+    // that the right metadata and disks are in place, then salvage the copy.
     NARAD_LOG_WARN(env_.log, "quarantined a topic directory that is unknown to the metastore",
                    {"path", quarantined});
   }
@@ -150,6 +158,7 @@ Task<bool> TopicCleanup::purge(Partitions& partitions, std::string deleted_id) {
   // Proof: this node has applied the deletion of this very incarnation.
   auto removed = co_await partitions.remove_topic(topic, incarnation);
   if (!removed) {
+    // Operator: The node serves normally, and retries every 10 seconds. Check the disk.
     NARAD_LOG_ERROR(env_.log, "cannot remove the data of a deleted topic; will retry",
                     {"topic", topic}, {"error", removed.error()});
   }

@@ -107,6 +107,7 @@ Task<Result<objstore::Head>> ClusterStore::head(std::string key) {
   NARAD_CO_TRY(objstore::Head found, counted("head", key, co_await store_->head(key)));
   if (!found.expiry) co_return found;
   if (expiry_rule().empty()) {
+    // Operator: Remove `rule`: the messages may exist nowhere else.
     NARAD_LOG_WARN(env_.log, "a lifecycle rule of the bucket will delete objects", {"key", key},
                    {"rule", found.expiry->text()});
   }

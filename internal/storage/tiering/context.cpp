@@ -96,6 +96,8 @@ void Context::report(const char* work, std::string_view subject, const Result<vo
   Nanos& quiet_until = quiet_until_[work];
   if (env.clock.mono() < quiet_until) return;
   quiet_until = env.clock.mono() + std::chrono::minutes(1);
+  // Operator: Local segments stay. Fix the [cause](operate/tiering.md#when-the-store-fails);
+  // `narad config check` tries the store. Logged once a minute for each kind of `work`.
   NARAD_LOG_WARN(env.log, "tiered storage failed; will retry", {"work", work}, {"for", subject},
                  {"error", outcome.error()});
 }

@@ -234,6 +234,8 @@ Task<Result<bool>> Keeper::upload_again(Place place, LocalLog local, RemoteSegme
   if (object.segment.sha256 != segment.sha256) co_return false;
   const std::string key = place.prefix() + name_of(segment);
   NARAD_CO_TRY(co_await write_object(context_, key, std::move(object.content)));
+  // Operator: Nothing is lost, but something else removed or replaced the object. Check the
+  // bucket's rules, and run `narad fsck --remote`.
   NARAD_LOG_WARN(context_.env.log, "an object had vanished from the store, and was uploaded again",
                  {"partition", to_string(place.id)}, {"key", key});
   co_return true;

@@ -242,12 +242,14 @@ Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> pr
     remote = starting_at(remote, {}, pin->log->local_oldest());
   NARAD_CO_TRY(co_await context_.record(*now, remote));
   if (!remote.empty() && remote.end > before.end) {
+    // Operator: The node was restored, or has lost metadata. No offset is reused.
     NARAD_LOG_WARN(
         context_.env.log,
         "the object store has later records than this partition; it continues after them",
         {"partition", to_string(place.id)}, {"from", written->hwm}, {"to", remote.end});
   }
   if (remote.fork_from != before.fork_from || remote.fork_to != before.fork_to) {
+    // Operator: [Salvage the fork](operate/tiering.md#a-fork) below `prefix`.
     NARAD_LOG_ERROR(context_.env.log,
                     "the object store has another history of this partition; it is kept",
                     {"partition", to_string(place.id)}, {"from", remote.fork_from},

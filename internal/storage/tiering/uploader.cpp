@@ -67,6 +67,7 @@ Task<Result<bool>> Uploader::upload_next(TopicPartition id) {
                                      std::move(object.content)));
   NARAD_CO_TRY(co_await record(*place, object.segment));
   if (object.lost_records > 0) {
+    // Operator: Consumers skip `lost_records`, which no replica has. Check the disk.
     NARAD_LOG_WARN(context_.env.log, "a segment was uploaded with damage that cannot be repaired",
                    {"partition", to_string(id)}, {"segment", next->base},
                    {"lost_records", object.lost_records});

@@ -120,6 +120,8 @@ Task<Result<void>> WriterWatch::renew(metastore::ViewPtr view, Pulse read, Sight
         metastore::PulseStore{writer.serial(), next.serial, next.token, has_stood, doubt};
     NARAD_CO_TRY(metastore::require_done(co_await context_.metastore.propose(std::move(command))));
     if (!doubt.empty() && writer.doubt.empty()) {
+      // Operator: A copy of the cluster has written to the store, or the cluster or the store was
+      // restored. Stop the copy, and [claim the store](operate/tiering.md#restores-and-copies).
       NARAD_LOG_ERROR(
           context_.env.log,
           "this cluster may not be the only writer of its object store; it deletes no objects",

@@ -1,5 +1,6 @@
 #include <algorithm>
-#include <array>
+#include <set>
+#include <utility>
 
 #include "internal/testing/tidy/tidy.h"
 #include "pkg/base/text.h"
@@ -7,13 +8,23 @@
 namespace narad::tidy {
 namespace {
 
-struct LogLine {
-  std::string message;  // empty: it is put together at run time
-  std::size_t line = 0;
-};
+constexpr std::string_view kExplanationMarker = "// Operator:";
 
-// The string literals that stand one behind the other at `at`, as one. REQUIRES: no comment between
-// them, no raw ones.
+// The text that starts a log call, and the call's level. The message follows the next comma.
+constexpr std::pair<std::string_view, std::string_view> kLogForms[] = {
+    {"NARAD_LOG_WARN(", "WARN"},
+    {"NARAD_LOG_ERROR(", "ERROR"},
+    {"{LogLevel::warn,", "WARN"},
+    {"{LogLevel::error,", "ERROR"},
+    {"NARAD_LOG(", ""}};
+
+bool is_node_source(std::string_view path) {
+  const bool in_node =
+      path.starts_with("pkg/") || path.starts_with("internal/") || path.starts_with("cmd/narad/");
+  return in_node && is_cpp(path) && !is_test(path);
+}
+
+// Joins the adjacent string literals at `at`. REQUIRES: none is raw, and no comment separates them.
 std::string literals_at(std::string_view text, std::size_t at) {
   std::string out;
   for (;;) {
@@ -27,60 +38,90 @@ std::string literals_at(std::string_view text, std::size_t at) {
   }
 }
 
-std::vector<LogLine> warnings_of(std::string_view text) {
-  constexpr std::array<std::string_view, 2> kMacros{"NARAD_LOG_WARN(", "NARAD_LOG_ERROR("};
-  const std::string code = code_only(text);  // as long as the text
-  std::vector<LogLine> out;
-  for (const std::string_view macro : kMacros) {
-    for (std::size_t at = code.find(macro); at != code.npos; at = code.find(macro, at + 1)) {
-      const std::size_t comma = code.find(',', at);  // behind the sink
-      const auto line = 1 + std::count(code.begin(), code.begin() + static_cast<long>(at), '\n');
-      out.push_back(
-          {comma == code.npos ? "" : literals_at(text, comma + 1), static_cast<std::size_t>(line)});
+// Reads the explanation from the comment lines directly above the call, if they have one.
+void read_explanation(const std::vector<std::string_view>& lines, LogCall& call) {
+  std::string rest;
+  for (std::size_t number = call.line - 1; number > 0; --number) {
+    const std::string_view line = unindented(lines[number - 1]);
+    if (!line.starts_with("// ")) return;
+    if (line.starts_with(kExplanationMarker)) {
+      call.explanation = unindented(cat(line.substr(kExplanationMarker.size()), rest));
+      call.explanation_line = number;
+      return;
+    }
+    rest.insert(0, line.substr(2));
+  }
+}
+
+void add_log_calls(const SourceFile& file, std::vector<LogCall>& out) {
+  const std::string code = code_only(file.text);  // has the same offsets as the text
+  const std::vector<std::string_view> lines = lines_of(file.text);
+  std::map<std::size_t, std::string_view> levels;  // by offset
+  for (const auto& [start, level] : kLogForms) {
+    for (std::size_t at = code.find(start); at != code.npos; at = code.find(start, at + 1)) {
+      levels[at] = level;
     }
   }
-  return out;
-}
-
-// What a page sets in backticks, up to an ellipsis.
-std::vector<std::string_view> quoted_in(std::string_view page) {
-  std::vector<std::string_view> out;
-  for (std::size_t at = page.find('`'); at != page.npos; at = page.find('`', at)) {
-    const std::size_t end = page.find_first_of("`\n", at + 1);
-    if (end == page.npos) break;
-    std::string_view quoted = page.substr(at + 1, end - at - 1);
-    quoted = quoted.substr(0, quoted.find("…"));
-    while (quoted.ends_with(' ')) quoted.remove_suffix(1);
-    if (!quoted.empty()) out.push_back(quoted);
-    at = end + 1;
+  for (const auto& [at, level] : levels) {
+    LogCall call;
+    call.path = file.path;
+    call.line = 1 + static_cast<std::size_t>(std::ranges::count(code.substr(0, at), '\n'));
+    if (lines[call.line - 1].starts_with("#define")) continue;
+    call.level = level;
+    const std::size_t comma = code.find(',', at);
+    if (comma != code.npos) call.message = literals_at(file.text, comma + 1);
+    read_explanation(lines, call);
+    out.push_back(std::move(call));
   }
-  return out;
 }
 
-bool names(std::string_view quoted, std::string_view message) {
-  constexpr long kWordsMin = 3;
-  if (quoted == message) return true;
-  return message.starts_with(quoted) &&
-         std::count(quoted.begin(), quoted.end(), ' ') + 1 >= kWordsMin;
+void find_stray_explanations(const SourceFile& file, const std::vector<LogCall>& calls,
+                             Findings& out) {
+  std::size_t number = 0;
+  for (const std::string_view line : lines_of(file.text)) {
+    ++number;
+    if (!unindented(line).starts_with(kExplanationMarker)) continue;
+    const bool used = std::ranges::any_of(calls, [&](const LogCall& call) {
+      return call.explanation_line == number && call.path == file.path;
+    });
+    if (!used) out.push_back({file.path, number, "log-line", "no log call follows this comment"});
+  }
 }
 
 }  // namespace
 
-Findings check_log_lines(const Tree& tree, std::string_view page) {
-  const std::vector<std::string_view> quoted = quoted_in(page);
-  Findings out;
+std::vector<LogCall> log_calls_of(const Tree& tree) {
+  std::vector<LogCall> calls;
   for (const SourceFile& file : tree) {
-    if (!file.path.starts_with("internal/") || !is_cpp(file.path) || is_test(file.path)) continue;
-    for (const LogLine& l : warnings_of(file.text)) {
-      const bool known = std::any_of(quoted.begin(), quoted.end(), [&](std::string_view q) {
-        return !l.message.empty() && names(q, l.message);
-      });
-      if (known) continue;
-      out.push_back({file.path, l.line, "log-line",
-                     l.message.empty() ? std::string("a warning begins with fixed words")
-                                       : cat("operators find no \"", l.message,
-                                             "\": say what it means and what to do")});
+    if (is_node_source(file.path)) add_log_calls(file, calls);
+  }
+  return calls;
+}
+
+Findings check_log_lines(const Tree& tree) {
+  const std::vector<LogCall> calls = log_calls_of(tree);
+  Findings out;
+  const auto complain = [&out](const LogCall& call, std::string text) {
+    out.push_back({call.path, call.line, "log-line", std::move(text)});
+  };
+  std::set<std::pair<std::string_view, std::string>> explained;
+  for (const LogCall& call : calls) {
+    if (!call.explanation.empty() && !explained.emplace(call.level, call.message).second) {
+      complain(call, cat("\"", call.message, "\" is already explained at another call"));
     }
+  }
+  for (const LogCall& call : calls) {
+    if (call.level.empty()) {
+      complain(call, "use the macro of one level, such as NARAD_LOG_WARN");
+    } else if (call.message.empty()) {
+      complain(call, "the message of a warning must be a literal");
+    } else if (!explained.contains({call.level, call.message})) {
+      complain(call, cat("say what \"", call.message, "\" means and what to do, in a comment \"",
+                         kExplanationMarker, " ...\" directly above the call"));
+    }
+  }
+  for (const SourceFile& file : tree) {
+    if (is_node_source(file.path)) find_stray_explanations(file, calls, out);
   }
   return out;
 }

@@ -188,8 +188,8 @@ TEST(Shape, FileOverTheLimit_IsFound) {
 }
 
 TEST(Words, UnfinishedWorkAndMachinePaths_AreFound) {
-  Findings found = check_words({{"docs/x.md", std::string("fine\n// TO") + "DO later\n/ho" +
-                                                  "me/me/x\nTO" + "DOS is another word\n"}});
+  Findings found = check_words({{"pkg/x.md", std::string("fine\n// TO") + "DO later\n/ho" +
+                                                 "me/me/x\nTO" + "DOS is another word\n"}});
   EXPECT_THAT(lines(found), ElementsAre(2, 3));
 }
 
@@ -229,24 +229,95 @@ TEST(Metrics, FamilyThatIsOnlyMentioned_IsNamed) {
   EXPECT_EQ(check_metrics({}).size(), 1u) << "the declarations have moved";
 }
 
-TEST(LogLines, AWarningThatOperatorsDoNotFind_IsNamed) {
+TEST(LogLines, WarningWithoutExplanation_IsNamed) {
   const std::string source =
+      "// Operator: Free space.\n"
       "NARAD_LOG_WARN(env.log, \"disk is full\");\n"
-      "NARAD_LOG_ERROR(env.log,\n"
-      "                \"a copy is \"\n"
-      "                \"in quarantine: see it\", {\"path\", p});\n"
+      "NARAD_LOG_WARN(env.log, \"disk is full\");\n"
+      "NARAD_LOG_ERROR(env.log, \"disk is full\");\n"
+      "// An ordinary comment.\n"
       "NARAD_LOG_WARN(log, \"a copy was lost\");\n"
       "NARAD_LOG_INFO(log, \"all is well\");\n"
       "// NARAD_LOG_WARN(log, \"not code\");\n"
-      "NARAD_LOG_WARN(log, text);\n";
+      "NARAD_LOG_WARN(log, text);\n"
+      "NARAD_LOG(log, level, \"at any level\");\n"
+      "LogRecord record{LogLevel::warn, \"without a macro\"};\n"
+      "#define NARAD_LOG_WARN(sink, ...) NARAD_LOG(sink, __VA_ARGS__)\n";
+  const Findings found = check_log_lines({{"pkg/x/x.cpp", source}, {"pkg/x/x_test.cpp", source}});
+  EXPECT_THAT(lines(found), ElementsAre(4, 6, 9, 10, 11)) << to_text(found);
+}
+
+TEST(LogLines, SecondOrStrayExplanation_IsNamed) {
+  const std::string source =
+      "// Operator: Free space.\n"
+      "NARAD_LOG_WARN(log, \"disk is full\");\n"
+      "// Operator: Add a disk.\n"
+      "NARAD_LOG_WARN(log, \"disk is full\");\n"
+      "// Operator: Its call was removed.\n"
+      "return;\n";
+  EXPECT_THAT(lines(check_log_lines({{"internal/x/x.cpp", source}})), ElementsAre(4, 5));
+}
+
+TEST(LogLines, WrappedMessageAndExplanation_AreJoined) {
+  const std::string source =
+      "  // For developers.\n"
+      "  // Operator: Salvage\n"
+      "  // the copy.\n"
+      "  if (first) NARAD_LOG_ERROR(env.log,\n"
+      "                  \"a copy is \"\n"
+      "                  \"in \\\"quarantine\\\"\", {\"path\", p});\n";
+  const std::vector<LogCall> calls = log_calls_of({{"cmd/narad/x.cpp", source}});
+  ASSERT_EQ(calls.size(), 1u);
+  EXPECT_EQ(calls[0].level, "ERROR");
+  EXPECT_EQ(calls[0].message, "a copy is in \"quarantine\"");
+  EXPECT_EQ(calls[0].explanation, "Salvage the copy.");
+}
+
+TEST(Links, MissingFileOrHeading_IsFound) {
   const std::string page =
-      "| `disk is full` (warn) | so it is |\n"
-      "| `a copy is in …` (error) | |\n"
-      "| `a copy` | two words are not enough |\n";
-  const Tree tree{{"internal/x/x.cpp", source}, {"internal/x/x_test.cpp", source}};
-  const Findings found = check_log_lines(tree, page);
-  EXPECT_THAT(lines(found), ElementsAre(5, 8)) << to_text(found);
-  EXPECT_THAT(lines(check_log_lines(tree, "")), ElementsAre(1, 5, 8, 2));
+      "# Top\n"
+      "[a](../b.md#top) [b](#top) [c](../a) [d](../a/) ![e](p.png \"title\") [f](https://h/x.md)\n"
+      "[a](b.md)\n"
+      "[a](../b.md#bottom)\n"
+      "[a](#bottom)\n"
+      "[a](../../b.md)\n"
+      "[name]: gone.md\n"
+      "<img src=\"gone.png\">\n"
+      "[`code`](gone.md)\n";
+  const Findings found = check_links({{"a/a.md", page}, {"a/p.png", ""}, {"b.md", "# Top\n"}});
+  EXPECT_THAT(lines(found), ElementsAre(3, 4, 5, 6, 7, 8, 9)) << to_text(found);
+}
+
+TEST(Links, Code_HasNoLinksAndNoHeadings) {
+  const std::string page =
+      "`[a](gone.md)` and ``a ` [a](gone.md)``\n"
+      "  ````sh\n"
+      "```\n"
+      "# comment [a](gone.md)\n"
+      "  ````\n"
+      "[a](#comment-a)\n";
+  EXPECT_THAT(lines(check_links({{"a.md", page}})), ElementsAre(6));
+}
+
+TEST(Links, Anchors_FollowTheRulesOfGitHub) {
+  const std::string page =
+      "## A node's `min_in_sync`, 2.0 — or [more](a.md)?\n"
+      "## Twice\n"
+      "### Twice ###\n"
+      "[a](#a-nodes-min_in_sync-20--or-more) [b](#twice) [c](#twice-1)\n"
+      "[d](#twice-2)\n"
+      "[e](#Twice)\n";
+  EXPECT_THAT(lines(check_links({{"a.md", page}})), ElementsAre(5, 6));
+}
+
+TEST(Links, MentionOfAMissingPage_IsFound) {
+  const std::string manual = "docs/";  // apart, so that this file passes the rule
+  const std::string script = "# See " + manual + "a.md, and cmd/narad-" + manual + "README.md.\n" +
+                             "cat " + manual + "operate/gone.md\n" + "url=file:///usr/" + manual +
+                             "a.md#gone\n";
+  const Tree tree{
+      {manual + "a.md", "# A\n"}, {"dev", script}, {"x/README.md", "`" + manual + "b.md`\n"}};
+  EXPECT_THAT(lines(check_links(tree)), ElementsAre(2, 3, 1));
 }
 
 TEST(Requirements, IdsInTestNames_AreHeldAgainstTheList) {

@@ -46,6 +46,9 @@ struct Include {
 };
 std::vector<Include> includes_of(std::string_view cpp);
 
+std::vector<std::string_view> lines_of(std::string_view text);
+std::string_view unindented(std::string_view line);
+
 bool is_cpp(std::string_view path);  // .h or .cpp
 // x_test.cpp, and the headers that only tests include: test_x.h, x_testing.h, x_for_test.h.
 bool is_test(std::string_view path);
@@ -92,9 +95,29 @@ Findings check_readmes(const Tree& tree);
 // Test names are Subject_Situation_Outcome with at most three requirement ids. No test is disabled.
 Findings check_test_names(const Tree& tree);
 
-// Every WARN and ERROR log message must appear in backticks in `page`, either whole or by at least
-// its first three words.
-Findings check_log_lines(const Tree& tree, std::string_view page);
+// A place where a node logs at WARN or ERROR.
+struct LogCall {
+  std::string path;
+  std::size_t line = 0;
+  std::string_view level;  // "WARN" or "ERROR"; empty for NARAD_LOG, whose level is a variable
+  std::string message;     // empty if it is not a literal
+  // The Markdown text of the comment directly above the call that starts with "Operator:", or
+  // empty. It says what the message means and what to do. Its links are relative to docs/.
+  std::string explanation;
+  std::size_t explanation_line = 0;
+};
+// Returns the calls in pkg/, internal/ and cmd/narad/, without those of tests. cmd/narad-docs
+// generates docs/log-messages.md from them.
+std::vector<LogCall> log_calls_of(const Tree& tree);
+// Every WARN and ERROR message is a literal, and is explained at exactly one of its calls. Every
+// explanation stands directly above a call.
+Findings check_log_lines(const Tree& tree);
+
+// Every relative link in a Markdown file names an existing file or directory, and its anchor names
+// a heading by GitHub's rules. Fenced code and code spans have no links. The same holds for each
+// path of a page under docs/ that a file mentions. REQUIRES: `tree` lists every file that may be
+// linked to; the text of a file that is not to be checked may be empty.
+Findings check_links(const Tree& tree);
 
 // Every metric family declared in internal/core/metrics/narad_metrics.cpp must be updated: outside
 // tests and benchmarks, its name is the first argument of counter(), gauge(), histogram() or add().

@@ -53,6 +53,24 @@ const Tree& tree() {
   return kTree;
 }
 
+// Returns the files of every kind. Those of testdata/ have no text, except for its READMEs.
+Tree every_file() {
+  Tree files;
+  const auto add = [&files](const fs::directory_entry& entry) {
+    if (!entry.is_regular_file()) return;
+    const std::string path = entry.path().lexically_normal().generic_string();
+    const bool data = path.starts_with("testdata/") || path.ends_with(".pyc");
+    files.push_back({path, data && !path.ends_with(".md") ? "" : slurp(path)});
+  };
+  for (const auto& entry : fs::directory_iterator(".")) add(entry);
+  for (const char* top :
+       {"pkg", "internal", "cmd", "docs", "packaging", "man", ".ci", "testdata"}) {
+    for (const auto& entry : fs::recursive_directory_iterator(top)) add(entry);
+  }
+  std::ranges::sort(files, {}, &SourceFile::path);
+  return files;
+}
+
 TEST(Repository, Tree_IsReadWhole) {
   // A walk that finds nothing would make every other test here pass.
   auto has = [](std::string_view path) {
@@ -102,7 +120,13 @@ TEST(Repository, Documents_AreInTheIndex) {
 }
 
 TEST(Repository, Warnings_AreExplainedToOperators) {
-  EXPECT_EQ(to_text(check_log_lines(tree(), slurp("docs/operate/troubleshooting.md"))), "");
+  EXPECT_EQ(to_text(check_log_lines(tree())), "");
+}
+
+TEST(Repository, Links_LeadToFilesAndHeadings) {
+  const Tree files = every_file();
+  EXPECT_GT(files.size(), tree().size());
+  EXPECT_EQ(to_text(check_links(files)), "");
 }
 
 TEST(Repository, Metrics_AreAllFed) { EXPECT_EQ(to_text(check_metrics(tree())), ""); }

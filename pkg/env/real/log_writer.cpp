@@ -140,6 +140,8 @@ void LogWriter::write(const LogRecord& record) {
 
 void LogWriter::append_dropped_notice() {
   if (dropped_ == reported_) return;
+  // Operator: The [log queue](operate/monitoring.md#the-log) was full, and `count` lines were lost.
+  // Check the program that reads the output, or raise `log.level`.
   const LogRecord notice{LogLevel::warn,
                          "log lines dropped: the reader of the log is too slow",
                          {{"count", dropped_ - reported_}},

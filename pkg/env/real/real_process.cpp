@@ -13,8 +13,13 @@
 namespace narad {
 
 void RealProcess::exit(int code, std::string_view why) {
-  NARAD_LOG(log_, code == kExitOk ? LogLevel::info : LogLevel::error, "process exits",
-            {"code", code}, {"why", why});
+  if (code == kExitOk) {
+    NARAD_LOG_INFO(log_, "process exits", {"code", code}, {"why", why});
+  } else {
+    // Operator: The node stops itself because of `why`. Look up `code` under [Start
+    // failures](operate/troubleshooting.md#start-failures).
+    NARAD_LOG_ERROR(log_, "process exits", {"code", code}, {"why", why});
+  }
   log_.flush(std::chrono::milliseconds(500));
   ::_exit(code);
 }

@@ -123,6 +123,7 @@ int Runtime::run(Task<int> main) {
         what = e.what();
       } catch (...) {
       }
+      // Operator: Report a bug.
       NARAD_LOG_ERROR(impl_->log, "main task failed", {"error", what});
     }
     context.stop();

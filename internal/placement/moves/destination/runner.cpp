@@ -152,6 +152,7 @@ Task<void> Runner::Impl::scan_staging(std::vector<MoveDisk> disks) {
 // Returns false if something could not be read or disposed of, so that the disk is scanned again.
 Task<bool> Runner::Impl::scan_staging_of(MoveDisk disk) {
   const auto unread = [&](const std::string& path, const Error& why) {
+    // Operator: The node cannot leave the cluster meanwhile. Check the disk.
     NARAD_LOG_WARN(env.log, "move: cannot read the staging directories of earlier moves; retrying",
                    {"path", path}, {"why", why});
   };
@@ -196,6 +197,7 @@ Task<bool> Runner::Impl::dispose_unidentified(StagingPlace place) {
   };
   auto disposed = co_await blocking(env, "dispose of staging", std::move(dispose));
   if (!disposed) {
+    // Operator: The node retries, and cannot leave the cluster meanwhile. Check the disk.
     NARAD_LOG_WARN(env.log, "move: cannot clean up the staging directory of an unknown move",
                    {"path", place.directory}, {"why", disposed.error()});
   } else if (!disposed.value().empty()) {

@@ -15,15 +15,23 @@ Task<void> Worker::done() {
     co_return;
   }
   ++context_.stats.done;
-  if (machine_.forced()) ++context_.stats.force_promoted;
-  NARAD_LOG(env_.log, machine_.forced() ? LogLevel::warn : LogLevel::info,
-            machine_.forced() ? "move: force-promoted, since the source is dead"
-                              : "move: the partition is here",
-            {"partition", to_string(key_.partition)}, {"move", key_.move_id},
-            {"source", key_.source}, {"records", receipt_.records}, {"bytes", receipt_.bytes},
-            {"frozen_ms", receipt_.frozen_ms});
+  if (machine_.forced()) {
+    ++context_.stats.force_promoted;
+    // Operator: The partition's last records may exist only on the source's disk. If the source
+    // returns, salvage its quarantined copy.
+    NARAD_LOG_WARN(env_.log, "move: force-promoted, since the source is dead",
+                   {"partition", to_string(key_.partition)}, {"move", key_.move_id},
+                   {"source", key_.source}, {"records", receipt_.records},
+                   {"bytes", receipt_.bytes}, {"frozen_ms", receipt_.frozen_ms});
+  } else {
+    NARAD_LOG_INFO(env_.log, "move: the partition is here",
+                   {"partition", to_string(key_.partition)}, {"move", key_.move_id},
+                   {"source", key_.source}, {"records", receipt_.records},
+                   {"bytes", receipt_.bytes}, {"frozen_ms", receipt_.frozen_ms});
+  }
   auto tidy = [&fs = env_.fs, path = path()] { return tidy_install(fs, path); };
   if (auto tidied = co_await blocking(env_, "tidy install", std::move(tidy)); !tidied) {
+    // Operator: A small, unused file remains.
     NARAD_LOG_WARN(env_.log, "move: cannot remove staging.json from the installed copy",
                    {"partition", to_string(key_.partition)}, {"why", tidied.error()});
   }
@@ -127,12 +135,16 @@ Task<Result<void>> Worker::dispose_of(std::string source, RaftIndex move_id, boo
       NARAD_CO_TRY(const std::string to,
                    co_await blocking(env_, "set staging aside", std::move(rename)));
       ++context_.stats.quarantine;
+      // Operator: The move ended without a flip, and the source is dead or lacks some of the
+      // records. Salvage the copy.
       NARAD_LOG_ERROR(env_.log,
                       "move: the staged copy may hold records that exist nowhere else; quarantined",
                       {"partition", to_string(key_.partition)}, {"path", to}, {"end", c.end});
       co_return ok();
     }
     case Disposal::keep:
+      // Operator: This node owns the partition through another copy. Inspect `path` with
+      // `narad fsck`, and remove it only when you need none of its records.
       NARAD_LOG_ERROR(env_.log,
                       "move: the staged copy may hold records that this node's partition lacks; "
                       "leaving it in place",

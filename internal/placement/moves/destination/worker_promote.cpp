@@ -58,6 +58,8 @@ Task<Result<wire::Promotion>> Worker::promote_as_it_is(wire::PromoteRequest requ
   acceptance_ = {{plan.dead_mark, promotion_reason(plan, request)}, plan.copy.records};
   machine_.on_loss_accepted(now());
   wake_.notify_all();
+  // Operator: New records start at `next_offset`. If the source returns, salvage its quarantined
+  // copy.
   NARAD_LOG_WARN(env_.log, "move: an operator accepted the loss of records; promoting the copy",
                  {"partition", to_string(key_.partition)}, {"move", key_.move_id},
                  {"by", request.by}, {"next_offset", plan.copy.end},

@@ -173,6 +173,7 @@ Task<Result<std::string>> PartitionInstaller::put(TopicPartition partition, Inca
   };
   auto done = co_await partitions_.with_closed(partition, std::move(may), std::move(work), disk.id);
   if (done && !done.value().empty()) {
+    // Operator: Salvage the copy.
     NARAD_LOG_ERROR(
         env_.log, "move: the partition's path held records from an earlier ownership; quarantined",
         {"partition", to_string(partition)}, {"path", done.value()});

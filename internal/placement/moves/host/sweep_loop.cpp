@@ -11,6 +11,7 @@ Task<void> SweepLoop::run(Sweep& sweep, const Runner& runner) {
     const RaftIndex emptied = runner.idle() ? emptied_under() : RaftIndex(0);
     const auto left = co_await sweep.run();
     if (!left) {
+      // Operator: Usually an owner does not respond. The copies use space until a later sweep.
       NARAD_LOG_WARN(env_.log, "cannot check for stale copies of partitions that other nodes own",
                      {"error", left.error()});
     } else if (left.value() == 0 && emptied != RaftIndex(0)) {

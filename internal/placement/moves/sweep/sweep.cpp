@@ -252,6 +252,8 @@ Task<bool> Sweep::sweep_one(StaleCopy copy) {
     co_return true;
   }
   ++stats_.quarantined;
+  // Operator: Salvage the copy, and check the owner's disk. If `why` says
+  // `damaged at the owner and intact here`, only this copy has those offsets.
   NARAD_LOG_ERROR(env_.log,
                   "stale copy quarantined: cannot confirm that the owner has all of its records. "
                   "Check the owner, then restore the records or remove the copy",

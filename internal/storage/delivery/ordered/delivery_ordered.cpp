@@ -31,6 +31,8 @@ LeaseJournal* Delivery::journal() { return impl_->ordered ? &impl_->ordered->jou
 void Delivery::Impl::open_ordered(const DecodedLeases& stored) {
   if (stored.readability != Readability::intact) {
     ++counters.state_unreadable_total;
+    // Operator: Nothing was lost if `took over leases that only a follower had` follows. Check the
+    // disk.
     NARAD_LOG_ERROR(env.log,
                     "stored leases are damaged; unless a follower has them, a key may be delivered "
                     "to two consumers at once",

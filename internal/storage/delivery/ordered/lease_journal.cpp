@@ -132,6 +132,8 @@ Task<void> LeaseJournal::write() {
 void LeaseJournal::note_failure(const Error& why) {
   const std::string name = to_string(options_.partition);
   if (!failure_) {
+    // Operator: The node retries every second, until it logs `leases are stored again`. Check the
+    // disk.
     NARAD_LOG_ERROR(env_.log, "leases cannot be stored; the ordered partition delivers nothing",
                     {"partition", name}, {"error", why});
   }
