@@ -1,12 +1,16 @@
 #include "cmd/narad-docs/reference.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
 
-#include "cmd/narad/common/flags.h"
 #include "cmd/narad/spec.h"
 #include "internal/core/config/config.h"
+#include "internal/core/config/meanings.h"
 #include "internal/core/metrics/narad_metrics.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::docs {
 namespace {
@@ -21,7 +25,12 @@ std::string code_cell(std::string_view text) {
 std::string settings_reference() {
   std::string out;
   std::string section;
+  std::vector<std::string> ignored;
   for (const SettingInfo& setting : describe_settings()) {
+    if (is_ignored_setting(setting.path)) {
+      ignored.push_back(code_cell(setting.path));
+      continue;
+    }
     if (const std::string own = setting.path.substr(0, setting.path.find('.')); own != section) {
       section = own;
       out += cat("\n## ", section, "\n\n| Key and variable | Default | Meaning |\n|---|---|---|\n");
@@ -30,7 +39,10 @@ std::string settings_reference() {
                code_cell(setting.env), " | ", code_cell(setting.default_value), " | ",
                escape_markdown(setting.meaning), " |\n");
   }
-  return out;
+  return cat(out,
+             "\n## Ignored settings\n\nThese settings and their variables are accepted for "
+             "compatibility and ignored, with a warning:\n",
+             joined(ignored), ".\n");
 }
 
 std::string_view name_of(metrics::Type type) {
@@ -53,78 +65,25 @@ std::string metrics_reference() {
   return out;
 }
 
-std::string flag_table(const std::vector<cli::FlagSpec>& flags) {
-  if (flags.empty()) return "";
-  std::string out = "\n| Flag | Default | Meaning |\n|---|---|---|\n";
-  for (const cli::FlagSpec& flag : flags) {
-    std::string usage = flag.short_name != 0 ? cat("-", flag.short_name, ", ") : "";
-    usage += cat("--", flag.name, flag.value_name.empty() ? "" : " ", flag.value_name);
-    out += cat("| ", code_cell(usage), " | ", code_cell(flag.default_value), " | ",
-               escape_markdown(flag.help), " |\n");
+tidy::Tree read_sources() {
+  tidy::Tree tree;
+  for (const char* top : {"pkg", "internal", "cmd/narad"}) {
+    std::error_code ec;  // outside the repository, main() reports the first page as missing
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(top, ec)) {
+      const std::string path = entry.path().generic_string();
+      if (tidy::is_cpp(path)) tree.push_back({path, read_file(path)});
+    }
   }
-  return out;
-}
-
-// Converts a command's details: paragraphs, list items ("- "), and preformatted lines, which are
-// indented by two spaces. An indented line directly after a list item continues that item.
-std::string details_of(std::string_view text) {
-  enum class Block : std::uint8_t { none, paragraph, list, code };
-  std::string out;
-  Block previous = Block::none;
-  while (!text.empty()) {
-    const std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(text.size(), line.size() + 1));
-    Block block = line.empty() ? Block::none : Block::paragraph;
-    if (line.starts_with("- ")) block = Block::list;
-    if (line.starts_with("  ")) block = previous == Block::list ? Block::list : Block::code;
-    if (block != previous) {
-      if (previous == Block::code) out += "```\n";
-      if (block != Block::none) out += block == Block::code ? "\n```\n" : "\n";
-    }
-    if (block == Block::code) {
-      out += cat(line.substr(2), "\n");
-    } else if (block != Block::none) {
-      out += escape_markdown(line) + "\n";
-    }
-    previous = block;
-  }
-  return previous == Block::code ? out + "```\n" : out;
-}
-
-// Appends one row to `index` and one section to `sections` for each command below `path`.
-void add_commands(const cli::CommandPath& path, std::string& index, std::string& sections) {
-  for (const cli::CommandSpec& command : path.leaf().children) {
-    cli::CommandPath own = path;
-    own.steps.push_back(&command);
-    const std::string name = own.text();
-    std::string anchor = name;
-    std::ranges::replace(anchor, ' ', '-');
-    const std::string summary = escape_markdown(command.summary);
-    index += cat("| [", name, "](#", anchor, ") | ", summary, " |\n");
-    sections += cat("\n## ", name, "\n\n", summary, ".");
-    if (!command.alias.empty()) sections += cat(" Alias: `", command.alias, "`.");
-    sections += "\n";
-    if (command.run != nullptr) {
-      const bool has_flags = command.connects || !command.flags.empty();
-      sections += cat("\n```\n", name, command.operands.empty() ? "" : " ", command.operands,
-                      has_flags ? " [flags]" : "", "\n```\n");
-    }
-    sections += details_of(command.details) + flag_table(command.flags);
-    if (command.connects && command.run != nullptr) {
-      sections += "\nAccepts the [connection flags](#connection-flags).\n";
-    }
-    add_commands(own, index, sections);
-  }
-}
-
-std::string cli_reference() {
-  std::string index = "\n## Commands\n\n| Command | Purpose |\n|---|---|\n";
-  std::string sections;
-  add_commands({{&cli::root_command()}}, index, sections);
-  return cat(index, "\n## Connection flags\n", flag_table(cli::connection_flags()), sections);
+  return tree;
 }
 
 }  // namespace
+
+std::string read_file(const std::string& path) {
+  std::ostringstream text;
+  text << std::ifstream(path, std::ios::binary).rdbuf();
+  return std::move(text).str();
+}
 
 std::string escape_markdown(std::string_view text) {
   std::string out;
@@ -140,8 +99,10 @@ std::string escape_markdown(std::string_view text) {
 }
 
 std::vector<Page> reference_pages() {
-  return {{"docs/cli.md", cli_reference()},
+  return {{"docs/alerts.md", alerts_reference(read_file("packaging/monitoring/alerts.yml"))},
+          {"docs/cli.md", commands_reference(cli::root_command())},
           {"docs/configuration.md", settings_reference()},
+          {"docs/log-messages.md", log_messages_reference(read_sources())},
           {"docs/metrics.md", metrics_reference()},
           {"man/narad.1", cli::manual_page()}};
 }

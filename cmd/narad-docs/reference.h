@@ -1,9 +1,12 @@
 #pragma once
-// Renders the reference pages of the manual from the tables of commands, settings and metrics.
+// Renders the reference pages of the manual from the tables of commands, settings and metrics, the
+// alert rules, and the comments above log calls.
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "cmd/narad/spec.h"
+#include "internal/testing/tidy/tidy.h"
 #include "pkg/base/result.h"
 
 namespace narad::docs {
@@ -17,7 +20,14 @@ struct Page {
   std::string generated;
 };
 
+// REQUIRES: the working directory is the root of the repository.
 std::vector<Page> reference_pages();
+
+// These return the generated part of one page each.
+std::string commands_reference(const cli::CommandSpec& root);
+std::string log_messages_reference(const tidy::Tree& sources);
+// `rules` must be laid out like packaging/monitoring/alerts.yml; this is not a general YAML parser.
+std::string alerts_reference(std::string_view rules);
 
 // Returns what the page should contain, given what it contains now. For Markdown that is the text
 // up to the marker followed by the generated text; invalid_argument if there is no marker.
@@ -25,5 +35,8 @@ Result<std::string> updated(const Page& page, std::string_view current);
 
 // Escapes text so that Markdown shows it literally, in a table cell too. `Code spans` stay code.
 std::string escape_markdown(std::string_view text);
+
+// Returns the contents of a file, or nothing if it cannot be read.
+std::string read_file(const std::string& path);
 
 }  // namespace narad::docs

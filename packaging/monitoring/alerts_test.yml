@@ -305,14 +305,16 @@ tests:
           - exp_labels: {severity: critical, job: narad}
             exp_annotations:
               summary: 1 member of the cluster is dead.
-              runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradmemberdead
+              description: Find them with `narad cluster members`, and start them with their disks.
+              runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradmemberdead
       - alertname: NaradMemberDead
         eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: critical, job: narad}
             exp_annotations:
               summary: 2 members of the cluster are dead.
-              runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradmemberdead
+              description: Find them with `narad cluster members`, and start them with their disks.
+              runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradmemberdead
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 3m

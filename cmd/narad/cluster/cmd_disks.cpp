@@ -370,8 +370,9 @@ CommandSpec disks_command() {
   return {.name = "disks",
           .summary = "List the disks of each node, with their size, free space and partitions",
           .details =
-              "The state of a disk is active, draining, drained (empty and ready to be replaced) "
-              "or unavailable (not mounted, or not readable).\n\n"
+              "The state of a disk is active, draining, drained (empty and ready to be replaced), "
+              "unavailable (not mounted, or not readable) or faulty (another fault keeps new "
+              "partitions off it).\n\n"
               "Exits 3 if a node did not report on its disks. Those disks are still listed, "
               "without their size and free space.",
           .flags = {{"node", 0, FlagKind::text, "", "NODE", "list only the disks of this node"},

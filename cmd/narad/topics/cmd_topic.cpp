@@ -548,7 +548,8 @@ CommandSpec topic_add_command() {
       .details =
           "Prints the new topic as JSON. Settings that you omit take the server's defaults.\n\n"
           "  narad topic add orders --partitions 6 --retention 7d\n\n"
-          "In a cluster, give --replication-factor 3 so that the topic survives a lost disk.\n\n"
+          "In a cluster, give --replication-factor 3 so that the topic survives a lost disk. "
+          "That is the default in a cluster from narad cluster init.\n\n"
           "With --deduplication-window or --ordered, the partition count is fixed.\n\n"
           "  narad topic add payments --ordered --partitions 12\n\n"
           "With --local-retention, the topic is tiered: older messages are kept only in the object "

@@ -406,8 +406,7 @@ bool has_no_effect(std::string_view path, const Config& config) {
   if (path == "security.allow_plaintext_raft" || path == "security.allow_insecure_cluster") {
     return config.http.contract != 3;
   }
-  return path == "http.pprof_addr" || path.starts_with("cluster.raft_") ||
-         path == "storage.ingress_wal_prealloc" || path == "security.allow_legacy_cluster_auth";
+  return is_ignored_setting(path);
 }
 
 // Applies the sources of settings to a Config, and collects every problem.

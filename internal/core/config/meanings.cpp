@@ -1,5 +1,7 @@
 #include "internal/core/config/meanings.h"
 
+#include <algorithm>
+
 namespace narad {
 namespace {
 
@@ -11,7 +13,6 @@ struct Meaning {
 constexpr Meaning kMeanings[] = {
     {"http.addr",
      "Address of the HTTP API, as host:port. Without a host, the node listens on all interfaces."},
-    {"http.pprof_addr", "Accepted for compatibility and ignored, with a warning."},
     {"http.read_timeout", "Time limit for receiving one request."},
     {"http.write_timeout",
      "Time limit for sending one response. Must be longer than http.max_consume_wait."},
@@ -86,9 +87,6 @@ constexpr Meaning kMeanings[] = {
      "File that holds a second cluster secret, instead of NARAD_CLUSTER_PREVIOUS_SECRET. The node "
      "accepts it too, so that the secret can be changed one node at a time. An empty file means "
      "none."},
-    {"cluster.raft_snapshot_threshold", "Accepted for compatibility and ignored, with a warning."},
-    {"cluster.raft_snapshot_interval", "Accepted for compatibility and ignored, with a warning."},
-    {"cluster.raft_trailing_logs", "Accepted for compatibility and ignored, with a warning."},
     {"storage.data_dir",
      "The data directory. It holds the node's identity, the metastore, the ingress WAL and "
      "partitions."},
@@ -114,7 +112,6 @@ constexpr Meaning kMeanings[] = {
      "How often the file times of all closed partitions are checked for retention. From 60000 to a "
      "year, or 0 to apply it "
      "only to open partitions."},
-    {"storage.ingress_wal_prealloc", "Accepted for compatibility and ignored, with a warning."},
     {"ingress.max_backlog_bytes",
      "Maximum size of the ingress WAL, which holds accepted messages until they reach their "
      "partitions. Above it, produce returns 503. At least 64 MiB."},
@@ -132,7 +129,8 @@ constexpr Meaning kMeanings[] = {
      "message."},
     {"topic.default_replication_factor",
      "Number of copies of each partition of a topic that is created without one. From 1 to 7, and "
-     "1 on a node without peers. A topic is refused while the cluster has fewer members."},
+     "1 on a node without peers. A topic is refused while the cluster has fewer members. narad "
+     "cluster init sets it to 3."},
     {"replication.failover_after",
      "How long a node may be silent before its replicated partitions get other owners, and before "
      "it is dropped from their in-sync sets. It also paces the probes of links between nodes. From "
@@ -247,15 +245,12 @@ constexpr Meaning kMeanings[] = {
     {"security.allow_insecure_cluster",
      "With http.contract 3, lets a cluster start with security.enabled=false. With 2, it always "
      "may."},
-    {"security.allow_legacy_cluster_auth",
-     "Accepted for compatibility and ignored, with a warning."},
     {"audit.file",
      "File that receives one JSON line for each administrative change. SIGHUP reopens it. Empty "
      "disables the audit log."},
     {"timing.retention_check",
      "Interval between the passes that check the file times of all open partitions for retention."},
     {"timing.idle_check", "Interval between checks for idle partitions."},
-    {"timing.hwm_sync", "Accepted for compatibility. Has no effect."},
     {"timing.dispatch_retry",
      "Delay before the dispatcher retries a partition whose commit failed."},
     {"timing.dispatch_grace",
@@ -283,9 +278,24 @@ constexpr Meaning kMeanings[] = {
      "flipping."},
 };
 
+constexpr std::string_view kIgnored[] = {
+    "http.pprof_addr",
+    "cluster.raft_snapshot_threshold",
+    "cluster.raft_snapshot_interval",
+    "cluster.raft_trailing_logs",
+    "storage.ingress_wal_prealloc",
+    "security.allow_legacy_cluster_auth",
+    "timing.hwm_sync",
+};
+
 }  // namespace
 
+bool is_ignored_setting(std::string_view key) {
+  return std::ranges::find(kIgnored, key) != std::end(kIgnored);
+}
+
 std::string_view meaning_of_setting(std::string_view key) {
+  if (is_ignored_setting(key)) return "Accepted for compatibility and ignored, with a warning.";
   for (const Meaning& meaning : kMeanings) {
     if (meaning.key == key) return meaning.text;
   }

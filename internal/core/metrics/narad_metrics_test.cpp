@@ -264,6 +264,15 @@ std::set<std::string> unknown_metrics(const std::string& text) {
   return unknown;
 }
 
+// Removes the description and the links of each alert, whose words can look like labels.
+std::string without_runbooks(std::string text) {
+  constexpr std::string_view kStart = " description: >-";
+  for (std::size_t at = text.find(kStart); at != text.npos; at = text.find(kStart, at)) {
+    text.erase(at, text.find("runbook_url:", at) - at);
+  }
+  return text;
+}
+
 TEST(Monitoring, MisspeltMetric_IsFound) {
   EXPECT_EQ(unknown_metrics("narad_segment + narad_segments_sum + narad_segments + "
                             "narad_consume_wait_seconds_count"),
@@ -273,7 +282,7 @@ TEST(Monitoring, MisspeltMetric_IsFound) {
 TEST(Monitoring, DashboardAndRules_NameOnlyMetricsThatExistInBothModes) {
   for (const char* file :
        {"packaging/monitoring/dashboard.json", "packaging/monitoring/alerts.yml"}) {
-    const std::string text = read_text(file);
+    const std::string text = without_runbooks(read_text(file));
     EXPECT_GT(words_after(text, "narad_").size(), 30u) << file;
     EXPECT_EQ(unknown_metrics(text), std::set<std::string>()) << file;
     for (const char* use :
@@ -286,11 +295,12 @@ TEST(Monitoring, DashboardAndRules_NameOnlyMetricsThatExistInBothModes) {
 TEST(Monitoring, EveryAlert_HasARunbookSectionAndATest) {
   const std::string rules = read_text("packaging/monitoring/alerts.yml");
   const std::string tests = read_text("packaging/monitoring/alerts_test.yml");
-  const std::string runbook = read_text("docs/operate/troubleshooting.md");
+  const std::string runbook = read_text("docs/alerts.md");
   const std::vector<std::string> alerts = words_after(rules, "- alert: ");
-  const std::vector<std::string> anchors = words_after(rules, "/docs/operate/troubleshooting.md#");
+  const std::vector<std::string> anchors = words_after(rules, "/docs/alerts.md#");
   ASSERT_FALSE(alerts.empty());
   ASSERT_EQ(anchors.size(), alerts.size());
+  EXPECT_EQ(words_after(rules, " description: >-\n").size(), alerts.size());
   for (std::size_t i = 0; i < alerts.size(); ++i) {
     std::string anchor = alerts[i];
     for (char& c : anchor) c = static_cast<char>(std::tolower(c));

@@ -10,7 +10,8 @@ namespace narad::findings {
 namespace {
 
 constexpr Kind kOtherTrouble{Severity::warning, "node_trouble", "Nodes report troubles.",
-                             "Look up each text in the manual's page on troubleshooting."};
+                             "Look up each text in the manual's page on troubleshooting, and each "
+                             "alert in its page on alerts."};
 constexpr Kind kDiskTrouble{
     Severity::critical, "disk_fault", "Nodes cannot use a disk or the files on it.",
     "Repair or mount it, and look up each text in the manual's page on troubleshooting."};
