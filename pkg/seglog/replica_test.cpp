@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/seglog/sums.h"
 #include "pkg/seglog/test_log.h"
 
 namespace narad::seglog {
@@ -74,6 +75,24 @@ class ReplicatedLog : public ::testing::Test {
   std::vector<testing::Rec> records;  // of the first epoch
   Position second_epoch;
 };
+
+TEST_F(ReplicatedLog, DamagedMarkerAfterTheLastRecord_LeavesItsBlockWithoutADigest) {
+  const std::uint64_t marker_at = owner.log->view()->active.bytes;
+  ASSERT_TRUE(owner.log->append_marker(RaftIndex(12)));
+  const SegmentInfo active = owner.log->view()->active;
+  const auto has_digest = [&] {
+    return reread_digests(*owner.fs, testing::kDir, owner.log->view()->log, active)
+        .value()
+        .blocks.back()
+        .has_value();
+  };
+  EXPECT_TRUE(has_digest());
+  for (const std::uint64_t byte : {marker_at, active.bytes - 1}) {
+    ASSERT_TRUE(owner.fs->corrupt(testing::file_path(active.base), byte, std::byte{1}));
+    EXPECT_FALSE(has_digest()) << "byte " << byte;
+    ASSERT_TRUE(owner.fs->corrupt(testing::file_path(active.base), byte, std::byte{1}));
+  }
+}
 
 TEST_F(ReplicatedLog, Copy_HasTheSameBytesMarkersAndOrigins) {
   ReplicaLog follower;

@@ -45,11 +45,11 @@ Result<SegmentDigests> digest_file(File& file, const std::string& path, LogId lo
     out.blocks.resize(static_cast<std::size_t>((segment.bytes + kBlockBytes - 1) / kBlockBytes));
   }
 
+  // The scan does not stop at `segment.end`, because epoch markers can follow the last record.
   ScanOptions options;
   options.log = log;
   options.expected = segment.base;
   options.bytes = present;
-  options.end = segment.end;
   options.name = path;
   FileSource source(file, kWindow, present);
   SegmentScanner scanner(source, options);
@@ -65,6 +65,7 @@ Result<SegmentDigests> digest_file(File& file, const std::string& path, LogId lo
       out.blocks[static_cast<std::size_t>(b)].reset();
     }
   }
+  if (segment.end != kNoOffset && scanner.expected() < segment.end) whole = false;
   if (whole) out.digester = std::move(digester);
   return out;
 }
