@@ -8,6 +8,7 @@
 
 #include "cmd/narad/common/contexts.h"
 #include "cmd/narad/common/fallback.h"
+#include "cmd/narad/setup/description.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {
@@ -40,7 +41,9 @@ Task<std::vector<findings::MemberFacts>> read_proxy_certificates(Session& s) {
     const Result<void> asked = co_await ask_readiness(s.env, server, [&seen](void* context) {
       SSL_CTX_set_cert_verify_callback(static_cast<SSL_CTX*>(context), note_certificate, &seen);
     });
-    if (!asked && seen.certificates.empty() && &server != &servers.front())
+    // `narad cluster init` writes this context even if it is given no proxy.
+    const bool placeholder = server.server == cat("https://", setup::Description().proxy.text());
+    if (!asked && seen.certificates.empty() && &server != &servers.front() && !placeholder)
       complain(s.terminal, cat("notice: the proxy was not checked: ", asked.error().text()));
     if (!seen.certificates.empty()) all.push_back(std::move(seen));
   }
