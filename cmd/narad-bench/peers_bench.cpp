@@ -71,11 +71,9 @@ std::optional<int> parse_options(int argc, char** argv, Options& options) {
   options.redis = !no_redis;
   options.nats = !no_nats;
   options.run.verify = !no_verify;
-  if (options.write &&
-      (!only.empty() || options.baseline.empty() || no_redis || no_nats || no_verify)) {
+  if (options.write && (!only.empty() || no_redis || no_nats || no_verify)) {
     throw std::runtime_error(
-        "--write needs a full run: give --baseline, and no --only, --no-redis, --no-nats or "
-        "--no-verify");
+        "--write needs a full run: give no --only, --no-redis, --no-nats or --no-verify");
   }
   if (options.write && !replace_section(read_text(kPage), "")) {
     throw std::runtime_error(

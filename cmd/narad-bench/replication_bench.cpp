@@ -1,5 +1,5 @@
 // Benchmarks three nodes with three copies of each partition: what clients notice when a node
-// fails, whether load alone causes failovers, and what the copies cost. docs/benchmarks.md has the
+// fails, whether load alone causes failovers, and what the copies cost. README.md has the
 // method.
 #include <unistd.h>
 

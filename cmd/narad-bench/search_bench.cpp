@@ -1,5 +1,5 @@
 // Benchmarks finding, rescheduling and deleting one message in a large backlog, on three nodes with
-// three copies. docs/benchmarks.md has the method.
+// three copies. README.md has the method.
 #include <stdexcept>
 
 #include "cmd/narad-bench/figures.h"

@@ -142,7 +142,7 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   cluster::ProposalForwarder::add_route(server_, *metastore_);
   NARAD_TRY(Endpoint at, parse_endpoint(config_.cluster.addr));
   if (config_.security.cluster_tls_cert_file.empty())
-    // Operator: See [TLS between nodes](operate/security.md#tls-between-nodes).
+    // Operator: See [TLS between nodes](operate/security.md#tls).
     NARAD_LOG_WARN(env_.log,
                    "nodes talk to each other without TLS: anyone on the network path can read and "
                    "change messages; set security.cluster_tls_cert_file, _key_file and _ca_file, "

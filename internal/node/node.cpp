@@ -334,7 +334,7 @@ Task<Result<void>> Node::Impl::open_data() {
       // Operator: A directory in `storage.data_dirs` is unreadable or belongs to another node, or a
       // disk is in none of them. Meanwhile no empty directory becomes a new disk. Unless
       // `disk taken back` follows, do what `why` says: usually mount the disk and restart. If it is
-      // lost, [give it up](operate/backup-and-restore.md#an-additional-disk) by the id in `why`.
+      // lost, [give it up](operate/recovery.md#a-disk-or-a-machine-is-lost) by the id in `why`.
       NARAD_LOG_ERROR(env.log, "disk missing; requests for its partitions fail with 503",
                       {"path", disk.path}, {"why", disk.missing});
     }

@@ -118,7 +118,7 @@ Task<void> Security::seed_loop() {
 void Security::announce_root(const std::string& password) {
   if (options_.admin_password.empty()) {
     if (options_.log_password || options_.password_keeper == nullptr) {
-      // Operator: Change the [admin password](operate/security.md#the-admin-user).
+      // Operator: Change the [admin password](operate/security.md#users-and-grants).
       NARAD_LOG_WARN(env_.log, "first user made; its password is shown this once",
                      {"user", kRootUser}, {"password", password});
     } else {

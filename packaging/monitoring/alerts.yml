@@ -216,7 +216,7 @@ groups:
           summary: "{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free."
           description: >-
             Free space, or add a node. The path may be a directory on its own volume, such as the ingress WAL.
-          # See: [A full disk](operate/disks-and-limits.md#a-full-disk)
+          # See: [A full disk](operate/disks.md#a-full-disk)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naraddiskalmostfull
       - alert: NaradDiskFault
         expr: narad_disk_fault{fault!="nearly_full"} > 0
@@ -263,7 +263,7 @@ groups:
           summary: "{{ $labels.instance }} is missing a disk or the files of partitions."
           description: >-
             The node's /readyz names them.
-          # See: [Missing data](operate/disks-and-limits.md#missing-data)
+          # See: [Missing data](operate/disks.md#missing-data)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naraddatamissing
       - alert: NaradCopiesQuarantined
         expr: narad_quarantined_copies > 0
@@ -274,7 +274,7 @@ groups:
           summary: "{{ $labels.instance }} has quarantined copies."
           description: >-
             Run `narad cluster quarantine`. The alert ends when the copies are removed.
-          # See: [Quarantine](operate/troubleshooting.md#quarantine)
+          # See: [Quarantine](operate/recovery.md#a-copy-is-quarantined)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradcopiesquarantined
       - alert: NaradOrphanDirectories
         expr: narad_orphan_topic_dirs > 0
@@ -312,7 +312,7 @@ groups:
           description: >-
             Start the nodes that are down, or repair the network. Recover the quorum only if a majority is permanently
             lost.
-          # See: [Recover from a lost quorum](operate/disaster-recovery.md#recover-from-a-lost-quorum)
+          # See: [Recover from a lost quorum](operate/recovery.md#the-quorum-is-lost)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradnoleader
       - alert: NaradLeaderUnstable
         expr: max by (job) (increase(narad_raft_leader_changes_total[15m])) > 3
@@ -334,7 +334,7 @@ groups:
           summary: "{{ $value }} {{ if eq $value 1.0 }}member of the cluster is{{ else }}members of the cluster are{{ end }} dead."
           description: >-
             Find them with `narad cluster members`, and start them with their disks.
-          # See: [Disaster recovery](operate/disaster-recovery.md)
+          # See: [Recovery](operate/recovery.md)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradmemberdead
       - alert: NaradHeartbeatsFailing
         expr: narad_member_heartbeat_failures > 2
@@ -423,7 +423,7 @@ groups:
           summary: "Partitions of {{ $labels.instance }} refuse commits until more replicas respond."
           description: >-
             `narad cluster explain TOPIC PARTITION` names the missing replicas.
-          # See: [When a partition waits](operate/replication.md#when-a-partition-waits)
+          # See: [When a partition waits](operate/recovery.md#a-partition-waits)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradcommitswait
       - alert: NaradPartitionsOffline
         expr: narad_partitions_offline > 0
@@ -434,7 +434,7 @@ groups:
           summary: "Replicated partitions have no in-sync replica that can take over."
           description: >-
             Start a node that was in sync. If all are lost for good, promote a replica.
-          # See: [Promote a replica](operate/replication.md#promote-a-replica)
+          # See: [Promote a replica](operate/recovery.md#a-partition-waits)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradpartitionsoffline
 
   - name: narad-moves
@@ -471,7 +471,7 @@ groups:
           summary: "{{ $labels.instance }} took over a partition from a dead node."
           description: >-
             The last records may exist only on that node's disk. Start it, and salvage its copy.
-          # See: [Quarantine](operate/troubleshooting.md#quarantine)
+          # See: [Quarantine](operate/recovery.md#a-copy-is-quarantined)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradpartitionforcepromoted
       - alert: NaradDecommissionBlocked
         # The first selector has the reasons that need an operator, by their names in both HTTP contracts.
@@ -487,7 +487,7 @@ groups:
           description: >-
             The drain needs an operator, or no move copies data; a slow drain does not count. `narad cluster members`
             shows what it waits for.
-          # See: [Remove a node](operate/scale-out-and-in.md#remove-a-node)
+          # See: [Remove a node](operate/nodes.md#remove-a-node)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naraddecommissionblocked
 
   - name: narad-fan-out

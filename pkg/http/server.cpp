@@ -32,7 +32,7 @@ Task<void> accept_all(std::shared_ptr<ServerState> state, std::shared_ptr<IoServ
     if (ec) {
       // Out of descriptors, or the peer disconnected before the accept. Later accepts may succeed.
       if (state->counters->accept_errors++ % 1000 == 0)
-        // Operator: Usually the limit on [open files](operate/disks-and-limits.md#open-files) is
+        // Operator: Usually the limit on [open files](operate/limits.md#open-files) is
         // too low.
         NARAD_LOG_WARN(state->env.log, "cannot accept a connection", {"error", ec.message()});
       co_await sleep_for(state->env, kAcceptPause);

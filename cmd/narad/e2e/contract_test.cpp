@@ -1,4 +1,4 @@
-// Runs each difference between the API contracts (docs/contracts.md) three ways against a real
+// Runs each difference between the API contracts (docs/http-api.md) three ways against a real
 // cluster: with contract 2, with the X-Narad-Client header, and with http.contract 3.
 #include <gtest/gtest.h>
 

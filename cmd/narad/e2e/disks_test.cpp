@@ -28,11 +28,12 @@ void expect_refusal(const Ran& ran, const std::string& text, int status = 1) {
   EXPECT_THAT(ran.err, HasSubstr(text));
 }
 
-TEST(Disks, CommandsOfTheManual_ReplaceBothDisksOfASingleNode) {
-  const Ran page = run_page("docs/operate/disks.md");
+TEST(Disks, CommandsOfTheManual_ReplaceBothDisksOfANode) {
+  const Ran page = run_on_manual_cluster("docs/operate/disks.md");
   ASSERT_EQ(page.exit.code, 0) << page.out << page.err;
-  EXPECT_THAT(page.out, HasSubstr("/b of n1 is drained: it holds no data."));
+  EXPECT_THAT(page.out, HasSubstr("/disk2 of n1 is drained: it holds no data."));
   EXPECT_THAT(page.out, HasSubstr("It still holds the node's identity, ingress WAL and metastore"));
+  for (int p = 0; p < 4; ++p) EXPECT_THAT(page.out, HasSubstr(cat("scan ", p)));
 }
 
 TEST(Disks, DrainedUnderLoadAndSwapped_NoMessageIsLost) {

@@ -98,31 +98,18 @@ TEST(DelayChild, ParentWithAFullWindowIsMovedAndItsNodeDrained_EveryMessageArriv
   EXPECT_THAT(traffic.problems(), IsEmpty());
 }
 
-// Starts three nodes, and stores three messages on each partition of `orders` before it has a
-// replica. n3 then loses its disk, and starts again with an empty one.
+// Stores three messages on each partition of `orders`, which has one copy, before it has a replica
+// topic. n3 then loses its disk, and starts again with an empty one.
 constexpr const char* kLostDisk = R"sh(
-mkdir -p /tmp/narad-tour
-export NARAD_CLUSTER_PEERS=n1@127.0.0.1:7951,n2@127.0.0.1:7952,n3@127.0.0.1:7953
-export NARAD_CLUSTER_SECRET=$RANDOM$RANDOM-a-secret-for-this-test-alone NARAD_ADDR=http://127.0.0.1:7961
 sleep() { command sleep 0.1; ((SECONDS < 100)) || exit 1; }
-launch() {
-  local n=$1
-  (NARAD_CLUSTER_ADDR=127.0.0.1:795$n exec narad serve --node-id n$n --addr 127.0.0.1:796$n \
-    --data-dir /tmp/narad-tour/n$n) >>/tmp/narad-tour/n$n.log 2>&1 &
-  pid[n]=$!
-}
-await() { local n=$1; until curl -sf -o /dev/null http://127.0.0.1:796$n/readyz; do sleep; done; }
-holds() { until curl -s -u "admin:$NARAD_PASS" "$NARAD_ADDR/v1/topics/$1/consume?partition=$2&offset=2" | grep -q "order $2-3"; do sleep; done; }
-for n in 1 2 3; do launch $n; done
-for n in 1 2 3; do await $n; done
-until narad topic ls >/dev/null; do sleep; done
-narad topic add orders --partitions 3
+holds() { until api "/v1/topics/$1/consume?partition=$2&offset=2" | grep -q "order $2-3"; do sleep; done; }
+narad topic add orders --partitions 3 --replication-factor 1
 for p in 0 1 2; do for i in 1 2 3; do narad pub orders "order $p-$i" --partition $p; done; holds orders $p; done
 narad topic add orders-replica --parent orders --replica --from earliest
 for p in 0 1 2; do holds orders-replica $p; done
 kill -9 ${pid[3]}; wait ${pid[3]} || true
-rm -r /tmp/narad-tour/n3
-launch 3; await 3
+find n3/var/lib/narad -mindepth 1 -delete
+start 3
 until narad cluster reset-partition --node n3 --dry-run -o text | grep -q orders-replica/; do sleep; done
 report() {
   set +e
@@ -136,10 +123,8 @@ trap report EXIT
 TEST(ReplicaRecovery, EveryCommandOfThePage_BringsBackTheLostPartition) {
   PageOptions options;
   options.setup = kLostDisk;
-  options.env = {{"NARAD_ADMIN_PASSWORD", "a password for this test"},
-                 {"NARAD_USER", "admin"},
-                 {"NARAD_PASS", "a password for this test"}};
-  const Ran ran = run_page("docs/operate/replica-recovery.md", options);
+  options.sections = {"Carry on from a replica topic"};
+  const Ran ran = run_on_manual_cluster("docs/operate/recovery.md", options);
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   for (const char* expected :
        {"orders-replica/2 on n", "no more messages", "order 2-1", "order 2-2", "order 2-3",

@@ -1,4 +1,4 @@
-// Runs the commands of docs/fan-out.md.
+// Runs the commands of docs/fan-out.md and docs/operate/one-copy.md.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -11,22 +11,29 @@ namespace {
 using ::testing::ContainsRegex;
 using ::testing::HasSubstr;
 
+// Matches the first message of a partition of the topic, if that has the payload {"field":value}.
+auto first_is(const std::string& topic, const std::string& field, const std::string& value) {
+  return ContainsRegex("\"topic\":\"" + topic + R"(","partition":.,"offset":0,"payload":.")" +
+                       field + "\":" + value);
+}
+
 TEST(FanoutPage, EveryCommand_Works) {
-  const Ran ran = run_page("docs/fan-out.md");
+  const Ran ran = run_on_manual_cluster("docs/fan-out.md");
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
-  // Expects that the first message of a partition of the topic was consumed, and is that order.
-  const auto first_is = [](const std::string& topic, const std::string& order) {
-    return ContainsRegex("\"topic\":\"" + topic + R"(","partition":.,"offset":0,"key":"[^"]*",)" +
-                         R"("payload":."order":)" + order);
-  };
-  EXPECT_THAT(ran.out, first_is("billing", "2"));
-  EXPECT_THAT(ran.out, first_is("reminders", "2"));
-  EXPECT_THAT(ran.out, first_is("orders-copy", "1"));
-  EXPECT_THAT(ran.out, HasSubstr("child of orders (delay 2s)"));
-  EXPECT_THAT(ran.out, HasSubstr("replica of orders"));
+  EXPECT_THAT(ran.out, first_is("billing", "sale", "2"));
+  EXPECT_THAT(ran.out, first_is("follow-ups", "sale", "2"));
+  EXPECT_THAT(ran.out, first_is("archive", "sale", "1"));
+  EXPECT_THAT(ran.out, HasSubstr("child of sales (delay 2s)"));
   EXPECT_THAT(ran.out, HasSubstr("lag_complete"));
+}
+
+TEST(OneCopyPage, CommandsForAReplicaTopic_Work) {
+  const Ran ran = run_on_manual_cluster("docs/operate/one-copy.md");
+  ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out, first_is("notes-copy", "note", "1"));
+  EXPECT_THAT(ran.out, HasSubstr("replica of notes"));
   EXPECT_THAT(ran.out, HasSubstr("copies"));
-  EXPECT_THAT(ran.err, HasSubstr("the replica orders-copy keeps messages for only 168h"));
+  EXPECT_THAT(ran.err, HasSubstr("the replica notes-copy keeps messages for only 168h"));
 }
 
 TEST(FanoutCli, CommandsThatLeaveMessagesOut_SaySo) {

@@ -39,7 +39,8 @@ TEST_F(Fsck, EveryCommandOfThePage_Works) {
   ASSERT_EQ(broker.client().get("/v1/topics/orders/consume?wait=10s")->status, 200);
   broker.kill9();
   PageOptions options;
-  options.setup = "cp -a '" + data.path() + "' /tmp/narad-tour";
+  options.setup = "cd '" + data.path() + "'; data=n1";
+  options.sections = {"Checking data with `narad fsck`", "Quarantined copies", "The JSON report"};
   const Ran ran = run_page("docs/operate/fsck.md", options);
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   for (const char* words :

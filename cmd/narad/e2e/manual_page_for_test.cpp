@@ -2,24 +2,15 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <set>
+#include <sstream>
+
 #include "cmd/narad/e2e/cluster.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
 namespace {
-
-std::vector<std::string> tour_blocks(const std::string& text) {
-  constexpr std::string_view kOpen = "```sh tour\n";
-  std::vector<std::string> blocks;
-  std::size_t at = 0;
-  while ((at = text.find(kOpen, at)) != std::string::npos) {
-    at += kOpen.size();
-    std::size_t end = text.find("```", at);
-    blocks.push_back(text.substr(at, end - at));
-    at = end;
-  }
-  return blocks;
-}
 
 std::string replaced(std::string text, std::string_view from, std::string_view to) {
   for (std::size_t at = 0; (at = text.find(from, at)) != std::string::npos; at += to.size()) {
@@ -28,17 +19,61 @@ std::string replaced(std::string text, std::string_view from, std::string_view t
   return text;
 }
 
+Ran run_script(const std::string& commands, std::map<std::string, std::string> env) {
+  const TempDir directory;
+  const std::string script = "set -eum\ntrap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT\n" +
+                             cat("export PATH=\"", build_directory(), "/cmd/narad:$PATH\"\n") +
+                             replaced(commands, "/tmp/narad-tour", directory / "data");
+  env.try_emplace("HOME", directory.path());
+  env.try_emplace("NARAD_MOVES_MAX_DISK_PERCENT", "100");
+  ChildOptions options;
+  options.env.insert(env.begin(), env.end());
+  return run({"/usr/bin/env", "bash", "-c", script}, options, std::chrono::seconds(180));
+}
+
 }  // namespace
 
-Ran run_page(const std::string& page, const PageOptions& page_options) {
-  const std::vector<std::string> blocks = tour_blocks(read_text(page));
-  EXPECT_FALSE(blocks.empty()) << page << " has no `sh tour` block";
-  const TempDir directory;
-  std::string script =
-      "set -eum\ntrap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT\n"
-      "export PATH=\"$PWD/build/release/cmd/narad:$PATH\"\n";
-  script += page_options.setup + "\n";
-  for (const std::string& block : blocks) script += block;
+std::string commands_of(const std::string& page, const std::vector<std::string>& sections) {
+  std::istringstream text(read_text(page));
+  std::string commands;
+  std::string heading;
+  std::set<std::string> found;
+  bool in_block = false;
+  bool wanted = false;
+  for (std::string line; std::getline(text, line);) {
+    if (line.starts_with("```")) {
+      in_block = !in_block;
+      wanted = line == "```sh tour" &&
+               (sections.empty() || std::ranges::find(sections, heading) != sections.end());
+      if (wanted) found.insert(heading);
+    } else if (wanted) {
+      commands += line + "\n";
+    } else if (!in_block && line.starts_with('#')) {
+      heading = line.substr(line.find(' ') + 1);
+    }
+  }
+  EXPECT_FALSE(commands.empty()) << page << " has no `sh tour` block";
+  for (const std::string& section : sections) {
+    EXPECT_TRUE(found.contains(section)) << page << " has no `sh tour` block under " << section;
+  }
+  return commands;
+}
+
+Ran run_with_own_addresses(const std::string& script,
+                           const std::map<std::string, std::string>& env) {
+  // No other test gets this port, so none gets this network.
+  const std::uint16_t port = free_ports(1).front();
+  return run_script(replaced(script, "127.0.0.", cat("127.", port / 256, ".", port % 256, ".")),
+                    env);
+}
+
+Ran run_on_manual_cluster(const std::string& page, const PageOptions& options) {
+  return run_with_own_addresses(cat(commands_of("docs/getting-started.md", {"Start a cluster"}),
+                                    options.setup, "\n", commands_of(page, options.sections)),
+                                options.env);
+}
+
+Ran run_with_own_ports(std::string script, const std::map<std::string, std::string>& env) {
   // Ports are first replaced by variables, so that no replacement changes an earlier one's digits.
   // Each node's number is the last digit of its ports.
   script = replaced(script, "7942", "${single}");
@@ -48,19 +83,20 @@ Ran run_page(const std::string& page, const PageOptions& page_options) {
   }
   const std::vector<std::uint16_t> ports = free_ports(9);
   const std::string port = cat(ports.back());
-  // Some of the tour's URLs are in single quotes, where a variable is not expanded.
+  // Some URLs are in single quotes, where a variable is not expanded.
   script = replaced(script, "${single}", port);
+  std::string prologue = "api() { curl -sS --fail-with-body \"$NARAD_ADDR$1\" \"${@:2}\"; }\n";
   for (std::size_t n = 1; n <= 4; ++n) {
-    script = cat("cluster[", n, "]=", ports[n - 1], " http[", n, "]=", ports[n + 3], "\n", script);
+    prologue += cat("cluster[", n, "]=", ports[n - 1], " http[", n, "]=", ports[n + 3], "\n");
   }
-  script = replaced(script, "/tmp/narad-tour", directory / "data");
-  script = replaced(script, "$PWD/build/release", build_directory());
-  ChildOptions options;
-  options.env["HOME"] = directory.path();
-  options.env["NARAD_ADDR"] = "http://127.0.0.1:" + port;
-  options.env["NARAD_MOVES_MAX_DISK_PERCENT"] = "100";
-  for (const auto& [name, value] : page_options.env) options.env[name] = value;
-  return run({"/usr/bin/env", "bash", "-c", script}, options, std::chrono::seconds(120));
+  std::map<std::string, std::string> variables = env;
+  variables.try_emplace("NARAD_ADDR", "http://127.0.0.1:" + port);
+  return run_script(prologue + script, std::move(variables));
+}
+
+Ran run_page(const std::string& page, const PageOptions& options) {
+  return run_with_own_ports(cat(options.setup, "\n", commands_of(page, options.sections)),
+                            options.env);
 }
 
 }  // namespace narad::e2e

@@ -73,12 +73,7 @@ TEST(ExactKeys, AfterACrash_AreCheckedDumpedAndSalvaged) {
 }
 
 TEST(HttpApiPage, EveryCommand_Works) {
-  constexpr const char* kNode = R"(
-mkdir -p /tmp/narad-tour
-narad server start --dev --port 7942 --data-dir /tmp/narad-tour/dev >/tmp/narad-tour/log 2>&1 &
-until curl -sf http://127.0.0.1:7942/readyz >/dev/null; do sleep 0.05; done
-)";
-  const Ran ran = run_page("docs/http-api.md", {kNode, {}});
+  const Ran ran = run_on_manual_cluster("docs/http-api.md");
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr(R"("key":"customer-42","payload":{"id":1})"));
   EXPECT_THAT(ran.out,

@@ -12,8 +12,29 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(MonitoringPage, BacklogAfterARestart_IsInTheMetricsAndTheApi) {
-  const Ran ran = run_page("docs/operate/monitoring.md");
+TEST(MonitoringPage, Backlog_IsInTheMetricsAndTheApi) {
+  const Ran ran = run_on_manual_cluster("docs/operate/monitoring.md");
+  ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out,
+              HasSubstr(R"(narad_consumer_lag_messages{topic="letters",partition="0"} 2)"));
+  EXPECT_THAT(ran.out, HasSubstr(R"("partitions":3,"partitions_unavailable":0,"backlog":2,)"));
+}
+
+TEST(Backlog, AfterARestart_IsInTheMetricsAndTheApi) {
+  const Ran ran = run_with_own_ports(R"sh(
+start() {
+  narad server start --dev --port 7942 --data-dir /tmp/narad-tour >/dev/null 2>&1 & broker=$!
+  until api /readyz; do sleep 0.1; done
+}
+start
+narad topic add orders --partitions 3
+narad pub orders '{"order":1}' --count 2
+until api /v1/backlog | grep -q '"backlog":2'; do sleep 0.1; done
+kill "$broker" && wait "$broker"
+NARAD_METRICS_PER_PARTITION=false start
+until api /metrics | grep '^narad_consumer_lag_messages.* 2$'; do sleep 0.1; done
+api /v1/backlog
+)sh");
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr(R"(narad_consumer_lag_messages{topic="orders"} 2)"));
   EXPECT_THAT(ran.out, HasSubstr(R"("partitions":3,"partitions_unavailable":0,"backlog":2,)"));

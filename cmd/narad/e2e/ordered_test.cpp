@@ -154,7 +154,7 @@ TEST(OrderedCluster, EachNodeCutOffInTurn_StoresNoDuplicateAndKeepsEveryKeyInOrd
 }
 
 TEST(OrderingPage, EveryCommand_Works) {
-  const Ran ran = run_page("docs/ordering.md");
+  const Ran ran = run_on_manual_cluster("docs/ordering.md");
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.err, HasSubstr("it was stored before"));
   EXPECT_THAT(ran.out, ::testing::ContainsRegex("open-ann.*open-bob.*close-ann"));

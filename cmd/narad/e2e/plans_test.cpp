@@ -229,16 +229,10 @@ TEST(Plans, FlagsThatCannotTakeEffect_AreRefusedOrNamedAndAPartOfAPlanIsAwaited)
 }
 
 TEST(Plans, EveryCommandOfTheManualPage_Works) {
-  Cluster cluster(4);
-  ASSERT_TRUE(cluster.start()) << cluster.why();
-  cluster.create_topic("orders", 8);
-  const Ran ran =
-      run_page("docs/operate/plans.md",
-               {.setup = "cd \"$HOME\"\nnarad bench orders --count 800 --batch 100 --size 100",
-                .env = {{"NARAD_ADDR", address_of(cluster)}}});
+  const Ran ran = run_on_manual_cluster("docs/operate/plans.md");
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
-  EXPECT_THAT(ran.out, HasSubstr("the plan moves 4 partitions"));
-  EXPECT_THAT(ran.err, HasSubstr("changes orders from 1 to 2 copies"));
+  EXPECT_THAT(ran.out, HasSubstr("8 done"));
+  EXPECT_THAT(ran.out, ::testing::ContainsRegex(R"("replicas": ?[[][123], ?[123], ?[123]])"));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Runs the commands of docs/operate/disaster-recovery.md against four local nodes.
+// Runs the commands of docs/operate/recovery.md for a lost quorum and a partial copy.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -78,7 +78,8 @@ TEST(DisasterRecovery, EveryCommandOfThePage_Works) {
                  {"NARAD_TIMING_HEARTBEAT", "500ms"},
                  {"NARAD_TIMING_DEAD_AFTER", "4s"},
                  {"NARAD_TIMING_JOIN_RETRY", "300ms"}};
-  const Ran ran = run_page("docs/operate/disaster-recovery.md", options);
+  options.sections = {"The quorum is lost", "Promote a partial copy"};
+  const Ran ran = run_page("docs/operate/recovery.md", options);
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.err, HasSubstr("run the command again with --yes"));
   EXPECT_THAT(ran.out, HasSubstr("n2 loses its vote, and owns 1 partition with messages"));

@@ -43,7 +43,9 @@ class Repair : public ::testing::Test {
 };
 
 TEST_F(Repair, ManualPage_RepairsAndUndoes) {
-  const Ran ran = run_page("docs/operate/repair.md", {.setup = "", .env = {{"data", data}}});
+  const Ran ran =
+      run_page("docs/operate/recovery.md",
+               {.setup = "", .env = {{"data", data}}, .sections = {"A node does not start"}});
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr("rewrite it with its 2 intact records"));
   EXPECT_THAT(ran.out, HasSubstr("is undone"));

@@ -161,9 +161,9 @@ TEST(ReplicationCommands, InSyncLogsAreLost_OperatorSeesItAndPromotesAReplica) {
 }
 
 TEST(ReplicationPage, EveryCommand_Works) {
-  const Ran ran = run_page("docs/operate/replication.md");
+  const Ran ran = run_on_manual_cluster("docs/operate/replication.md");
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
-  EXPECT_THAT(ran.out, ::testing::HasSubstr(R"("payload":{"order":1})"));
+  EXPECT_THAT(ran.out, ::testing::HasSubstr("replication_factor: 3"));
 }
 
 }  // namespace

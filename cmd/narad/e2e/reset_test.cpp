@@ -50,7 +50,8 @@ TEST(ResetPartition, FilesAreGoneOnASingleNode_TheCommandsOfTheManualServeItAgai
 
   PageOptions options;
   options.env["NARAD_ADDR"] = cat("http://127.0.0.1:", node.port());
-  const Ran page = run_page("docs/operate/disks-and-limits.md", options);
+  options.sections = {"A partition has no copy left"};
+  const Ran page = run_page("docs/operate/recovery.md", options);
   ASSERT_EQ(page.exit.code, 0) << page.out << page.err;
   ASSERT_TRUE(await_records(node.port(), "orders", 1, 30s));
   EXPECT_EQ(read_all(node.port(), "orders").at(0).payload, "waiting");

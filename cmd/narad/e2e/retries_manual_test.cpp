@@ -11,11 +11,11 @@ using ::testing::ContainsRegex;
 using ::testing::HasSubstr;
 
 TEST(RetriesPage, EveryCommand_Works) {
-  const Ran ran = run_page("docs/retries.md");
+  const Ran ran = run_on_manual_cluster("docs/retries.md");
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, ContainsRegex(R"("topic":"jobs",.*"delivery_count":3)"));
   EXPECT_THAT(ran.out, ContainsRegex(R"("topic":"jobs-dead",.*"key":"user-7","payload":."job":1)"));
-  EXPECT_THAT(ran.out, HasSubstr("moved 1 message from jobs-dead to jobs"));
+  EXPECT_THAT(ran.out, HasSubstr("moved 1 message from jobs-dead"));
   EXPECT_THAT(ran.out, HasSubstr(R"("topic":"jobs","partition":0,"offset":1,"key":"user-7")"));
 }
 

@@ -36,10 +36,14 @@ start; fill 3 6
 cp -a old-n1/topics/orders/p00000 n1/topics/orders/p00000.quarantine
 cp -a n1/topics/orders/p00000 owner-p00000
 NODE=n1 COPY=$PWD/n1/topics/orders/p00000.quarantine
+copy=$COPY owner=owner-p00000
 )";
 
 TEST(SalvagePage, EveryCommand_Works) {
-  const Ran ran = run_page("docs/operate/salvage.md", {kStrandedRecords, {}});
+  const Ran ran = run_with_own_ports(
+      kStrandedRecords + commands_of("docs/operate/fsck.md", {"Salvage"}) +
+      commands_of("docs/operate/recovery.md", {"Salvage from files"}) + "cat stranded.ndjson\n" +
+      commands_of("docs/operate/recovery.md", {"On a running node"}));
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr("B lacks 2 records of A. A lacks 1 record of B."));
   EXPECT_THAT(ran.out, HasSubstr(R"({"key":"customer-42","value":{"order":5},"id":")"));

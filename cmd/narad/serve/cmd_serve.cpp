@@ -192,7 +192,7 @@ Task<void> reload(Serving& s) {
   s.node.await_restart(unapplied);
   for (const std::string& setting : unapplied) {
     // Operator: SIGHUP applies only the log level and the certificates.
-    // [Restart](operate/restart.md) the node.
+    // [Restart](operate/nodes.md#restart-a-node) the node.
     NARAD_LOG_WARN(s.env.log, "a changed setting was not applied; it needs a restart",
                    {"setting", setting});
   }

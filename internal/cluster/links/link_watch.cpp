@@ -103,7 +103,7 @@ void LinkWatch::look(const std::string& node, Link& link) {
       NARAD_LOG_INFO(env_.log, "calls to a node take the direct route again", {"node", node});
     } else {
       // Operator: This node calls `node` by way of `through`. [Repair the
-      // link](operate/network.md).
+      // link](operate/replication.md#broken-links).
       NARAD_LOG_WARN(env_.log, "the link to a node is broken; calls take a detour", {"node", node},
                      {"through", route.via.empty() ? "connections that it opens" : route.via});
     }

@@ -122,7 +122,7 @@ Task<void> Server::State::accept_all(std::shared_ptr<State> s, Listener* listene
     if (ec) {
       // Out of descriptors, or the peer disconnected before accept(). Later accepts may succeed.
       if (s->stats.accept_errors++ % 1000 == 0)
-        // Operator: Usually the limit on [open files](operate/disks-and-limits.md#open-files) is
+        // Operator: Usually the limit on [open files](operate/limits.md#open-files) is
         // too low.
         NARAD_LOG_WARN(s->env.log, "cannot accept a cluster connection", {"error", ec.message()});
       co_await sleep_for(s->env, kAcceptPause);

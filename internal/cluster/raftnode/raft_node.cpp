@@ -244,8 +244,8 @@ void RaftNode::Impl::pump() {
     trouble = core->fault()->text();
     // Operator: This node's metadata contradicts the leader's. The node applies no more changes, is
     // not ready, and stops its heartbeats. The others continue if they are a majority. Stop the
-    // node. If `error` says `its disk has lost entries`, do steps 3 and 4 of [Restore a
-    // node](operate/backup-and-restore.md#restore-a-node). Otherwise keep its disk for diagnosis.
+    // node. If `error` says `its disk has lost entries`, move its `metastore/` away, and start
+    // it. Otherwise keep its disk for diagnosis.
     NARAD_LOG_ERROR(env.log, "metadata replica has stopped", {"error", *core->fault()});
     abandon(*core->fault());
     notify_status();

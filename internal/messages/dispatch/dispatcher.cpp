@@ -172,7 +172,8 @@ Task<void> Dispatcher::State::read(ReadRequest request) {
   if (read_error != records.error().text()) {
     read_error = records.error().text();
     // Operator: That record and all later ones wait. Check the disk. On the stopped node,
-    // `narad fsck wal DIR` shows what is readable, and a [repair](operate/repair.md) keeps it.
+    // `narad fsck wal DIR` shows what is readable, and a
+    // [repair](operate/recovery.md#a-node-does-not-start) keeps it.
     NARAD_LOG_ERROR(env.log,
                     "records cannot be read from the ingress WAL for dispatch; trying again",
                     {"from", request.from}, {"error", records.error()});

@@ -208,13 +208,13 @@ Task<Result<void>> Resets::carry_out(metastore::ResetPlan& plan) {
   report.id = std::get<metastore::AssignmentRow>(result.value().row).assignment.reset_id;
   report.log = plan.command.log;
   if (report.from_store) {
-    // Operator: This node carried out a [reset](operate/disaster-recovery.md#a-lost-partition).
+    // Operator: This node carried out a [reset](operate/recovery.md#a-partition-has-no-copy-left).
     NARAD_LOG_WARN(env_.log, "an operator reset a partition to its messages in the object store",
                    {"partition", to_string(report.partition)}, {"from", report.owner},
                    {"to", report.to}, {"why", report.cause_text}, {"reset", report.id});
     co_return ok();
   }
-  // Operator: This node carried out a [reset](operate/disaster-recovery.md#a-lost-partition).
+  // Operator: This node carried out a [reset](operate/recovery.md#a-partition-has-no-copy-left).
   NARAD_LOG_WARN(env_.log, "an operator reset a partition and gave up its messages",
                  {"partition", to_string(report.partition)}, {"from", report.owner},
                  {"to", report.to}, {"why", report.cause_text}, {"reset", report.id});

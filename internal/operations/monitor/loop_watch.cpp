@@ -63,7 +63,7 @@ Task<void> LoopWatch::feed_watchdog(Nanos interval, std::function<void()> feed) 
       feed();
     } else if (!was_stuck) {
       // Operator: Its connections are not served, and systemd [restarts the
-      // node](operate/service.md) unless it recovers. See
+      // node](operate/install.md#the-service) unless it recovers. See
       // [NaradEventLoopStalled](alerts.md#naradeventloopstalled).
       NARAD_LOG_WARN(env_.log, "an I/O thread is stuck; the watchdog is not fed until it runs",
                      {"thread", cat("narad-io-", stuck - io_loops_.begin())});

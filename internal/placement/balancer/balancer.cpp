@@ -440,14 +440,14 @@ void Balancer::log_drain_reasons(const DrainVerdict& verdict) {
                            r.rule == DrainRule::ingress_backlog ||
                            r.rule == DrainRule::stale_copies;
     if (r.hopeless || r.rule == DrainRule::move_target) {
-      // Operator: [Look up](operate/scale-out-and-in.md#why-a-node-cannot-leave) `rule`.
+      // Operator: [Look up](operate/nodes.md#why-a-node-cannot-leave) `rule`.
       NARAD_LOG_ERROR(env_.log, "decommission is blocked", {"node", verdict.node},
                       {"rule", to_string(r.rule)}, {"why", r.detail});
     } else if (transient) {
       NARAD_LOG_INFO(env_.log, "decommission is waiting", {"node", verdict.node},
                      {"rule", to_string(r.rule)}, {"why", r.detail});
     } else {
-      // Operator: [Look up](operate/scale-out-and-in.md#why-a-node-cannot-leave) `rule`.
+      // Operator: [Look up](operate/nodes.md#why-a-node-cannot-leave) `rule`.
       NARAD_LOG_WARN(env_.log, "decommission is waiting", {"node", verdict.node},
                      {"rule", to_string(r.rule)}, {"why", r.detail});
     }

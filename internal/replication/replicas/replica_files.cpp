@@ -41,7 +41,7 @@ Result<void> set_aside(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
             datadir::quarantine_partition(
                 fs, disk, id, "this replica's log could not be continued from the owner's"));
   // Operator: Its files were unusable, or had nothing in common with the owner's. Once the replica
-  // is in sync, [compare and remove](operate/salvage.md) the old copy.
+  // is in sync, [compare and remove](operate/recovery.md#a-copy-is-quarantined) the old copy.
   NARAD_LOG_WARN(log, "quarantined a replica's log that cannot be continued; copying it again",
                  {"partition", to_string(id)}, {"path", path});
   return ok();

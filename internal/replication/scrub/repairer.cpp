@@ -191,8 +191,8 @@ Task<Result<Fetched>> Repairer::fetch(std::string node, std::string_view path, F
 void Repairer::report_lost(const TopicPartition& id, const LogRange& damage) {
   if (reported_.size() >= kReportedMax) reported_.clear();
   if (!reported_.emplace(id, damage.from.offset).second) return;
-  // Operator: Consumers skip `from` up to `to`. Check the disks, and [salvage](operate/salvage.md)
-  // the records from a backup.
+  // Operator: Consumers skip `from` up to `to`. Check the disks, and
+  // [salvage](operate/recovery.md#a-copy-is-quarantined) the records from a backup.
   NARAD_LOG_ERROR(env_.log, "records are damaged, and no other replica has them",
                   {"partition", to_string(id)}, {"from", damage.from.offset},
                   {"to", damage.to.offset});

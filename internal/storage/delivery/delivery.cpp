@@ -343,7 +343,7 @@ void Delivery::Impl::log_dropped() {
   if (dropped == 0) return;
   dropped_logged = table.dropped_total();
   // Operator: Raise the topic's retention, or consume faster. After a restore, the backup may
-  // instead have [lacked its oldest segments](operate/fsck.md#missing-files).
+  // instead have [lacked its oldest segments](operate/fsck.md).
   NARAD_LOG_WARN(env.log, "retention deleted records that no consumer had acked",
                  {"topic", config.partition.topic}, {"partition", config.partition.partition},
                  {"records", dropped}, {"frontier", table.frontier()});

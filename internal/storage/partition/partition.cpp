@@ -67,7 +67,7 @@ bool log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
     }
     if (dispatched) {
       // Operator: The disk lost data that it had reported as synced. Replace it, and [restore from
-      // a backup](operate/backup-and-restore.md).
+      // a backup](operate/backup.md).
       NARAD_LOG_ERROR(
           env.log,
           "recovery truncated damaged records that the ingress WAL had already dispatched; they "
@@ -201,8 +201,8 @@ void Partition::take_log_state() {
     // a new file; `narad_partitions_latched` counts such partitions. If it does not recover,
     // replace the disk while it is readable. If `reason` says `read-only`, the partition can still
     // be consumed and moved: make the disk writable, or [drain
-    // it](operate/disks.md#a-disk-that-cannot-be-written). If it says `not enough disk space`,
-    // [free](operate/disks-and-limits.md#a-full-disk) 64 MiB; no restart is needed.
+    // it](operate/disks.md#replace-a-disk). If it says `not enough disk space`,
+    // [free](operate/disks.md#a-full-disk) 64 MiB; no restart is needed.
     NARAD_LOG_ERROR(env_.log, "partition takes no commits", {"partition", to_string(name())},
                     {"reason", latched_text_});
   }

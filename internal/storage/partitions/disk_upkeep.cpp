@@ -40,7 +40,7 @@ Task<void> DiskUpkeep::refill_reserve() {
   const datadir::DiskReserve::Level sum = co_await blocking(env_, "disk reserve", std::move(job));
   parts_.on_refilled(sum.held);
   if (!std::exchange(reserve_in_use_, sum.held < sum.wanted) && reserve_in_use_) {
-    // Operator: See [A full disk](operate/disks-and-limits.md#a-full-disk).
+    // Operator: See [A full disk](operate/disks.md#a-full-disk).
     NARAD_LOG_WARN(env_.log, "a disk is full and its reserve is in use: free some space",
                    {"reserve_bytes", sum.held}, {"wanted_bytes", sum.wanted});
   }

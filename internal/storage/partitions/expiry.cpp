@@ -215,7 +215,7 @@ void Expiry::warn_of_grace(const OpenPartition& partition, std::int64_t retentio
   const std::optional<UnixMillis> until = grace_of(partition, retention_ms);
   if (until && named_.insert(partition.id.topic).second) {
     // Operator: They are deleted at `kept_until`. See [Messages past their
-    // retention](operate/upgrade.md#messages-past-their-retention).
+    // retention](operate/upgrade.md#since-0120).
     NARAD_LOG_WARN(env_.log,
                    "a topic has unacked messages that were past their retention at the upgrade; "
                    "consume them, or raise the retention",

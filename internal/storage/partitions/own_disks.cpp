@@ -21,7 +21,7 @@ Task<std::vector<datadir::Disk>> take_back_disks(Env& env, datadir::DataDir& dat
     };
     auto outcome = co_await blocking(env, "take back a disk", std::move(job));
     if (!outcome) {
-      // Operator: `node.json` [does not list](operate/disks.md#disks-at-other-paths) the disk, and
+      // Operator: `node.json` [does not list](operate/disks.md) the disk, and
       // it cannot be locked or recorded. Its partitions are intact: do not reset them. Check it and
       // the disk of `storage.data_dir`, and restart.
       NARAD_LOG_ERROR(env.log, "cannot take back a disk of this node; the next start tries again",

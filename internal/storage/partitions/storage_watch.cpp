@@ -167,7 +167,7 @@ Task<void> StorageWatch::check(bool wal_open) {
 Task<void> StorageWatch::take(Findings found, std::vector<Probe> probed) {
   identities_ = std::move(found.identities);
   if (std::exchange(data_dir_lost_, found.data_dir_lost).empty() && !data_dir_lost_.empty()) {
-    // Operator: See [Missing data](operate/disks-and-limits.md#missing-data).
+    // Operator: See [Missing data](operate/disks.md#missing-data).
     NARAD_LOG_ERROR(env_.log, "the data directory is gone; this node accepts no messages",
                     {"why", data_dir_lost_});
   }
@@ -191,7 +191,7 @@ Task<void> StorageWatch::take(Findings found, std::vector<Probe> probed) {
     }
     const bool is_news = missing_.insert_or_assign(probe.id, probe.row).second;
     if (is_news) {
-      // Operator: See [Missing data](operate/disks-and-limits.md#missing-data).
+      // Operator: See [Missing data](operate/disks.md#missing-data).
       NARAD_LOG_ERROR(env_.log,
                       "the files of a partition are missing; requests for it fail with 503",
                       {"partition", to_string(probe.id)}, {"directory", probe.directory});

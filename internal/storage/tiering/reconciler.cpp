@@ -249,7 +249,7 @@ Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> pr
         {"partition", to_string(place.id)}, {"from", written->hwm}, {"to", remote.end});
   }
   if (remote.fork_from != before.fork_from || remote.fork_to != before.fork_to) {
-    // Operator: [Salvage the fork](operate/tiering.md#a-fork) below `prefix`.
+    // Operator: [Salvage the fork](operate/recovery.md#the-store-has-a-fork) below `prefix`.
     NARAD_LOG_ERROR(context_.env.log,
                     "the object store has another history of this partition; it is kept",
                     {"partition", to_string(place.id)}, {"from", remote.fork_from},

@@ -7,7 +7,7 @@ from nodes import Cluster, Process, is_ready
 def start_haproxy(cluster: Cluster) -> str:
     """Returns its URL."""
     address = cluster.reserve_address()
-    configuration = replace_once(example("sqs.md", "A cluster", "haproxy"), "bind :9324", f"bind {address}")
+    configuration = replace_once(example("sqs.md", "Another load balancer", "haproxy"), "bind :9324", f"bind {address}")
     for number, node in enumerate(cluster.nodes, 1):
         configuration = replace_once(configuration, f"10.0.0.{number}:9324", node.settings["NARAD_SQS_ADDR"])
     (cluster.directory / "haproxy.cfg").write_text(configuration)

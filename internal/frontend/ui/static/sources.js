@@ -1,4 +1,4 @@
-// Says which routes the page reads, and how often. docs/operate/status-page.md has the same list.
+// Says which routes the page reads, and how often.
 import {memoized} from './dom.js';
 import {hasAccessKeys, hasQueueControl, mayBrowse, mayManage, maySeeCluster} from './rights.js';
 import {currentRoute} from './route.js';

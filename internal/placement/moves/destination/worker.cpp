@@ -597,7 +597,7 @@ void Worker::log_notes() {
     switch (note) {
       case Note::not_converged:
         // Operator: The freeze [lasts longer than
-        // usual](operate/move-partitions.md#a-move-that-will-not-converge). You can raise the
+        // usual](operate/one-copy.md#moves). You can raise the
         // throttle.
         NARAD_LOG_WARN(env_.log,
                        "move: pre-copy did not converge; freezing the source for the rest",
@@ -640,7 +640,7 @@ void Worker::log_notes() {
                         {"source_hwm", copier_.figures().highest_hwm});
         break;
       case Note::went_back:
-        // Operator: See [The source went back](operate/troubleshooting.md#the-source-went-back).
+        // Operator: See [The source went back](operate/troubleshooting.md#blocked-moves).
         NARAD_LOG_ERROR(env_.log,
                         "move: the source no longer has data that was copied from it; the staged "
                         "copy is kept (is the right disk mounted on the source?)",
