@@ -6,6 +6,10 @@ namespace {
 
 // A peek returns once it has examined this many records, so that it does not hold up the loop.
 constexpr int kPeekStepsMax = 100'000;
+// Reads from the object store are slow, and the caller waits only for seconds.
+constexpr Nanos kPeekTimeMax = std::chrono::milliseconds(500);
+constexpr std::uint32_t kDueTimesBatchRecords = 1024;
+constexpr std::uint64_t kDueTimesBatchBytes = 1U << 20U;
 
 // Returns the records that the range selects, without their content.
 PeekPage select_records(const LeaseTable& table, Nanos now, const PeekRange& range, Offset end) {
@@ -32,21 +36,49 @@ void Delivery::Impl::complete(PeekedRecord& found, StoredRecord record) const {
   found.wait_ms = static_cast<std::uint64_t>((*due - now()) / std::chrono::milliseconds(1));
 }
 
+Task<Result<Offset>> Delivery::Impl::read_due_times(Offset from) {
+  const Nanos began = now();
+  const Offset end = source->bounds().hwm;
+  const auto known = [this] {
+    return std::max({due_times_read, table.fresh(), table.frontier(), source->bounds().oldest});
+  };
+  Offset at = std::max(from, known());
+  while (at < end && now() - began < kPeekTimeMax) {
+    auto batch = co_await source->read(at, kDueTimesBatchRecords, kDueTimesBatchBytes);
+    if (!batch && source->bounds().oldest <= at) co_return batch.error();
+    if (batch) {
+      for (const StoredRecord& record : batch.value().records) {
+        if (const auto due = wait_of(record)) table.delay(record.offset, *due);
+      }
+      offer_and_arm();
+      if (at <= known()) due_times_read = std::max(due_times_read, batch.value().next);
+      at = batch.value().next;
+    }
+    at = std::max(at, known());
+  }
+  co_return at < end ? at : source->bounds().hwm;
+}
+
 Task<Result<PeekPage>> Delivery::peek(PeekRange range) {
   auto self = shared_from_this();
   Impl& me = *impl_;
+  Offset known = me.source->bounds().hwm;
+  if (range.state == MessageState::delayed) {
+    const auto read = co_await me.read_due_times(range.from);
+    if (!read) co_return read.error().with_context(cat("reading ", to_string(me.config.partition)));
+    known = read.value();
+  }
   const Nanos began = me.now();
   me.table.expire(began);
   range.from = std::max(range.from, me.source->bounds().oldest);
-  PeekPage selected = select_records(me.table, began, range, me.source->bounds().hwm);
+  PeekPage selected = select_records(me.table, began, range, known);
+  if (!selected.next && known < me.source->bounds().hwm) selected.next = known;
 
   PeekPage page{{}, selected.next};
   std::uint64_t bytes = 0;
   for (PeekedRecord& found : selected.records) {
     const Offset offset = found.record.offset;
-    // Reads from the object store are slow, and the caller waits only for seconds.
-    const bool is_late =
-        me.now() - began > std::chrono::milliseconds(500) && &found != &selected.records.front();
+    const bool is_late = me.now() - began > kPeekTimeMax && &found != &selected.records.front();
     if (bytes >= range.bytes_max || is_late) {
       page.next = offset;
       break;

@@ -46,6 +46,7 @@ struct Delivery::Impl {
   LeaseTable table;
   ReadAhead ahead;
   IdIndex ids;
+  Offset due_times_read{0};  // the table has been told the due times of the records below it
   std::uint64_t changes_made = 0, changes_confirmed = 0;
   DeliveryStats counters;
   const std::shared_ptr<Waiters> waiters;
@@ -150,6 +151,9 @@ struct Delivery::Impl {
   std::optional<Nanos> wait_until(std::optional<UnixMillis> due) const;
   // The same for the due time in the record's attributes, if that still applies.
   std::optional<Nanos> wait_of(const StoredRecord& record) const;
+  // Tells the table the due times of undelivered records, which it may have lost in a crash or a
+  // failover. Returns the offset up to which it knows them, from `from` on, when the time is up.
+  Task<Result<Offset>> read_due_times(Offset from);
   // Adds the content to what the table has said about the record.
   void complete(PeekedRecord& found, StoredRecord record) const;
 

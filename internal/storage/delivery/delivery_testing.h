@@ -40,7 +40,8 @@ class FakeLog final : public RecordSource {
     ReadBatch out;
     std::uint64_t bytes = 0;
     out.next = from;
-    while (out.next < data_.bounds.hwm && out.records.size() < records_max && bytes < bytes_max) {
+    while (out.next < data_.bounds.hwm && out.records.size() < records_max &&
+           (out.records.empty() || bytes < bytes_max)) {
       if (data_.lost.contains(out.next.value())) {
         if (out.lost.empty() || out.lost.back().end != out.next) {
           out.lost.push_back({out.next, out.next});

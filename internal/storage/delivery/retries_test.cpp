@@ -191,6 +191,33 @@ TEST_F(Retries, DueTimesAndRejections_AreStoredOnlyFromTheirFeatureLevelOn) {
   EXPECT_EQ(try_consume().value().records.at(0).rejection, "no such account");
 }
 
+TEST_F(Retries, PeekForDelayedRecords_FindsThoseWhoseDueTimesTheTableHasLost) {
+  log->commit(3000);
+  commit_delayed(1, std::chrono::days(1));
+  log->commit(5);
+  open();
+  ASSERT_EQ(delivery->stats().delayed, 0u);
+  data.latency = milliseconds(400);  // so that the backlog takes several pages
+  PeekRange range;
+  range.state = MessageState::delayed;
+  std::vector<Offset> found;
+  int pages = 0;
+  for (std::optional<Offset> next = Offset(0); next && pages < 10; ++pages) {
+    range.from = *next;
+    const PeekPage page = world.run(delivery->peek(range)).value();
+    for (const PeekedRecord& each : page.records) found.push_back(each.record.offset);
+    next = page.next;
+  }
+  EXPECT_EQ(found, std::vector{Offset(3000)});
+  EXPECT_GT(pages, 1);
+  EXPECT_LT(pages, 10);
+  EXPECT_EQ(delivery->stats().delayed, 1u);
+
+  range.from = Offset(0);
+  const PeekPage again = world.run(delivery->peek(range)).value();
+  EXPECT_EQ(again.records.size(), 1u) << "the backlog is read only once";
+}
+
 TEST_F(Retries, Purge_SurvivesACrashOnceFlushed) {
   open();
   log->commit(10);
