@@ -556,8 +556,13 @@ std::string rebalance_page(const RebalanceView& plan) {
   }
   std::vector<Row> rows;
   for (const PlannedMoveView& m : plan.moves) {
-    rows.push_back({cat(m.topic, '/', m.partition), m.from, m.to, m.to_disk,
-                    m.at_once ? cat(m.reason, ", without a copy: it was never used") : m.reason});
+    std::string why = m.reason;
+    if (m.at_once) {
+      why += ", without a copy: it was never used";
+    } else if (m.from == m.to && m.to_disk.empty()) {
+      why += ", without a copy: only its preferred owner changes";
+    }
+    rows.push_back({cat(m.topic, '/', m.partition), m.from, m.to, m.to_disk, std::move(why)});
   }
   out += cat(counted(plan.moves.size(), "partition", "partitions"),
              plan.dry_run ? " would be moved now\n" : " to move\n");

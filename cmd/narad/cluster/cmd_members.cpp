@@ -88,6 +88,10 @@ Task<Result<int>> members(Session& s) {
   }
   const std::string kept = co_await quarantined(s, std::move(leaving));
   print_out(s.terminal, cat(members_table(list), kept.empty() ? "" : "\n", kept));
+  if (std::ranges::find(list, "leader", &MemberView::role) == list.end()) {
+    complain(s.terminal,
+             "notice: this node knows no leader, so members that are shown as alive may be down");
+  }
   if (s.args.flag("detail")) {
     NARAD_CO_TRY(const std::string status, member_status_table(std::move(answer.body)));
     print_out(s.terminal, cat("\n", status));
@@ -309,10 +313,13 @@ Task<Result<int>> safe_to_stop(Session& s) {
   StopView verdict;
   for (;;) {
     auto answer = co_await s.client.call(client::kOk, hold ? Method::post : Method::get, target);
-    if (!answer) co_return with_member_hint(answer.error(), "");
-    body = std::move(answer.value().body);
-    NARAD_CO_TRY(verdict, read_stop(body));
-    if (verdict.safe || deadline.passed(s.env)) break;
+    if (answer) {
+      body = std::move(answer.value().body);
+      NARAD_CO_TRY(verdict, read_stop(body));
+      if (verdict.safe || deadline.passed(s.env)) break;
+    } else if (!is_retryable(answer.error()) || deadline.passed(s.env)) {
+      co_return with_member_hint(answer.error(), "");
+    }
     co_await sleep_for(s.env,
                        std::min<Nanos>(deadline.left(s.env), std::chrono::milliseconds(500)));
   }

@@ -1,52 +1,114 @@
 // `narad cluster promote-replica`.
+#include <algorithm>
+
 #include "cmd/narad/cluster/commands.h"
 #include "cmd/narad/cluster/replica_view.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
+#include "internal/placement/plans/messages.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 
 namespace narad::cli {
 namespace {
 
-Task<Result<int>> promote_replica(Session& s) {
-  if (refuses_empty(s, {"to"})) co_return kUsage;
-  const auto partition = partition_operand(s);
-  if (!partition) co_return kUsage;
+constexpr std::uint64_t kLayoutBytesMax = std::uint64_t{1} << 30;
+constexpr std::string_view kNeedsConsent =
+    "nothing was changed. To promote, repeat the command with --accept-loss";
+
+struct Outcome {
+  std::string response;  // of the promotion, or else of its dry run
+  std::string refusal;   // empty if the promotion is allowed
+};
+
+bool only_shows(const Session& s) { return s.args.flag("dry-run") || !s.args.flag("accept-loss"); }
+
+// Shows the promotion of one partition, and makes it if the flags say so.
+Task<Result<Outcome>> promote(Session& s, std::string topic, std::uint64_t partition) {
   const std::string route =
-      cat("/v1/cluster/partitions/", http::encode_component(s.args.operand(0)), '/', *partition,
-          "/promote?");
+      cat("/v1/cluster/partitions/", http::encode_component(topic), '/', partition, "/promote?");
   std::string target = route + "dry_run=1";
   if (s.args.given("to")) target += cat("&to=", http::encode_component(s.args.text("to")));
-  NARAD_CO_TRY(const auto preview, co_await s.client.call(client::kOk, http::Method::post, target));
+  NARAD_CO_TRY(auto preview, co_await s.client.call(client::kOk, http::Method::post, target));
   NARAD_CO_TRY(const ReplicaPromotionView plan, read_replica_promotion(preview.body));
-  const bool as_text = wants_text(s), dry_run = s.args.flag("dry-run");
-  if (as_text) print_out(s.terminal, plan.preview);
-  std::string obstacle = plan.refusal;
-  if (obstacle.empty() && !dry_run && !s.args.flag("accept-loss")) {
-    obstacle = "nothing was changed. To promote the replica, repeat the command with --accept-loss";
-  }
-  if (dry_run || !obstacle.empty()) {
-    if (!as_text) print_json(s.terminal, preview.body);
-    if (obstacle.empty()) co_return 0;
-    complain(s.terminal, obstacle);
-    co_return kRefused;
-  }
+  if (wants_text(s)) print_out(s.terminal, plan.preview);
+  if (only_shows(s) || !plan.refusal.empty()) co_return Outcome{preview.body, plan.refusal};
   // The node and the version confine the promotion to what was shown.
   target =
       cat(route, "accept_loss=1&to=", http::encode_component(plan.to), "&version=", plan.version);
-  NARAD_CO_TRY(const auto answer, co_await s.client.call(client::kOk, http::Method::post, target));
-  if (as_text) {
-    print_out(s.terminal,
-              cat("\n", plan.to, " now owns ", s.args.operand(0), '/', *partition, "\n"));
-  } else {
-    print_json(s.terminal, answer.body);
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, http::Method::post, target));
+  if (wants_text(s))
+    print_out(s.terminal, cat("\n", plan.to, " now owns ", topic, '/', partition, "\n"));
+  co_return Outcome{std::move(answer.body), ""};
+}
+
+int status_if_allowed(Session& s) {
+  if (s.args.flag("dry-run") || s.args.flag("accept-loss")) return 0;
+  complain(s.terminal, kNeedsConsent);
+  return kRefused;
+}
+
+// Returns the replicated partitions that have no in-sync replica on a live node.
+std::vector<TopicPartition> offline_partitions(const plans::Layout& layout) {
+  const auto is_alive = [&](const std::string& node) {
+    const auto member = std::ranges::find(layout.members, node, &plans::LayoutMember::id);
+    return member != layout.members.end() && member->status != "dead";
+  };
+  std::vector<TopicPartition> offline;
+  for (const plans::LayoutTopic& topic : layout.topics) {
+    for (std::uint32_t index = 0; index < topic.partitions.size(); ++index) {
+      const plans::LayoutPartition& p = topic.partitions[index];
+      if (p.used && !p.replicas.empty() && std::ranges::none_of(p.in_sync, is_alive))
+        offline.push_back({topic.name, PartitionId(index)});
+    }
   }
-  co_return 0;
+  return offline;
+}
+
+Task<Result<int>> promote_all(Session& s) {
+  NARAD_CO_TRY(auto answer,
+               co_await s.client.call(client::kOk, http::Method::get, "/v1/cluster/layout"));
+  NARAD_CO_TRY(const auto layout, plans::decode<plans::Layout>(std::move(answer.body)));
+  const std::vector<TopicPartition> offline = offline_partitions(layout);
+  std::string responses;
+  int status = 0;
+  for (const TopicPartition& each : offline) {
+    const auto outcome = co_await promote(s, each.topic, each.partition.value());
+    if (wants_text(s)) print_out(s.terminal, "\n");
+    if (!outcome) {
+      const Error error = outcome.error().with_context(to_string(each));
+      status = std::max(status, report(s.terminal, error, ExitCodeStyle::operators));
+      continue;
+    }
+    responses += cat(responses.empty() ? "" : ",", outcome.value().response);
+    if (outcome.value().refusal.empty()) continue;
+    complain(s.terminal, cat(to_string(each), ": ", outcome.value().refusal));
+    status = std::max<int>(status, kRefused);
+  }
+  if (!wants_text(s)) print_json(s.terminal, cat(R"({"partitions":[)", responses, "]}"));
+  if (offline.empty()) {
+    if (wants_text(s)) print_out(s.terminal, "no partition needs a promotion\n");
+    co_return 0;
+  }
+  co_return std::max(status, status_if_allowed(s));
+}
+
+Task<Result<int>> promote_replica(Session& s) {
+  if (refuses_empty(s, {"to"})) co_return kUsage;
+  if (s.args.operands().size() != (s.args.flag("all") ? 0 : 2))
+    co_return usage(s, "give either TOPIC and PARTITION, or --all");
+  if (s.args.flag("all")) co_return co_await promote_all(s);
+  const auto partition = partition_operand(s);
+  if (!partition) co_return kUsage;
+  NARAD_CO_TRY(const Outcome outcome, co_await promote(s, s.args.operand(0), *partition));
+  if (!wants_text(s)) print_json(s.terminal, outcome.response);
+  if (outcome.refusal.empty()) co_return status_if_allowed(s);
+  complain(s.terminal, outcome.refusal);
+  co_return kRefused;
 }
 
 int cluster_promote_replica(const Arguments& a, Terminal& t) {
-  return run_session(a, t, promote_replica);
+  return run_session(a, t, promote_replica, {.response_bytes_max = kLayoutBytesMax});
 }
 
 }  // namespace
@@ -55,8 +117,8 @@ CommandSpec promote_replica_command() {
   using enum FlagKind;
   return {
       .name = "promote-replica",
-      .operands = "TOPIC PARTITION",
-      .operands_min = 2,
+      .operands = "[TOPIC PARTITION]",
+      .operands_min = 0,
       .operands_max = 2,
       .summary = "Make a replica the owner when all in-sync replicas are lost",
       .details =
@@ -67,11 +129,16 @@ CommandSpec promote_replica_command() {
           "The command first prints what each replica holds, and what would be lost. Without "
           "--accept-loss it stops there. It is refused while the owner serves the partition, and "
           "if another replica that responds is further ahead.\n\n"
+          "With --all, it does this for every replicated partition that has no in-sync replica on "
+          "a "
+          "live node, and goes on after a refusal. First start every node that still has its "
+          "disks.\n\n"
           "Exit status:\n\n"
           "- 0: the replica was promoted, or with --dry-run could be.\n"
-          "- 1: the promotion was refused, or --accept-loss was not given.\n"
+          "- 1: a promotion was refused, or --accept-loss was not given.\n"
           "- 3: the result is unknown. narad cluster explain shows the owner.",
       .flags = {{"to", 0, text, "", "NODE", "the new owner (default: the replica furthest ahead)"},
+                {"all", 0, boolean, "false", "", "promote a replica of every offline partition"},
                 {"accept-loss", 0, boolean, "false", "",
                  "give up the messages that the replica lacks"},
                 {"dry-run", 0, boolean, "false", "", "show what would be lost, and change nothing"},

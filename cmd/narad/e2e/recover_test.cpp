@@ -70,19 +70,75 @@ narad() {
 }
 )sh";
 
-TEST(DisasterRecovery, EveryCommandOfThePage_Works) {
+// The steps of the page, for a cluster with a further survivor and a member that will not return.
+constexpr const char* kRecoveryWithOneCopy = R"sh(
+for n in n1 n4; do ssh $n sudo systemctl stop narad; done
+for n in n1 n4; do ssh $n sudo narad recover quorum /var/lib/narad || true; done
+ssh n1 sudo narad recover quorum /var/lib/narad --yes
+ssh n1 sudo systemctl start narad
+ssh n4 sudo mv /var/lib/narad/metastore /var/lib/narad.old-metastore
+for n in n4 n2; do ssh $n sudo systemctl start narad; done
+narad cluster members -o text
+narad cluster reset-partition --node n2 --accept-loss -o text
+narad cluster decommission n3 --wal-lost --reset-partitions --accept-loss --wait
+)sh";
+
+// Stores a message on each partition of the manual's cluster, and destroys n2 and n3.
+constexpr const char* kTwoOfThreeLost = R"sh(
+pause() { sleep 0.1; ((SECONDS < 150)) || exit 1; }
+ssh() {
+  local n=${1#n}
+  shift 2
+  case "$*" in
+    "systemctl stop narad") kill ${pid[n]}; wait ${pid[n]} ;;
+    "systemctl start narad")
+      start $n
+      until curl -sf --cacert "$ca" https://127.0.0.$n:7942/readyz; do pause; done ;;
+    *) "${@/#\/var/$PWD/n$n/var}" </dev/null ;;
+  esac
+}
+for p in 0 1 2; do narad pub tasks "kept on $p" --partition $p; done
+for p in 0 1 2; do until grep -rqs "kept on $p" n1/var/lib/narad/topics; do pause; done; done
+narad cluster promote-replica --all -o text
+for n in 2 3; do kill -9 ${pid[n]}; wait ${pid[n]} || true; find n$n/var/lib/narad -mindepth 1 -delete; done
+until narad cluster members -o text 2>&1 | grep 'knows no leader'; do pause; done
+narad() {
+  if [[ "$*" == *"promote-replica --all --accept-loss" ]]; then
+    command narad cluster promote-replica --all -o text || echo "without consent: $?"
+  fi
+  command narad "$@"
+}
+)sh";
+
+TEST(DisasterRecovery, TwoOfThreeNodesLost_TheCommandsOfThePageBringBackEveryMessage) {
+  const Ran ran = run_with_own_addresses(
+      commands_of("docs/getting-started.md", {"Start a cluster"}) + kTwoOfThreeLost +
+      commands_of("docs/operate/recovery.md", {"The quorum is lost"}) + R"sh(
+for p in 0 1 2; do narad sub tasks --partition $p --count 1; done
+narad cluster promote-replica --all -o json
+)sh");
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  for (const char* expected :
+       {"no partition needs a promotion", "without consent: 1", "kept on 0", "kept on 1",
+        "kept on 2", R"("partitions": [])", "narad cluster promote-replica --all."}) {
+    EXPECT_THAT(ran.out, HasSubstr(expected));
+  }
+}
+
+TEST(DisasterRecovery, TopicWithOneCopy_IsResetOrPromotedFromAPartialCopy) {
   PageOptions options;
-  options.setup = std::string(kLostQuorum) + kPartialCopy;
+  options.setup = std::string(kLostQuorum) + kPartialCopy + kRecoveryWithOneCopy;
   options.env = {{"NARAD_SECURITY_ENABLED", "false"},
                  {"NARAD_TESTING", "1"},
                  {"NARAD_TIMING_HEARTBEAT", "500ms"},
                  {"NARAD_TIMING_DEAD_AFTER", "4s"},
                  {"NARAD_TIMING_JOIN_RETRY", "300ms"}};
-  options.sections = {"The quorum is lost", "Promote a partial copy"};
+  options.sections = {"Promote a partial copy"};
   const Ran ran = run_page("docs/operate/recovery.md", options);
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.err, HasSubstr("run the command again with --yes"));
-  EXPECT_THAT(ran.out, HasSubstr("n2 loses its vote, and owns 1 partition with messages"));
+  EXPECT_THAT(ran.out,
+              HasSubstr("n2 loses its vote, and has the only copy of 1 partition with messages"));
   EXPECT_THAT(ran.out, HasSubstr("Node n1 is now the only voter"));
   EXPECT_THAT(ran.out, HasSubstr("\"action\":\"recover_quorum\""));
   EXPECT_THAT(ran.out, HasSubstr("records missing:"));

@@ -36,10 +36,32 @@ commit 0 before-the-backup
 )sh";
 
 TEST(BackupAndRestore, EveryCommandOfThePage_ReturnsAMemberToItsBackup) {
-  const Ran ran = run_on_manual_cluster("docs/operate/backup.md", {.setup = kSetup, .env = {}});
+  const Ran ran =
+      run_on_manual_cluster("docs/operate/backup.md",
+                            {.setup = kSetup, .env = {}, .sections = {"Take a backup", "Restore"}});
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr(R"({"status":"ready")"));
   EXPECT_THAT(ran.out, HasSubstr(R"("high_watermark":1,)"));
+}
+
+TEST(BackupAndRestore, DeletedTopic_GetsItsUnackedMessagesBackWithoutAnOutage) {
+  const Ran ran =
+      run_with_own_addresses(commands_of("docs/getting-started.md", {"Start a cluster"}) + R"sh(
+narad topic add orders
+for p in 0 1 2; do narad pub orders "order $p" --partition $p; done
+for p in 0 1 2; do until grep -rqs "order $p" n1/var/lib/narad/topics; do sleep 0.1; done; done
+narad cluster export >definitions.json
+kill ${pid[@]}; wait
+check=$PWD/backup; cp -a n1/var/lib/narad "$check"
+for n in 1 2 3; do start $n; done
+narad cluster safe-to-stop n1 --wait 2m  # begins before any node is ready
+narad topic rm orders --yes
+narad cluster import definitions.json
+)sh" + commands_of("docs/operate/backup.md", {"Restore one topic"}) +
+                             "narad sub orders --count 3");
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  for (const char* order : {"order 0", "order 1", "order 2"})
+    EXPECT_THAT(ran.out, HasSubstr(order));
 }
 
 }  // namespace

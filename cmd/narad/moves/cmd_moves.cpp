@@ -544,28 +544,30 @@ CommandSpec moves_group() {
 }
 
 CommandSpec throttle_command() {
-  return {.name = "throttle",
-          .operands = "[show | set RATE | clear]",
-          .operands_max = 2,
-          .summary = "Show or set the rate limit for moves",
-          .details =
-              "- show: print the current limit.\n"
-              "- set RATE: set the limit, such as 50MB/s or 8MiB, or off for no limit.\n"
-              "- set gentle: copy slowly, at about 10MB/s, to any node that clients write to.\n"
-              "- clear: remove the setting, so that each node uses its configured "
-              "moves.max_bytes_per_second again.\n\n"
-              "You can omit the words show and set.\n\n"
-              "RATE limits, per second, the total that each node receives for moves and, "
-              "separately, the total that it sends. It overrides moves.max_bytes_per_second on "
-              "every node and takes effect at once, also for moves in progress.\n\n"
-              "Without a throttle, a move runs at full speed and slows down only while commits on "
-              "its source or destination take longer than moves.commit_latency_target. With any "
-              "rate, including off, it never slows down for clients.\n\n"
-              "If the limit already had that value, the command reports that and exits 0.",
-          .flags = {kOutput},
-          .connects = true,
-          .exit_style = ExitCodeStyle::operators,
-          .run = cluster_throttle};
+  return {
+      .name = "throttle",
+      .operands = "[show | set RATE | clear]",
+      .operands_max = 2,
+      .summary = "Show or set the rate limit for moves",
+      .details =
+          "- show: print the current limit.\n"
+          "- set RATE: set the limit, such as 50MB/s or 8MiB, or off for no limit.\n"
+          "- set gentle: copy slowly, at about 10MB/s. A partition with one copy is slowed only "
+          "while clients write to its destination.\n"
+          "- clear: remove the setting, so that each node uses its configured "
+          "moves.max_bytes_per_second again.\n\n"
+          "You can omit the words show and set.\n\n"
+          "RATE limits, per second, the total that each node receives for moves and, "
+          "separately, the total that it sends. It overrides moves.max_bytes_per_second on "
+          "every node and takes effect at once, also for moves in progress.\n\n"
+          "Without a throttle, a move runs at full speed. That of a partition with one copy "
+          "slows down while commits on its source or destination take longer than "
+          "moves.commit_latency_target, unless there is a rate or off.\n\n"
+          "If the limit already had that value, the command reports that and exits 0.",
+      .flags = {kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_throttle};
 }
 
 }  // namespace narad::cli

@@ -18,7 +18,9 @@ std::string next_steps(const quorum_recovery::Recovered& recovered) {
              ".\n\nNext:\n"
              "  1. Start this node with its usual configuration.\n"
              "  2. Start the other machines, wiped or without their metastore directory.\n"
-             "  3. Run narad cluster members. Give up each partition whose disk is gone with\n"
+             "  3. When every node that has kept its disks is back, run\n"
+             "     narad cluster promote-replica --all.\n"
+             "  4. Give up each partition that has no copy left with\n"
              "     narad cluster reset-partition, and remove each member that will not return\n"
              "     with narad cluster decommission.\n");
 }

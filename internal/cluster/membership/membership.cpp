@@ -133,8 +133,8 @@ void Membership::warn_of_foreign_peers(const std::vector<PeerReport>& reports) {
     std::string& told = logged_problems_[r.id];
     if (told != why && !why.empty()) {
       // Operator: It has another secret or other TLS settings, belongs to another cluster, has an
-      // emptied disk, or is not the node expected at that address. Correct `cluster.peers`, the
-      // secret or `security.cluster_tls_*` on the misconfigured node.
+      // emptied disk, was removed, or is not the node expected at that address. Correct
+      // `cluster.peers`, the secret or `security.cluster_tls_*` on the misconfigured node.
       NARAD_LOG_WARN(env_.log, "a configured peer does not answer as a member of this cluster",
                      {"peer", r.id}, {"why", why});
     }

@@ -205,10 +205,10 @@ std::string describe(const QuorumPlan& plan) {
           "\nThese members are marked dead until they rejoin:\n");
   for (const FormerMember& member : plan.former_members) {
     const std::size_t owned = member.partitions.size();
-    text +=
-        cat("  ", member.id, member.voter ? " loses its vote, and" : " has no vote, and", " owns ",
-            owned == 0 ? "no" : cat(owned), owned == 1 ? " partition" : " partitions",
-            " with messages", owned == 0 ? "\n" : ":\n", wrapped_list(member.partitions, "    "));
+    text += cat("  ", member.id, member.voter ? " loses its vote, and" : " has no vote, and",
+                " has the only copy of ", owned == 0 ? "no" : cat(owned),
+                owned == 1 ? " partition" : " partitions", " with messages",
+                owned == 0 ? "\n" : ":\n", wrapped_list(member.partitions, "    "));
   }
   const auto votes = [](const FormerMember& member) { return member.voter; };
   if (std::ranges::none_of(plan.former_members, votes)) {
@@ -218,8 +218,8 @@ std::string describe(const QuorumPlan& plan) {
   text += cat("\nWhat is lost:\n", "  - Every metadata change after index ", plan.last_index,
               ": topics, settings, users, passwords\n"
               "    and moves. If a retention was made longer, the shorter one applies again.\n"
-              "  - For each member above whose disks are gone: its partitions, and the\n"
-              "    accepted messages in its ingress WAL.\n");
+              "  - For each member above whose disks are gone: the partitions and the accepted\n"
+              "    messages of which no surviving node has a copy.\n");
   for (const std::string& change : plan.skipped_changes) {
     text += cat("  - Not known to be committed, and not applied: ", change, ".\n");
   }

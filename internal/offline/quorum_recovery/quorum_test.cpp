@@ -127,9 +127,11 @@ TEST_F(Quorum, TwoOfThreeLost_WaitingReplacementsBecomeVotersAndReportTheirParti
     EXPECT_THAT(troubles(i), HasSubstr("narad recover quorum")) << i;
   }
   const Recovered recovered = recover(1);
-  EXPECT_THAT(describe(recovered.plan),
-              HasSubstr(cat("n2 loses its vote, and owns 1 partition with messages:\n    orders/",
-                            partition_of[2])));
+  EXPECT_THAT(
+      describe(recovered.plan),
+      HasSubstr(
+          cat("n2 loses its vote, and has the only copy of 1 partition with messages:\n    orders/",
+              partition_of[2])));
   EXPECT_EQ(recovered.backup, "/data/before-recovery/" + former);
   ASSERT_TRUE(until([&] { return voters(1) == "n1n2n3" && serves(2) && serves(3); }));
   EXPECT_EQ(c.cluster(3), to_hex16(recovered.cluster_id));

@@ -129,7 +129,8 @@ void check_membership(const Facts& facts, Collector& out) {
     out.add({critical, "no_leader",
              "The node that was asked knows no leader, so its other answers may be out of date.",
              "Start a majority of the voters, and check that they can reach each other. Their "
-             "/readyz says what they wait for."},
+             "/readyz says what they wait for. If their disks are lost for good, see narad recover "
+             "quorum --help."},
             "");
   }
   const auto voters = std::ranges::count(facts.members, true, &MemberFacts::voter);

@@ -32,7 +32,7 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
       "Free or repair the disk, and start the owners that the WAL's messages wait for."}},
     {"partition ",
      {Severity::critical, "commits_refused", "Partitions refuse commits after a failed sync.",
-      "Check the disk, and restart the node."}},
+      "Check the disk. A partition recovers by itself once the disk works."}},
     {"dispatch:",
      {Severity::warning, "dispatch_behind", "Accepted messages do not reach their partitions.",
       "Start or repair the owners of those partitions."}},

@@ -42,6 +42,14 @@ def run(*command: str | Path, env: Mapping[str, str] | None = None, cwd: Path | 
     return ran.stdout
 
 
+def tls_settings(directory: Path) -> dict[str, str]:
+    """Makes a self-signed certificate for loopback, and returns the settings with which a node serves it."""
+    certificate, private_key = directory / "cert.pem", directory / "key.pem"
+    options = "req -x509 -noenc -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=narad -addext subjectAltName=IP:127.0.0.1"
+    run("openssl", *options.split(), "-out", certificate, "-keyout", private_key)
+    return {"NARAD_HTTP_TLS_CERT_FILE": str(certificate), "NARAD_HTTP_TLS_KEY_FILE": str(private_key)}
+
+
 class Process:
     """A program in the background, whose output goes to `log`. Leaving its context kills it and its children."""
 

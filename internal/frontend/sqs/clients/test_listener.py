@@ -5,7 +5,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from calls import NO_QUEUE, Queue, connect, entries, refused
-from nodes import Cluster, run
+from nodes import Cluster, tls_settings
 
 
 def test_long_poll_lasts_20_seconds_unless_a_send_wakes_it(sqs, queue):
@@ -25,10 +25,7 @@ def test_long_poll_lasts_20_seconds_unless_a_send_wakes_it(sqs, queue):
 
 
 def test_tls_serves_queues_with_https_urls(tmp_path):
-    certificate, private_key = tmp_path / "cert.pem", tmp_path / "key.pem"
-    options = "req -x509 -noenc -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=narad -addext subjectAltName=IP:127.0.0.1"
-    run("openssl", *options.split(), "-out", certificate, "-keyout", private_key)
-    with Cluster(tmp_path, settings={"NARAD_HTTP_TLS_CERT_FILE": str(certificate), "NARAD_HTTP_TLS_KEY_FILE": str(private_key)}) as cluster:
+    with Cluster(tmp_path, settings=tls_settings(tmp_path)) as cluster:
         [node] = cluster.start()
         queue = Queue(connect(node, node.add_key("admin")))
         assert queue.url.startswith("https://127.0.0.1:")
