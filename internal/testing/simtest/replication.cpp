@@ -166,6 +166,10 @@ void World::check_quarantines() {
       if (path.find("/.moves/") != path.npos) continue;
       // A partition with one copy has moved on while its former owner was away.
       if (as_chars(note).find("got its records from node") != path.npos) continue;
+      // A move of one copy leaves behind the bytes of a commit that a power cut has torn.
+      if (plan_.option("one_copy_first", 0) != 0 &&
+          as_chars(note).find("recovery cut from the log") != path.npos)
+        continue;
       if (!damaged_.empty() && as_chars(note).find("damaged at the owner") != path.npos) continue;
       oracle_.violation(cat(machine->host(), " keeps ", parent_path(path),
                             ", although nothing was lost: ", as_chars(note)));
