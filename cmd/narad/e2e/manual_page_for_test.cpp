@@ -21,9 +21,11 @@ std::string replaced(std::string text, std::string_view from, std::string_view t
 
 Ran run_script(const std::string& commands, std::map<std::string, std::string> env) {
   const TempDir directory;
-  const std::string script = "set -eum\ntrap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT\n" +
-                             cat("export PATH=\"", build_directory(), "/cmd/narad:$PATH\"\n") +
-                             replaced(commands, "/tmp/narad-tour", directory / "data");
+  // Each job is a process group, which also has the node if a shell function started it.
+  const std::string script =
+      "set -eum\ntrap 'for j in $(jobs -p); do kill -9 -$j || true; done 2>/dev/null' EXIT\n" +
+      cat("export PATH=\"", build_directory(), "/cmd/narad:$PATH\"\n") +
+      replaced(commands, "/tmp/narad-tour", directory / "data");
   env.try_emplace("HOME", directory.path());
   env.try_emplace("NARAD_MOVES_MAX_DISK_PERCENT", "100");
   ChildOptions options;

@@ -200,8 +200,7 @@ constexpr Meaning kMeanings[] = {
     {"moves.max_bytes_per_second",
      "Limit on the move traffic that this node receives, and separately on what it sends. With 0 "
      "there is no fixed limit, and moves of one copy follow moves.commit_latency_target. A cluster "
-     "throttle "
-     "that is a rate or `off` overrides this setting."},
+     "throttle that is a rate or `off` overrides this setting."},
     {"moves.max_disk_percent",
      "The node refuses an incoming move that would fill the disk beyond this percentage. From 1 to "
      "100."},
@@ -210,9 +209,8 @@ constexpr Meaning kMeanings[] = {
      "leader's value applies, so give every node the same one. From 1 to 256."},
     {"moves.commit_latency_target",
      "A move of a partition with one copy, without a rate limit, slows down while more than 2% of "
-     "this node's commits take "
-     "longer than this. On a disk that is slow even without moves, three times its usual 99th "
-     "percentile applies instead. From 1ms to 10s."},
+     "this node's commits take longer than this. On a disk that is slow even without moves, three "
+     "times its usual 99th percentile applies instead. From 1ms to 10s."},
     {"moves.force_promote_after",
      "How long the source of a move must be dead before this node, as the destination, takes "
      "over with its complete copy. Nodes may have different values. From 30s to 24h."},
