@@ -225,7 +225,12 @@ void World::salvage_copy(int node, const QuarantinedCopy& copy) {
       oracle_.may_repeat(record.payload);
   }
   request.action = wire::CopyAction::remove;
+  const auto exists = [&] { return image_of(machine.disk())->stat(copy.path).has_value(); };
+  const bool existed = exists();
   const auto removal = work_on_copy(node, request, true);
+  // The response to the removal was lost, so the next attempt has found no copy.
+  if (!removal && removal.error().code() == Errc::not_found && existed && !exists())
+    return reach_.hit(outcome);
   if (!removal) return failed("remove", removal.error().text());
   if (!removal.value().removed) {
     std::string why = "it was refused after a salvage";
