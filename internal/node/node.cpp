@@ -482,7 +482,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   if (plane) disks->add_route(plane->server());
   moves->attach(
       *partitions, [this] { return clock->files_are_dated(); },
-      [this] { return clock->misdated(); }, store_check(*tiering));
+      [this] { return clock->doubtful_times(); }, store_check(*tiering));
   // A single node is its own quorum and sweeps at once. Other nodes sweep in the background.
   if (plane || !co_await cleanup->sweep(*partitions)) {
     tasks.spawn("directory sweep", cleanup->sweep_until_done(*partitions));

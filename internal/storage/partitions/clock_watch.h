@@ -37,6 +37,11 @@ class ClockWatch {
   // Returns the wall time to report to other members, or 0 if this node cannot vouch for it.
   UnixMillis reported_time();
   const TrustedClock::Misdated& misdated() const { return clock_.misdated(); }
+  // Returns which file times may look too old to another node. While the clock is not trusted, it
+  // may have stepped ahead, so that is all of them.
+  TrustedClock::Misdated doubtful_times() {
+    return trusted() ? misdated() : TrustedClock::Misdated{Nanos::max(), Nanos::max()};
+  }
   // `longest` is the longest retention of any topic. See TrustedClock::forget().
   void forget(Nanos longest);
   // Saves the state for the next process: about once a minute, or at once if misdated() changed.

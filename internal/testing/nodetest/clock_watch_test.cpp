@@ -5,6 +5,7 @@
 
 #include "internal/cluster/metastore/topics.h"
 #include "internal/testing/nodetest/cluster_for_test.h"
+#include "internal/testing/nodetest/traffic_for_test.h"
 
 namespace narad::node {
 namespace {
@@ -204,6 +205,24 @@ TEST(ClusterClock, MemberThatStartsAhead_DeletesNothingUntilItAgrees) {
   EXPECT_GE(segments(machine), all);
   c.sim.run_for(10min);
   EXPECT_EQ(segments(machine), 1u);
+}
+
+TEST(ClusterClock, PartitionMovesOffAMemberThatHasSteppedAhead_ItsSegmentsDoNotArriveOld) {
+  Cluster c(5);
+  ASSERT_TRUE(begin(c));
+  c.sim.run_for(1min);
+  const auto view = c.broker(1).view();
+  const int ahead = view->assignment("orders", PartitionId(0))->owner_node.back() - '0';
+  const int other = ahead % 3 + 1;
+  const std::size_t all = segments(c.machine(ahead));
+  ASSERT_GT(all, 9u);
+
+  c.machine(ahead).clock().step_wall(40min);
+  ASSERT_TRUE(move_to(c, view->topics.find("orders")->topic, other));
+  c.sim.run_for(2min);
+  EXPECT_GE(segments(c.machine(other)), all);
+  c.sim.run_for(12min);
+  EXPECT_EQ(segments(c.machine(other)), 1u);
 }
 
 }  // namespace

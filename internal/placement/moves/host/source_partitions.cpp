@@ -32,8 +32,8 @@ void set_deliveries(Listing& listing, const delivery::Delivery& consumers, bool 
   listing.deliveries = to_text(delivery::encode_history(listing.incarnation.value(), now, history));
 }
 
-// A segment last written while the clock was behind is younger than its time says, and only this
-// node knows that. If the listing has no time, the copy keeps its own write time.
+// A segment may be younger than its time says, if the clock was behind or has stepped ahead, and
+// only this node knows that. If the listing has no time, the copy keeps its own write time.
 void leave_out_misdated(Listing& listing, const storage::TrustedClock::Misdated& misdated) {
   if (misdated.by == Nanos(0)) return;
   for (ListedSegment& segment : listing.segments) {

@@ -21,7 +21,7 @@ class SourcePartitions final : public moves::SourcePartitions {
         metastore_(metastore),
         first_opening_(env.random.next()) {}
 
-  // `misdated` returns which file times were written while this node's clock was behind. Listings
+  // `misdated` returns which file times may look too old, because of this node's clock. Listings
   // omit those times.
   void set_misdated_source(std::function<storage::TrustedClock::Misdated()> misdated) {
     misdated_ = std::move(misdated);
