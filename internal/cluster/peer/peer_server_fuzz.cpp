@@ -46,7 +46,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   Seen seen;
   ServerOptions options;
   options.insecure = true;
+  PeersOptions peers_options;
+  peers_options.insecure = true;
+  Peers peers(world.env, peers_options, self, self);
   Server server(world.env, options, self);
+  server.serve_detours(self, peers);
   add_routes(server, seen);
   check(bool(server.listen(Endpoint{"", kPort})));
   world.poll();
@@ -63,7 +67,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       peer.send(proof_of(wire::ProofRole::caller, hello, theirs));
       world.poll();
       check(peer.take() == proof_of(wire::ProofRole::called, hello, theirs));
-      check(server.stats().connections == 1);
+      // The server passes an offered connection to `peers`.
+      check(server.stats().connections == (Lane{lane} == Lane::offer ? 0 : 1));
     }
   }
   for (std::size_t at = 0; at < bytes.size(); at += piece) {
@@ -77,5 +82,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto stats = server.stats();
   check(stats.connections == 0 && stats.handshakes == 0 && stats.requests == 0);
   check(world.run(server.stop(Nanos(0))));
+  check(world.run(peers.stop()));
   return 0;
 }
