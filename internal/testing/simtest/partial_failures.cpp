@@ -38,8 +38,11 @@ sim::Plan lasting_plan_of(std::uint64_t seed) {
   const auto draw = [&](std::int64_t below) {
     return static_cast<std::int64_t>(random.below(static_cast<std::uint64_t>(below)));
   };
+  // Forgotten acks show only as repeats of messages that were accepted before the transition. The
+  // first messages are accepted after about 3 s.
+  const std::int64_t at_ms = kind == "bad_acks" ? 10'000 : 5'000;
   plan.faults.push_back(
-      {5'000 + draw(1'000), "lasting_" + kind, static_cast<int>(draw(nodes)), draw(1'000)});
+      {at_ms + draw(1'000), "lasting_" + kind, static_cast<int>(draw(nodes)), draw(1'000)});
   return plan;
 }
 
