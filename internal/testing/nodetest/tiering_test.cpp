@@ -432,6 +432,9 @@ TEST_F(Tiering, ResetFromTheStore_FindsUnrecordedObjectsBeforeItTakesACommit) {
     produce(1);
   }
   bucket.faults.down = false;
+  // The search itself must record the object. The store may fail before the next comparison.
+  ASSERT_TRUE(sim.run_until([&] { return row().remote.version >= row().reset_id; }, 30s));
+  EXPECT_EQ(row().remote.end, unrecorded.end);
   sim.run_for(30s);
   EXPECT_THAT(payload_at(unrecorded.end), ::testing::StartsWith("m80x"));
 }
