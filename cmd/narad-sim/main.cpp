@@ -335,13 +335,16 @@ int run_walk(const Arguments& a) {
       ++report.seeds;
       report.events += outcome.events;
       report.reach.add(outcome.reach);
-      if (outcome.violation.empty()) continue;
-      ++failures;
-      std::printf("FAILED at step %s (%s, %s%s): %s\n%s\n", cat(points[i].step).c_str(),
-                  cat(simtest::to_string(points[i].fault)).c_str(),
-                  cat(simtest::to_string(points[i].role)).c_str(),
-                  points[i].lasting ? ", lasting" : "", outcome.violation.c_str(),
-                  sim::plan_text(plan).c_str());
+      const std::string where =
+          cat("step ", points[i].step, " (", simtest::to_string(points[i].fault), ", ",
+              simtest::to_string(points[i].role), points[i].lasting ? ", lasting)" : ")");
+      if (!outcome.violation.empty()) {
+        ++failures;
+        std::printf("FAILED at %s: %s\n%s\n", where.c_str(), outcome.violation.c_str(),
+                    sim::plan_text(plan).c_str());
+      } else if (outcome.reach.count("walk: the step never came") > 0) {
+        std::printf("NOT REACHED: %s\n", where.c_str());
+      }
       std::fflush(stdout);
     }
     return Work{summary(report), failures == 0 ? 0 : 1};

@@ -91,7 +91,7 @@ sim::Plan walk_plan(std::uint64_t seed, const WalkPoint& point) {
   plan.options["fault"] = static_cast<std::int64_t>(point.fault);
   plan.options["role"] = static_cast<std::int64_t>(point.role);
   plan.options["step"] = static_cast<std::int64_t>(point.step);
-  plan.options["lasting"] = point.lasting ? 1 : 0;
+  plan.options["long_fault"] = point.lasting ? 1 : 0;
   return plan;
 }
 

@@ -67,7 +67,7 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
     walk_.point.fault = static_cast<WalkFault>(plan.option("fault", 0));
     walk_.point.role = static_cast<Role>(plan.option("role", 0));
     walk_.point.step = static_cast<std::uint64_t>(plan.option("step", 0));
-    walk_.point.lasting = plan.option("lasting", 0) != 0;
+    walk_.point.lasting = plan.option("long_fault", 0) != 0;
   }
   if (runs_fsck(defect)) fsck_.emplace(oracle_, reach_, defect, sim_.stream("fsck"));
   // SQLite's generator is one for the process: it starts anew with every run.
