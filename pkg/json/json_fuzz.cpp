@@ -77,6 +77,21 @@ void decode(const narad::json::Value& root) {
   if (!finished) require(finished.error().text().starts_with("invalid json: "));
 }
 
+void read_fields(const narad::json::Value& root) {
+  namespace nj = narad::json;
+  std::uint64_t id = 0;
+  std::string name;
+  std::size_t items = 0;
+  nj::Fields fields(root);
+  fields.id("id", id).objects("items", 2, [&](nj::Fields& item) {
+    ++items;
+    item.field("name", name, 4);
+  });
+  require(items <= 2 && name.size() <= 4);
+  require(!fields.ok() || fields.has("id"));
+  require(fields.ok() == fields.problem().empty());
+}
+
 // Recursion is bounded as above.
 void point_into(const narad::json::Value& root, const narad::json::Value& at) {
   require(at.id() == 0 || !narad::json::pointer_to(root, at.id()).empty());
@@ -113,6 +128,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   require(nj::compact(pretty) == nj::compact(text));
   require(document.value().text() == text);
   decode(body.value().root());
+  read_fields(body.value().root());
   point_into(document.value().root(), document.value().root());
   return 0;
 }

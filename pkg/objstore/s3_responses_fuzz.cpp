@@ -1,5 +1,5 @@
 // Fuzzes the XML parser and the readers of S3's responses. The input is read as a listing, as an
-// error document under several statuses, and as a Content-Range header.
+// error document under several statuses, and as a Content-Range or x-amz-expiration header.
 #include "pkg/base/assert.h"
 #include "pkg/http/ascii.h"
 #include "pkg/objstore/s3_responses.h"
@@ -25,5 +25,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto range = parse_content_range(input)) {
     NARAD_ASSERT(range->first <= range->last && range->last < range->total);
   }
+  const auto [expires_at, rule] = parse_expiration(input);
+  NARAD_ASSERT(expires_at >= narad::UnixMillis(0) && !narad::http::has_control(rule));
   return 0;
 }

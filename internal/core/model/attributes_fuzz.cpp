@@ -13,6 +13,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   NARAD_ASSERT(is_returned(encoded) == attributes.returned);
   NARAD_ASSERT(due_time(encoded, UnixMillis(0)).has_value() == attributes.delay.has_value());
   NARAD_ASSERT(due_time(bytes, UnixMillis(0)) <= UnixMillis(kMessageDelayMax.count()));
+  const MessageId place = *parse_message_id("0190abcd-0000-7000-8000-000000000001");
+  NARAD_ASSERT(!deduplication_id_of(bytes, place).empty());
+  NARAD_ASSERT(decode_attributes(attributes_of_copy(bytes, place)).deduplication_id ==
+               to_string(place));
   (void)check_headers(attributes.headers);
   if (const auto id = parse_message_id(bytes)) NARAD_ASSERT(parse_message_id(to_string(*id)) == id);
   return 0;

@@ -2,6 +2,7 @@
 // Whatever decodes must survive an encode and decode round trip.
 #include "internal/core/wire/move_messages.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/text.h"
 
 namespace {
 
@@ -29,6 +30,23 @@ void check_pages(std::string_view body) {
   NARAD_ASSERT(joined == whole.value());
 }
 
+// Packed runs may only follow a full list of runs, which is too long for an input. So this fills
+// the empty list of a listing.
+void check_packed_runs(std::string body) {
+  static const std::string full = [] {
+    std::string runs;
+    for (std::uint64_t i = 0; i < narad::kAckedRunsMax; ++i)
+      runs +=
+          narad::cat(i == 0 ? "" : ",", R"({"begin":)", 2 * i + 1, R"(,"end":)", 2 * i + 2, '}');
+    return runs;
+  }();
+  constexpr std::string_view kList = R"("acked_ahead":[)";
+  const std::size_t at = body.find(narad::cat(kList, R"(],"acked_packed")"));
+  if (at == std::string::npos) return;
+  body.insert(at + kList.size(), full);
+  check(narad::wire::decode_listing(body), &narad::wire::decode_listing);
+}
+
 void check_marker(std::string_view file) {
   const auto read = narad::decode_marker_file(file);
   if (!read) return;
@@ -45,6 +63,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 0:
       check(decode_listing(body), &decode_listing);
       check_pages(body);
+      check_packed_runs(std::string(body));
       break;
     case 1:
       check(decode_freeze_request(body), &decode_freeze_request);

@@ -1,5 +1,6 @@
-// Fuzzes the check of requests. The input is "METHOD TARGET BODY". The errors and the header must
-// stay small, and the fast path must pass only what the full check passes.
+// Fuzzes the check of requests. The input is "METHOD TARGET BODY", and after an empty line the
+// names of header fields. The errors and the header must stay small, and the fast path must pass
+// only what the full check passes.
 #include <algorithm>
 
 #include "internal/frontend/api/request_check.h"
@@ -25,7 +26,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   http::Request request;
   request.method = http::parse_method(next_word());
   request.target = next_word();
-  request.body = rest;
+  request.body = rest.substr(0, rest.find("\n\n"));
+  rest.remove_prefix(std::min(request.body.size() + 2, rest.size()));
+  while (!rest.empty()) request.headers.add(next_word(), "1");
   if (!request.target.starts_with('/')) return 0;
   request.match = router.match(request.method, request.path());
   if (request.match.route == nullptr) return 0;

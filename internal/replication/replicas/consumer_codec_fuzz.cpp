@@ -13,7 +13,10 @@ void check_copy(std::string_view bytes) {
   if (!copy) return;
   const std::string written = encode_consumer_copy(copy.value(), kFuzzedTopic);
   NARAD_ASSERT(decode_consumer_copy(written, kFuzzedTopic).value() == copy.value());
+  NARAD_ASSERT(digest_of_copy(written) != 0);
+  const Offset reach = reach_of(copy.value());
   for (const fanout::FanoutCursor& cursor : copy.value().cursors) {
+    NARAD_ASSERT(cursor.next <= reach);
     NARAD_ASSERT(fanout::cursor_file_name(cursor.child).find('/') == std::string::npos);
   }
 }
