@@ -575,7 +575,7 @@ std::string encode_error(const Error& error, std::uint32_t unavailable_partition
   w.begin_object();
   w.member("code", to_string(error.code())).member("error", error.text());
   if (is_data_missing(error)) w.member("cause", "data_missing");  // for 0.12.0 and before
-  if (const std::string list = reasons::encode(error); !list.empty()) w.member("reasons", list);
+  w.member("reasons", reasons::encode(error));  // even if empty: only older nodes omit the field
   if (unavailable_partitions > 0) w.member("unavailable_partitions", unavailable_partitions);
   w.end_object();
   return w.take();

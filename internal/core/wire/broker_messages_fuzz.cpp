@@ -2,7 +2,6 @@
 // same.
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/queue_messages.h"
-#include "pkg/reasons/older_releases.h"
 #include "pkg/reasons/reasons.h"
 
 #include <cstdlib>
@@ -29,10 +28,8 @@ void round_trip_error(std::string_view body) {
   const std::uint32_t unavailable = decode_unavailable_partitions(body).value_or(0);
   const std::string written = encode_error(error, unavailable);
   const narad::Error again = decode_error(written);
-  // An error without reasons looks like one from an older release, whose text implies them.
-  std::string reasons = narad::reasons::encode(error);
-  if (reasons.empty()) reasons = narad::reasons::encode(narad::reasons::from_older_node(error));
-  check(again.code() == error.code() && narad::reasons::encode(again) == reasons);
+  check(again.code() == error.code());
+  check(narad::reasons::encode(again) == narad::reasons::encode(error));
   check(decode_unavailable_partitions(written).value_or(0) == unavailable);
 }
 

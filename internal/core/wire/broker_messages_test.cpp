@@ -221,6 +221,11 @@ TEST(BrokerMessages, ReasonsOfErrors_TravelAndAreUnderstoodByOlderNodes) {
   EXPECT_TRUE(is_store_fetching(decode_error(R"({"code":"busy","error":"object store: x"})")));
 }
 
+TEST(BrokerMessages, AnErrorWithoutReasons_GainsNoneFromItsText) {
+  const Error quoting(Errc::busy, "the key 'object store: x' is in use");
+  EXPECT_FALSE(is_store_error(decode_error(encode_error(quoting))));
+}
+
 TEST(BrokerMessages, EveryPrefix_IsRefused) {
   for (const Sample& s : samples()) {
     ASSERT_TRUE(s.reads(s.body)) << s.name;
