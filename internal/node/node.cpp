@@ -96,6 +96,11 @@ struct Node::Impl {
   Task<void> stop();
   Task<void> close_parts();
 
+  std::optional<std::uint64_t> undispatched() const {
+    if (!ingress->is_open() || !dispatcher) return std::nullopt;
+    return dispatcher->undispatched();
+  }
+
   wire::MoveReports move_reports() const {
     wire::MoveReports r{moves->reports(), monitor->disk_use(), options.release,
                         storage->missing().size()};
@@ -217,6 +222,7 @@ std::vector<wire::MoveReport> Node::move_reports() const { return impl_->moves->
 metastore::Proposer& Node::metastore() { return *impl_->metastore; }
 const ingress::Ingress& Node::ingress() const { return *impl_->ingress; }
 dispatch::PlanStats Node::dispatch_stats() const { return impl_->dispatcher->stats(); }
+std::optional<std::uint64_t> Node::undispatched() const { return impl_->undispatched(); }
 std::vector<Endpoint> Node::http_endpoints() const {
   return impl_->listeners ? impl_->listeners->api_endpoints() : std::vector<Endpoint>{};
 }
@@ -512,12 +518,8 @@ Task<Result<void>> Node::Impl::open_parts() {
     notifier = std::make_unique<broker::LongPollNotifier>(env, plane->owners(), *partitions);
     NARAD_CO_TRY(plane->listen(*local, *notifier, move_handlers()));
   }
-  auto backlog = [this]() -> std::optional<std::uint64_t> {
-    if (!ingress->is_open() || !dispatcher) return std::nullopt;
-    return dispatcher->undispatched();
-  };
-  drain =
-      std::make_unique<broker::Drain>(env, node_id, *metastore, data->root(), std::move(backlog));
+  drain = std::make_unique<broker::Drain>(env, node_id, *metastore, data->root(),
+                                          [this] { return undispatched(); });
   co_await drain->start();
   broker::Broker::Parts parts{*metastore, *ingress,       *partitions, *local,
                               nullptr,    notifier.get(), drain.get()};

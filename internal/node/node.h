@@ -5,6 +5,7 @@
 // on one event loop.
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -133,6 +134,9 @@ class Node {
   metastore::Proposer& metastore();
   std::vector<wire::MoveReport> move_reports() const;  // moves whose destination is this node
   dispatch::PlanStats dispatch_stats() const;
+  // Returns the undispatched records in the ingress WAL, or nullopt if it is not open. Unlike
+  // dispatch_stats(), it counts those that the dispatcher has not read yet.
+  std::optional<std::uint64_t> undispatched() const;
 
  private:
   struct Impl;

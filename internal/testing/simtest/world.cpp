@@ -176,7 +176,7 @@ std::uint64_t World::undispatched() {
   for (const auto& machine : present_) {
     if (!machine->up() || !machine->component<App>().ready()) return 1;  // nobody knows
     if (machine->component<App>().produces()) return 1;
-    sum += machine->component<App>().node().dispatch_stats().undispatched;
+    sum += machine->component<App>().node().undispatched().value_or(1);
   }
   return sum;
 }
@@ -330,9 +330,7 @@ App* World::draw_caller() {
 
 // Waits until every WAL is dispatched, and then consumes and acks until nothing is left.
 bool World::deliver_everything() {
-  const auto handed_over = [](App& app) {
-    return app.node().dispatch_stats().undispatched == 0 && app.node().ingress().is_open();
-  };
+  const auto handed_over = [](App& app) { return app.node().undispatched() == 0U; };
   if (!settle("start", [&] { return each_node([](App&) { return true; }); }) ||
       !settle("hand-over", [&] { return each_node(handed_over); })) {
     return false;
