@@ -136,7 +136,7 @@ foreach(dir
     internal/cluster/raftnode internal/cluster/metastore internal/cluster/metastore/sim_test internal/cluster/peer
     internal/cluster/membership internal/cluster/links
     internal/security
-    internal/storage/partition internal/storage/delivery internal/storage/datadir internal/storage/fanout_cursors
+    internal/storage/partition_log internal/storage/delivery internal/storage/datadir internal/storage/fanout_cursors
     internal/storage/deduplication internal/storage/transfer internal/storage/partitions
     internal/storage/tiering/format internal/storage/tiering
     internal/placement/spread internal/placement/planner internal/placement/balancer internal/placement/plans

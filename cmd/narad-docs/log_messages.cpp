@@ -25,7 +25,7 @@ std::vector<Subject> subjects() {
           {"Ingress WAL and dispatch",
            {"internal/messages/ingress/", "internal/messages/dispatch/",
             "internal/replication/mirror/"}},
-          {"Partition logs", {"internal/storage/partition/"}},
+          {"Partition logs", {"internal/storage/partition_log/"}},
           {"Consumers and retention",
            {"internal/storage/delivery/", "internal/storage/partitions/expiry",
             "internal/storage/partitions/retention"}},

@@ -5,7 +5,7 @@
 #include "internal/core/config/config.h"
 #include "internal/node/node.h"
 #include "internal/placement/moves/sweep/sweep.h"
-#include "internal/storage/tiering/service.h"
+#include "internal/storage/tiering/tiering_service.h"
 
 namespace narad::node {
 

@@ -8,7 +8,7 @@
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/core/metrics/narad_metrics.h"
 #include "internal/frontend/api/api.h"
-#include "internal/placement/plans/service.h"
+#include "internal/placement/plans/plan_service.h"
 #include "internal/security/credentials.h"
 #include "pkg/base/text.h"
 #include "pkg/env/net.h"

@@ -144,7 +144,7 @@ struct Ingress::Impl {
         o(std::move(options)),
         // Only sealed segments can be freed, so keep the active one a small part of the limit.
         wal{o.directory, std::min(o.segment_bytes_max, o.max_backlog_bytes / 16),
-            o.preallocate_bytes, o.disk_reserve_percent},
+            o.preallocate_bytes, o.min_free_percent},
         open_group(std::make_shared<Group>()),
         sealed_files(e),
         work(e),

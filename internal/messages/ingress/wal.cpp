@@ -74,7 +74,7 @@ Result<void> WalWriter::begin(Sequence first, OriginId origin) {
   path_ = path;
   origin_ = origin;
   first_ = next_ = first;
-  end_ = reserved_ = kSegmentHeaderBytes;
+  end_ = allocated_ = kSegmentHeaderBytes;
   return ok();
 }
 
@@ -83,22 +83,22 @@ Result<void> WalWriter::sync_failed(const Error& error, std::string_view what) {
   return Error(Errc::internal, cat("sync of ", what, " failed: ", error.text()), error.os_errno());
 }
 
-Result<void> WalWriter::reserve(std::uint64_t end) {
-  if (end <= reserved_) return ok();
+Result<void> WalWriter::preallocate(std::uint64_t end) {
+  if (end <= allocated_) return ok();
   const std::uint64_t step = std::max<std::uint64_t>(options_.preallocate_bytes, 1);
   const std::uint64_t size = (end + step - 1) / step * step;
   NARAD_TRY(DiskSpace space, fs_.space(options_.directory));
-  const std::uint64_t keep_free = space.total / 100 * options_.disk_reserve_percent;
+  const std::uint64_t keep_free = space.total / 100 * options_.min_free_percent;
   free_bytes_ = space.available - std::min(space.available, keep_free);
-  if (space.available < keep_free + (size - reserved_)) {
+  if (space.available < keep_free + (size - allocated_)) {
     return Error(Errc::unavailable, cat("the disk of ", options_.directory,
                                         " is nearly full: ", format_bytes(space.available),
                                         " left of ", format_bytes(space.total), ", and the last ",
-                                        options_.disk_reserve_percent, " % are kept free"));
+                                        options_.min_free_percent, " % are kept free"));
   }
   if (auto r = file_->allocate(size); !r) return with_final_name(r.error(), path_);
-  if (end - end_ <= kSmallWrite) fill_with_zeros(*file_, reserved_, size);
-  reserved_ = size;
+  if (end - end_ <= kSmallWrite) fill_with_zeros(*file_, allocated_, size);
+  allocated_ = size;
   return ok();
 }
 
@@ -109,7 +109,7 @@ Result<void> WalWriter::cut() {
     health_ = Health::torn;
     return with_final_name(r.error(), path_);
   }
-  reserved_ = end_;
+  allocated_ = end_;
   if (auto r = file_->datasync(); !r) return sync_failed(with_final_name(r.error(), path_), path_);
   health_ = Health::good;
   return ok();
@@ -130,7 +130,7 @@ Result<Sequence> WalWriter::append(std::span<std::byte> frames, std::uint64_t co
     NARAD_TRY(roll());
   }
   wanted_ = frames.size();
-  NARAD_TRY(reserve(end_ + frames.size()));
+  NARAD_TRY(preallocate(end_ + frames.size()));
   seal_frames(frames, count, origin_, next_, Sequence(next_.value() - 1));
   if (auto r = write_all(*file_, frames, end_); !r) {
     const Error why = with_final_name(r.error(), path_);
@@ -158,7 +158,7 @@ Result<void> WalWriter::repair() {
   if (health_ == Health::torn) {
     NARAD_TRY(cut());
   }
-  return reserve(end_ + wanted_);
+  return preallocate(end_ + wanted_);
 }
 
 Result<void> WalWriter::roll() {
@@ -170,7 +170,7 @@ Result<void> WalWriter::roll() {
 }
 
 Result<void> WalWriter::begin_next(OriginId origin) {
-  if (reserved_ != end_) {
+  if (allocated_ != end_) {
     NARAD_TRY(cut());
   }
   const SegmentInfo sealed = segment();
@@ -186,7 +186,7 @@ Result<void> WalWriter::close() {
   return cut();
 }
 
-SegmentInfo WalWriter::segment() const { return {origin_, first_, next_, reserved_}; }
+SegmentInfo WalWriter::segment() const { return {origin_, first_, next_, allocated_}; }
 
 // ---- CheckpointFile -------------------------------------------------------------------------
 

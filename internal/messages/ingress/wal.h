@@ -31,7 +31,7 @@ struct WalOptions {
   std::string directory;
   std::uint64_t segment_bytes_max = 16u << 20;  // roll before a write that would pass it
   std::uint64_t preallocate_bytes = 512u << 10;
-  std::uint32_t disk_reserve_percent = 5;  // share of the disk that segments must leave free
+  std::uint32_t min_free_percent = 5;  // share of the disk that segments must leave free
 };
 
 // A larger file cannot be a segment.
@@ -99,11 +99,12 @@ class WalWriter {
   Result<Sequence> append(std::span<std::byte> frames, std::uint64_t count);
   // Sets the origin of later groups. If it differs, the next append begins a segment.
   void use_origin(OriginId origin) { next_origin_ = origin; }
-  // Truncates the remains of a failed append, and reserves the space that the last append needed.
+  // Truncates the remains of a failed append, and preallocates the space that the last append
+  // needed.
   Result<void> repair();
   // Begins a new segment unless this one is empty.
   Result<void> roll();
-  // Releases the reserved space. Everything is durable when it returns success.
+  // Releases the preallocated space. Everything is durable when it returns success.
   Result<void> close();
 
   Health health() const { return health_; }
@@ -112,14 +113,14 @@ class WalWriter {
   std::optional<std::uint64_t> free_bytes() const { return free_bytes_; }
   // Returns the segments sealed since the last call, including by an append that then failed.
   std::vector<SegmentInfo> take_sealed() { return std::exchange(sealed_, {}); }
-  // The current segment; `bytes` includes reserved space.
+  // The current segment; `bytes` includes preallocated space.
   SegmentInfo segment() const;
 
  private:
   WalWriter(FileSystem& fs, WalOptions options, OriginId origin);
   Result<void> begin(Sequence first, OriginId origin);
   Result<void> begin_next(OriginId origin);
-  Result<void> reserve(std::uint64_t end);
+  Result<void> preallocate(std::uint64_t end);
   Result<void> cut();
   Result<void> sync_failed(const Error& error, std::string_view what);
 
@@ -129,11 +130,11 @@ class WalWriter {
   OriginId next_origin_;
   std::unique_ptr<File> file_;
   std::string path_;
-  Sequence first_{0};           // of the current segment
-  Sequence next_{0};            // everything below is durable
-  std::uint64_t end_ = 0;       // of its durable frames
-  std::uint64_t reserved_ = 0;  // size of the file
-  std::uint64_t wanted_ = 1;    // bytes of the last append
+  Sequence first_{0};            // of the current segment
+  Sequence next_{0};             // everything below is durable
+  std::uint64_t end_ = 0;        // of its durable frames
+  std::uint64_t allocated_ = 0;  // size of the file
+  std::uint64_t wanted_ = 1;     // bytes of the last append
   std::optional<std::uint64_t> free_bytes_;
   Health health_ = Health::good;
   std::vector<SegmentInfo> sealed_;

@@ -1,8 +1,8 @@
 #pragma once
 // The on-disk format of the ingress WAL, with its encoders and decoders. No I/O.
 //
-// A segment file `<20-digit first sequence>.wal` is a header and frames, then zeros (space reserved
-// ahead) or the end of the file. Integers are little-endian.
+// A segment file `<20-digit first sequence>.wal` is a header and frames, then zeros (space
+// allocated ahead) or the end of the file. Integers are little-endian.
 //
 //   header, 64 bytes
 //    0  u32  magic "NRDW"

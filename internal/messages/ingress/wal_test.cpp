@@ -402,7 +402,7 @@ TEST_F(WalTest, GroupLargerThanASegment_StaysWhole) {
   EXPECT_EQ(records().size(), 21u);
 }
 
-TEST_F(WalTest, SpaceIsReservedAhead_InSteps) {
+TEST_F(WalTest, SpaceIsPreallocated_InSteps) {
   must_open(11);
   must_append({"a"});
   EXPECT_EQ(writer->segment().bytes, 1024u);
@@ -415,7 +415,7 @@ TEST_F(WalTest, SpaceIsReservedAhead_InSteps) {
 }
 
 TEST_F(WalTest, FullDisk_RefusesBeforeWritingAndRecovers) {
-  options.disk_reserve_percent = 0;
+  options.min_free_percent = 0;
   must_open(11);
   must_append({"a"});
   fs.faults.capacity_bytes = fs.used_bytes() + 100;

@@ -5,7 +5,7 @@
 
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
-#include "internal/messages/queue_admin/service.h"
+#include "internal/messages/queue_admin/queue_service.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/words.h"
 

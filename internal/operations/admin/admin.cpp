@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "internal/operations/quarantine/service.h"
+#include "internal/operations/quarantine/quarantine_service.h"
 #include "internal/placement/moves/host/remote_source.h"
 #include "pkg/base/text.h"
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "internal/cluster/peer/server.h"
-#include "internal/replication/replicas/service.h"
+#include "internal/replication/replicas/replica_service.h"
 #include "internal/replication/scrub/verifier.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/shorten.h"

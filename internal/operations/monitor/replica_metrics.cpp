@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "internal/operations/monitor/gauge_values.h"
-#include "internal/replication/replicas/service.h"
+#include "internal/replication/replicas/replica_service.h"
 
 namespace narad::monitor {
 namespace {

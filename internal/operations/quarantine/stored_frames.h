@@ -5,7 +5,7 @@
 #include <memory>
 #include <vector>
 
-#include "internal/storage/partition/remote_records.h"
+#include "internal/storage/partition_log/remote_records.h"
 #include "pkg/env/env.h"
 #include "pkg/seglog/frame.h"
 

@@ -28,7 +28,7 @@ Context::Context(Env& env, Options options, metastore::Proposer& metastore,
       partitions(partitions),
       sending(env, options.bytes_per_second),
       receiving(env, options.bytes_per_second),
-      pauses(env, options.silence, metastore),
+      hangs(env, options.silence, metastore),
       changed(env),
       caller_(caller),
       unsettled_([this](const Topic& topic, const Assignment& row) {
@@ -87,8 +87,9 @@ bool Context::is_unwritten(const TopicPartition& id, RaftIndex epoch) const {
 bool Context::resume_writing(const TopicPartition& id, RaftIndex epoch, const ReplicaState& log) {
   const auto found = written_.find(id);
   if (found == written_.end() || found->second.epoch != epoch) return false;
-  const std::optional<ReplicaState> paused = std::exchange(found->second.paused_at, std::nullopt);
-  return paused && paused->end == log.end && paused->committed <= log.committed &&
+  const std::optional<ReplicaState> suspended =
+      std::exchange(found->second.suspended_at, std::nullopt);
+  return suspended && suspended->end == log.end && suspended->committed <= log.committed &&
          log.last_epoch == epoch;
 }
 

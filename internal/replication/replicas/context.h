@@ -12,9 +12,9 @@
 #include "internal/cluster/metastore/selection.h"
 #include "internal/cluster/peer/peers.h"
 #include "internal/replication/replicas/divergence.h"
+#include "internal/replication/replicas/hang_watch.h"
 #include "internal/replication/replicas/in_sync.h"
 #include "internal/replication/replicas/messages.h"
-#include "internal/replication/replicas/pause_watch.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/storage/transfer/throttle.h"
 #include "pkg/async/event.h"
@@ -90,11 +90,12 @@ class Context {
   // Call before the first write in an epoch.
   void begin_writing(const TopicPartition& id, RaftIndex epoch) { written_[id] = {epoch}; }
   // Records that the partition was closed in good order, so that its epoch can continue.
-  void pause_writing(const TopicPartition& id, const ReplicaState& log) {
-    written_[id].paused_at = log;
+  void suspend_writing(const TopicPartition& id, const ReplicaState& log) {
+    written_[id].suspended_at = log;
   }
-  // Returns true, once, if the epoch was paused with the log as it is now. That includes the high
-  // watermark: with a lower one, the owner would admit a follower that lacks committed records.
+  // Returns true, once, if the epoch was suspended with the log as it is now. That includes the
+  // high watermark: with a lower one, the owner would admit a follower that lacks committed
+  // records.
   bool resume_writing(const TopicPartition& id, RaftIndex epoch, const ReplicaState& log);
 
   // Records that the log has every committed record. That stays so while this node is in sync,
@@ -139,7 +140,7 @@ class Context {
   storage::Partitions& partitions;
   transfer::Throttle sending;
   transfer::Throttle receiving;
-  PauseWatch pauses;
+  HangWatch hangs;
   Event changed;  // notified when the first barrier has completed, and after each new view
   Stats stats;
   // Called by hand_over() before its proposal.
@@ -149,7 +150,7 @@ class Context {
  private:
   struct Written {
     RaftIndex epoch{0};
-    std::optional<ReplicaState> paused_at = {};
+    std::optional<ReplicaState> suspended_at = {};
   };
 
   struct Complete {

@@ -13,7 +13,7 @@ namespace {
 constexpr Nanos kHandOverLook = std::chrono::milliseconds(500);
 constexpr Nanos kMoveLook = std::chrono::milliseconds(100);
 constexpr Nanos kUrgentDelay = std::chrono::seconds(1);
-// Limits the partitions that pause at one time, unless the node stops.
+// Limits the partitions that are suspended at one time, unless the node stops.
 constexpr std::size_t kOpenHandOversMax = 32;
 constexpr std::size_t kChangesPerEntry = 500;
 // A hand-over fails if the assignment changes meanwhile, so a stop tries more than once.

@@ -56,7 +56,7 @@ Task<void> Owner::stop() {
   if (leases_ != nullptr) leases_->observe(nullptr);
   if (has_led_) context_.note_complete(id_, own_state());
   if (const Row row = current(); row && core_.may_resume(*row) && !log_->writing_since()) {
-    context_.pause_writing(id_, own_state());
+    context_.suspend_writing(id_, own_state());
   }
   core_.end_epoch(context_.env.clock.mono());
 }
@@ -336,7 +336,7 @@ Task<void> Owner::watch() {
     do {
       const Nanos before = clock.mono();
       co_await sleep_for(context_.env, kWatchTick);
-      // A pause of this process says nothing about its disk or its followers.
+      // A hang of this process says nothing about its disk or its followers.
       if (clock.mono() - before > 5 * kWatchTick) awake_since = clock.mono();
     } while (check_delays(awake_since));
     co_await activity_.wait();

@@ -40,7 +40,7 @@ class Owner final : public storage::ReplicaRole,
   Task<void> gather_consumers() override;
   std::string why_waiting() const override { return core_.refusal(); }
   bool grants_leases() const override {
-    return core_.handing() == Handing::no && !lacks_acks_ && !context_.pauses.doubts_ownership();
+    return core_.handing() == Handing::no && !lacks_acks_ && !context_.hangs.doubts_ownership();
   }
   void call_followers() override;
   bool busy() const override;
@@ -96,7 +96,7 @@ class Owner final : public storage::ReplicaRole,
 
   Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
   // Lets consumers settle their leases, and then holds commits, until resume_serving().
-  Task<void> pause_serving();
+  Task<void> suspend_serving();
   void resume_serving();
   // Whether no write is running in the row's epoch, and the last acks have been captured.
   bool is_quiet(const Assignment& row) const;

@@ -141,7 +141,7 @@ class OwnerCore {
   // Whether the offers of all working members of the in-sync set have been merged.
   bool consumers_gathered(const Assignment& row) const;
 
-  // ---- Delays. Time before `awake_since` does not count, because the process was paused.
+  // ---- Delays. Time before `awake_since` does not count, because the process hung.
 
   // Marks the followers whose calls are overdue as failing. Returns true if there were any.
   bool fail_overdue_calls(Nanos now, Nanos awake_since);

@@ -117,7 +117,7 @@ TEST_F(SteppedOwner, SilentFollower_HoldsCommitsUntilItsRemovalIsApplied) {
   confirm(kB, 5);
   call(kC);
   EXPECT_FALSE(core.fail_overdue_calls(now + 1s, 0s));
-  EXPECT_FALSE(core.fail_overdue_calls(now + 5s, now + 4500ms)) << "this process was paused";
+  EXPECT_FALSE(core.fail_overdue_calls(now + 5s, now + 4500ms)) << "this process hung";
   ASSERT_TRUE(core.fail_overdue_calls(now + 1001ms, 0s));
   EXPECT_EQ(core.next_proposal(row, log.committed), (std::vector{on("a"), on("b")}));
   update();

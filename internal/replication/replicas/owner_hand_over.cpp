@@ -28,7 +28,7 @@ Task<void> Owner::hand_over_ended() {
   while (!stopped_ && core_.handing() != Handing::no) co_await progress_.wait();
 }
 
-Task<void> Owner::pause_serving() {
+Task<void> Owner::suspend_serving() {
   (void)co_await delivery_->wait_for_leases(Deadline::after(context_.env, kLeaseSettling));
   core_.set_handing(Handing::flushing);
   hold_commits();
@@ -51,7 +51,7 @@ bool Owner::is_quiet(const Assignment& row) const {
 
 Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave) {
   Env& env = context_.env;
-  co_await pause_serving();
+  co_await suspend_serving();
   const Deadline deadline = Deadline::after(env, context_.options.silence);
   while (core_.refusal().empty() && !deadline.passed(env)) {
     const std::optional<std::size_t> successor = core_.first_responsive(successors);

@@ -30,7 +30,7 @@ class Repairer {
 
   // Opens this node's replica, as the owner or as a follower.
   Task<Result<storage::Pin>> open(TopicPartition id, Incarnation incarnation);
-  // Implements SegmentRepair (internal/storage/partition/partition.h) for an open replica.
+  // Implements SegmentRepair (internal/storage/partition_log/partition.h) for an open replica.
   Task<Result<bool>> repair(TopicPartition id, Offset segment);
   // Opens the replica if necessary, and repairs the segments that hold these offsets. If the log
   // ends too early or is unusable, it makes the owner open the partition, which then sends what is

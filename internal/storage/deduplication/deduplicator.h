@@ -11,7 +11,7 @@
 #include "internal/core/model/memory_budget.h"
 #include "internal/core/model/ordering.h"
 #include "internal/storage/deduplication/id_window.h"
-#include "internal/storage/partition/partition.h"
+#include "internal/storage/partition_log/partition.h"
 #include "pkg/async/shield.h"
 
 namespace narad::deduplication {

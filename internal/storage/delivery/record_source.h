@@ -1,6 +1,6 @@
 #pragma once
 // RecordSource is the interface through which a Delivery reads a partition's log.
-// internal/storage/partitions implements it over internal/storage/partition. It is used on the
+// internal/storage/partitions implements it over internal/storage/partition_log. It is used on the
 // Delivery's loop.
 #include <cstdint>
 #include <vector>

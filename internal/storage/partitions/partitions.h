@@ -21,7 +21,7 @@
 #include "internal/core/model/memory_budget.h"
 #include "internal/storage/datadir/data_dir.h"
 #include "internal/storage/delivery/delivery.h"
-#include "internal/storage/partition/partition.h"
+#include "internal/storage/partition_log/partition.h"
 #include "internal/storage/partitions/disk_health.h"
 #include "internal/storage/partitions/topic_lock.h"
 #include "internal/storage/partitions/trusted_clock.h"

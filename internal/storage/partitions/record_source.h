@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "internal/storage/delivery/record_source.h"
-#include "internal/storage/partition/partition.h"
+#include "internal/storage/partition_log/partition.h"
 
 namespace narad::storage {
 

@@ -10,8 +10,8 @@
 namespace narad::tiering {
 namespace {
 
-constexpr Nanos kRelistPause = std::chrono::seconds(2);
-constexpr Nanos kSavePausePerSegment = std::chrono::milliseconds(10);
+constexpr Nanos kRelistInterval = std::chrono::seconds(2);
+constexpr Nanos kSaveIntervalPerSegment = std::chrono::milliseconds(10);
 
 }  // namespace
 
@@ -85,7 +85,7 @@ Task<Result<ChainPtr>> Catalog::listed(Place place) {
   if (entry->chain->complete()) co_return entry->chain;
   // The listing may have passed a segment just before it was uploaded.
   if (version != entry->remote.version) co_return store_fetching();
-  entry->list_after = env_.clock.mono() + kRelistPause;
+  entry->list_after = env_.clock.mono() + kRelistInterval;
   co_return entry->chain;
 }
 
@@ -94,8 +94,9 @@ Task<Result<void>> Catalog::save(Place place) {
   const RaftIndex version = entry->remote.version;
   const bool current = entry->saved == version && entry->saved_in == place.directory;
   if (current || !entry->chain->complete() || env_.clock.mono() < entry->save_after) co_return ok();
-  entry->save_after = env_.clock.mono() + kSavePausePerSegment * static_cast<std::int64_t>(
-                                                                     entry->chain->segments.size());
+  entry->save_after =
+      env_.clock.mono() +
+      kSaveIntervalPerSegment * static_cast<std::int64_t>(entry->chain->segments.size());
   storage::Partitions::Work write =
       [chain = entry->chain,
        path = join_path(place.directory, kListName)](FileSystem& fs) -> Result<std::string> {

@@ -17,7 +17,7 @@ Context::Context(Env& e, Options o, Uses uses, std::unique_ptr<objstore::Store> 
       catalog(e, store, partitions),
       logs(e, partitions, options.recheck),
       cache(e, store, options.cache_bytes),
-      pauses(options.check),
+      backoff(options.check),
       listings(e) {}
 
 bool Context::has_caught_up() {
@@ -81,9 +81,9 @@ std::vector<std::string> Context::with_lost_objects() {
 void Context::report_attempt(const char* work, std::string_view subject,
                              const Result<void>& outcome) {
   report(work, subject, outcome);
-  if (outcome) return pauses.succeeded(work, subject);
+  if (outcome) return backoff.succeeded(work, subject);
   if (is_store_error(outcome.error()) && !is_store_fetching(outcome.error()))
-    pauses.failed(work, subject, env.clock.mono());
+    backoff.failed(work, subject, env.clock.mono());
 }
 
 void Context::report(const char* work, std::string_view subject, const Result<void>& outcome) {

@@ -10,7 +10,7 @@
 #include "internal/storage/partitions/clock_watch.h"
 #include "internal/storage/tiering/catalog.h"
 #include "internal/storage/tiering/fetch_cache.h"
-#include "internal/storage/tiering/format/retry_pauses.h"
+#include "internal/storage/tiering/format/retry_backoff.h"
 #include "internal/storage/tiering/local_logs.h"
 #include "internal/storage/tiering/options.h"
 #include "internal/storage/tiering/reconciler.h"
@@ -33,7 +33,7 @@ struct Context {
   Catalog catalog;
   LocalLogs logs;
   FetchCache cache;
-  RetryPauses pauses;
+  RetryBackoff backoff;
   WriterWatch writer{*this};
   Reconciler reconciler{env, *this};
   TaskGroup listings;  // on behalf of readers and commits
@@ -56,12 +56,12 @@ struct Context {
   // Logs a failure of background work, at most once a minute for each kind of `work`. A partition
   // that has just moved or was deleted is no failure.
   void report(const char* work, std::string_view subject, const Result<void>& outcome);
-  // Like report(), for work that should pause while the store refuses it.
+  // Like report(), for work that should back off while the store refuses it.
   void report_attempt(const char* work, std::string_view subject, const Result<void>& outcome);
   // Returns the partitions for which a missing or damaged object was reported in the last minute.
   std::vector<std::string> with_lost_objects();
-  bool is_paused(const char* work, std::string_view subject) const {
-    return pauses.paused(work, subject, env.clock.mono());
+  bool is_backing_off(const char* work, std::string_view subject) const {
+    return backoff.holds_back(work, subject, env.clock.mono());
   }
 
  private:

@@ -8,7 +8,7 @@
 #include <memory>
 #include <optional>
 
-#include "internal/storage/partition/remote_records.h"
+#include "internal/storage/partition_log/remote_records.h"
 #include "internal/storage/tiering/cluster_store.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task_group.h"
@@ -16,7 +16,7 @@
 namespace narad::tiering {
 
 // How long a failure is reported before the next request, which spares a store that is down.
-inline constexpr Nanos kFailurePause = std::chrono::milliseconds(250);
+inline constexpr Nanos kFailureBackoff = std::chrono::milliseconds(250);
 
 // The state of a request that runs in the background.
 struct Attempt {
@@ -25,7 +25,7 @@ struct Attempt {
 
   // Returns what a reader is told meanwhile.
   Error pending(Nanos now) const;
-  bool may_repeat(Nanos now) const { return failure && now - since >= kFailurePause; }
+  bool may_repeat(Nanos now) const { return failure && now - since >= kFailureBackoff; }
 };
 
 class FetchCache {

@@ -22,7 +22,7 @@ Task<void> Garbage::remove_expired() {
       const bool is_due = start != cleaned.start || cleaned.kept_fork != remote.keeps_fork() ||
                           context_.env.clock.mono() - cleaned.at >= context_.options.recheck;
       if (!is_due || start == Offset(0) || proven == RaftIndex(0) ||
-          !context_.reconciler.is_done(*place) || context_.is_paused("expiry", to_string(id)))
+          !context_.reconciler.is_done(*place) || context_.is_backing_off("expiry", to_string(id)))
         continue;
       const Result<void> outcome = co_await clean_partition(*place, start);
       context_.report_attempt("expiry", to_string(id), outcome);
@@ -77,7 +77,7 @@ Task<void> Garbage::remove_deleted() {
         ids.push_back(deleted->id);
     });
     for (const std::string& id : ids) {
-      if (!context_.is_paused("deletion", id))
+      if (!context_.is_backing_off("deletion", id))
         context_.report_attempt("deletion", id, co_await clean_topic(id));
     }
   }

@@ -30,14 +30,14 @@ Task<void> Keeper::run() {
       prefixes.insert(place->prefix());
       const std::string subject = to_string(id);
       if (place->owned && !place->awaits_search() && !context_.reconciler.is_done(*place)) {
-        if (context_.is_paused("comparison", subject)) continue;
+        if (context_.is_backing_off("comparison", subject)) continue;
         context_.report_attempt("comparison", subject,
                                 co_await context_.reconciler.reconcile(*place));
         place = context_.here(id);
         if (!place || !context_.reconciler.is_done(*place)) continue;
       }
       const char* work = place->awaits_search() ? "rebuild" : "local retention";
-      if (!context_.is_paused(work, subject))
+      if (!context_.is_backing_off(work, subject))
         context_.report_attempt(work, subject, co_await visit(std::move(*place)));
     }
     if (!context_.metadata_is_stale())

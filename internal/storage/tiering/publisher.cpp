@@ -43,7 +43,8 @@ Task<void> Publisher::write_manifests() {
     const metastore::TopicRowPtr row = view->topics.get(name);
     if (!row) continue;
     Written& written = manifests_[row->topic.incarnation] = before[row->topic.incarnation];
-    if (written.changed_at == row->changed_at || context_.is_paused("manifest", name)) continue;
+    if (written.changed_at == row->changed_at || context_.is_backing_off("manifest", name))
+      continue;
     std::string text = encode_manifest(*row);
     const std::uint64_t hash = xxh3(as_bytes(text), 0);
     if (hash != written.hash) {
@@ -76,7 +77,7 @@ Task<void> Publisher::write_positions() {
     const bool is_due = position.written == Offset(0) ||
                         now - position.written_at >= kPulsesPerPosition * context_.options.pulse;
     if (acked <= std::max(position.written, place->remote().start) || !is_due ||
-        proven == RaftIndex(0) || context_.is_paused("position", to_string(id)))
+        proven == RaftIndex(0) || context_.is_backing_off("position", to_string(id)))
       continue;
     const Result<void> outcome =
         co_await write(cat(place->prefix(), kPositionName), encode_position(acked));

@@ -10,7 +10,7 @@
 #include <optional>
 #include <vector>
 
-#include "internal/storage/partition/remote_records.h"
+#include "internal/storage/partition_log/remote_records.h"
 #include "internal/storage/tiering/place.h"
 #include "pkg/async/event.h"
 

@@ -13,7 +13,7 @@ constexpr int kRecordAttempts = 3;
 }  // namespace
 
 void Uploader::request(const TopicPartition& id) {
-  if (context_.is_paused("upload", to_string(id)) || !taken_.insert(id).second) return;
+  if (context_.is_backing_off("upload", to_string(id)) || !taken_.insert(id).second) return;
   queue_.push_back(id);
   queued_.notify_all();
 }
@@ -24,7 +24,7 @@ Task<void> Uploader::work() {
     const TopicPartition id = queue_.front();
     queue_.pop_front();
     const std::string subject = to_string(id);
-    if (context_.is_paused("upload", subject)) {
+    if (context_.is_backing_off("upload", subject)) {
       taken_.erase(id);
       continue;
     }

@@ -44,7 +44,7 @@ Task<void> WriterWatch::run() {
       context_.report("writer", "the cluster", looked);
       if (is_store_error_in(looked)) failure_ = trouble_of(looked.error());
       if (looked) co_await context_.store.recheck_expiry_rule();
-      if (looked && !std::exchange(failure_, {}).empty()) context_.pauses.reset();
+      if (looked && !std::exchange(failure_, {}).empty()) context_.backoff.reset();
     }
     if (fault() != before && context_.fault_changed) context_.fault_changed();
     // Two writers must not keep in step, or each could overwrite the other's pulse unread.

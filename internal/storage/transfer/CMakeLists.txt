@@ -1,3 +1,3 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/seglog internal/core/model internal/storage/partition
+  DEPS pkg/base pkg/env pkg/async pkg/seglog internal/core/model internal/storage/partition_log
   TEST_DEPS pkg/sim)

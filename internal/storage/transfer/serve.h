@@ -5,7 +5,7 @@
 #include <string>
 
 #include "internal/core/model/listing.h"
-#include "internal/storage/partition/partition.h"
+#include "internal/storage/partition_log/partition.h"
 
 namespace narad::transfer {
 

@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "internal/placement/planner/planner.h"
-#include "internal/placement/plans/service.h"
+#include "internal/placement/plans/plan_service.h"
 #include "internal/testing/simtest/parts.h"
 
 namespace narad::simtest {

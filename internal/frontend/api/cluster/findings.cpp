@@ -2,7 +2,7 @@
 #include "internal/frontend/api/cluster/findings.h"
 
 #include "internal/frontend/api/status.h"
-#include "internal/placement/plans/service.h"
+#include "internal/placement/plans/plan_service.h"
 #include "internal/placement/plans/status.h"
 #include "pkg/async/concurrent_tasks.h"
 

@@ -3,7 +3,7 @@
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
-#include "internal/placement/plans/service.h"
+#include "internal/placement/plans/plan_service.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {

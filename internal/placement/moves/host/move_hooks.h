@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "internal/cluster/metastore/metastore.h"
-#include "internal/storage/partition/partition.h"
+#include "internal/storage/partition_log/partition.h"
 
 namespace narad::moves::host {
 

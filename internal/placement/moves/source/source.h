@@ -15,7 +15,7 @@
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/placement/moves/calls.h"
 #include "internal/placement/moves/source/move_lease.h"
-#include "internal/storage/partition/partition.h"
+#include "internal/storage/partition_log/partition.h"
 #include "internal/storage/transfer/commit_latency.h"
 #include "pkg/async/task_group.h"
 

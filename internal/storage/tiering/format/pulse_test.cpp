@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/storage/tiering/format/offset_history.h"
-#include "internal/storage/tiering/format/retry_pauses.h"
+#include "internal/storage/tiering/format/retry_backoff.h"
 
 namespace narad::tiering {
 namespace {
@@ -75,28 +75,28 @@ TEST(OffsetHistory, ReturnsTheValueAtAnEarlierEntry) {
   EXPECT_EQ(history.at(RaftIndex(8), Offset(20), RaftIndex(9)), Offset(20));
 }
 
-TEST(RetryPauses, ThousandFailingPartitions_AreTriedAFewTimesAnHour) {
+TEST(RetryBackoff, ThousandFailingPartitions_AreTriedAFewTimesAnHour) {
   using namespace std::chrono_literals;
-  RetryPauses pauses(1s);
+  RetryBackoff backoff(1s);
   int attempts = 0;
   for (std::chrono::seconds now{0}; now < 1h; ++now) {
-    for (int p = 0; p < 1000 && !pauses.paused("expiry", "none", now); ++p) {
-      if (pauses.paused("expiry", std::to_string(p), now)) continue;
-      pauses.failed("expiry", std::to_string(p), now);
+    for (int p = 0; p < 1000 && !backoff.holds_back("expiry", "none", now); ++p) {
+      if (backoff.holds_back("expiry", std::to_string(p), now)) continue;
+      backoff.failed("expiry", std::to_string(p), now);
       ++attempts;
     }
   }
   EXPECT_EQ(attempts, 8 * 15);
-  EXPECT_FALSE(pauses.paused("upload", "0", 1h));
+  EXPECT_FALSE(backoff.holds_back("upload", "0", 1h));
 }
 
-TEST(RetryPauses, OneFailingPartition_HoldsUpNoOther) {
+TEST(RetryBackoff, OneFailingPartition_HoldsUpNoOther) {
   using namespace std::chrono_literals;
-  RetryPauses pauses(1s);
-  for (int n = 0; n < 100; ++n) pauses.failed("upload", "bad", 0s);
-  EXPECT_TRUE(pauses.paused("upload", "bad", 299s));
-  EXPECT_FALSE(pauses.paused("upload", "bad", 300s));
-  EXPECT_FALSE(pauses.paused("upload", "good", 0s));
+  RetryBackoff backoff(1s);
+  for (int n = 0; n < 100; ++n) backoff.failed("upload", "bad", 0s);
+  EXPECT_TRUE(backoff.holds_back("upload", "bad", 299s));
+  EXPECT_FALSE(backoff.holds_back("upload", "bad", 300s));
+  EXPECT_FALSE(backoff.holds_back("upload", "good", 0s));
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // The actor on a simulated machine: group commit, gates, failing disks, reads, closing.
-#include "internal/storage/partition/partition.h"
+#include "internal/storage/partition_log/partition.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <boost/asio/detached.hpp>
 #include <cerrno>
 
-#include "internal/storage/partition/test_partition.h"
+#include "internal/storage/partition_log/test_partition.h"
 #include "pkg/async/timeout.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"

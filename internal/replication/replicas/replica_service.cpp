@@ -1,4 +1,4 @@
-#include "internal/replication/replicas/service.h"
+#include "internal/replication/replicas/replica_service.h"
 
 #include <algorithm>
 #include <array>
@@ -89,7 +89,7 @@ void Service::start() {
   tasks_.spawn("replication: views", follow_views());
   tasks_.spawn("replication: lagging followers", open_lagging());
   tasks_.spawn("replication: hand-overs", hand_overs_.run());
-  tasks_.spawn("replication: pauses", context_.pauses.run([this] {
+  tasks_.spawn("replication: hangs", context_.hangs.run([this] {
     for (const auto& owned : context_.partitions.open_now()) {
       if (owner_of(owned) != nullptr) context_.partitions.wake_topic(owned->id.topic);
     }

@@ -3,8 +3,8 @@
 #include <cerrno>
 #include <utility>
 
-#include "internal/storage/partition/errors.h"
-#include "internal/storage/partition/partition.h"
+#include "internal/storage/partition_log/errors.h"
+#include "internal/storage/partition_log/partition.h"
 #include "pkg/base/text.h"
 
 namespace narad {

@@ -1,4 +1,4 @@
-#include "internal/storage/partition/cache_budget.h"
+#include "internal/storage/partition_log/cache_budget.h"
 
 #include "pkg/base/assert.h"
 

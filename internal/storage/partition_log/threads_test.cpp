@@ -4,7 +4,7 @@
 
 #include <filesystem>
 
-#include "internal/storage/partition/test_partition.h"
+#include "internal/storage/partition_log/test_partition.h"
 #include "pkg/env/real/runtime.h"
 
 namespace narad {

@@ -1,4 +1,4 @@
-#include "internal/storage/tiering/format/retry_pauses.h"
+#include "internal/storage/tiering/format/retry_backoff.h"
 
 #include <algorithm>
 
@@ -9,7 +9,7 @@ constexpr std::size_t kFailingSubjectsMax = 8;
 
 }  // namespace
 
-bool RetryPauses::paused(std::string_view work, std::string_view subject, Time now) const {
+bool RetryBackoff::holds_back(std::string_view work, std::string_view subject, Time now) const {
   const auto found = works_.find(work);
   if (found == works_.end()) return false;
   const auto own = found->second.subjects.find(subject);
@@ -17,12 +17,12 @@ bool RetryPauses::paused(std::string_view work, std::string_view subject, Time n
          (own != found->second.subjects.end() && now < own->second.until);
 }
 
-void RetryPauses::extend(Pause& pause, Time now) const {
-  pause.length = std::clamp<Time>(4 * pause.length, 5 * unit_, 300 * unit_);
-  pause.until = now + pause.length;
+void RetryBackoff::extend(Wait& wait, Time now) const {
+  wait.length = std::clamp<Time>(4 * wait.length, 5 * unit_, 300 * unit_);
+  wait.until = now + wait.length;
 }
 
-void RetryPauses::failed(std::string_view work, std::string_view subject, Time now) {
+void RetryBackoff::failed(std::string_view work, std::string_view subject, Time now) {
   Work& entry = works_[std::string(work)];
   extend(entry.subjects[std::string(subject)], now);
   if (++entry.failures < kFailingSubjectsMax || entry.subjects.size() < kFailingSubjectsMax) return;
@@ -30,7 +30,7 @@ void RetryPauses::failed(std::string_view work, std::string_view subject, Time n
   extend(entry.all, now);
 }
 
-void RetryPauses::succeeded(std::string_view work, std::string_view subject) {
+void RetryBackoff::succeeded(std::string_view work, std::string_view subject) {
   const auto found = works_.find(work);
   if (found == works_.end()) return;
   Work& entry = found->second;

@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "internal/storage/partition/test_partition.h"
+#include "internal/storage/partition_log/test_partition.h"
 #include "pkg/async/timeout.h"
 
 namespace narad {

@@ -1,14 +1,14 @@
-#include "internal/replication/replicas/pause_watch.h"
+#include "internal/replication/replicas/hang_watch.h"
 
 #include "pkg/async/timeout.h"
 
 namespace narad::replication {
 
-Task<void> PauseWatch::run(std::function<void()> resumed) {
+Task<void> HangWatch::run(std::function<void()> resumed) {
   for (;;) {
     awake_at_ = env_.clock.mono();
     co_await sleep_for(env_, silence_ / 4);
-    if (!was_paused()) continue;
+    if (!has_hung()) continue;
     catching_up_ = true;
     // Without a leader, the node serves what it has, as one that is cut off does.
     const Deadline deadline = Deadline::after(env_, 2 * silence_);

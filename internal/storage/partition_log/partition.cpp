@@ -1,10 +1,10 @@
-#include "internal/storage/partition/partition.h"
+#include "internal/storage/partition_log/partition.h"
 
 #include <algorithm>
 #include <cerrno>
 #include <utility>
 
-#include "internal/storage/partition/errors.h"
+#include "internal/storage/partition_log/errors.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 

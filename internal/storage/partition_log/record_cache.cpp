@@ -1,4 +1,4 @@
-#include "internal/storage/partition/record_cache.h"
+#include "internal/storage/partition_log/record_cache.h"
 
 #include <algorithm>
 

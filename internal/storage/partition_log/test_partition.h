@@ -2,7 +2,7 @@
 // Shared by the tests of this directory: a partition on one simulated machine.
 #include <gtest/gtest.h>
 
-#include "internal/storage/partition/partition.h"
+#include "internal/storage/partition_log/partition.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
 

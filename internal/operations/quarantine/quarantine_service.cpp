@@ -1,4 +1,4 @@
-#include "internal/operations/quarantine/service.h"
+#include "internal/operations/quarantine/quarantine_service.h"
 
 #include <algorithm>
 #include <map>

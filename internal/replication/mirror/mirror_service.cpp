@@ -1,4 +1,4 @@
-#include "internal/replication/mirror/service.h"
+#include "internal/replication/mirror/mirror_service.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "internal/messages/queue_admin/service.h"
+#include "internal/messages/queue_admin/queue_service.h"
 
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"

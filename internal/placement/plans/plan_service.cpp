@@ -1,4 +1,4 @@
-#include "internal/placement/plans/service.h"
+#include "internal/placement/plans/plan_service.h"
 
 #include <algorithm>
 #include <utility>

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "internal/core/model/message.h"
-#include "internal/storage/partition/cache_budget.h"
+#include "internal/storage/partition_log/cache_budget.h"
 #include "pkg/seglog/read.h"
 
 namespace narad {

@@ -1,4 +1,4 @@
-#include "internal/storage/tiering/service.h"
+#include "internal/storage/tiering/tiering_service.h"
 
 #include "internal/storage/tiering/copy_check.h"
 #include "internal/storage/tiering/garbage.h"

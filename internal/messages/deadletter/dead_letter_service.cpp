@@ -1,4 +1,4 @@
-#include "internal/messages/deadletter/service.h"
+#include "internal/messages/deadletter/dead_letter_service.h"
 
 #include <algorithm>
 
