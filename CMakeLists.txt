@@ -138,7 +138,7 @@ foreach(dir
     internal/security
     internal/storage/partition_log internal/storage/delivery internal/storage/datadir internal/storage/fanout_cursors
     internal/storage/deduplication internal/storage/transfer internal/storage/partitions
-    internal/storage/tiering/format internal/storage/tiering
+    internal/storage/tiering/format internal/storage/tiering internal/storage/side_files
     internal/placement/spread internal/placement/planner internal/placement/balancer internal/placement/plans
     internal/placement/moves internal/placement/moves/host
     internal/messages/interface internal/messages/formats internal/messages/schemas internal/messages/ingress

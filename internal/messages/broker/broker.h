@@ -11,6 +11,7 @@
 #include <span>
 #include "internal/cluster/membership/read_index_batcher.h"
 #include "internal/cluster/metastore/metastore.h"
+#include "internal/messages/broker/consume_core.h"
 #include "internal/messages/broker/drain.h"
 #include "internal/messages/broker/failover_watch.h"
 #include "internal/messages/broker/lessors.h"
@@ -27,9 +28,6 @@
 
 namespace narad::broker {
 
-// How a consume request ended: with messages, without any and no wait asked for, after its whole
-// wait, or early because the client left or the node is stopping.
-enum class ConsumeEnd : std::uint8_t { hit, no_wait, timeout, cancelled };
 using ConsumeObserver = std::function<void(const std::string& topic, ConsumeEnd end, Nanos took)>;
 
 class Broker final : public Interface, public dispatch::CommitTarget {
@@ -122,9 +120,17 @@ class Broker final : public Interface, public dispatch::CommitTarget {
     Result<T> result;
     bool elsewhere = false;
   };
+  template <class T>
+  static Routed<T> routed(const metastore::TopicRow& row, Result<T> result) {
+    const bool elsewhere = !result && may_be_elsewhere(row, result.error());
+    return {std::move(result), elsewhere};
+  }
+  static bool may_be_elsewhere(const metastore::TopicRow& row, const Error& error);
   // Waits briefly before the next attempt. Returns false if the deadline has passed.
   Task<bool> wait_to_retry(Deadline retry_deadline);
   Deadline retry_deadline() const;
+
+  // These are in broker_consume.cpp.
 
   // The number of partitions that one poll of an unpinned consume could not read, and one reason.
   struct Unavailable {
@@ -163,14 +169,11 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   Task<void> await_overdue(const std::string& owner, Nanos limit);
   Task<void> run_call(std::string owner, ConsumeRequest request, std::shared_ptr<BriefCall> call);
 
-  // Like poll(), but polls again while records are on their way from the object store. Messages
-  // that need no store are returned as soon as a poll finds them.
-  Task<Result<Messages>> poll_until_fetched(const ConsumeRequest& request,
-                                            delivery::Waiters::Ticket& ticket,
-                                            Unavailable& unavailable);
-  // Returns false if the topic is still paused when the request must end.
-  Task<bool> await_resume(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
-                          Deadline deadline);
+  ConsumeCore::EmptyPoll describe(const ConsumeRequest& request, const Result<Messages>& found,
+                                  Unavailable& unavailable) const;
+  // Carries out a step of a consume. Returns false if the request ends without another poll.
+  Task<bool> await_messages(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
+                            ConsumeCore::Step step);
   void set_lease_ends(const ConsumeRequest& request, UnixMillis began, Messages& found) const;
   Task<Result<void>> prepare_for(std::int64_t local_retention_ms);
   // Fails with unavailable if every partition that the request may read is unavailable.

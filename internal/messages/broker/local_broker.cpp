@@ -14,6 +14,10 @@
 #include "pkg/base/text.h"
 
 namespace narad::broker {
+
+using storage::MoveState;
+using storage::Purpose;
+
 namespace {
 
 // How long a consume that has found messages keeps filling its response from other partitions.
@@ -22,22 +26,9 @@ constexpr Nanos kFillTime = std::chrono::milliseconds(10);
 constexpr Nanos kAttendedFor = std::chrono::milliseconds(100);
 // The limit on keys and payloads for take_exhausted(), whose records must fit one commit call.
 constexpr std::uint64_t kExhaustedBytes = 4u << 20;
-// How often it looks for records that are on their way from the object store.
-constexpr Nanos kExhaustedPoll = std::chrono::milliseconds(10);
-
-// Whether a flip has ended the ownership that `row` shows. After a move between two disks, this
-// node is still the owner, but the partition that was open on the old disk is closed.
-bool has_flipped(const metastore::State& now, const metastore::TopicRow& row, PartitionId p) {
-  const Assignment* a = now.assignment(row.topic.name, p);
-  return a != nullptr && a->incarnation == row.topic.incarnation &&
-         a->owned_by_move != row.assignments[p.value()].owned_by_move;
-}
-
-constexpr std::string_view kBeingRebuilt =
-    "the partition is being rebuilt from its objects; if this lasts, the owner's log says why";
 
 // Whether the partition was reset from the object store, and its log, which ends at `end`, does not
-// include the records there yet. It must not look empty meanwhile.
+// include the records there yet.
 bool is_being_rebuilt(const Assignment& row, Offset end = Offset(0)) {
   return row.remote.active() && end == Offset(0) &&
          (row.remote.version < row.reset_id || row.remote.end > end);
@@ -47,7 +38,7 @@ PartitionStat with_records_in_store(PartitionStat stat, const RemoteLog& remote)
   stat.oldest_offset = remote.start;
   stat.next_offset = stat.high_watermark = remote.end;
   stat.consumers = ConsumerProgress{remote.start, remote.end.minus(remote.start), 0};
-  stat.commits_wait = kBeingRebuilt;
+  stat.commits_wait = storage::kRebuildingText;
   return stat;
 }
 
@@ -97,7 +88,7 @@ std::optional<Offset> new_offset(const CommitOutcome& outcome, std::size_t index
 }  // namespace
 
 LocalBroker::LocalBroker(Env& env, std::string node_id, metastore::Proposer& metastore,
-                         storage::Partitions& partitions, moves::Source* moves)
+                         storage::Partitions& partitions, storage::MoveGate* moves)
     : env_(env),
       node_id_(std::move(node_id)),
       metastore_(metastore),
@@ -113,14 +104,76 @@ Result<metastore::TopicRowPtr> LocalBroker::row(const std::string& topic,
   return found;
 }
 
-Result<void> LocalBroker::may_lease(const TopicPartition& id, Incarnation incarnation) const {
-  if (moves_ == nullptr) return ok();
-  return moves_->may_lease(id, incarnation);
+Result<metastore::TopicRowPtr> LocalBroker::row(const TopicPartition& id,
+                                                Incarnation incarnation) const {
+  NARAD_TRY(auto found, row(id.topic, incarnation));
+  if (id.partition.value() >= found->assignments.size())
+    return Error(Errc::not_found, "no such partition");
+  return found;
 }
 
-Result<void> LocalBroker::may_settle(const TopicPartition& id, Incarnation incarnation) const {
-  if (moves_ == nullptr) return ok();
-  return moves_->may_settle(id, incarnation);
+// ---- opening ---------------------------------------------------------------------------------
+
+storage::Standing LocalBroker::standing(const metastore::TopicRow& row, const TopicPartition& id,
+                                        const storage::OpenPartition* open) const {
+  const Assignment& asked = row.assignments[id.partition.value()];
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::TopicRow* current = view->topics.find(id.topic);
+  storage::Standing out;
+  if (current == nullptr || current->topic.incarnation != row.topic.incarnation) {
+    out.move = MoveState::gone;
+    return out;
+  }
+  if (moves_ != nullptr) out.move = moves_->state_of(id, row.topic.incarnation);
+  if (out.move == MoveState::unconfirmed) out.has_leader = metastore_.caught_up();
+  // After a move between two disks, this node is still the owner.
+  out.replaced = current->assignments[id.partition.value()].owned_by_move !=
+                 (open != nullptr ? open->by_move : asked.owned_by_move);
+  out.handing_over = open != nullptr && open->role && !open->role->grants_leases();
+  if (asked.remote.active() && (open != nullptr || !asked.used))
+    out.rebuilding = is_being_rebuilt(asked, open != nullptr ? open->log->view()->hwm : Offset(0));
+  out.paused = current->topic.paused;
+  return out;
+}
+
+Result<void> LocalBroker::check(Purpose purpose, const metastore::TopicRow& row,
+                                const storage::Pin& pin) const {
+  NARAD_TRY(storage::may_serve(purpose, standing(row, pin->id, pin.shared().get())));
+  return ok();
+}
+
+Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
+                                                                const metastore::TopicRow& row,
+                                                                const TopicPartition& id) {
+  const Assignment& assignment = row.assignments[id.partition.value()];
+  const bool leases = purpose == Purpose::lease || purpose == Purpose::dead_letter;
+  // Polls are frequent, and must not open a partition that has nothing for them.
+  if (leases || !assignment.used) {
+    NARAD_CO_TRY(const bool may, storage::may_serve(purpose, standing(row, id)));
+    if (!may || !assignment.used) co_return std::optional<storage::Pin>();
+  }
+  NARAD_CO_TRY(storage::Pin pin,
+               co_await partitions_.open(id, row.topic.incarnation, storage::OpenFor::read));
+  if (const auto role = pin->role; leases && role && role->doubts_consumers())
+    co_await role->gather_consumers();
+  NARAD_CO_TRY(const bool may, storage::may_serve(purpose, standing(row, id, pin.shared().get())));
+  if (!may) co_return std::optional<storage::Pin>();
+  if (leases && assignment.remote.acked != Offset(0))
+    (void)pin->delivery->purge(assignment.remote.acked);
+  pin->delivery->set_retry_rules(retry_rules_of(row.topic));
+  co_return std::optional(std::move(pin));
+}
+
+Task<Result<LocalBroker::Queue>> LocalBroker::open_queue(TopicPartition id,
+                                                         Incarnation incarnation) {
+  NARAD_CO_TRY(auto topic, row(id, incarnation));
+  const std::string& owner = topic->assignments[id.partition.value()].owner_node;
+  if (owner != node_id_)
+    co_return Error(Errc::not_owner, cat("the partition is owned by node ", owner));
+  NARAD_CO_TRY(auto pin, co_await open_for(Purpose::inspect, *topic, id));
+  if (const auto role = pin ? (*pin)->role : nullptr; role && role->doubts_consumers())
+    co_await role->gather_consumers();
+  co_return Queue{std::move(topic), std::move(pin)};
 }
 
 // ---- reading ---------------------------------------------------------------------------------
@@ -197,47 +250,29 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
                                                                    metastore::TopicRowPtr row,
                                                                    delivery::ConsumeOptions options,
                                                                    DeliveryLimits* limits) {
-  const Incarnation incarnation = row->topic.incarnation;
+  const Purpose purpose = options.exhausted ? Purpose::dead_letter : Purpose::lease;
   std::vector<LeasedMessage> messages;
-  const Assignment& assignment = row->assignments[id.partition.value()];
-  if (!assignment.used && is_being_rebuilt(assignment)) co_return store_failure(kBeingRebuilt);
-  if (auto may = may_lease(id, incarnation); !may) {
-    if (may.error().code() == Errc::not_owner) co_return may.error();
-    // Not a freeze: the node has not heard from a leader since it started, which may take long.
-    if (!metastore_.caught_up() && !may_settle(id, incarnation)) co_return may.error();
-    co_return messages;  // waiting consumers are woken when leasing resumes
-  }
   // A partition that was closed because it has just moved is not unavailable.
   const auto unless_moved = [&](const Error& error) -> Result<std::vector<LeasedMessage>> {
-    const auto may = may_lease(id, incarnation);
-    if (!may && may.error().code() == Errc::not_owner) return may.error();
-    if (has_flipped(*metastore_.view(), *row, id.partition)) return messages;
+    const storage::Standing now = standing(*row, id);
+    if (now.move == MoveState::gone) return storage::new_owner();
+    if (now.replaced) return messages;
     return error;
   };
-  auto opened = co_await partitions_.open(id, incarnation, storage::OpenFor::read);
+  const auto opened = co_await open_for(purpose, *row, id);
   if (!opened) co_return unless_moved(opened.error());
-  const storage::Pin& pin = opened.value();
-  if (is_being_rebuilt(assignment, pin->log->view()->hwm)) co_return store_failure(kBeingRebuilt);
-  if (const auto role = pin->role; role && role->doubts_consumers())
-    co_await role->gather_consumers();
-  if (assignment.remote.acked != Offset(0)) (void)pin->delivery->purge(assignment.remote.acked);
-  const auto handing_over = [&pin] { return pin->role && !pin->role->grants_leases(); };
-  // A consume that leases nothing would wake the waiting consumers again, without end.
-  if (handing_over()) co_return messages;
-  if (!options.exhausted && is_paused(*metastore_.view(), id.topic)) {
-    if (limits != nullptr) *limits |= static_cast<DeliveryLimits>(DeliveryLimit::paused);
+  if (!opened.value()) {
+    if (limits != nullptr && is_paused(*metastore_.view(), id.topic))
+      *limits |= static_cast<DeliveryLimits>(DeliveryLimit::paused);
     co_return messages;
   }
-  pin->delivery->set_retry_rules(retry_rules_of(row->topic));
+  const storage::Pin& pin = *opened.value();
   options.caps = caps_of(row->topic);
   // Checked when leases are taken, so that a freeze that began meanwhile counts.
-  if (moves_ != nullptr) {
-    options.may_lease = [this, &id, &pin, &handing_over] {
-      if (!may_lease(id, pin->incarnation) || handing_over()) return false;
-      const metastore::ViewPtr view = metastore_.view();
-      return view->assignment(id.topic, id.partition)->owned_by_move == pin->by_move;
-    };
-  }
+  options.may_lease = [this, purpose, &row, &pin] {
+    const auto may = storage::may_serve(purpose, standing(*row, pin->id, pin.shared().get()));
+    return may && may.value();
+  };
   auto result = co_await pin->delivery->consume(std::move(options));
   if (!result) co_return unless_moved(result.error());
   if (limits != nullptr) *limits |= result.value().limits;
@@ -257,24 +292,15 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
 Task<Result<std::optional<StoredRecord>>> LocalBroker::replay(TopicPartition id,
                                                               Incarnation incarnation,
                                                               Offset offset) {
-  NARAD_CO_TRY(auto topic, row(id.topic, incarnation));
-  if (id.partition.value() >= topic->assignments.size()) {
-    co_return Error(Errc::not_found, "no such partition");
-  }
-  const std::optional<StoredRecord> nothing;
-  const Assignment& assignment = topic->assignments[id.partition.value()];
-  if (!assignment.used && is_being_rebuilt(assignment)) co_return store_failure(kBeingRebuilt);
-  if (!assignment.used) co_return nothing;
-  NARAD_CO_TRY(storage::Pin pin,
-               co_await partitions_.open(id, incarnation, storage::OpenFor::read));
-  if (is_being_rebuilt(assignment, pin->log->view()->hwm)) co_return store_failure(kBeingRebuilt);
-  if (offset >= pin->log->hwm()) co_return nothing;
-  auto batch = co_await pin->log->read(offset, 1, 0);
+  NARAD_CO_TRY(auto topic, row(id, incarnation));
+  NARAD_CO_TRY(const auto pin, co_await open_for(Purpose::inspect, *topic, id));
+  if (!pin || offset >= (*pin)->log->hwm()) co_return std::optional<StoredRecord>();
+  auto batch = co_await (*pin)->log->read(offset, 1, 0);
   if (!batch) {
     // The partition may have been closed during the read because it moved.
-    auto may = may_settle(id, incarnation);
-    if (!may && may.error().code() == Errc::not_owner) co_return may.error();
-    if (!has_flipped(*metastore_.view(), *topic, id.partition)) co_return batch.error();
+    const storage::Standing now = standing(*topic, id);
+    if (now.move == MoveState::gone) co_return storage::new_owner();
+    if (!now.replaced) co_return batch.error();
     co_return co_await replay(std::move(id), incarnation, offset);
   }
   for (auto& record : batch.value().records) {
@@ -305,13 +331,12 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   stat.owner_node = assignment.owner_node;
   stat.segments = 1;  // the API reports one segment even for an unused partition
   stat.consumers.emplace();
-  if (!assignment.used && is_being_rebuilt(assignment))
+  const auto opened = co_await open_for(Purpose::inspect, *row, id);
+  if (!opened && opened.error().has(storage::kRebuilding))
     co_return with_records_in_store(stat, assignment.remote);
-  if (!assignment.used) co_return stat;
-  NARAD_CO_TRY(storage::Pin pin,
-               co_await partitions_.open(id, row->topic.incarnation, storage::OpenFor::read));
-  if (is_being_rebuilt(assignment, pin->log->view()->hwm))
-    co_return with_records_in_store(stat, assignment.remote);
+  if (!opened) co_return opened.error();
+  if (!opened.value()) co_return stat;
+  const storage::Pin& pin = *opened.value();
   // Until the followers' acks are merged, a damaged consumer state makes the backlog too high.
   if (const auto role = pin->role;
       role && role->doubts_consumers() && pin->delivery->stats().state_unreadable_total > 0)
@@ -374,91 +399,72 @@ Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnati
   }
   std::map<PartitionId, std::vector<std::size_t>> by_partition;
   for (std::size_t i = 0; i < handles.size(); ++i) by_partition[handles[i].partition].push_back(i);
-  const Topic& settings = found.value()->topic;
+  const auto refuse = [&results](const std::vector<std::size_t>& indices, const Result<void>& why) {
+    if (why) return;
+    for (const std::size_t i : indices) results[i] = why;
+  };
   ConcurrentTasks commits(env_);
   std::map<PartitionId, ConcurrentTasks::Slot<Result<void>>> committed;
   for (const auto& [partition, indices] : by_partition) {
     if (seems_unused(handles[indices.front()])) continue;
-    if (settings.ordering.ordered) {
-      committed[partition] = commits.add(settle_in_order(settings, handles, indices, how, results));
+    auto settling = settle_in(*found.value(), handles, indices, how, results);
+    if (found.value()->topic.ordering.ordered) {
+      committed[partition] = commits.add(std::move(settling));
     } else {
-      co_await settle_in(settings, handles, indices, how, results);
+      refuse(indices, co_await std::move(settling));
     }
   }
   if (!committed.empty()) co_await commits.run();
-  for (const auto& [partition, outcome] : committed) {
-    if (outcome->value()) continue;
-    for (const std::size_t i : by_partition[partition]) results[i] = outcome->value();
-  }
+  for (const auto& [partition, outcome] : committed)
+    refuse(by_partition[partition], outcome->value());
   co_return results;
 }
 
-Task<void> LocalBroker::settle_in(const Topic& topic, const std::vector<ReceiptHandle>& handles,
-                                  const std::vector<std::size_t>& indices, const Settlement& how,
-                                  std::vector<Result<void>>& results) {
-  const TopicPartition id{topic.name, handles[indices.front()].partition};
-  auto pin = co_await partitions_.open(id, topic.incarnation, storage::OpenFor::read);
-  const Result<void> may = pin ? may_settle(id, topic.incarnation) : pin.error();
-  if (!may) {
-    for (std::size_t i : indices) results[i] = may.error();
-    co_return;
-  }
-  co_await apply_settlements(pin.value(), topic, handles, indices, how, results);
-}
-
-// Even a stale handle waits for an entry of its own. Followers refuse that of a replaced owner, and
-// "already acked" must not be said of an ack that a failover can still undo.
-Task<Result<void>> LocalBroker::settle_in_order(const Topic& topic,
-                                                const std::vector<ReceiptHandle>& handles,
-                                                const std::vector<std::size_t>& indices,
-                                                const Settlement& how,
-                                                std::vector<Result<void>>& results) {
-  const TopicPartition id{topic.name, handles[indices.front()].partition};
-  const Deadline deadline = Deadline::after(env_, delivery::kLeaseCommitTimeout);
-  NARAD_CO_TRY(const storage::Pin pin,
-               co_await partitions_.open(id, topic.incarnation, storage::OpenFor::read));
-  delivery::LeaseJournal& journal = *pin->delivery->journal();
-  const Result<void> ready = co_await journal.ready(deadline);
-  NARAD_CO_TRY(may_settle(id, topic.incarnation));
-  NARAD_CO_TRY(ready);
-  // The listing of a freeze has the leases as they were when it began.
-  if (!may_lease(id, topic.incarnation))
-    co_return Error(Errc::not_owner, cat("partition ", to_string(id), " is changing its owner"));
-  co_await apply_settlements(pin, topic, handles, indices, how, results);
-  journal.entry();
-  const Result<void> committed = co_await journal.commit(deadline);
-  if (committed) co_return ok();
-  co_return Error(Errc::unreachable, cat("the settlement may or may not last, so repeat it: ",
-                                         committed.error().text()));
-}
-
-Task<void> LocalBroker::apply_settlements(const storage::Pin& pin, const Topic& topic,
+Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,
                                           const std::vector<ReceiptHandle>& handles,
                                           const std::vector<std::size_t>& indices,
                                           const Settlement& how,
                                           std::vector<Result<void>>& results) {
+  const TopicPartition id{row.topic.name, handles[indices.front()].partition};
+  const Deadline deadline = Deadline::after(env_, delivery::kLeaseCommitTimeout);
+  NARAD_CO_TRY(const auto opened, co_await open_for(Purpose::settle, row, id));
+  const storage::Pin& pin = *opened;
+  delivery::Delivery& consumers = *pin->delivery;
+  delivery::LeaseJournal* const journal = consumers.journal();
+  if (journal != nullptr) {
+    const Result<void> ready = co_await journal->ready(deadline);
+    NARAD_CO_TRY(check(ready ? Purpose::settle_stored : Purpose::settle, row, pin));
+    NARAD_CO_TRY(ready);
+  }
   std::vector<delivery::Lease> leases;
   leases.reserve(indices.size());
   for (std::size_t i : indices) {
     leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
   }
-  delivery::Delivery& consumers = *pin->delivery;
-  consumers.set_retry_rules(retry_rules_of(topic));
-  const Nanos visibility = lease_length(topic, how.visibility);
+  const Nanos visibility = lease_length(row.topic, how.visibility);
   const auto statuses = consumers.settle_many(how, leases, visibility);
   for (std::size_t k = 0; k < indices.size(); ++k) {
     Result<void>& result = results[indices[k]];
     result = outcome_of(statuses[k], consumers, leases[k].offset);
     if (result || !how.late || is_already_acked(result.error())) continue;
-    result = co_await settle_late(pin, handles[indices[k]], how.mode, visibility);
+    result = co_await settle_late(row, pin, handles[indices[k]], how.mode, visibility);
   }
+  if (journal == nullptr) co_return ok();
+  // Even a stale handle waits for an entry of its own. Followers refuse that of a replaced owner,
+  // and "already acked" must not be said of an ack that a failover can still undo.
+  journal->entry();
+  const Result<void> committed = co_await journal->commit(deadline);
+  if (committed) co_return ok();
+  co_return Error(Errc::unreachable, cat("the settlement may or may not last, so repeat it: ",
+                                         committed.error().text()));
 }
 
-Task<Result<void>> LocalBroker::settle_late(const storage::Pin& pin, ReceiptHandle handle,
-                                            SettleMode mode, Nanos visibility) {
+Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, const storage::Pin& pin,
+                                            ReceiptHandle handle, SettleMode mode,
+                                            Nanos visibility) {
   const auto read = co_await pin->log->read(handle.offset, 1, 0);
   if (!read && read.error().code() == Errc::gone) co_return lease_lost();
-  NARAD_CO_TRY(may_settle(pin->id, pin->incarnation));
+  NARAD_CO_TRY(check(Purpose::settle, row, pin));
   if (!read) co_return read.error();
   // Proof for an ack without a lease: the handle was made for the record that has its offset now.
   const std::vector<StoredRecord>& records = read.value().records;
@@ -492,19 +498,16 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::take_exhausted(TopicPartit
                                                                      Incarnation incarnation,
                                                                      std::uint32_t max,
                                                                      Nanos hold) {
-  NARAD_CO_TRY(auto topic, row(id.topic, incarnation));
-  if (id.partition.value() >= topic->assignments.size()) {
-    co_return Error(Errc::not_found, "no such partition");
-  }
+  NARAD_CO_TRY(auto topic, row(id, incarnation));
   delivery::ConsumeOptions options;
   options.exhausted = true;
   options.records_max = max;
   options.bytes_max = kExhaustedBytes;
   options.visibility = hold;
-  for (const Deadline until = Deadline::after(env_, kStoreWaitMax);;
-       co_await sleep_for(env_, kExhaustedPoll)) {
+  for (const Deadline until = Deadline::after(env_, kStoreWaitMax);;) {
     auto taken = co_await consume_from(id, topic, options);
     if (taken || !is_store_fetching(taken.error()) || until.passed(env_)) co_return taken;
+    if (const auto open = partitions_.find_open(id)) co_await open->delivery->wait_for_fetch(until);
   }
 }
 
@@ -545,29 +548,6 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
     if (const auto offset = new_offset(outcome, index)) pin->delivery->note_due_time(*offset, due);
   }
   co_return outcome;
-}
-
-// ---- the partition as a queue ------------------------------------------------------------------
-
-Task<Result<std::optional<storage::Pin>>> LocalBroker::open_queue(TopicPartition id,
-                                                                  Incarnation incarnation) {
-  NARAD_CO_TRY(auto topic, row(id.topic, incarnation));
-  if (id.partition.value() >= topic->assignments.size()) {
-    co_return Error(Errc::not_found, "no such partition");
-  }
-  const Assignment& assignment = topic->assignments[id.partition.value()];
-  if (assignment.owner_node != node_id_) {
-    co_return Error(Errc::not_owner, cat("the partition is owned by node ", assignment.owner_node));
-  }
-  if (!assignment.used && is_being_rebuilt(assignment)) co_return store_failure(kBeingRebuilt);
-  if (!assignment.used) co_return std::optional<storage::Pin>();
-  NARAD_CO_TRY(storage::Pin pin,
-               co_await partitions_.open(id, incarnation, storage::OpenFor::read));
-  if (const auto role = pin->role; role && role->doubts_consumers())
-    co_await role->gather_consumers();
-  if (is_being_rebuilt(assignment, pin->log->view()->hwm)) co_return store_failure(kBeingRebuilt);
-  pin->delivery->set_retry_rules(retry_rules_of(topic->topic));
-  co_return std::optional(std::move(pin));
 }
 
 }  // namespace narad::broker

@@ -10,7 +10,7 @@
 #include "internal/core/wire/queue_messages.h"
 #include "internal/messages/broker/per_topic.h"
 #include "internal/messages/interface/broker.h"
-#include "internal/placement/moves/source/source.h"
+#include "internal/storage/partitions/access.h"
 #include "internal/storage/partitions/partitions.h"
 #include "pkg/async/event.h"
 
@@ -40,10 +40,9 @@ inline bool is_paused(const metastore::State& state, const std::string& topic) {
 
 class LocalBroker {
  public:
-  // The referenced objects must outlive the broker. `moves` decides whether leasing and settling
-  // are allowed while a partition is moved. If it is null, they always are.
+  // The referenced objects must outlive the broker. If `moves` is null, no move is in the way.
   LocalBroker(Env& env, std::string node_id, metastore::Proposer& metastore,
-              storage::Partitions& partitions, moves::Source* moves = nullptr);
+              storage::Partitions& partitions, storage::MoveGate* moves = nullptr);
 
   // Leases up to `max` records from `partition`, or from the local partitions in
   // turn. A partition that is frozen for a move returns no records. Errors: not_found,
@@ -120,38 +119,48 @@ class LocalBroker {
                                                           std::uint32_t max, Nanos hold);
 
  private:
-  // Returns the row of that incarnation of the topic, or not_found.
+  // Return the row of that incarnation of the topic, or not_found. The second also needs the
+  // partition to exist.
   Result<metastore::TopicRowPtr> row(const std::string& topic, Incarnation incarnation) const;
-  Result<void> may_lease(const TopicPartition& id, Incarnation incarnation) const;
-  Result<void> may_settle(const TopicPartition& id, Incarnation incarnation) const;
+  Result<metastore::TopicRowPtr> row(const TopicPartition& id, Incarnation incarnation) const;
+  // Returns the current facts about a partition of `row`. `open` is null until it has been opened.
+  storage::Standing standing(const metastore::TopicRow& row, const TopicPartition& id,
+                             const storage::OpenPartition* open = nullptr) const;
+  // Asks storage::may_serve() again, for a purpose that is not a lease. Call it after a co_await.
+  Result<void> check(storage::Purpose purpose, const metastore::TopicRow& row,
+                     const storage::Pin& pin) const;
+  // Opens the partition if it may be served for the purpose. Returns nullopt if it has never been
+  // used, or has no record to lease now. Errors: those of may_serve() and Partitions::open().
+  Task<Result<std::optional<storage::Pin>>> open_for(storage::Purpose purpose,
+                                                     const metastore::TopicRow& row,
+                                                     const TopicPartition& id);
+  // A partition that open_queue() has opened. `pin` is nullopt if it has never been used.
+  struct Queue {
+    metastore::TopicRowPtr row;
+    std::optional<storage::Pin> pin;
+  };
+  // Opens a partition that this node owns for inspection, with its best known consumer state.
+  Task<Result<Queue>> open_queue(TopicPartition id, Incarnation incarnation);
   Task<Result<std::vector<LeasedMessage>>> consume_from(TopicPartition id,
                                                         metastore::TopicRowPtr row,
                                                         delivery::ConsumeOptions options,
                                                         DeliveryLimits* limits = nullptr);
-  // Settles handles of one partition, whose positions in `results` are `indices`.
-  Task<void> settle_in(const Topic& topic, const std::vector<ReceiptHandle>& handles,
-                       const std::vector<std::size_t>& indices, const Settlement& how,
-                       std::vector<Result<void>>& results);
-  // Calls apply_settlements() when the journal of leases is ready, and waits until that has
-  // committed the outcome. After an error, `results` do not count.
-  Task<Result<void>> settle_in_order(const Topic& topic, const std::vector<ReceiptHandle>& handles,
-                                     const std::vector<std::size_t>& indices, const Settlement& how,
-                                     std::vector<Result<void>>& results);
-  Task<void> apply_settlements(const storage::Pin& pin, const Topic& topic,
+  // Settles handles of one partition, whose positions in `results` are `indices`. In an ordered
+  // topic, it waits until the journal of leases has committed the outcome. After an error,
+  // `results` do not count.
+  Task<Result<void>> settle_in(const metastore::TopicRow& row,
                                const std::vector<ReceiptHandle>& handles,
                                const std::vector<std::size_t>& indices, const Settlement& how,
                                std::vector<Result<void>>& results);
-  Task<Result<void>> settle_late(const storage::Pin& pin, ReceiptHandle handle, SettleMode mode,
-                                 Nanos visibility);
-  // Opens a partition that this node owns. Returns nullopt if it has never been used.
-  Task<Result<std::optional<storage::Pin>>> open_queue(TopicPartition id, Incarnation incarnation);
+  Task<Result<void>> settle_late(const metastore::TopicRow& row, const storage::Pin& pin,
+                                 ReceiptHandle handle, SettleMode mode, Nanos visibility);
   Task<Result<PartitionStat>> stat(TopicPartition id, metastore::TopicRowPtr row);
 
   Env& env_;
   std::string node_id_;
   metastore::Proposer& metastore_;
   storage::Partitions& partitions_;
-  moves::Source* const moves_;
+  storage::MoveGate* const moves_;
   struct Rotation {
     std::uint32_t next = 0;  // where the next unpinned consume begins
     std::optional<Nanos> attended_at;

@@ -2,23 +2,13 @@
 #include "internal/messages/broker/local_broker.h"
 
 namespace narad::broker {
+
+using storage::Purpose;
+
 namespace {
 
 // After that, a follower that lags gets the acks as it gets any others.
 constexpr Nanos kShareTimeout = std::chrono::seconds(4);
-
-Error changing_owner(const TopicPartition& id) {
-  return Error(Errc::not_owner, cat("partition ", to_string(id), " is changing its owner"));
-}
-
-bool is_handing_over(const storage::Pin& pin) { return pin->role && !pin->role->grants_leases(); }
-
-// Whether the ownership under which the partition was opened still lasts.
-bool is_served_by(const metastore::State& state, const storage::Pin& pin) {
-  const Assignment* row = state.assignment(pin->id.topic, pin->id.partition);
-  return row != nullptr && row->incarnation == pin->incarnation &&
-         row->owned_by_move == pin->by_move;
-}
 
 Task<Result<void>> store_acks_of(const storage::Pin& pin) {
   NARAD_CO_TRY(co_await pin->delivery->flush());
@@ -39,26 +29,23 @@ Task<Result<void>> store_changes_of(const storage::Pin& pin) {
 
 Task<Result<PeekPage>> LocalBroker::peek(TopicPartition id, Incarnation incarnation,
                                          PeekRange range, bool to_settle) {
-  NARAD_CO_TRY(const std::optional<storage::Pin> pin, co_await open_queue(id, incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation));
+  const auto& [topic, pin] = queue;
   if (!pin) co_return PeekPage();
-  if (to_settle && (!may_lease(id, incarnation) || is_handing_over(*pin))) {
-    co_return changing_owner(id);
-  }
+  NARAD_CO_TRY(check(to_settle ? Purpose::change : Purpose::inspect, *topic, *pin));
   co_return co_await (*pin)->delivery->peek(range);
 }
 
 Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
   const TopicPartition& id = call.partition;
-  NARAD_CO_TRY(const std::optional<storage::Pin> pin, co_await open_queue(id, call.incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation));
+  const auto& [topic, pin] = queue;
   // Until its epoch has begun, a new owner's high watermark may be below committed records.
   if (pin && (*pin)->role) {
     NARAD_CO_TRY(co_await (*pin)->role->wait_until_shared());
   }
-  // A move that has begun to hand the partition over might not carry the purge along.
-  if (!pin || (*pin)->by_move != call.ownership || !may_lease(id, call.incarnation) ||
-      is_handing_over(*pin)) {
-    co_return changing_owner(id);
-  }
+  if (!pin || (*pin)->by_move != call.ownership) co_return storage::changing_owner();
+  NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   if (!call.end) co_return (*pin)->log->hwm().value();
   // Proof for settling messages that no consumer has had: a user has asked for that, and they were
   // committed under this ownership before the request was answered.
@@ -69,15 +56,15 @@ Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
 
 Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle) {
   const TopicPartition& id = call.partition;
-  NARAD_CO_TRY(const std::optional<storage::Pin> pin, co_await open_queue(id, call.incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation));
+  const auto& [topic, pin] = queue;
   if (!pin) co_return PeekPage();
   if (const auto role = (*pin)->role) {
     NARAD_CO_TRY(co_await role->wait_until_shared());
   }
-  if (to_settle && (!may_lease(id, call.incarnation) || is_handing_over(*pin)))
-    co_return changing_owner(id);
+  NARAD_CO_TRY(check(to_settle ? Purpose::change : Purpose::inspect, *topic, *pin));
   auto page = co_await (*pin)->delivery->search(std::move(call.search), search_turns_);
-  if (!page && !may_settle(id, call.incarnation)) co_return changing_owner(id);
+  if (!page && !check(Purpose::settle, *topic, *pin)) co_return storage::changing_owner();
   // A message must not be reported as gone while a crash could undo its deletion.
   if (page && page.value().records.empty() && (*pin)->delivery->has_unconfirmed_changes()) {
     NARAD_CO_TRY(co_await store_changes_of(*pin));
@@ -87,8 +74,9 @@ Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle
 
 Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
   const TopicPartition& id = call.partition;
-  NARAD_CO_TRY(const std::optional<storage::Pin> pin, co_await open_queue(id, call.incarnation));
-  if (!pin) co_return changing_owner(id);
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation));
+  const auto& [topic, pin] = queue;
+  if (!pin) co_return storage::changing_owner();
   if (const auto role = (*pin)->role) {
     NARAD_CO_TRY(co_await role->wait_until_shared());
   }
@@ -97,24 +85,22 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
   for (const Offset offset : std::exchange(call.change.offsets, {})) {
     const auto read = co_await (*pin)->log->read(offset, 1, 0);
     if (!read && read.error().code() == Errc::gone) continue;
-    if (!read) co_return may_settle(id, call.incarnation) ? read.error() : changing_owner(id);
+    if (!read)
+      co_return check(Purpose::settle, *topic, *pin) ? read.error() : storage::changing_owner();
     const std::vector<StoredRecord>& records = read.value().records;
     if (!records.empty() && records.front().offset == offset &&
         records.front().id_at(call.incarnation, id.partition) == call.change.id)
       call.change.offsets.push_back(offset);
   }
-  // A move that has begun to hand the partition over might not carry the change along.
-  if (!may_lease(id, call.incarnation) || is_handing_over(*pin) ||
-      !is_served_by(*metastore_.view(), *pin))
-    co_return changing_owner(id);
+  NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   NARAD_CO_TRY(const std::uint64_t changed, (*pin)->delivery->change(call.change));
   NARAD_CO_TRY(co_await store_changes_of(*pin));
   co_return changed;
 }
 
 Task<Result<std::uint64_t>> LocalBroker::wait_span(wire::WaitSpanCall call) {
-  NARAD_CO_TRY(const std::optional<storage::Pin> pin,
-               co_await open_queue(call.partition, call.incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(call.partition, call.incarnation));
+  const auto& [topic, pin] = queue;
   if (!pin) co_return std::uint64_t{0};
   NARAD_CO_TRY(const PeekPage oldest, co_await (*pin)->delivery->peek(PeekRange()));
   if (oldest.records.empty()) co_return std::uint64_t{0};
@@ -127,7 +113,8 @@ Task<Result<std::uint64_t>> LocalBroker::wait_span(wire::WaitSpanCall call) {
 }
 
 Task<Result<void>> LocalBroker::store_acks(TopicPartition id, Incarnation incarnation) {
-  NARAD_CO_TRY(const std::optional<storage::Pin> pin, co_await open_queue(id, incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation));
+  const auto& [topic, pin] = queue;
   if (!pin) co_return ok();
   co_return co_await store_acks_of(*pin);
 }

@@ -197,11 +197,9 @@ Task<Result<void>> Cursor::read_batch() {
                co_await shared_.partitions.open(spec_.parent.id, spec_.parent.ownership.incarnation,
                                                 storage::OpenFor::read));
   // Other cursors need the memory, so none is held while the object store is slow.
-  if (const auto fetched = pin->log->prefetch(progress_->next()); !fetched) {
-    if (!is_store_fetching(fetched.error())) co_return fetched;
-    co_await pin->log->wait_for_store();
-    co_return ok();
-  }
+  const auto fetched =
+      co_await pin->log->prefetch(progress_->next(), Deadline::after(shared_.env, kStoreWaitMax));
+  if (!fetched) co_return is_store_fetching(fetched.error()) ? ok() : fetched;
   const BatchLimits& limits = shared_.options.batch;
   Budget::Share memory =
       co_await shared_.sending.take(limits.bytes + limits.records * kRecordOverheadBytes);
@@ -230,7 +228,7 @@ Task<Result<void>> Cursor::fill(std::shared_ptr<Partition> log, Batch& batch) {
   const Offset hwm = log->hwm();
   std::size_t wanted = spec_.delay_ms > 0 ? kFirstDelayedRead : limits.records;
   while (batch.end() < hwm && batch.records() < limits.records && batch.bytes() < limits.bytes) {
-    if (!batch.empty() && !log->prefetch(batch.end())) break;
+    if (!batch.empty() && !log->try_prefetch(batch.end())) break;
     const std::size_t records = std::min(wanted, limits.records - batch.records());
     NARAD_CO_TRY(ReadBatch read,
                  co_await log->read(batch.end(), records, limits.bytes - batch.bytes()));

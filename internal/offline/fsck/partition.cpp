@@ -4,16 +4,10 @@
 
 #include "internal/offline/fsck/segment_reader.h"
 #include "internal/offline/salvage/log_ends.h"
-#include "internal/storage/datadir/quarantine_note.h"
-#include "internal/storage/datadir/quarantine_salvage.h"
 #include "internal/storage/delivery/consumer_files.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
-#include "internal/storage/fanout_cursors/cursor_file.h"
-#include "internal/storage/tiering/format/list_file.h"
-#include "internal/storage/transfer/staging_rules.h"
+#include "internal/storage/side_files/side_files.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
-#include "pkg/seglog/copied_file.h"
 #include "pkg/seglog/digest.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"
@@ -33,16 +27,6 @@ constexpr const char* kGoneRemedy =
 
 constexpr const char* kNothingLost =
     "none needed for the records, but check the disk: it has corrupted data";
-
-bool is_side_file(std::string_view name) {
-  return name == seglog::kHwmName || name == delivery::kSnapshotFileName ||
-         name == delivery::kJournalFileName || name == delivery::kHistoryFileName ||
-         name == delivery::kLeasesFileName || name == kMoveMarkerFileName ||
-         name == transfer::kStagingRecordName || name == datadir::kQuarantineNoteName ||
-         name == datadir::kSalvageRecordName || name == tiering::kListName ||
-         name == seglog::kCopiedName || fanout::is_cursor_file_name(name) ||
-         seglog::parse_log_file_name(name, seglog::kStartSuffix);
-}
 
 // Whether a slot of the `hwm` file was written and does not verify.
 bool has_bad_slot(ByteView file) {
@@ -173,7 +157,7 @@ class PartitionCheck {
       } else if (name == delivery::kUnreadableSnapshotFileName) {
         in_.report.note(Code::leftover, path,
                         "is consumer state that could not be read and was quarantined");
-      } else if (!is_side_file(name)) {
+      } else if (!storage::side_file_named(name)) {
         report_stray_name(in_, directory_, name);
       }
     }

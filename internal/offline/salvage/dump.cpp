@@ -13,9 +13,9 @@
 #include "internal/storage/delivery/consumer_state.h"
 #include "internal/storage/delivery/ordered/lease_format.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
+#include "internal/storage/side_files/side_files.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/text.h"
-#include "pkg/base/two_slot.h"
 #include "pkg/json/text.h"
 #include "pkg/seglog/frame.h"
 #include "pkg/seglog/hwm.h"
@@ -107,45 +107,38 @@ class Dumper {
   // Prints a file if it is a marker. The copy's remarks report the ones that do not verify, except
   // for cursors.
   void small_file(const Copy& copy, const std::string& name) {
-    std::uint64_t limit = 0;
-    if (name == seglog::kHwmName || fanout::is_cursor_file_name(name)) limit = two_slot::kFileBytes;
-    if (name == kMoveMarkerFileName) limit = kMarkerFileBytesMax;
-    if (name == transfer::kStagingRecordName) limit = transfer::kStagingRecordBytesMax;
-    if (name == delivery::kSnapshotFileName || name == delivery::kJournalFileName ||
-        name == delivery::kLeasesFileName) {
-      limit = delivery::kConsumerFileBytesMax;
-    }
-    if (name == delivery::kHistoryFileName) limit = delivery::kHistoryFileBytesMax;
-    if (limit == 0) return;
-    const auto read = read_file(fs_, join_path(copy.directory, name), limit);
+    using Kind = storage::SideFileKind;
+    const std::optional<storage::SideFile> file = storage::side_file_named(name);
+    if (!file || file->bytes_max == 0) return;
+    const auto read = read_file(fs_, join_path(copy.directory, name), file->bytes_max);
     if (!read) return unreadable(read.error());
     const ByteView bytes = read.value();
-    if (name == seglog::kHwmName) {
+    if (file->kind == Kind::high_watermark) {
       const auto value = seglog::decode_hwm_file(bytes).value;
       if (!value) return;
       DumpLine hwm = line("hwm");
       hwm.number("hwm", value->hwm.value()).id("log", value->log.value());
       if (value->reached != Offset(0)) hwm.number("reached", value->reached.value());
       emit(hwm.raw("clean", value->clean ? "true" : "false"));
-    } else if (name == kMoveMarkerFileName) {
+    } else if (file->kind == Kind::move_marker) {
       if (!decode_marker_file(as_chars(bytes))) return;
       emit(line("move_marker").raw("content", checked_json(as_chars(bytes))));
-    } else if (name == transfer::kStagingRecordName) {
+    } else if (file->kind == Kind::staging_record) {
       if (!transfer::decode_staging_record(as_chars(bytes))) return;
       emit(line("staging").raw("content", checked_json(as_chars(bytes))));
-    } else if (name == delivery::kSnapshotFileName) {
+    } else if (file->kind == Kind::consumer_snapshot) {
       consumer_snapshot(delivery::decode_snapshot(bytes));
-    } else if (name == delivery::kJournalFileName) {
+    } else if (file->kind == Kind::consumer_journal) {
       for (const delivery::JournalEntry& entry : delivery::decode_journal(bytes).entries) {
         DumpLine acks = line("consumer_acks");
         acks.number("at", entry.at).number("snapshot", entry.sequence);
         emit(acks.raw("acked", runs_json(entry.runs)));
       }
-    } else if (name == delivery::kHistoryFileName) {
+    } else if (file->kind == Kind::consumer_history) {
       delivery_counts(join_path(copy.directory, name), delivery::decode_history(bytes));
-    } else if (name == delivery::kLeasesFileName) {
+    } else if (file->kind == Kind::consumer_leases) {
       leases(join_path(copy.directory, name), delivery::decode_leases(bytes, 0));
-    } else {
+    } else if (file->kind == Kind::cursor) {
       cursor(copy, name, bytes);
     }
   }

@@ -160,14 +160,14 @@ Result<void> ConsumerCopyWriter::store_cursors(const std::vector<fanout::FanoutC
 Result<StoredConsumers> read_consumers(FileSystem& fs, const std::string& directory,
                                        Incarnation incarnation, UnixMillis now) {
   const std::uint64_t identity = incarnation.value();
-  NARAD_TRY(auto acks, delivery::ConsumerFiles::open(fs, directory, identity, kAboveEveryOffset));
-  NARAD_TRY(auto loaded, delivery::load_history(fs, directory, identity, kAboveEveryOffset, now));
+  delivery::ConsumerStateReport report;
+  NARAD_TRY(auto positions, delivery::ConsumerFiles::read(fs, directory, identity, report));
+  NARAD_TRY(auto loaded, delivery::read_history(fs, directory, identity, now));
   NARAD_TRY(fanout::LinkRecords links, stored_cursors(fs, directory, incarnation));
   const bool damaged =
-      !acks.report.unreadable.empty() || !loaded.problem.empty() || !links.damaged.empty();
+      !report.unreadable.empty() || !loaded.problem.empty() || !links.damaged.empty();
   return StoredConsumers{
-      {std::move(acks.positions), std::move(loaded.history), now, std::move(links.cursors)},
-      damaged};
+      {std::move(positions), std::move(loaded.history), now, std::move(links.cursors)}, damaged};
 }
 
 Result<std::string> offer_consumers(FileSystem& fs, const std::string& directory,

@@ -95,6 +95,11 @@ Result<ConsumerFiles::Opened> ConsumerFiles::open(FileSystem& fs, std::string di
   return out;
 }
 
+Result<ConsumerPositions> ConsumerFiles::read(FileSystem& fs, std::string directory,
+                                              std::uint64_t identity, ConsumerStateReport& report) {
+  return ConsumerFiles(fs, std::move(directory), identity).load(report);
+}
+
 void ConsumerFiles::remove_leftovers() {
   for (const char* name : {kSnapshotFileName, kJournalFileName}) {
     // Proof: a temporary file was never renamed, so nothing in it was acknowledged and the file
@@ -209,7 +214,7 @@ Result<ConsumerPositions> stored_positions(FileSystem& fs, std::string directory
                                            std::uint64_t identity, ConsumerStateReport& report) {
   NARAD_TRY(const DecodedLeases leases, read_leases(fs, directory, identity));
   NARAD_TRY(ConsumerPositions positions,
-            ConsumerFiles(fs, std::move(directory), identity).load(report));
+            ConsumerFiles::read(fs, std::move(directory), identity, report));
   report.leases_reach = reach_of(leases.state);
   if (report.leases_reach == Offset(0)) return positions;
   positions.frontier = std::max(positions.frontier, leases.state.positions.frontier);

@@ -44,9 +44,13 @@ class ConsumerFiles {
   // Loads the state stored for `identity` in `directory`, which must exist, and clamps it to `hwm`.
   // If anything was at or above `hwm`, the clamped state is durable on return, so that records that
   // later reuse those offsets are delivered. Fails with the file system's error (retry later), or
-  // with unavailable for a file with an unknown version.
+  // with unavailable for a file with an unknown version. REQUIRES: nobody else writes the files.
   static Result<Opened> open(FileSystem& fs, std::string directory, std::uint64_t identity,
                              Offset hwm);
+  // Returns the state as it is stored, and describes unusable files in `report`. Changes nothing,
+  // so it may run beside a writer. Errors are as for open().
+  static Result<ConsumerPositions> read(FileSystem& fs, std::string directory,
+                                        std::uint64_t identity, ConsumerStateReport& report);
 
   // Durably appends one entry, with one write and one datasync.
   // REQUIRES: `runs` is not empty, ascending and not adjacent; !must_snapshot().
@@ -59,8 +63,6 @@ class ConsumerFiles {
   std::uint64_t journal_bytes() const { return journal_end_ - kConsumerHeaderBytes; }
 
  private:
-  friend Result<ConsumerPositions> stored_positions(FileSystem&, std::string, std::uint64_t,
-                                                    ConsumerStateReport&);
   ConsumerFiles(FileSystem& fs, std::string directory, std::uint64_t identity);
   void remove_leftovers();
   Result<ConsumerPositions> load(ConsumerStateReport& report);
@@ -85,8 +87,7 @@ struct ConsumerFiles::Opened {
   ConsumerStateReport report;
 };
 
-// Returns the stored state, with the settlements in `consumer.leases`. It does not clamp it, and
-// describes unusable files in `report`. Changes nothing; errors are as for ConsumerFiles::open().
+// Like ConsumerFiles::read(), with the settlements in `consumer.leases`.
 Result<ConsumerPositions> stored_positions(FileSystem& fs, std::string directory,
                                            std::uint64_t identity, ConsumerStateReport& report);
 

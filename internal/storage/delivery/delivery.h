@@ -38,6 +38,7 @@
 namespace narad::delivery {
 
 class LeaseJournal;
+struct DeliveryState;
 
 inline constexpr Nanos kJournalTick = std::chrono::milliseconds(100);
 // Delay before a failed write is retried.
@@ -148,9 +149,12 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // messages. Unreadable records are skipped and counted. If the source fails, the unread records'
   // leases are released, and the call returns the records already read or, if there are none, the
   // error. Fails with unavailable when closing, and with busy while the next record is being
-  // fetched from the object store. Cancellation releases all leases that the call took. The caller
-  // must hold a reference until it returns.
+  // fetched from the object store; all waiters are woken when that fetch ends. Cancellation
+  // releases all leases that the call took. The caller must hold a reference until it returns.
   Task<Result<ConsumeResult>> consume(ConsumeOptions options);
+  // Returns when a fetch ends, the deadline passes or the delivery closes. REQUIRES: consume() has
+  // just been busy.
+  Task<void> wait_for_fetch(Deadline deadline);
   // Returns true as soon as consume() would find a record, or false if the deadline passes or the
   // delivery closes first.
   Task<bool> wait_for_messages(LeaseCaps caps, Deadline deadline);
@@ -242,9 +246,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   Task<Result<void>> close();
 
  private:
-  struct Impl;
-  explicit Delivery(std::unique_ptr<Impl> impl);
-  std::unique_ptr<Impl> impl_;
+  explicit Delivery(std::unique_ptr<DeliveryState> state);
+  std::unique_ptr<DeliveryState> state_;
   std::shared_ptr<Waiters> waiters_;
 };
 

@@ -5,8 +5,6 @@ namespace narad::delivery {
 namespace {
 
 constexpr Nanos kSearchTime = std::chrono::seconds(1);
-// How often a search looks for records that are on their way from the object store.
-constexpr Nanos kSearchFetchPoll = std::chrono::milliseconds(5);
 
 bool is_full(const PeekPage& page, const IdSearch& search) {
   std::uint64_t bytes = 0;
@@ -22,17 +20,40 @@ Error refusal_of(RescheduleStatus status) {
                    " messages of the partition wait or were rescheduled, which is the limit"));
 }
 
+// Adds the wanted records of a read that began at `from` to the page. Returns where to go on.
+Offset take_matches(DeliveryState& me, Offset from, ReadBatch batch, const IdSearch& search,
+                    PeekPage& page) {
+  const Nanos at = me.now();
+  me.table.expire(at);
+  IdSummary summary;
+  for (StoredRecord& record : batch.records) {
+    summary.add(record.id, record.bytes());
+    record.id = record.id_at(Incarnation(me.config.identity), me.config.partition.partition);
+    if (!std::ranges::binary_search(search.ids, record.id) || record.offset >= search.end ||
+        me.table.next_unsettled(record.offset) != record.offset)
+      continue;
+    if (is_full(page, search)) return record.offset;
+    PeekedRecord& found = page.records.emplace_back(me.table.describe(at, record.offset));
+    me.complete(found, std::move(record));
+    if (!search.with_content)
+      found.record = {found.record.offset, found.record.commit_time, {}, {}, found.record.id};
+  }
+  // Damaged records may yet be repaired.
+  if (batch.lost.empty()) me.ids.add({from, batch.next}, summary);
+  return batch.next;
+}
+
 }  // namespace
 
 void Delivery::note_committed(OffsetRun records, const IdSummary& ids) {
-  Impl& me = *impl_;
+  DeliveryState& me = *state_;
   me.ids.forget_below(std::max(me.table.frontier(), me.source->bounds().oldest));
   me.ids.add(records, ids);
 }
 
 Task<Result<PeekPage>> Delivery::search(IdSearch search, Turns& turns) {
   auto self = shared_from_this();
-  Impl& me = *impl_;
+  DeliveryState& me = *state_;
   const Deadline until = Deadline::after(me.env, kSearchTime);
   const IdIndex::Wanted wanted(search.ids);
   std::ranges::sort(search.ids);
@@ -48,48 +69,26 @@ Task<Result<PeekPage>> Delivery::search(IdSearch search, Turns& turns) {
       co_return page;
     }
     // No turn is held while the object store is asked.
-    if (const Result<void> fetched = me.source->prefetch(at); !fetched) {
+    if (const Result<void> fetched = co_await me.source->prefetch(at, until); !fetched) {
       if (fetched.error().code() != Errc::busy) co_return fetched.error();
-      co_await sleep_for(me.env, kSearchFetchPoll);
-      continue;
+      page.next = at;
+      co_return page;
     }
     const std::uint64_t count =
         std::min<std::uint64_t>(std::min(run.end, search.end).minus(at), kIdRangeRecords);
     const Mutex::Guard turn = co_await turns.take();
     auto read = co_await me.source->read(at, static_cast<std::uint32_t>(count), kIdRangeBytes);
     if (!read && read.error().code() == Errc::gone && me.source->bounds().oldest > at) continue;
-    if (!read) co_return read.error().with_context(cat("reading ", to_string(me.config.partition)));
+    if (!read) co_return me.read_error(read.error());
     if (read.value().next <= at) co_return Error(Errc::internal, "a search made no progress");
-    at = me.take_matches(at, std::move(read).value(), search, page);
+    at = take_matches(me, at, std::move(read).value(), search, page);
     // A read from memory does not suspend.
     co_await yield(me.env);
   }
 }
 
-Offset Delivery::Impl::take_matches(Offset from, ReadBatch batch, const IdSearch& search,
-                                    PeekPage& page) {
-  const Nanos at = now();
-  table.expire(at);
-  IdSummary summary;
-  for (StoredRecord& record : batch.records) {
-    summary.add(record.id, record.bytes());
-    record.id = record.id_at(Incarnation(config.identity), config.partition.partition);
-    if (!std::ranges::binary_search(search.ids, record.id) || record.offset >= search.end ||
-        table.next_unsettled(record.offset) != record.offset)
-      continue;
-    if (is_full(page, search)) return record.offset;
-    PeekedRecord& found = page.records.emplace_back(table.describe(at, record.offset));
-    complete(found, std::move(record));
-    if (!search.with_content)
-      found.record = {found.record.offset, found.record.commit_time, {}, {}, found.record.id};
-  }
-  // Damaged records may yet be repaired.
-  if (batch.lost.empty()) ids.add({from, batch.next}, summary);
-  return batch.next;
-}
-
 Result<std::uint64_t> Delivery::change(const MessageChange& change) {
-  Impl& me = *impl_;
+  DeliveryState& me = *state_;
   if (me.closing) return Error(Errc::unavailable, "the partition is closing; try again");
   const Nanos now = me.now();
   ++me.changes_made;
@@ -106,7 +105,7 @@ Result<std::uint64_t> Delivery::change(const MessageChange& change) {
     } else if (me.table.discard(now, offset)) {
       ++changed;
       ++me.counters.discarded_total;
-      me.note_ack(offset);
+      me.note_settled({offset, offset.next()}, 1);
     }
   }
   me.offer_and_arm();
@@ -114,19 +113,19 @@ Result<std::uint64_t> Delivery::change(const MessageChange& change) {
   return changed;
 }
 
-std::uint64_t Delivery::changes_made() const { return impl_->changes_made; }
+std::uint64_t Delivery::changes_made() const { return state_->changes_made; }
 
 bool Delivery::has_unconfirmed_changes() const {
-  return impl_->changes_confirmed < impl_->changes_made;
+  return state_->changes_confirmed < state_->changes_made;
 }
 
 void Delivery::confirm_changes(std::uint64_t made) {
-  impl_->changes_confirmed = std::max(impl_->changes_confirmed, made);
+  state_->changes_confirmed = std::max(state_->changes_confirmed, made);
 }
 
 Nanos Delivery::longest_wait() {
-  const Nanos now = impl_->now();
-  return std::max(impl_->table.last_due().value_or(now), now) - now;
+  const Nanos now = state_->now();
+  return std::max(state_->table.last_due().value_or(now), now) - now;
 }
 
 }  // namespace narad::delivery

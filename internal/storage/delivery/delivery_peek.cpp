@@ -26,9 +26,33 @@ PeekPage select_records(const LeaseTable& table, Nanos now, const PeekRange& ran
   return page;
 }
 
+// Tells the table the due times of undelivered records, which it may have lost in a crash or a
+// failover. Returns the offset up to which it knows them, from `from` on, when the time is up.
+Task<Result<Offset>> read_due_times(DeliveryState& me, Offset from) {
+  const Nanos began = me.now();
+  const Offset end = me.source->bounds().hwm;
+  const auto known = [&me] {
+    return std::max(
+        {me.due_times_read, me.table.fresh(), me.table.frontier(), me.source->bounds().oldest});
+  };
+  Offset at = std::max(from, known());
+  while (at < end && me.now() - began < kPeekTimeMax) {
+    auto batch = co_await me.source->read(at, kDueTimesBatchRecords, kDueTimesBatchBytes);
+    if (!batch && me.source->bounds().oldest <= at) co_return batch.error();
+    if (batch) {
+      for (const StoredRecord& record : batch.value().records) me.note_due_time(record);
+      me.offer_and_arm();
+      if (at <= known()) me.due_times_read = std::max(me.due_times_read, batch.value().next);
+      at = batch.value().next;
+    }
+    at = std::max(at, known());
+  }
+  co_return at < end ? at : me.source->bounds().hwm;
+}
+
 }  // namespace
 
-void Delivery::Impl::complete(PeekedRecord& found, StoredRecord record) const {
+void DeliveryState::complete(PeekedRecord& found, StoredRecord record) const {
   found.record = std::move(record);
   const std::optional<Nanos> due = wait_of(found.record);
   if (!due || found.state != MessageState::ready) return;
@@ -36,36 +60,13 @@ void Delivery::Impl::complete(PeekedRecord& found, StoredRecord record) const {
   found.wait_ms = static_cast<std::uint64_t>((*due - now()) / std::chrono::milliseconds(1));
 }
 
-Task<Result<Offset>> Delivery::Impl::read_due_times(Offset from) {
-  const Nanos began = now();
-  const Offset end = source->bounds().hwm;
-  const auto known = [this] {
-    return std::max({due_times_read, table.fresh(), table.frontier(), source->bounds().oldest});
-  };
-  Offset at = std::max(from, known());
-  while (at < end && now() - began < kPeekTimeMax) {
-    auto batch = co_await source->read(at, kDueTimesBatchRecords, kDueTimesBatchBytes);
-    if (!batch && source->bounds().oldest <= at) co_return batch.error();
-    if (batch) {
-      for (const StoredRecord& record : batch.value().records) {
-        if (const auto due = wait_of(record)) table.delay(record.offset, *due);
-      }
-      offer_and_arm();
-      if (at <= known()) due_times_read = std::max(due_times_read, batch.value().next);
-      at = batch.value().next;
-    }
-    at = std::max(at, known());
-  }
-  co_return at < end ? at : source->bounds().hwm;
-}
-
 Task<Result<PeekPage>> Delivery::peek(PeekRange range) {
   auto self = shared_from_this();
-  Impl& me = *impl_;
+  DeliveryState& me = *state_;
   Offset known = me.source->bounds().hwm;
   if (range.state == MessageState::delayed) {
-    const auto read = co_await me.read_due_times(range.from);
-    if (!read) co_return read.error().with_context(cat("reading ", to_string(me.config.partition)));
+    const auto read = co_await read_due_times(me, range.from);
+    if (!read) co_return me.read_error(read.error());
     known = read.value();
   }
   const Nanos began = me.now();
@@ -85,7 +86,7 @@ Task<Result<PeekPage>> Delivery::peek(PeekRange range) {
     }
     auto read = co_await me.source->read(offset, 1, 0);
     if (!read && read.error().code() == Errc::gone) continue;
-    if (!read) co_return read.error().with_context(cat("reading ", to_string(me.config.partition)));
+    if (!read) co_return me.read_error(read.error());
     std::vector<StoredRecord>& records = read.value().records;
     if (records.empty() || records.front().offset != offset) continue;  // unreadable
     me.complete(found, std::move(records.front()));

@@ -21,6 +21,7 @@ struct LogData {
   Nanos latency{0};
   int fail_in = 0;  // the n-th read from now fails
   int reads = 0;
+  Nanos fetched_at{0};  // when the records below `bounds.local` arrive from the object store
 };
 
 class FakeLog final : public RecordSource {
@@ -29,6 +30,15 @@ class FakeLog final : public RecordSource {
 
   LogBounds bounds() const override { return data_.bounds; }
   Event& committed() override { return committed_; }
+  Result<void> try_prefetch(Offset offset) override {
+    if (offset >= data_.bounds.local || env_.clock.mono() >= data_.fetched_at) return ok();
+    return Error(Errc::busy, "on its way");
+  }
+  Task<Result<void>> prefetch(Offset offset, Deadline deadline) override {
+    if (!try_prefetch(offset))
+      co_await sleep_for(env_, std::min(data_.fetched_at, deadline.at()) - env_.clock.mono());
+    co_return try_prefetch(offset);
+  }
   Task<Result<ReadBatch>> read(Offset from, std::uint32_t records_max,
                                std::uint64_t bytes_max) override {
     ++data_.reads;

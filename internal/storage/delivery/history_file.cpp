@@ -20,12 +20,10 @@ void shorten_waits(DeliveryHistory& history, UnixMillis written_at, UnixMillis n
 
 }  // namespace
 
-Result<LoadedHistory> load_history(FileSystem& fs, const std::string& directory,
-                                   std::uint64_t identity, Offset hwm, UnixMillis now) {
+Result<LoadedHistory> read_history(FileSystem& fs, const std::string& directory,
+                                   std::uint64_t identity, UnixMillis now) {
   const std::string path = join_path(directory, kHistoryFileName);
   LoadedHistory out;
-  // Proof: a temporary file was never renamed, so nothing relies on it.
-  (void)fs.remove(path + ".tmp");
   const auto bytes = read_file(fs, path, kHistoryFileBytesMax);
   if (!bytes && bytes.error().code() == Errc::not_found) return out;
   if (!bytes) {
@@ -50,6 +48,14 @@ Result<LoadedHistory> load_history(FileSystem& fs, const std::string& directory,
   }
   out.history = std::move(decoded.history);
   shorten_waits(out.history, decoded.written_at, now);
+  return out;
+}
+
+Result<LoadedHistory> load_history(FileSystem& fs, const std::string& directory,
+                                   std::uint64_t identity, Offset hwm, UnixMillis now) {
+  // Proof: a temporary file was never renamed, so nothing relies on it, and nobody else writes.
+  (void)fs.remove(join_path(directory, kHistoryFileName) + ".tmp");
+  NARAD_TRY(LoadedHistory out, read_history(fs, directory, identity, now));
   if (clamp_history(out.history, hwm)) {
     const auto stored = store_history(fs, directory, identity, out.history, now);
     if (!stored) out.problem = stored.error().text();

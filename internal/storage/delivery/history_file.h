@@ -19,9 +19,12 @@ struct LoadedHistory {
   std::string problem;  // why the file must be rewritten; empty if it need not be
 };
 
-// Loads the history stored for `identity` in `directory`. Offsets at or above `hwm` are also
-// removed from the file, because other records will reuse them. Fails only for a file with an
-// unknown version, with unavailable.
+// Returns the history stored for `identity` in `directory`. Changes nothing. Fails only for a file
+// with an unknown version, with unavailable.
+Result<LoadedHistory> read_history(FileSystem& fs, const std::string& directory,
+                                   std::uint64_t identity, UnixMillis now);
+// The same for the file's only writer. It removes the remains of an interrupted write, and the
+// offsets at or above `hwm`, because other records will reuse them.
 Result<LoadedHistory> load_history(FileSystem& fs, const std::string& directory,
                                    std::uint64_t identity, Offset hwm, UnixMillis now);
 

@@ -8,6 +8,7 @@
 #include "internal/core/model/message.h"
 #include "internal/storage/delivery/lease_types.h"
 #include "pkg/async/task.h"
+#include "pkg/async/timeout.h"
 
 namespace narad {
 class Event;
@@ -37,7 +38,9 @@ class RecordSource {
                                        std::uint64_t bytes_max) = 0;
   // Succeeds if read() from this offset would not wait for the object store. Otherwise it begins to
   // fetch the record, and fails with busy, or with unavailable if the store has failed.
-  virtual Result<void> prefetch(Offset offset) { return ok(); }
+  virtual Result<void> try_prefetch(Offset offset) { return ok(); }
+  // The same, but it waits for the fetch, and fails with busy only once the deadline has passed.
+  virtual Task<Result<void>> prefetch(Offset offset, Deadline deadline) { co_return ok(); }
 
   // Notified whenever the HWM rises. Lives as long as the source.
   virtual Event& committed() = 0;

@@ -114,6 +114,19 @@ TEST_F(Retries, DamagedFile_CostsCountsOnlyAndIsReplaced) {
   EXPECT_EQ(world.warnings(), 1u);
 }
 
+TEST_F(Retries, FileOfThisOpeningIsDamaged_RewriteRepairsIt) {
+  open();
+  log->commit(1);
+  nack(one(), seconds(60));
+  ASSERT_TRUE(world.run(delivery->flush_history()));
+  ASSERT_TRUE(world.disk.corrupt(file, kConsumerHeaderBytes + 2, std::byte{1}));
+  delivery->rewrite();
+  world.advance(2 * kHistoryInterval);
+  crash();
+  EXPECT_EQ(world.warnings(), 0u);
+  EXPECT_EQ(delivery->stats().delayed, 1u);
+}
+
 TEST_F(Retries, LogLostItsEnd_NewRecordsDoNotInheritCounts) {
   open();
   log->commit(2);

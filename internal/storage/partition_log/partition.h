@@ -30,6 +30,7 @@
 #include "pkg/async/event.h"
 #include "pkg/async/task.h"
 #include "pkg/async/task_group.h"
+#include "pkg/async/timeout.h"
 #include "pkg/seglog/log.h"
 
 namespace narad {
@@ -144,10 +145,11 @@ class Partition {
   Offset oldest() const;
   Offset local_oldest() const { return view_->oldest(); }
   // Succeeds if a read from this offset would not wait for the object store. Errors: those of
-  // RemoteRecords::prefetch().
-  Result<void> prefetch(Offset offset);
-  // Returns once prefetch() may have another result. REQUIRES: it has just been busy.
-  Task<void> wait_for_store() { return options_.remote->wait_for_store(); }
+  // RemoteRecords::try_prefetch().
+  Result<void> try_prefetch(Offset offset);
+  // The same, but it waits for the fetch. It fails with busy only if the deadline has passed or the
+  // partition is closing.
+  Task<Result<void>> prefetch(Offset offset, Deadline deadline);
   // Returns hwm() plus the number of records being committed, which are not visible yet.
   Offset log_end() const { return view_->hwm.plus(in_flight_records_); }
   // Returns the snapshot for segment reads and listings: whole frames below the high watermark. In

@@ -19,9 +19,17 @@ Error Partition::expired(Offset offset) const {
                                " has expired; the oldest is ", oldest()));
 }
 
-Result<void> Partition::prefetch(Offset offset) {
+Result<void> Partition::try_prefetch(Offset offset) {
   if (offset >= view_->oldest() || offset < oldest() || find(offset, {})) return ok();
-  return options_.remote->prefetch(offset);
+  return options_.remote->try_prefetch(offset);
+}
+
+Task<Result<void>> Partition::prefetch(Offset offset, Deadline deadline) {
+  for (;; co_await options_.remote->wait_for_store()) {
+    Result<void> fetched = try_prefetch(offset);
+    if (fetched || fetched.error().code() != Errc::busy || closing_ || deadline.passed(env_))
+      co_return fetched;
+  }
 }
 
 std::optional<ReadBatch> Partition::find(Offset from, ReadLimits limits) {

@@ -678,7 +678,7 @@ class SlowStore final : public RemoteRecords {
     co_await sleep_for(env_, 1s);
     appending_ = Appending::allowed;
   }
-  Result<void> prefetch(Offset) override { return ok(); }
+  Result<void> try_prefetch(Offset) override { return ok(); }
   Task<void> wait_for_store() override { co_return; }
   Task<Result<RemoteFrames>> fetch(Offset) override { co_return Error(Errc::unavailable, "empty"); }
   std::optional<UnixMillis> committed_at(Offset) override { return std::nullopt; }

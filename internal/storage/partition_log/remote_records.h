@@ -50,8 +50,8 @@ class RemoteRecords {
   virtual Task<void> decide_appending() { co_return; }
   // Begins to fetch the frames that hold `offset`, and succeeds if they have arrived. Fails with
   // busy while they are on their way, and with unavailable if they cannot be fetched.
-  virtual Result<void> prefetch(Offset offset) = 0;
-  // Returns once a prefetch() that was busy may have another result.
+  virtual Result<void> try_prefetch(Offset offset) = 0;
+  // Returns once a try_prefetch() that was busy may have another result.
   virtual Task<void> wait_for_store() = 0;
   // Returns the frames. Fails with unavailable if they cannot be fetched, or have not arrived
   // after kStoreWaitMax. In that case the fetch goes on.

@@ -13,7 +13,10 @@ class PartitionSource final : public delivery::RecordSource {
   delivery::LogBounds bounds() const override {
     return {log_->oldest(), log_->hwm(), log_->local_oldest()};
   }
-  Result<void> prefetch(Offset offset) override { return log_->prefetch(offset); }
+  Result<void> try_prefetch(Offset offset) override { return log_->try_prefetch(offset); }
+  Task<Result<void>> prefetch(Offset offset, Deadline deadline) override {
+    return log_->prefetch(offset, deadline);
+  }
   Task<Result<delivery::ReadBatch>> read(Offset from, std::uint32_t records_max,
                                          std::uint64_t bytes_max) override;
   Event& committed() override { return log_->committed(); }

@@ -41,8 +41,8 @@ class FetchCache {
   };
   enum class Use : std::uint8_t { prefetch, read };
   // Returns the frames that hold the offset if they are here. Otherwise begins to fetch them, and
-  // fails like RemoteRecords::prefetch(). For a sequential reader it also fetches the next chunks,
-  // from `next` too unless that is null.
+  // fails like RemoteRecords::try_prefetch(). For a sequential reader it also fetches the next
+  // chunks, from `next` too unless that is null.
   Result<RemoteFrames> find(const Object& object, Offset offset, const RemoteSegment* next,
                             Use use);
 

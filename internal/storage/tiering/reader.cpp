@@ -86,7 +86,7 @@ Task<void> Reader::run_listing(std::shared_ptr<Reader> self) {
   context.cache.changed().notify_all();
 }
 
-Result<void> Reader::prefetch(Offset offset) {
+Result<void> Reader::try_prefetch(Offset offset) {
   NARAD_TRY(find(offset, FetchCache::Use::prefetch));
   return ok();
 }

@@ -14,7 +14,7 @@ class Reader final : public RemoteRecords, public std::enable_shared_from_this<R
   std::optional<RemoteRange> range() override;
   Appending may_append() override;
   Task<void> decide_appending() override;
-  Result<void> prefetch(Offset offset) override;
+  Result<void> try_prefetch(Offset offset) override;
   Task<void> wait_for_store() override;
   Task<Result<RemoteFrames>> fetch(Offset offset) override;
   std::optional<UnixMillis> committed_at(Offset offset) override;

@@ -1,6 +1,9 @@
 // Compares the three replicas of a partition on whole nodes, as `narad cluster verify` does.
 #include <gtest/gtest.h>
 
+#include <map>
+#include <optional>
+
 #include "internal/operations/interface/replicas.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
@@ -85,6 +88,31 @@ TEST_F(VerifiedReplicas, ByteFlippedBelowAFollowersCache_IsReportedAndRepaired) 
   EXPECT_EQ(found.differences[0].segment, Offset(0));
   sim.run_for(2s);
   EXPECT_TRUE(compare().differences.empty());
+}
+
+// The temporary files stand for writes that are in progress.
+TEST_F(VerifiedReplicas, ComparisonAndScrub_ChangeNoFileOfAReplica) {
+  using Files = std::map<std::string, std::optional<Bytes>>;
+  const auto files_of = [this](int node) {
+    Files files;
+    for (const std::string& path : machine(node).disk().all_paths()) {
+      if (path.find("/orders/") != std::string::npos)
+        files[path] = machine(node).disk().seen_bytes(path);
+    }
+    return files;
+  };
+  sim.run_for(30s);
+  std::map<int, Files> before;
+  for (const int node : {owner, follower, other}) {
+    const std::string directory = running(node).node.partitions().find_replica(id)->directory;
+    for (const char* name : {"consumer.offset.tmp", "consumer.acks.tmp", "consumer.deliveries.tmp"})
+      ASSERT_TRUE(replace_file(machine(node).disk(), join_path(directory, name), {}));
+    before[node] = files_of(node);
+  }
+  EXPECT_TRUE(compare().differences.empty());
+  for (const auto& [node, files] : before) EXPECT_TRUE(files_of(node) == files) << "compared";
+  sim.run_for(2min);
+  for (const auto& [node, files] : before) EXPECT_TRUE(files_of(node) == files) << "scrubbed";
 }
 
 TEST_F(VerifiedReplicas, DeadFollower_IsReportedButIsNoDifference) {

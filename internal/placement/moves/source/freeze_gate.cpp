@@ -29,18 +29,6 @@ std::string_view to_string(GatePhase phase) {
 
 namespace {
 
-Error gone_error() {
-  return Error(Errc::not_owner, "the partition has a new owner; send the request to that node");
-}
-Error unsure_error() {
-  return Error(Errc::unavailable,
-               "this node has not yet confirmed with the leader, since it started, that it still "
-               "owns the partition");
-}
-Error frozen_error() {
-  return Error(Errc::unavailable,
-               "the partition is frozen for the last step of its move; try again");
-}
 Error over_error() {
   return Error(Errc::conflict, "that freeze is not in force; request a new one");
 }
@@ -127,8 +115,7 @@ void FreezeGate::leave() {
 // ---- freezes -----------------------------------------------------------------------------------
 
 Result<FreezeAttempt> FreezeGate::ask(RaftIndex move, bool current) {
-  if (phase_ == GatePhase::gone) return gone_error();
-  if (phase_ == GatePhase::unsure) return unsure_error();
+  NARAD_TRY(may(storage::Purpose::settle));  // fails unless this node knows that it is the owner
   if (move == RaftIndex(0) || row_move_ != move) {
     if (current) return Error(Errc::conflict, cat("move ", move, " is over"));
     return Error(Errc::unavailable, cat("this node does not know of move ", move, " (yet)"));
@@ -173,7 +160,7 @@ void FreezeGate::after_proposal() {
 Result<wire::FreezeToken> FreezeGate::report(FreezeAttempt attempt, std::string nonce,
                                              Nanos until) {
   NARAD_ASSERT(!nonce.empty());
-  if (phase_ == GatePhase::gone) return gone_error();
+  if (phase_ == GatePhase::gone) return storage::new_owner();
   if (!is(attempt, GatePhase::settling)) return over_error();
   phase_ = GatePhase::shut;
   reported_ = true;
@@ -188,7 +175,7 @@ void FreezeGate::give_up(FreezeAttempt attempt) {
 
 Result<void> FreezeGate::holds(const wire::FreezeToken& token, Nanos now) {
   tick(now);
-  if (phase_ == GatePhase::gone) return gone_error();
+  if (phase_ == GatePhase::gone) return storage::new_owner();
   const bool same = phase_ == GatePhase::shut && token.epoch == epoch_ && token.nonce == nonce_;
   if (!same) return over_error();
   return ok();
@@ -218,26 +205,20 @@ std::optional<std::uint64_t> FreezeGate::to_void() const {
 
 bool FreezeGate::closed() const { return phase_ != GatePhase::open && phase_ != GatePhase::arming; }
 
-Result<void> FreezeGate::may_append() const {
-  if (phase_ == GatePhase::gone) return gone_error();
-  if (phase_ == GatePhase::unsure) return unsure_error();
-  if (closed()) return frozen_error();
+storage::MoveState FreezeGate::state() const {
+  if (phase_ == GatePhase::gone) return storage::MoveState::gone;
+  if (phase_ == GatePhase::unsure) return storage::MoveState::unconfirmed;
+  return closed() ? storage::MoveState::frozen : storage::MoveState::open;
+}
+
+Result<void> FreezeGate::may(storage::Purpose purpose) const {
+  NARAD_TRY(storage::may_serve(purpose, {state()}));
   return ok();
 }
 
 Result<void> FreezeGate::may_publish() const {
-  if (phase_ == GatePhase::gone) return gone_error();
-  if (phase_ == GatePhase::unsure) return unsure_error();
-  if (closed() && reported_) return frozen_error();
-  return ok();
-}
-
-Result<void> FreezeGate::may_lease() const { return may_append(); }
-
-Result<void> FreezeGate::may_settle() const {
-  if (phase_ == GatePhase::gone) return gone_error();
-  if (phase_ == GatePhase::unsure) return unsure_error();
-  return ok();
+  if (state() == storage::MoveState::frozen && !reported_) return ok();
+  return may(storage::Purpose::commit);
 }
 
 void FreezeGate::check_invariants() const {

@@ -18,6 +18,7 @@
 #include "internal/core/model/ownership.h"
 #include "internal/core/model/topic.h"
 #include "internal/core/wire/move_messages.h"
+#include "internal/storage/partitions/access.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 
@@ -87,12 +88,12 @@ class FreezeGate {
 
   // ---- Permissions. Errors: unavailable (try again), not_owner (never again).
 
-  // Checked before an append. Refuses in every phase in which a flip may be applied.
-  Result<void> may_append() const;
-  // Checked after the sync of an allowed append, before it becomes visible and counts as committed.
+  // It is open only in phases in which no flip can be applied.
+  storage::MoveState state() const;
+  // Returns what storage::may_serve() says about that state. REQUIRES: the purpose is not a lease.
+  Result<void> may(storage::Purpose purpose) const;
+  // Checked after the sync of an allowed commit, before it becomes visible and counts as committed.
   Result<void> may_publish() const;
-  Result<void> may_lease() const;
-  Result<void> may_settle() const;
   // Whether commits need the move lease, which they do while the partition is being moved. The row
   // shows a move from its first listing to its end, since its listings are served only then; and
   // nothing is committed before the first barrier after a start. A move between two disks of this

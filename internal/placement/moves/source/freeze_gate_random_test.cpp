@@ -176,7 +176,7 @@ class Chaos {
   void begin_commit(Node& n) {
     FreezeGate* gate = gate_of(n);
     if (gate == nullptr || n.under_way) return;
-    bool may = gate->may_append().has_value();
+    bool may = gate->may(storage::Purpose::commit).has_value();
     if (defect_ == Defect::thaw_by_clock) may = may || gate->phase() == GatePhase::voiding;
     if (defect_ == Defect::open_while_armed) may = may || gate->phase() == GatePhase::rearming;
     if (may && leased(n)) {
@@ -300,7 +300,9 @@ class Chaos {
   // Of the present move, outside of a freeze: refused unless the row here shows it.
   void serve_listing(Node& n) {
     FreezeGate* gate = gate_of(n);
-    if (gate == nullptr || !gate->may_settle() || gate->present_move() == RaftIndex(0)) return;
+    if (gate == nullptr || !gate->may(storage::Purpose::settle) ||
+        gate->present_move() == RaftIndex(0))
+      return;
     reached_.insert(gate->present_move());
   }
   void force_promote(Node& n) {

@@ -161,28 +161,31 @@ Errc code(const Result<T>& result) {
 
 TEST(FreezeGate, FRZ_2_FRZ_3_CommitsAndNewLeasesPassInOpenAndArmingOnly) {
   in_each({kOpen, kArming}, [](At& at) {
-    EXPECT_TRUE(at.w.gate.may_append());
+    EXPECT_TRUE(at.w.gate.may(storage::Purpose::commit));
     EXPECT_TRUE(at.w.gate.may_publish());
-    EXPECT_TRUE(at.w.gate.may_lease());
+    EXPECT_EQ(at.w.gate.state(), storage::MoveState::open);
   });
   in_each({kUnsure, kRearming, kSettling, kShut, kVoiding}, [](At& at) {
-    EXPECT_EQ(code(at.w.gate.may_append()), Errc::unavailable);  // try again: not "not owner"
-    EXPECT_EQ(code(at.w.gate.may_lease()), Errc::unavailable);
+    EXPECT_EQ(code(at.w.gate.may(storage::Purpose::commit)),
+              Errc::unavailable);  // try again: not "not owner"
+    EXPECT_FALSE(storage::may_serve(storage::Purpose::lease, {at.w.gate.state()}).value());
   });
 }
 
 TEST(FreezeGate, FRZ_4_SettlementsPassUnlessNothingIsKnownOrItIsGone) {
   in_each({kOpen, kArming, kRearming, kSettling, kShut, kVoiding},
-          [](At& at) { EXPECT_TRUE(at.w.gate.may_settle()); });
-  in_each({kUnsure}, [](At& at) { EXPECT_EQ(code(at.w.gate.may_settle()), Errc::unavailable); });
+          [](At& at) { EXPECT_TRUE(at.w.gate.may(storage::Purpose::settle)); });
+  in_each({kUnsure}, [](At& at) {
+    EXPECT_EQ(code(at.w.gate.may(storage::Purpose::settle)), Errc::unavailable);
+  });
 }
 
 TEST(FreezeGate, Gone_RefusesEverythingAsNotTheOwner) {
   in_each({kGone}, [](At& at) {
-    EXPECT_EQ(code(at.w.gate.may_append()), Errc::not_owner);
+    EXPECT_EQ(code(at.w.gate.may(storage::Purpose::commit)), Errc::not_owner);
     EXPECT_EQ(code(at.w.gate.may_publish()), Errc::not_owner);
-    EXPECT_EQ(code(at.w.gate.may_lease()), Errc::not_owner);
-    EXPECT_EQ(code(at.w.gate.may_settle()), Errc::not_owner);
+    EXPECT_EQ(at.w.gate.state(), storage::MoveState::gone);
+    EXPECT_EQ(code(at.w.gate.may(storage::Purpose::settle)), Errc::not_owner);
     EXPECT_EQ(code(at.w.ask()), Errc::not_owner);
     EXPECT_EQ(code(at.w.extend(at.token)), Errc::not_owner);
   });
@@ -408,7 +411,7 @@ TEST(FreezeGate, RowWithAHigherEpochNotArmed_Opens) {
   in_each({kArming, kRearming}, [](At& at) {
     at.w.show(row(kMove, 9, false));
     EXPECT_EQ(at.w.phase(), GatePhase::arming);  // its own answer is still to come
-    EXPECT_TRUE(at.w.gate.may_append());
+    EXPECT_TRUE(at.w.gate.may(storage::Purpose::commit));
   });
 }
 

@@ -124,7 +124,7 @@ class Source::Impl::Gate final : public CommitGate {
 
   Result<void> before_append(const CommitBatch&) override {
     NARAD_TRY(refresh());
-    if (auto may = entry_->gate.may_append(); !may) {
+    if (auto may = entry_->gate.may(storage::Purpose::commit); !may) {
       ++source_.counters.refused_gate;
       return may;
     }
@@ -181,7 +181,7 @@ void Source::Impl::act(const EntryPtr& entry) {
     tasks.spawn("void freeze", void_until_over(entry));
   }
   const bool was_closed = entry->closed_since.has_value();
-  const bool is_closed = !gate.may_lease().has_value();
+  const bool is_closed = gate.state() != storage::MoveState::open;
   const bool due_moved = std::exchange(entry->due_seen, gate.due()) != gate.due();
   if (due_moved || was_closed != is_closed) closed_changed.notify_all();
   if (was_closed == is_closed && gate.phase() != GatePhase::gone) return;
@@ -379,7 +379,7 @@ Task<void> Source::Impl::wait_for_move(RaftIndex move) {
 // served, the local row shows its move, and commits need the move lease.
 Result<Source::Impl::EntryPtr> Source::Impl::named(const MoveRef& move) {
   NARAD_TRY(EntryPtr entry, owned(move));
-  NARAD_TRY(entry->gate.may_settle());  // fails before the first barrier
+  NARAD_TRY(entry->gate.may(storage::Purpose::settle));  // fails before the first barrier
   const RaftIndex present = entry->gate.present_move();
   if (move.move_id == present && present != RaftIndex(0)) return entry;
   if (!knows(move)) {
@@ -502,16 +502,9 @@ std::shared_ptr<CommitGate> Source::gate(const TopicPartition& partition, const 
   return std::make_shared<Impl::Gate>(*impl_, std::move(entry));
 }
 
-Result<void> Source::may_lease(const TopicPartition& partition, Incarnation incarnation) {
+storage::MoveState Source::state_of(const TopicPartition& partition, Incarnation incarnation) {
   const Impl::EntryPtr entry = impl_->entry_of(partition, incarnation);
-  if (!entry) return lives_elsewhere(partition);
-  return entry->gate.may_lease();
-}
-
-Result<void> Source::may_settle(const TopicPartition& partition, Incarnation incarnation) {
-  const Impl::EntryPtr entry = impl_->entry_of(partition, incarnation);
-  if (!entry) return lives_elsewhere(partition);
-  return entry->gate.may_settle();
+  return entry ? entry->gate.state() : storage::MoveState::gone;
 }
 
 Task<Result<Listing>> Source::listing(MoveRef move) {

@@ -16,6 +16,7 @@
 #include "internal/placement/moves/calls.h"
 #include "internal/placement/moves/source/move_lease.h"
 #include "internal/storage/partition_log/partition.h"
+#include "internal/storage/partitions/access.h"
 #include "internal/storage/transfer/commit_latency.h"
 #include "pkg/async/task_group.h"
 
@@ -66,14 +67,14 @@ struct SourceStats {
   Nanos last_frozen{0};                   // how long the last freeze lasted
 };
 
-class Source {
+class Source final : public storage::MoveGate {
  public:
   // `lease` returns the newest proof, or nothing if the leader has not responded to a heartbeat of
   // this process. `has_peers` is false for a single node, which needs no lease. The references must
   // outlive this object.
   Source(Env& env, std::string node_id, metastore::Proposer& metastore, bool has_peers,
          std::function<std::optional<LeaseProof>()> lease, SourceTiming timing = {});
-  ~Source();  // REQUIRES: stop() has returned, or the node was killed
+  ~Source() override;  // REQUIRES: stop() has returned, or the node was killed
 
   void attach(SourcePartitions& partitions);  // outlives the use of this, up to stop()
   void start();                               // follows the metastore
@@ -88,10 +89,7 @@ class Source {
   // The gate checks the applied state on every call, and refuses permanently once that ownership
   // has ended. It must not be used after this object is destroyed.
   std::shared_ptr<CommitGate> gate(const TopicPartition& partition, const Assignment& row);
-  // Whether a message may be leased, or settled (ack, nack, extend). Returns `unavailable` with the
-  // reason if not now, and `not_owner` if the partition is owned elsewhere.
-  Result<void> may_lease(const TopicPartition& partition, Incarnation incarnation);
-  Result<void> may_settle(const TopicPartition& partition, Incarnation incarnation);
+  storage::MoveState state_of(const TopicPartition& partition, Incarnation incarnation) override;
 
   // ---- calls of a destination, the other end of SourceCalls
   Task<Result<Listing>> listing(MoveRef move);

@@ -1,0 +1,383 @@
+// The part of Broker that polls the owners of a topic for a consumer, and waits between polls.
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <utility>
+
+#include "internal/core/model/feature_level.h"
+#include "internal/core/model/store_errors.h"
+#include "internal/messages/broker/broker.h"
+#include "pkg/base/text.h"
+
+namespace narad::broker {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Nanos kAskDeadline = 5s;  // for the messages of one owner
+constexpr Nanos kSlowFailure = 1s;  // an owner that fails faster than this is not skipped
+constexpr Nanos kProbeInterval = 250ms;
+
+// Builds the call to another owner, without the fields that the feature level does not allow.
+wire::ConsumeCall consume_call(const ConsumeRequest& request, std::uint64_t feature_level) {
+  return {request.topic,
+          request.incarnation,
+          request.partition,
+          request.max,
+          feature_level >= kClientsFeatureLevel ? request.bytes_max : 0,
+          request.visibility,
+          request.attempt};
+}
+
+LeaseTerms terms_of(const ConsumeRequest& request) {
+  return {request.bytes_max, request.visibility, request.limits, false, request.attempt};
+}
+
+std::optional<UnixMillis> oldest_of(const Result<std::vector<LeasedMessage>>& found) {
+  if (!found || found.value().empty()) return std::nullopt;
+  return found.value().front().record.commit_time;
+}
+
+std::uint32_t owned_by(const metastore::TopicRow& row, const std::string& node) {
+  return static_cast<std::uint32_t>(
+      std::ranges::count(row.assignments, node, &Assignment::owner_node));
+}
+
+}  // namespace
+
+Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
+  // Registered before the first poll, so that a message that arrives meanwhile is not missed.
+  delivery::Waiters::Ticket ticket(env_, partitions_.topic_waiters(request.topic),
+                                   request.partition);
+  const Nanos began = env_.clock.mono();
+  ConsumeCore core(
+      {began, began + request.wait, kStoreWaitMax, request.local_only, request.outlasts_outage});
+  const auto moment = [this] { return ConsumeCore::Moment{env_.clock.mono(), waits_ended_}; };
+  const auto count = [&](ConsumeEnd end) {
+    if (on_consume_end_) on_consume_end_(request.topic, end, env_.clock.mono() - began);
+  };
+  bool attempt_is_new = request.attempt.id == 0;  // or known to hold no lease
+  try {
+    for (bool first = true;;) {
+      const bool paused = is_paused(*view(), request.topic);
+      if (request.limits != nullptr)
+        *request.limits = paused ? static_cast<DeliveryLimits>(DeliveryLimit::paused) : 0;
+      if (paused) {
+        // No owner is asked to announce its messages meanwhile, since it would do so without end.
+        const ConsumeCore::Step step = core.on_paused(moment());
+        if (step.kind == ConsumeCore::Step::Kind::end) break;
+        (void)co_await ticket.wait(Deadline::after(env_, step.until - env_.clock.mono()));
+        ticket.used();
+        continue;
+      }
+      const UnixMillis asked_at = env_.clock.wall_millis();
+      Unavailable unavailable;
+      Result<Messages> found = Messages();
+      if (!attempt_is_new) found = co_await repeat_attempt(request, attempt_is_new);
+      if (found.value().empty())
+        found = co_await poll(request, ticket, unavailable, std::exchange(first, false));
+      if (found && !found.value().empty()) {
+        count(ConsumeEnd::hit);
+        set_lease_ends(request, asked_at, found.value());
+        co_return found;
+      }
+      ConsumeCore::EmptyPoll empty = describe(request, found, unavailable);
+      empty.incomplete = empty.incomplete || !attempt_is_new;
+      NARAD_CO_TRY(const ConsumeCore::Step step, core.on_empty_poll(empty, moment()));
+      if (step.kind == ConsumeCore::Step::Kind::end) break;
+      if (!co_await await_messages(request, ticket, step)) break;
+    }
+  } catch (...) {
+    count(ConsumeEnd::cancelled);
+    throw;
+  }
+  NARAD_CO_TRY(const ConsumeEnd end, core.finish(env_.clock.mono()));
+  count(end);
+  co_return Messages();
+}
+
+ConsumeCore::EmptyPoll Broker::describe(const ConsumeRequest& request,
+                                        const Result<Messages>& found,
+                                        Unavailable& unavailable) const {
+  if (!found) return {.failure = found.error()};
+  const Result<void> available = check_available(request, unavailable);
+  ConsumeCore::EmptyPoll empty{.store = unavailable.store,
+                               .incomplete = unavailable.partitions > 0};
+  if (!available) {
+    empty.outage = available.error();
+    empty.replicated = failovers_.is_replicated(request.topic);
+  } else if (request.unavailable != nullptr) {
+    *request.unavailable = unavailable.partitions;
+  }
+  return empty;
+}
+
+Task<bool> Broker::await_messages(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
+                                  ConsumeCore::Step step) {
+  if (step.kind == ConsumeCore::Step::Kind::await_metadata) {
+    (void)co_await wait_to_retry(Deadline::after(env_, step.until - env_.clock.mono()));
+    co_return true;
+  }
+  if (!request.local_only) {
+    const Next next = co_await prepare_to_wait(request);
+    if (next == Next::give_up && !step.for_fetch) co_return false;
+    if (next == Next::poll_again) co_return true;
+    if (remote_ != nullptr)
+      step = ConsumeCore::with_peers(step, next == Next::wait, env_.clock.mono());
+  }
+  const bool woken = co_await ticket.wait(Deadline::after(env_, step.until - env_.clock.mono()));
+  co_return woken || !step.is_last;
+}
+
+void Broker::set_lease_ends(const ConsumeRequest& request, UnixMillis began,
+                            Messages& found) const {
+  const auto topic = row(request.topic, request.incarnation);
+  if (!topic) return;
+  const UnixMillis end = began.plus(lease_length(topic.value()->topic, request.visibility).count());
+  for (LeasedMessage& message : found) message.lease_ends = end;
+}
+
+void Broker::Unavailable::add(std::uint32_t count, const Error& error) {
+  if (error.code() == Errc::not_owner || error.code() == Errc::not_found) return;
+  partitions += count;
+  if (!first) first = error;
+  if (is_store_error(error) && !(store && is_store_fetching(*store))) store = error;
+}
+
+// Also counts the partitions of dead owners, which were not polled.
+Result<void> Broker::check_available(const ConsumeRequest& request,
+                                     Unavailable& unavailable) const {
+  const auto topic = view()->topics.get(request.topic);
+  if (request.partition || !topic) return ok();
+  std::uint32_t readable = owned_by(*topic, node_id_);
+  if (!request.local_only) {
+    readable = static_cast<std::uint32_t>(topic->assignments.size());
+    for (const Assignment& a : topic->assignments) {
+      if (a.owner_node.empty() || a.owner_node == node_id_ || is_alive(a.owner_node)) continue;
+      unavailable.add(1, Error(Errc::owner_down, cat("node ", a.owner_node, " is down")));
+    }
+  }
+  if (!unavailable.first || unavailable.partitions == 0 || unavailable.partitions < readable)
+    return ok();
+  return unavailable.first->with_code(Errc::unavailable)
+      .with_context(cat("no partition of topic ", request.topic, " is available"));
+}
+
+Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
+                                            delivery::Waiters::Ticket& ticket,
+                                            Unavailable& unavailable, bool first) {
+  // Other nodes have taken over this one's partitions, and deliver the same messages.
+  if (const std::string why = excluded_ ? excluded_() : std::string();
+      !why.empty() && failovers_.is_replicated(request.topic)) {
+    co_return Error(Errc::unavailable, cat(why, ": consume through another node"));
+  }
+  if (request.partition) {
+    auto found = co_await poll_pinned(request);
+    if (found && (!found.value().empty() || ticket.woken_for_its_partition())) ticket.used();
+    co_return found;
+  }
+  if (!first || request.local_only || remote_ == nullptr)
+    co_return co_await poll_any(request, ticket, unavailable);
+  Messages found = co_await poll_in_turn(request);
+  const bool skipped_here = !found.empty();
+  if (!skipped_here) {
+    NARAD_CO_TRY(found, co_await poll_any(request, ticket, unavailable));
+  }
+  if (!found.empty() && found.size() < request.max) co_await fill_up(request, found, skipped_here);
+  co_return found;
+}
+
+Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& complete) {
+  Messages found;
+  const auto topic = row(request.topic, request.incarnation);
+  if (!topic) co_return found;
+  std::set<std::string> owners;
+  for (const Assignment& assignment : topic.value()->assignments)
+    owners.insert(assignment.owner_node);
+  request.attempt.repeats = true;
+  request.limits = nullptr;
+  complete = true;
+  for (const std::string& owner : owners) {
+    Result<Messages> part = Error(Errc::owner_down, "");
+    if (owner == node_id_) {
+      part = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
+                                     nullptr, terms_of(request));
+    } else if (remote_ != nullptr && answers_soon(owner)) {
+      wire::ConsumeCall call = consume_call(request, local_.feature_level());
+      auto asked = remote_->consume(owner, std::move(call), kAskDeadline, nullptr, nullptr);
+      part = co_await failovers_.while_owner(std::move(asked), owner, request.topic, std::nullopt,
+                                             Errc::not_owner);
+    }
+    complete = complete && part;
+    if (!part) continue;
+    request.max -= static_cast<std::uint32_t>(part.value().size());
+    std::ranges::move(part.value(), std::back_inserter(found));
+    if (request.max == 0) break;
+  }
+  co_return found;
+}
+
+Task<Result<Broker::Messages>> Broker::poll_here(const ConsumeRequest& request,
+                                                 std::uint32_t* failed) {
+  auto here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
+                                      failed, terms_of(request));
+  if (remote_ != nullptr) turns_of(request).on_local(oldest_of(here));
+  co_return here;
+}
+
+// Polls this node's partitions, and the other owners if those have nothing.
+Task<Result<Broker::Messages>> Broker::poll_any(const ConsumeRequest& request,
+                                                delivery::Waiters::Ticket& ticket,
+                                                Unavailable& unavailable) {
+  std::uint32_t failed = 0;
+  auto here = co_await poll_here(request, &failed);
+  const auto found_here = [&here] { return here && !here.value().empty(); };
+  if (!request.local_only && !found_here()) {
+    bool all_answered = true;
+    Messages there =
+        co_await poll_remote_owners(request, ticket.notified_by(), all_answered, unavailable);
+    // If no node has messages, the wake-up need not be passed on to other waiters.
+    if (!there.empty() || (here && all_answered)) ticket.used();
+    if (!there.empty()) co_return there;
+    // The last poll must not miss messages that arrived here while other nodes were polled.
+    if (ticket.woken()) {
+      failed = 0;
+      here = co_await poll_here(request, &failed);
+    }
+  }
+  if (found_here()) ticket.used();
+  if (here || failed == 0) co_return here;
+  unavailable.add(failed, here.error());
+  co_return Messages();
+}
+
+Task<Result<Broker::Messages>> Broker::poll_pinned(const ConsumeRequest& request) {
+  Deadline until = retry_deadline();
+  for (bool first = true;; first = false) {
+    auto found = co_await poll_owner(request);
+    // The wait for a hung owner may have used up the time for retries.
+    if (first && failovers_.is_replicated(request.topic)) until = retry_deadline();
+    if (!found.elsewhere || request.local_only || !co_await wait_to_retry(until)) {
+      co_return std::move(found.result);
+    }
+  }
+}
+
+Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const ConsumeRequest& request) {
+  using Answer = Routed<Messages>;
+  auto topic = row(request.topic, request.incarnation);
+  if (!topic) co_return Answer{topic.error()};
+  auto owner = owner_of(*topic.value(), *request.partition);
+  if (!owner) co_return Answer{owner.error()};
+  Result<Messages> found = Messages{};
+  if (owner.value() == node_id_ || request.local_only) {
+    found = co_await local_.consume(request.topic, request.incarnation, request.partition,
+                                    request.max, nullptr, terms_of(request));
+  } else {
+    if (overdue_.contains(owner.value())) co_await await_overdue(owner.value(), kSlowFailure);
+    wire::ConsumeCall call = consume_call(request, local_.feature_level());
+    auto asked =
+        remote_->consume(owner.value(), std::move(call), kAskDeadline, nullptr, request.limits);
+    found = co_await failovers_.while_owner(std::move(asked), owner.value(), request.topic,
+                                            request.partition, Errc::not_owner);
+  }
+  co_return routed(*topic.value(), std::move(found));
+}
+
+// Polls the other owners in turn, starting with `first`, until one has messages. An owner that does
+// not respond does not block the messages of the others.
+Task<Broker::Messages> Broker::poll_remote_owners(const ConsumeRequest& request, std::string first,
+                                                  bool& all_answered, Unavailable& unavailable) {
+  auto topic = row(request.topic, request.incarnation);
+  if (!topic) co_return Messages{};
+  std::vector<std::string> owners = owners_elsewhere(*topic.value());
+  if (owners.empty()) co_return Messages{};
+  const auto told = std::find(owners.begin(), owners.end(), first);
+  const std::size_t begin = told != owners.end() ? static_cast<std::size_t>(told - owners.begin())
+                                                 : turns_of(request).next_to_poll;
+  for (std::size_t i = 0; i < owners.size(); ++i) {
+    const std::string& owner = owners[(begin + i) % owners.size()];
+    if (unresponsive_.contains(owner)) {
+      all_answered = false;
+      unavailable.add(owned_by(*topic.value(), owner),
+                      Error(Errc::unreachable, cat("node ", owner, " is not responding")));
+      continue;
+    }
+    turns_of(request).next_to_poll = (begin + i + 1) % owners.size();
+    if (overdue_.contains(owner)) co_await await_overdue(owner, kSlowFailure);
+    std::uint32_t failed = 0;
+    auto part = co_await ask_owner(owner, request, &failed);
+    if (part && !part.value().empty()) co_return std::move(part.value());
+    if (!part) unavailable.add(failed > 0 ? failed : owned_by(*topic.value(), owner), part.error());
+    all_answered = all_answered && part;
+  }
+  co_return Messages{};
+}
+
+Task<Result<Broker::Messages>> Broker::ask_owner(std::string owner, const ConsumeRequest& request,
+                                                 std::uint32_t* failed) {
+  wire::ConsumeCall call = consume_call(request, local_.feature_level());
+  const Nanos began = env_.clock.mono();
+  bool attended = false;
+  // Use the full deadline: a call that is cut short would leave leases that no client holds.
+  auto asked =
+      remote_->consume(owner, std::move(call), kAskDeadline, failed, request.limits, &attended);
+  auto part = co_await failovers_.while_owner(std::move(asked), owner, request.topic, std::nullopt,
+                                              Errc::not_owner);
+  const Nanos now = env_.clock.mono();
+  const bool full = part && !rest_of(request, part.value());
+  turns_of(request).on_answer(owner, {oldest_of(part), full, attended, part ? now - began : 0ns},
+                              now, env_.clock.wall_millis());
+  if (part) {
+    const metastore::ViewPtr current = view();
+    // The leases of an ordered topic go with their partition.
+    const metastore::TopicRow* topic = current->topics.find(request.topic);
+    if (topic == nullptr || topic->topic.ordering.ordered) co_return part;
+    for (const LeasedMessage& message : part.value())
+      lessors_.note(*current, {request.topic, message.handle.partition}, owner);
+  } else if (part.error().code() == Errc::unreachable && now - began >= kSlowFailure &&
+             !tasks_.stopping() && unresponsive_.insert(owner).second) {
+    tasks_.spawn("listen for an owner", probe_owner(owner));
+  }
+  co_return part;
+}
+
+// Probes the owner with an empty wake call, which uses the consume lane but takes no lease.
+Task<void> Broker::probe_owner(std::string owner) {
+  while (is_alive(owner)) {
+    wire::WakeCall nothing;
+    const auto answer = co_await remote_->wake(owner, std::move(nothing));
+    if (answer || answer.error().code() != Errc::unreachable) break;
+    co_await sleep_for(env_, kProbeInterval);
+  }
+  unresponsive_.erase(owner);
+}
+
+Task<Broker::Next> Broker::prepare_to_wait(const ConsumeRequest& request) {
+  auto topic = row(request.topic, request.incarnation);
+  if (!topic) co_return Next::poll_again;  // the poll reports the error
+  std::vector<std::string> owners;
+  if (request.partition) {
+    auto owner = owner_of(*topic.value(), *request.partition);
+    if (!owner) co_return Next::poll_again;
+    if (owner.value() != node_id_) owners.push_back(std::move(owner.value()));
+  } else {
+    owners = owners_elsewhere(*topic.value());
+    const auto& rows = topic.value()->assignments;
+    const bool may_come = std::any_of(rows.begin(), rows.end(), [&](const Assignment& a) {
+      return a.owner_node == node_id_ || is_alive(a.owner_node);
+    });
+    if (!may_come) co_return Next::give_up;  // no live owner could deliver a message
+  }
+  Next next = Next::wait;
+  for (std::string& owner : owners) {
+    LongPollNotifier::Cover cover = LongPollNotifier::Cover::none;
+    if (!unresponsive_.contains(owner))
+      cover = co_await notifier_->cover(std::move(owner), request.topic);
+    if (cover == LongPollNotifier::Cover::fresh) next = Next::poll_again;
+    if (cover == LongPollNotifier::Cover::none && next == Next::wait) next = Next::wait_briefly;
+  }
+  co_return next;
+}
+
+}  // namespace narad::broker

@@ -1,0 +1,111 @@
+#include "internal/storage/delivery/ordered/key_selector.h"
+
+#include <algorithm>
+
+#include "internal/storage/delivery/delivery_state.h"
+
+namespace narad::delivery {
+namespace {
+
+constexpr std::uint32_t kScanRecords = 1024;
+constexpr std::uint64_t kScanBytes = 1U << 20U;
+// One consume scans for this long. The next one goes on from there.
+constexpr Nanos kScanTime = std::chrono::seconds(1);
+// A partition may queue this many records even if the node's memory for keys is used up.
+constexpr std::uint64_t kQueuedRecordsMin = 4096;
+// This keeps the journal small enough for one call to a follower.
+constexpr std::uint64_t kOrderedLeasesMax = 65'536;
+
+}  // namespace
+
+KeySelector::KeySelector(DeliveryState& state)
+    : state_(state), keys_(state.table), memory_(state.config.key_memory), scan_lock_(state.env) {
+  state.table.report_to(state.table_changes);
+}
+
+void KeySelector::follow(std::span<const TableChange> changes) {
+  for (const TableChange& change : changes) keys_.follow(change);
+  memory_.set(keys_.bytes());
+}
+
+bool KeySelector::scan_is_full() const {
+  const std::uint64_t queued = keys_.queued();
+  return queued >= kWaitingMessagesMax || (queued >= kQueuedRecordsMin && memory_.left() == 0);
+}
+
+std::uint64_t KeySelector::room() {
+  state_.table.follow(state_.now(), state_.source->bounds());
+  state_.follow_changes();
+  const std::uint64_t most = std::min(state_.caps.in_flight_max, kOrderedLeasesMax);
+  return most - std::min(most, state_.table.in_flight());
+}
+
+std::uint64_t KeySelector::ready() {
+  const std::uint64_t allowed = room();
+  const Offset hwm = state_.source->bounds().hwm;
+  const std::uint64_t unscanned =
+      scan_is_full() ? 0 : hwm.minus(std::min(hwm, keys_.scan_position()));
+  return std::min(allowed, keys_.ready_keys() + unscanned);
+}
+
+Task<Result<void>> KeySelector::prepare(std::size_t records_max) {
+  const Deadline deadline = Deadline::after(state_.env, kScanTime);
+  for (bool first = true; !state_.closing && room() > 0; first = false) {
+    const bool short_of_records = first && keys_.queued() < state_.table.in_flight() + records_max;
+    if ((keys_.has_fresh_key() && !short_of_records) || scan_is_full() ||
+        keys_.scan_position() >= state_.source->bounds().hwm)
+      break;
+    if (deadline.passed(state_.env)) {
+      state_.offered = 0;  // so that a waiting consumer goes on
+      break;
+    }
+    if (Result<void> scanned = co_await scan(); !scanned) {
+      if (keys_.ready_keys() == 0) co_return scanned;
+      break;
+    }
+  }
+  const std::optional<Offset> next = room() > 0 ? keys_.next() : std::nullopt;
+  if (auto fetched = next ? state_.try_prefetch(*next) : ok(); !fetched)
+    co_return state_.read_error(fetched.error());
+  co_return ok();
+}
+
+Task<Result<void>> KeySelector::scan() {
+  const Offset from = keys_.scan_position();
+  const auto turn = co_await scan_lock_.lock();
+  if (keys_.scan_position() != from) co_return ok();
+  const Result<void> fetched = state_.try_prefetch(from);
+  Result<ReadBatch> batch = fetched ? Result<ReadBatch>(ReadBatch()) : fetched.error();
+  if (fetched) batch = co_await state_.source->read(from, kScanRecords, kScanBytes);
+  if (!batch && state_.source->bounds().oldest > from) co_return ok();  // deleted by retention
+  if (!batch) co_return state_.read_error(batch.error());
+  if (!batch.value().lost.empty()) {
+    // A stored lease ends too, because its record could not join a queue afterwards.
+    std::vector<Lease> held;
+    for (const auto& [lease, expiry] : state_.table.consumer_leases()) held.push_back(lease);
+    state_.skip_lost(held, batch.value().lost);
+  }
+  state_.follow_changes();
+  for (const StoredRecord& record : batch.value().records) {
+    state_.note_due_time(record);
+    keys_.add(record.offset, key_hash(record));
+  }
+  keys_.skip_to(batch.value().next);
+  state_.offer_and_arm();
+  co_return ok();
+}
+
+ReserveOutcome KeySelector::select(std::size_t records_max, Nanos visibility, Selection& out) {
+  const std::uint64_t allowed = room();
+  if (allowed == 0) return ReserveOutcome::cap;
+  keys_.reserve(state_.now() + visibility, std::min<std::uint64_t>(allowed, records_max),
+                out.leases);
+  // A read that ends early then leaves a prefix of each key.
+  std::ranges::sort(out.leases, {}, &Lease::offset);
+  for (const Lease& lease : out.leases) out.keys.push_back(keys_.key_of(lease.offset));
+  if (!out.leases.empty()) return ReserveOutcome::leased;
+  const bool is_held_back = scan_is_full() && keys_.scan_position() < state_.source->bounds().hwm;
+  return is_held_back ? ReserveOutcome::too_many_wait : ReserveOutcome::all_reserved;
+}
+
+}  // namespace narad::delivery

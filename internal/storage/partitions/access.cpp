@@ -1,0 +1,54 @@
+#include "internal/storage/partitions/access.h"
+
+#include "internal/core/model/store_errors.h"
+
+namespace narad::storage {
+namespace {
+
+Result<bool> unless_moved(MoveState move) {
+  switch (move) {
+    case MoveState::open:
+      return true;
+    case MoveState::frozen:
+      return Error(Errc::unavailable,
+                   "the partition is frozen for the last step of its move; try again");
+    case MoveState::unconfirmed:
+      return Error(Errc::unavailable,
+                   "this node has not yet confirmed with the leader, since it started, that it "
+                   "still owns the partition");
+    case MoveState::gone:
+      break;
+  }
+  return new_owner();
+}
+
+}  // namespace
+
+Error new_owner() {
+  return Error(Errc::not_owner, "the partition has a new owner; send the request to that node");
+}
+
+Error changing_owner() { return Error(Errc::not_owner, "the partition is changing its owner"); }
+
+Result<bool> may_serve(Purpose purpose, const Standing& standing) {
+  const MoveState move = standing.move;
+  if (purpose == Purpose::commit) return unless_moved(move);
+  if (purpose == Purpose::settle || purpose == Purpose::settle_stored) {
+    if (move != MoveState::frozen) return unless_moved(move);
+    if (purpose == Purpose::settle_stored) return changing_owner();
+    return true;
+  }
+  // It must not look empty meanwhile.
+  if (standing.rebuilding) return store_failure(kRebuildingText).with_reason(kRebuilding);
+  if (purpose == Purpose::inspect) return true;
+
+  // Otherwise the next owner might not learn of the lease or the change.
+  const bool stays = move == MoveState::open && !standing.replaced && !standing.handing_over;
+  if (purpose == Purpose::change) return stays ? Result<bool>(true) : changing_owner();
+  // Unlike a freeze, the wait for a first leader may take long.
+  if (move == MoveState::gone || (move == MoveState::unconfirmed && !standing.has_leader))
+    return unless_moved(move);
+  return stays && !(standing.paused && purpose == Purpose::lease);
+}
+
+}  // namespace narad::storage

@@ -1,0 +1,59 @@
+#pragma once
+// Decides whether this node may serve a partition for a purpose at this moment. Moves report their
+// part through MoveGate, and replication through ReplicaRole (partitions.h). The answer can change
+// during any co_await, so ask again directly before acting. Pure.
+#include <cstdint>
+#include <string_view>
+
+#include "internal/core/model/names.h"
+#include "pkg/base/ids.h"
+#include "pkg/base/result.h"
+
+namespace narad::storage {
+
+enum class Purpose : std::uint8_t {
+  commit,         // The log itself holds commits back during a hand-over or a rebuild.
+  lease,          // for a consumer
+  dead_letter,    // lease exhausted records
+  settle,         // end or extend a lease in memory
+  settle_stored,  // the same for a stored lease, which a freeze has listed for the next owner
+  change,         // settle or reschedule records without a lease
+  inspect,        // read records and statistics
+};
+
+// What the protocol for moves of one copy says about this node's ownership.
+enum class MoveState : std::uint8_t {
+  open,
+  frozen,       // another node may become the owner at any moment
+  unconfirmed,  // no barrier has been applied since the process started
+  gone,         // this node is not the owner
+};
+
+struct Standing {
+  MoveState move = MoveState::open;
+  bool has_leader = true;     // this node has caught up with a leader since it started
+  bool replaced = false;      // the ownership under which it was opened has ended
+  bool handing_over = false;  // see ReplicaRole::grants_leases()
+  bool rebuilding = false;    // after a reset, its log lacks the records in the object store
+  bool paused = false;        // the topic's deliveries
+};
+
+// Marks the error for a partition that is being rebuilt.
+inline constexpr ErrorReason kRebuilding{"rebuilding"};
+inline constexpr std::string_view kRebuildingText =
+    "the partition is being rebuilt from its objects; if this lasts, the owner's log says why";
+
+// Returns false only for the two kinds of lease: the partition then has no record to give, and
+// wakes its consumers when that changes. Errors: not_owner (find the owner again) and unavailable.
+Result<bool> may_serve(Purpose purpose, const Standing& standing);
+// The errors for a partition that has another owner, and for one that may have another soon.
+Error new_owner();
+Error changing_owner();
+
+class MoveGate {
+ public:
+  virtual ~MoveGate() = default;
+  virtual MoveState state_of(const TopicPartition& id, Incarnation incarnation) = 0;
+};
+
+}  // namespace narad::storage
