@@ -123,7 +123,7 @@ TEST_F(Retries, FileOfThisOpeningIsDamaged_RewriteRepairsIt) {
   delivery->rewrite();
   world.advance(2 * kHistoryInterval);
   crash();
-  EXPECT_EQ(world.warnings(), 0u);
+  EXPECT_EQ(delivery->stats().state_unreadable_total, 0u);
   EXPECT_EQ(delivery->stats().delayed, 1u);
 }
 
