@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "internal/core/model/quarantine_reason.h"
 #include "internal/core/model/receipt.h"
 #include "internal/core/model/topic.h"
 
@@ -47,6 +48,16 @@ TEST(ReceiptHandle, AnythingButThreeNumbers_IsInvalidArgument) {
     ASSERT_FALSE(parsed) << bad;
     EXPECT_EQ(parsed.error().code(), Errc::invalid_argument) << bad;
   }
+}
+
+TEST(QuarantineNote, ReleasedWords_GiveTheirReason) {
+  EXPECT_EQ(reason_in_note("the owner got its records from node n2"), QuarantineReason::moved_on);
+  EXPECT_EQ(reason_in_note("holds data that recovery cut from the log; no other node has it"),
+            QuarantineReason::cut_by_recovery);
+  EXPECT_EQ(reason_in_note(
+                "the owner's copy differs: damaged at the owner and intact here: offsets 1 to 2"),
+            QuarantineReason::damaged_at_owner);
+  EXPECT_EQ(reason_in_note("the owner holds no records"), std::nullopt);
 }
 
 }  // namespace

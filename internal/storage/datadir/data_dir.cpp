@@ -4,6 +4,7 @@
 #include <iterator>
 #include <span>
 
+#include "internal/core/model/quarantine_reason.h"
 #include "internal/storage/datadir/identity_file.h"
 #include "internal/storage/datadir/misplaced.h"
 #include "internal/storage/datadir/names.h"
@@ -627,9 +628,9 @@ bool may_be_salvaged(FileSystem& fs, const std::string& directory, const std::st
 // little.
 Result<void> quarantine_without(FileSystem& fs, LogSink& log, const Disk& disk,
                                 const TopicPartition& tp, const std::vector<std::string>& proven) {
-  NARAD_TRY(const std::string quarantined_path,
-            quarantine_partition(
-                fs, disk, tp, "holds data that recovery cut from the log; no other node has it"));
+  const std::string why =
+      cat(clause_of(QuarantineReason::cut_by_recovery), "; no other node has it");
+  NARAD_TRY(const std::string quarantined_path, quarantine_partition(fs, disk, tp, why));
   NARAD_TRY(const FileStat stat, fs.stat_link(quarantined_path));
   if (stat.is_link) return ok();  // nothing is removed through a link
   // Operator: A move does not copy `.cut` and `.stray` files. Remove `path` if they came from a

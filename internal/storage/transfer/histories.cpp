@@ -1,5 +1,6 @@
 #include "internal/storage/transfer/histories.h"
 
+#include "internal/core/model/quarantine_reason.h"
 #include "internal/storage/transfer/staging_history.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"
@@ -54,7 +55,8 @@ class DamageList {
       list += r.to > r.from ? cat("offsets ", r.from, " to ", r.to.value() - 1)
                             : cat("the segment header at offset ", r.from);
     }
-    return cat("damaged at the owner and intact here: ", list, full() ? ", and perhaps more" : "");
+    return cat(clause_of(QuarantineReason::damaged_at_owner), list,
+               full() ? ", and perhaps more" : "");
   }
 
  private:

@@ -84,8 +84,7 @@ class RefusingDisk : public ::testing::TestWithParam<int> {
   auto stats() { return ask(broker().partition_stats("orders", std::nullopt)); }
   void hand_over() {
     sim.run_for(100ms);
-    ASSERT_TRUE(
-        sim.run_until([&] { return running().node.dispatch_stats().undispatched == 0; }, 60s));
+    ASSERT_TRUE(sim.run_until([&] { return running().node.undispatched() == 0U; }, 60s));
   }
   void close_partition() {
     ASSERT_TRUE(sim.run_until([&] { return running().node.partitions().open_now().empty(); }, 60s));

@@ -298,7 +298,7 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
 void App::note_delivery(const LogName& log, const StoredRecord& record, const World::Moment& asked,
                         Nanos visibility) {
   if (world_.retries_ && log.partition.topic == kDeadLetterTopic)
-    world_.retries_->dead_letter_delivered(Oracle::id_of(record.payload).value_or(0));
+    world_.retries_->dead_letter_delivered(log, Oracle::id_of(record.payload).value_or(0));
   world_.look();
   const auto owner = world_.owner_of(log);
   if (!owner) return world_.oracle_.seen(log, record);
@@ -390,9 +390,9 @@ Task<void> App::script() {
         oracle.refused(id);
       }
       // By now a segment is full. The rest must come in a later commit, which then rolls it.
-      while (n == 24 && node_.dispatch_stats().undispatched > 0) co_await sleep_for(env_, 10ms);
+      while (n == 24 && node_.undispatched() != 0U) co_await sleep_for(env_, 10ms);
     }
-    while (node_.dispatch_stats().undispatched > 0) co_await sleep_for(env_, 10ms);
+    while (node_.undispatched() != 0U) co_await sleep_for(env_, 10ms);
     api::ConsumeRequest request;
     request.topic = name;
     request.incarnation = topic.incarnation;

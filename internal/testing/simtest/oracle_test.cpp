@@ -267,9 +267,9 @@ class OracleOfRetries : public OracleOfOneLog {
     record.key = RetryOracle::key_of(1);
     retries.sent(1, "orders");
   }
-  void deliver(std::uint32_t count) {
+  void deliver(std::uint32_t count, std::optional<std::uint64_t> tenure = 1) {
     const std::uint64_t call = retries.consume_began("orders");
-    retries.delivered(log, record, count);
+    retries.delivered(log, record, count, tenure);
     retries.consume_ended(call, true);
   }
   void dead_letter() {
@@ -307,7 +307,7 @@ TEST_F(OracleOfRetries, LostResponse_MayHaveBeenADelivery) {
 TEST_F(OracleOfRetries, RepeatedCount_NeedsACrash) {
   deliver(1);
   deliver(1);
-  retries.failed(log, record.offset, 1);
+  retries.failed(log, record.offset, 1, 1);
   deliver(1);
   retries.crashed();
   deliver(1);
@@ -315,6 +315,28 @@ TEST_F(OracleOfRetries, RepeatedCount_NeedsACrash) {
   EXPECT_EQ(verdict(),
             "message 1 at orders/0 offset 0 has delivery count 1 for the second time, without a "
             "crash;");
+}
+
+TEST_F(OracleOfRetries, RepeatedCountUnderAnotherOrAnUnknownOwner_IsAllowed) {
+  deliver(1);
+  retries.failed(log, record.offset, 1, 1);
+  deliver(1, std::nullopt);
+  deliver(1, 2);
+  retries.ack_sent(1);
+  EXPECT_EQ(verdict(), "");
+}
+
+TEST_F(OracleOfRetries, ConsumedDeadLetter_MayBeMissingOnlyIfItsOwnLogIsContested) {
+  const LogName own{{"dead", PartitionId(0)}, Incarnation(2)};
+  const LogName other{{"dead", PartitionId(1)}, Incarnation(2)};
+  retries.dead_letter_delivered(own, 1);
+  retries.dead_letters_read(own, {});
+  retries.dead_letters_read(other, {});
+  oracle.promoted(other, Offset(0));
+  const std::string violations = verdict();
+  EXPECT_EQ(violations, "message 1 of orders is neither acked nor dead-lettered;");
+  oracle.promoted(own, Offset(0));
+  EXPECT_EQ(verdict(), violations) << "no further one";
 }
 
 TEST_F(OracleOfRetries, DeadLetterBeforeTheLimit_IsAViolation) {

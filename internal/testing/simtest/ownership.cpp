@@ -59,9 +59,9 @@ RaftIndex Ownership::owned_since(const LogName& log) const {
   return known == logs_.end() ? RaftIndex(0) : known->second.owned_by_move;
 }
 
-bool Ownership::changed_since(const LogName& log, std::uint64_t changes) const {
+std::uint64_t Ownership::tenure(const LogName& log) const {
   const auto known = logs_.find(log);
-  return known != logs_.end() && known->second.changed > changes;
+  return known == logs_.end() ? 0 : known->second.changed;
 }
 
 }  // namespace narad::simtest

@@ -40,7 +40,11 @@ class Ownership {
   // changes() counts all ownership changes so far. changed_since() returns true if `log` changed
   // owner after the count was `changes`.
   std::uint64_t changes() const { return changes_; }
-  bool changed_since(const LogName& log, std::uint64_t changes) const;
+  bool changed_since(const LogName& log, std::uint64_t changes) const {
+    return tenure(log) > changes;
+  }
+  // Identifies the log's present period of ownership: the count at its last change, or 0.
+  std::uint64_t tenure(const LogName& log) const;
   // The newest state seen; null before the first.
   const metastore::ViewPtr& newest() const { return newest_; }
 

@@ -175,7 +175,7 @@ void World::aim(const std::string& role, sim::Fault fault, int looks) {
     if (!is_running(candidate)) continue;
     node::Node& node = candidate.component<App>().node();
     const auto waits = [](const auto& open) { return open->log->view()->hwm > open->log->hwm(); };
-    if (role == "ingress" ? node.dispatch_stats().undispatched > 0
+    if (role == "ingress" ? node.undispatched().value_or(0) > 0
         : role == "owner" ? std::ranges::any_of(node.partitions().open_now(), waits)
                           : std::ranges::any_of(node.partitions().followed_now(), waits)) {
       victim = candidate.id();

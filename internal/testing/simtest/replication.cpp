@@ -2,6 +2,7 @@
 // after the faults.
 #include <algorithm>
 
+#include "internal/core/model/quarantine_reason.h"
 #include "internal/storage/datadir/quarantine_note.h"
 #include "internal/testing/simtest/parts.h"
 #include "internal/testing/simtest/replica_watch.h"
@@ -164,13 +165,13 @@ void World::check_quarantines() {
       const Bytes note = machine->disk().seen_bytes(path).value_or(Bytes());
       // A staged copy is kept if its source, the only other copy, is dead when the move ends.
       if (path.find("/.moves/") != path.npos) continue;
+      const std::optional<QuarantineReason> reason = reason_in_note(as_chars(note));
       // A partition with one copy has moved on while its former owner was away.
-      if (as_chars(note).find("got its records from node") != path.npos) continue;
+      if (reason == QuarantineReason::moved_on) continue;
       // A move of one copy leaves behind the bytes of a commit that a power cut has torn.
-      if (plan_.option("one_copy_first", 0) != 0 &&
-          as_chars(note).find("recovery cut from the log") != path.npos)
+      if (plan_.option("one_copy_first", 0) != 0 && reason == QuarantineReason::cut_by_recovery)
         continue;
-      if (!damaged_.empty() && as_chars(note).find("damaged at the owner") != path.npos) continue;
+      if (!damaged_.empty() && reason == QuarantineReason::damaged_at_owner) continue;
       oracle_.violation(cat(machine->host(), " keeps ", parent_path(path),
                             ", although nothing was lost: ", as_chars(note)));
     }

@@ -114,9 +114,10 @@ Task<bool> App::consume_and_fail(Rng& random, Topic topic, bool drain) {
       note_delivery(log, message.record, asked,
                     std::chrono::milliseconds(topic.visibility_timeout_ms));
       // A response that was held up across a move may be the former owner's.
-      const bool same_owner = asked.changes == world_.moment().changes;
-      oracle.delivered(log, message.record, message.delivery_count,
-                       same_owner ? asked.changes : UINT64_MAX);
+      std::optional<std::uint64_t> tenure;
+      if (!world_.ownership_.changed_since(log, asked.changes))
+        tenure = world_.ownership_.tenure(log);
+      oracle.delivered(log, message.record, message.delivery_count, tenure);
     }
     oracle.consume_ended(call, true);
     for (const api::LeasedMessage& message : got.value()) {
@@ -163,7 +164,7 @@ Task<void> App::react(Rng& random, LogName log, api::LeasedMessage message, bool
   const int boot = sent_to_owner && sees_owner(log) ? world_.boot_id_since(at, log, settled) : -1;
   if (boot < 0) co_return;
   if (reaction != Reaction::ack)
-    oracle.failed(log, offset, message.delivery_count, settled.changes);
+    oracle.failed(log, offset, message.delivery_count, world_.ownership_.tenure(log));
   if (reaction == Reaction::ack) world_.oracle_.acked(log, offset, boot, world_.mono_of(at));
   if (how.delay && oracle.disks_are_sound()) {
     // Until the delay has passed, a delivery is as wrong as one during a lease. A stored delay is

@@ -35,7 +35,7 @@ std::uint64_t RetryOracle::deliveries_at_most(const Tracked& message) const {
 }
 
 void RetryOracle::delivered(const LogName& log, const StoredRecord& record, std::uint32_t count,
-                            std::uint64_t changes) {
+                            std::optional<std::uint64_t> tenure) {
   const auto at = messages_.find(Oracle::id_of(record.payload).value_or(0));
   if (at == messages_.end()) return;  // the Oracle reports it
   Tracked& message = at->second;
@@ -50,7 +50,7 @@ void RetryOracle::delivered(const LogName& log, const StoredRecord& record, std:
   }
   ++message.deliveries;
   // Counts that never repeat and never exceed the limit also bound the number of failures.
-  const bool repeated = used_up_.contains({log, record.offset, count, changes});
+  const bool repeated = tenure && used_up_.contains({log, record.offset, count, *tenure});
   const bool may_fall = disks_fail_ || crashed_at_ > message.sent_at || oracle_.contested(log);
   if (repeated && !may_fall) report(" for the second time, without a crash");
 }
@@ -84,9 +84,8 @@ RetryOracle::Totals RetryOracle::check_read_back() {
   }
   for (const auto& [id, message] : messages_) {
     if (found.contains(id) || message.acks > 0 || !oracle_.was_accepted(id)) continue;
-    const auto is_contested = [this](const auto& log) { return oracle_.contested(log.first); };
-    if (consumed_letters_.contains(id) && std::ranges::any_of(dead_letters_, is_contested))
-      continue;
+    const auto is_contested = [this](const LogName& log) { return oracle_.contested(log); };
+    if (std::ranges::any_of(message.consumed_from, is_contested)) continue;
     oracle_.violation(
         cat("message ", id, " of ", message.topic, " is neither acked nor dead-lettered"));
   }

@@ -30,13 +30,14 @@ class RetryOracle {
   // possible delivery. `all_seen` says that the call granted no lease that the client did not get.
   std::uint64_t consume_began(const std::string& topic);
   void consume_ended(std::uint64_t call, bool all_seen);
-  // Call this before consume_ended(). `changes` counts the changes of ownership so far.
+  // Call this before consume_ended(). `tenure` identifies the period of ownership of `log` in which
+  // the call was served. It is not set if that log changed its owner during the call.
   void delivered(const LogName& log, const StoredRecord& record, std::uint32_t count,
-                 std::uint64_t changes = 0);
+                 std::optional<std::uint64_t> tenure);
   // The owner has confirmed a nack of that delivery, so its count is used up. A lease that the
   // broker ends does not use one up, and a nack under a freeze may not reach the next owner.
-  void failed(const LogName& log, Offset offset, std::uint32_t count, std::uint64_t changes = 0) {
-    used_up_.emplace(log, offset, count, changes);
+  void failed(const LogName& log, Offset offset, std::uint32_t count, std::uint64_t tenure) {
+    used_up_.emplace(log, offset, count, tenure);
   }
   // An ack is about to be sent. It counts as applied unless ack_refused() follows.
   void ack_sent(std::uint64_t id) { ++messages_.at(id).acks; }
@@ -50,9 +51,13 @@ class RetryOracle {
   void disks_fail() { disks_fail_ = true; }
   bool disks_are_sound() const { return !disks_fail_; }
 
+  // A consumer got a dead letter from `log`. If that log is contested, the letter may be missing at
+  // the end, because a salvage leaves out what a consumer has acked in a replaced copy.
+  void dead_letter_delivered(const LogName& log, std::uint64_t id) {
+    if (const auto at = messages_.find(id); at != messages_.end())
+      at->second.consumed_from.insert(log);
+  }
   // A whole log of the dead-letter topic was read back. Replaces what was read from it before.
-  // A salvage leaves out the dead letters that a consumer has acked in a replaced copy.
-  void dead_letter_delivered(std::uint64_t id) { consumed_letters_.insert(id); }
   void dead_letters_read(const LogName& log, std::vector<StoredRecord> records) {
     dead_letters_[log] = std::move(records);
   }
@@ -67,8 +72,9 @@ class RetryOracle {
   struct Tracked {
     std::string topic;
     std::uint64_t sent_at = 0;
-    std::uint64_t deliveries = 0;  // that clients saw, of all stored copies
-    std::uint64_t acks = 0;        // that may have been applied
+    std::uint64_t deliveries = 0;          // that clients saw, of all stored copies
+    std::uint64_t acks = 0;                // that may have been applied
+    std::set<LogName> consumed_from = {};  // logs of the dead-letter topic
   };
   struct Call {
     std::string topic;
@@ -86,7 +92,6 @@ class RetryOracle {
   std::map<std::uint64_t, Tracked> messages_;
   std::map<std::uint64_t, Call> unanswered_;
   std::map<LogName, std::vector<StoredRecord>> dead_letters_;
-  std::set<std::uint64_t> consumed_letters_;
   std::set<std::tuple<LogName, Offset, std::uint32_t, std::uint64_t>> used_up_;  // see failed()
 };
 

@@ -73,7 +73,7 @@ std::string not_from_here(const LocalCopy& copy, const Listing& owner, const Swe
   } else if (owner.marker->incarnation != owner.incarnation) {
     return "the owner's move marker is from a different incarnation of the topic";
   } else if (owner.marker->source != terms.self) {
-    return cat("the owner got its records from node ", owner.marker->source);
+    return cat(clause_of(QuarantineReason::moved_on), owner.marker->source);
   }
   if (!copy.log) return "no file of this copy has a readable log id";
   if (owner.log != LogId(0) && owner.log != *copy.log) {
