@@ -144,12 +144,12 @@ class Ext4 {
     std::filesystem::create_directory(path_);
   }
   ~Ext4() { ::umount2(path_.c_str(), MNT_DETACH); }
-  bool make() { return works({"/sbin/mkfs.ext4", "-q", image_, "256M"}) && mount(); }
+  bool format() { return works({"/sbin/mkfs.ext4", "-q", image_, "256M"}); }
+  bool mount() { return works({"mount", "-o", "loop,errors=remount-ro", image_, path_}); }
   bool turn_read_only() { return works({"mount", "-o", "remount,abort", path_}); }
   bool mount_again() { return works({"umount", path_}) && mount(); }
 
  private:
-  bool mount() { return works({"mount", "-o", "loop,errors=remount-ro", image_, path_}); }
   static bool works(const std::vector<std::string>& command) { return run(command).exit.code == 0; }
   std::string path_, image_;
 };
@@ -157,9 +157,8 @@ class Ext4 {
 TEST(ReadOnlyDisk, UnderARunningNode_NothingMoreIsAcceptedAndNothingAcceptedIsLost) {
   TempDir dir;
   Ext4 disk(dir / "disk");
-  if (!std::filesystem::exists("/sbin/mkfs.ext4") || !disk.make()) {
-    GTEST_SKIP() << "needs root, mkfs.ext4 and a loop device";
-  }
+  ASSERT_TRUE(disk.format()) << "needs mkfs.ext4: apt-get install e2fsprogs";
+  if (!disk.mount()) GTEST_SKIP() << "needs root and a loop device";
   Broker broker(dir / "disk/data");
   ASSERT_TRUE(broker.start()) << broker.why();
   broker.create_topic("t", 1);

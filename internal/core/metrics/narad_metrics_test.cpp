@@ -148,7 +148,7 @@ TEST(NaradMetrics, DeletedTopic_GoesAsParentAndChildToo) {
 }
 
 // Printed for promtool: every family with a series or two, hostile label values included
-// (.ci/promtool-check reads it from here).
+// (.ci/metrics reads it from here).
 TEST(NaradMetrics, WholeExposition_IsPrinted) {
   Registry r;
   declare_narad_metrics(r);
