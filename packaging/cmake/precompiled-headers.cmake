@@ -7,7 +7,7 @@
 #   node        the whole node
 #
 # A change to a header recompiles every user of its layer, so list only what most of them include.
-# The debug preset, which clang-tidy uses, precompiles nothing, so that missing includes are detected.
+# The debug preset precompiles nothing, so that missing includes are detected.
 set(NARAD_PCH_base <algorithm> <array> <atomic> <charconv> <chrono> <cstdint> <cstdlib> <cstring> <deque>
   <functional> <list> <map> <memory> <optional> <set> <span> <string> <string_view> <unordered_map> <utility>
   <variant> <vector> <boost/json.hpp> <pkg/base/assert.h> <pkg/base/text.h>)
