@@ -53,6 +53,9 @@ struct BatchRecord {
   std::optional<UnixMillis> deliver_at = {};  // the handler derives `delay` from it
   std::string deduplication_id = {};          // empty: the id serves
   bool id_is_new = false;                     // this node has made it
+  // What accept() has learned from a topic with a deduplication window.
+  bool duplicate = false;
+  Offset offset{0};
 
   bool is_delayed() const { return delay && delay->count() > 0; }
   bool needs_queue_level() const { return !headers.empty() || is_delayed() || !id.empty(); }

@@ -36,6 +36,25 @@ PartitionId next_partition(Context& context, const Destination& to) {
       static_cast<std::uint32_t>(turn->second++ / to.keyless_run % topic.partitions));
 }
 
+Task<Result<void>> send_once(Context& context, const Topic& topic, std::span<BatchRecord> records,
+                             UnixMillis now) {
+  const auto places = co_await context.broker.send(make_messages(topic, records, now));
+  if (!places) {
+    if (places.error().has(reasons::kDeduplicationFull))
+      context.http_metrics.rejected(topic.name, "deduplication_full");
+    co_return places.error();
+  }
+  for (std::size_t i = 0; i < records.size(); ++i) {
+    const Placement& place = places.value()[i];
+    BatchRecord& record = records[i];
+    // A new id can only meet itself, when the broker repeats a commit whose response was lost.
+    record.duplicate = place.duplicate && !(record.id_is_new && place.id == record.id);
+    record.id = place.id;
+    record.offset = place.offset;
+  }
+  co_return ok();
+}
+
 }  // namespace
 
 Result<Destination> find_destination(Context& context, const std::string& name) {
@@ -141,18 +160,13 @@ Task<Result<void>> admit_delayed(Context& context, const Destination& to,
   co_return ok();
 }
 
-Task<Result<std::vector<Placement>>> send_once(Context& context, const Destination& to,
-                                               std::span<BatchRecord> records, UnixMillis now) {
-  auto places = co_await context.broker.send(make_messages(to.row->topic, records, now));
-  if (!places && places.error().has(reasons::kDeduplicationFull))
-    context.http_metrics.rejected(to.row->topic.name, "deduplication_full");
-  for (std::size_t i = 0; places && i < records.size(); ++i) {
-    Placement& place = places.value()[i];
-    // The broker has repeated a commit whose response was lost.
-    if (records[i].id_is_new && place.id == records[i].id) place.duplicate = false;
-    records[i].id = place.id;
-  }
-  co_return places;
+// Not a coroutine, which saves a frame on the path of every message.
+Task<Result<void>> accept(Context& context, const Destination& to, std::span<BatchRecord> records,
+                          UnixMillis now) {
+  const Topic& topic = to.row->topic;
+  if (to.ordering().deduplicates()) return send_once(context, topic, records, now);
+  if (records.size() == 1) return context.broker.produce(make_message(topic, records.front(), now));
+  return context.broker.produce_batch(make_messages(topic, records, now));
 }
 
 }  // namespace narad::api

@@ -43,9 +43,12 @@ void place(Context& context, const Destination& to, BatchRecord& record, UnixMil
 Task<Result<void>> admit_delayed(Context& context, const Destination& to,
                                  std::span<const BatchRecord> records);
 
-// Stores the records in a topic with a window, and returns their placements. A duplicate gets its
-// original's id. Errors: those of Broker::send(). REQUIRES: the records have been placed.
-Task<Result<std::vector<Placement>>> send_once(Context& context, const Destination& to,
-                                               std::span<BatchRecord> records, UnixMillis now);
+// Makes the records durable, and takes their keys and values. They go to this node's ingress WAL,
+// unless the topic has a window. Then they go straight to their partitions, and each record gets
+// its `offset` and `duplicate`. A duplicate also gets its original's id.
+// Errors: those of Broker::produce() or Broker::send().
+// REQUIRES: there is at least one record, and all have been placed.
+Task<Result<void>> accept(Context& context, const Destination& to, std::span<BatchRecord> records,
+                          UnixMillis now);
 
 }  // namespace narad::api

@@ -4,7 +4,6 @@
 
 #include "internal/frontend/api/messages/batch.h"
 #include "internal/frontend/api/messages/destination.h"
-#include "internal/frontend/api/messages/new_messages.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
@@ -29,19 +28,21 @@ bool has_binary_key(const BatchRecord& record) { return !is_utf8(record.key); }
 
 bool has_long_delay(const BatchRecord& record) { return record.delay > kShortDelayMax; }
 
-// Turns `deliver_at` into a delay, and checks that.
-Result<void> resolve_delay(const Context& context, const Destination& to, BatchRecord& record) {
-  if (record.deliver_at) {
-    NARAD_TRY(record.delay, delay_until(*record.deliver_at, context.env.clock.wall_millis()));
-  }
-  return check_delay(context, to, record);
-}
-
 Result<void> check_partition(const Destination& to, std::optional<std::uint64_t> partition) {
   if (partition) {
     NARAD_TRY(partition_in(to.row->topic, *partition));
   }
   return ok();
+}
+
+// Checks everything but the schema, and turns `deliver_at` into a delay.
+Result<void> check_record(const Context& context, const Destination& to, BatchRecord& record) {
+  NARAD_TRY(check_ordering_rules(to, record));
+  NARAD_TRY(check_partition(to, record.partition));
+  if (record.deliver_at) {
+    NARAD_TRY(record.delay, delay_until(*record.deliver_at, context.env.clock.wall_millis()));
+  }
+  return record.is_delayed() ? check_delay(context, to, record) : ok();
 }
 
 // Returns the feature level that the records need, if the cluster is not known to have it.
@@ -65,8 +66,7 @@ Task<std::optional<http::Response>> require_level(Context& context, Destination&
   co_return refusal;
 }
 
-std::string accepted_body(const Destination& to, const Records& records,
-                          std::span<const Placement> places = {}) {
+std::string accepted_body(const Destination& to, const Records& records) {
   std::string body = cat(R"({"accepted":)", records.size());
   if (!to.stores_ids) return body + "}\n";
   body.reserve(body.size() + 16 + 39 * records.size());
@@ -75,10 +75,10 @@ std::string accepted_body(const Destination& to, const Records& records,
     if (&record != records.data()) body += R"(",")";
     append_message_id(body, record.id);
   }
-  if (places.empty()) return std::move(body) + "\"]}\n";
+  if (!to.ordering().deduplicates()) return std::move(body) + "\"]}\n";
   body += R"("],"duplicates":[)";
-  for (std::size_t i = 0; i < places.size(); ++i) {
-    if (places[i].duplicate) body += cat(body.ends_with('[') ? "" : ",", i);
+  for (std::size_t i = 0; i < records.size(); ++i) {
+    if (records[i].duplicate) body += cat(body.ends_with('[') ? "" : ",", i);
   }
   return std::move(body) + "]}\n";
 }
@@ -87,9 +87,10 @@ std::string accepted_body(const Destination& to, const Records& records,
 constexpr std::string_view kIdempotencyKeyHeader = "Idempotency-Key";
 
 // The two failures after which a client must repeat the request with the same ids have a `code`.
-http::Response send_failed(LogSink& log, const Error& error) {
+http::Response accept_failed(LogSink& log, const Destination& to, const Error& error) {
   const bool full = error.has(reasons::kDeduplicationFull);
-  if (!full && error.code() != Errc::unknown_outcome) return fail(log, "produce", error);
+  const bool unknown = to.ordering().deduplicates() && error.code() == Errc::unknown_outcome;
+  if (!full && !unknown) return fail(log, "produce", error);
   json::Writer w;
   w.begin_object().member("error", error.text());
   w.member("code", std::string_view(full ? "deduplication_full" : "unknown_outcome")).end_object();
@@ -121,13 +122,8 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
   };
   Result<void> in_range = ok();
   std::size_t count = 0;
-  while (count < records->size() && in_range) {
-    BatchRecord& record = (*records)[count++];
-    in_range = check_ordering_rules(to, record);
-    if (in_range) in_range = check_partition(to, record.partition);
-    if (in_range && (record.delay || record.deliver_at))
-      in_range = resolve_delay(context, to, record);
-  }
+  while (count < records->size() && in_range)
+    in_range = check_record(context, to, (*records)[count++]);
   if (to.row->schema() != nullptr) {
     NARAD_CO_TRY(const auto invalid,
                  co_await check_schema(context, to, std::span(*records).first(count), records));
@@ -193,18 +189,12 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
     const auto admitted = co_await admit_delayed(context, to.value(), *records);
     if (!admitted) co_return fail(log, "produce", admitted.error());
   }
-  if (to.value().ordering().deduplicates()) {
-    if (request.headers.get(kIdempotencyKeyHeader)) {
-      co_return http::error_response(
-          400, "a batch takes no Idempotency-Key: set deduplication_id on each message");
-    }
-    const auto places = co_await send_once(context, to.value(), *records, now);
-    if (!places) co_return send_failed(log, places.error());
-    co_return http::json_response(202, accepted_body(to.value(), *records, places.value()));
+  if (to.value().ordering().deduplicates() && request.headers.get(kIdempotencyKeyHeader)) {
+    co_return http::error_response(
+        400, "a batch takes no Idempotency-Key: set deduplication_id on each message");
   }
-  auto messages = make_messages(to.value().row->topic, *records, now);
-  auto accepted = co_await context.broker.produce_batch(std::move(messages));
-  if (!accepted) co_return fail(log, "produce", accepted.error());
+  const auto accepted = co_await accept(context, to.value(), *records, now);
+  if (!accepted) co_return accept_failed(log, to.value(), accepted.error());
   co_return http::json_response(202, accepted_body(to.value(), *records));
 }
 
@@ -271,14 +261,8 @@ Task<http::Response> produce(Context& context, http::Request request) {
                      valid.error().with_context(std::string(kIdempotencyKeyHeader)));
     record.deduplication_id = *key;
   }
-  if (const auto allowed = check_ordering_rules(to.value(), record); !allowed)
-    co_return fail(log, "produce", allowed.error());
-  if (const auto in_range = check_partition(to.value(), record.partition); !in_range) {
-    co_return fail(log, "produce", in_range.error());
-  }
-  if (const auto in_time = resolve_delay(context, to.value(), record); !in_time) {
-    co_return fail(log, "produce", in_time.error());
-  }
+  if (const auto valid = check_record(context, to.value(), record); !valid)
+    co_return fail(log, "produce", valid.error());
   if (const auto level = level_lacking(to.value(), {&record, 1})) {
     if (auto refusal = co_await require_level(context, to.value(), *level))
       co_return std::move(*refusal);
@@ -291,18 +275,13 @@ Task<http::Response> produce(Context& context, http::Request request) {
     const auto admitted = co_await admit_delayed(context, to.value(), {&record, 1});
     if (!admitted) co_return fail(log, "produce", admitted.error());
   }
+  const auto accepted = co_await accept(context, to.value(), {&record, 1}, now);
+  if (!accepted) co_return accept_failed(log, to.value(), accepted.error());
   http::Response response = http::empty_response(202);
   response.headers.add("X-Narad-Partition", std::to_string(record.partition.value_or(0)));
-  if (to.value().ordering().deduplicates()) {
-    const auto places = co_await send_once(context, to.value(), {&record, 1}, now);
-    if (!places) co_return send_failed(log, places.error());
-    response.headers.add("X-Narad-Offset", cat(places.value().front().offset));
-    if (places.value().front().duplicate) response.headers.add("X-Narad-Duplicate", "true");
-  } else {
-    auto accepted =
-        co_await context.broker.produce(make_message(to.value().row->topic, record, now));
-    if (!accepted) co_return fail(log, "produce", accepted.error());
-  }
+  if (to.value().ordering().deduplicates())
+    response.headers.add("X-Narad-Offset", cat(record.offset));
+  if (record.duplicate) response.headers.add("X-Narad-Duplicate", "true");
   if (!record.id.empty()) response.headers.add(kMessageIdHeader, to_string(record.id));
   co_return response;
 }

@@ -1,6 +1,5 @@
 // SendMessage and SendMessageBatch. They succeed exactly when a native produce would respond 202.
 #include "internal/frontend/api/messages/destination.h"
-#include "internal/frontend/api/messages/new_messages.h"
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/message_format.h"
 #include "internal/frontend/sqs/names.h"
@@ -79,24 +78,19 @@ Task<Result<void>> admit_message(Call& call, const api::Destination& to,
   co_return co_await api::admit_delayed(call.context, to, {&record, 1});
 }
 
-// Stores the messages in a topic with a window. A duplicate gets its original's id and number.
-Task<Result<void>> store_once(Call& call, const api::Destination& to,
-                              const std::vector<SentMessage*>& messages, UnixMillis now) {
-  std::vector<api::BatchRecord> records;
-  records.reserve(messages.size());
-  for (SentMessage* message : messages) records.push_back(std::move(message->record));
-  NARAD_CO_TRY(const auto places, co_await api::send_once(call.context, to, records, now));
-  for (std::size_t i = 0; i < messages.size(); ++i) {
-    messages[i]->record.id = places[i].id;
-    const PartitionId partition(static_cast<std::uint32_t>(records[i].partition.value_or(0)));
-    if (to.ordering().ordered)
-      messages[i]->sequence_number = sequence_number(partition, places[i].offset);
-  }
-  co_return ok();
+// Lets later polls and counts on this node wait for messages that are still in its ingress WAL.
+void note_send(Call& call, const api::Destination& to) {
+  if (to.ordering().deduplicates()) return;
+  call.shared.sends.expect(call.topic().incarnation, call.context.env.clock.mono());
 }
 
-void note_send(Call& call) {
-  call.shared.sends.expect(call.topic().incarnation, call.context.env.clock.mono());
+// Writes the result for a message whose record has been accepted.
+void write_accepted(json::Writer& w, const api::Destination& to, SentMessage& message) {
+  if (to.ordering().ordered) {
+    const PartitionId partition(static_cast<std::uint32_t>(message.record.partition.value_or(0)));
+    message.sequence_number = sequence_number(partition, message.record.offset);
+  }
+  write_sent_message(w, message);
 }
 
 }  // namespace
@@ -113,16 +107,10 @@ Task<Reply> send_message(Call& call) {
   if (needs_admission(to, message.record)) {
     NARAD_CO_TRY(co_await admit_message(call, to, message.record));
   }
-  if (to.ordering().deduplicates()) {
-    const std::vector<SentMessage*> one{&message};
-    NARAD_CO_TRY(co_await store_once(call, to, one, now));
-  } else {
-    MessagePtr made = api::make_message(to.row->topic, message.record, now);
-    NARAD_CO_TRY(co_await context.broker.produce(std::move(made)));
-    note_send(call);
-  }
+  NARAD_CO_TRY(co_await api::accept(context, to, {&message.record, 1}, now));
+  note_send(call, to);
   json::Writer w;
-  write_sent_message(w.begin_object(), message);
+  write_accepted(w.begin_object(), to, message);
   co_return w.end_object().take();
 }
 
@@ -156,26 +144,24 @@ Task<Reply> send_message_batch(Call& call) {
   if (!permit.granted()) co_return too_many_in_flight(context.produces);
 
   const UnixMillis now = context.env.clock.wall_millis();
-  std::vector<SentMessage*> accepted;
+  std::vector<api::BatchRecord> records;  // of the entries without an error
+  records.reserve(entries.size());
   for (std::size_t i = 0; i < entries.size(); ++i) {
     api::BatchRecord& record = messages[i].record;
     if (results[i]) results[i] = prepare_message(call, to, messages[i], now);
     if (results[i] && needs_admission(to, record))
       results[i] = co_await admit_message(call, to, record);
-    if (results[i]) accepted.push_back(&messages[i]);
+    if (results[i]) records.push_back(std::move(record));
   }
-  if (!accepted.empty() && to.ordering().deduplicates()) {
-    NARAD_CO_TRY(co_await store_once(call, to, accepted, now));
-  } else if (!accepted.empty()) {
-    std::vector<MessagePtr> made;
-    made.reserve(accepted.size());
-    for (SentMessage* message : accepted)
-      made.push_back(api::make_message(to.row->topic, message->record, now));
-    NARAD_CO_TRY(co_await context.broker.produce_batch(std::move(made)));
-    note_send(call);
+  if (!records.empty()) {
+    NARAD_CO_TRY(co_await api::accept(context, to, records, now));
+    note_send(call, to);
   }
-  co_return batch_reply(entries, results, [&messages](json::Writer& w, std::size_t i) {
-    write_sent_message(w, messages[i]);
+  for (std::size_t i = 0, next = 0; i < entries.size(); ++i) {
+    if (results[i]) messages[i].record = std::move(records[next++]);
+  }
+  co_return batch_reply(entries, results, [&](json::Writer& w, std::size_t i) {
+    write_accepted(w, to, messages[i]);
   });
 }
 
