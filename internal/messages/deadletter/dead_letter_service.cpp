@@ -4,6 +4,7 @@
 
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/deadletter/routing.h"
+#include "internal/messages/dispatch/direct_commit.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/metrics/registry.h"
@@ -14,9 +15,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::uint32_t kBatchRecordsMax = 1000;
-constexpr Nanos kCommitTimeout = 10s;
 // The lease on a batch outlasts its commits, so that a slow commit can still be acked.
-constexpr Nanos kHold = 3 * kCommitTimeout;
+constexpr Nanos kHold = 3 * dispatch::kDirectCommitTimeout;
 constexpr Nanos kPassInterval = 1s;  // also how soon a change of the metadata is noticed
 constexpr Nanos kPassPause = 10ms;   // after a pass, so that a burst of nacks costs few passes
 constexpr Nanos kStopGrace = 1s;
@@ -214,14 +214,15 @@ Task<Result<bool>> Service::move_batch(Source source) {
 Task<void> Service::move_part(Part part, std::shared_ptr<Commits> commits) {
   const Source& source = commits->source;
   const Nanos began = env_.clock.mono();
-  const Result<void> committed = co_await commit(part.to, std::move(part.commit));
+  const Result<void> committed =
+      co_await dispatch::commit_directly(env_, target_, part.to, std::move(part.commit));
   if (committed) {
     failing_.erase(part.to);
     registry_.counter("narad_dead_letter_messages_total", {source.id.topic})
         .add(static_cast<double>(part.offsets.size()));
   } else {
     failing_.try_emplace(part.to, Failing{began}).first->second.last = env_.clock.mono();
-    commits->outcome = committed.error().with_context(cat("committing to ", to_string(part.to)));
+    commits->outcome = committed;
   }
   std::vector<ReceiptHandle> handles;
   for (const Offset offset : part.offsets) handles.push_back(commits->handles.at(offset));
@@ -230,26 +231,6 @@ Task<void> Service::move_part(Part part, std::shared_ptr<Commits> commits) {
   const SettleMode mode = committed ? SettleMode::ack : SettleMode::release;
   (void)co_await local_.settle(source.id.topic, source.incarnation, std::move(handles), mode);
   if (--commits->left == 0) commits->finished.notify_all();
-}
-
-// Succeeds only if the records are durable in a topic that still exists.
-Task<Result<void>> Service::commit(TopicPartition to, CommitBatch batch) {
-  const Incarnation incarnation = batch.incarnation;
-  const dispatch::Route route = target_.route(to, incarnation);
-  if (route.owner == dispatch::OwnerState::dead) {
-    co_return Error(Errc::unavailable, cat("its owner ", route.node, " is down"));
-  }
-  batch.assignment_index = route.assignment_index;
-  auto sending = target_.commit(to, std::move(batch));
-  const auto outcome = co_await with_timeout(env_, kCommitTimeout, std::move(sending));
-  if (!outcome) {
-    co_return Error(Errc::unavailable, cat("no answer within ", format_duration(kCommitTimeout)));
-  }
-  if (!*outcome) co_return outcome->error();
-  if (!target_.route(to, incarnation).topic_known) {
-    co_return Error(Errc::gone, "the topic was deleted during the commit");
-  }
-  co_return ok();
 }
 
 }  // namespace narad::deadletter

@@ -64,7 +64,6 @@ class Service {
   // Returns false if there was nothing to move.
   Task<Result<bool>> move_batch(Source source);
   Task<void> move_part(Part part, std::shared_ptr<Commits> commits);
-  Task<Result<void>> commit(TopicPartition to, CommitBatch batch);
 
   Env& env_;
   const std::string node_id_;

@@ -2,11 +2,10 @@
 
 #include "internal/cluster/metastore/selection.h"
 #include "internal/messages/broker/local_broker.h"
-#include "internal/messages/dispatch/target.h"
+#include "internal/messages/dispatch/direct_commit.h"
 #include "internal/messages/queue_admin/redrive_rules.h"
 #include "internal/messages/schemas/schemas.h"
 #include "internal/security/rates.h"
-#include "pkg/async/timeout.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/shorten.h"
 #include "pkg/metrics/registry.h"
@@ -16,7 +15,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Nanos kRedriveCommitTimeout = 10s;
 constexpr Nanos kRedrivePauseMin = 50ms, kRedrivePauseMax = 2s;
 // A user who is over a rate limit cannot even ask for the progress, so the debts are kept small.
 constexpr std::uint64_t kRateLimitedBatchBytes = 32 << 10;
@@ -235,16 +233,7 @@ Task<Result<void>> Redriver::check_schema(metastore::TopicRowPtr topic, MessageP
 
 Task<Result<void>> Redriver::commit_and_settle(Step& step, TopicPartition to) {
   Step::Part& part = step.parts.at(to);
-  const Incarnation target = part.commit.incarnation;
-  const std::string context = cat("committing to ", to_string(to));
-  part.commit.assignment_index = uses_.target.route(to, target).assignment_index;
-  auto sending = uses_.target.commit(to, std::move(part.commit));
-  const auto committed = co_await with_timeout(env_, kRedriveCommitTimeout, std::move(sending));
-  if (!committed) co_return Error(Errc::unavailable, cat(context, ": no answer"));
-  if (!*committed) co_return committed->error().with_context(context);
-  if (!uses_.target.route(to, target).topic_known) {
-    co_return Error(Errc::gone, cat(context, ": the topic was deleted"));
-  }
+  NARAD_CO_TRY(co_await dispatch::commit_directly(env_, uses_.target, to, std::move(part.commit)));
 
   // Proof for the ack, after which nobody gets these messages from the dead-letter topic: their
   // target has committed them. A late ack also works at the partition's next owner.
