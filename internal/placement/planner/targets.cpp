@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/cluster/metastore/rules/clear_reason.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/cluster/metastore/rules/plan_rules.h"
 #include "internal/core/model/replica_moves.h"
@@ -9,6 +10,7 @@
 namespace narad::placement {
 namespace {
 
+using metastore::ClearReason;
 using metastore::Member;
 using metastore::MemberStatus;
 using metastore::State;
@@ -29,10 +31,10 @@ bool ended_within(const metastore::MoveRecord& move, UnixMillis now, Nanos hold)
   return age < hold_ms && age > -hold_ms;
 }
 
-// Whether the move was cleared less than `hold` ago, with a reason that starts with `why`.
-bool was_cleared(const metastore::MoveRecord& m, std::string_view why, UnixMillis now, Nanos hold) {
-  return m.outcome == metastore::MoveOutcome::cleared && m.why.starts_with(why) &&
-         ended_within(m, now, hold);
+// Whether the move was cleared less than `hold` ago, for the reason `why`.
+bool was_cleared(const metastore::MoveRecord& m, ClearReason why, UnixMillis now, Nanos hold) {
+  return m.outcome == metastore::MoveOutcome::cleared &&
+         metastore::parse_clear_reason(m.why) == why && ended_within(m, now, hold);
 }
 
 bool lost(const State& state, const std::string& node) {
@@ -132,7 +134,7 @@ std::set<TopicPartition> held_partitions(const State& state, UnixMillis now, Nan
   std::set<TopicPartition> held;
   // The records are in the order in which their moves began, so a later move ends the hold.
   state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
-    if (was_cleared(*m, metastore::kAbortedBy, now, hold)) {
+    if (was_cleared(*m, ClearReason::aborted, now, hold)) {
       held.insert({m->topic, m->partition});
     } else if (!held.empty()) {
       held.erase({m->topic, m->partition});
@@ -145,7 +147,7 @@ std::set<std::pair<std::string, std::string>> full_disks(const State& state, Uni
                                                          Nanos hold) {
   std::set<std::pair<std::string, std::string>> full;
   state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
-    if (was_cleared(*m, metastore::kTargetFull, now, hold)) full.insert({m->to_node, m->to_disk});
+    if (was_cleared(*m, ClearReason::target_full, now, hold)) full.insert({m->to_node, m->to_disk});
   });
   return full;
 }

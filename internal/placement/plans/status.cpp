@@ -24,9 +24,17 @@ using metastore::PlanState;
 using metastore::State;
 
 constexpr std::size_t kWaitsListed = 10;
-// The CLI recognises a queued entry by these words, also in the response of another release.
+
+// Why an entry has not started. A response says so only in the words of EntryStatus::why, which the
+// CLI of another release reads too. So these words are a format, and must not change.
+enum class NotStarted : std::uint8_t { queued, being_queued, other };
 constexpr std::string_view kQueuedIn = "queued in plan ";
 constexpr std::string_view kBeingQueued = " is being queued";
+
+NotStarted parse_not_started(std::string_view why) {
+  if (why.starts_with(kQueuedIn)) return NotStarted::queued;
+  return why.ends_with(kBeingQueued) ? NotStarted::being_queued : NotStarted::other;
+}
 
 // Entries by partition. The keys point into the entries.
 using EntryKey = std::pair<std::string_view, PartitionId>;
@@ -326,7 +334,7 @@ Verification verify_entries(const State& state, const std::vector<Placement>& en
 
 bool is_on_its_way(const EntryStatus& entry) {
   if (entry.state != EntryState::not_started) return entry.state == EntryState::moving;
-  return entry.why.starts_with(kQueuedIn) || entry.why.ends_with(kBeingQueued);
+  return parse_not_started(entry.why) != NotStarted::other;
 }
 
 Result<Verification> verify_plan(const State& state, RaftIndex id) {

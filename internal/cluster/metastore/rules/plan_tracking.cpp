@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/apply_commands.h"
+#include "internal/cluster/metastore/rules/clear_reason.h"
 #include "internal/cluster/metastore/rules/move_history.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/cluster/metastore/rules/replica_move_rules.h"
@@ -45,10 +46,11 @@ void forget_old_plans(State& state) {
   }
 }
 
-// Whether a move that was cleared for this reason may be tried again. These are the leader's
-// reasons about the state of the destination, which it checks again before the next start.
-bool may_retry(std::string_view reason) {
-  return reason.starts_with("target_") && !reason.starts_with(kTargetFull);
+// Whether the entry is given up after its move was cleared for this reason. An unusable destination
+// is checked again before the next start. The end of a move to another place says nothing about the
+// entry's own destination.
+bool drops_entry(const PlanMove& move, ClearReason reason) {
+  return move.arrives ? reason != ClearReason::target_unusable : reason == ClearReason::aborted;
 }
 
 }  // namespace
@@ -174,10 +176,9 @@ void follow_move(State& state, RaftIndex index, UnixMillis now, const TopicParti
     edit.end_entry(partition, EntryEnd::replaced);
   } else if (event == MoveEvent::flipped && move != nullptr && move->arrives) {
     edit.end_entry(partition, EntryEnd::done);
-  } else if (event == MoveEvent::cleared && move != nullptr) {
-    // The end of a move to another place says nothing about the entry's own destination.
-    const bool drop = move->arrives ? !may_retry(reason) : reason.starts_with(kAbortedBy);
-    if (drop) edit.end_entry(partition, EntryEnd::dropped, cat("its move was stopped: ", reason));
+  } else if (event == MoveEvent::cleared && move != nullptr &&
+             drops_entry(*move, parse_clear_reason(reason))) {
+    edit.end_entry(partition, EntryEnd::dropped, cat("its move was stopped: ", reason));
   }
   // An entry that is still open has lost its move, if it had one, and is queued again.
   edit.commit();
