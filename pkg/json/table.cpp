@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 
@@ -19,6 +20,13 @@ std::string Table::write(const Visit& visit) {
   Table table(nullptr);
   table.visit_object(visit);
   return table.writer_.take();
+}
+
+void Table::append(Writer& w, const Visit& visit) {
+  Table table(nullptr);
+  std::swap(table.writer_, w);
+  visit(table);
+  std::swap(table.writer_, w);
 }
 
 std::string Table::read(Value object, const Format& format, const Visit& visit) {
@@ -44,6 +52,10 @@ bool Table::has(std::string_view name, bool written) {
 
 void Table::check(bool holds, std::string_view name, std::string_view problem) {
   if (reading() && !holds) fail(problem, name);
+}
+
+void Table::raw(std::string_view name, std::string_view json) {
+  if (!reading() && !json.empty()) writer_.key(name).raw(json);
 }
 
 void Table::hex(std::string_view name, std::uint64_t& value) {
@@ -80,7 +92,7 @@ bool Table::enter(std::string_view name) {
   }
   // The field is looked up after a problem too, so that it does not count as unknown.
   const std::optional<Value> value = object_->present(name);
-  if (!value) fail("is missing", name);
+  if (!value && !format_->tolerant) fail("is missing", name);
   if (!value || !problem_.empty()) return false;
   path_.push_back({name, 0, *value});
   return true;
@@ -91,15 +103,17 @@ void Table::enter_element(std::size_t index) {
 }
 
 void Table::leave() {
-  if (reading()) path_.pop_back();
+  if (!reading()) return;
+  skipped_ = path_.back().unusable;
+  path_.pop_back();
 }
 
 void Table::visit(std::string& text, std::uint64_t max) {
   if (!reading()) return static_cast<void>(writer_.value(text));
   const auto found = as<std::string_view>(path_.back().value);
   if (!found) return fail("must be a string");
-  if (found->size() > (max != 0 ? max : format_->text_bytes_max)) return fail("is too long");
-  text = *found;
+  if (exceeds(found->size(), max != 0 ? max : format_->text_bytes_max)) return fail("is too long");
+  text = format_->escapes_text ? printable(*found, false) : std::string(*found);
 }
 
 void Table::visit(bool& flag, std::uint64_t) {
@@ -125,7 +139,7 @@ std::uint64_t Table::whole_number(std::uint64_t number, std::uint64_t type_max, 
   const auto found = as<std::uint64_t>(path_.back().value);
   if (!found || *found > type_max) {
     fail(cat("must be ", wanted));
-  } else if (*found > (max != 0 ? max : format_->number_max)) {
+  } else if (exceeds(*found, max != 0 ? max : format_->number_max)) {
     fail("is too large");
   } else {
     return *found;
@@ -149,8 +163,8 @@ std::size_t Table::begin_array(std::size_t count, std::size_t count_max) {
   }
   const Value array = path_.back().value;
   if (!array.is(Kind::array)) fail("must be an array");
-  if (array.size() > count_max) fail("has too many elements");
-  return problem_.empty() ? array.size() : 0;
+  if (exceeds(array.size(), count_max)) fail("has too many elements");
+  return problem_.empty() && array.is(Kind::array) ? array.size() : 0;
 }
 
 void Table::visit_object(const Visit& visit_members) {
@@ -175,8 +189,13 @@ void Table::visit_object(const Visit& visit_members) {
   }
 }
 
+bool Table::exceeds(std::uint64_t size, std::uint64_t max) const {
+  return size > max && !format_->tolerant;
+}
+
 void Table::fail(std::string_view problem, std::string_view name) {
-  if (!problem_.empty()) return;
+  if (format_->tolerant) path_.back().unusable = true;
+  if (format_->tolerant || !problem_.empty()) return;
   std::string path;
   for (std::size_t i = 1; i < path_.size(); ++i) {
     const Step& step = path_[i];
@@ -187,6 +206,7 @@ void Table::fail(std::string_view problem, std::string_view name) {
 }
 
 void Table::refuse_word(std::string_view name, std::string_view word) {
+  if (format_->tolerant) return;
   fail(cat("has the unknown value \"", shortened(word, kWordBytesShown, "..."), '"'), name);
 }
 

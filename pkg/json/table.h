@@ -40,6 +40,10 @@ struct Format {
   std::uint64_t number_max = UINT64_MAX;
   bool strict = false;  // unknown and repeated fields are errors
   Errc code = Errc::invalid_argument;
+  // For showing what an older or newer release has written. Nothing is an error, and no limit
+  // applies. A missing or unusable field is left as it is, and such an element is left out.
+  bool tolerant = false;
+  bool escapes_text = false;  // strings go through printable(), so that they are safe on a terminal
 };
 
 class Table;
@@ -51,6 +55,8 @@ class Table {
   using Visit = std::function<void(Table&)>;
   // Returns the object whose fields `visit` lists.
   static std::string write(const Visit& visit);
+  // Adds those fields to the open object of `w`.
+  static void append(Writer& w, const Visit& visit);
   // Reads those fields from `object`. Returns the first problem, or an empty string.
   static std::string read(Value object, const Format& format, const Visit& visit);
   // The same for a text. The error says "<what> cannot be read: <problem>".
@@ -71,7 +77,9 @@ class Table {
   // A field that is left out while it is nullopt.
   template <class T>
   void operator()(std::string_view name, std::optional<T>& value, std::uint64_t max = 0) {
-    if (T* present = engage(name, value)) (*this)(name, *present, max);
+    if (engage(name, value) == nullptr) return;
+    (*this)(name, *value, max);
+    if (skipped_) value.reset();
   }
   // A field that is left out while it is 0, false or empty.
   template <class T>
@@ -91,6 +99,9 @@ class Table {
     elements(values, count_max, [&](T& value) { visit(value, max); });
     leave();
   }
+
+  // A value that is JSON already. It is left out while it is empty, and a reader ignores it.
+  void raw(std::string_view name, std::string_view json);
 
   // ---- Values that are written as strings
 
@@ -136,7 +147,9 @@ class Table {
   // Left out while it is nullopt.
   template <class T>
   void optional_object(std::string_view name, std::optional<T>& value, Describe<T> describe) {
-    if (T* present = engage(name, value)) object(name, *present, describe);
+    if (engage(name, value) == nullptr) return;
+    object(name, *value, describe);
+    if (skipped_) value.reset();
   }
   template <class T>
   void objects(std::string_view name, std::vector<T>& values, Describe<T> describe,
@@ -163,7 +176,8 @@ class Table {
     if (reading()) value.emplace(T{});
     return &*value;
   }
-  // Unless `holds`, a reader fails with the field's path and `problem`, such as "is empty".
+  // Unless `holds`, a reader fails with the field's path and `problem`, such as "is empty". For a
+  // tolerant reader, the object that has the field is unusable.
   void check(bool holds, std::string_view name, std::string_view problem);
 
  private:
@@ -172,6 +186,7 @@ class Table {
     std::string_view name;  // empty for the root and for an element
     std::size_t index = 0;
     Value value;
+    bool unusable = false;  // only in a tolerant format
   };
   explicit Table(const Format* format) : format_(format) {}
 
@@ -218,6 +233,7 @@ class Table {
       enter_element(i);
       each(reading() ? values.emplace_back() : values[i]);
       leave();
+      if (skipped_) values.pop_back();
     }
     if (!reading()) writer_.end_array();
   }
@@ -231,6 +247,7 @@ class Table {
                              std::string_view wanted);
   std::size_t begin_array(std::size_t count, std::size_t count_max);  // returns the count to visit
 
+  bool exceeds(std::uint64_t size, std::uint64_t max) const;
   // Records a problem of the current value, or of its field `name`, unless there is one already.
   void fail(std::string_view problem, std::string_view name = {});
   void refuse_word(std::string_view name, std::string_view word);
@@ -240,12 +257,20 @@ class Table {
   std::vector<Step> path_;
   Fields* object_ = nullptr;  // the innermost object being read
   std::string problem_;
+  bool skipped_ = false;  // the value that was left last is unusable
 };
 
 template <class T>
 std::string encode(const T& value, Describe<T> describe) {
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): a table that writes changes nothing
   return Table::write([&](Table& t) { describe(const_cast<T&>(value), t); });
+}
+
+// Adds the fields of `value` to the open object of `w`.
+template <class T>
+void append(Writer& w, const T& value, Describe<T> describe) {
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): a table that writes changes nothing
+  Table::append(w, [&](Table& t) { describe(const_cast<T&>(value), t); });
 }
 
 template <class T>

@@ -128,5 +128,33 @@ TEST(JsonTable, UnknownAndRepeatedFields_AreRefusedOnlyByAStrictFormat) {
   EXPECT_EQ(problem_with("-1", "[]", true), "time must be an integer") << "later fields stay known";
 }
 
+TEST(Table, TolerantFormat_SkipsWhatIsMissingOrUnusable) {
+  const auto read = decode<Whole>(
+      {.tolerant = true},
+      R"({"colour":"blue","time":"x","end":-1,"tags":["a",1,"b","c"],"sums":{"a":1},"spare":[],
+          "parts":[7,{"name":""},{"name":"long name","new":1}]})",
+      describe_whole);
+  Whole expected;
+  expected.tags = {"a", "b", "c"};
+  expected.parts = {{PartitionId(0), "long name"}};
+  EXPECT_EQ(read.value(), expected);
+}
+
+TEST(Table, FormatThatEscapesText_KeepsItOnOneLine) {
+  const auto read =
+      decode<Part>({.escapes_text = true}, R"({"partition":1,"name":"a\n"})", describe_part);
+  EXPECT_EQ(read.value().name, "a\\x0a");
+}
+
+TEST(Table, Append_ContinuesAnOpenObject) {
+  Writer w;
+  append(w.begin_object().member("first", 1), Part{PartitionId(2), "a"}, describe_part);
+  Table::append(w, [](Table& t) {
+    t.raw("absent", "");
+    t.raw("last", "[3]");
+  });
+  EXPECT_EQ(w.end_object().take(), R"({"first":1,"partition":2,"name":"a","last":[3]})");
+}
+
 }  // namespace
 }  // namespace narad::json
