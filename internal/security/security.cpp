@@ -25,6 +25,14 @@ bool has_administrator(const metastore::State& state) {
   return found;
 }
 
+// Returns the first of admin, admin-2, admin-3, … that is not taken. An existing user is never made
+// an admin, because whoever has its password or one of its access keys would become one.
+std::string free_admin_name(const metastore::State& state) {
+  std::string name(kRootUser);
+  for (int n = 2; state.users.contains(name); ++n) name = cat(kRootUser, '-', n);
+  return name;
+}
+
 }  // namespace
 
 Result<void> check_admin_password(std::string_view password) {
@@ -83,19 +91,13 @@ Task<void> Security::seed_loop() {
       const User* root = view->users.find(kRootUser);
       const bool ours = root != nullptr && root->password_hash == hashed;
       if (ours) announce_root(password);
-      if (!has_administrator(*view)) {
-        // Operator: Until then, no user can administer the cluster.
-        NARAD_LOG_WARN(env_.log,
-                       "no user has the admin grant: start once with security.enabled=false on "
-                       "loopback and give a user the admin grant");
-      }
       if (!ours && !hashed.empty() && keeper != nullptr) {
         // Proof: another node's user won, so the stored password opens nothing. If the removal
         // fails, only a useless file remains.
         auto discard = [keeper] { return keeper->discard(); };
         (void)co_await blocking(env_, "discard the admin password", std::move(discard));
       }
-      co_return;
+      co_return co_await ensure_admin();
     }
     // The local replica may lag, so only a caught-up leader proposes the user. The metastore also
     // refuses the entry if a user exists by then.
@@ -112,6 +114,39 @@ Task<void> Security::seed_loop() {
                      {"error", root.error()});
     }
     co_await sleep_for(env_, kSeedEvery);
+  }
+}
+
+// Any node may propose the admin, because the leader may lack the password or run an older release.
+// Nodes that race choose the same name, so the metastore accepts only one of them.
+Task<void> Security::ensure_admin() {
+  for (bool warned = false;; co_await sleep_for(env_, kSeedEvery)) {
+    if (!proposer_.caught_up()) continue;
+    const metastore::ViewPtr view = proposer_.view();
+    if (has_administrator(*view)) co_return;
+    if (options_.admin_password.empty()) {
+      // Operator: The first users were created while security was off. That node then
+      // [creates an admin](operate/security.md#if-no-user-is-an-admin).
+      NARAD_LOG_WARN(env_.log,
+                     "no user has the admin grant: restart a node with NARAD_ADMIN_PASSWORD set");
+      co_return;
+    }
+    const std::string name = free_admin_name(*view);
+    NewUser admin{name, options_.admin_password, {{GrantAction::admin, {}}}};
+    const Result<User> made = co_await create_user(std::move(admin));
+    if (made) {
+      // Operator: Log in as `user`, which [is not
+      // root](operate/security.md#if-no-user-is-an-admin).
+      NARAD_LOG_WARN(env_.log, "no user had the admin grant; made one with the configured password",
+                     {"user", name});
+      co_return;
+    }
+    if (made.error().code() != Errc::exists && !std::exchange(warned, true)) {
+      // Operator: No user has the admin grant, and the metastore accepts no changes. Start the
+      // other nodes, or free disk space.
+      NARAD_LOG_WARN(env_.log, "cannot create an admin yet; retrying", {"user", name},
+                     {"error", made.error()});
+    }
   }
 }
 

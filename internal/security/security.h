@@ -4,8 +4,11 @@
 // Users are stored in the metastore through a Proposer, which must outlive this object.
 //
 // If security is enabled and there are no users, the leader creates the root user, `admin`,
-// retrying every 2 s. If security is disabled, every request is allowed and callers are anonymous.
-// Users can still be managed then, which is how an operator recovers after losing every password.
+// retrying every 2 s. If there are users but no admin, a node with a configured password creates
+// one, which is not root. Neither changes an existing user.
+//
+// If security is disabled, every request is allowed and callers are anonymous. Users can still be
+// managed then, which is how an operator recovers after losing every password.
 #include <functional>
 
 #include "internal/security/access_keys.h"
@@ -78,6 +81,7 @@ class Security {
  private:
   Task<Result<std::string>> hash(std::string password);
   Task<void> seed_loop();
+  Task<void> ensure_admin();
   Task<Result<User>> seed(std::string password, std::string& hashed);
   void announce_root(const std::string& password);
 

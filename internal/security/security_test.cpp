@@ -4,6 +4,7 @@
 
 #include "internal/security/credentials.h"
 #include "internal/security/password.h"
+#include "internal/security/rights.h"
 #include "internal/security/test_proposer.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
@@ -27,6 +28,14 @@ struct World {
   }
   void wait(Nanos delay) {
     solo.run([delay](Env& env) { return pass(env, delay); });
+  }
+  void add_user(std::string name, std::vector<Grant> grants = {}) {
+    proposer.apply(metastore::CreateUser{
+        std::move(name), std::string(kDummyHash), std::move(grants), false, {}});
+  }
+  bool administers(std::string_view name, std::string_view password) {
+    const metastore::UserPtr user = proposer.view()->users.get(name);
+    return user && is_admin(user) && verify_password(password, user->password_hash).value();
   }
   const User* root() { return proposer.view()->users.find("admin"); }
 };
@@ -131,25 +140,76 @@ TEST(Seeding, AnotherNodeCreatesTheUser_DiscardsTheStoredPassword) {
   EXPECT_EQ(keeper.announced, 0);
 }
 
-TEST(Seeding, UsersExist_ChangesNothing) {
-  World w;
-  w.proposer.apply(
-      metastore::CreateUser{"ann", std::string(kDummyHash), {{GrantAction::admin, {}}}, false, {}});
-  ASSERT_TRUE(w.start(with_password("given")));
-  w.wait(std::chrono::seconds(10));
-  EXPECT_EQ(w.root(), nullptr);
-  EXPECT_EQ(w.proposer.proposals, 0u);
+TEST(Seeding, AnAdminExists_ChangesNothing) {
+  for (const char* name : {"ann", "admin"}) {
+    World w;
+    w.add_user(name, {{GrantAction::admin, {}}});
+    ASSERT_TRUE(w.start(with_password("given")));
+    w.wait(std::chrono::seconds(10));
+    EXPECT_EQ(w.proposer.proposals, 0u) << name;
+  }
 }
 
-TEST(Seeding, NobodyMayAdminister_SaysTheWayOut) {
+TEST(Seeding, NoAdminAndNoPasswordGiven_SaysTheWayOut) {
   World w;
-  w.proposer.apply(metastore::CreateUser{"ann", std::string(kDummyHash), {}, false, {}});
+  w.add_user("ann");
   ASSERT_TRUE(w.start());
-  w.wait(std::chrono::seconds(1));
+  w.wait(std::chrono::seconds(10));
+  EXPECT_EQ(w.proposer.proposals, 0u);
   EXPECT_EQ(w.solo.machine.log().count(
-                "no user has the admin grant: start once with security.enabled=false on loopback "
-                "and give a user the admin grant"),
+                "no user has the admin grant: restart a node with NARAD_ADMIN_PASSWORD set"),
             1u);
+}
+
+TEST(Seeding, UsersButNoAdmin_MakesOneWithTheGivenPassword) {
+  World w;
+  w.add_user("ann");
+  ASSERT_TRUE(w.start(with_password("given")));
+  w.wait(std::chrono::seconds(10));
+  EXPECT_TRUE(w.administers("admin", "given"));
+  EXPECT_EQ(w.proposer.proposals, 1u);
+}
+
+TEST(Seeding, NoAdminAndTheNameIsTaken_LeavesThatUserAndTakesAnotherName) {
+  World w;
+  w.add_user("admin");
+  w.add_user("admin-2");
+  const User before = *w.root();
+  ASSERT_TRUE(w.start(with_password("given")));
+  w.wait(std::chrono::seconds(10));
+  EXPECT_EQ(*w.root(), before);
+  EXPECT_TRUE(w.administers("admin-3", "given"));
+}
+
+TEST(Seeding, NoAdminOnAFollower_MakesOneOnceItHasCaughtUp) {
+  World w;
+  w.proposer.leads = false;
+  w.add_user("ann");
+  ASSERT_TRUE(w.start(with_password("given")));
+  w.wait(std::chrono::seconds(10));
+  EXPECT_EQ(w.proposer.proposals, 0u);
+  w.proposer.follows = true;
+  w.wait(std::chrono::seconds(10));
+  EXPECT_TRUE(w.administers("admin", "given"));
+}
+
+TEST(Seeding, NoAdminButAnotherNodeWasFaster_MakesNoSecondOne) {
+  World w;
+  w.add_user("ann");
+  w.proposer.before_apply = [&w] { w.add_user("admin", {{GrantAction::admin, {}}}); };
+  ASSERT_TRUE(w.start(with_password("given")));
+  w.wait(std::chrono::seconds(10));
+  ASSERT_NE(w.root(), nullptr);
+  EXPECT_EQ(w.root()->password_hash, kDummyHash);
+  EXPECT_EQ(w.proposer.view()->users.size(), 2u);
+}
+
+TEST(Seeding, AUserArrivesJustBeforeRoot_MakesAnAdminInstead) {
+  World w;
+  w.proposer.before_apply = [&w] { w.add_user("ann"); };
+  ASSERT_TRUE(w.start(with_password("given")));
+  w.wait(std::chrono::seconds(10));
+  EXPECT_TRUE(w.administers("admin", "given"));
 }
 
 TEST(Seeding, OnlyTheLeaderSeeds_AndTriesAgainEveryTwoSeconds) {

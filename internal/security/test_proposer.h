@@ -15,6 +15,7 @@ class TestProposer final : public metastore::Proposer {
   std::optional<Error> refuse;
   std::vector<metastore::Command> refused;
   bool leads = true;
+  bool follows = false;  // if it does not lead: whether it has caught up with a leader
   std::function<void()> before_apply;  // simulates a concurrent change that wins the race
   std::size_t proposals = 0;
 
@@ -40,7 +41,7 @@ class TestProposer final : public metastore::Proposer {
   Event& changed() override { return changed_; }
   Task<Result<RaftIndex>> barrier(Nanos) override { co_return view_->applied; }
   metastore::LeaderView leader() const override { return {"n1", leads, 1}; }
-  bool caught_up() const override { return leads; }
+  bool caught_up() const override { return leads || follows; }
 
  private:
   metastore::ViewPtr view_ = std::make_shared<const metastore::State>();
