@@ -149,7 +149,7 @@ foreach(dir
     internal/operations/interface internal/operations/quarantine internal/operations/rollback_watch
     internal/operations/admin internal/operations/findings internal/operations/monitor
     internal/operations/store_admin
-    internal/frontend/ui internal/frontend/api internal/frontend/sqs
+    internal/frontend/ui internal/frontend/responses internal/frontend/api internal/frontend/sqs
     internal/node
     internal/testing/nodetest internal/testing/simtest internal/testing/tidy
     cmd/flags cmd/narad/loadgen cmd/narad cmd/narad/e2e cmd/narad-bench cmd/narad-demo cmd/narad-docs cmd/narad-sim)

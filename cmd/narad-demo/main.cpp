@@ -101,7 +101,7 @@ class Demo {
   bool has_left(std::size_t node) const { return name(node) == left_; }
 
  private:
-  using Moves = std::vector<cli::MoveView>;
+  using Moves = std::vector<cli::RunningMove>;
 
   Task<Result<void>> play() {
     for (const char* topic : {"packages", "files"}) {
@@ -177,7 +177,7 @@ class Demo {
       co_await sleep_for(env_, kRetryPause);
     }
   }
-  Task<Result<cli::MovesView>> moves() {
+  Task<Result<cli::MovesBody>> moves() {
     auto answer = co_await traffic_.anyone().call(
         http::Method::get, "/v1/cluster/moves?detail=1&history=1&limit=1000");
     if (!answer) co_return answer.error();
@@ -323,8 +323,8 @@ class Demo {
       co_await sleep_for(env_, kLook);
     }
   }
-  static void show(const Moves& before, const cli::MovesView& now) {
-    for (const cli::MoveView& m : now.moves) {
+  static void show(const Moves& before, const cli::MovesBody& now) {
+    for (const cli::RunningMove& m : now.moves) {
       for (const std::string& line : cli::changes(before, {m})) {
         const std::string progress =
             m.report ? cli::bar(m.report->bytes_done, m.report->bytes_total, kBarWidth)
@@ -332,8 +332,8 @@ class Demo {
         say("", cat(progress, " ", line));
       }
     }
-    for (const cli::MoveView& m : cli::gone(before, now.moves)) {
-      for (const cli::EndedMoveView& e : now.history) {
+    for (const cli::RunningMove& m : cli::gone(before, now.moves)) {
+      for (const cli::EndedMove& e : now.history) {
         if (e.id == m.id) say("", cat(cli::bar(1, 1, kBarWidth), " ", cli::end_line(e)));
       }
     }
@@ -341,13 +341,13 @@ class Demo {
   // Kills and restarts the first source that is seen in the middle of a copy.
   Task<Result<void>> strike(Moves now) {
     if (!may_kill_) co_return ok();
-    for (const cli::MoveView& m : now) {
+    for (const cli::RunningMove& m : now) {
       if (!m.report || m.report->bytes_done == 0 || m.report->bytes_done >= m.report->bytes_total) {
         continue;
       }
       may_kill_ = false;
       co_return co_await down_and_up("kill -9", number(m.from),
-                                     cat("the source of ", m.topic, "/", m.partition, ", with ",
+                                     cat("the source of ", to_string(m.partition), ", with ",
                                          format_bytes(m.report->bytes_done), " of ",
                                          format_bytes(m.report->bytes_total), " copied"));
     }
@@ -357,9 +357,9 @@ class Demo {
   // ---- results
 
   Task<Result<void>> tell_history() {
-    NARAD_CO_TRY(const cli::MovesView view, co_await moves());
+    NARAD_CO_TRY(const cli::MovesBody view, co_await moves());
     std::uint64_t bytes = 0, records = 0, frozen_most = 0, at_once = 0, copied = 0;
-    for (const cli::EndedMoveView& m : view.history) {
+    for (const cli::EndedMove& m : view.history) {
       if (!m.receipt) {
         ++at_once;
         continue;

@@ -100,7 +100,7 @@ class Story {
   }
   std::string owner() {
     const auto explanation = cli::read_explanation(get("/v1/cluster/explain/orders/0"));
-    return explanation ? explanation.value().owner : std::string();
+    return explanation ? explanation.value().place.owner : std::string();
   }
   Result<void> await_phase(std::string_view phase) {
     return wait_until(cat("the move is ", phase), [&] {
@@ -174,7 +174,7 @@ class Story {
     NARAD_TRY(order({"cluster", "moves", "pause", "--all"}));
     e2e::Broker& source = cluster_.node(source_);
     if (!source.start()) return failure(cat("a node did not restart:\n", source.why()));
-    cli::QuarantinedCopyView copy;
+    cli::ListedCopy copy;
     NARAD_TRY(wait_until("the old copy is quarantined", [&] {
       const auto listed = cli::read_quarantine(get("/v1/cluster/quarantine"));
       if (listed && !listed.value().copies.empty()) copy = listed.value().copies.front();

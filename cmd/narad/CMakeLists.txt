@@ -3,7 +3,7 @@ narad_directory(
     internal/core/model internal/core/config internal/cluster/metastore internal/security
     internal/storage/datadir internal/placement/plans internal/offline/salvage internal/offline/fsck
     internal/offline/repair internal/offline/quorum_recovery internal/operations/findings
-    internal/operations/monitor internal/node cmd/narad/loadgen
+    internal/operations/monitor internal/frontend/responses internal/node cmd/narad/loadgen
   EXT asio openssl
   TEST_DEPS internal/core/metrics internal/frontend/api
   EXCLUDE main.cpp

@@ -1,6 +1,7 @@
 #include "cmd/narad/cluster/cluster_view.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string_view>
 #include <utility>
 
@@ -16,85 +17,10 @@
 namespace narad::cli {
 namespace {
 
-constexpr std::size_t kQuarantinedShown = 5;
 constexpr std::size_t kReplicatedShown = 20;
 
 Error invalid_response(std::string_view what) {
   return Error(Errc::data_loss, cat("the server's response is not a valid ", what));
-}
-
-// ---- reading
-
-std::vector<DrainReasonView> read_reasons(const Fields& f) {
-  std::vector<DrainReasonView> out;
-  // Under contract 3, a dry run lists the reasons that only delay a drain separately.
-  for (const std::string_view name : {"reasons", "waiting_for"}) {
-    const auto reasons = f.objects(name);
-    for (const Fields& r : reasons.value_or(std::vector<Fields>())) {
-      out.push_back({r.text("rule"), r.text("detail"), r.flag("hopeless")});
-    }
-  }
-  return out;
-}
-
-DrainView read_drain(const Fields& f) {
-  DrainView d;
-  d.leaving = f.flag("leaving");
-  d.partitions = f.count("partitions");
-  d.unused = f.count("unused");
-  d.inbound = f.count("inbound");
-  d.reasons = read_reasons(f);
-  return d;
-}
-
-QuarantinedCopyView read_copy(const Fields& f) {
-  return {f.text("node"),       f.text("kind"),   f.text("topic"), f.text("path"),   f.text("why"),
-          f.maybe("partition"), f.count("bytes"), f.time("since"), f.text("salvage")};
-}
-
-QuarantineSummaryView read_quarantined(const Fields& f) {
-  QuarantineSummaryView kept;
-  kept.count = f.count("count");
-  kept.bytes = f.count("bytes");
-  kept.error = f.text("error");
-  const auto copies = f.objects("copies");
-  for (const Fields& c : copies.value_or(std::vector<Fields>())) {
-    kept.copies.push_back(read_copy(c));
-  }
-  return kept;
-}
-
-std::vector<PartitionCopyView> read_partition_copies(const Fields& f) {
-  std::vector<PartitionCopyView> out;
-  const auto copies = f.objects("copies");
-  for (const Fields& c : copies.value_or(std::vector<Fields>())) {
-    out.push_back({c.text("topic"), c.text("node"), c.flag("alive")});
-  }
-  return out;
-}
-
-ReplicatedView read_replicated(const Fields& verdict) {
-  ReplicatedView out;
-  const auto f = verdict.object("replicated");
-  if (!f) return out;
-  out.count = f->count("count");
-  const auto partitions = f->objects("partitions");
-  for (const Fields& p : partitions.value_or(std::vector<Fields>())) {
-    out.partitions.push_back({p.text("topic"), p.count("partition"), read_partition_copies(p)});
-  }
-  return out;
-}
-
-PlannedMoveView read_planned(const Fields& f) {
-  PlannedMoveView m;
-  m.topic = f.text("topic");
-  m.partition = f.count("partition");
-  m.from = f.text("from");
-  m.to = f.text("to");
-  m.to_disk = f.text("to_disk");
-  m.reason = f.text("reason");
-  m.at_once = f.flag("at_once");
-  return m;
 }
 
 // ---- text helpers
@@ -102,7 +28,7 @@ PlannedMoveView read_planned(const Fields& f) {
 std::string partitions_text(std::uint64_t n) { return counted(n, "partition", "partitions"); }
 
 // Returns text such as "4 partitions left (1 never used), 2 incoming moves".
-std::string what_is_left(const DrainView& d) {
+std::string what_is_left(const DrainState& d) {
   std::string out = cat(partitions_text(d.partitions), " left");
   if (d.unused > 0) out += cat(" (", d.unused, " never used)");
   if (d.inbound > 0) {
@@ -111,30 +37,31 @@ std::string what_is_left(const DrainView& d) {
   return out;
 }
 
-std::string copies_text(const std::vector<PartitionCopyView>& copies, std::uint64_t partition) {
+std::string copies_text(const std::vector<PartitionCopy>& copies, PartitionId partition) {
   std::string out;
-  for (const PartitionCopyView& c : copies) {
+  for (const PartitionCopy& c : copies) {
     out += cat(out.empty() ? "" : ", ", c.topic, '/', partition, " on ", c.node,
                c.alive ? "" : " (dead)");
   }
   return out;
 }
 
-std::string replicated_lines(const ReplicatedView& r) {
+std::string replicated_lines(const ReplicatedPartitions& r) {
   if (r.count == 0) return {};
   std::string out = cat("  ", r.count, " of its partitions ", r.count == 1 ? "has" : "have",
                         " a copy on another node (copies are asynchronous, and consumers do not "
                         "fail over):\n");
-  const std::size_t shown = std::min(r.partitions.size(), kReplicatedShown);
+  const std::size_t shown = std::min(r.listed.size(), kReplicatedShown);
   for (std::size_t i = 0; i < shown; ++i) {
-    const ReplicatedPartitionView& p = r.partitions[i];
-    out += cat("    ", p.topic, '/', p.partition, ": ", copies_text(p.copies, p.partition), "\n");
+    const ReplicatedPartition& p = r.listed[i];
+    out += cat("    ", to_string(p.partition), ": ", copies_text(p.copies, p.partition.partition),
+               "\n");
   }
   if (r.count > shown) out += cat("    and ", r.count - shown, " more: see -o json\n");
   return out;
 }
 
-std::string reason_line(const DrainReasonView& r) {
+std::string reason_line(const responses::RuleDetail& r) {
   return cat("    ", r.rule, ": ", r.detail, "\n");
 }
 
@@ -142,7 +69,7 @@ std::string drain_paragraph(const MemberView& m) {
   if (!m.drain) return cat("\n", m.id, " is being decommissioned\n");
   if (m.drain->leaving) return cat("\n", m.id, " is empty and is leaving the cluster\n");
   std::string out = cat("\n", m.id, " is being decommissioned: ", what_is_left(*m.drain), "\n");
-  for (const DrainReasonView& r : m.drain->reasons) out += reason_line(r);
+  for (const DrainObstacle& r : m.drain->reasons) out += reason_line(r);
   return out;
 }
 
@@ -163,9 +90,9 @@ std::string dead_owner_notes(const MemberView& m) {
   return out;
 }
 
-std::string reasons_of(const DrainView& d, bool hopeless) {
+std::string reasons_of(const DrainState& d, bool hopeless) {
   std::string out;
-  for (const DrainReasonView& r : d.reasons) {
+  for (const DrainObstacle& r : d.reasons) {
     if (r.hopeless == hopeless) out += reason_line(r);
   }
   return out;
@@ -180,7 +107,7 @@ std::string member_line(const MemberView& m) {
   if (!m.draining) return out;
   out += m.drain && m.drain->leaving ? "; is leaving the cluster" : "; is being decommissioned";
   if (!m.drain) return out;
-  for (const DrainReasonView& r : m.drain->reasons) out += cat("; ", r.rule, ": ", r.detail);
+  for (const DrainObstacle& r : m.drain->reasons) out += cat("; ", r.rule, ": ", r.detail);
   return out;
 }
 
@@ -190,15 +117,16 @@ std::string held_text(const std::string& node, std::int64_t until) {
              shell_command("narad cluster safe-to-stop", {node}, "--release"), "\n");
 }
 
-std::string copy_name(const QuarantinedCopyView& c) {
+std::string copy_name(const ListedCopy& c) {
   std::string name = c.partition ? cat(c.topic, '/', *c.partition) : c.topic;
-  if (c.kind != "partition") name += cat(" (", c.kind, ')');
+  if (c.kind_word != "partition") name += cat(" (", c.kind_word, ')');
   return name;
 }
 
-std::string next_step(const QuarantinedCopyView& c) {
-  if (c.salvage == "complete") return quarantine_command_line("rm", c.node, c.path);
-  if (c.salvage == "partial") return quarantine_command_line("rm", c.node, c.path) + " --dry-run";
+std::string next_step(const ListedCopy& c) {
+  if (c.salvage_word == "complete") return quarantine_command_line("rm", c.node, c.path);
+  if (c.salvage_word == "partial")
+    return quarantine_command_line("rm", c.node, c.path) + " --dry-run";
   return quarantine_command_line("salvage", c.node, c.path);
 }
 
@@ -237,7 +165,7 @@ Result<std::vector<MemberView>> read_members(std::string body) {
     m.owned_replicated = std::min(m.owned, f.count("owned_replicated_partitions"));
     m.followed = f.count("followed_partitions");
     m.out_of_sync = f.count("out_of_sync_partitions");
-    if (const auto drain = f.object("drain")) m.drain = read_drain(*drain);
+    if (const auto drain = f.object("drain")) m.drain = drain->read<DrainState>();
     out.push_back(std::move(m));
   }
   return out;
@@ -330,7 +258,7 @@ std::string drain_line(const MemberView& m) {
   if (!m.drain) return cat(m.id, " is being decommissioned");
   if (m.drain->leaving) return cat(m.id, " is empty and is leaving the cluster");
   std::string out = cat(m.id, ": ", what_is_left(*m.drain));
-  for (const DrainReasonView& r : m.drain->reasons) out += cat("; ", r.rule, ": ", r.detail);
+  for (const DrainObstacle& r : m.drain->reasons) out += cat("; ", r.rule, ": ", r.detail);
   return out;
 }
 
@@ -375,25 +303,16 @@ std::vector<std::string> members_screen(const std::vector<MemberView>& members,
 
 // ---- decommission and stop checks
 
-Result<VerdictView> read_verdict(std::string body) {
-  NARAD_TRY(const json::Document document,
-            read_object(std::move(body), invalid_response("check result")));
-  const Fields f(document.root());
-  VerdictView v;
-  v.node = f.text("node");
-  v.possible = f.flag("possible");
-  v.obstacle = f.text("obstacle");
-  v.unchecked = f.text("unchecked");
-  v.draining = f.flag("draining");
-  v.drain = read_drain(f);
-  v.replicated = read_replicated(f);
-  if (const auto kept = f.object("quarantine")) v.quarantine = read_quarantined(*kept);
-  if (v.node.empty()) return invalid_response("check result");
+Result<VerdictBody> read_verdict(std::string body) {
+  const Error unreadable = invalid_response("check result");
+  NARAD_TRY(VerdictBody v, read_response<VerdictBody>(std::move(body), unreadable));
+  if (v.node.empty()) return unreadable;
+  if (v.waiting_for) std::ranges::copy(*v.waiting_for, std::back_inserter(v.drain.reasons));
   return v;
 }
 
-std::string verdict_page(const VerdictView& v) {
-  const std::string kept = quarantine_lines(v.node, v.quarantine);
+std::string verdict_page(const VerdictBody& v) {
+  const std::string kept = v.quarantine ? quarantine_lines(v.node, *v.quarantine) : "";
   if (v.drain.leaving) return cat(v.node, " is empty and is leaving the cluster\n", kept);
   const std::string never = reasons_of(v.drain, true);
   const std::string passing = reasons_of(v.drain, false);
@@ -401,73 +320,57 @@ std::string verdict_page(const VerdictView& v) {
   if (v.draining) {
     out = cat(v.node, " is already being decommissioned: ", what_is_left(v.drain), "\n");
   } else {
-    out =
-        cat(v.node, v.possible && v.obstacle.empty() ? " can" : " cannot", " be decommissioned\n");
+    out = cat(v.node, v.possible && v.outlook.obstacle.empty() ? " can" : " cannot",
+              " be decommissioned\n");
   }
   if (!never.empty()) out += cat("  problems that you must fix first:\n", never);
-  if (!v.obstacle.empty()) out += cat("  its drain would not finish: ", v.obstacle, "\n");
-  if (!v.unchecked.empty()) out += cat("  ", v.unchecked, "\n");
+  if (!v.outlook.obstacle.empty())
+    out += cat("  its drain would not finish: ", v.outlook.obstacle, "\n");
+  if (!v.outlook.unchecked.empty()) out += cat("  ", v.outlook.unchecked, "\n");
   if (!passing.empty()) {
     out += cat("  it ", v.draining ? "is waiting" : "would wait", " for:\n", passing);
   }
   return out + replicated_lines(v.replicated) + kept;
 }
 
-bool StopView::unknown() const {
-  return !reasons.empty() && std::all_of(reasons.begin(), reasons.end(),
-                                         [](const auto& r) { return r.rule == "unreachable"; });
-}
-
-Result<StopView> read_stop(std::string body) {
-  NARAD_TRY(const json::Document document,
-            read_object(std::move(body), invalid_response("check result")));
-  const Fields f(document.root());
-  StopView v;
-  v.node = f.text("node");
-  v.safe = f.flag("safe");
-  v.reasons = read_reasons(f);
-  v.held_until = f.time("held_until");
-  v.replicated = read_replicated(f);
-  if (v.node.empty()) return invalid_response("check result");
+Result<StopBody> read_stop(std::string body) {
+  const Error unreadable = invalid_response("check result");
+  NARAD_TRY(StopBody v, read_response<StopBody>(std::move(body), unreadable));
+  if (v.node.empty()) return unreadable;
   return v;
 }
 
-std::string stop_page(const StopView& v) {
-  if (v.safe && v.held_until != 0) {
-    return cat(v.node, " is safe to stop, and", held_text(v.node, v.held_until));
+bool is_inconclusive(const StopBody& v) {
+  return !v.reasons.empty() &&
+         std::ranges::all_of(v.reasons, [](const auto& r) { return r.rule == "unreachable"; });
+}
+
+std::string stop_page(const StopBody& v) {
+  if (v.safe && v.held_until != UnixMillis(0)) {
+    return cat(v.node, " is safe to stop, and", held_text(v.node, v.held_until.value() / 1000));
   }
   if (v.safe) return cat(v.node, " is safe to stop now\n");
-  std::string out = cat(
-      v.node, v.unknown() ? " is not known to be safe to stop\n" : " is not safe to stop now\n");
-  for (const DrainReasonView& r : v.reasons) out += reason_line(r);
+  std::string out = cat(v.node, is_inconclusive(v) ? " is not known to be safe to stop\n"
+                                                   : " is not safe to stop now\n");
+  for (const responses::RuleDetail& r : v.reasons) out += reason_line(r);
   return out + replicated_lines(v.replicated);
 }
 
 // ---- quarantine
 
-Result<QuarantineView> read_quarantine(std::string body) {
-  NARAD_TRY(const json::Document document,
-            read_object(std::move(body), invalid_response("quarantine list")));
-  const Fields f(document.root());
-  const auto copies = f.objects("copies");
-  if (!copies) return invalid_response("quarantine list");
-  QuarantineView q;
-  q.left_out = f.count("left_out");
-  for (const Fields& c : *copies) q.copies.push_back(read_copy(c));
-  const auto unanswered = f.objects("unanswered");
-  for (const Fields& u : unanswered.value_or(std::vector<Fields>())) {
-    q.unanswered.emplace_back(u.text("node"), u.text("error"));
-  }
-  return q;
+Result<QuarantineBody> read_quarantine(std::string body) {
+  return read_response<QuarantineBody>(std::move(body), invalid_response("quarantine list"),
+                                       "copies");
 }
 
-std::string quarantine_page(const QuarantineView& q) {
+std::string quarantine_page(const QuarantineBody& q) {
   std::vector<Row> rows;
   std::uint64_t bytes = 0;
-  for (const QuarantinedCopyView& c : q.copies) {
+  for (const ListedCopy& c : q.copies) {
     bytes += c.bytes;
     rows.push_back({c.node, copy_name(c), short_bytes(c.bytes), time_text(c.since),
-                    c.salvage.empty() ? "-" : c.salvage, c.path, c.why.empty() ? "-" : c.why});
+                    c.salvage_word.empty() ? "-" : c.salvage_word, c.path,
+                    c.why.empty() ? "-" : c.why});
   }
   std::string out;
   if (!rows.empty()) {
@@ -475,7 +378,7 @@ std::string quarantine_page(const QuarantineView& q) {
         {{"NODE"}, {"COPY OF"}, {"BYTES", true}, {"SINCE"}, {"SALVAGE"}, {"PATH"}, {"WHY"}}, rows));
     out += cat("\n", counted(q.copies.size(), "copy", "copies"), ", ", short_bytes(bytes),
                ". Narad does not delete them automatically. The next step for each:\n");
-    for (const QuarantinedCopyView& c : q.copies) out += cat("  ", next_step(c), "\n");
+    for (const ListedCopy& c : q.copies) out += cat("  ", next_step(c), "\n");
   } else if (q.unanswered.empty()) {
     out = "nothing is in quarantine\n";
   }
@@ -486,24 +389,7 @@ std::string quarantine_page(const QuarantineView& q) {
   return out;
 }
 
-QuarantineSummaryView quarantined_by(const std::string& node, const QuarantineView& q) {
-  QuarantineSummaryView kept;
-  for (const auto& [failed_node, why] : q.unanswered) {
-    if (failed_node == node) kept.error = why;
-  }
-  bool alone = true;
-  for (const QuarantinedCopyView& c : q.copies) {
-    alone = alone && c.node == node;
-    if (c.node != node) continue;
-    ++kept.count;
-    kept.bytes += c.bytes;
-    if (kept.copies.size() < kQuarantinedShown) kept.copies.push_back(c);
-  }
-  if (alone) kept.count += q.left_out;
-  return kept;
-}
-
-std::string quarantine_lines(const std::string& node, const QuarantineSummaryView& kept) {
+std::string quarantine_lines(const std::string& node, const NodeCopies& kept) {
   const std::string see = cat("narad cluster quarantine --node ", shell_quote(node));
   if (!kept.error.empty()) {
     return cat("cannot list the quarantined copies that would leave with ", node, ": ", kept.error,
@@ -513,7 +399,7 @@ std::string quarantine_lines(const std::string& node, const QuarantineSummaryVie
   std::string out = cat(node, " has ", counted(kept.count, "copy", "copies"), " in quarantine (",
                         short_bytes(kept.bytes),
                         "); quarantined data stays on its disks and may exist nowhere else\n");
-  for (const QuarantinedCopyView& c : kept.copies) {
+  for (const ListedCopy& c : kept.copies) {
     out += cat("    ", copy_name(c), ": ", short_bytes(c.bytes), " in ", c.path, "\n");
   }
   if (kept.count > kept.copies.size()) {
@@ -525,27 +411,14 @@ std::string quarantine_lines(const std::string& node, const QuarantineSummaryVie
 
 // ---- plans
 
-Result<RebalanceView> read_rebalance(std::string body) {
-  NARAD_TRY(const json::Document document, read_object(std::move(body), invalid_response("plan")));
-  const Fields f(document.root());
-  const auto moves = f.objects("moves");
-  if (!moves) return invalid_response("plan");
-  RebalanceView plan;
-  plan.dry_run = f.flag("dry_run");
-  plan.wanted = f.count("wanted");
-  plan.obstacle = f.text("obstacle");
-  for (const Fields& m : *moves) plan.moves.push_back(read_planned(m));
-  const auto cleared = f.objects("cleared");
-  for (const Fields& m : cleared.value_or(std::vector<Fields>())) {
-    plan.cleared.push_back(read_planned(m));
-  }
-  return plan;
+Result<RebalanceBody> read_rebalance(std::string body) {
+  return read_response<RebalanceBody>(std::move(body), invalid_response("plan"), "moves");
 }
 
-std::string rebalance_page(const RebalanceView& plan) {
+std::string rebalance_page(const RebalanceBody& plan) {
   std::string out;
-  for (const PlannedMoveView& c : plan.cleared) {
-    out += cat("the move of ", c.topic, '/', c.partition, " to ", c.to,
+  for (const ClearedTarget& c : plan.cleared) {
+    out += cat("the move of ", to_string(c.partition), " to ", c.to,
                plan.dry_run ? " would be" : " was", " cancelled: ", c.reason, "\n");
   }
   if (plan.moves.empty()) {
@@ -555,14 +428,14 @@ std::string rebalance_page(const RebalanceView& plan) {
                " still needed\n");
   }
   std::vector<Row> rows;
-  for (const PlannedMoveView& m : plan.moves) {
+  for (const PlannedMove& m : plan.moves) {
     std::string why = m.reason;
     if (m.at_once) {
       why += ", without a copy: it was never used";
     } else if (m.from == m.to && m.to_disk.empty()) {
       why += ", without a copy: only its preferred owner changes";
     }
-    rows.push_back({cat(m.topic, '/', m.partition), m.from, m.to, m.to_disk, std::move(why)});
+    rows.push_back({to_string(m.partition), m.from, m.to, m.to_disk, std::move(why)});
   }
   out += cat(counted(plan.moves.size(), "partition", "partitions"),
              plan.dry_run ? " would be moved now\n" : " to move\n");
@@ -579,62 +452,35 @@ Result<ExplanationView> read_explanation(std::string body) {
   NARAD_TRY(const json::Document document,
             read_object(std::move(body), invalid_response("explanation")));
   const Fields f(document.root());
-  ExplanationView e;
-  e.topic = f.text("topic");
-  e.partition = f.count("partition");
-  e.owner = f.text("owner");
-  e.owner_disk = f.text("owner_disk");
-  e.target = f.text("target");
-  e.target_disk = f.text("target_disk");
-  e.verdict = f.text("verdict");
-  e.text = f.text("text");
-  e.used = f.flag("used");
-  e.move_id = f.count("id");
-  if (e.topic.empty()) return invalid_response("explanation");
-  e.pinned = f.flag("pinned");
-  e.copies = read_partition_copies(f);
-  e.colocated = f.text("colocated");
-  e.replication = replication_lines(f);
-  if (const auto queued = f.object("queued")) {
-    e.queued_plan = queued->count("plan");
-    e.queued_to = queued->text("to");
-    e.queued_disk = queued->text("to_disk");
-  }
-  if (const auto slow = f.object("will_not_converge")) {
-    e.written = slow->count("write_bytes_per_second");
-    e.budget = slow->count("budget_bytes_per_second");
-  }
-  const auto members = f.objects("members");
-  for (const Fields& m : members.value_or(std::vector<Fields>())) {
-    e.members.push_back({m.text("node"), m.text("standing"), m.count("owned"), m.count("share")});
-  }
+  ExplanationView e{f.read<responses::ExplanationBody>(), replication_lines(f)};
+  if (e.partition.topic.empty()) return invalid_response("explanation");
   return e;
 }
 
 std::string explanation_page(const ExplanationView& e) {
-  const std::string name = cat(e.topic, '/', e.partition);
-  std::string out = e.owner.empty() ? cat(name, " has no owner yet\n")
-                                    : cat(name, " is on ", place(e.owner, e.owner_disk),
-                                          e.used ? "" : " and was never used",
-                                          e.pinned ? "; it is pinned" : "", "\n");
-  if (!e.target.empty()) {
-    out += cat("moving to ", place(e.target, e.target_disk), ": see narad cluster moves show ",
-               e.move_id, "\n");
+  const std::string name = to_string(e.partition);
+  std::string out =
+      e.place.owner.empty()
+          ? cat(name, " has no owner yet\n")
+          : cat(name, " is on ", place(e.place.owner, e.place.owner_disk),
+                e.used ? "" : " and was never used", e.pinned ? "; it is pinned" : "", "\n");
+  if (!e.place.target.empty()) {
+    out += cat("moving to ", place(e.place.target, e.place.target_disk),
+               ": see narad cluster moves show ", e.place.move_id, "\n");
   }
-  if (e.queued_plan != 0) {
+  if (e.queued_plan != RaftIndex(0)) {
     out += cat("plan ", e.queued_plan, " has queued a move to ",
                e.queued_disk.empty() ? e.queued_to : place(e.queued_to, e.queued_disk), "\n");
   }
   out += cat(e.verdict, ": ", e.text, "\n");
-  if (!e.copies.empty()) out += cat("copies: ", copies_text(e.copies, e.partition), "\n");
+  if (!e.copies.empty()) out += cat("copies: ", copies_text(e.copies, e.partition.partition), "\n");
   if (!e.colocated.empty()) out += cat("colocated: ", e.colocated, "\n");
-  if (e.budget > 0)
-    out += cat(slower_than_writes(name, e.budget, e.written, !e.replication.empty()), "\n");
+  if (e.slow) out += cat(slower_than_writes(name, *e.slow, !e.replication.empty()), "\n");
   // The shares count only partitions with one copy.
   if (!e.replication.empty()) return out + e.replication;
   out += "\n";
   std::vector<Row> rows;
-  for (const ShareView& m : e.members) {
+  for (const ReceiverShare& m : e.members) {
     rows.push_back({m.node, cat(m.owned), cat(m.share),
                     m.standing.empty() ? std::string("yes") : cat("no: it is ", m.standing)});
   }

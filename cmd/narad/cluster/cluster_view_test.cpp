@@ -78,6 +78,13 @@ TEST(Reading, WhatIsNoAnswer_IsRefused_AndOddFieldsAreOverlooked) {
   EXPECT_FALSE(odd.value()[0].drain);
 }
 
+TEST(Reading, WordsOfANewerRelease_AreShown) {
+  const auto stop = read_stop(R"({"node":"n1","new":{},"reasons":[{"rule":"new","detail":"d"}]})");
+  EXPECT_EQ(stop_page(stop.value()), "n1 is not safe to stop now\n    new: d\n");
+  const auto kept = read_quarantine(R"({"copies":[{"topic":"t","kind":"new","salvage":"odd"}]})");
+  EXPECT_NE(quarantine_page(kept.value()).find("t (new)     0B  -      odd"), std::string::npos);
+}
+
 TEST(Reading, WhatAServerSays_StaysOneLineAndMovesNoCursor) {
   const auto list = read_members(
       R"({"members":[{"id":"a\nb\u001b[2J","addr":"x\r","status":"alive","draining":true,)"
@@ -115,7 +122,7 @@ TEST(QuarantinePage, QUA_7_EveryCopy_IsNamedWithItsReason) {
             "n3: cannot list its quarantined copies: node n3 did not answer in 1.5s\n");
 }
 
-CopyReportView stranded_copy() {
+CopyReportBody stranded_copy() {
   return read_copy_report(
              R"({"node":"n1","path":"/d/p0.quarantine","topic":"orders","complete":true,
                  "partitions":[{"partition":3,"owner":"n2","at_owner":1001,"acked":2,"stranded":25,
@@ -125,7 +132,7 @@ CopyReportView stranded_copy() {
 }
 
 TEST(CopyPages, StrandedRecords_AreListedAsTheLossAndAsReturned) {
-  CopyReportView report = stranded_copy();
+  CopyReportBody report = stranded_copy();
   EXPECT_EQ(loss_page(report),
             "orders/3, owned by n2\n"
             "  at the owner  1001 records\n"
@@ -136,7 +143,7 @@ TEST(CopyPages, StrandedRecords_AreListedAsTheLossAndAsReturned) {
   EXPECT_NE(removal_refusal(report).find("narad cluster quarantine salvage n1 /d/p0.quarantine"),
             std::string::npos);
   EXPECT_TRUE(salvage_page(report, 0).ends_with("would return 25 records to topic orders\n"));
-  report.salvaged_at = 1783615000;
+  report.salvaged_at = UnixMillis(1783615000000);
   report.removable = true;
   EXPECT_TRUE(
       salvage_page(report, 25)
@@ -147,13 +154,13 @@ TEST(CopyPages, StrandedRecords_AreListedAsTheLossAndAsReturned) {
 }
 
 TEST(CopyPages, UnreadableDataAndASilentOwner_AreNamedAsTheLoss) {
-  CopyReportView report = stranded_copy();
+  CopyReportBody report = stranded_copy();
   report.parts[0].unconfirmed = "node n2 is dead";
   report.parts[0].unreadable = {"0.log: damaged"};
   EXPECT_TRUE(loss_page(report).ends_with(
       "  unreadable    0.log: damaged\n"
       "removing the copy loses 27 records that may exist nowhere else, and its unreadable data\n"));
-  report.salvaged_at = 1783615000;
+  report.salvaged_at = UnixMillis(1783615000000);
   EXPECT_TRUE(loss_page(report).ends_with("removing the copy loses its unreadable data\n"));
   EXPECT_EQ(read_copy_report("{}").error().code(), Errc::data_loss);
 }
@@ -185,7 +192,7 @@ TEST(VerdictPage, QUA_7_WhatLeavesWithTheNode_IsNamedWithWhatToDo) {
       "    and 5 more\n"
       "    save any data you need before you discard its disks; for details run narad cluster "
       "quarantine --node n3\n");
-  const VerdictView silent =
+  const VerdictBody silent =
       read_verdict(R"({"node":"n3","possible":true,"reasons":[],"quarantine":{"error":"away"}})")
           .value();
   EXPECT_EQ(verdict_page(silent),
@@ -199,15 +206,15 @@ TEST(QuarantineSummary, OfOneNode_IsTakenFromTheListOfAll) {
       R"({"copies":[{"node":"n1","kind":"staged","topic":"a","partition":0,"path":"/x","bytes":1},
                     {"node":"n3","kind":"staged","topic":"a","partition":1,"path":"/y","bytes":2}],
           "left_out":4,"unanswered":[{"node":"n2","error":"away"}]})");
-  const QuarantineSummaryView n3 = quarantined_by("n3", all.value());
+  const NodeCopies n3 = copies_on("n3", all.value());
   EXPECT_EQ(n3.count, 1u) << "whose those are that were left out is not said";
   EXPECT_EQ(n3.bytes, 2u);
   EXPECT_EQ(n3.copies.size(), 1u);
-  EXPECT_EQ(quarantined_by("n2", all.value()).error, "away");
-  EXPECT_EQ(quarantine_lines("n4", quarantined_by("n4", all.value())), "");
+  EXPECT_EQ(copies_on("n2", all.value()).error, "away");
+  EXPECT_EQ(quarantine_lines("n4", copies_on("n4", all.value())), "");
   const auto one = read_quarantine(
       R"({"copies":[{"node":"n3","kind":"topic","topic":"a","path":"/y","bytes":2}],"left_out":4})");
-  EXPECT_EQ(quarantined_by("n3", one.value()).count, 5u);
+  EXPECT_EQ(copies_on("n3", one.value()).count, 5u);
 }
 
 TEST(StopPage, SaysYesOrEveryReason) {
@@ -218,20 +225,20 @@ TEST(StopPage, SaysYesOrEveryReason) {
           read_stop(R"({"node":"n3","safe":true,"reasons":[],"held_until":1783615000})").value()),
       "n3 is safe to stop, and is held for a stop until 2026-07-09T16:36:40Z or until it restarts; "
       "to end the hold, run narad cluster safe-to-stop n3 --release\n");
-  const StopView no =
+  const StopBody no =
       read_stop(R"({"node":"n3","safe":false,"reasons":[{"rule":"unreachable","detail":"silent"},)"
                 R"({"rule":"no_live_majority","detail":"1 of 3"}]})")
           .value();
-  EXPECT_FALSE(no.unknown()) << "one thing is known that speaks against it";
+  EXPECT_FALSE(is_inconclusive(no)) << "one thing is known that speaks against it";
   EXPECT_EQ(stop_page(no),
             "n3 is not safe to stop now\n"
             "    unreachable: silent\n"
             "    no_live_majority: 1 of 3\n");
-  const StopView open =
+  const StopBody open =
       read_stop(
           R"({"node":"n3","safe":false,"reasons":[{"rule":"unreachable","detail":"silent"}]})")
           .value();
-  EXPECT_TRUE(open.unknown());
+  EXPECT_TRUE(is_inconclusive(open));
   EXPECT_EQ(stop_page(open),
             "n3 is not known to be safe to stop\n"
             "    unreachable: silent\n");
@@ -284,7 +291,7 @@ TEST(MembersScreen, NoMoreLinesThanFit_AndNoneWider) {
   }
 }
 
-VerdictView verdict_of(const char* body) { return read_verdict(body).value(); }
+VerdictBody verdict_of(const char* body) { return read_verdict(body).value(); }
 
 TEST(VerdictPage, DEC_18_Possible_SaysWhatItWouldWaitFor) {
   EXPECT_EQ(verdict_page(verdict_of(
@@ -354,7 +361,7 @@ TEST(RebalancePage, SaysWhatMovesAndWhatHasToWait) {
   plan.cleared.clear();
   plan.wanted = 2;
   EXPECT_TRUE(rebalance_page(plan).starts_with("2 partitions to move\nPARTITION"));
-  EXPECT_EQ(rebalance_page(RebalanceView{}), "no partitions need to move\n");
+  EXPECT_EQ(rebalance_page(RebalanceBody{}), "no partitions need to move\n");
   plan.moves.clear();
   EXPECT_EQ(rebalance_page(plan), "no more moves can start now; 2 moves still needed\n");
 }
@@ -416,8 +423,7 @@ TEST(VerdictView, ReasonsThatContract3ListsApart_AreRead) {
   const auto verdict = read_verdict(
       R"({"node":"n1","reasons":[],"waiting_for":[{"rule":"is_leader","detail":"it leads"}]})");
   ASSERT_TRUE(verdict);
-  EXPECT_EQ(verdict.value().drain.reasons,
-            (std::vector<DrainReasonView>{{"is_leader", "it leads"}}));
+  EXPECT_TRUE(verdict_page(verdict.value()).ends_with("wait for:\n    is_leader: it leads\n"));
 }
 
 TEST(MemberStatusTable, EachNode_ShowsItsStatusOrWhyItIsMissing) {

@@ -7,6 +7,7 @@
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
 #include "internal/core/model/disk_fault.h"
+#include "internal/frontend/responses/drains.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -17,80 +18,34 @@ namespace narad::cli {
 namespace {
 
 using http::Method;
+using responses::DiskDrainBody;
+using responses::ListedDisk;
 
 constexpr Nanos kDiskPollInterval = std::chrono::milliseconds(500);
 
-struct DiskView {
-  std::string node, id, path, state, problem, fault;
-  bool first = false;
-  std::uint64_t partitions = 0, moves_out = 0, moves_in = 0;
-  // Not set if the node did not report on the disk.
-  std::optional<std::uint64_t> total_bytes, available_bytes;
-  std::uint64_t staged = 0, stale = 0, quarantined = 0;
-
-  std::string name() const { return cat("disk ", path.empty() ? id : path, " of ", node); }
-  std::string fault_text() const { return cat(name(), " ", disk_fault::describe(fault)); }
-};
-
-// A response of any of the disk routes.
-struct DisksView {
-  std::vector<DiskView> disks;
-  std::vector<std::string> unanswered;  // one line for each node
-  // Only from the drain routes.
-  std::string subject;  // the id of the disk that the request named
-  bool changed = false;
-  std::uint64_t aborted_moves = 0;
-  std::string obstacle;   // why the drain will not finish
-  std::string unchecked;  // what is not known about that
-
-  const DiskView* find(const std::string& id) const {
-    const auto at = std::ranges::find(disks, id, &DiskView::id);
-    return at == disks.end() ? nullptr : &*at;
-  }
-};
-
-DiskView read_disk(const Fields& f) {
-  return {.node = f.text("node"),
-          .id = f.text("id"),
-          .path = f.text("path"),
-          .state = f.text("state"),
-          .problem = f.text("problem"),
-          .fault = f.text("fault"),
-          .first = f.flag("first"),
-          .partitions = f.count("partitions"),
-          .moves_out = f.count("moves_out"),
-          .moves_in = f.count("moves_in"),
-          .total_bytes = f.maybe("total_bytes"),
-          .available_bytes = f.maybe("available_bytes"),
-          .staged = f.count("staged_copies"),
-          .stale = f.count("stale_copies"),
-          .quarantined = f.count("quarantined_copies")};
+// The list of disks is read as a response to a drain that has no other fields.
+Result<DiskDrainBody> read_disks(std::string body) {
+  const Error unreadable(Errc::unknown_outcome, "the server's response is not a list of disks");
+  return read_response<DiskDrainBody>(std::move(body), unreadable, "disks");
 }
 
-Result<DisksView> read_disks(std::string body) {
-  const Error unreadable(Errc::unknown_outcome, "the server's response is not a list of disks");
-  NARAD_TRY(const json::Document document, read_object(std::move(body), unreadable));
-  const Fields root(document.root());
-  const auto disks = root.objects("disks");
-  if (!disks) return unreadable;
-  DisksView view;
-  for (const Fields& disk : *disks) view.disks.push_back(read_disk(disk));
-  for (const Fields& node : root.objects("unanswered").value_or(std::vector<Fields>())) {
-    view.unanswered.push_back(
-        cat(node.text("node"), " did not report on its disks: ", node.text("error")));
-  }
-  view.subject = root.text("disk");
-  view.changed = root.flag("changed");
-  view.aborted_moves = root.count("aborted_moves");
-  view.obstacle = root.text("obstacle");
-  view.unchecked = root.text("unchecked");
-  return view;
+const ListedDisk* find_disk(const DiskDrainBody& view, const std::string& id) {
+  const auto at = std::ranges::find(view.disks, id, &ListedDisk::id);
+  return at == view.disks.end() ? nullptr : &*at;
 }
 
 // ---- text
 
+std::string disk_name(const ListedDisk& d) {
+  return cat("disk ", d.path.empty() ? d.id : d.path, " of ", d.node);
+}
+
+std::string fault_text(const ListedDisk& d) {
+  return cat(disk_name(d), " ", disk_fault::describe(d.fault));
+}
+
 // Returns the moves and leftover copies of a disk, such as "1 moving out, 2 stale copies".
-std::string activity(const DiskView& d) {
+std::string activity(const ListedDisk& d) {
   std::string out;
   const auto add = [&](std::uint64_t n, std::string_view one, std::string_view many) {
     if (n > 0) out += cat(out.empty() ? "" : ", ", counted(n, one, many));
@@ -103,18 +58,19 @@ std::string activity(const DiskView& d) {
   return out;
 }
 
-std::string disks_page(const DisksView& view) {
+std::string disks_page(const DiskDrainBody& view) {
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
-  const auto size = [](std::optional<std::uint64_t> n) { return n ? short_bytes(*n) : "-"; };
   std::vector<Row> rows;
   std::vector<std::string> notes;
-  for (const DiskView& d : view.disks) {
+  for (const ListedDisk& d : view.disks) {
+    const auto size = [&d](std::uint64_t n) { return d.measured ? short_bytes(n) : "-"; };
     rows.push_back({d.node, or_dash(d.path), or_dash(d.id), size(d.total_bytes),
                     size(d.available_bytes), cat(d.partitions), d.state, activity(d)});
     if (!d.problem.empty()) notes.push_back(cat(d.node, ": ", d.problem));
-    if (d.problem.empty() && !d.fault.empty()) notes.push_back(d.fault_text());
+    if (d.problem.empty() && !d.fault.empty()) notes.push_back(fault_text(d));
   }
-  notes.insert(notes.end(), view.unanswered.begin(), view.unanswered.end());
+  for (const auto& [node, error] : view.unanswered)
+    notes.push_back(cat(node, " did not report on its disks: ", error));
   const std::vector<Column> columns{{"NODE"},       {"PATH"},       {"ID"},
                                     {"SIZE", true}, {"FREE", true}, {"PARTITIONS", true},
                                     {"STATE"},      {"DETAIL"}};
@@ -122,15 +78,15 @@ std::string disks_page(const DisksView& view) {
 }
 
 // Says that the disk is empty, and what the operator can do with it.
-std::string drained_text(const DiskView& d) {
+std::string drained_text(const ListedDisk& d) {
   if (d.first) {
-    return cat(d.name(),
+    return cat(disk_name(d),
                " is drained: it holds no partition data.\nIt still holds the node's identity, "
                "ingress WAL and metastore. To replace it, stop the node,\ncopy the whole "
                "directory to the new disk, start the node, and cancel the drain.\n");
   }
   const bool keeps_files = disk_fault::is_unwritable(d.fault);
-  return cat(d.name(), " is drained: ",
+  return cat(disk_name(d), " is drained: ",
              keeps_files ? cat("it ", disk_fault::describe(d.fault),
                                ", so its files stay, but none is still needed")
                          : "it holds no data",
@@ -138,10 +94,10 @@ std::string drained_text(const DiskView& d) {
              "place, or remove it from storage.data_dirs,\nand start the node again.\n");
 }
 
-std::string progress_text(const DiskView& d) {
+std::string progress_text(const ListedDisk& d) {
   const std::string more = activity(d);
-  return cat(d.name(), " is draining: ", counted(d.partitions, "partition", "partitions"), " left",
-             more.empty() ? "" : ", ", more,
+  return cat(disk_name(d), " is draining: ", counted(d.partitions, "partition", "partitions"),
+             " left", more.empty() ? "" : ", ", more,
              disk_fault::refuses(d.fault) ? cat("; it ", disk_fault::describe(d.fault)) : "");
 }
 
@@ -150,17 +106,18 @@ std::string drain_wait_command(const Session& s) {
                        "--wait");
 }
 
-std::string quarantine_advice(const DiskView& d) {
-  return cat(d.name(), " holds ", counted(d.quarantined, "quarantined copy", "quarantined copies"),
-             ", which a drain never removes. See narad cluster quarantine --node ",
-             shell_quote(d.node));
+std::string quarantine_advice(const ListedDisk& d) {
+  return cat(
+      disk_name(d), " holds ", counted(d.quarantined, "quarantined copy", "quarantined copies"),
+      ", which a drain never removes. See narad cluster quarantine --node ", shell_quote(d.node));
 }
 
-std::string dry_run_text(const DisksView& view, const DiskView& d) {
-  if (!view.obstacle.empty()) {
-    return cat(disks_page(view), "\n", d.name(), " cannot be emptied now.\nNothing was changed.\n");
+std::string dry_run_text(const DiskDrainBody& view, const ListedDisk& d) {
+  if (!view.outlook.obstacle.empty()) {
+    return cat(disks_page(view), "\n", disk_name(d),
+               " cannot be emptied now.\nNothing was changed.\n");
   }
-  std::string out = cat(disks_page(view), "\n", d.name(),
+  std::string out = cat(disks_page(view), "\n", disk_name(d),
                         view.changed ? " can be drained: " : " is already being drained: ",
                         counted(d.partitions, "partition", "partitions"),
                         " would move to the node's other disks or, if those are full, to other "
@@ -170,9 +127,9 @@ std::string dry_run_text(const DisksView& view, const DiskView& d) {
   return out + "Nothing was changed.\n";
 }
 
-std::string drain_outcome_text(const Session& s, const DisksView& view) {
-  const DiskView* d = view.find(view.subject);
-  const std::string name = d != nullptr ? d->name() : cat("disk ", view.subject);
+std::string drain_outcome_text(const Session& s, const DiskDrainBody& view) {
+  const ListedDisk* d = find_disk(view, view.disk);
+  const std::string name = d != nullptr ? disk_name(*d) : cat("disk ", view.disk);
   if (s.args.flag("cancel")) {
     if (!view.changed) return cat(name, " is not draining\n");
     return cat("the drain of ", name, " was cancelled; ",
@@ -195,7 +152,7 @@ class DiskDrainWait {
   // retrying did not fix.
   Task<Result<int>> run(std::string body) {
     for (;;) {
-      NARAD_CO_TRY(const DisksView view, read_disks(body));
+      NARAD_CO_TRY(const DiskDrainBody view, read_disks(body));
       if (const std::optional<int> status = check(view)) {
         if (!as_text()) print_json(s_.terminal, body);
         co_return *status;
@@ -219,23 +176,23 @@ class DiskDrainWait {
   }
 
   // Returns the exit status once the drain has finished or cannot finish by itself.
-  std::optional<int> check(const DisksView& view) {
-    const DiskView* d = view.find(disk_);
+  std::optional<int> check(const DiskDrainBody& view) {
+    const ListedDisk* d = find_disk(view, disk_);
     if (d == nullptr) return give_up(cat("disk ", disk_, " is no longer part of its node"));
     if (d->state == "drained") {
       if (as_text()) print_out(s_.terminal, drained_text(*d));
       return 0;
     }
     if (d->state == "active" || d->state == "faulty")
-      return give_up(cat("the drain of ", d->name(), " was cancelled"));
+      return give_up(cat("the drain of ", disk_name(*d), " was cancelled"));
     if (d->state != "draining") {
-      return give_up(cat(d->name(), " is unavailable, so it cannot be emptied",
+      return give_up(cat(disk_name(*d), " is unavailable, so it cannot be emptied",
                          d->problem.empty() ? "" : ": ", d->problem));
     }
-    if (d->fault == disk_fault::kDataMissing) return give_up(d->fault_text());
+    if (d->fault == disk_fault::kDataMissing) return give_up(fault_text(*d));
     if (disk_fault::is_unwritable(d->fault) && d->partitions + d->moves_in + d->stale == 0 &&
         d->staged + d->quarantined > 0) {
-      return give_up(cat(d->fault_text(), " and still has ", activity(*d),
+      return give_up(cat(fault_text(*d), " and still has ", activity(*d),
                          ", which may hold records that exist nowhere else. The node's log names "
                          "them. Make the disk writable, or see narad fsck salvage"));
     }
@@ -265,8 +222,8 @@ class DiskDrainWait {
 };
 
 Task<Result<int>> wait_until_drained(Session& s, std::string body) {
-  NARAD_CO_TRY(const DisksView view, read_disks(body));
-  DiskDrainWait wait(s, view.subject);
+  NARAD_CO_TRY(const DiskDrainBody view, read_disks(body));
+  DiskDrainWait wait(s, view.disk);
   auto waiting = wait.run(std::move(body));
   auto interrupted = interruption(s);
   const auto ended = co_await result_before(std::move(waiting), std::move(interrupted));
@@ -284,7 +241,7 @@ Task<Result<int>> list_disks(Session& s) {
     target += cat("?node=", http::encode_component(node));
   }
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, std::move(target)));
-  NARAD_CO_TRY(const DisksView view, read_disks(answer.body));
+  NARAD_CO_TRY(const DiskDrainBody view, read_disks(answer.body));
   NARAD_CO_TRY(show_response(s, std::move(answer.body), read_disks, disks_page));
   if (view.unanswered.empty()) co_return 0;
   complain(s.terminal, "the list is incomplete: some nodes did not report on their disks");
@@ -306,15 +263,16 @@ Task<Result<int>> drain(Session& s) {
                            dry_run ? "&dry_run=1" : "");
   const Method method = cancel ? Method::delete_ : Method::post;
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, method, std::move(target)));
-  NARAD_CO_TRY(const DisksView view, read_disks(answer.body));
+  NARAD_CO_TRY(const DiskDrainBody view, read_disks(answer.body));
   if (!wait) {
-    const auto page = [&s](const DisksView& read) { return drain_outcome_text(s, read); };
+    const auto page = [&s](const DiskDrainBody& read) { return drain_outcome_text(s, read); };
     NARAD_CO_TRY(show_response(s, answer.body, read_disks, page));
   }
-  if (!view.unchecked.empty()) complain(s.terminal, cat("warning: ", view.unchecked));
-  if (!view.obstacle.empty()) {
+  if (!view.outlook.unchecked.empty())
+    complain(s.terminal, cat("warning: ", view.outlook.unchecked));
+  if (!view.outlook.obstacle.empty()) {
     complain(s.terminal,
-             cat(dry_run ? "the drain would not finish: " : "warning: ", view.obstacle));
+             cat(dry_run ? "the drain would not finish: " : "warning: ", view.outlook.obstacle));
     if (dry_run) co_return kRefused;
   }
   if (wait) co_return co_await wait_until_drained(s, std::move(answer.body));

@@ -32,7 +32,7 @@ Task<std::string> quarantined(Session& s, std::vector<std::string> leaving) {
   auto answer = co_await s.client.call(client::kOk, Method::get, std::move(target));
   // The node has already left, or the server's release lacks this route.
   if (!answer && answer.error().code() == Errc::not_found) co_return std::string();
-  Result<QuarantineView> seen = QuarantineView();
+  Result<QuarantineBody> seen = QuarantineBody();
   if (answer) {
     seen = read_quarantine(std::move(answer.value().body));
   } else {
@@ -40,8 +40,8 @@ Task<std::string> quarantined(Session& s, std::vector<std::string> leaving) {
   }
   std::string lines;
   for (const std::string& node : leaving) {
-    QuarantineSummaryView kept;
-    if (seen) kept = quarantined_by(node, seen.value());
+    NodeCopies kept;
+    if (seen) kept = copies_on(node, seen.value());
     if (!seen) kept.error = std::string(seen.error().text());
     lines += quarantine_lines(node, kept);
   }
@@ -215,13 +215,13 @@ Task<Result<int>> wait_until_gone(Session& s) {
 Task<Result<int>> show_verdict(Session& s, std::string target) {
   auto answer = co_await s.client.call(client::kOk, Method::post, std::move(target));
   if (!answer) co_return with_member_hint(answer.error(), "");
-  NARAD_CO_TRY(const VerdictView verdict, read_verdict(answer.value().body));
+  NARAD_CO_TRY(const VerdictBody verdict, read_verdict(answer.value().body));
   if (wants_text(s)) {
     print_out(s.terminal, verdict_page(verdict));
   } else {
     print_json(s.terminal, answer.value().body);
   }
-  if (verdict.possible && verdict.obstacle.empty()) co_return 0;
+  if (verdict.possible && verdict.outlook.obstacle.empty()) co_return 0;
   complain(s.terminal, cat("a decommission of ", verdict.node,
                            verdict.possible ? " would not finish" : " would be refused"));
   co_return kRefused;
@@ -310,7 +310,7 @@ Task<Result<int>> safe_to_stop(Session& s) {
   const Deadline deadline =
       Deadline::after(s.env, s.args.given("wait") ? s.args.duration("wait") : Nanos(0));
   std::string body;
-  StopView verdict;
+  StopBody verdict;
   for (;;) {
     auto answer = co_await s.client.call(client::kOk, hold ? Method::post : Method::get, target);
     if (answer) {
@@ -326,9 +326,9 @@ Task<Result<int>> safe_to_stop(Session& s) {
   NARAD_CO_TRY(show_response(s, std::move(body), read_stop, stop_page));
   if (verdict.safe) co_return 0;
   std::string rules;
-  for (const DrainReasonView& r : verdict.reasons) rules += cat(rules.empty() ? "" : ", ", r.rule);
+  for (const auto& r : verdict.reasons) rules += cat(rules.empty() ? "" : ", ", r.rule);
   complain(s.terminal, cat(verdict.node, " is not known to be safe to stop: ", rules));
-  co_return verdict.unknown() ? kUnknown : kRefused;
+  co_return is_inconclusive(verdict) ? kUnknown : kRefused;
 }
 
 int cluster_members(const Arguments& a, Terminal& t) {

@@ -16,7 +16,7 @@ constexpr Nanos kRetryPause = std::chrono::seconds(1);
 
 struct Finished {
   std::string body;  // of the last response
-  CopyReportView report;
+  CopyReportBody report;
   std::uint64_t sent = 0;  // by all requests
 };
 
@@ -45,14 +45,14 @@ Task<Result<Finished>> repeat(Session& s, std::string target) {
     last_response = now;
     out.body = std::move(answer.value().body);
     NARAD_CO_TRY(out.report, read_copy_report(out.body));
-    const CopyReportView& report = out.report;
+    const CopyReportBody& report = out.report;
     out.sent += report.sent;
     if (report.complete) co_return out;
     if (now < progress_due) continue;
     progress_due = now + kProgressEvery;
-    print_err(s.terminal, cat("so far: ", report.total(&CopyPartView::at_owner), " at the owner, ",
-                              report.total(&CopyPartView::acked), " acked, ",
-                              report.total(&CopyPartView::stranded), " stranded\n"));
+    print_err(s.terminal, cat("so far: ", total_of(report, &PartReport::at_owner),
+                              " at the owner, ", total_of(report, &PartReport::acked), " acked, ",
+                              total_of(report, &PartReport::stranded), " stranded\n"));
   }
 }
 
@@ -64,7 +64,7 @@ Task<Result<int>> salvage_copy(Session& s) {
   } else {
     print_json(s.terminal, done.body);
   }
-  if (!done.report.has_unreadable()) co_return 0;
+  if (!has_unreadable(done.report)) co_return 0;
   complain(s.terminal,
            "a part of the copy cannot be read, so its records cannot be returned. Removing the "
            "copy needs --accept-loss");
@@ -121,7 +121,7 @@ Task<Result<int>> list_quarantine(Session& s) {
   }
   auto answer = co_await s.client.call(client::kOk, http::Method::get, std::move(target));
   if (!answer) co_return with_member_hint(answer.error(), "");
-  NARAD_CO_TRY(const QuarantineView seen, read_quarantine(answer.value().body));
+  NARAD_CO_TRY(const QuarantineBody seen, read_quarantine(answer.value().body));
   NARAD_CO_TRY(show_response(s, std::move(answer.value().body), read_quarantine, quarantine_page));
   if (seen.unanswered.empty()) co_return 0;
   complain(s.terminal,

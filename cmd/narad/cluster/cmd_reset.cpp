@@ -221,16 +221,16 @@ int cluster_reset_partition(const Arguments& a, Terminal& t) {
 Task<Result<std::optional<int>>> reset_for_decommission(Session& s, std::string verdict_target) {
   NARAD_CO_TRY(auto answer,
                co_await s.client.call(client::kOk, Method::post, std::move(verdict_target)));
-  NARAD_CO_TRY(const VerdictView verdict, read_verdict(std::move(answer.body)));
-  const auto blocker = std::ranges::find_if(verdict.drain.reasons, [](const DrainReasonView& r) {
+  NARAD_CO_TRY(const VerdictBody verdict, read_verdict(std::move(answer.body)));
+  const auto blocker = std::ranges::find_if(verdict.drain.reasons, [](const DrainObstacle& r) {
     return r.hopeless && r.rule != "dead_owner";
   });
   std::string obstacle;
   if (!verdict.draining && blocker != verdict.drain.reasons.end()) {
     obstacle = cat("nothing was reset, because the decommission would still be refused: ",
                    blocker->detail);
-  } else if (s.args.flag("dry-run") && !verdict.obstacle.empty()) {
-    obstacle = cat("the decommission would not finish: ", verdict.obstacle);
+  } else if (s.args.flag("dry-run") && !verdict.outlook.obstacle.empty()) {
+    obstacle = cat("the decommission would not finish: ", verdict.outlook.obstacle);
   }
   std::string target = member_target(s.args.operand(0));
   const bool as_text = s.args.flag("dry-run") ? wants_text(s) : s.args.text("output") != "json";

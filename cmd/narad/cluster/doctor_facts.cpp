@@ -4,6 +4,7 @@
 #include "cmd/narad/cluster/doctor.h"
 #include "cmd/narad/common/view_parts.h"
 #include "internal/core/model/disk_fault.h"
+#include "internal/frontend/responses/drains.h"
 
 namespace narad::cli::doctor {
 namespace {
@@ -48,15 +49,12 @@ Result<void> read_member_facts(std::string body, Facts& facts) {
 
 Result<void> read_disk_facts(std::string body, Facts& facts) {
   const Error unreadable(Errc::data_loss, "the server's response is not a list of disks");
-  NARAD_TRY(const json::Document document, read_object(std::move(body), unreadable));
-  const auto disks = Fields(document.root()).objects("disks");
-  if (!disks) return unreadable;
-  for (const Fields& f : *disks) {
-    DiskFacts disk{f.text("node"), f.text("path"), f.text("fault"), f.count("total_bytes"),
-                   f.count("available_bytes")};
-    if (disk.path.empty()) disk.path = f.text("id");
-    if (disk.fault.empty() && f.text("state") == "unavailable")
-      disk.fault = disk_fault::kUnavailable;
+  NARAD_TRY(const auto list,
+            read_response<responses::DisksBody>(std::move(body), unreadable, "disks"));
+  for (const responses::ListedDisk& d : list.disks) {
+    DiskFacts disk{d.node, d.path.empty() ? d.id : d.path, d.fault, d.total_bytes,
+                   d.available_bytes};
+    if (disk.fault.empty() && d.state == "unavailable") disk.fault = disk_fault::kUnavailable;
     facts.disks.push_back(std::move(disk));
   }
   return ok();

@@ -5,10 +5,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "pkg/base/result.h"
 #include "pkg/json/document.h"
+#include "pkg/json/table.h"
 
 namespace narad::cli {
 
@@ -30,10 +32,28 @@ class Fields {
   std::optional<Fields> object(std::string_view name) const;
   // Returns the objects in an array and skips other elements. Returns nullopt if there is no array.
   std::optional<std::vector<Fields>> objects(std::string_view name) const;
+  // Reads all fields of a type of internal/frontend/responses, by the same rules.
+  template <class T>
+  T read() const {
+    T out{};
+    (void)json::Table::read(object_, {.tolerant = true, .escapes_text = true},
+                            [&out](json::Table& t) { describe(out, t); });
+    return out;
+  }
 
  private:
   json::Value object_;
 };
+
+// Reads a response. Returns `otherwise` if it is no object, or lacks the array `list` if one is
+// named.
+template <class T>
+Result<T> read_response(std::string body, const Error& otherwise, std::string_view list = {}) {
+  NARAD_TRY(const json::Document document, read_object(std::move(body), otherwise));
+  const Fields fields(document.root());
+  if (!list.empty() && !fields.objects(list)) return otherwise;
+  return fields.read<T>();
+}
 
 struct Column {
   std::string_view title;
@@ -51,5 +71,6 @@ std::string cut(std::string text, std::size_t columns);
 
 // Returns a time such as "2026-07-09T16:36:40Z", or "-" for 0.
 std::string time_text(std::int64_t unix_s);
+inline std::string time_text(UnixMillis time) { return time_text(time.value() / 1000); }
 
 }  // namespace narad::cli

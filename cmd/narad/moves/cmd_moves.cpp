@@ -1,11 +1,11 @@
 // `narad cluster moves` and `throttle`: lists and controls partition moves.
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "cmd/narad/cluster/cluster_view.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
-#include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/common/watch.h"
 #include "cmd/narad/moves/commands.h"
 #include "cmd/narad/moves/moves_view.h"
@@ -69,12 +69,12 @@ Task<Result<int>> list_moves(Session& s) {
       view && view.value().moves.empty() && view.value().history.empty()) {
     NARAD_CO_TRY(co_await check_topic(s));
   }
-  co_return show_response(s, std::move(answer.body), read_moves, [&](const MovesView& view) {
+  co_return show_response(s, std::move(answer.body), read_moves, [&](const MovesBody& view) {
     if (history) return history_table(view.history);
     std::string page = moves_table(view.moves, s.args.flag("detail"));
     if (!s.args.flag("detail")) page += slow_lines(view.moves);
     if (view.paused) page += "moves: all are paused\n";
-    if (view.rate || view.gentle) page += throttle_text({view.rate, std::nullopt, view.gentle});
+    if (view.throttle.rate || view.throttle.gentle) page += throttle_text(view.throttle);
     return page;
   });
 }
@@ -87,10 +87,10 @@ class WatchedMoves final : public Watched {
 
   std::string target() const override { return list_target(s_, true, false); }
   Task<Result<Update>> take(std::string body) override {
-    NARAD_CO_TRY(MovesView view, read_moves(std::move(body)));
+    NARAD_CO_TRY(MovesBody view, read_moves(std::move(body)));
     Update update;
     update.changes = changes(before_, view.moves);
-    for (const MoveView& ended : gone(before_, view.moves)) {
+    for (const RunningMove& ended : gone(before_, view.moves)) {
       update.ends.push_back(co_await end_of(ended));
     }
     if (std::exchange(first_, false) && view.moves.empty()) update.changes.emplace_back("no moves");
@@ -106,19 +106,19 @@ class WatchedMoves final : public Watched {
   }
 
  private:
-  Task<std::string> end_of(MoveView move) {
+  Task<std::string> end_of(RunningMove move) {
     auto answer =
         co_await s_.client.call(client::kOk, Method::get, cat("/v1/cluster/moves/", move.id));
     if (answer) {
       auto one = read_move(std::move(answer.value().body));
       if (one && one.value().ended) co_return end_line(*one.value().ended);
     }
-    co_return cat(move.topic, '/', move.partition, ": move ", move.id, " has ended");
+    co_return cat(to_string(move.partition), ": move ", move.id, " has ended");
   }
 
   Session& s_;
   bool first_ = true;
-  std::vector<MoveView> before_;
+  std::vector<RunningMove> before_;
 };
 
 Task<Result<int>> moves(Session& s) {
@@ -152,16 +152,13 @@ Task<Result<int>> show_move(Session& s) {
 
 // The API takes a rate of 0 for no rate, so it does not refuse "off" for a move that has a limit.
 Task<Result<void>> check_unlimited(Session& s, std::string response) {
-  NARAD_CO_TRY(const StartedMove started, read_started(std::move(response)));
-  if (started.outcome != "on_its_way") co_return ok();
+  NARAD_CO_TRY(const StartBody started, read_started(std::move(response)));
+  if (started.outcome != "on_its_way" || !started.id) co_return ok();
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get,
-                                                   cat("/v1/cluster/moves/", started.id)));
-  NARAD_CO_TRY(
-      const json::Document move,
-      read_object(std::move(answer.body),
-                  Error(Errc::data_loss, "the server's response does not describe a move")));
-  if (!Fields(move.root()).maybe("max_bytes_per_second")) co_return ok();
-  co_return Error(Errc::conflict, cat("move ", started.id,
+                                                   cat("/v1/cluster/moves/", *started.id)));
+  NARAD_CO_TRY(const OneMove move, read_move(std::move(answer.body)));
+  if (!move.running || move.running->rate == 0) co_return ok();
+  co_return Error(Errc::conflict, cat("move ", *started.id,
                                       " is already taking the partition there, and its rate limit "
                                       "cannot be lifted: abort it and start it again"));
 }
@@ -203,21 +200,20 @@ Task<Result<int>> start(Session& s) {
   co_return show_response(s, std::move(answer.value().body), read_started, started_text);
 }
 
-std::string abort_target(const std::string& topic, std::uint64_t partition,
-                         const std::string& only_to) {
+std::string abort_target(const TopicPartition& id, const std::string& only_to) {
   std::string target =
-      cat("/v1/cluster/moves/", http::encode_component(topic), '/', partition, "/abort");
+      cat("/v1/cluster/moves/", http::encode_component(id.topic), '/', id.partition, "/abort");
   if (!only_to.empty()) target += cat("?target=", http::encode_component(only_to));
   return target;
 }
 
 // Aborts the moves one at a time. Stops at the first unknown result, because its cause would affect
 // the remaining requests too.
-Task<Result<std::vector<AbortedMove>>> abort_each(Session& s, std::vector<MoveView> moves) {
+Task<Result<std::vector<AbortedMove>>> abort_each(Session& s, std::vector<RunningMove> moves) {
   std::vector<AbortedMove> out;
-  for (MoveView& move : moves) out.push_back({std::move(move), AbortEnd::untried, {}});
+  for (RunningMove& move : moves) out.push_back({std::move(move), AbortEnd::untried, {}});
   for (AbortedMove& one : out) {
-    std::string target = abort_target(one.move.topic, one.move.partition, one.move.to);
+    std::string target = abort_target(one.move.partition, one.move.to);
     auto answer = co_await s.client.call(client::kAccepted, Method::post, std::move(target));
     if (answer) {
       one.end = AbortEnd::aborted;
@@ -254,7 +250,7 @@ Task<Result<int>> abort_many(Session& s) {
     all += cat("?node=", http::encode_component(node));
   }
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, std::move(all)));
-  NARAD_CO_TRY(MovesView view, read_moves(std::move(answer.body)));
+  NARAD_CO_TRY(MovesBody view, read_moves(std::move(answer.body)));
   if (view.moves.empty() && s.args.given("node")) {
     NARAD_CO_TRY(co_await check_member(s, s.args.text("node")));
   }
@@ -300,10 +296,10 @@ Task<Result<int>> abort(Session& s) {
   const auto partition = partition_operand(s);
   if (!partition) co_return kUsage;
   const std::string& topic = s.args.operand(0);
-  std::string target = abort_target(topic, *partition, s.args.text("target"));
+  std::string target = abort_target({topic, PartitionId(*partition)}, s.args.text("target"));
   auto answer = co_await s.client.call(client::kAccepted, Method::post, std::move(target));
   if (!answer) co_return with_hint(answer.error(), see_moves_of(topic));
-  co_return show_response(s, std::move(answer.value().body), read_started, aborted_text);
+  co_return show_response(s, std::move(answer.value().body), aborted_text, std::identity());
 }
 
 // ---- pauses

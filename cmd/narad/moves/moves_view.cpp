@@ -12,31 +12,14 @@
 namespace narad::cli {
 namespace {
 
+using responses::MoveHead;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr std::size_t kBarWidth = 20;
 constexpr std::size_t kRecentShown = 5;
 
-// ---- reading
-
-MoveReportView read_report(const Fields& f) {
-  MoveReportView r;
-  r.phase = f.text("phase");
-  r.bytes_done = f.count("bytes_done");
-  r.bytes_total = f.count("bytes_total");
-  r.bytes_per_second = f.count("bytes_per_second");
-  r.write_bytes_per_second = f.count("write_bytes_per_second");
-  r.budget_bytes_per_second = f.count("budget_bytes_per_second");
-  r.seconds_left = f.maybe("seconds_left");
-  r.stalled_seconds = f.maybe("stalled_seconds");
-  r.passes = f.count("passes");
-  r.attempts = f.count("attempts");
-  r.frozen_ms = f.count("frozen_ms");
-  r.last_error = f.text("last_error");
-  r.slowed_by = f.text("slowed_by");
-  return r;
-}
+// ---- text helpers
 
 // Whether the destination reports a reason whose explanation says what to do about a dead source.
 // The general explanation of source_dead would then repeat or contradict it.
@@ -47,100 +30,17 @@ bool explains_dead_source(const std::vector<std::string>& blocked) {
   });
 }
 
-// Returns every reason why the move is blocked. Under contract 3, `blocked` is at most one word,
-// and `blocked_details` names the others.
-std::vector<std::string> read_blocked(const Fields& f) {
-  std::vector<std::string> blocked = f.texts("blocked");
-  if (!blocked.empty()) return blocked;
-  const auto details = f.objects("blocked_details");
-  for (const Fields& d : details.value_or(std::vector<Fields>())) blocked.push_back(d.text("rule"));
-  const std::string word = f.text("blocked");
-  if (blocked.empty() && !word.empty()) blocked.push_back(word);
-  return blocked;
-}
-
-MoveView read_running(const Fields& f) {
-  MoveView m;
-  m.id = f.count("id");
-  m.topic = f.text("topic");
-  m.partition = f.count("partition");
-  m.from = f.text("from");
-  m.from_disk = f.text("from_disk");
-  m.from_status = f.text("from_status");
-  m.to = f.text("to");
-  m.to_disk = f.text("to_disk");
-  m.to_status = f.text("to_status");
-  m.from_disk_path = f.text("from_disk_path");
-  m.to_disk_path = f.text("to_disk_path");
-  m.reason = f.text("reason");
-  m.blocked = read_blocked(f);
-  const auto details = f.objects("blocked_details");
-  for (const Fields& d : details.value_or(std::vector<Fields>())) {
-    if (d.text("rule") == "source_dead" && explains_dead_source(m.blocked)) continue;
-    m.blocked_details.push_back(cat(d.text("rule"), ": ", d.text("detail")));
+// Returns one line for each reason why the move is blocked.
+std::vector<std::string> block_lines(const RunningMove& m) {
+  std::vector<std::string> lines;
+  for (const auto& [rule, detail] : m.blocked_details) {
+    if (rule != "source_dead" || !explains_dead_source(m.blocked))
+      lines.push_back(cat(rule, ": ", detail));
   }
-  m.paused_by = f.texts("paused_by");
-  m.rate = f.count("max_bytes_per_second");
-  m.started_at = f.time("started_at");
-  if (const auto report = f.object("report")) m.report = read_report(*report);
-  m.report_error = f.text("report_error");
-  m.owner = f.text("owner");
-  m.replicas = f.texts("replica_nodes");
-  m.in_sync = f.texts("in_sync_nodes");
-  m.adding = f.texts("adding_nodes");
-  m.removing = f.texts("removing_nodes");
-  m.to_replicas = f.texts("to_replicas");
-  return m;
+  return lines;
 }
 
-ReceiptView read_receipt(const Fields& f) {
-  ReceiptView r;
-  r.records = f.count("records");
-  r.first = f.count("first");
-  r.end = f.count("end");
-  r.bytes = f.count("bytes");
-  r.frozen_ms = f.count("frozen_ms");
-  r.passes = f.count("passes");
-  r.retries = f.count("retries");
-  r.damaged_blocks = f.count("damaged_blocks");
-  r.copy_ms = f.count("copy_ms");
-  r.drain_ms = f.count("drain_ms");
-  r.verify_ms = f.count("verify_ms");
-  r.install_ms = f.count("install_ms");
-  r.flip_ms = f.count("flip_ms");
-  r.digest = f.text("digest");
-  return r;
-}
-
-EndedMoveView read_ended(const Fields& f) {
-  EndedMoveView m;
-  m.id = f.count("id");
-  m.topic = f.text("topic");
-  m.partition = f.count("partition");
-  m.from = f.text("from");
-  m.from_disk = f.text("from_disk");
-  m.to = f.text("to");
-  m.to_disk = f.text("to_disk");
-  m.reason = f.text("reason");
-  m.outcome = f.text("outcome");
-  m.why = f.text("why");
-  m.started_at = f.time("started_at");
-  m.ended_at = f.time("ended_at");
-  m.took_ms = f.maybe("took_ms");
-  m.from_replicas = f.texts("from_replicas");
-  m.to_replicas = f.texts("to_replicas");
-  if (const auto receipt = f.object("receipt")) m.receipt = read_receipt(*receipt);
-  return m;
-}
-
-Error no_moves() { return Error(Errc::data_loss, "the server's response has no list of moves"); }
-
-// ---- text helpers
-
-template <class Move>
-std::string name_of(const Move& m) {
-  return cat(m.topic, '/', m.partition);
-}
+std::string name_of(const MoveHead& m) { return to_string(m.partition); }
 
 std::string span_text(std::uint64_t ms) {
   constexpr std::uint64_t kMax = std::uint64_t{1} << 43;  // 270 years
@@ -170,42 +70,41 @@ std::string side(const std::string& node, const std::string& status) {
   return status.empty() || status == "alive" ? node : cat(node, " (", status, ')');
 }
 // Returns the node, with the disk if the move is between two disks of that node.
-template <class Move>
-std::string end_of(const Move& m, const std::string& disk, const std::string& node) {
+std::string end_of(const MoveHead& m, const std::string& disk, const std::string& node) {
   return m.from == m.to && m.from_disk != m.to_disk ? cat(node, ':', disk) : node;
 }
 std::string node_list(const std::vector<std::string>& nodes) { return joined(nodes, ","); }
 
 // A move of replicas shows all their nodes, unless it is between two disks.
-template <class Move>
-bool shows_lists(const Move& m) {
+bool shows_lists(const MoveHead& m) {
   return !m.to_replicas.empty() && (m.from != m.to || m.from_disk == m.to_disk);
 }
 
-std::string source_of(const MoveView& m) {
+std::string source_of(const RunningMove& m) {
   if (!shows_lists(m))
     return end_of(m, m.from_disk_path.empty() ? m.from_disk : m.from_disk_path, m.from);
-  std::vector<std::string> before = m.replicas;
-  std::erase_if(before,
-                [&](const std::string& node) { return std::ranges::count(m.adding, node) > 0; });
+  std::vector<std::string> before = m.replicas.all;
+  std::erase_if(before, [&](const std::string& node) {
+    return std::ranges::count(m.replicas.adding, node) > 0;
+  });
   return node_list(before);
 }
-std::string destination_of(const MoveView& m) {
+std::string destination_of(const RunningMove& m) {
   return shows_lists(m) ? node_list(m.to_replicas)
                         : end_of(m, m.to_disk_path.empty() ? m.to_disk : m.to_disk_path, m.to);
 }
-std::string source_of(const EndedMoveView& m) {
+std::string source_of(const EndedMove& m) {
   return shows_lists(m) ? node_list(m.from_replicas) : end_of(m, m.from_disk, m.from);
 }
-std::string destination_of(const EndedMoveView& m) {
+std::string destination_of(const EndedMove& m) {
   return shows_lists(m) ? node_list(m.to_replicas) : end_of(m, m.to_disk, m.to);
 }
 
-std::string replicas_text(const MoveView& m) {
-  if (m.replicas.empty()) return {};
-  return cat(node_list(m.replicas), "; in sync ", node_list(m.in_sync), "; owner ", m.owner,
-             m.adding.empty() ? "" : "; adding ", node_list(m.adding),
-             m.removing.empty() ? "" : "; removing ", node_list(m.removing));
+std::string replicas_text(const RunningMove& m) {
+  if (m.replicas.all.empty()) return {};
+  return cat(node_list(m.replicas.all), "; in sync ", node_list(m.replicas.in_sync), "; owner ",
+             m.owner, m.replicas.adding.empty() ? "" : "; adding ", node_list(m.replicas.adding),
+             m.replicas.removing.empty() ? "" : "; removing ", node_list(m.replicas.removing));
 }
 
 std::string pause_label(const std::string& by, const std::string& from, const std::string& to) {
@@ -214,18 +113,18 @@ std::string pause_label(const std::string& by, const std::string& from, const st
   return by == "cluster" ? "pause of all moves" : "pause";
 }
 
-std::string phase_of(const MoveView& m) {
+std::string phase_of(const RunningMove& m) {
   return m.report && !m.report->phase.empty() ? m.report->phase : "-";
 }
-std::string copied(const MoveReportView& r) {
+std::string copied(const MoveProgress& r) {
   return cat(short_bytes(r.bytes_done), " of ", short_bytes(r.bytes_total));
 }
-std::string left_of(const MoveReportView& r) {
+std::string left_of(const MoveProgress& r) {
   if (r.stalled_seconds) return cat("stalled ", seconds_text(*r.stalled_seconds));
   return r.seconds_left ? seconds_text(*r.seconds_left) : "-";
 }
 // Returns why the move is blocked or paused, or else why it has no report.
-std::string blockers(const MoveView& m) {
+std::string blockers(const RunningMove& m) {
   std::vector<std::string> all = m.blocked;
   for (const std::string& by : m.paused_by) all.push_back(pause_label(by, m.from, m.to));
   if (!all.empty()) return joined(all);
@@ -236,19 +135,19 @@ std::string blockers(const MoveView& m) {
 }
 
 // Returns a warning if the move's rate limit does not exceed the partition's write rate, else "".
-std::string too_slow(const MoveView& m) {
+std::string too_slow(const RunningMove& m) {
   if (!m.report || m.report->budget_bytes_per_second == 0) return {};
-  const MoveReportView& r = *m.report;
+  const MoveProgress& r = *m.report;
   if (r.phase == "waiting_for_source" || r.phase == "blocked") return {};  // the rate is old
   if (r.write_bytes_per_second < r.budget_bytes_per_second) return {};
-  return slower_than_writes(name_of(m), r.budget_bytes_per_second, r.write_bytes_per_second,
-                            !m.replicas.empty());
+  return slower_than_writes(name_of(m), {r.write_bytes_per_second, r.budget_bytes_per_second},
+                            !m.replicas.all.empty());
 }
 
 // Estimates how long the freeze would last if it started now, or returns "". The throttle does not
 // apply while a partition is frozen.
-std::string freeze_now(const MoveView& m, const MoveReportView& r) {
-  if (!m.replicas.empty() || r.phase != "copying" || r.bytes_per_second == 0 ||
+std::string freeze_now(const RunningMove& m, const MoveProgress& r) {
+  if (!m.replicas.all.empty() || r.phase != "copying" || r.bytes_per_second == 0 ||
       r.bytes_done >= r.bytes_total)
     return {};
   const std::uint64_t whole = (r.bytes_total - r.bytes_done - 1) / r.bytes_per_second + 1;
@@ -264,13 +163,13 @@ const std::vector<Column> kMoveColumns{
     {"PARTITION"}, {"FROM"},       {"TO"},         {"PHASE"},        {"COPIED", true},
     {"%", true},   {"RATE", true}, {"LEFT", true}, {"FROZEN", true}, {"HELD UP BY"}};
 
-Row move_row(const MoveView& m) {
+Row move_row(const RunningMove& m) {
   Row row{name_of(m), side(source_of(m), shows_lists(m) ? "" : m.from_status),
           side(destination_of(m), shows_lists(m) ? "" : m.to_status), phase_of(m)};
   if (!m.report || m.report->bytes_total == 0) {
     row.insert(row.end(), {"-", "-", "-", "-"});
   } else {
-    const MoveReportView& r = *m.report;
+    const MoveProgress& r = *m.report;
     row.insert(row.end(), {copied(r), cat(percent(r.bytes_done, r.bytes_total), '%'),
                            rate_of(r.bytes_per_second), left_of(r)});
   }
@@ -279,23 +178,23 @@ Row move_row(const MoveView& m) {
   return row;
 }
 
-std::vector<std::string> detail_lines(const MoveView& m) {
+std::vector<std::string> detail_lines(const RunningMove& m) {
   std::vector<std::string> lines;
   std::string first = cat("    move ", m.id);
   if (!m.reason.empty()) first += cat(", ", m.reason);
-  if (m.started_at != 0) first += cat(", since ", time_text(m.started_at));
+  if (m.started != UnixMillis(0)) first += cat(", since ", time_text(m.started));
   if (m.rate != 0) first += cat(", at most ", rate_of(m.rate));
   first += cat("; ", m.from, " is ", m.from_status, ", ", m.to, " is ", m.to_status);
   lines.push_back(std::move(first));
-  if (!m.replicas.empty()) lines.push_back(cat("    replicas ", replicas_text(m)));
+  if (!m.replicas.all.empty()) lines.push_back(cat("    replicas ", replicas_text(m)));
   if (!m.report) {
     if (!m.report_error.empty()) lines.push_back(cat("    no report: ", m.report_error));
     return lines;
   }
-  const MoveReportView& r = *m.report;
-  lines.push_back(
-      cat("    ", m.replicas.empty() ? cat("pass ", r.passes, ", attempt ", r.attempts, "; ") : "",
-          "producers write ", rate_of(r.write_bytes_per_second)));
+  const MoveProgress& r = *m.report;
+  lines.push_back(cat(
+      "    ", m.replicas.all.empty() ? cat("pass ", r.passes, ", attempt ", r.attempts, "; ") : "",
+      "producers write ", rate_of(r.write_bytes_per_second)));
   if (const std::string slow = too_slow(m); !slow.empty()) lines.push_back(cat("    ", slow));
   if (const std::string freeze = freeze_now(m, r); !freeze.empty()) {
     lines.push_back(cat("    freeze: ", freeze));
@@ -306,11 +205,11 @@ std::vector<std::string> detail_lines(const MoveView& m) {
 
 // Explains why moves are blocked. Each explanation appears once, because one dead node may block
 // many moves.
-std::string blocker_details(const std::vector<MoveView>& moves) {
+std::string blocker_details(const std::vector<RunningMove>& moves) {
   std::vector<std::string> shown;
   std::string out;
-  for (const MoveView& m : moves) {
-    for (const std::string& detail : m.blocked_details) {
+  for (const RunningMove& m : moves) {
+    for (const std::string& detail : block_lines(m)) {
       if (std::find(shown.begin(), shown.end(), detail) != shown.end()) continue;
       shown.push_back(detail);
       out += cat(detail, "\n");
@@ -335,13 +234,13 @@ std::string heading(const Move& m) {
   return cat("Move ", m.id, ": ", name_of(m), " from ", place(m.from, m.from_disk), " to ",
              place(m.to, m.to_disk), "\n");
 }
-void add_phases(std::string& page, const ReceiptView& r) {
+void add_phases(std::string& page, const MoveReceipt& r) {
   add_field(page, "phases",
             cat("copy ", span_text(r.copy_ms), ", drain ", span_text(r.drain_ms), ", verify ",
                 span_text(r.verify_ms), ", install ", span_text(r.install_ms), ", flip ",
                 span_text(r.flip_ms)));
 }
-std::string outcome_text(const EndedMoveView& m) {
+std::string outcome_text(const EndedMove& m) {
   if (m.outcome == "moved") return cat("moved to ", destination_of(m));
   if (m.outcome == "promoted")
     return cat("force-promoted on ", m.to, " because ", m.from, " was dead");
@@ -357,31 +256,33 @@ std::string outcome_text(const EndedMoveView& m) {
 
 // ---- changes
 
-const MoveView* find_move(const std::vector<MoveView>& moves, std::uint64_t id) {
+const RunningMove* find_move(const std::vector<RunningMove>& moves, RaftIndex id) {
   const auto at =
-      std::find_if(moves.begin(), moves.end(), [id](const MoveView& m) { return m.id == id; });
+      std::find_if(moves.begin(), moves.end(), [id](const RunningMove& m) { return m.id == id; });
   return at == moves.end() ? nullptr : &*at;
 }
 
-std::uint64_t tenth(const MoveView& m) {
+std::uint64_t tenth(const RunningMove& m) {
   return m.report ? percent(m.report->bytes_done, m.report->bytes_total) / 10 : 0;
 }
-std::string error_of(const MoveView& m) { return m.report ? m.report->last_error : std::string(); }
-bool stalled(const MoveView& m) { return m.report && m.report->stalled_seconds; }
+std::string error_of(const RunningMove& m) {
+  return m.report ? m.report->last_error : std::string();
+}
+bool stalled(const RunningMove& m) { return m.report && m.report->stalled_seconds; }
 
-bool changed(const MoveView& a, const MoveView& b) {
+bool changed(const RunningMove& a, const RunningMove& b) {
   return a.report.has_value() != b.report.has_value() || a.report_error != b.report_error ||
          phase_of(a) != phase_of(b) || tenth(a) != tenth(b) || a.blocked != b.blocked ||
-         a.paused_by != b.paused_by || a.in_sync != b.in_sync || a.from_status != b.from_status ||
-         a.to_status != b.to_status || stalled(a) != stalled(b) ||
+         a.paused_by != b.paused_by || a.replicas.in_sync != b.replicas.in_sync ||
+         a.from_status != b.from_status || a.to_status != b.to_status || stalled(a) != stalled(b) ||
          too_slow(a).empty() != too_slow(b).empty() || error_of(a) != error_of(b);
 }
 
 // Returns the state of the move as one line. Details that `before` already had are omitted.
-std::string status_line(const MoveView& m, const MoveView* before) {
+std::string status_line(const RunningMove& m, const RunningMove* before) {
   std::string out;
   if (m.report) {
-    const MoveReportView& r = *m.report;
+    const MoveProgress& r = *m.report;
     out = phase_of(m);
     if (r.bytes_total > 0) {
       out += cat(' ', percent(r.bytes_done, r.bytes_total), "%, ", copied(r), ", ",
@@ -399,7 +300,7 @@ std::string status_line(const MoveView& m, const MoveView* before) {
   add_status(m.to, m.to_status);
   if (!m.blocked.empty() || !m.paused_by.empty()) out += cat("; held up by ", blockers(m));
   if (before == nullptr || before->blocked != m.blocked) {
-    for (const std::string& detail : m.blocked_details) out += cat("; ", detail);
+    for (const std::string& detail : block_lines(m)) out += cat("; ", detail);
   }
   const std::string slow = too_slow(m);
   if (!slow.empty() && (before == nullptr || too_slow(*before).empty())) out += cat("; ", slow);
@@ -425,12 +326,11 @@ std::string_view abort_outcome(AbortEnd end) {
 }
 
 std::string abort_line(const AbortedMove& m) {
-  const std::string name =
-      cat(m.move.topic, '/', m.move.partition, ": move ", m.move.id, " to ", m.move.to);
+  const std::string name = cat(name_of(m.move), ": move ", m.move.id, " to ", m.move.to);
   switch (m.end) {
     case AbortEnd::aborted:
       return cat(name, " was aborted; the partition stays on ",
-                 m.move.replicas.empty() ? m.move.from : source_of(m.move));
+                 m.move.replicas.all.empty() ? m.move.from : source_of(m.move));
     case AbortEnd::refused:
       return cat(name, " was not aborted: ", m.why);
     case AbortEnd::unknown:
@@ -441,120 +341,74 @@ std::string abort_line(const AbortedMove& m) {
   return name;
 }
 
+Error unreadable_success() {
+  return {Errc::data_loss, "the request succeeded, but the server's response is not a JSON object"};
+}
+
 }  // namespace
 
 // The text gives no freeze duration: data copied during a freeze is not rate limited, so the
-// duration cannot be derived from `budget`.
-std::string slower_than_writes(const std::string& partition, std::uint64_t budget,
-                               std::uint64_t written, bool replicated) {
-  return cat("will not converge at ", rate_of(budget), ": ", partition, " is written at ",
-             rate_of(written),
+// duration cannot be derived from the limit.
+std::string slower_than_writes(const std::string& partition, responses::TooSlow rates,
+                               bool replicated) {
+  return cat("will not converge at ", rate_of(rates.budget), ": ", partition, " is written at ",
+             rate_of(rates.written),
              replicated ? "; the new replica would never catch up"
                         : "; the rest would be copied while it is frozen");
 }
 
-Result<MovesView> read_moves(std::string body) {
-  NARAD_TRY(const json::Document document, read_object(std::move(body), no_moves()));
-  const Fields fields(document.root());
-  const auto list = fields.objects("moves");
-  if (!list) return no_moves();
-  MovesView out;
-  for (const Fields& m : *list) out.moves.push_back(read_running(m));
-  out.paused = fields.flag("paused");
-  out.rate = fields.maybe("max_bytes_per_second");
-  out.gentle = fields.flag("gentle");
-  const auto history = fields.objects("history");
-  for (const Fields& m : history.value_or(std::vector<Fields>())) {
-    out.history.push_back(read_ended(m));
-  }
-  return out;
+Result<MovesBody> read_moves(std::string body) {
+  const Error unreadable(Errc::data_loss, "the server's response has no list of moves");
+  return read_response<MovesBody>(std::move(body), unreadable, "moves");
 }
 
 Result<OneMove> read_move(std::string body) {
-  NARAD_TRY(const json::Document document,
-            read_object(std::move(body),
-                        Error(Errc::data_loss, "the server's response is not a valid move")));
+  const Error unreadable(Errc::data_loss, "the server's response is not a valid move");
+  NARAD_TRY(const json::Document document, read_object(std::move(body), unreadable));
   const Fields fields(document.root());
-  OneMove out;
-  if (fields.text("outcome") == "running") {
-    out.running = read_running(fields);
-  } else {
-    out.ended = read_ended(fields);
-  }
-  return out;
+  if (fields.text("outcome") == "running") return OneMove{fields.read<RunningMove>(), {}};
+  return OneMove{{}, fields.read<EndedMove>()};
 }
 
-Result<StartedMove> read_started(std::string body) {
-  NARAD_TRY(
-      const json::Document document,
-      read_object(std::move(body),
-                  Error(Errc::data_loss,
-                        "the request succeeded, but the server's response is not a JSON object")));
-  const Fields f(document.root());
-  StartedMove m;
-  m.id = f.count("id");
-  m.topic = f.text("topic");
-  m.partition = f.count("partition");
-  m.from = f.text("from");
-  m.to = f.text("to");
-  m.to_disk = f.text("to_disk");
-  m.to_disk_path = f.text("to_disk_path");
-  m.outcome = f.text("outcome");
-  m.from_replicas = f.texts("from_replicas");
-  m.replicas = f.texts(m.from_replicas.empty() ? "replica_nodes" : "to_replicas");
-  if (const auto slow = f.object("will_not_converge")) {
-    m.written = slow->count("write_bytes_per_second");
-    m.budget = slow->count("budget_bytes_per_second");
-  }
-  return m;
+Result<StartBody> read_started(std::string body) {
+  return read_response<StartBody>(std::move(body), unreadable_success());
 }
 
-std::string started_text(const StartedMove& m) {
-  const std::string name = cat(m.topic, '/', m.partition);
-  const std::string& disk = m.to_disk_path.empty() ? m.to_disk : m.to_disk_path;
-  const bool lists = !m.replicas.empty() &&
-                     (m.from != m.to || m.from_replicas != m.replicas || m.outcome == "there");
-  const std::string to = lists ? node_list(m.replicas) : m.to,
-                    on_disk = lists ? "" : cat(" (disk ", disk, ")");
+std::string started_text(const StartBody& m) {
+  const std::string name = to_string(m.partition);
+  const bool replicated = !m.to_replicas.empty();
+  const bool lists =
+      replicated && (m.from != m.to || m.from_replicas != m.to_replicas || m.outcome == "there");
+  const std::string to = lists ? node_list(m.to_replicas) : m.to,
+                    on_disk = lists ? "" : cat(" (disk ", m.to_disk, ")");
   if (m.outcome == "there") return cat(name, " is already on ", to, "\n");
+  const RaftIndex id = m.id.value_or(RaftIndex(0));
   if (m.outcome == "given")
-    return cat(name, " is on ", to, " now", on_disk, ": it was never used (move ", m.id, ")\n");
-  return cat(
-      name, m.outcome == "started" ? " is moving from " : " is already moving from ",
-      lists ? node_list(m.from_replicas) : m.from, " to ", to, on_disk, ": move ", m.id, "\n",
-      m.budget == 0 ? std::string()
-                    : slower_than_writes(name, m.budget, m.written, !m.replicas.empty()) + "\n",
-      "see narad cluster moves --watch --topic ", m.topic, "\n");
+    return cat(name, " is on ", to, " now", on_disk, ": it was never used (move ", id, ")\n");
+  return cat(name, m.outcome == "started" ? " is moving from " : " is already moving from ",
+             lists ? node_list(m.from_replicas) : m.from, " to ", to, on_disk, ": move ", id, "\n",
+             m.slow ? slower_than_writes(name, *m.slow, replicated) + "\n" : "",
+             "see narad cluster moves --watch --topic ", m.partition.topic, "\n");
 }
 
-std::string aborted_text(const StartedMove& m) {
-  return cat("move ", m.id, " of ", m.topic, '/', m.partition, " to ", m.to,
+Result<std::string> aborted_text(std::string body) {
+  NARAD_TRY(const json::Document document, read_object(std::move(body), unreadable_success()));
+  const auto m = Fields(document.root()).read<RunningMove>();
+  return cat("move ", m.id, " of ", name_of(m), " to ", m.to,
              " was aborted; the partition stays on ",
-             m.replicas.empty() ? m.from : node_list(m.replicas), "\n");
+             m.replicas.all.empty() ? m.from : node_list(m.replicas.all), "\n");
 }
 
-Result<PauseView> read_pause(std::string body) {
-  NARAD_TRY(
-      const json::Document document,
-      read_object(std::move(body),
-                  Error(Errc::data_loss, "the server's response is not a valid pause state")));
-  const Fields f(document.root());
-  PauseView out;
-  out.topic = f.text("topic");
-  out.partition = f.count("partition");
-  out.id = f.count("id");
-  out.node = f.text("node");
-  out.paused = f.flag("paused");
-  out.changed = f.flag("changed");
-  out.paused_by = f.texts("paused_by");
-  return out;
+Result<PauseBody> read_pause(std::string body) {
+  const Error unreadable(Errc::data_loss, "the server's response is not a valid pause state");
+  return read_response<PauseBody>(std::move(body), unreadable);
 }
 
-std::string pause_text(const PauseView& p) {
+std::string pause_text(const PauseBody& p) {
   std::string text = "all moves";
   if (!p.node.empty()) text = cat("moves from and to ", p.node);
-  if (!p.topic.empty()) text = cat("move ", p.id, " of ", p.topic, '/', p.partition);
-  const bool one = !p.topic.empty();
+  if (p.partition) text = cat("move ", p.id, " of ", to_string(*p.partition));
+  const bool one = p.partition.has_value();
   if (p.paused) {
     text += cat(one ? " is paused" : " are paused", p.changed ? "" : " (no change)");
   } else {
@@ -572,20 +426,12 @@ std::string pause_text(const PauseView& p) {
   return text;
 }
 
-Result<ThrottleView> read_throttle(std::string body) {
-  NARAD_TRY(
-      const json::Document document,
-      read_object(std::move(body),
-                  Error(Errc::data_loss, "the server's response is not a valid throttle setting")));
-  const Fields f(document.root());
-  ThrottleView out;
-  out.gentle = f.flag("gentle");
-  if (f.flag("set") && !out.gentle) out.rate = f.count("max_bytes_per_second");
-  if (document.root().find("changed")) out.changed = f.flag("changed");
-  return out;
+Result<Throttle> read_throttle(std::string body) {
+  const Error unreadable(Errc::data_loss, "the server's response is not a valid throttle setting");
+  return read_response<Throttle>(std::move(body), unreadable);
 }
 
-std::string throttle_text(const ThrottleView& t) {
+std::string throttle_text(const Throttle& t) {
   const bool before = t.changed && !*t.changed;
   std::string text = "moves: no cluster throttle; each node uses its own setting";
   if (t.rate) text = cat("moves: ", limit_text(*t.rate));
@@ -620,7 +466,8 @@ std::string aborts_json(const std::vector<AbortedMove>& moves) {
   json::Writer w;
   w.begin_object().key("moves").begin_array();
   for (const AbortedMove& m : moves) {
-    w.begin_object().member("topic", m.move.topic).member("partition", m.move.partition);
+    w.begin_object().member("topic", m.move.partition.topic);
+    w.member("partition", m.move.partition.partition);
     w.member("id", m.move.id).member("from", m.move.from).member("to", m.move.to);
     w.member("outcome", abort_outcome(m.end));
     if (!m.why.empty()) w.member("why", m.why);
@@ -630,10 +477,10 @@ std::string aborts_json(const std::vector<AbortedMove>& moves) {
   return w.take();
 }
 
-std::string moves_table(const std::vector<MoveView>& moves, bool detail) {
+std::string moves_table(const std::vector<RunningMove>& moves, bool detail) {
   if (moves.empty()) return "no moves\n";
   std::vector<Row> rows;
-  for (const MoveView& m : moves) rows.push_back(move_row(m));
+  for (const RunningMove& m : moves) rows.push_back(move_row(m));
   const std::vector<std::string> lines = align(kMoveColumns, rows);
   if (!detail) return together(lines) + blocker_details(moves);
   std::string out = cat(lines[0], "\n");
@@ -643,20 +490,20 @@ std::string moves_table(const std::vector<MoveView>& moves, bool detail) {
   return out + blocker_details(moves);
 }
 
-std::string slow_lines(const std::vector<MoveView>& moves) {
+std::string slow_lines(const std::vector<RunningMove>& moves) {
   std::string out;
-  for (const MoveView& m : moves) {
+  for (const RunningMove& m : moves) {
     if (const std::string slow = too_slow(m); !slow.empty()) out += cat(slow, "\n");
   }
   return out;
 }
 
 std::string drain_progress(const std::string& node, std::uint64_t owned,
-                           const std::vector<MoveView>& moves) {
-  MoveReportView all;
+                           const std::vector<RunningMove>& moves) {
+  MoveProgress all;
   std::uint64_t moving = 0, longest = 0;
   bool known = true;
-  for (const MoveView& m : moves) {
+  for (const RunningMove& m : moves) {
     if (m.from != node) continue;
     ++moving;
     known = known && m.report && m.report->seconds_left && m.blocked.empty();
@@ -674,14 +521,14 @@ std::string drain_progress(const std::string& node, std::uint64_t owned,
   return line;
 }
 
-std::string history_table(const std::vector<EndedMoveView>& moves) {
+std::string history_table(const std::vector<EndedMove>& moves) {
   if (moves.empty()) return "no moves have ended\n";
   const std::vector<Column> columns{
       {"ENDED"},   {"MOVE", true}, {"PARTITION"},   {"FROM"},         {"TO"},
       {"OUTCOME"}, {"TOOK", true}, {"BYTES", true}, {"FROZEN", true}, {"WHY"}};
   std::vector<Row> rows;
-  for (const EndedMoveView& m : moves) {
-    rows.push_back({time_text(m.ended_at), cat(m.id), name_of(m), source_of(m), destination_of(m),
+  for (const EndedMove& m : moves) {
+    rows.push_back({time_text(m.ended), cat(m.id), name_of(m), source_of(m), destination_of(m),
                     m.outcome == "cleared" ? "aborted" : m.outcome,
                     m.took_ms ? span_text(*m.took_ms) : "-",
                     m.receipt ? short_bytes(m.receipt->bytes) : "-",
@@ -691,20 +538,20 @@ std::string history_table(const std::vector<EndedMoveView>& moves) {
   return together(align(columns, rows));
 }
 
-std::string move_page(const MoveView& m) {
+std::string move_page(const RunningMove& m) {
   std::string page = heading(m);
   add_field(page, "state", m.report ? phase_of(m) : "in progress");
   add_field(page, "trigger", m.reason);
-  add_field(page, "started", time_text(m.started_at));
+  add_field(page, "started", time_text(m.started));
   add_field(page, "from", side(m.from, m.from_status.empty() ? "-" : m.from_status));
   add_field(page, "to", side(m.to, m.to_status.empty() ? "-" : m.to_status));
   add_field(page, "replicas", replicas_text(m));
   if (m.rate != 0) add_field(page, "at most", rate_of(m.rate));
   if (!m.blocked.empty() || !m.paused_by.empty()) add_field(page, "held up by", blockers(m));
-  for (const std::string& detail : m.blocked_details) add_field(page, "", detail);
+  for (const std::string& detail : block_lines(m)) add_field(page, "", detail);
   add_field(page, "no report", m.report_error);
   if (m.report) {
-    const MoveReportView& r = *m.report;
+    const MoveProgress& r = *m.report;
     if (r.bytes_total > 0) {
       add_field(page, "copied", cat(copied(r), " (", percent(r.bytes_done, r.bytes_total), "%)"));
     }
@@ -715,7 +562,7 @@ std::string move_page(const MoveView& m) {
     add_field(page, "left", left_of(r));
     add_field(page, "warning", too_slow(m));
     add_field(page, "freeze", freeze_now(m, r));
-    if (m.replicas.empty())
+    if (m.replicas.all.empty())
       add_field(page, "work", cat("pass ", r.passes, ", attempt ", r.attempts));
     if (r.frozen_ms > 0) add_field(page, "frozen", span_text(r.frozen_ms));
     add_field(page, "last error", r.last_error);
@@ -723,18 +570,18 @@ std::string move_page(const MoveView& m) {
   return page;
 }
 
-std::string move_page(const EndedMoveView& m) {
+std::string move_page(const EndedMove& m) {
   std::string page = heading(m);
   add_field(page, "outcome", outcome_text(m));
   add_field(page, "end reason", m.why);
   add_field(page, "trigger", m.reason);
-  add_field(page, "started", time_text(m.started_at));
-  add_field(page, "ended", time_text(m.ended_at));
+  add_field(page, "started", time_text(m.started));
+  add_field(page, "ended", time_text(m.ended));
   if (m.took_ms) add_field(page, "took", span_text(*m.took_ms));
   if (!m.receipt) return page;
-  const ReceiptView& r = *m.receipt;
+  const MoveReceipt& r = *m.receipt;
   add_field(page, "records", cat(r.records, ", offsets ", r.first, " to ", r.end, " (exclusive)"));
-  add_field(page, "bytes", cat(short_bytes(r.bytes), ", digest ", r.digest));
+  add_field(page, "bytes", cat(short_bytes(r.bytes), ", digest ", to_hex16(r.digest)));
   add_field(page, "frozen", span_text(r.frozen_ms));
   add_field(page, "work", cat("passes ", r.passes, ", retries ", r.retries));
   add_phases(page, r);
@@ -751,12 +598,12 @@ std::string bar(std::uint64_t done, std::uint64_t total, std::size_t width) {
   return cat('[', std::string(full, '#'), std::string(width - full, '.'), ']');
 }
 
-std::vector<std::string> watch_screen(const std::vector<MoveView>& moves,
+std::vector<std::string> watch_screen(const std::vector<RunningMove>& moves,
                                       const std::vector<std::string>& recent, ScreenSize size) {
   std::vector<Column> columns = kMoveColumns;
   columns.insert(columns.begin() + 4, {"PROGRESS"});
   std::vector<Row> rows;
-  for (const MoveView& m : moves) {
+  for (const RunningMove& m : moves) {
     Row row = move_row(m);
     const std::string progress =
         m.report ? bar(m.report->bytes_done, m.report->bytes_total, kBarWidth) : "-";
@@ -781,11 +628,11 @@ std::vector<std::string> watch_screen(const std::vector<MoveView>& moves,
   return lines;
 }
 
-std::vector<std::string> changes(const std::vector<MoveView>& before,
-                                 const std::vector<MoveView>& now) {
+std::vector<std::string> changes(const std::vector<RunningMove>& before,
+                                 const std::vector<RunningMove>& now) {
   std::vector<std::string> lines;
-  for (const MoveView& m : now) {
-    const MoveView* was = find_move(before, m.id);
+  for (const RunningMove& m : now) {
+    const RunningMove* was = find_move(before, m.id);
     if (was != nullptr && !changed(*was, m)) continue;
     std::string line = cat(name_of(m), ": ");
     if (was == nullptr) {
@@ -798,15 +645,16 @@ std::vector<std::string> changes(const std::vector<MoveView>& before,
   return lines;
 }
 
-std::vector<MoveView> gone(const std::vector<MoveView>& before, const std::vector<MoveView>& now) {
-  std::vector<MoveView> out;
-  for (const MoveView& m : before) {
+std::vector<RunningMove> gone(const std::vector<RunningMove>& before,
+                              const std::vector<RunningMove>& now) {
+  std::vector<RunningMove> out;
+  for (const RunningMove& m : before) {
     if (find_move(now, m.id) == nullptr) out.push_back(m);
   }
   return out;
 }
 
-std::string end_line(const EndedMoveView& m) {
+std::string end_line(const EndedMove& m) {
   std::string line = cat(name_of(m), ": move ", m.id, ": ", outcome_text(m));
   if (!m.why.empty()) line += cat(" (", m.why, ')');
   if (m.took_ms) line += cat(", after ", span_text(*m.took_ms));

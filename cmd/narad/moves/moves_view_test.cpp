@@ -18,8 +18,8 @@ constexpr const char* kAnswer = R"({"moves":[
   "reason":"operator","from_status":"dead","to_status":"alive","blocked":["source_dead"],
   "report_error":"node n4 did not answer in 1.5s"}]})";
 
-std::vector<MoveView> some_moves() { return read_moves(kAnswer).value().moves; }
-MoveView copying() { return some_moves()[0]; }
+std::vector<RunningMove> some_moves() { return read_moves(kAnswer).value().moves; }
+RunningMove copying() { return some_moves()[0]; }
 
 TEST(MovesTable, OBS_1_OBS_2_OneAlignedLinePerMove) {
   EXPECT_EQ(
@@ -33,7 +33,7 @@ TEST(MovesTable, OBS_1_OBS_2_OneAlignedLinePerMove) {
 }
 
 TEST(MovesTable, OBS_2_WhatHoldsMovesUp_IsSaidInASentenceEachOnce) {
-  const MovesView view = read_moves(R"({"moves":[
+  const MovesBody view = read_moves(R"({"moves":[
       {"id":7,"topic":"a","partition":0,"from":"n1","to":"n2","blocked":["source_dead"],
        "blocked_details":[{"rule":"source_dead","detail":"n1 is dead"}]},
       {"id":8,"topic":"a","partition":1,"from":"n1","to":"n2","blocked":["source_dead"],
@@ -50,7 +50,7 @@ TEST(MovesTable, OBS_2_WhatHoldsMovesUp_IsSaidInASentenceEachOnce) {
                 .find("  held up by  source_dead\n              source_dead: n1 is dead\n"),
             std::string::npos)
       << move_page(view.moves[0]);
-  std::vector<MoveView> before = view.moves;
+  std::vector<RunningMove> before = view.moves;
   before[0].blocked.clear();
   const auto lines = changes(before, view.moves);
   ASSERT_EQ(lines.size(), 1u);
@@ -58,7 +58,7 @@ TEST(MovesTable, OBS_2_WhatHoldsMovesUp_IsSaidInASentenceEachOnce) {
 }
 
 TEST(MovesTable, DeadSourceAndIncompleteCopy_IsExplainedOnce) {
-  const MovesView view = read_moves(R"({"moves":[
+  const MovesBody view = read_moves(R"({"moves":[
       {"id":7,"topic":"a","partition":0,"from":"n1","to":"n2",
        "blocked":["source_dead","source_dead_copy_behind"],
        "blocked_details":[{"rule":"source_dead","detail":"general"},
@@ -72,13 +72,13 @@ TEST(MovesTable, DeadSourceAndIncompleteCopy_IsExplainedOnce) {
 }
 
 TEST(MovesTable, MoveThatBacksOff_NamesTheNode) {
-  MoveView move = copying();
+  RunningMove move = copying();
   move.report->slowed_by = "n4";
   EXPECT_TRUE(moves_table({move}, false).ends_with("  commit latency on n4\n"));
 }
 
 TEST(MovesTable, MoveWithinOneNode_NamesTheDisks) {
-  MoveView move = copying();
+  RunningMove move = copying();
   move.to = move.from;
   move.to_disk_path = "/mnt/b";
   EXPECT_NE(moves_table({move}, false).find("n1:d1  n1:/mnt/b"), std::string::npos);
@@ -95,7 +95,7 @@ TEST(MovesTable, OBS_3_Detail_AddsWhatTheDestinationSays) {
 }
 
 TEST(MovesTable, FreezeItWouldNeedNow_IsSaidOnlyWhileBytesArrive) {
-  MoveView m = copying();
+  RunningMove m = copying();
   EXPECT_TRUE(moves_table({m}, true).ends_with("    freeze: about 50s if it started now\n"));
   m.report->budget_bytes_per_second = 50'000'000;
   EXPECT_NE(move_page(m).find("about 50s if it started now, or less"), std::string::npos);
@@ -104,7 +104,7 @@ TEST(MovesTable, FreezeItWouldNeedNow_IsSaidOnlyWhileBytesArrive) {
 }
 
 TEST(DrainProgress, MovesAwayFromTheNode_AreAddedUpAndNothingIsGuessed) {
-  std::vector<MoveView> moves = some_moves();
+  std::vector<RunningMove> moves = some_moves();
   moves.push_back(copying());
   moves.back().report->seconds_left = 20;
   EXPECT_EQ(drain_progress("n1", 5, moves),
@@ -116,7 +116,7 @@ TEST(DrainProgress, MovesAwayFromTheNode_AreAddedUpAndNothingIsGuessed) {
 }
 
 TEST(MovesTable, Stalled_IsSaidInsteadOfATimeLeft) {
-  MoveView m = copying();
+  RunningMove m = copying();
   m.report->seconds_left.reset();
   m.report->stalled_seconds = 40;
   m.report->frozen_ms = 12;
@@ -175,7 +175,7 @@ TEST(WatchScreen, EachMoveHasABar) {
 }
 
 TEST(WatchScreen, NeverMoreOrWiderThanTheScreen) {
-  std::vector<MoveView> many(50, copying());
+  std::vector<RunningMove> many(50, copying());
   many[0].blocked = {std::string(500, 'x'), "\xc3\xa4\xc3\xa4"};
   const std::vector<std::string> recent(20, std::string(300, 'y'));
   for (std::size_t rows = 1; rows < 60; ++rows) {
@@ -204,15 +204,15 @@ TEST(WatchChanges, ANewMove_IsToldWithItsNumber) {
 }
 
 TEST(WatchChanges, OnlyWhatAPersonWouldWantToHear_IsTold) {
-  const std::vector<MoveView> before{copying()};
-  const auto told = [&](const std::function<void(MoveView&)>& edit) {
-    std::vector<MoveView> now = before;
+  const std::vector<RunningMove> before{copying()};
+  const auto told = [&](const std::function<void(RunningMove&)>& edit) {
+    std::vector<RunningMove> now = before;
     edit(now[0]);
     const auto lines = changes(before, now);
     return lines.empty() ? std::string() : lines[0];
   };
-  EXPECT_EQ(told([](MoveView&) {}), "");
-  EXPECT_EQ(told([](MoveView& m) {
+  EXPECT_EQ(told([](RunningMove&) {}), "");
+  EXPECT_EQ(told([](RunningMove& m) {
               m.report->bytes_done += 1'000'000;
               m.report->bytes_per_second /= 2;
               m.report->seconds_left = 99;
@@ -220,24 +220,24 @@ TEST(WatchChanges, OnlyWhatAPersonWouldWantToHear_IsTold) {
             }),
             "")
       << "bytes within a tenth";
-  EXPECT_NE(told([](MoveView& m) { m.report->bytes_done = 1'500'000'000; }).find("copying 41%"),
+  EXPECT_NE(told([](RunningMove& m) { m.report->bytes_done = 1'500'000'000; }).find("copying 41%"),
             std::string::npos);
-  EXPECT_NE(told([](MoveView& m) { m.report->phase = "freezing"; }).find("freezing"),
+  EXPECT_NE(told([](RunningMove& m) { m.report->phase = "freezing"; }).find("freezing"),
             std::string::npos);
-  EXPECT_NE(told([](MoveView& m) {
+  EXPECT_NE(told([](RunningMove& m) {
               m.blocked = {"copy_unverifiable"};
             }).find("held up by copy_unverifiable"),
             std::string::npos);
-  EXPECT_NE(told([](MoveView& m) {
+  EXPECT_NE(told([](RunningMove& m) {
               m.report->seconds_left.reset();
               m.report->stalled_seconds = 31;
             }).find("stalled 31s"),
             std::string::npos);
-  EXPECT_NE(told([](MoveView& m) { m.to_status = "draining"; }).find("n4 is draining"),
+  EXPECT_NE(told([](RunningMove& m) { m.to_status = "draining"; }).find("n4 is draining"),
             std::string::npos);
-  EXPECT_NE(told([](MoveView& m) { m.report->last_error = "no way"; }).find("; no way"),
+  EXPECT_NE(told([](RunningMove& m) { m.report->last_error = "no way"; }).find("; no way"),
             std::string::npos);
-  EXPECT_NE(told([](MoveView& m) {
+  EXPECT_NE(told([](RunningMove& m) {
               m.report.reset();
               m.report_error = "gone quiet";
             }).find("no report: gone quiet"),
@@ -246,11 +246,11 @@ TEST(WatchChanges, OnlyWhatAPersonWouldWantToHear_IsTold) {
 
 TEST(WatchChanges, AMoveThatIsGone_IsNoChangeButAnEnd) {
   const auto before = some_moves();
-  const std::vector<MoveView> now{before[1]};
+  const std::vector<RunningMove> now{before[1]};
   EXPECT_TRUE(changes(before, now).empty());
   const auto ended = gone(before, now);
   ASSERT_EQ(ended.size(), 1u);
-  EXPECT_EQ(ended[0].id, 4711u);
+  EXPECT_EQ(ended[0].id, RaftIndex(4711));
 }
 
 // ---- several that were aborted
@@ -306,7 +306,7 @@ constexpr const char* kEnded = R"({"topic":"orders","partition":3,"from":"n1","t
   "digest":"00ff00ff00ff00ff","frozen_ms":12,"passes":3,"retries":1,"damaged_blocks":0,
   "copy_ms":129000,"drain_ms":900,"verify_ms":7,"install_ms":2,"flip_ms":3}})";
 
-EndedMoveView ended() { return *read_move(kEnded).value().ended; }
+EndedMove ended() { return *read_move(kEnded).value().ended; }
 
 TEST(MovePage, OfAnEndedMove_HasItsReceipt) {
   EXPECT_EQ(move_page(ended()),
@@ -321,7 +321,7 @@ TEST(MovePage, OfAnEndedMove_HasItsReceipt) {
             "  frozen      12ms\n"
             "  work        passes 3, retries 1\n"
             "  phases      copy 2m9s, drain 900ms, verify 7ms, install 2ms, flip 3ms\n");
-  EndedMoveView damaged = ended();
+  EndedMove damaged = ended();
   damaged.receipt->damaged_blocks = 2;
   EXPECT_NE(move_page(damaged).find("2 damaged blocks were found on n1"), std::string::npos);
 }
@@ -336,7 +336,7 @@ TEST(MovePage, OfOneUnderWay_SaysHowFarAndWhatHoldsItUp) {
 }
 
 TEST(EndLine, EveryOutcome_IsASentence) {
-  EndedMoveView m = ended();
+  EndedMove m = ended();
   EXPECT_EQ(end_line(m), "orders/3: move 4711: moved to n4, after 2m10s, 3.4GiB, frozen 12ms");
   m.receipt.reset();
   m.took_ms.reset();
@@ -357,7 +357,7 @@ TEST(EndLine, EveryOutcome_IsASentence) {
 }
 
 TEST(HistoryTable, OneLineEach) {
-  EndedMoveView cleared = ended();
+  EndedMove cleared = ended();
   cleared.outcome = "cleared";
   cleared.why = "aborted by ann";
   cleared.receipt.reset();
@@ -382,7 +382,7 @@ TEST(ThrottleView, IsASentence) {
   EXPECT_EQ(said(R"({"set":true,"max_bytes_per_second":0,"gentle":true})"),
             "moves: gentle; they copy slowly to a node that clients write to\n");
   EXPECT_EQ(read_throttle("[]").error().code(), Errc::data_loss);
-  EXPECT_EQ(read_moves(R"({"moves":[],"max_bytes_per_second":4096})").value().rate, 4096u);
+  EXPECT_EQ(read_moves(R"({"moves":[],"max_bytes_per_second":4096})").value().throttle.rate, 4096u);
 }
 
 TEST(Rate, IsBytesPerSecondOrOff) {
@@ -418,7 +418,7 @@ TEST(PauseView, IsASentenceAndWhatIsLeft) {
 }
 
 TEST(MovesTable, APausedMove_SaysWhatPausesIt) {
-  MovesView view =
+  MovesBody view =
       read_moves(R"({"paused":true,"moves":[{"id":7,"topic":"orders","partition":3,"from":"n1",
         "to":"n2","from_status":"alive","to_status":"alive","blocked":["source_dead"],
         "paused_by":["move","source","target","cluster"]}]})")
@@ -428,7 +428,7 @@ TEST(MovesTable, APausedMove_SaysWhatPausesIt) {
   EXPECT_NE(table.find("source_dead, pause, pause of n1, pause of n2, pause of all moves"),
             std::string::npos)
       << table;
-  std::vector<MoveView> before = view.moves;
+  std::vector<RunningMove> before = view.moves;
   before[0].paused_by.clear();
   ASSERT_EQ(changes(before, view.moves).size(), 1u);
 }

@@ -42,4 +42,21 @@ void links_field(json::Table& t, std::vector<ChildLink>& links) {
   if (t.has("links", true)) t.objects("links", links, describe_link, kSidecarsMax);
 }
 
+void describe_receipt(MoveReceipt& m, json::Table& t) {
+  t("records", m.records);
+  t("first", m.first);
+  t("end", m.end);
+  t("bytes", m.bytes);
+  t.hex("digest", m.digest);
+  t("frozen_ms", m.frozen_ms, kSpanMsMax);
+  t("passes", m.passes);
+  t("retries", m.retries);
+  t("damaged_blocks", m.damaged_blocks);
+  t("copy_ms", m.copy_ms, kSpanMsMax);
+  t("drain_ms", m.drain_ms, kSpanMsMax);
+  t("verify_ms", m.verify_ms, kSpanMsMax);
+  t("install_ms", m.install_ms, kSpanMsMax);
+  t("flip_ms", m.flip_ms, kSpanMsMax);
+}
+
 }  // namespace narad

@@ -26,5 +26,6 @@ void digits_field(json::Table& t, std::string_view name, std::string& digits, st
 void time_field(json::Table& t, std::string_view name, UnixMillis& time);
 void time_field(json::Table& t, std::string_view name, std::optional<UnixMillis>& time);
 void links_field(json::Table& t, std::vector<ChildLink>& links);
+void describe_receipt(MoveReceipt& m, json::Table& t);
 
 }  // namespace narad

@@ -9,23 +9,6 @@ namespace {
 constexpr std::uint64_t kMarkerVersion = 1;
 constexpr std::uint64_t kMarkerSeed = 0x316b'726d'766d'616e;  // "namvmrk1"
 
-void describe_receipt(MoveReceipt& m, json::Table& t) {
-  t("records", m.records);
-  t("first", m.first);
-  t("end", m.end);
-  t("bytes", m.bytes);
-  t.hex("digest", m.digest);
-  t("frozen_ms", m.frozen_ms, kSpanMsMax);
-  t("passes", m.passes);
-  t("retries", m.retries);
-  t("damaged_blocks", m.damaged_blocks);
-  t("copy_ms", m.copy_ms, kSpanMsMax);
-  t("drain_ms", m.drain_ms, kSpanMsMax);
-  t("verify_ms", m.verify_ms, kSpanMsMax);
-  t("install_ms", m.install_ms, kSpanMsMax);
-  t("flip_ms", m.flip_ms, kSpanMsMax);
-}
-
 void describe_loss(AcceptedLoss& m, json::Table& t) {
   t("dead_mark", m.dead_mark);
   t("reason", m.reason, kAcceptedLossBytesMax);

@@ -5,12 +5,11 @@
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
 #include "internal/frontend/api/cluster/findings.h"
-#include "internal/frontend/api/cluster/operation_json.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/frontend/responses/drains.h"
 #include "pkg/base/text.h"
-#include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
@@ -80,43 +79,33 @@ findings::DiskFacts facts_of(const Member& member, const DiskRow& row) {
   return disk;
 }
 
-void write_disk(json::Writer& w, const Member& member, const DiskRow& row) {
-  w.begin_object()
-      .member("node", member.id)
-      .member("id", row.id)
-      .member("path", path_of(member, row));
-  w.member("state", state_of(member, row)).member("first", row.id == member.disks.front());
-  if (const std::string_view fault = fault_of(member, row); !fault.empty())
-    w.member("fault", fault);
-  w.member("partitions", row.load.partitions);
-  w.member("moves_out", row.load.outbound).member("moves_in", row.load.inbound);
-  if (row.report != nullptr && !row.report->problem.empty()) {
-    w.member("problem", row.report->problem);
-  } else if (row.report != nullptr) {
-    w.member("total_bytes", row.report->total_bytes);
-    w.member("available_bytes", row.report->available_bytes);
-    w.member("staged_copies", row.report->staged).member("stale_copies", row.report->stale);
-    w.member("quarantined_copies", row.report->quarantined);
-  }
-  w.end_object();
+responses::ListedDisk listed_disk(const Member& member, const DiskRow& row) {
+  responses::ListedDisk disk{row.report != nullptr ? *row.report : wire::DiskReport{row.id, {}}};
+  disk.path = path_of(member, row);
+  disk.fault = fault_of(member, row);
+  disk.node = member.id;
+  disk.state = state_of(member, row);
+  disk.first = row.id == member.disks.front();
+  disk.partitions = row.load.partitions;
+  disk.moves_out = row.load.outbound;
+  disk.moves_in = row.load.inbound;
+  disk.measured = row.report != nullptr && disk.problem.empty();
+  return disk;
 }
 
-// Writes the members `disks` and `unanswered` for the nodes in `reports`.
-void write_disks(json::Writer& w, const metastore::State& state,
-                 const operations::DisksByNode& reports) {
+// Lists the disks of the nodes in `reports`.
+responses::DisksBody disks_of(const metastore::State& state,
+                              const operations::DisksByNode& reports) {
   metastore::DiskLoads loads = metastore::disk_loads(state);
-  w.key("disks").begin_array();
+  responses::DisksBody body;
   for (const auto& [node, report] : reports) {
+    if (!report) body.unanswered.push_back({node, report.error().text()});
     const Member* member = state.members.find(node);
     if (member == nullptr) continue;  // removed while the nodes were asked
-    for (const DiskRow& row : rows_of(*member, loads, reports)) write_disk(w, *member, row);
+    for (const DiskRow& row : rows_of(*member, loads, reports))
+      body.disks.push_back(listed_disk(*member, row));
   }
-  w.end_array().key("unanswered").begin_array();
-  for (const auto& [node, report] : reports) {
-    if (report) continue;
-    w.begin_object().member("node", node).member("error", report.error().text()).end_object();
-  }
-  w.end_array();
+  return body;
 }
 
 Error not_supported() { return Error(Errc::unavailable, "this server does not manage disks"); }
@@ -205,13 +194,14 @@ Task<http::Response> change_drain(Context& context, http::Request request, bool 
   if (draining) outlook = co_await context.admin.disk_drain_outlook(node, entry.value().disk);
   std::vector<std::string> nodes{node};
   const operations::DisksByNode reports = co_await ask(context, std::move(nodes));
-  json::Writer w;
-  w.begin_object().member("node", node).member("disk", entry.value().disk);
-  w.member("dry_run", dry_run).member("changed", changes).member("aborted_moves", aborted);
-  write_outlook(w, outlook);
-  write_disks(w, *context.broker.view(), reports);
-  w.end_object();
-  co_return http::json_response(200, w.take() + "\n");
+  const responses::DiskDrainBody body{disks_of(*context.broker.view(), reports),
+                                      node,
+                                      entry.value().disk,
+                                      dry_run,
+                                      changes,
+                                      aborted,
+                                      outlook};
+  co_return http::json_response(200, to_body(body));
 }
 
 }  // namespace
@@ -240,11 +230,7 @@ Task<http::Response> list_disks(Context& context, http::Request request) {
     co_return http::error_response(404, cat("member not found: ", *only.value()));
   }
   const operations::DisksByNode reports = co_await ask(context, std::move(nodes));
-  json::Writer w;
-  w.begin_object();
-  write_disks(w, *context.broker.view(), reports);
-  w.end_object();
-  co_return http::json_response(200, w.take() + "\n");
+  co_return http::json_response(200, to_body(disks_of(*context.broker.view(), reports)));
 }
 
 Task<http::Response> drain_disk(Context& context, http::Request request) {

@@ -22,6 +22,7 @@ namespace {
 using metastore::MoveOutcome;
 using metastore::MoveRecord;
 using metastore::State;
+using responses::RunningMove;
 
 // A running move.
 struct Running {
@@ -66,22 +67,6 @@ const std::string& reporter_of(const Assignment& move) {
   return move.replicated() ? move.owner_node : move.target_node;
 }
 
-std::int64_t seconds_of(UnixMillis time) { return time.value() / 1000; }
-
-void write_report(json::Writer& w, const wire::MoveReport& r, std::uint64_t budget) {
-  w.begin_object().member("phase", r.phase);
-  w.member("bytes_done", r.bytes_done).member("bytes_total", r.bytes_total);
-  w.member("bytes_per_second", r.bytes_per_second);
-  w.member("write_bytes_per_second", r.write_bytes_per_second);
-  if (budget != 0) w.member("budget_bytes_per_second", budget);
-  if (!r.slowed_by.empty()) w.member("slowed_by", r.slowed_by);
-  if (const auto left = seconds_left(r)) w.member("seconds_left", *left);
-  if (const auto stalled = stalled_seconds(r)) w.member("stalled_seconds", *stalled);
-  w.member("passes", r.passes).member("attempts", r.attempts).member("frozen_ms", r.frozen_ms);
-  if (!r.last_error.empty()) w.member("last_error", r.last_error);
-  w.end_object();
-}
-
 // The destination's report for a move, or the reason why there is none.
 struct Progress {
   const wire::MoveReport* report = nullptr;
@@ -98,94 +83,73 @@ Progress progress_of(const Running& running, const operations::ReportsByNode& re
   return {nullptr, cat("node ", node, " has not started the move yet")};
 }
 
-// Writes the reasons why the move is blocked, and an explanation of each. Under contract 3,
-// `blocked` is only the first reason that the metadata shows. `report` may be null.
-void write_blocks(json::Writer& w, const State& state, const Assignment& move,
-                  const wire::MoveReport* report, bool contract_3) {
-  std::vector<std::string_view> blocks = metastore::blocks_of(state, move);
-  if (contract_3 && !blocks.empty()) w.member("blocked", blocks.front());
-  if (report != nullptr && !report->blocked.empty()) blocks.push_back(report->blocked);
-  if (!contract_3) {
-    w.key("blocked").begin_array();
-    for (std::string_view block : blocks) w.value(block);
-    w.end_array();
-  }
-  if (blocks.empty()) return;
-  w.key("blocked_details").begin_array();
-  for (std::string_view block : blocks) {
-    const std::string text = metastore::explain_block(block, move.owner_node, move.target_node);
-    if (!text.empty()) w.begin_object().member("rule", block).member("detail", text).end_object();
-  }
-  w.end_array();
+std::vector<std::string> strings_of(const std::vector<std::string_view>& words) {
+  return {words.begin(), words.end()};
 }
 
-// Writes `paused_by`, unless no pause applies to the move.
-void write_pauses(json::Writer& w, const State& state, const Assignment& move) {
-  const auto by = metastore::pauses_of(state, move);
-  if (by.empty()) return;
-  w.key("paused_by").begin_array();
-  for (std::string_view one : by) w.value(one);
-  w.end_array();
+// Adds the reasons why the move is blocked, and an explanation of each. `report` may be null.
+void add_blocks(RunningMove& m, const State& state, const Assignment& move,
+                const wire::MoveReport* report) {
+  m.blocked = strings_of(metastore::blocks_of(state, move));
+  if (!m.blocked.empty()) m.blocked_word = m.blocked.front();
+  if (report != nullptr && !report->blocked.empty()) m.blocked.push_back(report->blocked);
+  for (const std::string& block : m.blocked) {
+    std::string text = metastore::explain_block(block, move.owner_node, move.target_node);
+    if (!text.empty()) m.blocked_details.push_back({block, std::move(text)});
+  }
 }
 
-// Writes the fields of a running move, without the enclosing braces.
-void write_running(json::Writer& w, const State& state, const metastore::Receivers& receivers,
-                   const Running& running, const operations::ReportsByNode* reports,
-                   bool contract_3) {
+RunningMove running_move(const State& state, const metastore::Receivers& receivers,
+                         const Running& running, const operations::ReportsByNode* reports,
+                         bool contract_3) {
   const Assignment& a = *running.row;
-  w.member("topic", running.partition.topic).member("partition", running.partition.partition);
   const auto [from, to] = ends_of(a);
-  w.member("from", from.node).member("to", to.node).member("id", a.move_id);
-  w.member("from_disk", from.disk).member("to_disk", to.disk);
+  RunningMove m{{running.partition, from.node, to.node, a.move_id, from.disk, to.disk}};
+  m.contract_3 = contract_3;
   if (const metastore::Member* node = state.members.find(from.node);
       node != nullptr && to.node == from.node) {
-    w.member("from_disk_path", metastore::disk_path(*node, from.disk));
-    w.member("to_disk_path", metastore::disk_path(*node, to.disk));
+    m.has_disk_paths = true;
+    m.from_disk_path = metastore::disk_path(*node, from.disk);
+    m.to_disk_path = metastore::disk_path(*node, to.disk);
   }
-  if (running.record != nullptr) w.member("reason", running.record->reason);
-  w.member("from_status", metastore::standing_of(state, from.node));
-  w.member("to_status", metastore::standing_of(state, to.node));
-  if (a.replicated()) {
-    w.member("owner", a.owner_node);
-    write_replica_fields(w, state, a);
-    write_nodes(w, "to_replicas", nodes_in(a.goal));
+  if (running.record != nullptr) {
+    m.has_reason = true;
+    m.reason = running.record->reason;
+    m.started = running.record->started;
   }
-  Progress progress;
-  if (reports != nullptr) progress = progress_of(running, *reports);
-  write_blocks(w, state, a, progress.report, contract_3);
-  write_pauses(w, state, a);
-  if (a.move_rate != 0) w.member("max_bytes_per_second", a.move_rate);
-  if (running.record != nullptr && running.record->started.value() > 0) {
-    w.member("started_at", seconds_of(running.record->started));
-  }
-  if (progress.report != nullptr) {
-    w.key("report");
-    write_report(w, *progress.report, metastore::budget_of(state, receivers, a));
-    w.key("worker");
-    write_worker(w, state, to.node, *progress.report);
-  } else if (reports != nullptr) {
-    w.member("report_error", progress.error).member("worker_error", progress.error);
-  }
+  m.from_status = metastore::standing_of(state, from.node);
+  m.to_status = metastore::standing_of(state, to.node);
+  m.owner = a.owner_node;
+  m.replicas = replica_nodes_of(state, a);
+  m.to_replicas = nodes_in(a.goal);
+  m.paused_by = strings_of(metastore::pauses_of(state, a));
+  m.rate = a.move_rate;
+  const auto [report, error] = reports != nullptr ? progress_of(running, *reports) : Progress();
+  add_blocks(m, state, a, report);
+  m.report_error = error;
+  if (report == nullptr) return m;
+  m.report = {*report, metastore::budget_of(state, receivers, a), seconds_left(*report),
+              stalled_seconds(*report)};
+  json::Writer w;
+  write_worker(w, state, to.node, *report);
+  m.worker_json = w.take();
+  return m;
 }
 
-// Writes the fields of an ended move, without the enclosing braces.
-void write_ended(json::Writer& w, const MoveRecord& m) {
-  w.member("topic", m.topic).member("partition", m.partition);
-  w.member("from", m.from_node).member("to", m.to_node).member("id", m.move_id);
-  w.member("from_disk", m.from_disk).member("to_disk", m.to_disk).member("reason", m.reason);
-  w.member("outcome", metastore::to_string(m.outcome));
-  if (!m.to_replicas.empty()) {
-    write_nodes(w, "from_replicas", m.from_replicas);
-    write_nodes(w, "to_replicas", m.to_replicas);
-  }
-  if (!m.why.empty()) w.member("why", m.why);
-  if (m.started.value() > 0) w.member("started_at", seconds_of(m.started));
-  if (m.ended.value() > 0) w.member("ended_at", seconds_of(m.ended));
+responses::EndedMove ended_move(const MoveRecord& r) {
+  responses::EndedMove m{
+      {{r.topic, r.partition}, r.from_node, r.to_node, r.move_id, r.from_disk, r.to_disk}};
+  m.reason = r.reason;
+  m.outcome = metastore::to_string(r.outcome);
+  m.from_replicas = r.from_replicas;
+  m.to_replicas = r.to_replicas;
+  m.why = r.why;
+  m.started = r.started;
+  m.ended = r.ended;
   // The two times may come from different nodes' clocks, so `ended` can precede `started`.
-  if (m.started.value() > 0 && m.ended >= m.started) {
-    w.member("took_ms", m.ended.value() - m.started.value());
-  }
-  if (!m.receipt.empty() && json::is_payload(m.receipt)) w.key("receipt").raw(m.receipt);
+  if (r.started.value() > 0 && r.ended >= r.started) m.took_ms = r.ended.minus(r.started);
+  if (json::is_payload(r.receipt)) m.receipt_json = r.receipt;
+  return m;
 }
 
 std::vector<const MoveRecord*> ended_moves(const State& state, const MovesShown& shown) {
@@ -241,31 +205,18 @@ std::optional<std::uint64_t> seconds_left(const wire::MoveReport& r) {
 }
 
 std::string moves_body(const State& state, const MovesShown& shown) {
-  json::Writer w;
   // Needed only for the budgets in the reports.
   const metastore::Receivers receivers =
       shown.reports != nullptr ? metastore::receivers_of(state) : metastore::Receivers();
-  w.begin_object().key("moves").begin_array();
+  responses::MovesBody body{{}, state.moves_paused, {state.move_rate, state.moves_gentle}, {}};
   for_each_running(state, shown, [&](const Running& running) {
-    w.begin_object();
-    write_running(w, state, receivers, running, shown.reports, shown.contract_3);
-    w.end_object();
+    body.moves.push_back(running_move(state, receivers, running, shown.reports, shown.contract_3));
   });
-  w.end_array();
-  if (state.moves_paused) w.member("paused", true);
-  if (state.move_rate) w.member("max_bytes_per_second", *state.move_rate);
-  if (state.moves_gentle) w.member("gentle", true);
   if (shown.history) {
-    w.key("history").begin_array();
-    for (const MoveRecord* m : ended_moves(state, shown)) {
-      w.begin_object();
-      write_ended(w, *m);
-      w.end_object();
-    }
-    w.end_array();
+    body.has_history = true;
+    for (const MoveRecord* m : ended_moves(state, shown)) body.history.push_back(ended_move(*m));
   }
-  w.end_object();
-  return w.take() + "\n";
+  return to_body(body);
 }
 
 std::set<std::string> destinations(const State& state, const MovesShown& shown) {
@@ -277,18 +228,14 @@ std::set<std::string> destinations(const State& state, const MovesShown& shown) 
 
 std::optional<std::string> move_body(const State& state, RaftIndex move_id,
                                      const operations::ReportsByNode& reports, bool contract_3) {
-  json::Writer w;
-  w.begin_object();
   if (const auto running = running_with(state, move_id)) {
-    write_running(w, state, metastore::receivers_of(state), *running, &reports, contract_3);
-    w.member("outcome", metastore::to_string(MoveOutcome::running));
-  } else if (const MoveRecord* m = state.moves.find(metastore::move_key(move_id))) {
-    write_ended(w, *m);
-  } else {
-    return std::nullopt;
+    RunningMove m =
+        running_move(state, metastore::receivers_of(state), *running, &reports, contract_3);
+    m.outcome = metastore::to_string(MoveOutcome::running);
+    return to_body(m);
   }
-  w.end_object();
-  return w.take() + "\n";
+  const MoveRecord* record = state.moves.find(metastore::move_key(move_id));
+  return record != nullptr ? std::optional(to_body(ended_move(*record))) : std::nullopt;
 }
 
 std::string destination_of(const State& state, RaftIndex move_id) {
@@ -296,31 +243,20 @@ std::string destination_of(const State& state, RaftIndex move_id) {
   return running ? reporter_of(*running->row) : std::string();
 }
 
-void write_too_slow(json::Writer& w, const std::optional<TooSlow>& slow) {
-  if (!slow) return;
-  w.key("will_not_converge").begin_object();
-  w.member("write_bytes_per_second", slow->written);
-  w.member("budget_bytes_per_second", slow->budget).end_object();
-}
-
 std::string start_body(const TopicPartition& partition, const metastore::StartAnswer& answer,
                        const std::optional<TooSlow>& slow) {
-  const bool there = answer.outcome == metastore::StartOutcome::there;
   const Assignment& now = answer.now;
   const MoveEnds ends = now.moving() ? ends_of(now) : MoveEnds{answer.before.owner(), now.owner()};
-  json::Writer w;
-  w.begin_object().member("topic", partition.topic).member("partition", partition.partition);
-  w.member("from", now.replicated() ? ends.from.node : answer.before.owner_node);
-  w.member("to", ends.to.node).member("to_disk", ends.to.disk);
+  const std::string& from = now.replicated() ? ends.from.node : answer.before.owner_node;
+  responses::StartBody body{partition, from, ends.to.node, ends.to.disk};
   if (now.replicated()) {
-    write_nodes(w, "from_replicas", nodes_in(original_replicas(answer.before)));
-    write_nodes(w, "to_replicas", nodes_in(planned_replicas(now)));
+    body.from_replicas = nodes_in(original_replicas(answer.before));
+    body.to_replicas = nodes_in(planned_replicas(now));
   }
-  if (!there) w.member("id", answer.move_id);
-  w.member("outcome", to_string(answer.outcome));
-  write_too_slow(w, slow);
-  w.end_object();
-  return w.take() + "\n";
+  if (answer.outcome != metastore::StartOutcome::there) body.id = answer.move_id;
+  body.outcome = to_string(answer.outcome);
+  body.slow = slow;
+  return to_body(body);
 }
 
 std::string abort_body(const State& state, const TopicPartition& partition,
@@ -345,19 +281,8 @@ std::string abort_body(const State& state, const TopicPartition& partition,
   return w.take() + "\n";
 }
 
-std::string throttle_body(const ThrottleSetting& throttle, std::optional<bool> changed) {
-  const bool set = throttle.rate || throttle.gentle;
-  json::Writer w;
-  w.begin_object().member("set", set);
-  if (set) w.member("max_bytes_per_second", throttle.rate.value_or(0));
-  if (throttle.gentle) w.member("gentle", true);
-  if (changed) w.member("changed", *changed);
-  w.end_object();
-  return w.take() + "\n";
-}
-
-Result<ThrottleSetting> parse_throttle(std::string body) {
-  ThrottleSetting throttle;
+Result<responses::Throttle> parse_throttle(std::string body) {
+  responses::Throttle throttle;
   NARAD_TRY(auto document, json::parse_body(std::move(body)));
   json::Decoder d(document.root());
   d.field("max_bytes_per_second", throttle.rate).field("gentle", throttle.gentle);
@@ -369,23 +294,15 @@ Result<ThrottleSetting> parse_throttle(std::string body) {
   if (throttle.rate.value_or(0) != 0) {
     return bad_input("a gentle throttle has no rate: give either gentle or max_bytes_per_second");
   }
-  return ThrottleSetting{std::nullopt, true};
+  return responses::Throttle{std::nullopt, true};
 }
 
 std::string pause_body(const State& state, const metastore::PauseRequest& request,
                        const metastore::PauseAnswer& answer) {
-  json::Writer w;
-  w.begin_object();
-  if (request.partition) {
-    w.member("topic", request.partition->topic).member("partition", request.partition->partition);
-    w.member("id", answer.now.move_id);
-  } else if (!request.node.empty()) {
-    w.member("node", request.node);
-  }
-  w.member("paused", request.pause).member("changed", answer.changed);
-  if (request.partition) write_pauses(w, state, answer.now);
-  w.end_object();
-  return w.take() + "\n";
+  responses::PauseBody body{request.partition, request.node, request.pause, answer.changed,
+                            answer.now.move_id};
+  if (request.partition) body.paused_by = strings_of(metastore::pauses_of(state, answer.now));
+  return to_body(body);
 }
 
 Result<metastore::MoveRequest> parse_move_request(std::string body) {

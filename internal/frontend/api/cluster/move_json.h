@@ -8,13 +8,12 @@
 
 #include "internal/cluster/metastore/state.h"
 #include "internal/frontend/api/broker.h"
+#include "internal/frontend/responses/moves.h"
 #include "internal/operations/interface/admin.h"
 
-namespace narad::json {
-class Writer;
-}
-
 namespace narad::api {
+
+using responses::TooSlow;
 
 // A move whose destination has received no data for this long is stalled and gets no time estimate.
 inline constexpr std::uint64_t kStalledAfterMs = 30'000;
@@ -48,31 +47,14 @@ std::optional<std::string> move_body(const metastore::State& state, RaftIndex mo
 // Returns the node that reports on a running move, or "" if the move is not running.
 std::string destination_of(const metastore::State& state, RaftIndex move_id);
 
-// The write rate and the rate limit, both in bytes per second, of a move that will not converge
-// because the write rate is at least the limit.
-struct TooSlow {
-  std::uint64_t written = 0;
-  std::uint64_t budget = 0;
-};
-// Writes the "will_not_converge" member, unless `slow` is empty.
-void write_too_slow(json::Writer& w, const std::optional<TooSlow>& slow);
 // These return the response bodies for a start request and an abort request.
 std::string start_body(const TopicPartition& partition, const metastore::StartAnswer& answer,
                        const std::optional<TooSlow>& slow);
 std::string abort_body(const metastore::State& state, const TopicPartition& partition,
                        const metastore::AbortAnswer& answer);
 
-// The cluster-wide throttle: a rate (0 for no limit), gentle, or neither if it is not set.
-struct ThrottleSetting {
-  std::optional<std::uint64_t> rate;
-  bool gentle = false;
-};
-// Returns `{"set":false}`, or `{"set":true,"max_bytes_per_second":…}` if the throttle is set. The
-// gentle throttle has the rate 0 and `"gentle":true`. `changed` is included in the response to a
-// request that sets or clears it.
-std::string throttle_body(const ThrottleSetting& throttle, std::optional<bool> changed);
 // Parses `{"max_bytes_per_second":…}` or `{"gentle":true}`. All errors are invalid_argument.
-Result<ThrottleSetting> parse_throttle(std::string body);
+Result<responses::Throttle> parse_throttle(std::string body);
 
 // Returns the response body for a pause or resume request. `state` supplies the pauses that still
 // apply to the move. REQUIRES: the request was not refused.

@@ -1,18 +1,13 @@
 #pragma once
-// JSON response bodies of the decommission, safe-to-stop, quarantine, rebalance and explain routes.
-// Pure functions. Every *_body() result ends with a newline.
+// JSON response bodies of the decommission, safe-to-stop and quarantine routes. Pure functions.
+// Every *_body() result ends with a newline.
 #include <string>
 
 #include "internal/core/model/operations.h"
 #include "internal/frontend/api/broker.h"
-#include "internal/frontend/api/cluster/move_json.h"
 #include "internal/frontend/api/status.h"
 #include "internal/operations/interface/admin.h"
 #include "pkg/json/writer.h"
-
-namespace narad::json {
-class Writer;
-}
 
 namespace narad::api {
 
@@ -21,8 +16,6 @@ namespace narad::api {
 // have a code, and is left out if there are none.
 void write_drain(json::Writer& w, const DrainVerdict& verdict, bool contract_3);
 
-// A drain verdict lists at most this many of the member's quarantined copies and counts the rest.
-inline constexpr std::size_t kQuarantinedShown = 5;
 // Returns the body for a decommission dry run. `possible` is true if the decommission would be
 // accepted. The member's quarantined copies are included if `quarantined` has an entry for it.
 // Under contract 3, `reasons` has only what refuses the decommission, and `waiting_for` the rest.
@@ -36,12 +29,5 @@ std::string stop_body(const StopVerdict& verdict);
 // A node that takes longer to list its quarantined copies is reported as not responding.
 inline constexpr Nanos kQuarantineDeadline = std::chrono::milliseconds(1500);
 std::string quarantine_body(const operations::QuarantineByNode& quarantined);
-// Writes the members `obstacle` and `unchecked`, unless they are empty.
-void write_outlook(json::Writer& w, const DrainOutlook& outlook);
-std::string rebalance_body(const RebalanceOutcome& outcome, bool dry_run);
-// `slow` describes the partition's running move, or the move that the planner would start.
-// Adds the fields to an open object.
-void write_explanation(json::Writer& w, const Explanation& explanation,
-                       const std::optional<TooSlow>& slow);
 
 }  // namespace narad::api

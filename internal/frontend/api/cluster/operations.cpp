@@ -7,6 +7,7 @@
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/frontend/responses/placement.h"
 #include "internal/operations/interface/replicas.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
@@ -116,7 +117,8 @@ Task<http::Response> rebalance(Context& context, http::Request request) {
   call.target = dry_run.value() ? "all partitions (dry run)" : "all partitions";
   auto outcome = co_await context.admin.rebalance(dry_run.value());
   if (!outcome) co_return fail_operation(context, call, "rebalance", outcome.error());
-  co_return http::json_response(200, rebalance_body(outcome.value(), dry_run.value()));
+  co_return http::json_response(
+      200, to_body(responses::RebalanceBody{outcome.value(), dry_run.value()}));
 }
 
 Task<http::Response> explain(Context& context, http::Request request) {
@@ -138,8 +140,7 @@ Task<http::Response> explain(Context& context, http::Request request) {
     slow = co_await too_slow(context, partition, std::move(move));
   }
   json::Writer w;
-  w.begin_object();
-  write_explanation(w, e, slow);
+  json::append(w.begin_object(), responses::ExplanationBody{e, slow}, responses::describe);
   const metastore::ViewPtr view = context.broker.view();
   const Assignment* row = view->assignment(partition.topic, partition.partition);
   if (row != nullptr && row->replicated() && context.options.replicas != nullptr) {

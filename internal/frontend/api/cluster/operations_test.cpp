@@ -6,6 +6,8 @@
 #include "internal/frontend/api/cluster/operation_json.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/schema_for_test.h"
+#include "internal/frontend/responses/placement.h"
+#include "internal/frontend/responses/quarantine.h"
 
 namespace narad::api {
 namespace {
@@ -141,9 +143,10 @@ TEST(Decommission, QUA_7_DryRun_NamesWhatTheMemberKeepsInQuarantine) {
                         R"("path":"/d/topics/orders/p00003.quarantine","bytes":4096,)"))
       << body;
   expect_fits("DrainVerdict", body);
-  kept.copies.resize(kQuarantinedShown + 2, kept.copies.front());
+  kept.copies.resize(responses::NodeCopies::kListedMax + 2, kept.copies.front());
   const std::string many = verdict_body(waiting_n3(), {}, {{"n3", kept}}, false);
-  EXPECT_TRUE(has(many, cat(R"("quarantine":{"count":)", kQuarantinedShown + 3, ",")));
+  EXPECT_TRUE(
+      has(many, cat(R"("quarantine":{"count":)", responses::NodeCopies::kListedMax + 3, ",")));
   expect_fits("DrainVerdict", many);
   const Error silent(Errc::unreachable, "node n3 did not answer in 1.5s");
   const std::string unknown = verdict_body(waiting_n3(), {}, {{"n3", silent}}, false);
@@ -564,12 +567,8 @@ TEST(Explain, SaysWhereAndWhy) {
 
 // ---- the document -----------------------------------------------------------------------------
 
-std::string explanation_of(const Explanation& e, const std::optional<TooSlow>& slow) {
-  json::Writer w;
-  w.begin_object();
-  write_explanation(w, e, slow);
-  w.end_object();
-  return w.take() + "\n";
+std::string explanation_of(const Explanation& e, const std::optional<responses::TooSlow>& slow) {
+  return to_body(responses::ExplanationBody{e, slow});
 }
 
 TEST(OperationAnswers, NameTheCopiesThePinAndTheQueuedMove) {
@@ -606,13 +605,13 @@ TEST(OperationAnswers, FitTheirSchemas) {
   RebalanceOutcome made;
   made.cleared = {{{"orders", PartitionId(1)}, "n9", "target_dead"}};
   made.moves = {{{"orders", PartitionId(2)}, "n1", "n4", "d1", "joined", true}};
-  expect_fits("Rebalance", rebalance_body(made, false));
+  expect_fits("Rebalance", to_body(responses::RebalanceBody{made, false}));
   Explanation e;
   e.place.target = "n4";
   e.place.move_id = RaftIndex(7);
   e.members = {{"n1", "", 6, 5}};
   expect_fits("Explanation", explanation_of(e, std::nullopt));
-  expect_fits("Explanation", explanation_of(e, TooSlow{6'000, 5'000}));
+  expect_fits("Explanation", explanation_of(e, responses::TooSlow{6'000, 5'000}));
   Fixture f;
   f.broker.apply(metastore::SetDraining{"n1", true});
   DrainVerdict drains = hopeless_n3();

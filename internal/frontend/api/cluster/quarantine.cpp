@@ -1,32 +1,15 @@
 // Handlers that list, salvage and remove the copies that nodes have quarantined instead of deleting
 // them.
+#include "internal/frontend/responses/quarantine.h"
 #include "internal/frontend/api/cluster/operation_json.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
-#include "pkg/json/table.h"
-#include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
-
-std::string report_body(const std::string& node, const wire::CopyRequest& request,
-                        const wire::CopyReport& report) {
-  json::Writer w;
-  w.begin_object().member("node", node).member("path", request.path).member("topic", report.topic);
-  w.member("dry_run", request.dry_run).member("complete", report.complete);
-  w.member("sent", report.sent);
-  if (report.salvaged_at != UnixMillis(0)) {
-    w.member("salvaged_at", report.salvaged_at.value() / 1000);
-  }
-  w.member("removable", report.removable).member("removed", report.removed);
-  w.key("partitions").begin_array();
-  for (const PartReport& part : report.parts) w.raw(json::encode(part, describe_part_report));
-  w.end_array().end_object();
-  return w.take() + "\n";
-}
 
 Refusal refused_removal(const std::string& node, const std::string& path,
                         const wire::CopyReport& report) {
@@ -92,7 +75,8 @@ Task<http::Response> work_on_copy(Context& context, http::Request request,
   if (removes && report.complete && !report.removed && !asked.dry_run) {
     co_return refuse(refused_removal(node, asked.path, report));
   }
-  co_return http::json_response(report.complete ? 200 : 202, report_body(node, asked, report));
+  const responses::CopyReportBody body{report, node, asked.path, asked.dry_run};
+  co_return http::json_response(report.complete ? 200 : 202, to_body(body));
 }
 
 }  // namespace

@@ -16,17 +16,18 @@ void write_nodes(json::Writer& w, std::string_view name, const std::vector<std::
   w.end_array();
 }
 
-void write_replica_fields(json::Writer& w, const metastore::State& state, const Assignment& row) {
-  if (!row.replicated()) return;
-  write_nodes(w, "replica_nodes", nodes_in(row.replicas));
-  w.key("in_sync_nodes").begin_array();
+responses::ReplicaNodes replica_nodes_of(const metastore::State& state, const Assignment& row) {
+  responses::ReplicaNodes nodes{nodes_in(row.replicas), {},
+                                row.owner_epoch,        row.moving(),
+                                adding_nodes(row),      removing_nodes(row)};
   for (const PartitionReplica& replica : row.replicas) {
-    if (shown_in_sync(state, row, replica)) w.value(replica.node);
+    if (shown_in_sync(state, row, replica)) nodes.in_sync.push_back(replica.node);
   }
-  w.end_array().member("owner_epoch", row.owner_epoch);
-  if (!row.moving()) return;
-  write_nodes(w, "adding_nodes", adding_nodes(row));
-  write_nodes(w, "removing_nodes", removing_nodes(row));
+  return nodes;
+}
+
+void write_replica_fields(json::Writer& w, const metastore::State& state, const Assignment& row) {
+  if (row.replicated()) json::append(w, replica_nodes_of(state, row), responses::describe);
 }
 
 void write_replica_logs(json::Writer& w, const metastore::State& state, const Assignment& row,

@@ -1,6 +1,7 @@
 #pragma once
 // The replicas of a partition as the API shows them. Pure functions.
 #include "internal/cluster/metastore/state.h"
+#include "internal/frontend/responses/moves.h"
 #include "pkg/json/writer.h"
 
 namespace narad::operations {
@@ -17,6 +18,7 @@ bool shown_in_sync(const metastore::State& state, const Assignment& row,
 // Adds a list of node ids to an open object.
 void write_nodes(json::Writer& w, std::string_view name, const std::vector<std::string>& nodes);
 
+responses::ReplicaNodes replica_nodes_of(const metastore::State& state, const Assignment& row);
 // Adds replica_nodes, in_sync_nodes and owner_epoch to an open object, if the partition is
 // replicated. During a move, it also adds adding_nodes and removing_nodes.
 void write_replica_fields(json::Writer& w, const metastore::State& state, const Assignment& row);

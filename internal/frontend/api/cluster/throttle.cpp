@@ -8,23 +8,24 @@
 namespace narad::api {
 namespace {
 
+using responses::Throttle;
+
 http::Response changed_response(const metastore::RateAnswer& answer) {
-  return http::json_response(200, throttle_body({answer.now, answer.gentle}, answer.changed));
+  return http::json_response(200, to_body(Throttle{answer.now, answer.gentle, answer.changed}));
 }
 
 }  // namespace
 
 Task<http::Response> get_throttle(Context& context, http::Request) {
   const metastore::ViewPtr view = context.broker.view();
-  co_return http::json_response(200,
-                                throttle_body({view->move_rate, view->moves_gentle}, std::nullopt));
+  co_return http::json_response(200, to_body(Throttle{view->move_rate, view->moves_gentle}));
 }
 
 Task<http::Response> set_throttle(Context& context, http::Request request) {
   const Call& call = call_of(request);
   const auto parsed = parse_throttle(std::move(request.body));
   if (!parsed) co_return fail(context.env.log, "set throttle", parsed.error());
-  const ThrottleSetting wanted = parsed.value();
+  const Throttle wanted = parsed.value();
   call.target = wanted.gentle ? "gentle" : cat(wanted.rate.value_or(0), " bytes/s");
   if (wanted.gentle && context.broker.view()->feature_level < kPlansFeatureLevel) {
     auto refusal = co_await refuse_below_level(context, kPlansFeatureLevel);
