@@ -125,7 +125,7 @@ Task<void> Security::ensure_admin() {
     const metastore::ViewPtr view = proposer_.view();
     if (has_administrator(*view)) co_return;
     if (options_.admin_password.empty()) {
-      // Operator: The first users were created while security was off. That node then
+      // Operator: The first users were created while security was off. The restarted node
       // [creates an admin](operate/security.md#if-no-user-is-an-admin).
       NARAD_LOG_WARN(env_.log,
                      "no user has the admin grant: restart a node with NARAD_ADMIN_PASSWORD set");
@@ -135,8 +135,8 @@ Task<void> Security::ensure_admin() {
     NewUser admin{name, options_.admin_password, {{GrantAction::admin, {}}}};
     const Result<User> made = co_await create_user(std::move(admin));
     if (made) {
-      // Operator: Log in as `user`, which [is not
-      // root](operate/security.md#if-no-user-is-an-admin).
+      // Operator: Log in as `user`. It has the admin grant, but
+      // [is not root](operate/security.md#if-no-user-is-an-admin).
       NARAD_LOG_WARN(env_.log, "no user had the admin grant; made one with the configured password",
                      {"user", name});
       co_return;

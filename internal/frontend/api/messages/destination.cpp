@@ -47,7 +47,7 @@ Task<Result<void>> send_once(Context& context, const Topic& topic, std::span<Bat
   for (std::size_t i = 0; i < records.size(); ++i) {
     const Placement& place = places.value()[i];
     BatchRecord& record = records[i];
-    // A new id can only meet itself, when the broker repeats a commit whose response was lost.
+    // A record meets itself if the broker has repeated a commit whose response was lost.
     record.duplicate = place.duplicate && !(record.id_is_new && place.id == record.id);
     record.id = place.id;
     record.offset = place.offset;
