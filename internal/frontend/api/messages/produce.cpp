@@ -36,7 +36,7 @@ Result<void> check_partition(const Destination& to, std::optional<std::uint64_t>
 }
 
 // Checks everything but the schema, and turns `deliver_at` into a delay.
-Result<void> check_record(const Context& context, const Destination& to, BatchRecord& record) {
+Result<void> check_for_topic(const Context& context, const Destination& to, BatchRecord& record) {
   NARAD_TRY(check_ordering_rules(to, record));
   NARAD_TRY(check_partition(to, record.partition));
   if (record.deliver_at) {
@@ -123,7 +123,7 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
   Result<void> in_range = ok();
   std::size_t count = 0;
   while (count < records->size() && in_range)
-    in_range = check_record(context, to, (*records)[count++]);
+    in_range = check_for_topic(context, to, (*records)[count++]);
   if (to.row->schema() != nullptr) {
     NARAD_CO_TRY(const auto invalid,
                  co_await check_schema(context, to, std::span(*records).first(count), records));
@@ -261,7 +261,7 @@ Task<http::Response> produce(Context& context, http::Request request) {
                      valid.error().with_context(std::string(kIdempotencyKeyHeader)));
     record.deduplication_id = *key;
   }
-  if (const auto valid = check_record(context, to.value(), record); !valid)
+  if (const auto valid = check_for_topic(context, to.value(), record); !valid)
     co_return fail(log, "produce", valid.error());
   if (const auto level = level_lacking(to.value(), {&record, 1})) {
     if (auto refusal = co_await require_level(context, to.value(), *level))
