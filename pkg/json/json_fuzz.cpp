@@ -7,6 +7,7 @@
 
 #include "pkg/json/decode.h"
 #include "pkg/json/document.h"
+#include "pkg/json/relaxed.h"
 #include "pkg/json/text.h"
 
 namespace {
@@ -104,6 +105,19 @@ void point_into(const narad::json::Value& root, const narad::json::Value& at) {
     point_into(root, at.member(i).value);
 }
 
+// Reading without a tree finds the same elements or members.
+void same_children(narad::json::Value container) {
+  const bool is_array = container.is(narad::json::Kind::array);
+  std::size_t i = 0;
+  const auto compare = [&](std::string_view name, std::string_view value) {
+    require(i < container.size() && name.empty() == is_array);
+    require(value == (is_array ? container.element(i) : container.member(i).value).raw());
+    ++i;
+    return narad::ok();
+  };
+  require(narad::json::for_each_child(container.raw(), compare) && i == container.size());
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -127,6 +141,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string pretty = nj::pretty(text).value();
   require(nj::compact(pretty) == nj::compact(text));
   require(document.value().text() == text);
+  if (document.value().root().size() > 0) same_children(document.value().root());
   decode(body.value().root());
   read_fields(body.value().root());
   point_into(document.value().root(), document.value().root());

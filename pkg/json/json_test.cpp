@@ -3,6 +3,7 @@
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/document.h"
+#include "pkg/json/relaxed.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
@@ -15,6 +16,19 @@ Document parsed(std::string text) {
   auto d = Document::parse(std::move(text), 64);
   EXPECT_TRUE(d) << d.error().text();
   return std::move(d).value();
+}
+
+TEST(JsonChildren, Container_YieldsTheTextOfEach) {
+  for (const auto& [text, wanted] :
+       {std::pair("[]", ""), std::pair("{ }", ""), std::pair("[ 1 ,[2,{}]\n]", "=1;=[2,{}];"),
+        std::pair(R"({"a:\"" : "],\\" , "b":{"c":null}})", R"("a:\""="],\\";"b"={"c":null};)")}) {
+    std::string found;
+    EXPECT_TRUE(for_each_child(text, [&found](std::string_view name, std::string_view value) {
+      found += cat(name, '=', value, ';');
+      return ok();
+    }));
+    EXPECT_EQ(found, wanted);
+  }
 }
 
 TEST(JsonCheck, ValidText_IsAccepted) {

@@ -1,10 +1,12 @@
 #include "pkg/json/relaxed.h"
 
 #include <algorithm>
-#include <boost/json/parser.hpp>
+#include <utility>
 #include <vector>
 
 #include "pkg/base/text.h"
+#include "pkg/json/null_handler.h"
+#include "pkg/json/text.h"
 
 namespace narad::json {
 namespace {
@@ -13,21 +15,6 @@ constexpr std::string_view kSpace = " \t\r\n";
 constexpr std::size_t kNone = std::string_view::npos;
 
 bool is_continuation_byte(char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80U; }
-
-// Columns count characters, not bytes. A line ends with LF, CR LF or CR.
-std::string position(std::string_view text, std::size_t offset) {
-  std::size_t line = 1;
-  std::size_t column = 1;
-  for (std::size_t i = 0; i < std::min(offset, text.size()); ++i) {
-    if (text[i] == '\n' || (text[i] == '\r' && !text.substr(i + 1).starts_with('\n'))) {
-      ++line;
-      column = 1;
-    } else if (!is_continuation_byte(text[i])) {
-      ++column;
-    }
-  }
-  return cat("line ", line, ", column ", column);
-}
 
 Error error_at(std::string_view text, std::size_t offset, std::string_view cause) {
   return {Errc::invalid_argument, cat(position(text, offset), ": ", cause)};
@@ -53,6 +40,7 @@ void append_blanked(std::string& out, std::string_view comment) {
 // Replaces comments and trailing commas with spaces, so that lines and columns do not change.
 Result<std::string> to_strict(std::string_view text) {
   std::string out;
+  out.reserve(text.size());
   std::size_t comma = kNone;  // in `out`: a comma that follows a value, and precedes nothing yet
   char previous = '\0';       // the last character that is neither space nor part of a comment
   for (std::size_t i = 0; i < text.size();) {
@@ -153,13 +141,14 @@ std::string cause_at(std::string_view text, std::size_t offset) {
   return cat("expected a comma or '", close, "' before this");
 }
 
-// Explains why Document::parse() refused `text` with `error`.
+// Explains why check() refused `text` with `error`.
 Error explain_with_position(std::string_view text, std::size_t depth_max, const Error& error) {
   boost::json::parse_options options;
   options.max_depth = depth_max;
-  boost::json::parser parser({}, options);
+  boost::json::basic_parser<NullHandler> parser(options);
   boost::json::error_code ec;
-  const std::size_t offset = std::min(parser.write_some(text.data(), text.size(), ec), text.size());
+  const std::size_t offset =
+      std::min(parser.write_some(false, text.data(), text.size(), ec), text.size());
   if (ec == boost::json::error::too_deep) {
     return error_at(text, offset, cat("nested deeper than ", depth_max, " levels"));
   }
@@ -171,19 +160,67 @@ std::size_t offset_of(const Document& document, Value value) {
   return static_cast<std::size_t>(value.raw().data() - document.text().data());
 }
 
+// Returns the offset of the colon, comma or bracket that follows the name or value at `at`.
+std::size_t delimiter_after(std::string_view text, std::size_t at) {
+  for (std::size_t depth = 0;; ++at) {
+    const char c = text[at];
+    if (depth == 0 && (c == ':' || c == ',' || c == '}' || c == ']')) return at;
+    if (c == '"') at = closing_quote(text, at);
+    if (c == '{' || c == '[') ++depth;
+    if (c == '}' || c == ']') --depth;
+  }
+}
+
 }  // namespace
 
-Result<Document> parse_relaxed(std::string_view text, std::size_t depth_max) {
+Result<void> for_each_child(std::string_view container, const VisitChild& visit) {
+  std::string_view name;
+  for (std::size_t at = 1; at < container.size();) {
+    at = container.find_first_not_of(kSpace, at);
+    const std::size_t end = delimiter_after(container, at);
+    std::string_view part = container.substr(at, end - at);
+    part = part.substr(0, part.find_last_not_of(kSpace) + 1);
+    if (container[end] == ':') {
+      name = part;
+    } else if (!part.empty()) {
+      NARAD_TRY(visit(name, part));
+    }
+    at = end + 1;
+  }
+  return ok();
+}
+
+// Columns count characters, not bytes. A line ends with LF, CR LF or CR.
+std::string position(std::string_view text, std::size_t offset) {
+  std::size_t line = 1;
+  std::size_t column = 1;
+  for (std::size_t i = 0; i < std::min(offset, text.size()); ++i) {
+    if (text[i] == '\n' || (text[i] == '\r' && !text.substr(i + 1).starts_with('\n'))) {
+      ++line;
+      column = 1;
+    } else if (!is_continuation_byte(text[i])) {
+      ++column;
+    }
+  }
+  return cat("line ", line, ", column ", column);
+}
+
+Result<std::string> relaxed_to_json(std::string_view text, std::size_t depth_max) {
   if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF") ||
       text.substr(0, 2).find('\0') != kNone) {
     return error_at(text, 0, "the file is not UTF-8 (it may be UTF-16); save it as UTF-8");
   }
   constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
-  NARAD_TRY(const std::string strict, to_strict(text));
-  auto document = Document::parse(strict, depth_max);
-  if (!document) return explain_with_position(strict, depth_max, document.error());
-  return document;
+  NARAD_TRY(std::string strict, to_strict(text));
+  const Result<void> valid = check(strict, depth_max);
+  if (!valid) return explain_with_position(strict, depth_max, valid.error());
+  return strict;
+}
+
+Result<Document> parse_relaxed(std::string_view text, std::size_t depth_max) {
+  NARAD_TRY(std::string strict, relaxed_to_json(text, depth_max));
+  return Document::parse(std::move(strict), depth_max);
 }
 
 std::string position_of(const Document& document, Value value) {
