@@ -6,6 +6,7 @@
 
 #include "internal/frontend/api/http_metrics.h"
 #include "internal/frontend/api/readiness_gate.h"
+#include "internal/frontend/sqs/queue_attributes.h"
 #include "internal/node/node.h"
 
 namespace narad::node {
@@ -27,10 +28,13 @@ api::Options api_options(const Config& config, const NodeOptions& node) {
   options.default_partitions = config.topic.default_partitions;
   options.max_partitions = config.topic.max_partitions;
   options.default_retention_ms = config.topic.default_retention_age_ms;
-  options.default_visibility_timeout_ms = config.topic.default_visibility_timeout_ms;
+  // No consumer could ack a lease without a length.
+  if (config.topic.default_visibility_timeout_ms != 0)
+    options.default_visibility_timeout_ms = config.topic.default_visibility_timeout_ms;
   options.default_max_in_flight = config.topic.default_max_in_flight_per_partition;
   options.default_max_acked_ahead = config.topic.default_max_acked_ahead_per_partition;
   options.default_replication_factor = config.topic.default_replication_factor;
+  options.check_queue_attribute = sqs::check_imported_attribute;
   options.max_consume_wait = config.http.max_consume_wait;
   options.max_batch_bytes = config.http.max_batch_bytes;
   options.trusted_origins = config.http.trusted_origins;

@@ -352,12 +352,13 @@ TEST_F(Commands, StrictSchema_StaysStrictThroughAnEdit) {
   EXPECT_THAT(unchanged.err, HasSubstr("it is not strict"));
 }
 
-TEST_F(Commands, TopicEdit_ChangesTheLimitsAndSaysWhatARefusedEditApplied) {
-  good("narad topic add t --partitions 2");
-  const Ran refused =
-      sh("narad topic edit t --max-acked-ahead 5000 --max-in-flight 7 --partitions 1");
+TEST_F(Commands, TopicEdit_ChangesTheLimitsUnlessItIsRefused) {
+  good(
+      "narad topic add t --partitions 2; narad topic edit t --max-acked-ahead 5000 --max-in-flight "
+      "7");
+  const Ran refused = sh("narad topic edit t --max-in-flight 8 --partitions 1");
   EXPECT_EQ(refused.exit.code, 1);
-  EXPECT_THAT(refused.err, HasSubstr("the new settings in this request were applied"));
+  EXPECT_THAT(refused.err, HasSubstr("partitions can only grow"));
   const std::string info = good("narad topic info t");
   EXPECT_THAT(info, HasSubstr(R"("max_acked_ahead_per_partition": 5000)"));
   EXPECT_THAT(info, HasSubstr(R"("max_in_flight_per_partition": 7)"));

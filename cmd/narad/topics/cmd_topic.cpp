@@ -6,8 +6,8 @@
 #include "cmd/narad/topics/fanout_notes.h"
 #include "cmd/narad/topics/queue_view.h"
 #include "cmd/narad/topics/replication_notes.h"
+#include "cmd/narad/topics/setting_flags.h"
 #include "cmd/narad/topics/tiering_notes.h"
-#include "internal/core/model/ordering.h"
 #include "internal/core/model/topic.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
@@ -20,42 +20,13 @@ namespace {
 
 using http::Method;
 
-constexpr std::int64_t kKeepForEver = -1;  // has this meaning under both contracts
-
 std::string topic_path(std::string_view topic, std::string_view rest = {}) {
   return cat("/v1/topics/", http::encode_component(topic), rest);
-}
-
-std::int64_t millis(std::chrono::nanoseconds d) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(d).count();
 }
 
 // Returns --delay in milliseconds, rounded up so that no message is delivered early.
 std::int64_t delay_millis(const Arguments& args) {
   return std::chrono::ceil<std::chrono::milliseconds>(args.duration("delay")).count();
-}
-
-// Returns --retention as the value of retention_ms, or 0 for the server's default. 0 must not be
-// sent, because under contract 3 it keeps messages for ever.
-std::int64_t retention_millis(const Arguments& args) {
-  return args.text("retention") == "forever" ? kKeepForEver : millis(args.duration("retention"));
-}
-
-// Returns --local-retention, which is 0 if it is off.
-Nanos local_retention_of(const Arguments& args) {
-  return args.text("local-retention") == "off" ? Nanos(0) : args.duration("local-retention");
-}
-
-void write_local_retention(json::Writer& w, const Arguments& args) {
-  if (args.given("local-retention"))
-    w.member("local_retention_ms", millis(local_retention_of(args)));
-}
-
-void write_deduplication(json::Writer& w, const Arguments& args) {
-  if (args.given("deduplication-window"))
-    w.member("deduplication_window_ms", millis(args.duration("deduplication-window")));
-  if (args.given("deduplication-scope"))
-    w.member("deduplication_scope", args.text("deduplication-scope"));
 }
 
 // Returns the JSON text that --schema gives directly, as @FILE or as "-", or "" without the flag.
@@ -73,24 +44,6 @@ Result<std::string> read_schema(const Session& s) {
                       "; give a JSON Schema, @FILE, or - for standard input"));
   }
   return json::compact(text).value_or(text);
-}
-
-// Writes the schema and the retry settings that were given. 0 and "" turn a retry setting off.
-void write_schema_and_retries(json::Writer& w, const Arguments& args, std::string_view schema) {
-  if (!schema.empty()) w.key("schema").raw(schema);
-  if (args.given("redelivery-backoff")) {
-    w.member("redelivery_backoff_ms", millis(args.duration("redelivery-backoff")));
-  }
-  if (const auto multiplier =
-          parse_backoff_multiplier(args.text("redelivery-backoff-multiplier"))) {
-    w.member("redelivery_backoff_multiplier", *multiplier);
-  }
-  if (args.given("redelivery-backoff-max")) {
-    w.member("redelivery_backoff_max_ms", millis(args.duration("redelivery-backoff-max")));
-  }
-  if (args.given("max-deliveries")) w.member("max_deliveries", args.integer("max-deliveries"));
-  if (args.given("dead-letter-topic"))
-    w.member("dead_letter_topic", args.text("dead-letter-topic"));
 }
 
 constexpr std::string_view kStrictSchemaQuery = "?strict_schema=true";
@@ -113,51 +66,9 @@ Task<Result<int>> confirm_strict_schema(Session& s) {
       "already had this schema as a lenient version");
 }
 
-// The server checks the durations too, but its errors suggest numbers of milliseconds, which the
-// flags do not take.
-Result<void> check_setting_flags(const Arguments& args) {
-  if (args.flag("strict-schema") && !args.given("schema"))
-    return refuse("--strict-schema needs --schema");
-  if (const std::int64_t ms = retention_millis(args); ms > 0 && ms < kRetentionMillisMin) {
-    return refuse("--retention must be at least 1h, or forever, or 0 for the server's default");
-  }
-  const Nanos local = local_retention_of(args);
-  if (local != Nanos(0) && millis(local) < kLocalRetentionMillisMin) {
-    return refuse("--local-retention must be at least 1s, or off");
-  }
-  if (const std::int64_t total = retention_millis(args); total > 0 && millis(local) > total) {
-    return refuse("--local-retention must not exceed --retention, which is the total");
-  }
-  if (const std::int64_t window = millis(args.duration("deduplication-window"));
-      window != 0 && (window < kWindowMillisMin || window > kWindowMillisMax)) {
-    return refuse("--deduplication-window must be from 30s to 1h");
-  }
-  if (millis(args.duration("redelivery-backoff")) > kRedeliveryBackoffMillisMax) {
-    return refuse("--redelivery-backoff must be at most 12h");
-  }
-  if (millis(args.duration("redelivery-backoff-max")) > kRedeliveryBackoffMillisMax) {
-    return refuse("--redelivery-backoff-max must be at most 12h");
-  }
-  if (args.given("redelivery-backoff-multiplier") &&
-      !parse_backoff_multiplier(args.text("redelivery-backoff-multiplier"))) {
-    return refuse(
-        "--redelivery-backoff-multiplier must be a number from 1 to 100, with at most two "
-        "decimals");
-  }
-  return ok();
-}
-
 Result<void> check_delay_flag(const Arguments& args) {
   if (delay_millis(args) > kFanoutDelayMillisMax) return refuse("--delay must be at most 365d");
   return ok();
-}
-
-// Writes the limits on each partition that were given.
-void write_partition_limits(json::Writer& w, const Arguments& args) {
-  if (args.integer("max-in-flight") > 0)
-    w.member("max_in_flight_per_partition", args.integer("max-in-flight"));
-  if (args.integer("max-acked-ahead") > 0)
-    w.member("max_acked_ahead_per_partition", args.integer("max-acked-ahead"));
 }
 
 void print_topic_warnings(Session& s, std::string topic_json) {
@@ -183,24 +94,14 @@ Task<Result<int>> add_topic(Session& s) {
   json::Writer w;
   w.begin_object().member("name", s.args.operand(0));
   if (s.args.integer("partitions") > 0) w.member("partitions", s.args.integer("partitions"));
-  if (const std::int64_t ms = retention_millis(s.args); ms != 0) w.member("retention_ms", ms);
-  write_local_retention(w, s.args);
-  if (const std::int64_t ms = millis(s.args.duration("visibility")); ms != 0) {
-    w.member("visibility_timeout_ms", ms);
-  }
-  write_schema_and_retries(w, s.args, schema);
-  write_partition_limits(w, s.args);
-  const std::int64_t factor = s.args.integer("replication-factor");
-  if (factor > 0) w.member("replication_factor", factor);
-  if (s.args.integer("min-in-sync") > 0) w.member("min_in_sync", s.args.integer("min-in-sync"));
+  write_setting_flags(w, s.args, TopicCommand::add);
+  if (!schema.empty()) w.key("schema").raw(schema);
   std::string parent = s.args.text("parent");
   if (!parent.empty()) w.member("parent", parent);
   const std::int64_t delay_ms = delay_millis(s.args);
   if (delay_ms > 0) w.member("fanout_delay_ms", delay_ms);
   if (s.args.text("from") == "earliest") w.member("from", "earliest");
   if (s.args.flag("replica")) w.member("replica", true);
-  write_deduplication(w, s.args);
-  if (s.args.flag("ordered")) w.member("ordered", true);
   w.end_object();
   if (parent.empty()) {
     if (delay_ms > 0) co_return refuse("--delay needs --parent");
@@ -215,7 +116,8 @@ Task<Result<int>> add_topic(Session& s) {
   client::Answer& answer = created.value();
   print_data(s, answer.body);
   print_topic_warnings(s, answer.body);
-  if (factor == 0) s.terminal.err(co_await one_copy_note(s.client, answer.body));
+  if (s.args.integer("replication-factor") == 0)
+    s.terminal.err(co_await one_copy_note(s.client, answer.body));
   if (s.args.flag("replica") && s.args.text("from") != "earliest") {
     s.terminal.err(late_replica_note(std::move(answer.body)));
   }
@@ -325,32 +227,12 @@ Task<Result<int>> show_schema(Session& s) {
   co_return 0;
 }
 
-// A server that knows reset_retention may run contract 3. One that does not know it is older, and
-// takes a retention of 0 for its default.
-enum class DefaultRetention : std::uint8_t { by_reset, by_zero };
-
-std::string edit_body(const Arguments& args, std::string_view schema, DefaultRetention how) {
+std::string edit_body(const Arguments& args, std::string_view schema, TopicCommand command) {
   json::Writer w;
   w.begin_object();
   if (args.given("partitions")) w.member("partitions", args.integer("partitions"));
-  if (args.given("retention")) {
-    if (retention_millis(args) == 0 && how == DefaultRetention::by_reset) {
-      w.member("reset_retention", true);
-    } else {
-      w.member("retention_ms", retention_millis(args));
-    }
-  }
-  write_local_retention(w, args);
-  if (args.given("visibility")) {
-    w.member("visibility_timeout_ms", millis(args.duration("visibility")));
-  }
-  write_partition_limits(w, args);
-  if (args.given("replication-factor"))
-    w.member("replication_factor", args.integer("replication-factor"));
-  if (args.given("min-in-sync")) w.member("min_in_sync", args.integer("min-in-sync"));
-  if (args.given("owner")) w.member("owner", args.text("owner"));
-  write_deduplication(w, args);
-  write_schema_and_retries(w, args, schema);
+  write_setting_flags(w, args, command);
+  if (!schema.empty()) w.key("schema").raw(schema);
   if (args.given("schema-base-version")) {
     w.member("schema_base_version", args.integer("schema-base-version"));
   }
@@ -364,7 +246,7 @@ Task<Result<int>> edit(Session& s) {
   }
   NARAD_CO_TRY(check_setting_flags(s.args));
   NARAD_CO_TRY(const std::string schema, read_schema(s));
-  std::string body = edit_body(s.args, schema, DefaultRetention::by_reset);
+  std::string body = edit_body(s.args, schema, TopicCommand::edit);
   if (body == "{}")
     co_return refuse("nothing to change: give a setting; see narad help topic edit");
   bool strict = s.args.flag("strict-schema");
@@ -375,7 +257,7 @@ Task<Result<int>> edit(Session& s) {
   const std::string target = topic_path(s.args.operand(0), strict ? kStrictSchemaQuery : "");
   auto answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
   if (!answer && answer.error().has(reasons::kPredatesResetRetention)) {
-    body = edit_body(s.args, schema, DefaultRetention::by_zero);
+    body = edit_body(s.args, schema, TopicCommand::edit_without_reset);
     answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
   }
   if (!answer) co_return answer.error();
@@ -432,32 +314,6 @@ int topic_attach(const Arguments& a, Terminal& t) { return run_session(a, t, att
 int topic_detach(const Arguments& a, Terminal& t) { return run_session(a, t, detach); }
 int topic_children(const Arguments& a, Terminal& t) { return run_session(a, t, children); }
 
-constexpr FlagSpec kRetention = {
-    "retention",        0,
-    FlagKind::duration, "0",
-    "DURATION|forever", "how long to keep messages, such as 12h or 7d (0 = the server's default)"};
-constexpr FlagSpec kDeduplicationWindow = {
-    "deduplication-window",
-    0,
-    FlagKind::duration,
-    "0",
-    "DURATION",
-    "store a message once if it is sent again within this time, from 30s to 1h; it can be turned "
-    "on only in a new topic"};
-constexpr FlagSpec kDeduplicationScope = {"deduplication-scope",
-                                          0,
-                                          FlagKind::choice,
-                                          "key",
-                                          "key|topic",
-                                          "whether a deduplication id counts within its key, or in "
-                                          "the whole topic, which needs one partition"};
-constexpr FlagSpec kLocalRetention = {"local-retention",
-                                      0,
-                                      FlagKind::duration,
-                                      "0",
-                                      "DURATION|off",
-                                      "upload messages to the object store, and keep them on the "
-                                      "nodes only this long, such as 1h (0 or off = no uploads)"};
 constexpr FlagSpec kStrictSchema = {"strict-schema",
                                     0,
                                     FlagKind::boolean,
@@ -472,56 +328,6 @@ constexpr FlagSpec kSchema = {
     "",
     "SCHEMA",
     "JSON Schema that every message must match: the JSON text, @FILE, or - for standard input"};
-constexpr FlagSpec kMaxDeliveries = {
-    "max-deliveries",
-    0,
-    FlagKind::integer,
-    "0",
-    "N",
-    "move a message to the dead-letter topic after N deliveries without an ack (0 = never)"};
-constexpr FlagSpec kDeadLetterTopic = {
-    "dead-letter-topic",
-    0,
-    FlagKind::text,
-    "",
-    "TOPIC",
-    "existing topic that receives the messages that have used up --max-deliveries"};
-constexpr FlagSpec kRedeliveryBackoff = {
-    "redelivery-backoff",
-    0,
-    FlagKind::duration,
-    "0",
-    "DURATION",
-    "how long a message waits after a nack or an expired lease, up to 12h (0 = no wait)"};
-constexpr FlagSpec kBackoffMultiplier = {
-    "redelivery-backoff-multiplier",
-    0,
-    FlagKind::text,
-    "",
-    "FACTOR",
-    "make each backoff this many times the one before, from 1 (constant) to 100, such as 1.5"};
-constexpr FlagSpec kBackoffMax = {"redelivery-backoff-max",
-                                  0,
-                                  FlagKind::duration,
-                                  "0",
-                                  "DURATION",
-                                  "the longest backoff, up to 12h (0 = 12h)"};
-constexpr FlagSpec kVisibility = {"visibility",
-                                  0,
-                                  FlagKind::duration,
-                                  "0",
-                                  "DURATION",
-                                  "how long a consumer has to ack a message before it is delivered "
-                                  "again, such as 30s (0 = the server's default)"};
-constexpr FlagSpec kMinInSync = {
-    "min-in-sync",
-    0,
-    FlagKind::integer,
-    "0",
-    "N",
-    "how many nodes must have a message before it is accepted (0 = 2, or 1 with one copy)",
-    0,
-    kReplicationFactorMax};
 constexpr FlagSpec kDelay = {
     "delay",
     0,
@@ -561,42 +367,20 @@ CommandSpec topic_add_command() {
           "and its partitions are placed on other nodes than the parent's.\n\n"
           "  narad topic add orders-retry --parent orders --delay 10m\n"
           "  narad topic add orders-copy --parent orders --replica --from earliest",
-      .flags =
-          {{"partitions", 0, integer, "0", "N", "number of partitions (0 = the server's default)",
-            0, kPartitionMax},
-           {"replication-factor", 0, integer, "0", "N",
-            "number of copies of each partition, each on its own node (0 = the server's default)",
-            0, kReplicationFactorMax},
-           kMinInSync,
-           kRetention,
-           kLocalRetention,
-           kVisibility,
-           kSchema,
+      .flags = with_setting_flags(
+          TopicCommand::add,
+          {"partitions", 0, integer, "0", "N", "number of partitions (0 = the server's default)", 0,
+           kPartitionMax},
+          {kSchema,
            kStrictSchema,
-           kMaxDeliveries,
-           kDeadLetterTopic,
-           kRedeliveryBackoff,
-           kBackoffMultiplier,
-           kBackoffMax,
-           {"ordered", 0, boolean, "false", "",
-            "deliver the messages of each key in order, to one consumer at a time; the "
-            "deduplication window is then 5m by default"},
-           kDeduplicationWindow,
-           kDeduplicationScope,
            {"parent", 0, text, "", "TOPIC", "create the topic as a fan-out child of this topic"},
            kDelay,
            kFrom,
            {"replica", 0, boolean, "false", "",
             "make the child a second copy of its parent, partition by partition"},
-           {"max-in-flight", 0, integer, "0", "N",
-            "maximum number of delivered but unacked messages per partition (0 = the server's "
-            "default)"},
-           {"max-acked-ahead", 0, integer, "0", "N",
-            "maximum number of acks per partition that are ahead of the oldest unacked message (0 "
-            "= the server's default)"},
            {"if-not-exists", 0, boolean, "false", "",
             "if the topic exists, print it and succeed; its settings are not compared or changed"},
-           kJsonOutput},
+           kJsonOutput}),
       .connects = true,
       .run = topic_add};
 }
@@ -619,33 +403,15 @@ CommandSpec topic_edit_command() {
           "narad cluster moves shows them. "
           "A topic that had one copy gets a min_in_sync of 2 once every partition has two replicas "
           "in sync.",
-      .flags =
-          {kRetention,
-           kLocalRetention,
-           kVisibility,
-           {"partitions", 0, integer, "0", "N", "new number of partitions; it can only increase", 1,
-            kPartitionMax},
-           {"max-in-flight", 0, integer, "0", "N",
-            "maximum number of delivered but unacked messages per partition", 1},
-           {"max-acked-ahead", 0, integer, "0", "N",
-            "maximum number of acks per partition that are ahead of the oldest unacked message", 1},
-           {"owner", 0, text, "", "USER",
-            "give the topic to this user, or to nobody if it is empty; needs an admin"},
-           kSchema,
+      .flags = with_setting_flags(
+          TopicCommand::edit,
+          {"partitions", 0, integer, "0", "N", "new number of partitions; it can only increase", 1,
+           kPartitionMax},
+          {kSchema,
            kStrictSchema,
            {"schema-base-version", 0, integer, "0", "N",
             "with --schema, fail unless the topic's current schema is version N"},
-           kMaxDeliveries,
-           kDeadLetterTopic,
-           kRedeliveryBackoff,
-           kBackoffMultiplier,
-           kBackoffMax,
-           kDeduplicationWindow,
-           kDeduplicationScope,
-           {"replication-factor", 0, integer, "0", "N", "new number of copies of each partition", 1,
-            kReplicationFactorMax},
-           kMinInSync,
-           kJsonOutput},
+           kJsonOutput}),
       .connects = true,
       .run = topic_edit};
 }

@@ -96,7 +96,7 @@ void describe(DecodedTopic& row, json::Table& f) {
   f.optional("paused", t.paused);
   f.optional("deduplication_window_ms", t.ordering.window_ms);
   f.optional("topic_scope", t.ordering.topic_scope);
-  f.optional("ordered", t.ordering.ordered);
+  describe_appended_settings(t, f);
   f("changed_at", row.changed_at);
 }
 

@@ -332,7 +332,7 @@ void describe(CreateTopic& c, json::Table& f) {
   f.optional("paused", c.paused);
   f.optional("deduplication_window_ms", c.ordering.window_ms);
   f.optional("topic_scope", c.ordering.topic_scope);
-  f.optional("ordered", c.ordering.ordered);
+  describe_appended_settings(c, f);
 }
 
 void describe(NewLink& c, json::Table& f) {
@@ -387,7 +387,7 @@ void describe(UpdateTopic& c, json::Table& f) {
   f("paused", c.paused);
   f("deduplication_window_ms", c.ordering.window_ms);
   f("topic_scope", c.ordering.topic_scope);
-  f("ordered", c.ordering.ordered);
+  describe_appended_settings(c, f);
 }
 
 void describe(DeleteTopic& c, json::Table& f) {

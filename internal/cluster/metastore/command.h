@@ -27,73 +27,52 @@ struct BootstrapCluster {
 
 // Sets those of a topic's retry settings that are present; 0 or an empty name turns one off. The
 // dead-letter topic is bound to the incarnation that has its name when the command is applied.
-// retry_rules.h has the rules. Unless it is empty, it needs feature level 5.
+// retry_rules.h has the rules.
 struct RetryPatch {
   std::optional<std::int64_t> redelivery_backoff_ms = {};
   std::optional<std::uint32_t> max_deliveries = {};
   std::optional<std::string> dead_letter_topic = {};
-
-  // These two need feature level 10.
   std::optional<std::uint32_t> redelivery_backoff_percent = {};
   std::optional<std::int64_t> redelivery_backoff_max_ms = {};
   // Who names the dead-letter topic. Needs feature level 12.
   std::string dead_letter_user = {};
-
-  bool shapes_backoff() const { return redelivery_backoff_percent || redelivery_backoff_max_ms; }
-  bool empty() const {
-    return !redelivery_backoff_ms && !max_deliveries && !dead_letter_topic && !shapes_backoff();
-  }
 };
 
 // Creates a topic, whose name must be free. Its partitions are placed round-robin on the members
 // that can receive them (Member::receives()). If there are none, the partitions stay unassigned.
 // The partitions of a replicated topic are always placed (replica_rules.h).
-struct CreateTopic {
-  std::string name;
+//
+// topic_settings.h has the feature levels of the settings in this command and the next.
+struct CreateTopic : TopicSettings<> {
+  std::string name = {};
   Incarnation incarnation{0};  // 64 random bits, drawn by the proposer; never 0
   std::uint32_t partitions = 0;
-  std::int64_t retention_ms = 0;
-  std::int64_t visibility_timeout_ms = 0;
-  std::int64_t max_in_flight_per_partition = 0;
-  std::int64_t max_acked_ahead_per_partition = 0;
-  std::int64_t created_at_s = 0;      // by the proposer's clock
-  std::string owner;                  // username or empty
-  std::optional<std::string> schema;  // becomes version 1
-  bool strict_schema = false;         // SchemaVersion::strict; needs feature level 5
+  std::int64_t created_at_s = 0;           // by the proposer's clock
+  std::optional<std::string> schema = {};  // becomes version 1
+  bool strict_schema = false;              // SchemaVersion::strict; needs feature level 5
   RetryPatch retries = {};
   // Refuses a name that differs from an existing one only in letter case. Needs feature level 5.
   bool check_letter_case = false;
-  // Any other values than 0 need feature level 7.
   std::uint32_t replication_factor = 0;      // 0: one copy
   std::uint32_t min_in_sync = 0;             // 0: 2, or 1 with one copy
-  std::int64_t local_retention_ms = 0;       // any other value needs feature level 9 and a store id
   std::vector<Annotation> annotations = {};  // need feature level 11
-  bool paused = false;                       // needs feature level 12
-  Ordering ordering = {};                    // likewise; a replica child gets its parent's
+  Ordering ordering = {};                    // a replica child gets its parent's
 };
 
 // Changes the settings that are present. The partition count may only grow; new partitions are
-// placed as by CreateTopic.
-struct UpdateTopic {
-  std::string name;
+// placed as by CreateTopic. A new owner must be a user.
+struct UpdateTopic : TopicSettings<std::optional> {
+  std::string name = {};
   Incarnation incarnation{0};
-  std::optional<std::int64_t> retention_ms;
-  std::optional<std::int64_t> visibility_timeout_ms;
-  std::optional<std::int64_t> max_in_flight_per_partition;
-  std::optional<std::int64_t> max_acked_ahead_per_partition;
-  std::optional<std::uint32_t> partitions;
+  std::optional<std::uint32_t> partitions = {};
   RetryPatch retries = {};
   // 0 sets the default. It can rise only while every partition has that many replicas in sync.
-  // Needs feature level 7.
   std::optional<std::uint32_t> min_in_sync = {};
   // The leader then moves the replicas. A higher min_in_sync waits for them, as
-  // Topic::pending_min_in_sync. If the topic had one copy, its moves end. Needs feature level 8.
+  // Topic::pending_min_in_sync. If the topic had one copy, its moves end.
   std::optional<std::uint32_t> replication_factor = {};
-  std::optional<std::int64_t> local_retention_ms = {};  // needs feature level 9
-  AnnotationPatch annotations = {};                     // needs feature level 11
-  std::optional<std::string> owner = {};  // a user, or empty for none; needs feature level 12
-  std::optional<bool> paused = {};        // needs feature level 12
-  OrderingPatch ordering = {};            // likewise
+  AnnotationPatch annotations = {};  // needs feature level 11
+  OrderingPatch ordering = {};
 };
 
 // Creates a topic whose records are in the object store, with one remote log for each partition. A

@@ -3,7 +3,9 @@
 //
 // A field that is added to an existing format is optional, so that it is left out until it is used.
 #include <cstdint>
+#include <variant>
 
+#include "internal/cluster/metastore/topic_settings.h"
 #include "internal/core/model/topic.h"
 #include "internal/core/model/user.h"
 #include "pkg/json/table.h"
@@ -13,6 +15,14 @@ namespace narad::metastore {
 // Reading is strict. Every release must refuse the same commands, so the limit must not change.
 constexpr json::Format stored_format(std::string_view what) {
   return {.what = what, .number_max = INT64_MAX, .strict = true, .code = Errc::data_loss};
+}
+
+// `holder` is a Topic, a CreateTopic or an UpdateTopic.
+template <class T>
+void describe_appended_settings(T& holder, json::Table& f) {
+  for (const TopicSetting& setting : appended_settings()) {
+    std::visit([&](auto* member) { f.optional(setting.name, *member); }, setting.field.in(holder));
+  }
 }
 
 inline void describe(Grant& g, json::Table& f) {

@@ -121,7 +121,8 @@ constexpr Meaning kMeanings[] = {
      "Retention of a topic that is created without one. At least 3600000, or 0 to keep messages "
      "forever."},
     {"topic.default_visibility_timeout_ms",
-     "Default time that a consumer has to ack a message before it is delivered again."},
+     "Default time that a consumer has to ack a message before it is delivered again. 0 selects "
+     "30000."},
     {"topic.default_max_in_flight_per_partition",
      "Default limit on the delivered, unacked messages of one partition."},
     {"topic.default_max_acked_ahead_per_partition",

@@ -1,21 +1,21 @@
 #include "internal/core/model/annotations.h"
 
-#include <algorithm>
+#include <map>
+#include <utility>
 
 #include "pkg/base/text.h"
 
 namespace narad {
 
 Result<Annotations> patched(Annotations annotations, const AnnotationPatch& patch) {
-  const auto remove = [&annotations](const std::string& name) {
-    std::erase_if(annotations, [&name](const Annotation& a) { return a.name == name; });
-  };
-  for (const std::string& name : patch.removed) remove(name);
-  for (const Annotation& annotation : patch.set) {
-    remove(annotation.name);
-    annotations.push_back(annotation);
+  std::map<std::string, std::string> values;
+  for (Annotation& a : annotations) values[a.name] = std::move(a.value);
+  for (const std::string& name : patch.removed) values.erase(name);
+  for (const Annotation& a : patch.set) {
+    if (values.size() <= kAnnotationsMax) values[a.name] = a.value;
   }
-  std::ranges::sort(annotations, {}, &Annotation::name);
+  annotations.clear();
+  for (auto& [name, value] : values) annotations.push_back({name, std::move(value)});
   std::size_t bytes = 0;
   for (const Annotation& a : annotations) bytes += a.name.size() + a.value.size();
   if (annotations.size() <= kAnnotationsMax && bytes <= kAnnotationsBytesMax) return annotations;

@@ -21,7 +21,6 @@ struct Ordering {
   bool ordered = false;        // needs a window
 
   bool deduplicates() const { return window_ms != 0; }
-  std::string_view scope_name() const { return topic_scope ? "topic" : "key"; }
   friend bool operator==(const Ordering&, const Ordering&) = default;
 };
 
@@ -30,8 +29,6 @@ struct OrderingPatch {
   std::optional<std::int64_t> window_ms = {};
   std::optional<bool> topic_scope = {};
   std::optional<bool> ordered = {};
-
-  bool empty() const { return !window_ms && !topic_scope && !ordered; }
 };
 
 // Returns whether the name of a scope is "topic". Errors: invalid_argument.

@@ -1,10 +1,11 @@
 #pragma once
 // A topic's settings and its partition assignments, as the metastore stores them. Pure values.
+#include <algorithm>
 #include <cstdint>
 #include <string>
+#include <type_traits>
 #include <vector>
 
-#include <algorithm>
 #include "internal/core/model/annotations.h"
 #include "internal/core/model/backoff.h"
 #include "internal/core/model/names.h"
@@ -23,17 +24,29 @@ inline constexpr std::size_t kChildrenMax = 108;
 inline constexpr std::int64_t kFanoutDelayMillisMax = 31'536'000'000;  // one year
 inline constexpr std::uint32_t kMaxDeliveriesMax = 1'000;
 inline constexpr std::uint32_t kReplicationFactorMax = 7;
+inline constexpr std::int64_t kVisibilityTimeoutMillis = 30'000;  // unless another is configured
 
-struct Topic {
+// The settings that a topic shares with the commands that create and change it. In a change, `Slot`
+// is std::optional. metastore/topic_settings.h describes each one.
+template <template <class> class Slot = std::type_identity_t>
+struct TopicSettings {
+  Slot<std::int64_t> retention_ms = {};  // 0 = keep for ever
+  // If not 0, the topic is tiered: sealed segments are uploaded to the object store, and removed
+  // from the nodes once they are this old.
+  Slot<std::int64_t> local_retention_ms = {};
+  Slot<std::int64_t> visibility_timeout_ms = {};
+  Slot<std::int64_t> max_in_flight_per_partition = {};
+  Slot<std::int64_t> max_acked_ahead_per_partition = {};
+  Slot<std::string> owner = {};  // a username, at first the creator's; or empty
+  Slot<bool> paused = {};        // consumers get no new leases; everything else goes on
+  friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
+};
+
+struct Topic : TopicSettings<> {
   std::string name;
   Incarnation incarnation{0};
   std::uint32_t partitions = 0;
-  std::int64_t retention_ms = 0;  // 0 = keep for ever
-  std::int64_t visibility_timeout_ms = 0;
-  std::int64_t max_in_flight_per_partition = 0;
-  std::int64_t max_acked_ahead_per_partition = 0;
   std::int64_t created_at_s = 0;  // Unix seconds
-  std::string owner;              // a username, at first the creator's; or empty
   TopicRole role = TopicRole::standalone;
   std::vector<std::string> children;  // parents only, attach order
   std::string parent;                 // children only
@@ -75,9 +88,6 @@ struct Topic {
   // Whether the factor was lowered to 1. The logs have epoch markers, so the rules for replicas
   // still apply to them.
   bool was_replicated = false;
-  // If not 0, the topic is tiered: sealed segments are uploaded to the object store, and removed
-  // from the nodes once they are this old.
-  std::int64_t local_retention_ms = 0;
   // Each backoff is this percentage of the one before, up to the maximum. 0 turns either off.
   std::uint32_t redelivery_backoff_percent = 0;
   std::int64_t redelivery_backoff_max_ms = 0;
@@ -87,8 +97,6 @@ struct Topic {
   // The user who named the dead-letter topic, and whose right to produce to it counts. Empty if
   // that is not known, as below feature level 12 and without security.
   std::string dead_letter_user = {};
-  // Consumers get no new leases. Everything else goes on.
-  bool paused = false;
   // With a window, the partition count is fixed, and no message passes through an ingress WAL.
   Ordering ordering = {};
 

@@ -34,53 +34,27 @@ Task<Result<void>> FakeBroker::catch_up() {
   co_return ok();
 }
 
+metastore::CreateTopic creation(std::string name, Incarnation incarnation, std::string owner) {
+  return {{.max_in_flight_per_partition = 1,
+           .max_acked_ahead_per_partition = 1,
+           .owner = std::move(owner)},
+          std::move(name),
+          incarnation,
+          1};
+}
+
 Task<Result<Topic>> FakeBroker::create_topic(metastore::TopicSpec spec) {
   calls.push_back("create " + spec.name);
   if (refuse_write) co_return *refuse_write;
-  metastore::CreateTopic c;
-  c.name = spec.name;
-  c.incarnation = Incarnation(++lives_);
-  c.partitions = spec.partitions;
-  c.retention_ms = spec.retention_ms;
-  c.local_retention_ms = spec.local_retention_ms;
-  c.visibility_timeout_ms = spec.visibility_timeout_ms;
-  c.max_in_flight_per_partition = spec.max_in_flight_per_partition;
-  c.max_acked_ahead_per_partition = spec.max_acked_ahead_per_partition;
-  c.created_at_s = 1'783'615'000;
-  c.owner = spec.owner;
-  c.retries = spec.retries;
-  c.check_letter_case = spec.check_letter_case;
-  c.schema = spec.schema;
-  c.strict_schema = spec.strict_schema;
-  c.annotations = spec.annotations;
-  c.paused = spec.paused;
-  c.ordering = spec.ordering;
-  if (spec.replication_factor > 1) {
-    c.replication_factor = spec.replication_factor;
-    c.min_in_sync = spec.min_in_sync;
-  }
-  co_return topic_of(apply(c));
+  spec.incarnation = Incarnation(++lives_);
+  spec.created_at_s = 1'783'615'000;
+  co_return topic_of(apply(spec));
 }
 
 Task<Result<Topic>> FakeBroker::alter_topic(std::string name, metastore::TopicPatch patch) {
   calls.push_back("alter " + name);
   if (refuse_write) co_return *refuse_write;
-  metastore::UpdateTopic c;
-  c.name = name;
-  c.incarnation = incarnation_of(name);
-  c.retention_ms = patch.retention_ms;
-  if (view_->feature_level >= kTieringFeatureLevel) c.local_retention_ms = patch.local_retention_ms;
-  if (view_->feature_level >= kReplicationFeatureLevel) c.min_in_sync = patch.min_in_sync;
-  if (view_->feature_level >= kReplicaMovesFeatureLevel)
-    c.replication_factor = patch.replication_factor;
-  c.visibility_timeout_ms = patch.visibility_timeout_ms;
-  c.max_in_flight_per_partition = patch.max_in_flight_per_partition;
-  c.max_acked_ahead_per_partition = patch.max_acked_ahead_per_partition;
-  c.partitions = patch.partitions;
-  c.retries = patch.retries;
-  c.owner = patch.owner;
-  if (view_->feature_level >= kOrderingFeatureLevel) c.ordering = patch.ordering;
-  co_return topic_of(apply(c));
+  co_return co_await metastore::alter_topic(*proposer, std::move(name), std::move(patch));
 }
 
 Task<Result<void>> FakeBroker::delete_topic(std::string name) {

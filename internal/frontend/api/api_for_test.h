@@ -163,6 +163,8 @@ class FakeProposer final : public metastore::Proposer {
 };
 
 security::Options security_off();
+// Returns the command that creates a topic with one partition.
+metastore::CreateTopic creation(std::string name, Incarnation incarnation, std::string owner = {});
 
 struct Fixture {
   sim::Solo solo;

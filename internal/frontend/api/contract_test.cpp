@@ -87,9 +87,7 @@ TEST(Contract3, ChildWhoseNameIsTakenInAnotherCaseMeanwhile_Is409) {
   f.raise_level();
   f.topic("orders");
   f.proposer.before_apply = [&] {
-    ASSERT_TRUE(
-        f.broker.apply(metastore::CreateTopic{"KID", Incarnation(7), 1, 0, 0, 1, 1, 0, "", {}})
-            .done());
+    ASSERT_TRUE(f.broker.apply(creation("KID", Incarnation(7))).done());
   };
   const auto refused = f.create("kid", R"(,"parent":"orders")");
   EXPECT_EQ(refused.status, 409);
@@ -158,8 +156,8 @@ struct Guarded : Fixture {
     add("reader", {{GrantAction::consume, {"ord*"}}});
     add("owner", {});
     add("stranger", {});
-    broker.apply(metastore::CreateTopic{"bills", Incarnation(1), 1, 0, 0, 1, 1, 0, "owner", {}});
-    broker.apply(metastore::CreateTopic{"orders", Incarnation(2), 1, 0, 0, 1, 1, 0, "", {}});
+    broker.apply(creation("bills", Incarnation(1), "owner"));
+    broker.apply(creation("orders", Incarnation(2)));
   }
   void add(const std::string& name, std::vector<Grant> grants, bool root = false) {
     broker.apply(metastore::CreateUser{name, kHashOfPw, std::move(grants), root, UnixMillis(1)});
@@ -189,9 +187,7 @@ TEST(Guards, ReadingATopic_NeedsAGrantOrOwnership) {
 TEST(Guards, TopicThatThisNodeLearnsOfDuringTheRequest_IsGuardedToo) {
   Guarded f;
   f.as("stranger");
-  f.broker.on_catch_up = [&] {
-    f.broker.apply(metastore::CreateTopic{"new", Incarnation(3), 1, 0, 0, 1, 1, 0, "", {}});
-  };
+  f.broker.on_catch_up = [&] { f.broker.apply(creation("new", Incarnation(3))); };
   EXPECT_EQ(f.get("/v1/topics/new").status, 403);
 }
 

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "internal/core/model/message.h"
+#include "internal/core/model/topic.h"
+#include "pkg/base/result.h"
 #include "pkg/base/text.h"
 
 namespace narad::messages {
@@ -31,7 +33,7 @@ struct Options {
   std::uint32_t default_partitions = 3;
   std::uint32_t max_partitions = 108;
   std::int64_t default_retention_ms = 604'800'000;  // 0 = keep for ever
-  std::int64_t default_visibility_timeout_ms = 30'000;
+  std::int64_t default_visibility_timeout_ms = kVisibilityTimeoutMillis;
   std::int64_t default_max_in_flight = 1024;
   std::int64_t default_max_acked_ahead = 100'000'000;
   std::uint32_t default_replication_factor = 1;
@@ -57,6 +59,9 @@ struct Options {
   messages::Consumers* consumers = nullptr;  // outlives the Api; null: their list responds 503
   bool has_store = false;                    // tiering.store is set
   std::function<std::string()> answer_proxy = {};  // see broker::Drain; may be empty
+  // sqs::check_imported_attribute(); null: an import stores every attribute
+  Result<void> (*check_queue_attribute)(const Topic&, const std::string& name,
+                                        const std::string& value) = nullptr;
 };
 
 inline constexpr Nanos kWaitCeiling = std::chrono::seconds(30);

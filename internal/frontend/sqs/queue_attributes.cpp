@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "internal/frontend/sqs/faults.h"
 #include "internal/frontend/sqs/names.h"
@@ -227,6 +228,24 @@ Result<metastore::TopicPatch> patch_for_attributes(const Topic& queue, const Tex
   patch.annotations.set.push_back(
       {cat(kAttributePrefix, "LastModifiedTimestamp"), cat(now.value() / 1000)});
   return patch;
+}
+
+Result<void> check_imported_attribute(const Topic& topic, const std::string& name,
+                                      const std::string& value) {
+  static constexpr std::pair<std::string_view, std::string_view> kSettings[] = {
+      {"VisibilityTimeout", "visibility_timeout_ms"},
+      {"MessageRetentionPeriod", "retention_ms"},
+      {"RedrivePolicy", "max_deliveries and dead_letter_topic"},
+      {"FifoQueue", "ordered"},
+      {"DeduplicationScope", "deduplication_scope"}};
+  if (name == "LastModifiedTimestamp") return ok();
+  if (name == "RedrivePolicy" && is_redrive_policy_of(topic, value)) return ok();
+  for (const auto& [attribute, setting] : kSettings) {
+    if (name == attribute) return bad_input(cat("set ", setting, " instead"));
+  }
+  metastore::TopicPatch unused;
+  const bool for_fifo = topic.ordering.ordered && is_fifo_attribute(name);
+  return for_fifo ? add_fifo_to_patch(unused, name, value) : add_to_patch(unused, name, value);
 }
 
 TextMap attributes_of(const Topic& topic, std::string_view region) {

@@ -21,6 +21,9 @@ Result<Topic> blank_queue(std::string_view name, const TextMap& attributes);
 // Returns the change that sets the attributes. Does not check that a dead-letter queue exists.
 Result<metastore::TopicPatch> patch_for_attributes(const Topic& queue, const TextMap& attributes,
                                                    UnixMillis now);
+// Returns why an attribute in a file of definitions would have no effect on `topic`, or a bad one.
+Result<void> check_imported_attribute(const Topic& topic, const std::string& name,
+                                      const std::string& value);
 // Returns the attributes that the queue has, without the counts of its messages.
 TextMap attributes_of(const Topic& topic, std::string_view region);
 // Returns the first of the attributes that the queue does not have with that value. REQUIRES:

@@ -3,16 +3,40 @@
 
 #include <gtest/gtest.h>
 
+#include "internal/frontend/api/api_for_test.h"
 #include "internal/frontend/sqs/policies.h"
 #include "internal/frontend/sqs/sqs_for_test.h"
 #include "internal/frontend/sqs/unbound_sources.h"
 #include "pkg/base/text.h"
+#include "pkg/json/text.h"
 
 namespace narad::sqs {
 namespace {
 
 constexpr const char* kToDead =
     R"({ "maxReceiveCount": "3", "deadLetterTargetArn": "arn:aws:sqs:eu-west-1:123:dead" })";
+
+TEST(SqsAttributes, Import_StoresThoseThatWorkAndNotesTheOthers) {
+  api::Options options;
+  options.check_queue_attribute = check_imported_attribute;
+  api::Fixture f(options);
+  f.broker.apply(
+      metastore::RaiseFeatureLevel{kSupportedFeatureLevel, f.broker.view()->versions.members});
+  const std::string policy = json::quote(kToDead);
+  const http::Response response = f.post("/v1/cluster/import", cat(R"({"topics":[{"name":"dead"},
+      {"name":"good","ordered":true,"max_deliveries":3,"dead_letter_topic":"dead","sqs_attributes":
+        {"DelaySeconds":"5","ContentBasedDeduplication":"true","LastModifiedTimestamp":"7","RedrivePolicy":)",
+                                                                   policy, R"(}},
+      {"name":"bad","sqs_attributes":{"VisibilityTimeout":"600","MaximumMessageSize":"0",
+        "ContentBasedDeduplication":"true","Colour":"red","RedrivePolicy":)",
+                                                                   policy, "}}]}"));
+  ASSERT_EQ(response.status, 200) << response.body;
+  EXPECT_EQ(f.broker.view()->topics.find("good")->topic.annotations.size(), 4u);
+  EXPECT_TRUE(f.broker.view()->topics.find("bad")->topic.annotations.empty());
+  for (const char* why : {"set visibility_timeout_ms instead", "an integer from 1024",
+                          "only for FIFO", "Unknown Attribute Colour", "set max_deliveries and"})
+    EXPECT_NE(response.body.find(why), std::string::npos) << why;
+}
 
 TEST(SqsAttributes, EachThatIsSet_ReadsBackEqual) {
   const TextMap given{{"VisibilityTimeout", "0"},

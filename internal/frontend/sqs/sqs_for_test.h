@@ -1,5 +1,6 @@
 #pragma once
 // What the tests and fuzz targets of this directory share.
+#include "internal/cluster/metastore/topic_settings.h"
 #include "internal/frontend/sqs/faults.h"
 #include "internal/frontend/sqs/parameters.h"
 #include "internal/frontend/sqs/queue_attributes.h"
@@ -24,11 +25,7 @@ std::string_view code_of(const Result<T>& result) {
 inline Result<Topic> with_attributes(Topic topic, const TextMap& attributes) {
   NARAD_TRY(const metastore::TopicPatch patch,
             patch_for_attributes(topic, attributes, UnixMillis(0)));
-  topic.retention_ms = patch.retention_ms.value_or(topic.retention_ms);
-  topic.visibility_timeout_ms = patch.visibility_timeout_ms.value_or(topic.visibility_timeout_ms);
-  topic.max_deliveries = patch.retries.max_deliveries.value_or(topic.max_deliveries);
-  topic.dead_letter_topic = patch.retries.dead_letter_topic.value_or(topic.dead_letter_topic);
-  topic.ordering.topic_scope = patch.ordering.topic_scope.value_or(topic.ordering.topic_scope);
+  metastore::copy_settings(patch, topic);
   NARAD_TRY(topic.annotations, patched(topic.annotations, patch.annotations));
   return topic;
 }

@@ -139,7 +139,13 @@ inline metastore::Command member(const std::string& node, const std::string& dis
 // Node n1 owns orders/0, on `disk`, and has used it.
 inline History sound_history(const std::string& disk = kDisk1) {
   return {metastore::BootstrapCluster{"00000000000000c1"}, member("n1", disk),
-          metastore::CreateTopic{"orders", kIncarnation, 1, 0, 30'000, 100, 100, 1, "", {}},
+          metastore::CreateTopic{{.visibility_timeout_ms = 30'000,
+                                  .max_in_flight_per_partition = 100,
+                                  .max_acked_ahead_per_partition = 100},
+                                 "orders",
+                                 kIncarnation,
+                                 1,
+                                 1},
           metastore::MarkUsed{"orders", kIncarnation, PartitionId(0), "n1", disk}};
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "internal/cluster/metastore/topic_settings.h"
 #include "internal/cluster/metastore/topics.h"
 #include "internal/storage/tiering/context.h"
 #include "internal/storage/tiering/manifest.h"
@@ -204,20 +205,15 @@ class TopicInStore {
     c.name = t.name;
     c.incarnation = t.incarnation;
     c.partitions = t.partitions;
-    c.retention_ms = t.retention_ms;
-    c.local_retention_ms = t.local_retention_ms;
-    c.visibility_timeout_ms = t.visibility_timeout_ms;
-    c.max_in_flight_per_partition = t.max_in_flight_per_partition;
-    c.max_acked_ahead_per_partition = t.max_acked_ahead_per_partition;
     c.created_at_s = t.created_at_s;
-    if (context_.metastore.view()->users.contains(t.owner)) c.owner = t.owner;
-    c.replication_factor = t.replication_factor;
-    c.min_in_sync = std::max(t.min_in_sync, t.pending_min_in_sync);
-    c.retries = {
-        t.redelivery_backoff_ms, {}, {}, t.redelivery_backoff_percent, t.redelivery_backoff_max_ms};
     c.annotations = t.annotations;
-    c.paused = t.paused;
-    c.ordering = t.ordering;
+    metastore::copy_settings(t, c);
+    if (!context_.metastore.view()->users.contains(t.owner)) c.owner.clear();
+    // An earlier release could store a timeout of 0, with which no lease can be acked.
+    if (c.visibility_timeout_ms == 0) c.visibility_timeout_ms = kVisibilityTimeoutMillis;
+    c.min_in_sync = std::max(t.min_in_sync, t.pending_min_in_sync);
+    c.retries.max_deliveries.reset();
+    c.retries.dead_letter_topic.reset();
     metastore::Command command = metastore::AdoptTopic{std::move(c), manifest_.logs};
     NARAD_CO_TRY(metastore::require_done(co_await context_.metastore.propose(std::move(command))));
     co_return ok();

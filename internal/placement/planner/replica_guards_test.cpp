@@ -17,17 +17,16 @@ class ReplicaGuards : public ::testing::Test, public MembersFixture {
  protected:
   ReplicaGuards() : MembersFixture(4) {}
 
+  static metastore::CreateTopic replicated(std::string name, Incarnation id, std::uint32_t factor) {
+    metastore::CreateTopic c{.name = std::move(name), .incarnation = id, .partitions = 1};
+    c.max_in_flight_per_partition = c.max_acked_ahead_per_partition = 1;
+    c.replication_factor = factor;
+    return c;
+  }
+
   void SetUp() override {
     state.feature_level = kReplicationFeatureLevel;
-    ASSERT_TRUE(run(metastore::CreateTopic{.name = "r",
-                                           .incarnation = Incarnation(7),
-                                           .partitions = 1,
-                                           .max_in_flight_per_partition = 1,
-                                           .max_acked_ahead_per_partition = 1,
-                                           .owner = {},
-                                           .schema = {},
-                                           .replication_factor = 3})
-                    .done());
+    ASSERT_TRUE(run(replicated("r", Incarnation(7), 3)).done());
     owner = row("r").owner_node;
     follower = row("r").replicas[1].node;
     other = row("r").replicas[2].node;
@@ -69,16 +68,9 @@ TEST_F(ReplicaGuards, SafeToStop_PassesOnlyIfEnoughOthersAreInSyncAndRespond) {
 }
 
 TEST_F(ReplicaGuards, SafeToStop_AdvisesWaitingOnlyIfAReplicaIsSpare) {
-  ASSERT_TRUE(run(metastore::CreateTopic{.name = "all",
-                                         .incarnation = Incarnation(8),
-                                         .partitions = 1,
-                                         .max_in_flight_per_partition = 1,
-                                         .max_acked_ahead_per_partition = 1,
-                                         .owner = {},
-                                         .schema = {},
-                                         .replication_factor = 4,
-                                         .min_in_sync = 4})
-                  .done());
+  metastore::CreateTopic all = replicated("all", Incarnation(8), 4);
+  all.min_in_sync = 4;
+  ASSERT_TRUE(run(all).done());
   EXPECT_THAT(check_stop(state, spare, inputs.configuration, facts, {}).reasons.at(0).detail,
               HasSubstr("lower it with narad topic edit"));
 }

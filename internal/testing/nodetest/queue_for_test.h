@@ -18,8 +18,9 @@ class QueueTest : public FanoutTest {
   metastore::TopicRowPtr row_of(const Topic& topic, int node = 1) {
     return c.broker(node).view()->topics.get(topic.name);
   }
+  // `field` points to a member of TopicPatch.
   template <class Field, class Value>
-  void set(const Topic& topic, Field metastore::TopicPatch::* field, Value value) {
+  void set(const Topic& topic, Field field, Value value) {
     metastore::TopicPatch patch;
     patch.*field = std::move(value);
     ASSERT_TRUE(c.on(1, c.broker(1).alter_topic(topic.name, std::move(patch))));

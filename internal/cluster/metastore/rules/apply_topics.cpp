@@ -10,6 +10,7 @@
 #include "internal/cluster/metastore/rules/replica_rules.h"
 #include "internal/cluster/metastore/rules/retry_rules.h"
 #include "internal/cluster/metastore/rules/topic_rules.h"
+#include "internal/cluster/metastore/topic_settings.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore::commands {
@@ -166,16 +167,8 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
   row.topic.name = c.name;
   row.topic.incarnation = c.incarnation;
   row.topic.partitions = c.partitions;
-  row.topic.retention_ms = c.retention_ms;
-  row.topic.local_retention_ms = c.local_retention_ms;
-  row.topic.visibility_timeout_ms = c.visibility_timeout_ms;
-  row.topic.max_in_flight_per_partition = c.max_in_flight_per_partition;
-  row.topic.max_acked_ahead_per_partition = c.max_acked_ahead_per_partition;
   row.topic.created_at_s = c.created_at_s;
-  row.topic.owner = c.owner;
-  row.topic.paused = c.paused;
-  row.topic.ordering = c.ordering;
-  row.topic.replication_factor = std::max(c.replication_factor, 1u);
+  copy_settings(c, row.topic);
   row.topic.min_in_sync = resolve_min_in_sync(c.min_in_sync, row.topic);
   if (auto problem = settings_problem(state, row.topic); !problem.empty()) return invalid(problem);
   if (c.schema && (c.schema->empty() || c.schema->size() > kSchemaBytesMax)) {
@@ -227,23 +220,12 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
   if (old == nullptr) return topic_not_found();
   if (old->topic.incarnation != c.incarnation) return other_incarnation(old->topic);
   TopicRow row = *old;
-  if (c.retention_ms) row.topic.retention_ms = *c.retention_ms;
-  if (c.local_retention_ms) row.topic.local_retention_ms = *c.local_retention_ms;
-  if (c.visibility_timeout_ms) row.topic.visibility_timeout_ms = *c.visibility_timeout_ms;
-  if (c.max_in_flight_per_partition) {
-    row.topic.max_in_flight_per_partition = *c.max_in_flight_per_partition;
-  }
-  if (c.max_acked_ahead_per_partition) {
-    row.topic.max_acked_ahead_per_partition = *c.max_acked_ahead_per_partition;
-  }
+  copy_settings(c, row.topic);
   if (c.owner && !c.owner->empty() && !state.users.contains(*c.owner)) {
     return invalid(cat("the new owner ", *c.owner, " is not a user: create it first"));
   }
-  row.topic.owner = c.owner.value_or(row.topic.owner);
-  row.topic.paused = c.paused.value_or(row.topic.paused);
-  const auto ordering = patched(row.topic.ordering, c.ordering, row.topic.partitions);
-  if (!ordering) return refuse(ordering.error());
-  row.topic.ordering = ordering.value();
+  if (auto valid = patched(old->topic.ordering, c.ordering, row.topic.partitions); !valid)
+    return refuse(valid.error());
   if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());
   if (auto set = annotate(row.topic, c.annotations); !set) return refuse(set.error());
   if (auto set = set_replication(state, *old, c, row.topic); !set) return refuse(set.error());

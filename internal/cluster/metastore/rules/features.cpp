@@ -5,6 +5,7 @@
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
 #include "internal/cluster/metastore/rules/fault_rules.h"
+#include "internal/cluster/metastore/topic_settings.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -17,6 +18,7 @@ bool is_one_of(const Command& command) {
 
 // Returns the part of the command that creates a topic, or null.
 const CreateTopic* created_topic(const Command& command) {
+  if (const auto* adopt = std::get_if<AdoptTopic>(&command)) return &adopt->topic;
   const auto* child = std::get_if<CreateChild>(&command);
   return child != nullptr ? &child->topic : std::get_if<CreateTopic>(&command);
 }
@@ -27,14 +29,7 @@ bool adds_strict_schema(const Command& command) {
   return put != nullptr && put->strict;
 }
 
-bool sets_retries(const Command& command) {
-  if (const CreateTopic* create = created_topic(command)) return !create->retries.empty();
-  const auto* update = std::get_if<UpdateTopic>(&command);
-  return update != nullptr && !update->retries.empty();
-}
-
 bool moves_replicas(const Command& command) {
-  if (const auto* c = std::get_if<UpdateTopic>(&command)) return c->replication_factor.has_value();
   if (const auto* c = std::get_if<RegisterMember>(&command)) return !c->zone.empty();
   if (const auto* c = std::get_if<SetTarget>(&command)) return !c->replicas.empty();
   if (const auto* c = std::get_if<StartPlanEntry>(&command)) return !c->replicas.empty();
@@ -48,22 +43,14 @@ bool moves_replicas(const Command& command) {
 bool uses_fair_queue_features(const Command& command) {
   if (const CreateTopic* c = created_topic(command)) return !c->retries.dead_letter_user.empty();
   if (const auto* c = std::get_if<UpdateTopic>(&command))
-    return c->owner || !c->retries.dead_letter_user.empty();
+    return !c->retries.dead_letter_user.empty();
   if (const auto* c = std::get_if<AttachChild>(&command)) return !c->replaces.empty();
   return is_one_of<StartExpiry>(command);
 }
 
-bool pauses_or_picks_messages(const Command& command) {
-  if (const CreateTopic* create = created_topic(command)) return create->paused;
-  if (const auto* c = std::get_if<UpdateTopic>(&command)) return c->paused.has_value();
+bool picks_messages(const Command& command) {
   const auto* start = std::get_if<StartRedrive>(&command);
   return start != nullptr && !start->order.ids.empty();
-}
-
-bool sets_ordering(const Command& command) {
-  if (const CreateTopic* create = created_topic(command)) return create->ordering != Ordering();
-  const auto* update = std::get_if<UpdateTopic>(&command);
-  return update != nullptr && !update->ordering.empty();
 }
 
 bool uses_store_writer(const Command& command) {
@@ -78,47 +65,27 @@ bool uses_sqs_features(const Command& command) {
   return is_one_of<AddAccessKey, RemoveAccessKey>(command);
 }
 
-bool uses_queue_features(const Command& command) {
-  if (const CreateTopic* create = created_topic(command)) return create->retries.shapes_backoff();
-  if (const auto* c = std::get_if<UpdateTopic>(&command)) return c->retries.shapes_backoff();
-  return is_one_of<StartRedrive, AdvanceRedrive, CancelRedrive>(command);
-}
-
 bool uses_tiering(const Command& command) {
-  if (const CreateTopic* create = created_topic(command)) return create->local_retention_ms != 0;
-  if (const auto* c = std::get_if<UpdateTopic>(&command)) return c->local_retention_ms.has_value();
   if (const auto* c = std::get_if<ResetPartition>(&command)) return c->from_store;
   return is_one_of<SetStoreId, SetRemoteLog, ForgetObjects>(command);
 }
 
-bool uses_replication(const Command& command) {
-  if (const CreateTopic* create = created_topic(command)) {
-    return create->replication_factor != 0 || create->min_in_sync != 0;
-  }
-  if (const auto* update = std::get_if<UpdateTopic>(&command))
-    return update->min_in_sync.has_value();
-  return is_one_of<ChangeReplicas, PromoteReplica>(command);
-}
-
-}  // namespace
-
-std::uint64_t level_needed(const Command& command) {
+std::uint64_t level_apart_from_settings(const Command& command) {
   const auto* member = std::get_if<RegisterMember>(&command);
   if (member != nullptr && member->outlived != RaftIndex(0)) return kPartialFailuresFeatureLevel;
   if (uses_fair_queue_features(command)) return kFairQueueFeatureLevel;
-  if (pauses_or_picks_messages(command)) return kOneMessageFeatureLevel;
-  if (sets_ordering(command)) return kOrderingFeatureLevel;
+  if (picks_messages(command)) return kOneMessageFeatureLevel;
   if (uses_store_writer(command)) return kStoreWriterFeatureLevel;
   if (uses_sqs_features(command)) return kSqsFeatureLevel;
-  if (uses_queue_features(command)) return kQueueFeatureLevel;
+  if (is_one_of<StartRedrive, AdvanceRedrive, CancelRedrive>(command)) return kQueueFeatureLevel;
   if (uses_tiering(command)) return kTieringFeatureLevel;
   if (moves_replicas(command)) return kReplicaMovesFeatureLevel;
-  if (uses_replication(command)) return kReplicationFeatureLevel;
+  if (is_one_of<ChangeReplicas, PromoteReplica>(command)) return kReplicationFeatureLevel;
   if (member != nullptr && !member->disk_faults.empty()) return kDiskFaultsFeatureLevel;
   if (const CreateTopic* topic = created_topic(command); topic && topic->check_letter_case) {
     return kClientsFeatureLevel;
   }
-  if (adds_strict_schema(command) || sets_retries(command)) return kClientsFeatureLevel;
+  if (adds_strict_schema(command)) return kClientsFeatureLevel;
   if (is_one_of<RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan,
                 SetPlanRate, SetPins>(command)) {
     return kPlansFeatureLevel;
@@ -138,6 +105,15 @@ std::uint64_t level_needed(const Command& command) {
   const bool names_release =
       member != nullptr && (member->feature_level != 0 || !member->version.empty());
   return names_release ? 2 : kBaseFeatureLevel;
+}
+
+}  // namespace
+
+std::uint64_t level_needed(const Command& command) {
+  const std::uint64_t level = level_apart_from_settings(command);
+  if (const CreateTopic* c = created_topic(command)) return std::max(level, level_of_settings(*c));
+  const auto* update = std::get_if<UpdateTopic>(&command);
+  return update != nullptr ? std::max(level, level_of_settings(*update)) : level;
 }
 
 void set_release(RegisterMember& command, const State& state, const NodeRelease& release) {

@@ -51,7 +51,12 @@ class Plans : public testing::Test {
   }
   void die(const std::string& id) { ok(MarkDead{id, state.members.find(id)->stamp}); }
   void create(const std::string& name, std::uint32_t partitions) {
-    ok(CreateTopic{name, kIncarnation, partitions, 0, 30'000, 100, 100, 0, "", std::nullopt});
+    ok(CreateTopic{{.visibility_timeout_ms = 30'000,
+                    .max_in_flight_per_partition = 100,
+                    .max_acked_ahead_per_partition = 100},
+                   name,
+                   kIncarnation,
+                   partitions});
   }
   const Assignment& row(std::uint32_t p) const {
     return *state.assignment("orders", PartitionId(p));

@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <functional>
 #include <set>
+#include <utility>
 
-#include "internal/frontend/api/topics/retry_settings.h"
-#include "internal/frontend/api/topics/topic_json.h"
+#include "internal/cluster/metastore/rules/fanout_rules.h"
+#include "internal/frontend/api/topics/settings.h"
 #include "internal/frontend/api/users/user_json.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
@@ -19,12 +20,18 @@ namespace {
 
 constexpr std::uint64_t kDefinitionsVersion = 1;
 constexpr std::size_t kDefinitionsDepthMax = json::kBodyDepthMax + 5;  // down to a schema
-constexpr std::int64_t kQueueRetentionMillisMin = 60'000;              // as SQS allows
 constexpr std::string_view kHashCostMax = "14";  // a login with a dearer hash would stall a node
+
+// An export of the largest size has fewer topics, and an entry is mostly its schemas.
+constexpr std::size_t kEntriesMax = 200'000;  // of each list
+constexpr std::size_t kEntryBytesMax = metastore::kTopicSchemaBytesMax + (1 << 20);
+
+constexpr json::Dialect kEntryFields{.wrong_kind = "expected {wanted}",
+                                     .not_integer = "expected a whole number"};
 
 // The objects that hold a topic's annotations, with the prefix of their names.
 constexpr std::pair<std::string_view, std::string_view> kAnnotationGroups[] = {
-    {"sqs_attributes", "sqs:"}, {"tags", "tag:"}};
+    {"sqs_attributes", kQueueAttributePrefix}, {"tags", "tag:"}};
 
 void write_annotations(json::Writer& w, const Annotations& annotations) {
   for (const auto& [group, prefix] : kAnnotationGroups) {
@@ -39,24 +46,17 @@ void write_annotations(json::Writer& w, const Annotations& annotations) {
 }
 
 void write_topic_definition(json::Writer& w, const metastore::TopicRow& row) {
-  const Topic& t = row.topic;
+  const Topic t = as_defined(row.topic);
   w.begin_object()
       .member("name", t.name)
       .member("owner", t.owner)
       .member("partitions", t.partitions);
-  w.member("replication_factor", t.replication_factor);
-  w.member("min_in_sync", std::max(t.min_in_sync, t.pending_min_in_sync));
-  w.member("retention_ms", t.retention_ms).member("local_retention_ms", t.local_retention_ms);
-  w.member("visibility_timeout_ms", t.visibility_timeout_ms);
-  w.member("max_in_flight_per_partition", t.max_in_flight_per_partition);
-  w.member("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition);
-  w.member("redelivery_backoff_ms", t.redelivery_backoff_ms);
-  w.key("redelivery_backoff_multiplier")
-      .raw(format_percent(std::max(t.redelivery_backoff_percent, 100u)));
-  w.member("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms);
-  if (!t.dead_letter_topic_deleted()) {
-    w.member("max_deliveries", t.max_deliveries).member("dead_letter_topic", t.dead_letter_topic);
-  }
+  write_settings(w, t, topic_settings("replication_factor", "min_in_sync"));
+  write_settings(w, t, topic_settings("retention_ms", "redelivery_backoff_ms"));
+  write_settings(w, t,
+                 topic_settings("redelivery_backoff_multiplier", "redelivery_backoff_max_ms"));
+  if (!row.topic.dead_letter_topic_deleted())
+    write_settings(w, t, topic_settings("max_deliveries", "dead_letter_topic"));
   if (!t.parent.empty()) {
     w.member("parent", t.parent)
         .member("fanout_delay_ms", t.fanout_delay_ms)
@@ -69,8 +69,8 @@ void write_topic_definition(json::Writer& w, const metastore::TopicRow& row) {
     }
     w.end_array();
   }
-  if (t.paused) w.member("paused", true);
-  write_ordering_fields(w, t.ordering);
+  // A pause is left out, or the file would pause the topic again at each import.
+  write_last_settings(w, t);
   write_annotations(w, t.annotations);
   w.end_object();
 }
@@ -91,26 +91,15 @@ void write_user_definition(json::Writer& w, const User& user, bool with_secrets)
   w.end_object();
 }
 
-template <class T>
-Result<void> take_number(json::Value value, T& out, std::int64_t min = 0,
-                         std::int64_t max = INT64_MAX) {
-  const auto number = value.is(json::Kind::number) ? value.as_int64() : std::nullopt;
-  if (!number || *number < min || *number > max) {
-    return bad_input(max == INT64_MAX ? cat("expected a whole number of at least ", min)
-                                      : cat("expected a whole number from ", min, " to ", max));
-  }
-  if constexpr (std::is_same_v<T, std::optional<std::uint32_t>>) {
-    out = static_cast<std::uint32_t>(*number);
-  } else {
-    out = *number;
-  }
-  return ok();
+Result<std::int64_t> number_between(json::Value value, std::int64_t min, std::int64_t max) {
+  const auto number = json::as<std::int64_t>(value);
+  if (number && *number >= min && *number <= max) return *number;
+  return bad_input(cat("expected a whole number from ", min, " to ", max));
 }
 
-template <class T>
-Result<void> take_text(json::Value value, T& out) {
+Result<void> take_text(json::Value value, std::string& out) {
   if (!value.is(json::Kind::string)) return bad_input("expected a string");
-  out = std::string(value.as_string());
+  out = value.as_string();
   return ok();
 }
 
@@ -119,16 +108,11 @@ Result<void> take_name(json::Value value, std::string& out) {
   return validate_topic_name(out);
 }
 
-Result<void> take_retention(json::Value value, std::optional<std::int64_t>& out) {
-  NARAD_TRY(take_number(value, out, -1));
-  if (out == -1) out = 0;
-  if (out == 0 || out >= kQueueRetentionMillisMin) return ok();
-  return bad_input(
-      cat("expected at least ", kQueueRetentionMillisMin, ", or 0 to keep messages for ever"));
-}
-
 Result<void> take_annotations(json::Value value, std::string_view prefix, AnnotationPatch& out) {
   if (!value.is(json::Kind::object)) return bad_input("expected an object");
+  if (out.set.size() + value.unique_size() > kAnnotationsMax)
+    return bad_input(
+        cat("a topic may have at most ", kAnnotationsMax, " tags and attributes: remove some"));
   for (std::size_t i = 0; i < value.unique_size(); ++i) {
     const json::Member member = value.unique_member(i);
     out.set.push_back({cat(prefix, member.name), {}});
@@ -138,9 +122,10 @@ Result<void> take_annotations(json::Value value, std::string_view prefix, Annota
 }
 
 template <class T>
-Result<void> take_objects(json::Value value, std::vector<T>& out,
+Result<void> take_objects(json::Value value, std::size_t count_max, std::vector<T>& out,
                           const std::function<void(json::Decoder&, T&)>& read) {
   if (!value.is(json::Kind::array)) return bad_input("expected an array");
+  if (value.size() > count_max) return bad_input(cat("expected at most ", count_max, " entries"));
   for (std::size_t i = 0; i < value.size(); ++i) {
     json::Decoder d(value.element(i), cat("entry ", i + 1));
     read(d, out.emplace_back());
@@ -150,65 +135,40 @@ Result<void> take_objects(json::Value value, std::vector<T>& out,
 }
 
 Result<void> take_schemas(json::Value value, std::vector<metastore::SchemaVersion>& out) {
-  NARAD_TRY(take_objects<metastore::SchemaVersion>(value, out, [](json::Decoder& d, auto& version) {
-    std::optional<std::string> text;
-    d.field("strict", version.strict).raw("schema", text);
-    version.text = json::compact(text.value_or("")).value_or("");
-  }));
+  NARAD_TRY(take_objects<metastore::SchemaVersion>(
+      value, metastore::kSchemaVersionsMax, out, [](json::Decoder& d, auto& version) {
+        std::optional<std::string> text;
+        d.field("strict", version.strict).raw("schema", text);
+        version.text = json::compact(text.value_or("")).value_or("");
+      }));
   if (std::ranges::count(out, "", &metastore::SchemaVersion::text) == 0) return ok();
   return bad_input(R"(each entry needs a "schema")");
 }
 
-// Returns nullopt if the member is none of these settings.
-std::optional<Result<void>> take_retry_setting(const json::Member& m, RetryFields& retries) {
-  if (m.name == "redelivery_backoff_ms") return take_number(m.value, retries.redelivery_backoff_ms);
-  if (m.name == "redelivery_backoff_max_ms") return take_number(m.value, retries.backoff_max_ms);
-  if (m.name == "max_deliveries") return take_number(m.value, retries.max_deliveries);
-  if (m.name == "dead_letter_topic") return take_text(m.value, retries.dead_letter_topic);
-  if (m.name != "redelivery_backoff_multiplier") return std::nullopt;
-  retries.multiplier = m.value.raw();
-  return ok();
-}
-
-Result<void> take_topic_member(const json::Member& m, TopicDefinition& t, RetryFields& retries) {
-  metastore::TopicPatch& s = t.settings;
-  const json::Value v = m.value;
-  if (m.name == "name") return take_name(v, t.name);
-  if (m.name == "parent") return take_name(v, t.parent);
-  if (m.name == "owner") return take_text(v, s.owner);
-  if (m.name == "partitions") return take_number(v, s.partitions, 1, UINT32_MAX);
-  if (m.name == "replication_factor")
-    return take_number(v, s.replication_factor, 1, kReplicationFactorMax);
-  if (m.name == "min_in_sync") return take_number(v, s.min_in_sync, 1, kReplicationFactorMax);
-  if (m.name == "retention_ms") return take_retention(v, s.retention_ms);
-  if (m.name == "local_retention_ms") return take_number(v, s.local_retention_ms);
-  if (m.name == "visibility_timeout_ms") return take_number(v, s.visibility_timeout_ms);
-  if (m.name == "max_in_flight_per_partition")
-    return take_number(v, s.max_in_flight_per_partition, 1);
-  if (m.name == "max_acked_ahead_per_partition")
-    return take_number(v, s.max_acked_ahead_per_partition, 1);
-  if (m.name == "fanout_delay_ms")
-    return take_number(v, t.fanout_delay_ms, 0, kFanoutDelayMillisMax);
-  if (m.name == "schemas") return take_schemas(v, t.schemas);
-  if (m.name == "deduplication_window_ms") return take_number(v, s.ordering.window_ms);
-  if (m.name == "deduplication_scope") {
-    NARAD_TRY(s.ordering.topic_scope,
-              parse_topic_scope(json::as<std::string_view>(v).value_or("")));
-    return ok();
-  }
-  if (m.name == "replica" || m.name == "paused" || m.name == "ordered") {
-    if (!v.is(json::Kind::boolean)) return bad_input("expected true or false");
-    (m.name == "replica" ? t.replica
-                         : (m.name == "paused" ? s.paused : s.ordering.ordered).emplace()) =
-        v.as_bool();
-    return ok();
-  }
+Result<void> take_topic_member(json::Value entry, const json::Member& m, TopicDefinition& t) {
+  if (m.name == "name") return take_name(m.value, t.name);
+  if (m.name == "parent") return take_name(m.value, t.parent);
+  if (m.name == "schemas") return take_schemas(m.value, t.schemas);
   for (const auto& [group, prefix] : kAnnotationGroups) {
-    if (m.name == group) return take_annotations(v, prefix, s.annotations);
+    if (m.name == group) return take_annotations(m.value, prefix, t.settings.annotations);
   }
-  NARAD_TRY(take_retry_setting(m, retries).value_or(bad_input("a topic has no such field")));
-  NARAD_TRY(s.retries, resolve_retry_change(retries));
-  return ok();
+  json::Fields fields(entry, kEntryFields);
+  const auto setting = std::ranges::find(topic_settings(), m.name, &TopicSetting::name);
+  if (m.name == "partitions") {
+    NARAD_TRY(t.settings.partitions, number_between(m.value, 1, UINT32_MAX));
+  } else if (m.name == "fanout_delay_ms") {
+    NARAD_TRY(t.fanout_delay_ms, number_between(m.value, 0, kFanoutDelayMillisMax));
+  } else if (m.name == "replica") {
+    fields.field(m.name, t.replica);
+  } else if (setting == topic_settings().end()) {
+    return bad_input("a topic has no such field");
+  } else if (m.value.is(json::Kind::null)) {
+    return bad_input("expected a value; to keep the setting, leave it out");
+  } else {
+    NARAD_TRY(read_setting(fields, *setting, t.settings));
+    if (fields.ok()) return check_setting(*setting, t.settings, kDefinitions);
+  }
+  return fields.finish();
 }
 
 Result<void> take_user_member(const json::Member& m, UserDefinition& user) {
@@ -227,8 +187,8 @@ Result<void> take_user_member(const json::Member& m, UserDefinition& user) {
     return bad_input(cat("expected a bcrypt hash with a cost of at most ", kHashCostMax));
   }
   if (m.name != "access_keys") return bad_input("a user has no such field");
-  NARAD_TRY(
-      take_objects<AccessKey>(m.value, user.access_keys, [](json::Decoder& d, AccessKey& key) {
+  NARAD_TRY(take_objects<AccessKey>(
+      m.value, kAccessKeysMax, user.access_keys, [](json::Decoder& d, AccessKey& key) {
         d.field("id", key.id).field("seed", key.seed).field("check", key.check);
         d.field("created_at_ms", key.created_at);
       }));
@@ -244,75 +204,122 @@ Result<void> take_user_member(const json::Member& m, UserDefinition& user) {
   return ok();
 }
 
-// Reads the lists of a file. Finding a position reads the text before it, so an entry's own is
-// counted from that of the entry before.
+// Reads a file that is valid JSON, and builds a tree for only one entry at a time.
 class DefinitionsReader {
  public:
-  explicit DefinitionsReader(const json::Document& document) : document_(document) {}
+  explicit DefinitionsReader(std::string_view text) : text_(text) {}
 
-  Result<void> read_members(json::Value object,
-                            const std::function<Result<void>(const json::Member&)>& take) const {
-    if (!object.is(json::Kind::object)) return at(object, "expected an object");
-    std::set<std::string_view> seen;
-    for (std::size_t i = 0; i < object.size(); ++i) {
-      const json::Member m = object.member(i);
-      const Result<void> taken =
-          seen.insert(m.name).second ? take(m) : bad_input("it is given twice");
-      if (taken) continue;
-      if (taken.error().has(kLocated)) return taken;
-      return bad_input(cat(json::position_of_name(document_, m.value), ": ",
-                           json::quote(shortened(m.name, 64, "...")), ": ", taken.error().text()))
-          .with_reason(kLocated);
-    }
-    return ok();
+  // Only checks the file if `out` is null.
+  Result<void> read(Definitions* out) const {
+    const auto topic = [&](std::string_view entry, std::string where) -> Result<std::string> {
+      TopicDefinition t{std::move(where)};
+      NARAD_TRY(read_topic(entry, t));
+      return out != nullptr ? out->topics.emplace_back(std::move(t)).name : t.name;
+    };
+    const auto user = [&](std::string_view entry, std::string where) -> Result<std::string> {
+      UserDefinition u{std::move(where)};
+      NARAD_TRY(read_entry(
+          entry, [&](json::Value, const json::Member& m) { return take_user_member(m, u); }));
+      return out != nullptr ? out->users.emplace_back(std::move(u)).username : u.username;
+    };
+    const std::string_view root = text_.substr(text_.find_first_not_of(kSpace));
+    return read_members(root.substr(0, root.find_last_not_of(kSpace) + 1),
+                        [&](std::string_view name, std::string_view value) -> Result<void> {
+                          if (name == "topics") return read_list(value, "name", topic);
+                          if (name == "users") return read_list(value, "username", user);
+                          if (name != "version")
+                            return bad_input(R"(expected "version", "topics" or "users")");
+                          if (value == cat(kDefinitionsVersion)) return ok();
+                          return bad_input(cat("expected ", kDefinitionsVersion,
+                                               ", the only version that this release reads"));
+                        });
+  }
+
+ private:
+  static constexpr std::string_view kSpace = " \t\r\n";
+  static constexpr ErrorReason kLocated{"located"};
+
+  // `part` is within the file's text.
+  Error at(std::string_view part, std::string_view problem) const {
+    const auto offset = static_cast<std::size_t>(part.data() - text_.data());
+    return bad_input(cat(json::position(text_, offset), ": ", problem)).with_reason(kLocated);
+  }
+
+  // `take` gets each name without its quotes and escapes.
+  Result<void> read_members(std::string_view object, const json::VisitChild& take) const {
+    if (!object.starts_with('{')) return at(object, "expected an object");
+    std::set<std::string> seen;
+    return json::for_each_child(
+        object, [&](std::string_view quoted, std::string_view value) -> Result<void> {
+          NARAD_TRY(const json::Document parsed, json::Document::parse(std::string(quoted), 1));
+          const std::string_view name = parsed.root().as_string();
+          const Result<void> taken =
+              seen.emplace(name).second ? take(name, value) : bad_input("it is given twice");
+          if (taken || taken.error().has(kLocated)) return taken;
+          return at(quoted,
+                    cat(json::quote(shortened(name, 64, "...")), ": ", taken.error().text()));
+        });
   }
 
   // `read` returns the entry's name.
   Result<void> read_list(
-      json::Value list, std::string_view key,
-      const std::function<Result<std::string>(json::Value, std::string)>& read) const {
-    if (!list.is(json::Kind::array)) return bad_input("expected an array");
+      std::string_view list, std::string_view key,
+      const std::function<Result<std::string>(std::string_view, std::string)>& read) const {
+    if (!list.starts_with('[')) return bad_input("expected an array");
     std::set<std::string> names;
-    const char* counted = list.raw().data();
-    std::int64_t line = line_of(list);
-    for (std::size_t i = 0; i < list.size(); ++i) {
-      const json::Value entry = list.element(i);
-      line += std::count(std::exchange(counted, entry.raw().data()), entry.raw().data(), '\n');
-      NARAD_TRY(const std::string name, read(entry, cat("line ", line)));
-      if (name.empty()) return at(entry, cat("this entry has no \"", key, '"'));
-      if (!names.insert(name).second) return at(entry, cat(name, " is listed twice"));
+    const char* counted = text_.data();
+    std::int64_t line = 1;
+    return json::for_each_child(
+        list, [&](std::string_view, std::string_view entry) -> Result<void> {
+          if (names.size() == kEntriesMax)
+            return at(entry,
+                      cat("a list may have at most ", kEntriesMax, " entries: split the file"));
+          line += std::count(std::exchange(counted, entry.data()), entry.data(), '\n');
+          NARAD_TRY(const std::string name, read(entry, cat("line ", line)));
+          if (name.empty()) return at(entry, cat("this entry has no \"", key, '"'));
+          if (!names.insert(name).second) return at(entry, cat(name, " is listed twice"));
+          return ok();
+        });
+  }
+
+  Result<void> read_entry(
+      std::string_view entry,
+      const std::function<Result<void>(json::Value, const json::Member&)>& take) const {
+    const auto is_content = [](char c) { return static_cast<unsigned char>(c) > ' '; };
+    if (std::cmp_greater(std::ranges::count_if(entry, is_content), kEntryBytesMax)) {
+      return at(entry,
+                cat("an entry may have at most ", kEntryBytesMax,
+                    " bytes apart from white space, which is more than a topic or a user holds"));
     }
+    NARAD_TRY(const json::Document document,
+              json::Document::parse(std::string(entry), kDefinitionsDepthMax));
+    std::size_t next = 0;
+    return read_members(entry, [&](std::string_view, std::string_view) {
+      return take(document.root(), document.root().member(next++));
+    });
+  }
+
+  Result<void> read_topic(std::string_view entry, TopicDefinition& t) const {
+    NARAD_TRY(read_entry(entry, [&](json::Value object, const json::Member& m) {
+      return take_topic_member(object, m, t);
+    }));
+    if (t.parent.empty() && (t.replica || t.fanout_delay_ms != 0))
+      return at(entry, "replica and fanout_delay_ms need a parent");
+    if (!t.parent.empty() && !t.schemas.empty())
+      return at(entry, "a child uses the schemas of its parent");
     return ok();
   }
 
-  Error at(json::Value value, std::string_view text) const {
-    return bad_input(cat(json::position_of(document_, value), ": ", text)).with_reason(kLocated);
-  }
-
- private:
-  static constexpr ErrorReason kLocated{"located"};
-
-  std::int64_t line_of(json::Value value) const {
-    const std::string position = json::position_of(document_, value);  // "line L, column C"
-    return parse_number<std::int64_t>(position.substr(5, position.find(',') - 5)).value_or(0);
-  }
-
-  const json::Document& document_;
+  const std::string_view text_;
 };
 
-Result<std::string> read_topic_definition(const DefinitionsReader& reader, json::Value entry,
-                                          TopicDefinition& t) {
-  RetryFields retries;
-  NARAD_TRY(reader.read_members(
-      entry, [&](const json::Member& m) { return take_topic_member(m, t, retries); }));
-  if (t.parent.empty() && (t.replica || t.fanout_delay_ms != 0))
-    return reader.at(entry, "replica and fanout_delay_ms need a parent");
-  if (!t.parent.empty() && !t.schemas.empty())
-    return reader.at(entry, "a child uses the schemas of its parent");
-  return t.name;
-}
-
 }  // namespace
+
+Topic as_defined(Topic topic) {
+  topic.min_in_sync = std::max(topic.min_in_sync, topic.pending_min_in_sync);
+  if (topic.dead_letter_topic_deleted()) topic.dead_letter_topic.clear();
+  return topic;
+}
 
 std::string encode_definitions(const metastore::State& state, bool with_secrets) {
   json::Writer w;
@@ -324,26 +331,11 @@ std::string encode_definitions(const metastore::State& state, bool with_secrets)
 }
 
 Result<Definitions> decode_definitions(std::string_view text) {
-  NARAD_TRY(const json::Document document, json::parse_relaxed(text, kDefinitionsDepthMax));
-  const DefinitionsReader reader(document);
+  NARAD_TRY(const std::string strict, json::relaxed_to_json(text, kDefinitionsDepthMax));
+  const DefinitionsReader reader(strict);
+  NARAD_TRY(reader.read(nullptr));
   Definitions out;
-  const auto read_topic = [&](json::Value entry, std::string where) {
-    return read_topic_definition(reader, entry,
-                                 out.topics.emplace_back(TopicDefinition{std::move(where)}));
-  };
-  const auto read_user = [&](json::Value entry, std::string where) -> Result<std::string> {
-    UserDefinition& user = out.users.emplace_back(UserDefinition{std::move(where)});
-    NARAD_TRY(reader.read_members(
-        entry, [&](const json::Member& m) { return take_user_member(m, user); }));
-    return user.username;
-  };
-  NARAD_TRY(reader.read_members(document.root(), [&](const json::Member& m) -> Result<void> {
-    if (m.name == "topics") return reader.read_list(m.value, "name", read_topic);
-    if (m.name == "users") return reader.read_list(m.value, "username", read_user);
-    if (m.name != "version") return bad_input(R"(expected "version", "topics" or "users")");
-    if (m.value.raw() == cat(kDefinitionsVersion)) return ok();
-    return bad_input(cat("this release reads only version ", kDefinitionsVersion));
-  }));
+  NARAD_TRY(reader.read(&out));
   return out;
 }
 

@@ -2,6 +2,7 @@
 // The file of `narad cluster export` and `narad cluster import`. Pure.
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "internal/cluster/metastore/topics.h"
@@ -17,6 +18,7 @@ struct TopicDefinition {
   std::string parent = {};
   std::int64_t fanout_delay_ms = 0;
   bool replica = false;
+  std::vector<std::string> notes = {};  // on what was taken out of it
 };
 
 struct UserDefinition {
@@ -32,9 +34,16 @@ struct Definitions {
   std::vector<UserDefinition> users;
 };
 
+// The prefix of the annotations that "sqs_attributes" holds.
+inline constexpr std::string_view kQueueAttributePrefix = "sqs:";
+
+// Returns the topic with the settings that a file gives it: a min_in_sync that is still pending,
+// and no dead-letter topic that was deleted.
+Topic as_defined(Topic topic);
 // The result depends on nothing that differs between two clusters with the same definitions.
 std::string encode_definitions(const metastore::State& state, bool with_secrets);
-// Accepts comments and trailing commas. Returns invalid_argument with a line and a column.
+// Accepts comments and trailing commas. Returns invalid_argument with a line and a column. Until
+// the whole file is known to be valid, only one entry at a time is in memory.
 Result<Definitions> decode_definitions(std::string_view text);
 
 }  // namespace narad::api

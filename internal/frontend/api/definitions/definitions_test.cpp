@@ -1,6 +1,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <fstream>
+#include <sstream>
+
 #include "internal/frontend/api/api_for_test.h"
 
 namespace narad::api {
@@ -95,6 +99,7 @@ TEST(Definitions, BadFile_ChangesNothingAndItsLineIsNamed) {
         std::pair(R"({"name":"a/b"})", "name"), std::pair(R"({"partitions":1})", "has no"),
         std::pair(R"({"name":"new"})", "listed twice"),
         std::pair(R"({"name":"a","retention_ms":1})", "at least 60000"),
+        std::pair(R"({"name":"a","min_in_sync":0})", "at least 1"),
         std::pair(R"({"name":"a","replica":true})", "need a parent"),
         std::pair(R"({"name":"a","parent":"none"})", "topic a"),
         std::pair(R"({"name":"a","local_retention_ms":60000})", "object store"),
@@ -111,6 +116,93 @@ TEST(Definitions, BadFile_ChangesNothingAndItsLineIsNamed) {
               HasSubstr("nothing was changed")));
   }
   EXPECT_EQ(f.broker.view(), before);
+}
+
+TEST(Definitions, ExportOfRelease_0_13_0_Imports) {
+  std::ostringstream file;
+  file << std::ifstream("testdata/definitions/export-0.13.0.json").rdbuf();
+  Defined f;
+  ASSERT_THAT(f.imported(file.str()), AllOf(HasSubstr("200 "), HasSubstr("topic held is paused")));
+  const metastore::ViewPtr view = f.broker.view();
+  EXPECT_EQ(view->topics.size(), 8u);
+  EXPECT_EQ(view->topics.find("dead")->topic.retention_ms, 0);
+  EXPECT_EQ(view->topics.find("queue")->topic.retention_ms, 60'000);
+  EXPECT_TRUE(view->topics.find("held")->topic.paused);
+  EXPECT_THAT(f.imported(file.str()), HasSubstr(R"("changes":[])"));
+}
+
+TEST(Definitions, Export_LeavesOutAPause) {
+  Defined f;
+  f.topic("held", R"(,"paused":true)");
+  EXPECT_THAT(f.exported(), Not(HasSubstr("paused")));
+}
+
+TEST(Definitions, VisibilityTimeoutOfZero_SelectsTheDefault) {
+  Defined f;
+  f.topic("old", R"(,"visibility_timeout_ms":5)");
+  ASSERT_THAT(f.imported(R"({"topics":[{"name":"old","visibility_timeout_ms":0},
+                                       {"name":"new","visibility_timeout_ms":0}]})"),
+              HasSubstr("200 "));
+  for (const char* name : {"old", "new"})
+    EXPECT_EQ(f.broker.view()->topics.find(name)->topic.visibility_timeout_ms, 30'000) << name;
+}
+
+TEST(Definitions, WhatHasNoEffect_IsNotedOrRefused) {
+  Defined f;
+  ASSERT_THAT(f.imported(kDefinitionsFile), HasSubstr("200 "));
+  const metastore::ViewPtr before = f.broker.view();
+  for (const auto& [entry, why] :
+       {std::pair(R"("name":"copy","partitions":9)", "as many as its parent"),
+        std::pair(R"("name":"orders","schemas":[{"schema":{"type":"integer"}}])",
+                  "keeps version 2"),
+        std::pair(R"("name":"orders","max_deliveries":0,"dead_letter_topic":"dead")",
+                  "needs max_deliveries"),
+        std::pair(R"("name":"orders","retention_ms":null)", "leave it out")}) {
+    EXPECT_THAT(f.imported(cat(R"({"topics":[{)", entry, "}]}")), HasSubstr(why));
+  }
+  EXPECT_EQ(f.broker.view(), before);
+}
+
+// The links a -> b -> c -> d are turned round, and the old target d becomes a delay child.
+TEST(Definitions, ChangedLinks_GiveOneResultInEveryOrder) {
+  const auto link = [](char from, char to) {
+    return cat(R"({"name":")", from, R"(","max_deliveries":1,"dead_letter_topic":")", to, "\"}");
+  };
+  std::vector<std::string> entries{R"({"name":"a","max_deliveries":0})", link('b', 'a'),
+                                   link('c', 'b'),
+                                   R"({"name":"d","parent":"a","fanout_delay_ms":1000})"};
+  std::string first;
+  do {
+    Defined f;
+    ASSERT_THAT(f.imported(cat(R"({"topics":[)", link('a', 'b'), ',', link('b', 'c'), ',',
+                               link('c', 'd'), R"(,{"name":"d"}]})")),
+                HasSubstr("200 "));
+    const std::string report = f.imported(
+        cat(R"({"topics":[)", entries[0], ',', entries[1], ',', entries[2], ',', entries[3], "]}"));
+    ASSERT_THAT(report, HasSubstr("200 "));
+    if (first.empty()) first = report;
+    EXPECT_EQ(report, first);
+  } while (std::ranges::next_permutation(entries).found);
+}
+
+// Each list has a wrong first element, so another error shows that the list was read.
+TEST(Definitions, ListAboveItsLimit_IsRefusedBeforeItIsRead) {
+  const auto zeros = [](int count) {
+    std::string text = "[0";
+    while (--count > 0) text += ",0";
+    return text + ']';
+  };
+  std::string tags = R"({"k":0)";
+  for (int i = 0; i < 100; ++i) tags += cat(",\"k", i, R"(":"")");
+  Defined f;
+  for (const auto& [file, why] :
+       {std::pair(cat(R"({"topics":[{"tags":)", tags, "}}]}"), "at most 100 tags"),
+        std::pair(cat(R"({"topics":[{"schemas":)", zeros(1001), "}]}"), "at most 1000 entries"),
+        std::pair(cat(R"({"users":[{"access_keys":)", zeros(11), "}]}"), "at most 10 entries"),
+        std::pair(cat(R"({"users":[{"grants":)", zeros(3 << 20), "}]}"),
+                  "an entry may have at most")}) {
+    EXPECT_THAT(f.imported(file), AllOf(HasSubstr("400 "), HasSubstr(why)));
+  }
 }
 
 TEST(Definitions, SecretsAndAdminGrants_NeedRoot) {

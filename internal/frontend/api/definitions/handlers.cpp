@@ -1,7 +1,7 @@
 // POST /v1/cluster/export and POST /v1/cluster/import.
 #include "internal/frontend/api/definitions/importer.h"
-#include "internal/frontend/api/definitions/rehearsal.h"
 #include "internal/frontend/api/query_fields.h"
+#include "internal/frontend/api/rehearsal.h"
 #include "internal/frontend/api/status.h"
 #include "pkg/base/words.h"
 #include "pkg/env/blocking.h"
@@ -70,11 +70,11 @@ Task<http::Response> import_definitions(Context& context, http::Request request)
   if (!dry_run) co_return refused(dry_run.error());
   call.target = dry_run.value() ? "definitions (dry run)" : "definitions";
   auto job = [text = std::move(request.body)] { return decode_definitions(text); };
-  const Result<Definitions> wanted =
-      co_await blocking(context.env, "read definitions", std::move(job));
+  Result<Definitions> wanted = co_await blocking(context.env, "read definitions", std::move(job));
   if (!wanted) co_return refused(wanted.error());
   if (auto current = co_await context.broker.catch_up(); !current)
     co_return fail(context.env.log, "import", current.error());
+  co_await drop_unusable_attributes(context, wanted.value());
   const Result<ImportReport> rehearsed =
       co_await rehearse_import(context, call.caller, wanted.value());
   if (!rehearsed) co_return refused(rehearsed.error());

@@ -1,10 +1,14 @@
 #include "internal/frontend/api/definitions/importer.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
 
 #include "internal/cluster/metastore/children.h"
 #include "internal/frontend/api/topics/schema_routes.h"
 #include "internal/frontend/api/topics/topic_json.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/words.h"
 #include "pkg/json/text.h"
 
@@ -22,69 +26,94 @@ Task<Result<std::vector<metastore::OffsetRange>>> empty_ranges(metastore::TopicR
   co_return std::vector<metastore::OffsetRange>(topic->assignments.size());
 }
 
-// Describes the settings that differ, and unsets the others.
-class SettingChanges {
- public:
-  template <class T, class U>
-  bool compare(std::string_view name, std::optional<T>& wanted, const U& current) {
-    if (wanted && *wanted == current) wanted.reset();
-    if (wanted) texts_.push_back(cat(name, ' ', shown(current), " to ", shown(*wanted)));
-    return wanted.has_value();
-  }
-  void add(std::string text) { texts_.push_back(std::move(text)); }
-  std::string text() const { return joined(texts_); }
-
- private:
-  static std::string shown(const std::string& text) { return json::quote(text); }
-  static std::string shown(std::int64_t number) { return cat(number); }
-  std::vector<std::string> texts_;
-};
-
-// Leaves in `patch` what differs from `t`, apart from the partitions and a new dead-letter link.
-std::string reduce_to_changes(metastore::TopicPatch& patch, const Topic& t) {
-  SettingChanges changes;
-  changes.compare("owner", patch.owner, t.owner);
-  if (patch.paused == t.paused) patch.paused.reset();
-  if (patch.paused) changes.add(*patch.paused ? "pause" : "resume");
-  OrderingPatch& ordering = patch.ordering;
-  changes.compare("deduplication_window_ms", ordering.window_ms, t.ordering.window_ms);
-  if (ordering.topic_scope == t.ordering.topic_scope) ordering.topic_scope.reset();
-  if (ordering.topic_scope) changes.add("deduplication_scope");
-  if (ordering.ordered == t.ordering.ordered) ordering.ordered.reset();
-  if (ordering.ordered) changes.add("ordered");
-  const std::optional<std::uint32_t> min_in_sync = patch.min_in_sync;
-  changes.compare("min_in_sync", patch.min_in_sync, std::max(t.min_in_sync, t.pending_min_in_sync));
-  if (changes.compare("replication_factor", patch.replication_factor, t.replication_factor))
-    patch.min_in_sync = min_in_sync;
-  changes.compare("retention_ms", patch.retention_ms, t.retention_ms);
-  changes.compare("local_retention_ms", patch.local_retention_ms, t.local_retention_ms);
-  changes.compare("visibility_timeout_ms", patch.visibility_timeout_ms, t.visibility_timeout_ms);
-  changes.compare("max_in_flight_per_partition", patch.max_in_flight_per_partition,
-                  t.max_in_flight_per_partition);
-  changes.compare("max_acked_ahead_per_partition", patch.max_acked_ahead_per_partition,
-                  t.max_acked_ahead_per_partition);
-  metastore::RetryPatch& retries = patch.retries;
-  changes.compare("redelivery_backoff_ms", retries.redelivery_backoff_ms, t.redelivery_backoff_ms);
-  changes.compare("the backoff's percentage", retries.redelivery_backoff_percent,
-                  t.redelivery_backoff_percent);
-  changes.compare("redelivery_backoff_max_ms", retries.redelivery_backoff_max_ms,
-                  t.redelivery_backoff_max_ms);
-  // Links end before others begin, because the two together could form a cycle.
-  const bool unlinks =
-      retries.max_deliveries == 0u && retries.dead_letter_topic.value_or("").empty();
-  if (!unlinks || !changes.compare("max_deliveries", retries.max_deliveries, t.max_deliveries)) {
-    retries.max_deliveries.reset();
-    retries.dead_letter_topic.reset();
+// Leaves in `patch` the settings and annotations that differ from those of `topic`, and describes
+// them.
+std::string reduce_to_changes(metastore::TopicPatch& patch, const Topic& topic) {
+  const Topic defined = as_defined(topic);
+  std::vector<std::string> changes;
+  for (const TopicSetting& setting : topic_settings()) {
+    const auto wanted = setting.field.get(patch);
+    const auto current = setting.field.get(defined).value_or(metastore::TopicValue());
+    if (wanted == current) {
+      setting.field.set(patch, std::nullopt);
+    } else if (wanted) {
+      changes.push_back(cat(setting.name, ' ', setting_json(setting, current), " to ",
+                            setting_json(setting, *wanted)));
+    }
   }
   std::erase_if(patch.annotations.set,
-                [&](const Annotation& a) { return std::ranges::count(t.annotations, a) > 0; });
+                [&](const Annotation& a) { return std::ranges::count(topic.annotations, a) > 0; });
   for (const Annotation& annotation : patch.annotations.set)
-    changes.add(json::quote(annotation.name));
-  patch.partitions.reset();
-  return changes.text();
+    changes.push_back(json::quote(annotation.name));
+  return joined(changes);
+}
+
+// Returns the topics in an order that depends only on their names and links. Each comes after those
+// that its messages reach once the import is done. A dead-letter link that is changed in this order
+// cannot form a cycle with one that has yet to be changed.
+std::vector<const TopicDefinition*> targets_first(const metastore::State& state,
+                                                  const std::vector<TopicDefinition>& topics) {
+  std::map<std::string_view, const TopicDefinition*> by_name;
+  std::map<std::string_view, std::set<std::string_view>> children;
+  state.topics.for_each([&](const metastore::TopicRowPtr& row) {
+    const Topic& t = row->topic;
+    if (!t.parent.empty()) children[t.parent].insert(t.name);
+  });
+  for (const TopicDefinition& t : topics) {
+    by_name[t.name] = &t;
+    if (!t.parent.empty()) children[t.parent].insert(t.name);
+  }
+  const auto dead_letter_topic = [&](std::string_view name) -> std::string_view {
+    if (const auto found = by_name.find(name); found != by_name.end()) {
+      const metastore::RetryPatch& link = found->second->settings.retries;
+      if (link.max_deliveries == 0u) return {};
+      if (link.dead_letter_topic) return *link.dead_letter_topic;
+    }
+    const metastore::TopicRow* row = state.topics.find(name);
+    if (row == nullptr || row->topic.dead_letter_topic_deleted()) return {};
+    return row->topic.dead_letter_topic;
+  };
+  // A depth-first search. A name is on the stack a second time, as done, below its targets.
+  std::vector<std::pair<std::string_view, bool>> stack;
+  for (auto t = by_name.rbegin(); t != by_name.rend(); ++t) stack.emplace_back(t->first, false);
+  std::set<std::string_view> seen;
+  std::vector<const TopicDefinition*> order;
+  while (!stack.empty()) {
+    const auto [name, done] = stack.back();
+    stack.pop_back();
+    if (done && by_name.contains(name)) order.push_back(by_name[name]);
+    if (done || !seen.insert(name).second) continue;
+    stack.emplace_back(name, true);
+    stack.emplace_back(dead_letter_topic(name), false);
+    const std::set<std::string_view>& next = children[name];
+    for (auto child = next.rbegin(); child != next.rend(); ++child)
+      stack.emplace_back(*child, false);
+  }
+  return order;
 }
 
 }  // namespace
+
+Task<void> drop_unusable_attributes(Context& context, Definitions& wanted) {
+  const auto check = context.options.check_queue_attribute;
+  for (TopicDefinition& t : wanted.topics) {
+    if (check == nullptr || t.settings.annotations.empty()) continue;
+    co_await yield(context.env);
+    const metastore::TopicRowPtr row = context.broker.view()->topics.get(t.name);
+    Topic afterwards = row ? row->topic : Topic();
+    metastore::copy_settings(t.settings, afterwards);
+    std::erase_if(t.settings.annotations.set, [&](const Annotation& a) {
+      if (!a.name.starts_with(kQueueAttributePrefix)) return false;
+      const std::string name = shortened(a.name.substr(kQueueAttributePrefix.size()), 64, "...");
+      const Result<void> usable = check(afterwards, name, a.value);
+      if (!usable) {
+        t.notes.push_back(cat("the SQS attribute ", json::quote(name), " of topic ", t.name,
+                              " is ignored: ", usable.error().text()));
+      }
+      return !usable;
+    });
+  }
+}
 
 Task<Result<void>> Importer::run(const Definitions& wanted, std::optional<Deadline> deadline) {
   const auto is_late = [&] {
@@ -96,15 +125,18 @@ Task<Result<void>> Importer::run(const Definitions& wanted, std::optional<Deadli
     const Result<void> done = co_await match_user(user);
     if (!done) co_return done.error().with_context(cat(user.where, ": user ", user.username));
   }
-  // Settings are matched twice: a link may need the parent's new retention, and a replica exists
-  // only once it has its link.
+  const std::vector<const TopicDefinition*> topics = targets_first(*view(), wanted.topics);
+  // A child is attached last, because it may need the parent's new retention, or the end of a
+  // dead-letter link.
   for (const auto step :
        {&Importer::create_plain, &Importer::match_schemas, &Importer::match_settings,
-        &Importer::match_parent, &Importer::match_settings, &Importer::match_dead_letters}) {
-    for (const TopicDefinition& topic : wanted.topics) {
-      if (is_late()) co_return ok();
-      const Result<void> done = co_await (this->*step)(topic);
-      if (!done) co_return done.error().with_context(cat(topic.where, ": topic ", topic.name));
+        &Importer::create_replica, &Importer::match_dead_letters, &Importer::match_parent,
+        &Importer::write_notes}) {
+    for (const TopicDefinition* topic : topics) {
+      // The notes are written by the request that completes the import, so each appears once.
+      if (step != &Importer::write_notes && is_late()) co_return ok();
+      const Result<void> done = co_await (this->*step)(*topic);
+      if (!done) co_return done.error().with_context(cat(topic->where, ": topic ", topic->name));
     }
   }
   co_return ok();
@@ -141,7 +173,12 @@ Task<Result<void>> Importer::match_user(const UserDefinition& wanted) {
   const bool root = user ? user->root : name == security::kRootUser && view()->users.size() == 0;
   if (root && (wanted.grants || !wanted.password_hash.empty()))
     co_return bad_input("the root user has no grants, and its password is not imported");
-  if (root && !user) co_return ok();  // a cluster without security has none
+  if (root && !user) {  // a cluster without security has none
+    if (!wanted.access_keys.empty())
+      report_.notes.push_back(
+          "the access keys of root are ignored, because the cluster has no root user");
+    co_return ok();
+  }
   const bool grants_differ = wanted.grants && (!user || user->grants != *wanted.grants);
   if (grants_differ &&
       (!security::may_assign_grants(caller_, *wanted.grants) || security::name_of(caller_) == name))
@@ -182,38 +219,31 @@ Task<Result<void>> Importer::add_keys(const UserDefinition& wanted) {
 
 // ---- topics ------------------------------------------------------------------------------------
 
+Result<metastore::TopicPatch> Importer::patch_of(const TopicDefinition& wanted) const {
+  metastore::TopicPatch patch = wanted.settings;
+  patch.partitions.reset();
+  NARAD_TRY(resolve_settings(patch, default_topic(context_.options), kDefinitions));
+  return patch;
+}
+
 Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) const {
-  const metastore::TopicPatch& s = wanted.settings;
-  NewTopic body;
-  body.name = wanted.name;
-  body.parent = wanted.parent;
-  body.replica = wanted.replica;
-  if (!wanted.replica) body.ordering = s.ordering;
-  body.partitions = s.partitions.value_or(0);
-  body.replication_factor = s.replication_factor.value_or(0);
-  body.min_in_sync = s.min_in_sync.value_or(0);
-  body.local_retention_ms = s.local_retention_ms;
-  body.max_in_flight_per_partition = s.max_in_flight_per_partition.value_or(0);
-  body.max_acked_ahead_per_partition = s.max_acked_ahead_per_partition.value_or(0);
+  NewTopic body{.name = wanted.name,
+                .partitions = wanted.settings.partitions.value_or(0),
+                .settings = wanted.settings,
+                .parent = wanted.parent,
+                .replica = wanted.replica};
+  if (wanted.replica) body.settings.ordering = {};
+  body.settings.retries.max_deliveries.reset();
+  body.settings.retries.dead_letter_topic.reset();
   NARAD_TRY(metastore::ChildSpec resolved,
-            resolve_create(std::move(body), context_.options, false));
+            resolve_create(std::move(body), context_.options, kDefinitions));
   metastore::TopicSpec spec = std::move(resolved.topic);
   if (spec.partitions == 0 && !wanted.replica)
     spec.partitions = context_.options.default_partitions;
-  // A queue of the SQS endpoint may have values that the native route does not take.
-  spec.retention_ms = s.retention_ms.value_or(spec.retention_ms);
-  spec.visibility_timeout_ms = s.visibility_timeout_ms.value_or(spec.visibility_timeout_ms);
-  spec.owner = s.owner.value_or(std::string(security::name_of(caller_)));
+  spec.owner = wanted.settings.owner.value_or(std::string(security::name_of(caller_)));
   if (!spec.owner.empty()) {
     NARAD_TRY(validate_username(spec.owner));
   }
-  spec.retries = {s.retries.redelivery_backoff_ms,
-                  {},
-                  {},
-                  s.retries.redelivery_backoff_percent,
-                  s.retries.redelivery_backoff_max_ms};
-  spec.annotations = s.annotations.set;
-  spec.paused = s.paused.value_or(false);
   spec.check_letter_case = context_.options.contract_3;
   return spec;
 }
@@ -225,21 +255,15 @@ Task<Result<void>> Importer::create_plain(const TopicDefinition& wanted) {
                              : context_.broker.create_topic(std::move(spec));
   NARAD_CO_TRY(co_await std::move(creation));
   report_.changes.push_back(cat("create topic ", wanted.name));
-  // An export names the owner even if that user was deleted.
-  const std::string owner = wanted.settings.owner.value_or("");
-  if (!owner.empty() && view()->users.size() > 0 && !view()->users.contains(owner))
-    report_.notes.push_back(cat("the owner ", owner, " of topic ", wanted.name, " is not a user"));
   co_return ok();
 }
 
 Task<Result<void>> Importer::match_schemas(const TopicDefinition& wanted) {
   metastore::TopicRowPtr row = view()->topics.get(wanted.name);
   if (!row || wanted.schemas.empty()) co_return ok();
-  const auto is_stored = [&row](const metastore::SchemaVersion& version) {
-    return std::ranges::any_of(row->schemas, [&](const auto& stored) {
-      return json::compact(stored->text).value_or("") == version.text;
-    });
-  };
+  std::set<std::string> stored;
+  for (const auto& version : row->schemas) stored.insert(json::compact(version->text).value_or(""));
+  const auto is_stored = [&stored](const auto& version) { return stored.contains(version.text); };
   // A topic without a schema takes the history as it is. Otherwise each new version must fit.
   const bool has_history = !row->schemas.empty();
   const auto last_stored = std::find_if(wanted.schemas.rbegin(), wanted.schemas.rend(), is_stored);
@@ -279,8 +303,12 @@ Task<Result<void>> Importer::match_settings(const TopicDefinition& wanted) {
   const metastore::TopicRowPtr row = view()->topics.get(wanted.name);
   if (!row) co_return ok();
   const Topic& t = row->topic;
-  metastore::TopicPatch patch = wanted.settings;
+  NARAD_CO_TRY(metastore::TopicPatch patch, patch_of(wanted));
+  patch.retries.max_deliveries.reset();
+  patch.retries.dead_letter_topic.reset();
   if (std::string changes = reduce_to_changes(patch, t); !changes.empty()) {
+    // A new factor would otherwise choose its own.
+    if (patch.replication_factor) patch.min_in_sync = wanted.settings.min_in_sync;
     if (patch.retention_ms > 0 && (t.retention_ms == 0 || patch.retention_ms < t.retention_ms))
       report_.notes.push_back(
           cat("the retention of topic ", t.name, " is shorter, so older messages expire"));
@@ -300,11 +328,44 @@ Task<Result<void>> Importer::match_settings(const TopicDefinition& wanted) {
                            cat("partitions ", t.partitions, " to ", partitions));
 }
 
+Task<Result<void>> Importer::create_replica(const TopicDefinition& wanted) {
+  if (!wanted.replica || view()->topics.contains(wanted.name)) co_return ok();
+  NARAD_CO_TRY(metastore::TopicSpec spec, spec_of(wanted));
+  metastore::ChildSpec child{
+      std::move(spec),
+      {wanted.parent, Incarnation(0), wanted.fanout_delay_ms, metastore::CopyFrom::earliest},
+      true};
+  auto creation = rehearsal_ ? metastore::create_child(context_.env, *rehearsal_, empty_ranges,
+                                                       std::move(child))
+                             : context_.broker.create_child(std::move(child));
+  NARAD_CO_TRY(co_await std::move(creation));
+  report_.changes.push_back(cat("create topic ", wanted.name, " as a replica of ", wanted.parent));
+  // It has its parent's ordering, which the file may change.
+  co_return co_await match_settings(wanted);
+}
+
+Task<Result<void>> Importer::match_dead_letters(const TopicDefinition& wanted) {
+  const metastore::TopicRowPtr row = view()->topics.get(wanted.name);
+  if (!row) co_return no_such_topic();
+  const metastore::RetryPatch& link = wanted.settings.retries;
+  metastore::TopicPatch patch;
+  patch.retries = {.max_deliveries = link.max_deliveries,
+                   .dead_letter_topic = link.dead_letter_topic};
+  std::string changes = reduce_to_changes(patch, row->topic);
+  if (changes.empty()) co_return ok();
+  // A file that ends the link and also names its target is refused, as a request is.
+  if (link.max_deliveries == 0u) patch.retries.dead_letter_topic = link.dead_letter_topic;
+  if (!patch.retries.dead_letter_topic.value_or("").empty())
+    patch.retries.dead_letter_user = security::link_maker(caller_, *view());
+  co_return co_await alter(wanted.name, std::move(patch), std::move(changes));
+}
+
 Task<Result<void>> Importer::match_parent(const TopicDefinition& wanted) {
   if (wanted.parent.empty()) co_return ok();
   const metastore::TopicRowPtr row = view()->topics.get(wanted.name);
-  if (row && (wanted.replica || !row->topic.parent.empty())) {
-    const Topic& t = row->topic;
+  if (!row) co_return no_such_topic();
+  const Topic& t = row->topic;
+  if (wanted.replica || !t.parent.empty()) {
     if (t.parent == wanted.parent && t.fanout_delay_ms == wanted.fanout_delay_ms &&
         t.replica == wanted.replica)
       co_return ok();
@@ -312,42 +373,43 @@ Task<Result<void>> Importer::match_parent(const TopicDefinition& wanted) {
         "it has another parent, delay or kind of link, which an import does not change: detach it "
         "first, or for a replica choose a new name");
   }
-  metastore::LinkSpec link{wanted.parent, Incarnation(0), wanted.fanout_delay_ms};
-  if (row) {
-    const Incarnation id = row->topic.incarnation;
-    auto change = rehearsal_ ? metastore::attach_child(context_.env, *rehearsal_, empty_ranges,
-                                                       wanted.name, id, link)
-                             : context_.broker.attach_child(wanted.name, id, link);
-    NARAD_CO_TRY(co_await std::move(change));
-    report_.changes.push_back(cat("attach topic ", wanted.name, " to ", wanted.parent));
-    co_return ok();
-  }
-  NARAD_CO_TRY(metastore::TopicSpec spec, spec_of(wanted));
-  link.from = metastore::CopyFrom::earliest;
-  metastore::ChildSpec child{std::move(spec), std::move(link), true};
-  auto creation = rehearsal_ ? metastore::create_child(context_.env, *rehearsal_, empty_ranges,
-                                                       std::move(child))
-                             : context_.broker.create_child(std::move(child));
-  NARAD_CO_TRY(co_await std::move(creation));
-  report_.changes.push_back(cat("create topic ", wanted.name, " as a replica of ", wanted.parent));
+  const metastore::LinkSpec link{wanted.parent, Incarnation(0), wanted.fanout_delay_ms};
+  auto change = rehearsal_ ? metastore::attach_child(context_.env, *rehearsal_, empty_ranges,
+                                                     wanted.name, t.incarnation, link)
+                           : context_.broker.attach_child(wanted.name, t.incarnation, link);
+  NARAD_CO_TRY(co_await std::move(change));
+  report_.changes.push_back(cat("attach topic ", wanted.name, " to ", wanted.parent));
   co_return ok();
 }
 
-Task<Result<void>> Importer::match_dead_letters(const TopicDefinition& wanted) {
+Task<Result<void>> Importer::write_notes(const TopicDefinition& wanted) {
   const metastore::TopicRowPtr row = view()->topics.get(wanted.name);
   if (!row) co_return no_such_topic();
   const Topic& t = row->topic;
-  metastore::TopicPatch patch;
-  metastore::RetryPatch& link = patch.retries;
-  link.max_deliveries = wanted.settings.retries.max_deliveries;
-  link.dead_letter_topic = wanted.settings.retries.dead_letter_topic;
-  SettingChanges changes;
-  changes.compare("max_deliveries", link.max_deliveries, t.max_deliveries);
-  if (changes.compare("dead_letter_topic", link.dead_letter_topic,
-                      t.dead_letter_topic_deleted() ? std::string() : t.dead_letter_topic))
-    link.dead_letter_user = security::link_maker(caller_, *view());
-  if (link.empty()) co_return ok();
-  co_return co_await alter(t.name, std::move(patch), changes.text());
+  std::vector<std::string>& notes = report_.notes;
+  notes.insert(notes.end(), wanted.notes.begin(), wanted.notes.end());
+  NARAD_CO_TRY(metastore::TopicPatch patch, patch_of(wanted));
+  if (const std::string left = reduce_to_changes(patch, t); !left.empty())
+    notes.push_back(cat("topic ", t.name, " did not take these changes: ", left));
+  if (wanted.settings.partitions.value_or(t.partitions) != t.partitions)
+    notes.push_back(cat("the partitions of topic ", t.name,
+                        " are ignored: a replica has as many as its parent"));
+  if (const auto* latest = row->schema();
+      latest != nullptr && !wanted.schemas.empty() &&
+      (latest->strict != wanted.schemas.back().strict ||
+       json::compact(latest->text) != wanted.schemas.back().text)) {
+    notes.push_back(cat("topic ", t.name, " keeps version ", latest->version,
+                        " of its schema: the file's last one is older, or differs only in "
+                        "annotations or strictness"));
+  }
+  // An export names the owner even if that user was deleted.
+  if (wanted.settings.owner && !t.owner.empty() && view()->users.size() > 0 &&
+      !view()->users.contains(t.owner))
+    notes.push_back(cat("the owner ", t.owner, " of topic ", t.name, " is not a user"));
+  if (wanted.settings.paused == true)
+    notes.push_back(
+        cat("topic ", t.name, " is paused, and delivers nothing until narad topic resume"));
+  co_return ok();
 }
 
 }  // namespace narad::api

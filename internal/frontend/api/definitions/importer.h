@@ -13,6 +13,11 @@ struct ImportReport {
   bool complete = true;                 // false if the time ran out
 };
 
+// Takes the SQS attributes that would have no effect out of `wanted`, and leaves a note for each.
+// They are not refused, because an earlier release has stored and exported them. The arguments
+// outlive the task.
+Task<void> drop_unusable_attributes(Context& context, Definitions& wanted);
+
 class Importer {
  public:
   // Changes `rehearsal` instead of the cluster, unless it is null. The arguments outlive the
@@ -21,6 +26,7 @@ class Importer {
       : context_(context), caller_(std::move(caller)), rehearsal_(rehearsal) {}
 
   // Stops at the first error, which names the entry's line, and begins no entry after `deadline`.
+  // The order of the topics in `wanted` makes no difference.
   Task<Result<void>> run(const Definitions& wanted, std::optional<Deadline> deadline);
   const ImportReport& report() const { return report_; }
 
@@ -38,9 +44,12 @@ class Importer {
   Task<Result<void>> create_plain(const TopicDefinition& wanted);
   Task<Result<void>> match_schemas(const TopicDefinition& wanted);
   Task<Result<void>> match_settings(const TopicDefinition& wanted);
-  Task<Result<void>> match_parent(const TopicDefinition& wanted);
+  Task<Result<void>> create_replica(const TopicDefinition& wanted);
   Task<Result<void>> match_dead_letters(const TopicDefinition& wanted);
+  Task<Result<void>> match_parent(const TopicDefinition& wanted);
+  Task<Result<void>> write_notes(const TopicDefinition& wanted);
 
+  Result<metastore::TopicPatch> patch_of(const TopicDefinition& wanted) const;
   Result<metastore::TopicSpec> spec_of(const TopicDefinition& wanted) const;
   Task<Result<void>> alter(std::string name, metastore::TopicPatch patch, std::string description);
 

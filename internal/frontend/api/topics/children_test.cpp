@@ -221,9 +221,7 @@ TEST(Children, Rights_AreBothTopicsToAttachAndEitherToDetach) {
 TEST(Children, ParentThatThisNodeLearnsOfLate_IsStillProtected) {
   Children f;
   f.add("eve", {{GrantAction::create, {"*"}}});
-  f.broker.on_catch_up = [&f] {
-    f.broker.apply(metastore::CreateTopic{"late", Incarnation(1), 1, 0, 0, 1, 1, 0, "ann", {}});
-  };
+  f.broker.on_catch_up = [&f] { f.broker.apply(creation("late", Incarnation(1), "ann")); };
   f.as("eve");
   EXPECT_THAT(f.create(R"("parent":"late")"), StartsWith("403 "));
 }

@@ -133,22 +133,28 @@ Task<Result<bool>> compare_schema(Context& context, metastore::TopicRowPtr row, 
   co_return co_await blocking(context.env, "schema comparison", std::move(job));
 }
 
+Task<Result<bool>> check_next_schema(Context& context, metastore::TopicRowPtr row,
+                                     NewSchema schema) {
+  if (row == nullptr) co_return no_such_topic();
+  if (row->topic.role == TopicRole::child) {
+    co_return Error(Errc::conflict,
+                    "cannot change the schema of a child topic: it uses its parent's schema");
+  }
+  NARAD_CO_TRY(check_base_version(*row, schema));
+  if (row->schema() != nullptr) {
+    if (row->schema()->text == schema.text) co_return false;
+    NARAD_CO_TRY(const bool changed, co_await compare_schema(context, row, schema));
+    if (!changed) co_return false;
+  }
+  NARAD_CO_TRY(metastore::check_schema_room(*context.broker.view(), row.get(), schema.text.size()));
+  co_return true;
+}
+
 Task<Result<void>> add_schema(Context& context, std::string topic, NewSchema schema) {
   for (int attempt = 1;; ++attempt) {
     const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
-    if (row == nullptr) co_return no_such_topic();
-    if (row->topic.role == TopicRole::child) {
-      co_return Error(Errc::conflict,
-                      "cannot change the schema of a child topic: it uses its parent's schema");
-    }
-    NARAD_CO_TRY(check_base_version(*row, schema));
-    if (row->schema() != nullptr) {
-      if (row->schema()->text == schema.text) co_return ok();
-      NARAD_CO_TRY(const bool changed, co_await compare_schema(context, row, schema));
-      if (!changed) co_return ok();
-    }
-    NARAD_CO_TRY(
-        metastore::check_schema_room(*context.broker.view(), row.get(), schema.text.size()));
+    NARAD_CO_TRY(const bool is_new, co_await check_next_schema(context, row, schema));
+    if (!is_new) co_return ok();
     metastore::PutSchema next{topic, row->topic.incarnation,
                               static_cast<std::uint32_t>(row->schemas.size() + 1), schema.text,
                               schema.strict};

@@ -40,6 +40,11 @@ Task<std::optional<http::Response>> check_schema_preconditions(Context& context,
 // invalid_argument if it may not follow that version. REQUIRES: the topic has a schema.
 Task<Result<bool>> compare_schema(Context& context, metastore::TopicRowPtr row, NewSchema schema);
 
+// Returns whether `schema` would be a new version of the topic in `row`, or the error with which
+// add_schema() would refuse it.
+Task<Result<bool>> check_next_schema(Context& context, metastore::TopicRowPtr row,
+                                     NewSchema schema);
+
 // Adds the schema as the topic's next version, unless it differs from the current one only in
 // annotations. If another request adds a version first, the schema is checked against that one.
 // Errors: not_found, invalid_argument (not compatible), conflict, and those of a metadata write.

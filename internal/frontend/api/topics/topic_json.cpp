@@ -4,6 +4,7 @@
 
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/frontend/api/cluster/replica_json.h"
+#include "internal/frontend/api/topics/retry_settings.h"
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/text.h"
@@ -12,7 +13,6 @@
 namespace narad::api {
 namespace {
 
-constexpr std::int64_t kKeepForEver = -1;
 // A schema is one level down in the body, and may itself have the full depth.
 constexpr auto kDepthWithSchemaMax = json::kBodyDepthMax + 1;
 
@@ -24,17 +24,23 @@ Result<void> refuse_other_delay_field(json::Value body, std::string_view other,
                        "\"; this request calls the delay \"", own, "\""));
 }
 
-// Reads the last fields of a body, which are those for order and deduplication.
-Result<void> finish_with_ordering(json::Decoder& d, OrderingPatch& out) {
-  std::optional<std::string> scope;
-  d.field("deduplication_window_ms", out.window_ms)
-      .field("deduplication_scope", scope)
-      .field("ordered", out.ordered);
-  NARAD_TRY(d.finish());
-  if (scope) {
-    NARAD_TRY(out.topic_scope, parse_topic_scope(*scope));
+// Reads some settings early, because the order in which a body's errors are found is released.
+void read_early(json::Decoder& d, std::string_view first, std::string_view last,
+                metastore::TopicPatch& out) {
+  for (const TopicSetting& setting : topic_settings(first, last))
+    (void)read_setting(d, setting, out);
+}
+
+// Reads all settings, and returns the first error of the body.
+Result<void> finish_with_settings(json::Decoder& d, metastore::TopicPatch& out) {
+  read_early(d, "replication_factor", "paused", out);
+  read_early(d, "redelivery_backoff_multiplier", "redelivery_backoff_max_ms", out);
+  Result<void> words = ok();
+  for (const TopicSetting& setting : topic_settings()) {
+    if (auto read = read_setting(d, setting, out); !read && words) words = read;
   }
-  return ok();
+  NARAD_TRY(d.finish());
+  return words;
 }
 
 void write_fields(json::Writer& w, const Topic& t, std::string_view warning = {}) {
@@ -69,7 +75,7 @@ void write_fields(json::Writer& w, const Topic& t, std::string_view warning = {}
   if (t.fanout_delay_ms != 0) w.member("fanout_delay_ms", t.fanout_delay_ms);
   if (t.replica) w.member("replica", true);
   if (t.paused) w.member("paused", true);
-  write_ordering_fields(w, t.ordering);
+  write_last_settings(w, t);
 }
 
 const ChildLag* find_lag(const std::vector<ChildLag>& lags, const std::string& child) {
@@ -133,38 +139,6 @@ std::string take_line(json::Writer& w) {
   return out;
 }
 
-// Returns the retention to store, in which 0 means for ever. -1 keeps messages for ever under both
-// contracts. 0 does so under contract 3, and selects the server's default under contract 2.
-Result<std::int64_t> resolve_retention(std::optional<std::int64_t> given, const Options& options,
-                                       bool contract_3) {
-  if (!given || (*given == 0 && !contract_3)) return options.default_retention_ms;
-  if (*given == 0 || *given == kKeepForEver) return std::int64_t{0};
-  if (*given < kRetentionMillisMin) {
-    return bad_input(cat("retention_ms must be at least ", kRetentionMillisMin,
-                         contract_3 ? " (0 or -1 to keep for ever)"
-                                    : " (0 for the server's default, -1 to keep for ever)"));
-  }
-  return *given;
-}
-
-// The metastore compares it with retention_ms, which a concurrent request may change.
-Result<std::int64_t> resolve_local_retention(std::int64_t given) {
-  if (given == 0 || given >= kLocalRetentionMillisMin) return given;
-  return bad_input(cat("local_retention_ms must be at least ", kLocalRetentionMillisMin,
-                       " (0 to turn tiered storage off)"));
-}
-
-Result<std::int64_t> resolve(std::string_view field, std::int64_t given, std::int64_t fallback) {
-  if (given < 0) return bad_input(cat(field, " must not be negative"));
-  return given == 0 ? fallback : given;
-}
-
-// Validates a number of copies, of which 0 selects the default.
-Result<std::uint32_t> resolve_copies(std::string_view field, std::int64_t given) {
-  if (given >= 0 && given <= kReplicationFactorMax) return static_cast<std::uint32_t>(given);
-  return bad_input(cat(field, " must be between 1 and ", kReplicationFactorMax));
-}
-
 Error bad_partitions(const Options& options) {
   return bad_input(cat("partitions must be between 1 and ", options.max_partitions));
 }
@@ -209,13 +183,6 @@ std::vector<const metastore::TopicRow*> copies_of(const metastore::State& state,
   auto copies = metastore::replicas_of(state, *parent);
   if (!copies.empty()) copies.insert(copies.begin(), parent);
   return copies;
-}
-
-void write_ordering_fields(json::Writer& w, const Ordering& ordering) {
-  if (!ordering.deduplicates()) return;
-  w.member("deduplication_window_ms", ordering.window_ms);
-  w.member("deduplication_scope", ordering.scope_name());
-  if (ordering.ordered) w.member("ordered", true);
 }
 
 std::string topic_body(const Topic& topic, std::string_view warning) {
@@ -284,78 +251,59 @@ std::string topic_list_body(const std::vector<metastore::TopicRowPtr>& rows,
   return take_line(w);
 }
 
-Result<NewTopic> read_create(std::string body, bool contract_3) {
+Result<NewTopic> read_create(std::string body, const Entrance& entrance) {
   NewTopic out;
-  std::string owner_ignored;
   NARAD_TRY(auto document, json::parse_body(std::move(body), kDepthWithSchemaMax));
   NARAD_TRY(refuse_other_delay_field(document.root(), "delay_ms", "fanout_delay_ms"));
   json::Decoder d(document.root());
-  d.field("name", out.name)
-      .field("partitions", out.partitions)
-      .field("retention_ms", out.retention_ms)
-      .field("local_retention_ms", out.local_retention_ms)
-      .field("visibility_timeout_ms", out.visibility_timeout_ms)
-      .field("max_in_flight_per_partition", out.max_in_flight_per_partition)
-      .field("max_acked_ahead_per_partition", out.max_acked_ahead_per_partition)
-      .raw("schema", out.schema)
+  d.field("name", out.name).field("partitions", out.partitions);
+  read_early(d, "retention_ms", "max_acked_ahead_per_partition", out.settings);
+  d.raw("schema", out.schema)
       .field("parent", out.parent)
       .field("fanout_delay_ms", out.fanout_delay_ms)
       .field("from", out.from)
-      .field("replica", out.replica)
-      .field("replication_factor", out.replication_factor)
-      .field("min_in_sync", out.min_in_sync)
-      .field("paused", out.paused)
-      .field("owner", owner_ignored);
-  read_retry_fields(d, out.retries);
-  NARAD_TRY(finish_with_ordering(d, out.ordering));
-  if (!contract_3 && out.retention_ms == 0) out.retention_ms.reset();
+      .field("replica", out.replica);
+  read_early(d, "replication_factor", "min_in_sync", out.settings);
+  d.field("paused", out.settings.paused);
+  NARAD_TRY(finish_with_settings(d, out.settings));
+  if (out.settings.retention_ms == 0 && !entrance.zero_retention_is_for_ever)
+    out.settings.retention_ms.reset();
   return out;
 }
 
 Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options,
-                                            bool contract_3) {
-  metastore::TopicSpec spec;
-  if (contract_3 && body.name.size() > kNewNameBytesMax) {
+                                            const Entrance& entrance) {
+  if (body.name.size() > entrance.name_bytes_max) {
     return bad_input(cat("invalid topic name: it has ", body.name.size(),
-                         " bytes, and may have at most ", kNewNameBytesMax));
+                         " bytes, and may have at most ", entrance.name_bytes_max));
   }
   NARAD_TRY(validate_topic_name(body.name));
   NARAD_TRY(auto link, resolve_link(body));
   if (body.partitions < 0 || body.partitions > options.max_partitions) {
     return bad_partitions(options);
   }
-  spec.name = std::move(body.name);
-  spec.schema = std::move(body.schema);
-  spec.paused = body.paused;
-  spec.partitions = static_cast<std::uint32_t>(body.partitions);
-  spec.ordering = new_ordering(body.ordering);
-  if (body.ordering.topic_scope && !spec.ordering.deduplicates() && !body.replica)
+  metastore::TopicSpec spec{.name = std::move(body.name),
+                            .partitions = static_cast<std::uint32_t>(body.partitions),
+                            .schema = std::move(body.schema),
+                            .annotations = std::move(body.settings.annotations.set)};
+  Topic topic = default_topic(options);
+  topic.ordering = new_ordering(body.settings.ordering);
+  if (body.settings.ordering.topic_scope && !topic.ordering.deduplicates() && !body.replica)
     return bad_input("deduplication_scope needs a window: set deduplication_window_ms or ordered");
-  if (spec.partitions == 0 && spec.ordering.topic_scope && !body.replica) spec.partitions = 1;
+  if (spec.partitions == 0 && topic.ordering.topic_scope && !body.replica) spec.partitions = 1;
   // For a child, 0 stands for the parent's count.
   if (spec.partitions == 0 && link.parent.empty()) spec.partitions = options.default_partitions;
-  NARAD_TRY(check_ordering(spec.ordering, std::max(spec.partitions, 1U)));
-  NARAD_TRY(spec.retention_ms, resolve_retention(body.retention_ms, options, contract_3));
-  NARAD_TRY(spec.local_retention_ms, resolve_local_retention(body.local_retention_ms.value_or(0)));
-  NARAD_TRY(spec.visibility_timeout_ms, resolve("visibility_timeout_ms", body.visibility_timeout_ms,
-                                                options.default_visibility_timeout_ms));
-  NARAD_TRY(spec.max_in_flight_per_partition,
-            resolve("max_in_flight_per_partition", body.max_in_flight_per_partition,
-                    options.default_max_in_flight));
-  NARAD_TRY(spec.max_acked_ahead_per_partition,
-            resolve("max_acked_ahead_per_partition", body.max_acked_ahead_per_partition,
-                    options.default_max_acked_ahead));
-  NARAD_TRY(spec.retries, resolve_new_retries(std::move(body.retries)));
-  NARAD_TRY(spec.replication_factor, resolve_copies("replication_factor", body.replication_factor));
+  NARAD_TRY(check_ordering(topic.ordering, std::max(spec.partitions, 1U)));
   // A replica child is itself the further copy, so the server's default does not multiply it.
-  if (spec.replication_factor == 0) {
-    spec.replication_factor = body.replica ? 1 : options.default_replication_factor;
-  }
-  NARAD_TRY(spec.min_in_sync, resolve_copies("min_in_sync", body.min_in_sync));
-  if (spec.min_in_sync > spec.replication_factor) {
+  if (body.replica) topic.replication_factor = 1;
+  NARAD_TRY(resolve_settings(body.settings, topic, entrance));
+  metastore::copy_settings(body.settings, topic);
+  if (topic.min_in_sync > topic.replication_factor) {
     return bad_input(
-        cat("min_in_sync must not exceed replication_factor, which is ", spec.replication_factor));
+        cat("min_in_sync must not exceed replication_factor, which is ", topic.replication_factor));
   }
+  if (topic.replication_factor == 1) topic.replication_factor = topic.min_in_sync = 0;
+  metastore::copy_settings(topic, spec);
   return metastore::ChildSpec{std::move(spec), std::move(link), body.replica};
 }
 
@@ -375,67 +323,31 @@ Result<Attachment> parse_attach(std::string parent, std::string body) {
   return out;
 }
 
-bool TopicChange::has_settings() const {
-  return settings.retention_ms || settings.local_retention_ms || settings.visibility_timeout_ms ||
-         settings.max_in_flight_per_partition || settings.max_acked_ahead_per_partition ||
-         !settings.retries.empty() || settings.min_in_sync || settings.replication_factor ||
-         settings.owner || settings.paused || !settings.ordering.empty();
-}
-
-Result<TopicChange> parse_change(std::string body, const Options& options, bool contract_3) {
+Result<TopicChange> parse_change(std::string body, const Options& options,
+                                 const Entrance& entrance) {
   std::int64_t partitions = 0;
-  std::optional<std::int64_t> retention, visibility, in_flight, acked_ahead, factor, min_in_sync;
   bool reset_retention = false;
-  RetryFields retries;
   TopicChange change;
+  metastore::TopicPatch& settings = change.settings;
   NARAD_TRY(auto document, json::parse_body(std::move(body), kDepthWithSchemaMax));
   json::Decoder d(document.root());
-  d.field("partitions", partitions)
-      .field("retention_ms", retention)
-      .field("local_retention_ms", change.settings.local_retention_ms)
-      .field("reset_retention", reset_retention)
-      .field("visibility_timeout_ms", visibility)
-      .field("max_in_flight_per_partition", in_flight)
-      .field("max_acked_ahead_per_partition", acked_ahead)
-      .field("replication_factor", factor)
-      .field("min_in_sync", min_in_sync)
-      .field("owner", change.settings.owner)
-      .field("paused", change.settings.paused)
-      .raw("schema", change.schema)
-      .field("schema_base_version", change.schema_base_version);
-  read_retry_fields(d, retries);
-  NARAD_TRY(finish_with_ordering(d, change.settings.ordering));
-  if (factor) {
-    NARAD_TRY(const std::uint32_t copies, resolve_copies("replication_factor", *factor));
-    change.settings.replication_factor = copies != 0 ? copies : options.default_replication_factor;
-  }
+  d.field("partitions", partitions);
+  read_early(d, "retention_ms", "local_retention_ms", settings);
+  d.field("reset_retention", reset_retention);
+  read_early(d, "visibility_timeout_ms", "max_acked_ahead_per_partition", settings);
+  read_early(d, "replication_factor", "paused", settings);
+  d.raw("schema", change.schema).field("schema_base_version", change.schema_base_version);
+  NARAD_TRY(finish_with_settings(d, settings));
+  NARAD_TRY(check_setting(topic_setting("replication_factor"), settings, entrance));
   if (change.schema_base_version && !change.schema)
     return bad_input("schema_base_version needs schema");
-  if (reset_retention && retention) return bad_input("give either retention_ms or reset_retention");
+  if (reset_retention && settings.retention_ms)
+    return bad_input("give either retention_ms or reset_retention");
 
   if (partitions < 0 || partitions > options.max_partitions) return bad_partitions(options);
   if (partitions > 0) change.growth.partitions = static_cast<std::uint32_t>(partitions);
-  if (retention || reset_retention) {
-    NARAD_TRY(change.settings.retention_ms, resolve_retention(retention, options, contract_3));
-  }
-  NARAD_TRY(resolve_local_retention(change.settings.local_retention_ms.value_or(0)));
-  if (visibility) {
-    NARAD_TRY(change.settings.visibility_timeout_ms,
-              resolve("visibility_timeout_ms", *visibility, options.default_visibility_timeout_ms));
-  }
-  if (in_flight) {
-    NARAD_TRY(change.settings.max_in_flight_per_partition,
-              resolve("max_in_flight_per_partition", *in_flight, options.default_max_in_flight));
-  }
-  if (acked_ahead) {
-    NARAD_TRY(
-        change.settings.max_acked_ahead_per_partition,
-        resolve("max_acked_ahead_per_partition", *acked_ahead, options.default_max_acked_ahead));
-  }
-  NARAD_TRY(change.settings.retries, resolve_retry_change(std::move(retries)));
-  if (min_in_sync) {
-    NARAD_TRY(change.settings.min_in_sync, resolve_copies("min_in_sync", *min_in_sync));
-  }
+  NARAD_TRY(resolve_settings(settings, default_topic(options), entrance));
+  if (reset_retention) settings.retention_ms = options.default_retention_ms;
   if (!change.has_settings() && !change.growth.partitions && !change.schema) {
     return bad_input(
         "nothing to change: give partitions, retention_ms, local_retention_ms, "

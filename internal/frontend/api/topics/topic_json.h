@@ -8,15 +8,10 @@
 #include "internal/frontend/api/broker.h"
 #include "internal/frontend/api/options.h"
 #include "internal/frontend/api/topics/fanout.h"
-#include "internal/frontend/api/topics/retry_settings.h"
+#include "internal/frontend/api/topics/settings.h"
 
 namespace narad::api {
 
-// The longest name of a new topic under contract 3.
-inline constexpr std::size_t kNewNameBytesMax = 200;
-
-// Writes nothing for an ordinary topic.
-void write_ordering_fields(json::Writer& w, const Ordering& ordering);
 // Returns the topic object, `{"name":…}`.
 std::string topic_body(const Topic& topic, std::string_view warning = {});
 // Returns the topic object with its schema and `partition_stats` added, and with `partial` if an
@@ -35,27 +30,22 @@ std::string topic_list_body(const std::vector<metastore::TopicRowPtr>& rows,
 // validated.
 struct NewTopic {
   std::string name;
-  std::int64_t partitions = 0, visibility_timeout_ms = 0;
-  std::optional<std::int64_t> retention_ms;  // not set: the default
-  std::int64_t max_in_flight_per_partition = 0, max_acked_ahead_per_partition = 0;
-  std::optional<std::string> schema;
-  std::string parent;
-  std::optional<std::int64_t> fanout_delay_ms;
-  std::optional<std::string> from;
+  std::int64_t partitions = 0;  // 0: the default
+  metastore::TopicPatch settings = {};
+  std::optional<std::string> schema = {};
+  std::string parent = {};
+  std::optional<std::int64_t> fanout_delay_ms = {};
+  std::optional<std::string> from = {};
   bool replica = false;
-  RetryFields retries;
-  std::int64_t replication_factor = 0, min_in_sync = 0;
-  std::optional<std::int64_t> local_retention_ms;  // not set: none, or the parent's for a replica
-  bool paused = false;
-  OrderingPatch ordering = {};
 };
-// A `retention_ms` of 0 selects the default under contract 2, and means for ever under contract 3.
-Result<NewTopic> read_create(std::string body, bool contract_3);
+// Leaves out a `retention_ms` that selects the default.
+Result<NewTopic> read_create(std::string body, const Entrance& entrance);
 // Validates the request and fills in the defaults. Does not compile the schema. Returns
 // invalid_argument for the first problem, checking in this order: name, parent, fan-out delay,
-// partitions, retention, visibility timeout, per-partition limits, retries, replication. The
-// result's link names no parent if the request named none.
-Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options, bool contract_3);
+// partitions, ordering, the other settings. The result's link names no parent if the request named
+// none. Settings that are off are left out, so that they need no feature level.
+Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options,
+                                            const Entrance& entrance);
 
 struct Attachment {
   std::string child;
@@ -67,15 +57,16 @@ Result<Attachment> parse_attach(std::string parent, std::string body);
 // A topic change, split into the three steps in which it is applied. A step that was not requested
 // is empty.
 struct TopicChange {
-  metastore::TopicPatch settings;  // retention, visibility, caps, retries, replication
-  metastore::TopicPatch growth;    // partitions
+  metastore::TopicPatch settings;
+  metastore::TopicPatch growth;  // partitions
   std::optional<std::string> schema;
   std::optional<std::int64_t> schema_base_version;
-  bool has_settings() const;
+  bool has_settings() const { return metastore::level_of_settings(settings) != 0; }
 };
 // Parses and validates a change request. Returns invalid_argument if a value is invalid or the
 // request changes nothing.
-Result<TopicChange> parse_change(std::string body, const Options& options, bool contract_3);
+Result<TopicChange> parse_change(std::string body, const Options& options,
+                                 const Entrance& entrance);
 
 // Returns the topics that hold a copy of the row's partitions, itself included: a parent and then
 // its replicas. Returns none if the topic has no replica and is not one.

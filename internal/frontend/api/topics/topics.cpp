@@ -4,8 +4,10 @@
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/topic_rules.h"
 #include "internal/frontend/api/query_fields.h"
+#include "internal/frontend/api/rehearsal.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/frontend/api/topics/retry_settings.h"
 #include "internal/frontend/api/topics/schema_routes.h"
 #include "internal/frontend/api/topics/topic_json.h"
 #include "internal/messages/interface/queues.h"
@@ -62,22 +64,12 @@ struct Inherited {
   }
 };
 
-// Returns the feature level that a pause or a change of the owner, the tiering or the replication
-// needs, or 0.
-std::uint64_t level_for_change(const metastore::TopicPatch& patch, const Topic& old) {
-  if (patch.paused == true) return kOneMessageFeatureLevel;
-  if (patch.owner) return kFairQueueFeatureLevel;
-  if (patch.local_retention_ms > 0) return kTieringFeatureLevel;
-  const bool moves_replicas =
-      patch.replication_factor && (*patch.replication_factor > 1 || old.replicated());
-  return moves_replicas ? kReplicaMovesFeatureLevel : 0;
-}
-
-std::uint64_t level_for_new(const metastore::TopicSpec& spec) {
-  if (spec.paused) return kOneMessageFeatureLevel;
-  if (spec.ordering.deduplicates()) return kOrderingFeatureLevel;
-  if (spec.local_retention_ms > 0) return kTieringFeatureLevel;
-  return spec.replication_factor > 1 ? kReplicationFeatureLevel : 0;
+// Returns the feature level that a command's settings need, apart from those that
+// refuse_retries() checks.
+template <class C>
+std::uint64_t level_without_retries(C command) {
+  command.retries = {};
+  return metastore::level_of_settings(command);
 }
 
 // Returns a warning if the change lowers the retention below what the waiting messages need.
@@ -115,6 +107,58 @@ Task<Result<std::string>> change_settings(Context& context, const Call& call,
       joined(unconfirmed));
 }
 
+// Tries a change of several steps on a copy of the metadata, so that a refusal changes nothing. The
+// arguments outlive the task.
+Task<Result<void>> rehearse_change(Context& context, const std::string& name,
+                                   const TopicChange& change,
+                                   const std::optional<NewSchema>& schema) {
+  const bool grows = change.growth.partitions.has_value();
+  if (int{change.has_settings()} + int{grows} + int{schema.has_value()} < 2) co_return ok();
+  NARAD_CO_TRY(co_await context.broker.catch_up());
+  auto start = std::make_shared<metastore::State>(*context.broker.view());
+  if (start->store_id == 0 && change.settings.local_retention_ms > 0) {
+    // The first step registers the node's object store. Without one, it fails, and says why.
+    if (!context.options.has_store) co_return ok();
+    start->store_id = 1;
+  }
+  Rehearsal rehearsal(context.env, std::move(start));
+  NARAD_CO_TRY(co_await metastore::alter_topic(rehearsal, name, change.settings));
+  NARAD_CO_TRY(co_await metastore::alter_topic(rehearsal, name, change.growth));
+  if (schema) {
+    NARAD_CO_TRY(co_await check_next_schema(context, rehearsal.view()->topics.get(name), *schema));
+  }
+  co_return ok();
+}
+
+// Applies the steps of a change in order. After the rehearsal, only another request or a failure
+// stops one, and the earlier ones then stay applied.
+Task<http::Response> apply_change(Context& context, const Call& call, metastore::TopicRowPtr old,
+                                  TopicChange change, std::optional<NewSchema> schema) {
+  const std::string& name = old->topic.name;
+  Result<std::string> warning = std::string();
+  if (change.has_settings())
+    warning = co_await change_settings(context, call, old, change.settings);
+  if (!warning) co_return fail_write(context, call, "alter topic", warning.error());
+  if (change.growth.partitions) {
+    auto altered = co_await context.broker.alter_topic(name, change.growth);
+    if (!altered) {
+      co_return with_applied_steps(fail_write(context, call, "alter topic", altered.error()),
+                                   change.has_settings(), false);
+    }
+  }
+  if (schema) {
+    auto added = co_await add_schema(context, name, std::move(*schema));
+    if (!added) {
+      co_return with_applied_steps(fail_write(context, call, "alter topic", added.error()),
+                                   change.has_settings(), change.growth.partitions.has_value());
+    }
+  }
+  const metastore::ViewPtr view = context.broker.view();
+  const metastore::TopicRow* row = view->topics.find(name);
+  if (row == nullptr) co_return topic_not_found_response();
+  co_return http::json_response(200, topic_body(row->topic, warning.value()));
+}
+
 // Returns a JSON body, where fail() would return plain text for an owner that is down.
 http::Response stats_failed(Context& context, const Error& error) {
   if (error.code() != Errc::owner_down) return fail(context.env.log, "get topic", error);
@@ -144,7 +188,8 @@ http::Response fail_operation(Context& context, const Call& call, std::string_vi
 Task<http::Response> create_topic(Context& context, http::Request request) {
   const Call& call = call_of(request);
   const bool contract_3 = uses_contract_3(context, request);
-  auto body = read_create(std::move(request.body), contract_3);
+  const Entrance& entrance = contract_3 ? kContract3 : kContract2;
+  auto body = read_create(std::move(request.body), entrance);
   if (!body) co_return fail(context.env.log, "create topic", body.error());
   call.target = body.value().name;
   if (auto denied = check_create(call.caller, body.value().name)) co_return std::move(*denied);
@@ -152,9 +197,9 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
     auto denied = check_manage(call.caller, *context.broker.view(), body.value().parent);
     if (denied) co_return std::move(*denied);
   }
-  const Inherited inherited{body.value().replica && !body.value().retention_ms,
-                            body.value().replica && !body.value().local_retention_ms};
-  auto spec = resolve_create(std::move(body.value()), context.options, contract_3);
+  const Inherited inherited{body.value().replica && !body.value().settings.retention_ms,
+                            body.value().replica && !body.value().settings.local_retention_ms};
+  auto spec = resolve_create(std::move(body.value()), context.options, entrance);
   if (!spec) co_return fail(context.env.log, "create topic", spec.error());
   metastore::TopicSpec& settings = spec.value().topic;
   settings.owner = security::name_of(call.caller);
@@ -164,7 +209,7 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   if (auto refusal = co_await refuse_retries(context, call, settings.name, settings.retries)) {
     co_return std::move(*refusal);
   }
-  if (const std::uint64_t level = level_for_new(settings); level != 0) {
+  if (const std::uint64_t level = level_without_retries(settings); level > kBaseFeatureLevel) {
     auto refusal = co_await refuse_below_level(context, level);
     if (refusal) co_return std::move(*refusal);
   }
@@ -241,8 +286,8 @@ Task<http::Response> get_topic(Context& context, http::Request request) {
 Task<http::Response> change_topic(Context& context, http::Request request) {
   const Call& call = call_of(request);
   const std::string name(request.match.param("topic"));
-  const bool contract_3 = uses_contract_3(context, request);
-  auto parsed = parse_change(std::move(request.body), context.options, contract_3);
+  const Entrance& entrance = uses_contract_3(context, request) ? kContract3 : kContract2;
+  auto parsed = parse_change(std::move(request.body), context.options, entrance);
   if (!parsed) co_return fail(context.env.log, "alter topic", parsed.error());
   TopicChange change = std::move(parsed.value());
   if (change.settings.owner && !security::is_admin(call.caller))
@@ -267,7 +312,9 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
     co_return http::error_response(
         400, cat("min_in_sync must not exceed replication_factor, which is ", factor));
   }
-  if (const std::uint64_t level = level_for_change(change.settings, old->topic); level != 0) {
+  metastore::UpdateTopic update = metastore::update_command(*before, old->topic, change.settings);
+  update.ordering = {};  // at no level can it be turned on
+  if (const std::uint64_t level = level_without_retries(update); level > kBaseFeatureLevel) {
     auto refusal = co_await refuse_below_level(context, level);
     if (refusal) co_return std::move(*refusal);
   }
@@ -282,29 +329,9 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
     auto refusal = co_await check_schema_preconditions(context, call, name, *schema);
     if (refusal) co_return std::move(*refusal);
   }
-  // The steps are applied in order. If one is refused, the earlier ones stay applied.
-  Result<std::string> warning = std::string();
-  if (change.has_settings())
-    warning = co_await change_settings(context, call, old, change.settings);
-  if (!warning) co_return fail_write(context, call, "alter topic", warning.error());
-  if (change.growth.partitions) {
-    auto altered = co_await context.broker.alter_topic(name, change.growth);
-    if (!altered) {
-      co_return with_applied_steps(fail_write(context, call, "alter topic", altered.error()),
-                                   change.has_settings(), false);
-    }
-  }
-  if (schema) {
-    auto added = co_await add_schema(context, name, std::move(*schema));
-    if (!added) {
-      co_return with_applied_steps(fail_write(context, call, "alter topic", added.error()),
-                                   change.has_settings(), change.growth.partitions.has_value());
-    }
-  }
-  const metastore::ViewPtr view = context.broker.view();
-  const metastore::TopicRow* row = view->topics.find(name);
-  if (row == nullptr) co_return topic_not_found_response();
-  co_return http::json_response(200, topic_body(row->topic, warning.value()));
+  const Result<void> possible = co_await rehearse_change(context, name, change, schema);
+  if (!possible) co_return fail_write(context, call, "alter topic", possible.error());
+  co_return co_await apply_change(context, call, old, std::move(change), std::move(schema));
 }
 
 Task<http::Response> delete_topic(Context& context, http::Request request) {

@@ -186,20 +186,35 @@ TEST(ChangeTopic, Partitions_OnlyGrow) {
   EXPECT_EQ(f.patch("/v1/topics/orders", R"({"partitions":109})").status, 400);
 }
 
-TEST(ChangeTopic, LaterStepRefused_KeepsTheEarlierOnes) {
+TEST(ChangeTopic, LaterStepRefused_ChangesNothing) {
+  Fixture f;
+  f.topic("orders", R"(,"schema":{"type":"number"})");
+  const metastore::ViewPtr before = f.broker.view();
+  for (const auto& [body, why] :
+       {std::pair(R"({"retention_ms":3600000,"partitions":2})", "partitions can only grow"),
+        std::pair(R"({"retention_ms":3600000,"schema":{"type":"string"}})",
+                  "schema is not compatible"),
+        std::pair(R"({"partitions":4,"schema":{"type":"string"}})", "schema is not compatible")}) {
+    const auto response = f.patch("/v1/topics/orders", body);
+    EXPECT_EQ(response.status, 400);
+    EXPECT_TRUE(f.error(response).starts_with(why)) << response.body;
+    EXPECT_EQ(f.broker.view(), before) << body;
+  }
+}
+
+TEST(ChangeTopic, LastStepLosesARace_SaysWhatWasApplied) {
   Fixture f;
   f.topic("orders");
-  const auto response =
-      f.patch("/v1/topics/orders", R"({"retention_ms":3600000,"partitions":2,"schema":true})");
+  const Incarnation incarnation = f.broker.view()->topics.find("orders")->topic.incarnation;
+  f.broker.before_put_schema = [&] {
+    f.broker.apply(metastore::PutSchema{"orders", incarnation, 1, R"({"type":"number"})"});
+  };
+  const auto response = f.patch(
+      "/v1/topics/orders", R"({"retention_ms":3600000,"partitions":4,"schema":{"type":"string"}})");
   EXPECT_EQ(response.status, 400);
-  EXPECT_EQ(
-      response.body,
-      R"({"error":"partitions can only grow: the topic has 3","hint":"the new settings in this request were applied before that, and stay in effect"})"
-      "\n");
-  EXPECT_EQ(f.broker.view()->topics.find("orders")->topic.retention_ms, 3'600'000);
-  EXPECT_EQ(f.broker.view()->topics.find("orders")->schema(), nullptr);
-  EXPECT_EQ(f.broker.calls,
-            (std::vector<std::string>{"create orders", "alter orders", "alter orders"}));
+  EXPECT_NE(response.body.find("the new settings and partitions in this request were applied"),
+            std::string::npos)
+      << response.body;
 }
 
 TEST(ChangeTopic, NothingGivenOrInvalid_IsRefusedBeforeTheTopicIsLookedUp) {

@@ -1,5 +1,6 @@
 // The actions that create, list, describe, change, purge and delete queues.
 #include <algorithm>
+#include <utility>
 
 #include "internal/cluster/metastore/rules/topic_rules.h"
 #include "internal/frontend/api/topics/topic_json.h"
@@ -85,22 +86,21 @@ Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view na
   NARAD_TRY(metastore::TopicPatch patch,
             patch_for_attributes(blank, attributes, call.context.env.clock.wall_millis()));
   const api::Options& options = call.context.options;
-  api::NewTopic defaults;
-  defaults.name = name;
+  // check_dead_letter_queue() checks the link, with the errors of SQS.
+  metastore::RetryPatch link = std::exchange(patch.retries, {});
   if (blank.ordering.ordered)
-    defaults.ordering = {.topic_scope = patch.ordering.topic_scope.value_or(true), .ordered = true};
+    patch.ordering = {.topic_scope = patch.ordering.topic_scope.value_or(true), .ordered = true};
   NARAD_TRY(metastore::ChildSpec resolved,
-            api::resolve_create(std::move(defaults), options, false));
+            api::resolve_create({.name = std::string(name), .settings = std::move(patch)}, options,
+                                api::kSqsEndpoint));
   metastore::TopicSpec spec = std::move(resolved.topic);
   spec.owner = security::name_of(call.caller());
   spec.check_letter_case = options.contract_3;
-  spec.retention_ms = patch.retention_ms.value_or(spec.retention_ms);
-  spec.visibility_timeout_ms = patch.visibility_timeout_ms.value_or(spec.visibility_timeout_ms);
   raise_delivery_limits(spec);
-  if (patch.retries.max_deliveries > 0u) spec.retries = std::move(patch.retries);
+  if (link.max_deliveries > 0u) spec.retries = std::move(link);
   NARAD_TRY(const TextMap tags, call.parameters.text_map("tags"));
-  NARAD_TRY(spec.annotations, tag_annotations(tags, {}));
-  std::ranges::move(patch.annotations.set, std::back_inserter(spec.annotations));
+  NARAD_TRY(const std::vector<Annotation> tagged, tag_annotations(tags, {}));
+  spec.annotations.insert(spec.annotations.begin(), tagged.begin(), tagged.end());
   NARAD_TRY(check_dead_letter_queue(call, name, spec.ordering.ordered, spec.retries));
   NARAD_TRY(metastore::check_a_member_stays(*call.context.broker.view()));
   return spec;

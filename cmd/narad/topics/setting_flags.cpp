@@ -1,0 +1,116 @@
+#include "cmd/narad/topics/setting_flags.h"
+
+#include <chrono>
+#include <string>
+
+#include "cmd/narad/common/session.h"
+#include "cmd/narad/topics/queue_view.h"
+#include "internal/cluster/metastore/topic_settings.h"
+#include "pkg/base/text.h"
+
+namespace narad::cli {
+namespace {
+
+using metastore::SettingKind;
+using metastore::topic_setting;
+using metastore::TopicSetting;
+
+bool has_setting_flag(TopicCommand command, const metastore::SettingFlag& flag) {
+  return !flag.name.empty() && (command == TopicCommand::add ? !flag.help.empty() : flag.in_edit);
+}
+
+FlagSpec setting_flag_spec(TopicCommand command, const TopicSetting& setting) {
+  const metastore::SettingFlag& flag = setting.flag;
+  const bool own_help = command != TopicCommand::add && !flag.edit_help.empty();
+  const auto spec = [&](FlagKind kind, std::string_view default_value) {
+    return FlagSpec{flag.name,
+                    0,
+                    kind,
+                    default_value,
+                    flag.value_name,
+                    own_help ? flag.edit_help : flag.help,
+                    own_help ? 1 : 0,
+                    flag.count_max};
+  };
+  if (setting.kind == SettingKind::count) return spec(FlagKind::integer, "0");
+  if (setting.kind == SettingKind::duration) return spec(FlagKind::duration, "0");
+  if (setting.kind == SettingKind::boolean) return spec(FlagKind::boolean, "false");
+  if (setting.kind == SettingKind::scope) return spec(FlagKind::choice, "key");
+  return spec(FlagKind::text, "");
+}
+
+// Returns a count or a duration as the API takes it. -1 keeps messages for ever under both
+// contracts.
+std::int64_t setting_number(const Arguments& args, const TopicSetting& setting) {
+  const std::string_view name = setting.flag.name;
+  if (setting.kind == SettingKind::count) return args.integer(name);
+  if (args.text(name) == "forever") return -1;
+  if (args.text(name) == "off") return 0;
+  return std::chrono::duration_cast<std::chrono::milliseconds>(args.duration(name)).count();
+}
+
+Result<void> check_setting_flag(const Arguments& args, const TopicSetting& setting) {
+  const metastore::SettingFlag& flag = setting.flag;
+  if (flag.rule.empty() || !args.given(flag.name)) return ok();
+  const bool valid =
+      setting.kind == SettingKind::multiplier
+          ? parse_backoff_multiplier(args.text(flag.name)).has_value()
+          : args.text(flag.name) == "forever" || setting.in_range(setting_number(args, setting));
+  if (valid) return ok();
+  return refuse(cat("--", flag.name, ' ', flag.rule));
+}
+
+}  // namespace
+
+std::vector<FlagSpec> with_setting_flags(TopicCommand command, const FlagSpec& first,
+                                         const std::vector<FlagSpec>& others) {
+  std::vector<FlagSpec> flags{first};
+  for (const TopicSetting& setting : metastore::topic_settings()) {
+    if (has_setting_flag(command, setting.flag))
+      flags.push_back(setting_flag_spec(command, setting));
+  }
+  flags.insert(flags.end(), others.begin(), others.end());
+  return flags;
+}
+
+Result<void> check_setting_flags(const Arguments& args) {
+  if (args.flag("strict-schema") && !args.given("schema"))
+    return refuse("--strict-schema needs --schema");
+  const TopicSetting& total = topic_setting("retention_ms");
+  const TopicSetting& local = topic_setting("local_retention_ms");
+  NARAD_TRY(check_setting_flag(args, total));
+  NARAD_TRY(check_setting_flag(args, local));
+  if (const std::int64_t ms = setting_number(args, total);
+      ms > 0 && setting_number(args, local) > ms)
+    return refuse("--local-retention must not exceed --retention, which is the total");
+  // These come first, as they have in every release.
+  for (const char* name :
+       {"deduplication_window_ms", "redelivery_backoff_ms", "redelivery_backoff_max_ms"}) {
+    NARAD_TRY(check_setting_flag(args, topic_setting(name)));
+  }
+  for (const TopicSetting& setting : metastore::topic_settings()) {
+    NARAD_TRY(check_setting_flag(args, setting));
+  }
+  return ok();
+}
+
+void write_setting_flags(json::Writer& w, const Arguments& args, TopicCommand command) {
+  for (const TopicSetting& setting : metastore::topic_settings()) {
+    const std::string_view flag = setting.flag.name;
+    if (!has_setting_flag(command, setting.flag) || !args.given(flag)) continue;
+    if (setting.kind == SettingKind::boolean) {
+      if (args.flag(flag) || command != TopicCommand::add) w.member(setting.name, args.flag(flag));
+    } else if (setting.kind == SettingKind::multiplier) {
+      w.member(setting.name, parse_backoff_multiplier(args.text(flag)).value_or(1));
+    } else if (setting.kind != SettingKind::count && setting.kind != SettingKind::duration) {
+      w.member(setting.name, args.text(flag));
+    } else if (const std::int64_t number = setting_number(args, setting);
+               number == 0 && flag == "retention" && command == TopicCommand::edit) {
+      w.member("reset_retention", true);  // under contract 3, a 0 would keep messages for ever
+    } else if (number != 0 || !setting.has_default || command != TopicCommand::add) {
+      w.member(setting.name, number);
+    }
+  }
+}
+
+}  // namespace narad::cli

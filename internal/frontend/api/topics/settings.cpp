@@ -1,0 +1,142 @@
+#include "internal/frontend/api/topics/settings.h"
+
+#include <algorithm>
+#include <cmath>
+#include <optional>
+
+#include "pkg/base/text.h"
+#include "pkg/json/text.h"
+
+namespace narad::api {
+namespace {
+
+using metastore::SettingKind;
+using metastore::TopicValue;
+
+constexpr std::int64_t kKeepForEver = -1;
+
+bool is_retention(const TopicSetting& setting) { return setting.name == "retention_ms"; }
+
+// Returns the multiplier as it is kept, or -1 if it is invalid.
+std::int64_t parse_multiplier(json::Value value) {
+  const double percent = value.is(json::Kind::number) ? 100 * value.as_double().value_or(0) : 0;
+  const double whole = std::round(percent);
+  if (percent < 100 || percent > kBackoffPercentMax || std::abs(percent - whole) > 1e-6) return -1;
+  return whole == 100 ? 0 : static_cast<std::int64_t>(whole);
+}
+
+// Returns "1.5" for 150.
+std::string format_percent(std::int64_t percent) {
+  std::string text = cat(percent / 100, '.', percent / 10 % 10, percent % 10);
+  while (text.back() == '0') text.pop_back();
+  if (text.back() == '.') text.pop_back();
+  return text;
+}
+
+}  // namespace
+
+Topic default_topic(const Options& options) {
+  Topic topic;
+  topic.retention_ms = options.default_retention_ms;
+  topic.visibility_timeout_ms = options.default_visibility_timeout_ms;
+  topic.max_in_flight_per_partition = options.default_max_in_flight;
+  topic.max_acked_ahead_per_partition = options.default_max_acked_ahead;
+  topic.replication_factor = options.default_replication_factor;
+  topic.min_in_sync = 0;
+  return topic;
+}
+
+Result<void> read_setting(json::Fields& fields, const TopicSetting& setting,
+                          metastore::TopicPatch& out) {
+  const std::optional<json::Value> given = fields.present(setting.name);
+  if (!given) return ok();
+  TopicValue value;
+  if (setting.kind == SettingKind::count || setting.kind == SettingKind::duration) {
+    fields.field(setting.name, value.number);
+  } else if (setting.kind == SettingKind::multiplier) {
+    value.number = parse_multiplier(*given);
+  } else if (setting.kind == SettingKind::boolean) {
+    bool on = false;
+    fields.field(setting.name, on);
+    value.number = on ? 1 : 0;
+  } else {
+    fields.field(setting.name, value.text);
+  }
+  if (setting.kind == SettingKind::scope) {
+    NARAD_TRY(const bool topic_scope, parse_topic_scope(value.text));
+    value.number = topic_scope ? 1 : 0;
+  }
+  setting.field.set(out, value);
+  return ok();
+}
+
+Result<void> check_setting(const TopicSetting& setting, const metastore::TopicPatch& patch,
+                           const Entrance& entrance) {
+  const std::optional<TopicValue> value = setting.field.get(patch);
+  if (!value) return ok();
+  const std::int64_t number = value->number;
+  if (is_retention(setting) && number != 0 && number != kKeepForEver &&
+      number < entrance.retention_ms_min) {
+    return bad_input(cat("retention_ms must be at least ", entrance.retention_ms_min,
+                         entrance.zero_retention_is_for_ever
+                             ? " (0 or -1 to keep for ever)"
+                             : " (0 for the server's default, -1 to keep for ever)"));
+  }
+  if (setting.kind == SettingKind::topic && !value->text.empty()) {
+    const Result<void> valid = validate_topic_name(value->text);
+    if (!valid) return valid.error().with_context(setting.name);
+  }
+  if (number == 0 && std::ranges::count(entrance.without_zero, setting.name) > 0)
+    return bad_input(cat(setting.name, " must be at least 1, or be left out"));
+  if (setting.rule.empty() || setting.in_range(number)) return ok();
+  return bad_input(cat(setting.name, ' ', setting.rule));
+}
+
+Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& defaults,
+                              const Entrance& entrance) {
+  for (const TopicSetting& setting : topic_settings()) {
+    NARAD_TRY(check_setting(setting, patch, entrance));
+    if (is_retention(setting) && entrance.zero_retention_is_for_ever) continue;
+    if (setting.has_default && setting.field.get(patch) == TopicValue())
+      setting.field.set(patch, setting.field.get(defaults).value_or(TopicValue()));
+  }
+  if (patch.retention_ms == kKeepForEver) patch.retention_ms = 0;
+  return ok();
+}
+
+std::string setting_json(const TopicSetting& setting, const TopicValue& value) {
+  switch (setting.kind) {
+    case SettingKind::count:
+    case SettingKind::duration:
+      return cat(value.number);
+    case SettingKind::boolean:
+      return value.number != 0 ? "true" : "false";
+    case SettingKind::multiplier:
+      return format_percent(std::max<std::int64_t>(value.number, 100));
+    case SettingKind::scope:
+      return json::quote(value.number != 0 ? "topic" : "key");
+    default:
+      return json::quote(value.text);
+  }
+}
+
+void write_settings(json::Writer& w, const Topic& topic, std::span<const TopicSetting> settings) {
+  for (const TopicSetting& setting : settings) {
+    w.key(setting.name).raw(setting_json(setting, setting.field.get(topic).value_or(TopicValue())));
+  }
+}
+
+void write_settings_in_use(json::Writer& w, const Topic& topic,
+                           std::span<const TopicSetting> settings) {
+  for (const TopicSetting& setting : settings) {
+    if (setting.field.get(topic)) write_settings(w, topic, {&setting, 1});
+  }
+}
+
+void write_last_settings(json::Writer& w, const Topic& topic) {
+  if (topic.ordering.deduplicates())
+    write_settings(w, topic, topic_settings("deduplication_window_ms", "deduplication_scope"));
+  write_settings_in_use(w, topic, metastore::appended_settings());
+}
+
+}  // namespace narad::api

@@ -1,0 +1,61 @@
+#pragma once
+// Reads, checks and writes the settings of metastore/topic_settings.h, for the HTTP API, the SQS
+// endpoint and files of definitions. Pure.
+#include <array>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "internal/cluster/metastore/topic_settings.h"
+#include "internal/cluster/metastore/topics.h"
+#include "internal/frontend/api/options.h"
+#include "pkg/json/fields.h"
+#include "pkg/json/writer.h"
+
+namespace narad::api {
+
+using metastore::topic_setting;
+using metastore::topic_settings;
+using metastore::TopicSetting;
+
+// A way in which settings arrive, with the released rules in which it differs from the others.
+struct Entrance {
+  std::int64_t retention_ms_min = kRetentionMillisMin;
+  bool zero_retention_is_for_ever = true;  // otherwise it selects the default; -1 always is
+  std::size_t name_bytes_max = SIZE_MAX;   // of a new topic, in addition to validate_topic_name()
+  std::array<std::string_view, 4> without_zero = {};  // the settings that must not be 0
+};
+inline constexpr Entrance kContract2{.zero_retention_is_for_ever = false};
+inline constexpr Entrance kContract3{.name_bytes_max = 200};
+inline constexpr Entrance kSqsEndpoint{.retention_ms_min = 60'000};
+// An export may contain queues of the SQS endpoint.
+inline constexpr Entrance kDefinitions{
+    .retention_ms_min = kSqsEndpoint.retention_ms_min,
+    .without_zero = {"max_in_flight_per_partition", "max_acked_ahead_per_partition",
+                     "replication_factor", "min_in_sync"}};
+
+// Returns a topic with the server's defaults. Its min_in_sync of 0 is resolved by the metastore.
+Topic default_topic(const Options& options);
+
+// Reads a setting into `out` without checking its range. `fields` keeps the errors of JSON types.
+// Returns invalid_argument for an unknown scope.
+Result<void> read_setting(json::Fields& fields, const TopicSetting& setting,
+                          metastore::TopicPatch& out);
+// Returns invalid_argument if `patch` has a value for the setting that the entrance does not take.
+Result<void> check_setting(const TopicSetting& setting, const metastore::TopicPatch& patch,
+                           const Entrance& entrance);
+// Checks all settings, and replaces each value that stands for another, such as 0 for a default.
+Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& defaults,
+                              const Entrance& entrance);
+
+// Returns the value as JSON.
+std::string setting_json(const TopicSetting& setting, const metastore::TopicValue& value);
+// Add members to an open object. The second function leaves out the settings that are zero.
+void write_settings(json::Writer& w, const Topic& topic, std::span<const TopicSetting> settings);
+void write_settings_in_use(json::Writer& w, const Topic& topic,
+                           std::span<const TopicSetting> settings);
+// Adds those with which a topic object ends: deduplication, and the appended settings.
+void write_last_settings(json::Writer& w, const Topic& topic);
+
+}  // namespace narad::api
