@@ -22,8 +22,9 @@ constexpr std::uint64_t kDefinitionsVersion = 1;
 constexpr std::size_t kDefinitionsDepthMax = json::kBodyDepthMax + 5;  // down to a schema
 constexpr std::string_view kHashCostMax = "14";  // a login with a dearer hash would stall a node
 
-// An export of the largest size has fewer topics, and an entry is mostly its schemas.
-constexpr std::size_t kEntriesMax = 200'000;  // of each list
+// An export of the largest size has fewer topics. It may have any number of users.
+constexpr std::size_t kDefinedTopicsMax = 200'000;
+// An entry is mostly its schemas.
 constexpr std::size_t kEntryBytesMax = metastore::kTopicSchemaBytesMax + (1 << 20);
 
 constexpr json::Dialect kEntryFields{.wrong_kind = "expected {wanted}",
@@ -225,8 +226,9 @@ class DefinitionsReader {
     const std::string_view root = text_.substr(text_.find_first_not_of(kSpace));
     return read_members(root.substr(0, root.find_last_not_of(kSpace) + 1),
                         [&](std::string_view name, std::string_view value) -> Result<void> {
-                          if (name == "topics") return read_list(value, "name", topic);
-                          if (name == "users") return read_list(value, "username", user);
+                          if (name == "topics")
+                            return read_list(value, "name", kDefinedTopicsMax, topic);
+                          if (name == "users") return read_list(value, "username", SIZE_MAX, user);
                           if (name != "version")
                             return bad_input(R"(expected "version", "topics" or "users")");
                           if (value == cat(kDefinitionsVersion)) return ok();
@@ -263,7 +265,7 @@ class DefinitionsReader {
 
   // `read` returns the entry's name.
   Result<void> read_list(
-      std::string_view list, std::string_view key,
+      std::string_view list, std::string_view key, std::size_t count_max,
       const std::function<Result<std::string>(std::string_view, std::string)>& read) const {
     if (!list.starts_with('[')) return bad_input("expected an array");
     std::set<std::string> names;
@@ -271,9 +273,9 @@ class DefinitionsReader {
     std::int64_t line = 1;
     return json::for_each_child(
         list, [&](std::string_view, std::string_view entry) -> Result<void> {
-          if (names.size() == kEntriesMax)
+          if (names.size() == count_max)
             return at(entry,
-                      cat("a list may have at most ", kEntriesMax, " entries: split the file"));
+                      cat("this list may have at most ", count_max, " entries: split the file"));
           line += std::count(std::exchange(counted, entry.data()), entry.data(), '\n');
           NARAD_TRY(const std::string name, read(entry, cat("line ", line)));
           if (name.empty()) return at(entry, cat("this entry has no \"", key, '"'));
