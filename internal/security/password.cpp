@@ -12,6 +12,8 @@ namespace narad::security {
 namespace {
 
 constexpr unsigned long kCost = 10;
+constexpr std::string_view kPlaceholderPrefix = "$2b$10$";
+constexpr std::size_t kPlaceholderDigits = 53;
 
 // crypt_rn's work area is large and contains the password, so it is wiped before it is freed.
 struct Wiped {
@@ -71,6 +73,15 @@ Result<bool> verify_password(std::string_view password, const std::string& hash)
   const bool possible = validate_password(password).has_value();
   NARAD_TRY(std::string found, crypt(std::string(password.substr(0, kPasswordBytesMax)), hash));
   return possible && equal(found, hash);
+}
+
+std::string placeholder_hash(std::string_view digits) {
+  return cat(kPlaceholderPrefix, digits.substr(0, kPlaceholderDigits));
+}
+
+bool is_placeholder_hash(std::string_view hash) {
+  return hash.starts_with(kPlaceholderPrefix) &&
+         hash.find_first_not_of("0123456789abcdef", kPlaceholderPrefix.size()) == hash.npos;
 }
 
 }  // namespace narad::security

@@ -24,6 +24,12 @@ Result<std::string> hash_password(std::string_view password, const Salt& salt);
 // that validate_password() rejects never matches. Errors: internal if the hash cannot be checked.
 Result<bool> verify_password(std::string_view password, const std::string& hash);
 
+// Returns a hash to which no password is known, for a user who has none yet. It is made of
+// `digits`. REQUIRES: they are at least 53 lowercase hex digits.
+std::string placeholder_hash(std::string_view digits);
+// Whether the hash is one of those. For a real one, the odds are 1 in 4^53.
+bool is_placeholder_hash(std::string_view hash);
+
 // A hash that no password matches. Logins with an unknown username are checked against it.
 inline constexpr std::string_view kDummyHash =
     "$2b$10$CwTycUXWue0Thq9StjUM0uAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";

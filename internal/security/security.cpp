@@ -19,9 +19,12 @@ std::string random_password(Random& random) {
   return text;
 }
 
+// An imported admin does not count until it has a password.
 bool has_administrator(const metastore::State& state) {
   bool found = false;
-  state.users.for_each([&](const metastore::UserPtr& user) { found = found || is_admin(user); });
+  state.users.for_each([&](const metastore::UserPtr& user) {
+    found = found || (is_admin(user) && !is_placeholder_hash(user->password_hash));
+  });
   return found;
 }
 

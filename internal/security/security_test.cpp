@@ -181,6 +181,15 @@ TEST(Seeding, NoAdminAndTheNameIsTaken_LeavesThatUserAndTakesAnotherName) {
   EXPECT_TRUE(w.administers("admin-3", "given"));
 }
 
+TEST(Seeding, OnlyAdminHasNoPassword_MakesAnother) {
+  World w;
+  w.proposer.apply(metastore::CreateUser{
+      "ops", placeholder_hash(std::string(64, 'c')), {{GrantAction::admin, {}}}, false, {}});
+  ASSERT_TRUE(w.start(with_password("given")));
+  w.wait(std::chrono::seconds(10));
+  EXPECT_TRUE(w.administers("admin", "given"));
+}
+
 TEST(Seeding, NoAdminOnAFollower_MakesOneOnceItHasCaughtUp) {
   World w;
   w.proposer.leads = false;

@@ -36,6 +36,13 @@ TEST(SqsAttributes, Import_StoresThoseThatWorkAndNotesTheOthers) {
   for (const char* why : {"set visibility_timeout_ms instead", "an integer from 1024",
                           "only for FIFO", "Unknown Attribute Colour", "set max_deliveries and"})
     EXPECT_NE(response.body.find(why), std::string::npos) << why;
+
+  EXPECT_NE(f.post("/v1/cluster/export").body.find("RedrivePolicy"), std::string::npos);
+  ASSERT_EQ(
+      f.post("/v1/cluster/import", R"({"topics":[{"name":"good","max_deliveries":7}]})").status,
+      200);
+  EXPECT_EQ(f.post("/v1/cluster/export").body.find("RedrivePolicy"), std::string::npos)
+      << "the stored policy is out of date";
 }
 
 TEST(SqsAttributes, EachThatIsSet_ReadsBackEqual) {

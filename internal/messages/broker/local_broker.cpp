@@ -160,7 +160,7 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   if (!may) co_return std::optional<storage::Pin>();
   if (leases && assignment.remote.acked != Offset(0))
     (void)pin->delivery->purge(assignment.remote.acked);
-  pin->delivery->set_retry_rules(retry_rules_of(row.topic));
+  if (purpose != Purpose::inspect) pin->delivery->set_retry_rules(retry_rules_of(row.topic));
   co_return std::optional(std::move(pin));
 }
 
@@ -173,6 +173,7 @@ Task<Result<LocalBroker::Queue>> LocalBroker::open_queue(TopicPartition id,
   NARAD_CO_TRY(auto pin, co_await open_for(Purpose::inspect, *topic, id));
   if (const auto role = pin ? (*pin)->role : nullptr; role && role->doubts_consumers())
     co_await role->gather_consumers();
+  if (pin) (*pin)->delivery->set_retry_rules(retry_rules_of(topic->topic));
   co_return Queue{std::move(topic), std::move(pin)};
 }
 

@@ -132,6 +132,33 @@ Task<void> meet_many_topics(Env& env) {
   co_await w.store->close();
 }
 
+Task<void> consume_with_stored_zero(Env& env) {
+  World w;
+  co_await open(env, w);
+  metastore::UpdateTopic update;
+  update.name = "orders";
+  update.incarnation = w.topic.incarnation;
+  update.visibility_timeout_ms = 0;
+  metastore::Command command = std::move(update);
+  const auto stored = co_await w.store->propose(std::move(command));
+  EXPECT_TRUE(stored && stored.value().done());
+  const auto committed = co_await w.broker->commit({"orders", w.here}, batch(w, w.here));
+  EXPECT_TRUE(committed);
+  const auto got = co_await w.broker->consume("orders", w.topic.incarnation, w.here, 1);
+  std::vector<ReceiptHandle> handles;
+  for (const LeasedMessage& message : got.value()) handles.push_back(message.handle);
+  const auto acked =
+      co_await w.broker->settle("orders", w.topic.incarnation, handles, SettleMode::ack);
+  EXPECT_TRUE(acked.size() == 1 && acked.front());
+  co_await w.partitions->close_all();
+  co_await w.store->close();
+}
+
+TEST(LocalBroker, TopicHasAStoredVisibilityTimeoutOfZero_ItsMessagesCanBeAcked) {
+  sim::Solo solo;
+  solo.run([](Env& env) { return consume_with_stored_zero(env); });
+}
+
 TEST(Partitions, TopicsNoLongerInUse_AreForgotten) {
   sim::Solo solo;
   solo.run([](Env& env) { return meet_many_topics(env); });

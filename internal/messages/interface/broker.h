@@ -55,12 +55,14 @@ struct LeasedMessage {
 };
 
 // Returns the length of a lease of this topic. Very long timeouts are capped at a century, so that
-// adding them to a clock cannot overflow.
+// adding them to a clock cannot overflow. Release 0.13.0 could store a timeout of 0, with which no
+// message would be delivered.
 inline std::chrono::milliseconds lease_length(const Topic& topic,
                                               std::optional<std::chrono::milliseconds> wanted) {
   constexpr std::int64_t kMillisMax = 100ll * 365 * 24 * 3'600'000;
+  const std::int64_t ms = topic.visibility_timeout_ms;
   return wanted.value_or(
-      std::chrono::milliseconds(std::min(topic.visibility_timeout_ms, kMillisMax)));
+      std::chrono::milliseconds(ms == 0 ? kVisibilityTimeoutMillis : std::min(ms, kMillisMax)));
 }
 
 // The reason of an `unreachable` error whose request was certainly not sent to the owner.

@@ -46,8 +46,13 @@ void write_annotations(json::Writer& w, const Annotations& annotations) {
   }
 }
 
-void write_topic_definition(json::Writer& w, const metastore::TopicRow& row) {
-  const Topic t = as_defined(row.topic);
+void write_topic_definition(json::Writer& w, const metastore::TopicRow& row,
+                            decltype(Options::check_queue_attribute) check) {
+  Topic t = as_defined(row.topic);
+  std::erase_if(t.annotations, [&](const Annotation& a) {
+    return check != nullptr && a.name.starts_with(kQueueAttributePrefix) &&
+           !check(row.topic, a.name.substr(kQueueAttributePrefix.size()), a.value);
+  });
   w.begin_object()
       .member("name", t.name)
       .member("owner", t.owner)
@@ -323,10 +328,11 @@ Topic as_defined(Topic topic) {
   return topic;
 }
 
-std::string encode_definitions(const metastore::State& state, bool with_secrets) {
+std::string encode_definitions(const metastore::State& state, bool with_secrets,
+                               decltype(Options::check_queue_attribute) check) {
   json::Writer w;
   w.begin_object().member("version", kDefinitionsVersion).key("topics").begin_array();
-  state.topics.for_each([&](const auto& row) { write_topic_definition(w, *row); });
+  state.topics.for_each([&](const auto& row) { write_topic_definition(w, *row, check); });
   w.end_array().key("users").begin_array();
   state.users.for_each([&](const auto& user) { write_user_definition(w, *user, with_secrets); });
   return w.end_array().end_object().take() + '\n';

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/topics.h"
+#include "internal/frontend/api/options.h"
 
 namespace narad::api {
 
@@ -41,7 +42,9 @@ inline constexpr std::string_view kQueueAttributePrefix = "sqs:";
 // and no dead-letter topic that was deleted.
 Topic as_defined(Topic topic);
 // The result depends on nothing that differs between two clusters with the same definitions.
-std::string encode_definitions(const metastore::State& state, bool with_secrets);
+// Leaves out the SQS attributes that fail `check`, such as a redrive policy that is out of date.
+std::string encode_definitions(const metastore::State& state, bool with_secrets,
+                               decltype(Options::check_queue_attribute) check);
 // Accepts comments and trailing commas. Returns invalid_argument with a line and a column. Until
 // the whole file is known to be valid, only one entry at a time is in memory.
 Result<Definitions> decode_definitions(std::string_view text);

@@ -155,8 +155,6 @@ TEST(Definitions, WhatHasNoEffect_IsNotedOrRefused) {
        {std::pair(R"("name":"copy","partitions":9)", "as many as its parent"),
         std::pair(R"("name":"orders","schemas":[{"schema":{"type":"integer"}}])",
                   "keeps version 2"),
-        std::pair(R"("name":"orders","max_deliveries":0,"dead_letter_topic":"dead")",
-                  "needs max_deliveries"),
         std::pair(R"("name":"orders","retention_ms":null)", "leave it out")}) {
     EXPECT_THAT(f.imported(cat(R"({"topics":[{)", entry, "}]}")), HasSubstr(why));
   }
@@ -203,6 +201,37 @@ TEST(Definitions, ListAboveItsLimit_IsRefusedBeforeItIsRead) {
                   "an entry may have at most")}) {
     EXPECT_THAT(f.imported(file), AllOf(HasSubstr("400 "), HasSubstr(why)));
   }
+}
+
+TEST(Definitions, LinkIsEndedButStillNamed_EndsItWithANoteEachTime) {
+  Defined f;
+  f.topic("dead");
+  f.topic("w", R"(,"max_deliveries":3,"dead_letter_topic":"dead")");
+  for (int time = 0; time < 2; ++time) {
+    EXPECT_THAT(
+        f.imported(R"({"topics":[{"name":"w","max_deliveries":0,"dead_letter_topic":"dead"}]})"),
+        AllOf(HasSubstr("200 "), HasSubstr("did not take these changes: dead_letter_topic")));
+    EXPECT_EQ(f.broker.view()->topics.find("w")->topic.max_deliveries, 0u);
+  }
+}
+
+TEST(Definitions, BackoffIsEndedButItsMultiplierIsKept_IsRefused) {
+  Defined f;
+  f.topic("w", R"(,"redelivery_backoff_ms":100,"redelivery_backoff_multiplier":2)");
+  EXPECT_THAT(f.imported(R"({"topics":[{"name":"w","redelivery_backoff_ms":0,
+                                        "redelivery_backoff_multiplier":2}]})"),
+              HasSubstr("400 "));
+  EXPECT_EQ(f.broker.view()->topics.find("w")->topic.redelivery_backoff_ms, 100);
+}
+
+TEST(Definitions, FileOfAClusterWithoutRoot_LeavesRootAsItIs) {
+  Defined f;
+  const User before = *f.broker.view()->users.find("admin");
+  EXPECT_THAT(f.imported(R"({"users":[{"username":"admin","grants":[{"action":"admin"}]}]})"),
+              HasSubstr("200 "));
+  EXPECT_THAT(f.imported(R"({"users":[{"username":"admin","grants":[]}]})"),
+              AllOf(HasSubstr("400 "), HasSubstr("rename the entry")));
+  EXPECT_EQ(*f.broker.view()->users.find("admin"), before);
 }
 
 TEST(Definitions, SecretsAndAdminGrants_NeedRoot) {

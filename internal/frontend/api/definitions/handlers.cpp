@@ -49,8 +49,9 @@ Task<http::Response> export_definitions(Context& context, http::Request request)
     co_return forbidden("only root can export password hashes and access keys");
   if (auto current = co_await context.broker.catch_up(); !current)
     co_return fail(context.env.log, "export", current.error());
-  auto job = [view = context.broker.view(), with = secrets.value()] {
-    return encode_definitions(*view, with);
+  auto job = [view = context.broker.view(), with = secrets.value(),
+              check = context.options.check_queue_attribute] {
+    return encode_definitions(*view, with, check);
   };
   std::string body = co_await blocking(context.env, "export", std::move(job));
   http::Response response = http::json_response(200, std::move(body));

@@ -8,6 +8,7 @@
 #include "internal/cluster/metastore/children.h"
 #include "internal/frontend/api/topics/schema_routes.h"
 #include "internal/frontend/api/topics/topic_json.h"
+#include "internal/security/password.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/words.h"
 #include "pkg/json/text.h"
@@ -15,11 +16,13 @@
 namespace narad::api {
 namespace {
 
-// Returns a hash to which no password is known.
+// Entries that change nothing do not suspend, so the event loop gets a turn after this many.
+constexpr std::size_t kEntriesPerTurn = 256;
+
 std::string unusable_hash(Random& random) {
-  std::string hash = "$2b$10$";
-  while (hash.size() < 60) hash += to_hex16(random.next());
-  return hash.substr(0, 60);
+  std::string digits;
+  for (int n = 0; n < 4; ++n) digits += to_hex16(random.next());
+  return security::placeholder_hash(digits);
 }
 
 Task<Result<std::vector<metastore::OffsetRange>>> empty_ranges(metastore::TopicRowPtr topic) {
@@ -120,7 +123,9 @@ Task<Result<void>> Importer::run(const Definitions& wanted, std::optional<Deadli
     report_.complete = !deadline || !deadline->passed(context_.env) || report_.changes.empty();
     return !report_.complete;
   };
+  std::size_t entries = 0;
   for (const UserDefinition& user : wanted.users) {
+    if (++entries % kEntriesPerTurn == 0) co_await yield(context_.env);
     if (is_late()) co_return ok();
     const Result<void> done = co_await match_user(user);
     if (!done) co_return done.error().with_context(cat(user.where, ": user ", user.username));
@@ -133,6 +138,7 @@ Task<Result<void>> Importer::run(const Definitions& wanted, std::optional<Deadli
         &Importer::create_replica, &Importer::match_dead_letters, &Importer::match_parent,
         &Importer::write_notes}) {
     for (const TopicDefinition* topic : topics) {
+      if (++entries % kEntriesPerTurn == 0) co_await yield(context_.env);
       // The notes are written by the request that completes the import, so each appears once.
       if (step != &Importer::write_notes && is_late()) co_return ok();
       const Result<void> done = co_await (this->*step)(*topic);
@@ -171,15 +177,19 @@ Task<Result<void>> Importer::match_user(const UserDefinition& wanted) {
   const std::string& name = wanted.username;
   metastore::UserPtr user = view()->users.get(name);
   const bool root = user ? user->root : name == security::kRootUser && view()->users.size() == 0;
-  if (root && (wanted.grants || !wanted.password_hash.empty()))
-    co_return bad_input("the root user has no grants, and its password is not imported");
+  // A cluster without root exports its admin as an ordinary user of that name.
+  const bool grants_admin = wanted.grants == std::vector<Grant>{{GrantAction::admin, {}}};
+  if (root && ((wanted.grants && !grants_admin) || !wanted.password_hash.empty())) {
+    co_return bad_input(
+        "here it is the root user, which has no grants, and whose password is not imported: remove "
+        "those fields, or rename the entry");
+  }
   if (root && !user) {  // a cluster without security has none
-    if (!wanted.access_keys.empty())
-      report_.notes.push_back(
-          "the access keys of root are ignored, because the cluster has no root user");
+    if (wanted.grants || !wanted.access_keys.empty())
+      report_.notes.push_back("the entry of root is ignored, because the cluster has no root user");
     co_return ok();
   }
-  const bool grants_differ = wanted.grants && (!user || user->grants != *wanted.grants);
+  const bool grants_differ = !root && wanted.grants && (!user || user->grants != *wanted.grants);
   if (grants_differ &&
       (!security::may_assign_grants(caller_, *wanted.grants) || security::name_of(caller_) == name))
     co_return Error(Errc::forbidden, "only root can assign admin grants, and nobody their own");
@@ -309,6 +319,12 @@ Task<Result<void>> Importer::match_settings(const TopicDefinition& wanted) {
   if (std::string changes = reduce_to_changes(patch, t); !changes.empty()) {
     // A new factor would otherwise choose its own.
     if (patch.replication_factor) patch.min_in_sync = wanted.settings.min_in_sync;
+    // The end of a backoff would otherwise clear these two, and hide that the file contradicts it.
+    if (patch.retries.redelivery_backoff_ms == 0) {
+      const metastore::RetryPatch& given = wanted.settings.retries;
+      patch.retries.redelivery_backoff_percent = given.redelivery_backoff_percent;
+      patch.retries.redelivery_backoff_max_ms = given.redelivery_backoff_max_ms;
+    }
     if (patch.retention_ms > 0 && (t.retention_ms == 0 || patch.retention_ms < t.retention_ms))
       report_.notes.push_back(
           cat("the retention of topic ", t.name, " is shorter, so older messages expire"));
@@ -351,10 +367,10 @@ Task<Result<void>> Importer::match_dead_letters(const TopicDefinition& wanted) {
   metastore::TopicPatch patch;
   patch.retries = {.max_deliveries = link.max_deliveries,
                    .dead_letter_topic = link.dead_letter_topic};
+  // A file may end the link and still name its target. write_notes() reports that name.
+  if (link.max_deliveries == 0u) patch.retries.dead_letter_topic.reset();
   std::string changes = reduce_to_changes(patch, row->topic);
   if (changes.empty()) co_return ok();
-  // A file that ends the link and also names its target is refused, as a request is.
-  if (link.max_deliveries == 0u) patch.retries.dead_letter_topic = link.dead_letter_topic;
   if (!patch.retries.dead_letter_topic.value_or("").empty())
     patch.retries.dead_letter_user = security::link_maker(caller_, *view());
   co_return co_await alter(wanted.name, std::move(patch), std::move(changes));
