@@ -59,7 +59,9 @@ class ConsumeCall {
   ConsumeCall(const ConsumeCall&) = delete;
   ~ConsumeCall();
 
-  Task<Result<ConsumeResult>> run();
+  // `self` keeps the state alive.
+  static Task<Result<ConsumeResult>> run(std::shared_ptr<Delivery> self, DeliveryState& me,
+                                         ConsumeOptions options);
 
  private:
   ReserveOutcome select();
@@ -110,42 +112,47 @@ void ConsumeCall::release_rest() {
   me_.offer_and_arm();
 }
 
-Task<Result<ConsumeResult>> ConsumeCall::run() {
-  if (options_.attempt.repeats) {
-    if (stored_ == nullptr) co_return ConsumeResult();
-    co_return co_await stored_->repeat_attempt(options_);
+Task<Result<ConsumeResult>> ConsumeCall::run(std::shared_ptr<Delivery> self, DeliveryState& me,
+                                             ConsumeOptions options) {
+  if (me.closing) co_return me.closing_error();
+  me.caps = options.caps;
+  ConsumeCall call(me, options);
+  ConsumeResult& out = call.out_;
+  if (options.attempt.repeats) {
+    if (call.stored_ == nullptr) co_return ConsumeResult();
+    co_return co_await call.stored_->repeat_attempt(options);
   }
   // Retry if every leased record proved unreadable or not due, or its lease expired during the
   // read.
-  for (int round = 0; out_.records.empty() && round < kRoundsMax; ++round) {
-    if (stored_ != nullptr) {
+  for (int round = 0; out.records.empty() && round < kRoundsMax; ++round) {
+    if (call.stored_ != nullptr) {
       NARAD_CO_TRY(
-          co_await stored_->journal().ready(Deadline::after(me_.env, kLeaseCommitTimeout)));
+          co_await call.stored_->journal().ready(Deadline::after(me.env, kLeaseCommitTimeout)));
     }
-    if (!options_.exhausted) {
-      NARAD_CO_TRY(co_await me_.selector->prepare(options_.records_max));
+    if (!options.exhausted && me.selector->needs_preparing()) {
+      NARAD_CO_TRY(co_await me.selector->prepare(options.records_max));
     }
-    if (me_.closing) co_return me_.closing_error();
-    if (options_.may_lease && !options_.may_lease()) break;
-    if (me_.source->bounds().hwm < me_.table.position_end()) {
-      NARAD_CO_TRY(co_await go_back_to_hwm(me_));
+    if (me.closing) co_return me.closing_error();
+    if (options.may_lease && !options.may_lease()) break;
+    if (me.source->bounds().hwm < me.table.position_end()) {
+      NARAD_CO_TRY(co_await go_back_to_hwm(me));
     }
-    out_.outcome = select();
-    if (out_.outcome != ReserveOutcome::leased) break;
-    const Result<void> read = co_await read_selected();
-    if (!read && out_.records.empty()) co_return read.error();
+    out.outcome = call.select();
+    if (out.outcome != ReserveOutcome::leased) break;
+    const Result<void> read = co_await call.read_selected();
+    if (!read && out.records.empty()) co_return read.error();
     // The leases end with the delivery, so no consumer could settle them.
-    if (me_.closing) co_return me_.closing_error();
-    release_rest();
-    if (!selected_.keys.empty()) keep_prefixes();
-    if (out_.records.empty()) out_.outcome = ReserveOutcome::all_reserved;
+    if (me.closing) co_return me.closing_error();
+    call.release_rest();
+    if (!call.selected_.keys.empty()) call.keep_prefixes();
+    if (out.records.empty()) out.outcome = ReserveOutcome::all_reserved;
     // Records may remain when the attempts run out, so make offer() wake waiters again.
-    if (round + 1 == kRoundsMax) me_.offered = 0;
+    if (round + 1 == kRoundsMax) me.offered = 0;
   }
-  if (stored_ != nullptr && !out_.records.empty()) {
-    NARAD_CO_TRY(co_await stored_->grant(out_.records));
+  if (call.stored_ != nullptr && !out.records.empty()) {
+    NARAD_CO_TRY(co_await call.stored_->grant(out.records));
   }
-  co_return finish();
+  co_return call.finish();
 }
 
 ReserveOutcome ConsumeCall::select() {
@@ -307,11 +314,7 @@ ConsumeResult ConsumeCall::finish() {
 
 Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   NARAD_ASSERT(options.records_max > 0);
-  auto self = shared_from_this();
-  if (state_->closing) co_return state_->closing_error();
-  state_->caps = options.caps;
-  ConsumeCall call(*state_, options);
-  co_return co_await call.run();
+  return ConsumeCall::run(shared_from_this(), *state_, std::move(options));
 }
 
 }  // namespace narad::delivery

@@ -10,9 +10,12 @@ std::uint64_t OffsetSelector::ready() {
   return state_.table.ready(state_.now(), state_.source->bounds(), state_.caps);
 }
 
+bool OffsetSelector::needs_preparing() const {
+  return state_.table.frontier() < state_.source->bounds().local;
+}
+
 Task<Result<void>> OffsetSelector::prepare(std::size_t) {
   const LogBounds bounds = state_.source->bounds();
-  if (state_.table.frontier() >= bounds.local) co_return ok();
   const std::optional<Offset> next = state_.table.next_to_lease(state_.now(), bounds, state_.caps);
   state_.log_dropped();
   if (auto fetched = next ? state_.try_prefetch(*next) : ok(); !fetched)

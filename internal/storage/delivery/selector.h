@@ -27,6 +27,8 @@ class Selector {
 
   // Returns an upper bound on the consumers that would find a record.
   virtual std::uint64_t ready() = 0;
+  // Returning false spares each consume the coroutine frame of prepare().
+  virtual bool needs_preparing() const { return true; }
   // Returns once select() is worth calling. No lease may run while its record comes from the object
   // store, so this fails with busy until the next one is here. Errors: also those of the source.
   virtual Task<Result<void>> prepare(std::size_t records_max) = 0;
@@ -45,6 +47,7 @@ class OffsetSelector final : public Selector {
  public:
   explicit OffsetSelector(DeliveryState& state) : state_(state) {}
   std::uint64_t ready() override;
+  bool needs_preparing() const override;
   Task<Result<void>> prepare(std::size_t records_max) override;
   ReserveOutcome select(std::size_t records_max, Nanos visibility, Selection& out) override;
 
