@@ -73,8 +73,8 @@ TEST(RaftPaper, S51_HigherTerm_IsAdoptedAndALeaderStepsDown) {
 TEST(RaftPaper, S51_StaleTerm_IsRefusedWithTheCurrentOne) {
   Group g({1, 2, 3});
   answer(g, message(MessageKind::heartbeat, 1, 2, 5));
-  for (Message old : {append(3, 2, 4, 0, 0, {entry(1, 1)}), vote_request(3, 2, 4, 9, 4),
-                      vote_request(3, 2, 4, 9, 4, MessageKind::pre_vote)}) {
+  for (const Message& old : {append(3, 2, 4, 0, 0, {entry(1, 1)}), vote_request(3, 2, 4, 9, 4),
+                             vote_request(3, 2, 4, 9, 4, MessageKind::pre_vote)}) {
     Message reply = answer(g, old);
     EXPECT_TRUE(reply.reject);
     EXPECT_EQ(reply.term, Term(5));

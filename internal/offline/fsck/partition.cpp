@@ -6,6 +6,7 @@
 #include "internal/offline/salvage/log_ends.h"
 #include "internal/storage/delivery/consumer_files.h"
 #include "internal/storage/side_files/side_files.h"
+#include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
 #include "pkg/seglog/digest.h"
