@@ -29,6 +29,7 @@ std::vector<Subject> subjects() {
           {"Consumers and retention",
            {"internal/storage/delivery/", "internal/storage/partitions/expiry",
             "internal/storage/partitions/retention"}},
+          {"Work queues", {"internal/messages/queue_admin/"}},
           {"Dead letters", {"internal/messages/deadletter/"}},
           {"Fan-out", {"internal/messages/fanout/"}},
           {"Disks and directories", {"internal/storage/", "internal/operations/admin/"}},

@@ -10,7 +10,8 @@ set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "cmd/narad-sim: cmd/flags
 foreach(row Simulation:single-node:20 ClusterSimulation:cluster:10 MembersSimulation:members:5
     RecoverySimulation:recovery:5 FanoutSimulation:fanout:3 RetriesSimulation:retries:3
     ReplicationSimulation:replication:3 LastingSimulation:lasting:2 FairnessSimulation:fairness:1
-    OrderedSimulation:ordered:2 TieringSimulation:tiering:3)
+    OrderedSimulation:ordered:2 TieringSimulation:tiering:3 ClocksSimulation:clocks:3
+    CongestionSimulation:congestion:1 StallsSimulation:stalls:1 LeasesSimulation:leases:5)
   string(REPLACE ":" ";" row ${row})
   list(POP_FRONT row suite scenario sample)
   set(test cmd/narad-sim/${suite}.FirstSeeds_Hold)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/frontend/api/deadlines.h"
 #include "internal/frontend/api/trusted_proxies.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/env/net.h"
@@ -22,8 +23,10 @@ ClientListeners::ClientListeners(Env& env, const Config& config, api::Api& api,
       hooks_(std::move(hooks)),
       gate_(api, hooks_.ready, hooks_.why_not_ready),
       server_(env, share_of(options, config, [this] { return sqs_connections(); }),
-              api::behind_proxies(config.http.trusted_proxies, api::ForwardedHost::replaces_host,
-                                  gate_.admit()),
+              api::behind_proxies(
+                  config.http.trusted_proxies, api::ForwardedHost::replaces_host,
+                  api::with_deadlines(gate_.admit(), api::usual_deadline(config.http.write_timeout),
+                                      config.http.max_consume_wait)),
               gate_.handler()) {
   if (config.sqs.addr.empty()) return;
   sqs_ = std::make_unique<SqsListener>(

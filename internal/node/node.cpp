@@ -2,198 +2,23 @@
 
 #include <algorithm>
 #include <functional>
-#include <iterator>
 #include <utility>
 
-#include "internal/core/config/shared_settings.h"
-#include "internal/core/metrics/narad_metrics.h"
-#include "internal/frontend/api/api.h"
-#include "internal/messages/broker/broker.h"
-#include "internal/messages/broker/drain.h"
 #include "internal/messages/broker/partition_sizes.h"
-#include "internal/messages/deadletter/dead_letter_service.h"
-#include "internal/messages/dispatch/source.h"
-#include "internal/messages/queue_admin/queue_service.h"
-#include "internal/messages/queue_admin/redriver.h"
-#include "internal/node/client_listeners.h"
 #include "internal/node/cluster_options.h"
-#include "internal/node/cluster_plane.h"
-#include "internal/node/descriptor_budget.h"
-#include "internal/node/fanout_parts.h"
 #include "internal/node/http_options.h"
 #include "internal/node/lone_bootstrap.h"
-#include "internal/node/metrics_listener.h"
-#include "internal/node/move_parts.h"
-#include "internal/node/tiering_parts.h"
-#include "internal/operations/admin/admin.h"
-#include "internal/operations/admin/disks.h"
-#include "internal/operations/admin/replicas.h"
-#include "internal/operations/admin/usage.h"
-#include "internal/operations/monitor/host_status.h"
-#include "internal/operations/monitor/monitor.h"
-#include "internal/operations/monitor/node_metrics.h"
-#include "internal/operations/quarantine/quarantine_service.h"
+#include "internal/node/node_impl.h"
 #include "internal/operations/rollback_watch/missing_wal.h"
-#include "internal/operations/rollback_watch/restore_watch.h"
-#include "internal/operations/store_admin/store_admin.h"
-#include "internal/operations/store_admin/store_choice.h"
-#include "internal/placement/balancer/single_node.h"
-#include "internal/placement/plans/plan_service.h"
-#include "internal/replication/mirror/mirror_service.h"
-#include "internal/replication/replicas/replica_service.h"
-#include "internal/replication/scrub/scrub.h"
-#include "internal/replication/scrub/verifier.h"
-#include "internal/security/security.h"
 #include "internal/storage/datadir/quarantine.h"
-#include "internal/storage/partitions/clock_watch.h"
-#include "internal/storage/partitions/disk_upkeep.h"
-#include "internal/storage/partitions/expiry.h"
 #include "internal/storage/partitions/own_disks.h"
 #include "internal/storage/partitions/retention.h"
-#include "internal/storage/partitions/storage_watch.h"
-#include "internal/storage/partitions/topic_cleanup.h"
-#include "pkg/async/task_group.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
-#include "pkg/base/text.h"
 #include "pkg/base/words.h"
-#include "pkg/env/io_loops.h"
 #include "pkg/http/server.h"
 
 namespace narad::node {
-
-using Source = dispatch::SourceOf<ingress::Ingress>;
-
-// Members are in the order of start(); stop() goes through them backwards.
-struct Node::Impl {
-  Impl(Env& e, Config c, NodeOptions o)
-      : env(e), config(std::move(c)), options(std::move(o)), stop_ended(e), tasks(e) {
-    metrics::declare_narad_metrics(registry);
-    if (!config.metrics.per_partition) registry.drop_label("partition");
-  }
-
-  Task<Result<void>> start();
-  Task<Result<void>> open_data();
-  Task<Result<void>> open_metastore();
-  Task<void> start_clock();
-  Task<Result<void>> open_parts();
-  storage::PartitionsOptions partitions_options();
-  Task<Result<void>> start_http(Endpoint at);
-  void open_replication();
-  Task<Result<void>> open_ingress();
-  Result<void> may_mirror();
-  void open_monitor();
-  Task<void> start_upkeep();
-  void open_plans();
-  void open_queues();
-  void open_admin();
-  void start_dispatching();
-  void start_loops();
-  Task<void> become_member();
-  Task<void> check_disks();
-  Task<void> serve_anyway();
-  void become_ready();
-  Task<void> stop();
-  Task<void> close_parts();
-
-  std::optional<std::uint64_t> undispatched() const {
-    if (!ingress->is_open() || !dispatcher) return std::nullopt;
-    return dispatcher->undispatched();
-  }
-
-  wire::MoveReports move_reports() const {
-    wire::MoveReports r{moves->reports(), monitor->disk_use(), options.release,
-                        storage->missing().size()};
-    if (replicas) std::ranges::move(replicas->move_reports(), std::back_inserter(r.moves));
-    if (const auto s = drain ? drain->status() : wire::DrainStatus{}; s.wal_open) {
-      r.ingress = wire::IngressStatus{s.drain_id != RaftIndex(0), s.unanswered, s.wal_records};
-    }
-    r.host = monitor::host_status(env.clock.wall_millis(), options.certificates,
-                                  !config.cluster.previous_secret.empty());
-    if (plane) r.host->broken_links = plane->links().broken_links();
-    if (broker) r.host->troubles = monitor::fit_for_report(readiness().waiting_for);
-    r.host->alerts = monitor::fit_for_report(monitor->alerts());
-    r.host->settings = settings_to_share;
-    return r;
-  }
-  std::string why_unfit() const;
-  std::string why_excluded() const { return broker && plane ? plane->links().why_excluded() : ""; }
-  moves::host::MoveHandlers move_handlers();
-
-  peer::Caller* peers() const { return plane ? &plane->caller() : nullptr; }
-
-  api::Readiness readiness() const;
-  bool metadata_is_stale() const { return plane && !metastore->caught_up(); }
-  bool replaced() const { return broker && plane && plane->membership().heartbeats().replaced(); }
-
-  Env& env;
-  Config config;
-  const std::vector<std::string> settings_to_share =
-      monitor::fit_for_report(shared_settings(config));
-  NodeOptions options;
-  metrics::Registry registry;
-  monitor::NodeMetrics publisher{registry};
-  const std::string& node_id() const { return data->identity().node_id; }
-
-  std::string unapplied;  // the settings that wait for a restart
-  bool ready = false;
-  bool belongs = false;  // has bootstrapped or joined a cluster with peers
-  bool shutting_down = false;
-  bool stopped = false;
-  Event stop_ended;
-  const std::uint64_t io_threads = options.io_loops != nullptr ? options.io_loops->size() : 0;
-  const std::uint64_t io_descriptors = io_threads * IoLoops::kDescriptorsPerLoop;
-  const DescriptorBudget descriptors{
-      std::max(env.process.descriptor_limit(), DescriptorBudget::kLimitMin + io_descriptors) -
-      io_descriptors};
-
-  std::unique_ptr<datadir::DataDir> data;
-  std::unique_ptr<ClusterPlane> plane;  // null on a node without peers
-  std::unique_ptr<metastore::Metastore> metastore;
-  std::unique_ptr<storage::TopicCleanup> cleanup;
-  std::unique_ptr<storage::ClockWatch> clock;
-  std::unique_ptr<placement::SingleNode> alone;  // null on a node with peers
-  std::unique_ptr<MoveParts> moves;              // outlives the partitions, which use its gates
-  std::unique_ptr<storage::Partitions> partitions;
-  std::unique_ptr<storage::Expiry> expiry;
-  std::unique_ptr<tiering::Service> tiering;
-  std::optional<store_admin::StoreAdmin> store_admin;
-  std::optional<store_admin::StoreChoice> store_choice;
-  std::unique_ptr<metastore::Proposer> wrapped_metastore;
-  std::unique_ptr<replication::Service> replicas;  // null on a node without peers
-  std::unique_ptr<scrub::Repairer> repairer;       // likewise
-  std::unique_ptr<scrub::Scrub> scrub;             // likewise
-  std::unique_ptr<scrub::Verifier> verifier;       // likewise
-  std::unique_ptr<storage::StorageWatch> storage;
-  std::unique_ptr<monitor::Monitor> monitor;
-  std::unique_ptr<admin::Disks> disks;
-  std::unique_ptr<admin::Replicas> replica_admin;  // null on a node without peers
-  std::unique_ptr<mirror::Service> mirrors;        // null on a node without peers
-  std::unique_ptr<ingress::Ingress> ingress;
-  std::unique_ptr<storage::DiskUpkeep> upkeep;
-  std::unique_ptr<quarantine::Service> copies;
-  std::unique_ptr<rollback_watch::RestoreWatch> restore;  // null on a node without peers
-  std::unique_ptr<FanoutParts> fanout;
-  std::unique_ptr<deadletter::Service> dead_letters;
-  std::unique_ptr<broker::LocalBroker> local;
-  std::unique_ptr<broker::LongPollNotifier> notifier;
-  std::unique_ptr<broker::Drain> drain;
-  std::unique_ptr<broker::Broker> broker;
-  std::unique_ptr<queue_admin::WalWait> wal_wait;
-  std::unique_ptr<queue_admin::Service> queues;
-  std::unique_ptr<admin::Admin> admin;
-  std::unique_ptr<admin::UsageCollector> usage;
-  std::unique_ptr<plans::Service> plans;
-  std::unique_ptr<dispatch::CommitTarget> wrapped_target;
-  std::unique_ptr<Source> source;
-  std::unique_ptr<dispatch::Dispatcher> dispatcher;
-  std::shared_ptr<security::Security> security;
-  std::unique_ptr<queue_admin::Redriver> redriver;
-  std::unique_ptr<MetricsListener> metrics_listener;  // null without http.metrics_addr
-  std::unique_ptr<api::Api> api;
-  std::unique_ptr<ClientListeners> listeners;
-  TaskGroup tasks;
-};
 
 Node::Node(Env& env, Config config, NodeOptions options)
     : impl_(std::make_unique<Impl>(env, std::move(config), std::move(options))) {}
@@ -216,6 +41,7 @@ bool Node::has_disk(const std::string& id) const {
   return disk != nullptr && disk->missing.empty();
 }
 const std::string& Node::node_id() const { return impl_->data->identity().node_id; }
+const Clock& Node::clock() const { return impl_->env.clock; }
 metrics::Registry& Node::metrics() { return impl_->registry; }
 storage::Partitions& Node::partitions() { return *impl_->partitions; }
 std::vector<wire::MoveReport> Node::move_reports() const { return impl_->moves->reports(); }
@@ -229,7 +55,6 @@ std::vector<Endpoint> Node::http_endpoints() const {
 
 namespace {
 
-constexpr Nanos kPeerGrace = std::chrono::seconds(2);  // for requests of other nodes
 constexpr Nanos kReadyAnyway = std::chrono::seconds(60);
 constexpr Nanos kMembershipPoll = std::chrono::seconds(1);
 
@@ -272,6 +97,15 @@ Task<Result<void>> Node::reload() {
 }
 
 Task<Result<void>> Node::Impl::start() {
+  if (shutting_down) co_return Error(Errc::cancelled, "the node was stopped before it started");
+  starting = true;
+  Result<void> opened = co_await open_all();
+  starting = false;
+  phase_ended.notify_all();
+  co_return opened;
+}
+
+Task<Result<void>> Node::Impl::open_all() {
   if (const std::uint64_t limit = env.process.descriptor_limit();
       limit < DescriptorBudget::kLimitMin + io_descriptors) {
     co_return Error(
@@ -400,12 +234,16 @@ Task<void> Node::Impl::start_clock() {
     if (!plane) return std::nullopt;
     const auto last = plane->membership().heartbeats().last();
     if (!last) return std::nullopt;
-    return storage::ClockWatch::LeaderTime{last->sent_boot, last->wall};
+    return storage::ClockWatch::LeaderTime{last->sent_boot, last->wall, last->latest,
+                                           last->received_boot};
   };
-  clock = std::make_unique<storage::ClockWatch>(env, data->root(), alone_now, heard);
+  clock =
+      std::make_unique<storage::ClockWatch>(env, clock_of_machine, data->root(), alone_now, heard);
   co_await clock->start(cleanup->found_any());
+  envs.clock().recall(clock->reference_time());
   if (plane) {
-    plane->membership().heartbeats().report_time([this] { return clock->reported_time(); });
+    plane->membership().heartbeats().exchange_time(envs.clock(),
+                                                   [this] { return clock->reported_time(); });
   }
 }
 
@@ -413,6 +251,8 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   storage::PartitionsOptions partition_options;
   partition_options.node_id = node_id();
   partition_options.log = options.log;
+  partition_options.clock = clock.get();
+  partition_options.awaits_time = [this] { return awaits_time(); };
   if (config.storage.codec == "zstd") {
     partition_options.log.compression = {seglog::Codec::zstd, compression_level_of(config.storage)};
   }
@@ -447,6 +287,7 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.timed = [this](const TopicPartition& id, DiskWork work, Nanos took) {
     publisher.timed(id, work, took);
     if (work == DiskWork::sync) moves->on_commit(took);
+    if (work == DiskWork::sync && stalls) stalls->on_committed(id);
   };
   partition_options.retained = [this](const auto&... what) { monitor->retained(what...); };
   partition_options.retention_failed = [this](const auto& id) { monitor->retention_failed(id); };
@@ -506,8 +347,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   open_plans();
   local = std::make_unique<broker::LocalBroker>(env, node_id, *metastore, *partitions,
                                                 &moves->source());
-  wal_wait =
-      std::make_unique<queue_admin::WalWait>(env, *ingress, [this] { return dispatcher.get(); });
+  wal_wait = std::make_unique<queue_admin::WalWait>(
+      env, *ingress, [this] { return dispatcher.get(); },
+      [this] { return mirrors && mirrors->may_repeat(); });
   if (plane) {
     wal_wait->add_route(plane->server());
     admin::MemberBarrier::add_route(plane->server(), *metastore);
@@ -527,8 +369,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   parts.read_ranges = fanout->range_reader();
   parts.prepare_tiering = [this] { return store_choice->prepare(); };
   parts.unfit = [this] { return why_unfit(); };
-  parts.excluded = [this] { return why_excluded(); };
+  parts.excluded = [this] { return why_out_of_service(); };
   parts.on_consume_end = std::bind_front(&monitor::NodeMetrics::consumed, &publisher);
+  parts.on_duplicates = monitor::duplicate_counter(registry);
   broker = std::make_unique<broker::Broker>(env, node_id, std::move(parts),
                                             [this] { return readiness(); });
   open_admin();
@@ -549,15 +392,18 @@ void Node::Impl::open_queues() {
                                         plane ? &plane->owners() : nullptr,
                                         *wal_wait,
                                         fanout->range_reader(),
-                                        std::bind_front(&FanoutParts::lag, fanout.get())};
+                                        std::bind_front(&FanoutParts::lag, fanout.get()),
+                                        [this] { return confirmed_time(); }};
   queues = std::make_unique<queue_admin::Service>(env, node_id, uses, options.delayed_messages_max);
 }
 
 void Node::Impl::open_replication() {
   const replication::Options how{config.replication.failover_after,
-                                 config.moves.max_bytes_per_second, config.replication.return_after,
-                                 [this] { return clock->files_are_dated(); },
-                                 [this](const TopicPartition& id) { moves->sweep_old_copy(id); }};
+                                 config.moves.max_bytes_per_second,
+                                 config.replication.return_after,
+                                 clock.get(),
+                                 [this](const TopicPartition& id) { moves->sweep_old_copy(id); },
+                                 [this] { return stalled(); }};
   if (options.wrap_replica_metastore)
     wrapped_metastore = options.wrap_replica_metastore(*metastore);
   metastore::Proposer& proposer = wrapped_metastore ? *wrapped_metastore : *metastore;
@@ -583,8 +429,10 @@ Task<Result<void>> Node::Impl::open_ingress() {
   ingress_options.max_backlog_bytes = config.ingress.max_backlog_bytes;
   ingress_options.timed = [this](Nanos took) {
     publisher.wal_written(took);
+    if (stalls) stalls->on_wal_written();
     moves->on_commit(took);
   };
+  ingress_options.disk_stalled = [this] { return stalled(); };
   ingress_options.refusal_retry = config.timing.ingress_retry;
   if (co_await rollback_watch::report_missing_wal(env, *metastore, node_id(),
                                                   ingress_options.directory)) {
@@ -599,6 +447,12 @@ Task<Result<void>> Node::Impl::open_ingress() {
     ingress_options.mirrors = &mirrors->sender();
     plane->report_outlived([this] { return mirrors->outlived(); });
   }
+  ingress_options.correct_times = [this](std::span<MessagePtr> accepted) {
+    const std::optional<UnixMillis> now = confirmed_time();
+    const metastore::ViewPtr view = metastore->view();
+    if (view->feature_level < kMachineFaultsFeatureLevel) return;
+    for (MessagePtr& message : accepted) view->deletions.correct_accept_time(message, now);
+  };
   ingress = std::make_unique<ingress::Ingress>(env, std::move(ingress_options));
   if (mirrors) mirrors->add_routes(plane->server(), *ingress, [this] { return may_mirror(); });
   co_return co_await ingress->start();
@@ -644,6 +498,9 @@ Task<void> Node::Impl::start_upkeep() {
                                    }};
   if (plane) plane->report_disk_faults([this] { return partitions->health().faults(); });
   upkeep = std::make_unique<storage::DiskUpkeep>(env, std::move(parts));
+  stalls = std::make_unique<storage::StallWatch>(env, *partitions, *metastore,
+                                                 [this] { upkeep->report_faults(); });
+  if (plane) plane->membership().failover().wait_while([this] { return stalls->has_just_ended(); });
   return upkeep->start();
 }
 
@@ -723,6 +580,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   api->set_plans(*plans);
   http::ServerOptions server_options = http_server_options(config, options);
   server_options.on_refusal = refusal_counter(registry);
+  server_options.handlers_are_stuck = [this] { return stalled(); };
   server_options.turned_away_max = descriptors.turned_away_max();
   if (const std::uint64_t most = descriptors.connections_max(0);
       most < server_options.connections_max) {
@@ -745,6 +603,7 @@ void Node::Impl::start_loops() {
       queue_admin::Redriver::Uses{*metastore, *broker, *local, *broker, rates, registry});
   tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
   tasks.spawn("storage watch", upkeep->run());
+  stalls->start();
   tasks.spawn("disk drains", disks->run());
   tiering->start();
   if (restore) tasks.spawn("restore watch", restore->run());
@@ -752,6 +611,10 @@ void Node::Impl::start_loops() {
   retention.interval = config.timing.retention_check;
   retention.metadata_is_stale = [this] { return metadata_is_stale(); };
   retention.closed_interval = std::chrono::milliseconds(config.storage.cold_retention_walk_ms);
+  tasks.spawn("clock", clock->run([this] {
+    expiry->look_again();
+    if (plane) plane->membership().heartbeats().send_soon();
+  }));
   tasks.spawn("expiry", expiry->run(retention));
   tasks.spawn("retention", storage::retention_loop(env, *data, *partitions, *metastore, *clock,
                                                    std::move(retention)));
@@ -780,6 +643,7 @@ Task<void> Node::Impl::become_member() {
     (void)co_await metastore->changed().wait_for(kMembershipPoll);
   }
   co_await check_disks();
+  if (awaits_time()) co_await plane->membership().heartbeats().wait_for_time();
   become_ready();
 }
 
@@ -810,176 +674,6 @@ Task<void> Node::Impl::serve_anyway() {
   NARAD_LOG_WARN(env.log, "no leader for 60 s; serving from local metadata",
                  {"why", joined(plane->why_not_ready(), "; ")});
   become_ready();
-}
-
-// Returns why this node must not accept messages; empty if it may.
-std::string Node::Impl::why_unfit() const {
-  // No owner accepts commits from a replaced node, and no decommission would wait for its WAL.
-  if (replaced()) return cat("node id ", node_id(), " is now registered to another data directory");
-  if (std::string why = why_excluded(); !why.empty()) return why;
-  return storage ? storage->data_dir_lost() : std::string();
-}
-
-api::Readiness Node::Impl::readiness() const {
-  api::Readiness r;
-  const raftnode::Status replica = metastore ? metastore->raft_status() : raftnode::Status();
-  r.ready = ready && !shutting_down && !replica.fault && why_unfit().empty();
-  r.shutting_down = shutting_down;
-  if (storage) r.data_lost = storage->data_dir_lost();
-  // A failing replica has no leader or lags behind it however healthy the others are: report it
-  // first.
-  if (replica.fault) {
-    r.waiting_for.push_back(cat("metastore: ", replica.fault->text()));
-  } else if (!replica.trouble.empty()) {
-    r.waiting_for.push_back("metastore cannot write: " + replica.trouble);
-  } else if (replaced()) {
-    r.waiting_for.emplace_back(
-        "this node id is now registered to another data directory: stop the process that uses the "
-        "wrong one");
-  } else if (std::string why = why_excluded(); !why.empty()) {
-    r.waiting_for.push_back(std::move(why));
-  } else if (plane) {
-    r.waiting_for = plane->why_not_ready();
-  }
-  if (!ready && belongs && !cleanup->swept_once()) {
-    r.waiting_for.emplace_back("the topic directories on disk have not been checked yet");
-  }
-  if (!ready && r.waiting_for.empty()) r.waiting_for.emplace_back("start-up has not finished");
-  if (ingress) {
-    const auto stats = ingress->stats();
-    if (stats.state != ingress::State::open && !stats.reason.empty()) {
-      r.waiting_for.push_back("ingress: " + stats.reason);
-    }
-  }
-  if (partitions) {
-    for (const auto& partition : partitions->open_now()) {
-      if (partition->log->latched()) {
-        r.waiting_for.push_back(
-            cat("partition ", to_string(partition->id), ": ", partition->log->latched_text()));
-      }
-    }
-  }
-  if (options.certificates) {
-    const UnixMillis now = env.clock.wall_millis();
-    r.degraded = monitor::expired_certificates(options.certificates(), now);
-    for (auto& text : monitor::https_troubles(options.certificates(), now))
-      r.waiting_for.push_back(text);
-  }
-  if (restore && !restore->trouble().empty()) r.waiting_for.push_back(restore->trouble());
-  if (dispatcher) {
-    if (auto trouble = dispatcher->trouble(); !trouble.empty()) {
-      r.waiting_for.push_back("dispatch: " + trouble);
-    }
-  }
-  if (data) {
-    for (const datadir::Disk& disk : data->disks()) {
-      if (!disk.missing.empty()) r.waiting_for.push_back("disk: " + disk.missing);
-    }
-  }
-  if (storage) {
-    for (std::string& trouble : storage->troubles()) r.waiting_for.push_back(std::move(trouble));
-    std::ranges::move(partitions->health().troubles(), std::back_inserter(r.waiting_for));
-  }
-  if (!unapplied.empty()) r.waiting_for.push_back("restart: needed for " + unapplied);
-  if (tiering) std::ranges::move(tiering->troubles(), std::back_inserter(r.waiting_for));
-  return r;
-}
-
-Task<void> Node::Impl::stop() {
-  if (shutting_down) {  // another call is stopping the node: wait for it
-    while (!stopped) co_await stop_ended.wait();
-    co_return;
-  }
-  shutting_down = true;
-  NARAD_LOG_INFO(env.log, "node stopping");
-  if (drain) co_await drain->wait_for_proxies();
-  if (replicas) co_await replicas->hand_over_all();
-  if (broker) broker->end_waits();  // long polls would delay the stop for their whole wait
-  if (plane) co_await plane->transfer_leadership();
-  if (listeners) co_await listeners->stop(config.http.shutdown_grace);
-  co_await tasks.stop();
-  co_await close_parts();
-  stopped = true;
-  stop_ended.notify_all();
-  NARAD_LOG_INFO(env.log, "node stopped");
-}
-
-// Closes the parts that were opened, in reverse start order.
-Task<void> Node::Impl::close_parts() {
-  if (metrics_listener) co_await metrics_listener->stop();
-  if (monitor) co_await monitor->stop();
-  if (redriver) co_await redriver->stop();
-  if (queues) co_await queues->stop();
-  if (security) co_await security->stop();
-  if (alone) co_await alone->stop();
-  if (moves) co_await moves->stop_working();
-  if (copies) co_await copies->stop();
-  if (dispatcher) co_await dispatcher->stop();
-  if (mirrors) co_await mirrors->stop();
-  if (dead_letters) co_await dead_letters->stop();
-  if (fanout) co_await fanout->stop();
-  if (broker) co_await broker->stop();
-  if (admin) co_await admin->stop();
-  if (usage) co_await usage->stop();
-  if (restore) co_await restore->stop();
-  if (notifier) co_await notifier->stop();
-  if (drain) co_await drain->stop();
-  if (tiering) co_await tiering->stop();
-  if (scrub) co_await scrub->stop();
-  if (verifier) co_await verifier->stop();
-  if (replicas) co_await replicas->stop();
-  if (plane) co_await plane->stop(kPeerGrace);
-  if (disks) co_await disks->stop();
-  if (moves) co_await moves->stop();
-  if (ingress) {
-    if (auto closed = co_await ingress->close(); !closed) {
-      // Operator: Nothing is lost. Check the disk.
-      NARAD_LOG_WARN(env.log, "ingress WAL not closed cleanly; the next start checks it",
-                     {"error", closed.error()});
-    }
-  }
-  if (partitions) co_await partitions->close_all();
-  if (metastore) co_await metastore->close();
-  listeners.reset();
-  api.reset();
-  metrics_listener.reset();
-  redriver.reset();
-  queues.reset();
-  security.reset();
-  dispatcher.reset();
-  source.reset();
-  wrapped_target.reset();
-  admin.reset();
-  plans.reset();
-  usage.reset();
-  dead_letters.reset();
-  broker.reset();
-  drain.reset();
-  notifier.reset();
-  local.reset();
-  fanout.reset();
-  copies.reset();
-  restore.reset();
-  upkeep.reset();
-  ingress.reset();
-  mirrors.reset();
-  disks.reset();
-  replica_admin.reset();
-  monitor.reset();
-  storage.reset();
-  partitions.reset();
-  tiering.reset();
-  scrub.reset();
-  verifier.reset();
-  repairer.reset();
-  replicas.reset();
-  moves.reset();
-  alone.reset();
-  clock.reset();
-  cleanup.reset();
-  metastore.reset();
-  plane.reset();
-  data.reset();
 }
 
 }  // namespace narad::node

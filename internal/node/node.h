@@ -103,8 +103,8 @@ class Node {
   Task<Result<void>> start();
 
   // Stops accepting requests, lets running ones finish within http.shutdown_grace, dispatches what
-  // it can, and closes everything cleanly. May be called again, even concurrently. REQUIRES:
-  // start() has returned.
+  // it can, and closes everything cleanly. May be called again, even concurrently. A running
+  // start() finishes first, and a later one fails with `cancelled`.
   Task<void> stop();
 
   // Reopens the audit file (on SIGHUP). If that fails, the old file stays in use.
@@ -128,6 +128,7 @@ class Node {
   const std::string& node_id() const;
   // Returns true if the disk with that id is present and usable.
   bool has_disk(const std::string& id) const;
+  const Clock& clock() const;  // a cluster::NodeClock
   metrics::Registry& metrics();
   storage::Partitions& partitions();
   const ingress::Ingress& ingress() const;

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "internal/frontend/api/deadlines.h"
 #include "internal/frontend/api/trusted_proxies.h"
+#include "internal/frontend/sqs/deadlines.h"
 #include "internal/frontend/sqs/health_checks.h"
 #include "pkg/env/net.h"
 
@@ -15,10 +17,12 @@ SqsListener::SqsListener(Env& env, const Config& config, api::Api& api, http::Se
       secured_(config.security.enabled),
       endpoint_(api.context(),
                 {config.sqs.public_url, !config.http.tls_cert_file.empty(), std::move(ready)}),
-      server_(env, sqs::with_health_checks(std::move(options)),
-              api::behind_proxies(config.http.trusted_proxies, api::ForwardedHost::ignored,
-                                  sqs::admit_with_health_checks(endpoint_, api)),
-              sqs::serve_with_health_checks(endpoint_, api)) {}
+      server_(
+          env, sqs::with_health_checks(std::move(options)),
+          api::behind_proxies(config.http.trusted_proxies, api::ForwardedHost::ignored,
+                              sqs::with_deadline(sqs::admit_with_health_checks(endpoint_, api),
+                                                 api::usual_deadline(config.http.write_timeout))),
+          sqs::serve_with_health_checks(endpoint_, api)) {}
 
 Result<void> SqsListener::listen() {
   const auto at = parse_endpoint(address_);

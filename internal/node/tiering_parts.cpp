@@ -24,7 +24,8 @@ Result<std::unique_ptr<tiering::Service>> open_tiering(Env& env, const Config& c
                              config.timing.tiering_pulse > Nanos(0)
                                  ? config.timing.tiering_pulse
                                  : 10 * config.timing.tiering_check,
-                             given.read_only};
+                             given.read_only,
+                             given.ignored_rules};
   return std::make_unique<tiering::Service>(env, how, std::move(uses), std::move(store));
 }
 

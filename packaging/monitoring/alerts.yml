@@ -165,6 +165,19 @@ groups:
             The messages are kept. The log of the partition's owner gives the cause.
           # See: [When the dead-letter topic cannot take a message](retries.md#when-the-dead-letter-topic-cannot-take-a-message)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naraddeadlettersblocked
+      - alert: NaradDeduplicationIdsFilling
+        expr: >-
+          narad_ordering_memory_bytes{use="ids"} > ignoring (use) 0.8 * narad_ordering_memory_limit_bytes{use="ids"}
+          or narad_ordering_copied_ids_bytes > ignoring (use) 0.4 * narad_ordering_memory_limit_bytes{use="ids"}
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is near its limit on deduplication ids."
+          description: >-
+            The ids use over 80 % of their memory, or copies to children over 80 % of their half. At the limit,
+            produces get 503, or copies wait. Shorten deduplication_window_ms, or raise storage.ordering_memory_bytes.
+          # See: [Limits of order and deduplication](ordering.md#limits)
+          runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naraddeduplicationidsfilling
       - alert: NaradIngressWalFailed
         expr: narad_ingress_wal_failed == 1
         for: 1m

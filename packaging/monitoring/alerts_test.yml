@@ -161,6 +161,24 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradDeadLettersBlocked",alertstate="firing",severity="warning",job="narad",instance="n1",topic="orders"}', value: 1}
+  - name: NaradDeduplicationIdsFilling
+    interval: 1m
+    input_series:
+      - {series: 'narad_ordering_memory_limit_bytes{job="narad",instance="n1",use="ids"}', values: 100x3}
+      - {series: 'narad_ordering_memory_bytes{job="narad",instance="n1",use="ids"}', values: 79 81 41}
+      - {series: 'narad_ordering_copied_ids_bytes{job="narad",instance="n1"}', values: 39 0 41}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 0m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDeduplicationIdsFilling",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDeduplicationIdsFilling",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
   - name: NaradIngressWalFailed
     interval: 1m
     input_series:

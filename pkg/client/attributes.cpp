@@ -3,6 +3,7 @@
 #include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
 #include "pkg/client/response_json.h"
+#include "pkg/client/types.h"
 #include "pkg/json/writer.h"
 
 namespace narad::client {
@@ -19,6 +20,12 @@ constexpr int hex_digit_value(char c) {
   if (c >= '0' && c <= '9') return c - '0';
   if (c >= 'a' && c <= 'f') return c - 'a' + 10;
   return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
+}
+
+std::size_t size_of_headers(const std::vector<Header>& headers) {
+  std::size_t bytes = 0;
+  for (const Header& header : headers) bytes += header.name.size() + header.value.size();
+  return bytes;
 }
 
 }  // namespace
@@ -48,16 +55,21 @@ std::optional<MessageId> MessageId::parse(std::string_view text) {
   return id;
 }
 
-Result<void> check_message_headers(const std::vector<Header>& headers) {
+bool are_large(const std::vector<Header>& headers) {
+  return size_of_headers(headers) > kMessageHeadersBytesMax;
+}
+
+Result<void> check_message_headers(const std::vector<Header>& headers, std::size_t payload_bytes) {
   if (headers.size() > kMessageHeadersMax) {
     return Error(Errc::invalid_argument,
                  cat("a message may have at most ", kMessageHeadersMax, " headers"));
   }
-  std::size_t bytes = 0;
-  for (const Header& header : headers) bytes += header.name.size() + header.value.size();
-  if (bytes > kMessageHeadersBytesMax) {
+  const std::size_t bytes = size_of_headers(headers);
+  const std::size_t limit =
+      kMessageHeadersBytesMax + kMessageBytesMax - std::min(payload_bytes, kMessageBytesMax);
+  if (bytes > limit) {
     return Error(Errc::invalid_argument, cat("the names and values of the headers have ", bytes,
-                                             " bytes, and the limit is ", kMessageHeadersBytesMax));
+                                             " bytes, and the limit is ", limit));
   }
   for (const Header& header : headers) {
     if (header.binary || is_utf8(header.value)) continue;

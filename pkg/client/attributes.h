@@ -57,10 +57,14 @@ struct DeadLetter {
 
 // Returns invalid_argument if the headers exceed the limits above, or a text is not UTF-8. The
 // server also checks the names.
-Result<void> check_message_headers(const std::vector<Header>& headers);
+// Beyond kMessageHeadersBytesMax, they may use what the payload leaves of its 1 MiB. Such large
+// headers need feature level 13, and do not fit into a binary batch.
+Result<void> check_message_headers(const std::vector<Header>& headers,
+                                   std::size_t payload_bytes = SIZE_MAX);
+bool are_large(const std::vector<Header>& headers);
 
 // The binary form has, for each header, a u8 that is 1 if it is binary, a u16 name length, a u16
-// value length, the name and the value. REQUIRES: check_message_headers() accepts `headers`.
+// value length, the name and the value. REQUIRES: the headers are valid, and not large.
 std::string encode_headers(const std::vector<Header>& headers);
 
 // These write one JSON value, as the API does.

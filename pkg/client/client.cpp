@@ -94,7 +94,7 @@ Result<void> check_attributes_of(const client::BatchRecord& record) {
   if (record.deliver_at && record.delay != Nanos(0)) {
     return Error(Errc::invalid_argument, "give either a delay or deliver_at");
   }
-  return client::check_message_headers(record.headers);
+  return client::check_message_headers(record.headers, record.value.size());
 }
 
 Error explain_batch_refusal(Error error) {
@@ -654,17 +654,18 @@ Task<Result<void>> Client::delete_message(std::string topic, client::MessageId i
 }
 
 Task<Result<void>> Client::reschedule(std::string topic, client::MessageId id, Nanos delay,
-                                      client::MessageLocation location) {
+                                      client::MessageLocation location, bool force) {
   NARAD_CO_TRY(check_delay_range(delay));
   std::string target = message_target(topic, id, location, "/reschedule");
-  std::string body = client::encode_reschedule(delay);
+  std::string body = client::encode_reschedule(delay, force);
   co_return co_await change_message(Method::post, std::move(target), std::move(body));
 }
 
 Task<Result<void>> Client::reschedule(std::string topic, client::MessageId id,
-                                      UnixMillis deliver_at, client::MessageLocation location) {
+                                      UnixMillis deliver_at, client::MessageLocation location,
+                                      bool force) {
   return change_message(Method::post, message_target(topic, id, location, "/reschedule"),
-                        client::encode_reschedule(deliver_at));
+                        client::encode_reschedule(deliver_at, force));
 }
 
 Task<Result<client::ConsumerList>> Client::consumers(std::string topic) {
@@ -678,6 +679,8 @@ Task<Result<client::Purged>> Client::purge(std::string topic, client::PurgeOptio
   std::string target = topic_target(topic, "/purge");
   if (options.dry_run) target += "?dry_run=true";
   if (options.partial) target += options.dry_run ? "&partial=true" : "?partial=true";
+  if (options.forget_ids)
+    target += cat(options.dry_run || options.partial ? '&' : '?', "forget_ids=true");
   NARAD_CO_TRY(auto answer, co_await call(kOk, Method::post, std::move(target)));
   co_return client::decode_purged(std::move(answer.body));
 }

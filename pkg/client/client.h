@@ -228,11 +228,12 @@ class Client {
                                     client::MessageLocation location = {});
   // Makes the message due after `delay`; 0 means now. Returns conflict if it is leased or
   // exhausted, and invalid_argument if retention would delete it first.
+  // With `force`, which needs feature level 13, a lease ends instead, and is not counted.
   Task<Result<void>> reschedule(std::string topic, client::MessageId id, Nanos delay,
-                                client::MessageLocation location = {});
+                                client::MessageLocation location = {}, bool force = false);
   // Like the call above, with a time by the server's clock. A time in the past means now.
   Task<Result<void>> reschedule(std::string topic, client::MessageId id, UnixMillis deliver_at,
-                                client::MessageLocation location = {});
+                                client::MessageLocation location = {}, bool force = false);
   // Lists who has polled the topic in the last five minutes. Only its owner and admins may ask.
   Task<Result<client::ConsumerList>> consumers(std::string topic);
   // Settles every message that the topic has accepted. Returns unavailable if a node that may hold

@@ -473,7 +473,7 @@ TEST(Client, ProduceWithAttributes_IsABatchOfOneAndReturnsTheId) {
 
 TEST(Client, AttributesThatNoFormatCanHold_AreRefusedWithoutARequest) {
   run([](Client& client, Script& script) -> Task<void> {
-    const std::vector<client::BatchRecord> bad = {{"k", "v", {{"a", std::string(1 << 16, 'x')}}},
+    const std::vector<client::BatchRecord> bad = {{"k", "v", {{"a", std::string(2 << 20, 'x')}}},
                                                   {"k", "v", {{"a", "\xff"}}},
                                                   {"k", "v", {}, std::chrono::days(366)},
                                                   {"k", "v", {}, seconds(-1)}};
@@ -522,6 +522,8 @@ TEST(Client, OneMessage_IsNamedByItsIdAndLocation) {
     EXPECT_TRUE(co_await client.delete_message("t", id));
     EXPECT_TRUE(co_await client.reschedule("t", id, Nanos(1), at));
     EXPECT_TRUE(co_await client.reschedule("t", id, UnixMillis(0)));
+    EXPECT_TRUE(co_await client.reschedule("t", id, Nanos(0), {}, true));
+    EXPECT_TRUE(co_await client.reschedule("t", id, UnixMillis(0), {}, true));
     EXPECT_FALSE(co_await client.reschedule("t", id, Nanos(-1)));
     std::vector<std::string> seen;
     for (const http::Request& r : script.seen) {
@@ -532,7 +534,10 @@ TEST(Client, OneMessage_IsNamedByItsIdAndLocation) {
         seen, ::testing::ElementsAre(
                   cat("GET ", path, "?partition=2&offset=7&encoding=base64"), cat("DELETE ", path),
                   cat("POST ", path, R"(/reschedule?partition=2&offset=7{"delay_ms":1})"),
-                  cat("POST ", path, R"(/reschedule{"deliver_at":"1970-01-01T00:00:00.000Z"})")));
+                  cat("POST ", path, R"(/reschedule{"deliver_at":"1970-01-01T00:00:00.000Z"})"),
+                  cat("POST ", path, R"(/reschedule{"delay_ms":0,"force":true})"),
+                  cat("POST ", path,
+                      R"(/reschedule{"deliver_at":"1970-01-01T00:00:00.000Z","force":true})")));
   });
 }
 

@@ -26,7 +26,7 @@ Result<Backlog> read_backlog(json::Value value) {
   r.field("partitions_unavailable", b.partitions_unavailable);
   b.produced_per_second = read_rate(r, "produced_per_second");
   b.settled_per_second = read_rate(r, "settled_per_second");
-  r.field("consumers", b.consumers).field("paused", b.paused);
+  r.field("consumers", b.consumers).field("paused", b.paused).field("behind_key", b.behind_key);
   NARAD_TRY(r.finish());
   count_ready(b);
   return b;
@@ -37,6 +37,7 @@ Result<Peeked> read_peeked(json::Value value) {
   NARAD_TRY(peeked.message, read_received(value));
   json::Fields r(value, kResponse);
   r.field("state", peeked.state).field("ready_at_ms", peeked.ready_at_ms);
+  r.field("behind_key", peeked.behind_key);
   NARAD_TRY(r.finish());
   return peeked;
 }
@@ -127,12 +128,14 @@ std::string encode_redrive(const RedriveOptions& options) {
   return w.end_object().take();
 }
 
-std::string encode_reschedule(std::chrono::nanoseconds delay) {
-  return cat(R"({"delay_ms":)", std::chrono::ceil<std::chrono::milliseconds>(delay).count(), '}');
+std::string encode_reschedule(std::chrono::nanoseconds delay, bool force) {
+  return cat(R"({"delay_ms":)", std::chrono::ceil<std::chrono::milliseconds>(delay).count(),
+             force ? R"(,"force":true})" : "}");
 }
 
-std::string encode_reschedule(UnixMillis deliver_at) {
-  return cat(R"({"deliver_at":")", format_rfc3339(deliver_at), R"("})");
+std::string encode_reschedule(UnixMillis deliver_at, bool force) {
+  return cat(R"({"deliver_at":")", format_rfc3339(deliver_at),
+             force ? R"(","force":true})" : R"("})");
 }
 
 Result<BacklogPage> decode_backlog_page(std::string text) {

@@ -28,6 +28,9 @@ struct Backlog {
   std::optional<double> settled_per_second{};
   std::optional<std::uint64_t> consumers{};  // that have polled in the last five minutes
   bool paused = false;
+  // The part of `ready` that waits for its key. Only for an ordered topic, and not from
+  // backlog_of().
+  std::optional<std::uint64_t> behind_key{};
 
   bool complete() const { return partitions_unavailable == 0; }
 };
@@ -53,6 +56,7 @@ struct Peeked {
   Received message;  // has no receipt handle; its delivery count is that of the deliveries so far
   std::string state{};           // "ready", "leased", "delayed" or "exhausted"
   std::int64_t ready_at_ms = 0;  // Unix time at which a delayed message becomes ready
+  bool behind_key = false;       // it is ready, but waits for another message of its key
 };
 
 struct UnreadPartition {
@@ -97,8 +101,9 @@ struct ConsumerList {
 };
 
 struct PurgeOptions {
-  bool dry_run = false;  // only count the messages
-  bool partial = false;  // purge what can be reached instead of failing
+  bool dry_run = false;     // only count the messages
+  bool partial = false;     // purge what can be reached instead of failing
+  bool forget_ids = false;  // empty the deduplication window too; needs feature level 13
 };
 
 struct Purged {
@@ -148,8 +153,8 @@ struct Redrive {
 
 std::string encode_redrive(const RedriveOptions& options);
 // The body of a reschedule. A delay is rounded up to a millisecond.
-std::string encode_reschedule(std::chrono::nanoseconds delay);
-std::string encode_reschedule(UnixMillis deliver_at);
+std::string encode_reschedule(std::chrono::nanoseconds delay, bool force = false);
+std::string encode_reschedule(UnixMillis deliver_at, bool force = false);
 
 // The decoders behave like those of types.h.
 Result<BacklogPage> decode_backlog_page(std::string text);

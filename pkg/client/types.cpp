@@ -185,7 +185,7 @@ std::string encode_batch(const std::vector<BatchRecord>& records) {
 }
 
 bool fits_binary_batch(const BatchRecord& record) {
-  return !record.deliver_at && record.deduplication_id.empty() &&
+  return !record.deliver_at && record.deduplication_id.empty() && !are_large(record.headers) &&
          record.delay <= std::chrono::milliseconds(UINT32_MAX);
 }
 

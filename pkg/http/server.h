@@ -25,6 +25,10 @@
 // are detected at most two ticks late. A tick is an eighth of the shortest timeout, and at most one
 // second.
 //
+// Late handlers: at Admission::deadline, the server responds in place of the handler and closes the
+// connection. The handler is treated as if its client had disconnected. Until it ends, it counts
+// towards the limits on connections and body memory.
+//
 // Connection limit: at `connections_max`, a new connection replaces the one that has waited longest
 // for a request, if that wait is at least two seconds. Otherwise the new connection is rejected,
 // unless it requests a `served_when_full` path within two seconds.
@@ -62,8 +66,8 @@ class IoLoops;
 
 namespace narad::http {
 
-// A response that the server made by itself: one of those listed above, or the 500 for a handler
-// that threw.
+// A response that the server made by itself: one of those listed above, or that for a handler
+// that threw or was late.
 struct Refusal {
   const Route* route = nullptr;  // as `admit` has set it; null if the headers were not parsed
   Method method = Method::other;
@@ -96,6 +100,15 @@ struct ServerOptions {
   IoLoops* io_loops = nullptr;
   // Called on the server's own loop for each Refusal, and never after stop() has ended. Optional.
   std::function<void(const Refusal&)> on_refusal = {};
+  // While it returns true, no HandlerDeadline is longer than five seconds. Called on every loop
+  // that serves connections. Optional.
+  std::function<bool()> handlers_are_stuck = {};
+};
+
+struct HandlerDeadline {
+  Nanos after{0};  // from the start of the handler
+  // Makes the response, on the connection's loop. Null: the handler has no deadline.
+  Response (*response)() = nullptr;
 };
 
 // The admission callback's decision, made once the headers have been parsed.
@@ -111,6 +124,7 @@ struct Admission {
   // towards the read timeout. If it returns a response, that is sent in place of the handler's, and
   // the connection is closed.
   std::function<Task<std::optional<Response>>(const Request&)> before_large_body;
+  HandlerDeadline deadline = {};
 };
 // Called on the connection's loop before the body is read. May set request.match. Must not block.
 using Admit = std::function<Admission(Request& request)>;

@@ -33,6 +33,26 @@ class ServerClose : public testing::TestWithParam<std::size_t> {
 INSTANTIATE_TEST_SUITE_P(Loops, ServerClose, testing::Values(0, 2),
                          testing::PrintToStringParamName());
 
+TEST_P(ServerClose, LateHandler_IsAnsweredForAndCancelledOnlyIfItsRouteAllowsThat) {
+  t.deadline = {20s, [] { return error_response(503, "late"); }};
+  t.start();
+  auto write = t.world.dial(80), poll = t.world.dial(80);
+  t.exchange(write, "GET /wait HTTP/1.1\r\nHost: x\r\n\r\n");
+  t.exchange(poll, "GET /watched HTTP/1.1\r\nHost: x\r\n\r\n");
+  t.world.run_for(19s);
+  EXPECT_EQ(write.take(), "");
+  t.world.run_for(3s);
+  for (auto* peer : {&write, &poll}) {
+    EXPECT_EQ(status_of(peer->take()), 503);
+    EXPECT_TRUE(peer->closed());
+  }
+  EXPECT_EQ(t.waiting, 1);
+  t.release.notify_all();
+  t.world.poll();
+  EXPECT_EQ(write.take(), "");
+  EXPECT_EQ(t.server->stats().connections, 0u);
+}
+
 TEST_P(ServerClose, InputAfterTheLastResponse_IsDiscardedForAShortTime) {
   t.start();
   for (const char* request :

@@ -42,6 +42,7 @@ struct TestServer {
     auto admit = [this, route = admit_with(router), token = token](Request& r) {
       Admission admission = route(r);
       admission.before_large_body = before_large_body;
+      admission.deadline = deadline;
       r.charge = token;
       return admission;
     };
@@ -112,6 +113,7 @@ struct TestServer {
   int waiting = 0;
   Request last;
   decltype(Admission::before_large_body) before_large_body;  // for every route
+  HandlerDeadline deadline;                                  // likewise
   // The server's callbacks and all requests hold a copy, so that a test can detect leaks.
   const std::shared_ptr<const void> token = std::make_shared<int>();
 };

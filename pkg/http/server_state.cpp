@@ -26,7 +26,9 @@ Task<void> sweep(std::shared_ptr<ServerState> state) {
     while (state->sessions.empty()) co_await state->sessions_changed.wait();
     co_await sleep_for(state->env, state->tick);
     state->read_clocks();
+    const bool stuck = state->options.handlers_are_stuck && state->options.handlers_are_stuck();
     for (Session* session : state->sessions) {
+      session->check_handler(stuck);
       if (!session->overdue()) continue;
       ++state->counters->timed_out;
       if (session->awaits_body()) {

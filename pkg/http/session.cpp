@@ -18,6 +18,7 @@ constexpr Nanos kNever = Nanos::max();
 // After the last response: how long to wait for more unwanted input, and how much of it to discard.
 constexpr Nanos kLingerTimeout = std::chrono::seconds(2);
 constexpr std::size_t kLingerBytes = 64u << 20;
+constexpr Nanos kStuckHandlerDeadline = std::chrono::seconds(5);
 constexpr std::size_t kLingerStep = 64 * 1024;
 // A slow client is assumed to receive 128 KiB per second, and a small response at once.
 constexpr Nanos kSlowClientTimePerByte = Nanos(std::chrono::seconds(1)) / (128 * 1024);
@@ -126,7 +127,7 @@ void Session::enter(Phase phase) {
       break;
     case Phase::handling:
       ++request_;
-      deadline_ = kNever;  // the handler enforces its own timeout
+      deadline_ = kNever;  // see check_handler()
       break;
     case Phase::writing:
       deadline_ = in(server_->options.write_timeout);
@@ -232,9 +233,8 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   }
   const bool must_close = body == Body::too_large || !parser.keep_alive() || s.over_limit_;
 
-  s.enter(Phase::handling);
-  const auto decides = admission.cancels_when_gone;
-  if (decides != nullptr ? decides(request) : admission.cancel_when_gone) watch(self);
+  s.begin_handling(admission, request);
+  if (s.handling_.cancels_when_gone) watch(self);
   Response response;
   std::exception_ptr error;
   try {
@@ -245,6 +245,7 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   } catch (...) {
     error = std::current_exception();
   }
+  if (s.phase_ != Phase::handling) co_return false;  // check_handler() has responded
   if (error) {
     response = co_await after_failure(s.server_, error);
     s.report(about, response);
@@ -264,6 +265,35 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   s.answered();
   if (close) co_await s.linger_after_request(body == Body::too_large);
   co_return !close;
+}
+
+void Session::begin_handling(const Admission& admission, const Request& request) {
+  enter(Phase::handling);
+  const auto decides = admission.cancels_when_gone;
+  handling_ = {server_->now + server_->tick,
+               admission.deadline,
+               {request.match.route, request.method},
+               decides != nullptr ? decides(request) : admission.cancel_when_gone};
+}
+
+// A handler that waits for a blocking job cannot be cancelled, so another task has to respond.
+void Session::check_handler(bool stuck) {
+  if (phase_ != Phase::handling || handling_.deadline.response == nullptr) return;
+  const Nanos waited = server_->now - handling_.since;
+  if (waited < handling_.deadline.after && !(stuck && waited >= kStuckHandlerDeadline)) return;
+  enter(Phase::writing);
+  server_->tasks.spawn("http late handler", respond_for_handler(shared_from_this()));
+}
+
+Task<void> Session::respond_for_handler(std::shared_ptr<Session> self) {
+  Session& s = *self;
+  const Closer closer(s.wire_->stream());
+  const Response response = s.handling_.deadline.response();
+  s.report(s.handling_.about, response);
+  const ConstBuffers answer = s.compose(response, s.handling_.about.method == Method::head, true);
+  (void)co_await s.write(answer);
+  s.deadline_ = kNever;
+  if (s.handling_.cancels_when_gone) s.cancel_task();
 }
 
 void Session::answered() {

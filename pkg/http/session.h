@@ -2,6 +2,7 @@
 // Session serves one connection of a Server, on the loop of its ServerState. Internal to this
 // directory.
 #include <list>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -12,7 +13,7 @@ namespace narad::http {
 
 class RequestParser;
 
-class Session {
+class Session : public std::enable_shared_from_this<Session> {
  public:
   Session(std::shared_ptr<ServerState> server, std::unique_ptr<Stream> stream, ConnectionSlot slot,
           std::shared_ptr<const void> context);
@@ -33,6 +34,9 @@ class Session {
   bool awaits_body() const { return phase_ == Phase::body; }
   // Interrupts the read of the body. REQUIRES: awaits_body().
   void end_late_body();
+  // Responds in place of a handler that has passed its deadline. `stuck` is the result of
+  // ServerOptions::handlers_are_stuck.
+  void check_handler(bool stuck);
   void cut_off() {
     idle_.unlink();
     wire_->stream().close();
@@ -47,7 +51,17 @@ class Session {
   enum class Head { complete, partial, refused };
   enum class Body { complete, too_large, cut_short, late, no_memory, malformed, long_chunk, lost };
 
+  // The request that is in the handler.
+  struct Handling {
+    Nanos since{0};
+    HandlerDeadline deadline;
+    Refusal about;
+    bool cancels_when_gone = false;
+  };
+
   void enter(Phase phase);
+  void begin_handling(const Admission& admission, const Request& request);
+  static Task<void> respond_for_handler(std::shared_ptr<Session> self);
   std::size_t bytes_to_wait_with() const;
   static Task<bool> serve_request(const std::shared_ptr<Session>& self);
   Head parse_head(RequestParser& parser);
@@ -85,6 +99,7 @@ class Session {
   Phase phase_ = Phase::first;
   bool over_limit_ = false;
   Nanos deadline_;
+  Handling handling_;
   Nanos linger_end_{0};
   Nanos received_by_{0};  // when a slow client will have received all responses so far
   std::weak_ptr<asio::cancellation_signal> task_;

@@ -55,9 +55,4 @@ Result<void> check_range(ByteRange range) {
                cat(range.bytes, " bytes at offset ", range.at, " are not a valid range"));
 }
 
-std::string Expiry::text() const {
-  return cat("the bucket's lifecycle rule \"", rule, "\" will delete it",
-             at == UnixMillis(0) ? "" : cat(" on ", format_rfc3339(at).substr(0, 10)));
-}
-
 }  // namespace narad::objstore

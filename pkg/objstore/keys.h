@@ -5,7 +5,6 @@
 #include <string_view>
 #include <vector>
 
-#include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 
 namespace narad::objstore {
@@ -44,13 +43,5 @@ Result<void> check_key(std::string_view key);
 Result<void> check_prefix(std::string_view prefix);
 // Refuses a range that is empty, or whose end is not a valid offset.
 Result<void> check_range(ByteRange range);
-
-// A rule of the bucket that will delete an object.
-struct Expiry {
-  UnixMillis at{0};  // 0 if the store's date cannot be read
-  std::string rule;
-  // Returns a clause such as: the bucket's lifecycle rule "tidy" will delete it on 2027-01-02.
-  std::string text() const;
-};
 
 }  // namespace narad::objstore

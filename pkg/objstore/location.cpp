@@ -100,6 +100,11 @@ Result<void> check_encryption(const Settings& settings) {
   return bad_input("the KMS key is not valid: use its id, its ARN or an alias");
 }
 
+std::string_view aws_domain_of(std::string_view region) {
+  if (region.starts_with("cn-")) return "amazonaws.com.cn";
+  return region.starts_with("eusc-") ? "amazonaws.eu" : "amazonaws.com";
+}
+
 }  // namespace
 
 Result<HostAndPort> parse_metadata_service(std::string_view url) {
@@ -154,8 +159,7 @@ Result<S3Target> s3_target(const Settings& settings) {
                          "\" is not valid: use a name such as us-east-1"));
   }
   if (settings.endpoint.empty()) {
-    target.host =
-        cat("s3.", target.region, ".amazonaws.com", target.region.starts_with("cn-") ? ".cn" : "");
+    target.host = cat("s3.", target.region, '.', aws_domain_of(target.region));
     target.port = 443;
   } else {
     NARAD_TRY(parse_endpoint_url(settings.endpoint, target));

@@ -22,6 +22,8 @@ TEST(Location, Target_FollowsFromTheSettings) {
             "tls logs.s3.us-east-1.amazonaws.com 443 logs.s3.us-east-1.amazonaws.com/");
   EXPECT_EQ(address_for({.store = "s3://a.b/x/y/", .region = "cn-north-1"}),
             "tls s3.cn-north-1.amazonaws.com.cn 443 s3.cn-north-1.amazonaws.com.cn/a.b/x/y/");
+  EXPECT_EQ(address_for({.store = "s3://logs", .region = "eusc-de-east-1"}),
+            "tls logs.s3.eusc-de-east-1.amazonaws.eu 443 logs.s3.eusc-de-east-1.amazonaws.eu/");
   EXPECT_EQ(address_for({.store = "s3://logs/x", .endpoint = "http://s3:9000/"}),
             "s3 9000 s3:9000/logs/x/");
   EXPECT_EQ(

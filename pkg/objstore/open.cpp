@@ -44,14 +44,14 @@ Result<std::unique_ptr<Store>> open_store(Env& env, const Settings& settings, En
   return make_s3_store(env, plain != nullptr ? *plain : env, std::move(target), settings);
 }
 
-Task<Result<void>> probe(Store& store, Random& random, std::optional<Expiry>* expiry) {
+Task<Result<void>> probe(Store& store, Random& random, std::vector<Expiry>* announced) {
   const std::string prefix = cat("probe/", random_digits(random), '/');
   const std::string key = prefix + "object";
   const std::string text =
       cat("A test of the store, which may be deleted: ", random_digits(random));
   NARAD_CO_TRY(co_await store.put(key, content_of(text)));
   const auto read = co_await read_probe_back(store, prefix, key, text);
-  if (read && expiry != nullptr) *expiry = read.value().expiry;
+  if (read && announced != nullptr) *announced = read.value().announced;
   // Proof: this call has created the object, under a random key.
   const auto removed = co_await store.remove(key);
   if (!read)

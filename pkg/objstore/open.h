@@ -1,6 +1,7 @@
 #pragma once
 // Opens the store that the settings describe, and tries it out.
 #include <memory>
+#include <vector>
 
 #include "pkg/objstore/location.h"
 #include "pkg/objstore/store.h"
@@ -14,7 +15,7 @@ Result<std::unique_ptr<Store>> open_store(Env& env, const Settings& settings, En
 
 // Writes, reads, sizes, lists and removes a small object with a random key below "probe/". Returns
 // unavailable with the cause of the first failure.
-// Sets `expiry` to the rule that the bucket announces for the object, if any.
-Task<Result<void>> probe(Store& store, Random& random, std::optional<Expiry>* expiry = nullptr);
+// Sets `announced` to what the bucket announces for the object.
+Task<Result<void>> probe(Store& store, Random& random, std::vector<Expiry>* announced = nullptr);
 
 }  // namespace narad::objstore

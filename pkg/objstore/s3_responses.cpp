@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "pkg/base/quoting.h"
+#include "pkg/base/rfc3339.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
@@ -119,6 +120,44 @@ std::string quotable(std::string text, const Credentials& used) {
   return printable(shortened(text, 200, "..."), false);
 }
 
+std::string printable_name(std::string_view name) {
+  return printable(shortened(name, 100, "..."), false);
+}
+
+// A rule's conditions are in the rule itself, in its Filter, or in the Filter's And.
+void read_conditions(const XmlElement& parent, LifecycleRule& rule) {
+  for (const XmlElement& element : parent.children) {
+    const auto bytes = parse_number<std::uint64_t>(element.text).value_or(0);
+    if (element.name == "Filter" || element.name == "And") read_conditions(element, rule);
+    if (element.name == "Prefix" && rule.prefix && !element.text.empty())
+      rule.prefix = element.text;
+    // A Store gives its objects no tags.
+    if (element.name == "Tag" && !element.text_of("Key").empty()) rule.prefix.reset();
+    if (element.name == "ObjectSizeGreaterThan") rule.bytes_above = bytes;
+    if (element.name == "ObjectSizeLessThan" && bytes > 0) rule.bytes_below = bytes;
+  }
+}
+
+// An action whose time cannot be read counts as due.
+std::optional<LifecycleRule::Action> read_action(const XmlElement& element) {
+  const bool archives =
+      element.name == "Transition" && is_archive_class(element.text_of("StorageClass"));
+  const std::string_view days = element.text_of("Days");
+  const std::string_view date = element.text_of("Date");
+  // An Expiration without a time only removes delete markers.
+  const bool deletes = element.name == "Expiration" && (!days.empty() || !date.empty());
+  if (!archives && !deletes) return std::nullopt;
+  const auto at = parse_rfc3339(date);
+  return LifecycleRule::Action{archives ? Expiry::Kind::archival : Expiry::Kind::deletion,
+                               parse_number<std::uint32_t>(days), at ? at.value() : UnixMillis(0)};
+}
+
+std::optional<std::string> relative_prefix(std::string_view prefix, std::string_view store_prefix) {
+  if (store_prefix.starts_with(prefix)) return std::string();
+  if (!prefix.starts_with(store_prefix)) return std::nullopt;
+  return std::string(prefix.substr(store_prefix.size()));
+}
+
 }  // namespace
 
 Result<Listing> parse_listing(std::string_view body, std::string_view prefix,
@@ -140,6 +179,7 @@ Result<Listing> parse_listing(std::string_view body, std::string_view prefix,
     std::optional<std::string> key = encoded ? http::decode_query(text) : std::string(text);
     const auto bytes = parse_number<std::uint64_t>(entry.text_of("Size"));
     if (!key || !bytes) return bad_input("an entry of the listing has no valid key or size");
+    if (listing.objects.empty() && *key == after) continue;
     const std::string_view previous = listing.objects.empty() ? after : listing.objects.back().key;
     if (!key->starts_with(prefix) || *key <= previous) {
       return bad_input("the listing is not sorted, or has keys that were not requested");
@@ -171,7 +211,7 @@ Expiry parse_expiration(std::string_view value) {
     return rest.substr(0, rest.find('"'));
   };
   const std::string rule = http::decode_query(field("rule-id")).value_or("");
-  Expiry expiry{UnixMillis(0), printable(shortened(rule, 100, "..."), false)};
+  Expiry expiry{UnixMillis(0), printable_name(rule)};
   // Rules act at midnight, so the day is enough.
   const std::string_view date = field("expiry-date");  // Fri, 23 Dec 2027 00:00:00 GMT
   if (date.size() < 16) return expiry;
@@ -187,6 +227,30 @@ Expiry parse_expiration(std::string_view value) {
     expiry.at = UnixMillis(since.count());
   }
   return expiry;
+}
+
+Result<std::vector<LifecycleRule>> parse_lifecycle(std::string_view body,
+                                                   std::string_view store_prefix) {
+  NARAD_TRY(const XmlElement root, parse_xml(body));
+  if (!root.name.ends_with("LifecycleConfiguration"))
+    return bad_input("it is not a lifecycle configuration");
+  std::vector<LifecycleRule> rules;
+  for (const XmlElement& entry : root.children) {
+    if (entry.name != "Rule") continue;
+    LifecycleRule rule{printable_name(entry.text_of("ID")), std::string()};
+    read_conditions(entry, rule);
+    if (rule.prefix) rule.prefix = relative_prefix(*rule.prefix, store_prefix);
+    for (const XmlElement& element : entry.children) {
+      if (const auto action = read_action(element)) rule.actions.push_back(*action);
+    }
+    if (entry.text_of("Status") == "Disabled") rule.actions.clear();
+    rules.push_back(std::move(rule));
+  }
+  return rules;
+}
+
+Expiry archived_as(std::string_view storage_class) {
+  return {UnixMillis(0), printable_name(storage_class), Expiry::Kind::archived};
 }
 
 S3Error parse_s3_error(int status, std::string_view body) {

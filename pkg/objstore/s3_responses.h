@@ -1,5 +1,5 @@
 #pragma once
-// Reads the responses of S3: listings, content ranges and errors. Pure.
+// Reads the responses of S3: listings, content ranges, lifecycle rules and errors. Pure.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -8,6 +8,7 @@
 
 #include "pkg/objstore/credentials.h"
 #include "pkg/objstore/keys.h"
+#include "pkg/objstore/lifecycle.h"
 
 namespace narad::objstore {
 
@@ -18,7 +19,7 @@ struct Listing {
 };
 
 // Returns invalid_argument unless the body is a whole listing whose keys begin with `prefix`, are
-// greater than `after`, and ascend.
+// greater than `after`, and ascend. Some stores begin with `after` itself, which is left out.
 Result<Listing> parse_listing(std::string_view body, std::string_view prefix,
                               std::string_view after);
 
@@ -33,6 +34,14 @@ std::optional<ContentRange> parse_content_range(std::string_view value);
 
 // Parses x-amz-expiration: expiry-date="Fri, 23 Dec 2027 00:00:00 GMT", rule-id="tidy".
 Expiry parse_expiration(std::string_view value);
+
+// Parses a bucket's lifecycle configuration, and makes its prefixes relative to `store_prefix`.
+// Returns invalid_argument if the body is something else.
+Result<std::vector<LifecycleRule>> parse_lifecycle(std::string_view body,
+                                                   std::string_view store_prefix);
+
+// Describes an object that the store says is archived in this class or tier.
+Expiry archived_as(std::string_view storage_class);
 
 // An error document. Its fields are empty if the body is something else.
 struct S3Error {

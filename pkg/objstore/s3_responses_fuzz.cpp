@@ -1,5 +1,6 @@
-// Fuzzes the XML parser and the readers of S3's responses. The input is read as a listing, as an
-// error document under several statuses, and as a Content-Range or x-amz-expiration header.
+// Fuzzes the XML parser and the readers of S3's responses. The input is read as a listing, as
+// lifecycle rules, as an error document under several statuses, and as a Content-Range or
+// x-amz-expiration header.
 #include "pkg/base/assert.h"
 #include "pkg/http/ascii.h"
 #include "pkg/objstore/s3_responses.h"
@@ -25,7 +26,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto range = parse_content_range(input)) {
     NARAD_ASSERT(range->first <= range->last && range->last < range->total);
   }
-  const auto [expires_at, rule] = parse_expiration(input);
-  NARAD_ASSERT(expires_at >= narad::UnixMillis(0) && !narad::http::has_control(rule));
+  const Expiry announced = parse_expiration(input);
+  NARAD_ASSERT(announced.at >= narad::UnixMillis(0) && !narad::http::has_control(announced.rule));
+  NARAD_ASSERT(!narad::http::has_control(archived_as(input).text()));
+  if (const auto rules = parse_lifecycle(input, "p/")) {
+    const auto expiry = Lifecycle{rules.value()}.expiry_of({"a", 10}, narad::UnixMillis(0), {});
+    NARAD_ASSERT(!expiry || !narad::http::has_control(expiry->text()));
+  }
   return 0;
 }

@@ -67,7 +67,8 @@ TEST(Listing, ImpossibleContent_IsRefused) {
       {listing_with("", "true"), "no continuation token"},
       {listing_with("<Contents><Key>p/c</Key></Contents>"), "no valid key or size"},
       {listing_with(entry_for("p/d") + entry_for("p/c")), "not sorted"},
-      {listing_with(entry_for("p/b")), "not requested"},
+      {listing_with(entry_for("p/a")), "not requested"},
+      {listing_with(entry_for("p/c") + entry_for("p/b")), "not sorted"},
       {listing_with(entry_for("q/c")), "not requested"},
       {listing_with(many), "too many keys"},
   };

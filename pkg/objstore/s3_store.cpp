@@ -21,10 +21,10 @@ constexpr std::size_t kIdleConnectionsMax = 32;
 
 // What a successful call has returned.
 struct Answer {
-  std::string bytes = {};          // of a ranged GET, which ends early if the object does
+  std::string bytes = {};          // of a GET; a range ends early if the object does
   std::uint64_t object_bytes = 0;  // of a ranged GET or a HEAD
   Listing listing = {};
-  std::optional<Expiry> expiry = {};  // of a HEAD
+  std::vector<Expiry> announced = {};  // of a HEAD
 };
 using Outcome = std::variant<Answer, Failure>;
 
@@ -55,6 +55,18 @@ Outcome read_range_response(ByteRange wanted, http::ClientResponse& response) {
   return Answer{std::move(response.body), range->total};
 }
 
+std::vector<Expiry> announced_in(const http::ClientResponse& response) {
+  std::vector<Expiry> announced;
+  const std::string_view storage_class = response.headers.get("x-amz-storage-class").value_or("");
+  if (is_archive_class(storage_class)) announced.push_back(archived_as(storage_class));
+  if (const auto tier = response.headers.get("x-amz-archive-status"))
+    announced.push_back(archived_as(*tier));
+  const std::string_view expiration = response.headers.get("x-amz-expiration").value_or("");
+  if (expiration.find("expiry-date") != std::string_view::npos)
+    announced.push_back(parse_expiration(expiration));
+  return announced;
+}
+
 // Reads a response whose status is 2xx.
 Outcome read_success(const S3Call& call, http::ClientResponse& response) {
   if (call.range) return read_range_response(*call.range, response);
@@ -62,10 +74,13 @@ Outcome read_success(const S3Call& call, http::ClientResponse& response) {
     const auto bytes =
         parse_number<std::uint64_t>(response.headers.get("Content-Length").value_or(""));
     if (!bytes) return invalid_response("it has no Content-Length");
-    const auto expiration = response.headers.get("x-amz-expiration");
-    const bool expires = expiration && expiration->find("expiry-date") != std::string_view::npos;
-    return Answer{
-        {}, *bytes, {}, expires ? std::optional(parse_expiration(*expiration)) : std::nullopt};
+    return Answer{{}, *bytes, {}, announced_in(response)};
+  }
+  if (call.method == http::Method::get && query_value(call, "list-type").empty()) {
+    const auto document = parse_xml(response.body);
+    if (!document || document.value().name == "Error")
+      return invalid_response("it is not the requested document");
+    return Answer{std::move(response.body)};
   }
   if (call.method == http::Method::get) {
     auto listing =
@@ -149,12 +164,17 @@ class S3Store final : public Store {
   Task<Result<std::string>> get(std::string key, ByteRange range) override;
   Task<Result<Head>> head(std::string key) override;
   Task<Result<void>> remove(std::string key) override;
-  Task<Result<Page>> list(std::string prefix, std::string after) override;
+  Task<Result<Page>> list(std::string prefix, std::string after) override {
+    return list_first(std::move(prefix), std::move(after), kPageObjectsMax);
+  }
+  Task<Result<Page>> list_first(std::string prefix, std::string after, std::size_t count) override;
+  Task<Result<std::vector<LifecycleRule>>> lifecycle_rules() override;
   std::string name() const override { return url_of(""); }
 
  private:
   Task<Outcome> attempt(const S3Call& call, const Credentials& credentials);
   Task<Outcome> perform(const S3Call& call);
+  Task<bool> holds(std::string key, Content content);
 
   std::string url_of(std::string_view key) const {
     return cat("s3://", target_.bucket, '/', target_.prefix, key);
@@ -222,6 +242,14 @@ Task<Outcome> S3Store::perform(const S3Call& call) {
   }
 }
 
+Task<bool> S3Store::holds(std::string key, Content content) {
+  const std::uint64_t bytes = content.bytes->size();
+  const S3Call call{.key = std::move(key), .range = ByteRange{0, bytes + 1}};
+  const Outcome outcome = co_await perform(call);
+  if (const auto* answer = std::get_if<Answer>(&outcome)) co_return answer->bytes == *content.bytes;
+  co_return bytes == 0 && std::get<Failure>(outcome).kind == Failure::Kind::past_the_end;
+}
+
 Task<Result<void>> S3Store::put(std::string key, Content content) {
   NARAD_CO_TRY(check_key(key));
   // A bucket with Object Lock demands a checksum. This is the one that every S3 server knows.
@@ -235,6 +263,10 @@ Task<Result<void>> S3Store::put(std::string key, Content content) {
   const Outcome outcome = co_await perform(call);
   const auto* failure = std::get_if<Failure>(&outcome);
   if (failure == nullptr) co_return ok();
+  if (failure->kind == Failure::Kind::permanent) {
+    // A locked bucket refuses to repeat a put whose response was lost.
+    if (co_await holds(key, content)) co_return ok();
+  }
   if (failure->kind == Failure::Kind::lost_connection) {
     // A store that refuses a large body may reset the connection, which destroys its response. A
     // small request can reveal the reason.
@@ -277,7 +309,7 @@ Task<Result<Head>> S3Store::head(std::string key) {
   }
   const auto* failure = std::get_if<Failure>(&outcome);
   if (failure == nullptr)
-    co_return Head{std::get<Answer>(outcome).object_bytes, std::get<Answer>(outcome).expiry};
+    co_return Head{std::get<Answer>(outcome).object_bytes, std::get<Answer>(outcome).announced};
   if (failure->kind == Failure::Kind::past_the_end) co_return Head{0};
   co_return read_failed(key, *failure);
 }
@@ -292,13 +324,13 @@ Task<Result<void>> S3Store::remove(std::string key) {
   co_return failed("remove", key, *failure);
 }
 
-Task<Result<Page>> S3Store::list(std::string prefix, std::string after) {
+Task<Result<Page>> S3Store::list_first(std::string prefix, std::string after, std::size_t count) {
   NARAD_CO_TRY(check_prefix(prefix));
   // Some stores refuse a start outside the prefix.
   if (after > prefix && !after.starts_with(prefix)) co_return Page{{}, false};
   sigv4::Pairs query = {{"list-type", "2"},
                         {"encoding-type", "url"},
-                        {"max-keys", cat(kPageObjectsMax)},
+                        {"max-keys", cat(std::min(count, kPageObjectsMax))},
                         {"prefix", target_.prefix + prefix}};
   if (after > prefix) query.emplace_back("start-after", target_.prefix + after);
   S3Call call{.query = query};
@@ -320,6 +352,19 @@ Task<Result<Page>> S3Store::list(std::string prefix, std::string after) {
       "list", prefix,
       cat("the store sent ", kEmptyPagesMax,
           " empty pages in a row; if the bucket has versioning, remove its delete markers"));
+}
+
+Task<Result<std::vector<LifecycleRule>>> S3Store::lifecycle_rules() {
+  const S3Call call{.query = {{"lifecycle", ""}}};
+  const Outcome outcome = co_await perform(call);
+  if (const auto* answer = std::get_if<Answer>(&outcome)) {
+    // A store that does not know the call may send a listing.
+    if (auto rules = parse_lifecycle(answer->bytes, target_.prefix)) co_return rules;
+  } else if (const auto& failure = std::get<Failure>(outcome);
+             is_worth_retrying(failure) || failure.kind == Failure::Kind::credentials) {
+    co_return failed("read the lifecycle rules of", "", failure);
+  }
+  co_return std::vector<LifecycleRule>();
 }
 
 }  // namespace

@@ -104,7 +104,8 @@ TEST(S3Store, ExpiryRule_IsReportedWithItsDay) {
   t.bucket.objects["k"] = "x";
   const auto expiry = [&](std::string header) {
     t.bucket.expiration = std::move(header);
-    return t.run(t.store->head("k")).value().expiry;
+    return Lifecycle().expiry_of({"k", 1}, UnixMillis(0),
+                                 t.run(t.store->head("k")).value().announced);
   };
   EXPECT_FALSE(expiry(""));
   EXPECT_FALSE(expiry("NotImplemented"));
@@ -112,6 +113,40 @@ TEST(S3Store, ExpiryRule_IsReportedWithItsDay) {
       expiry(R"(expiry-date="Thu, 23 Dec 2027 00:00:00 GMT", rule-id="a%20b")").value().text(),
       "the bucket's lifecycle rule \"a b\" will delete it on 2027-12-23");
   EXPECT_EQ(expiry(R"(expiry-date="soon")").value().at, UnixMillis(0));
+}
+
+TEST(S3Store, LifecycleRules_AreEmptyIfRefusedAndAnErrorIfTheStoreFails) {
+  SimulatedS3 t;
+  EXPECT_TRUE(t.run(t.store->lifecycle_rules()).value().empty());
+  t.bucket.lifecycle = "";
+  EXPECT_TRUE(t.run(t.store->lifecycle_rules()).value().empty());
+  t.bucket.lifecycle = "<Rule><ID>tidy</ID></Rule>";
+  EXPECT_EQ(t.run(t.store->lifecycle_rules()).value().at(0).id, "tidy");
+  t.bucket.faults.error_under_200 = kAlways;
+  EXPECT_EQ(t.run(t.store->lifecycle_rules()).error().code(), Errc::unavailable);
+}
+
+TEST(S3Store, BucketRefusesOverwrites_OnlyAPutOfTheSameContentSucceeds) {
+  SimulatedS3 t;
+  t.bucket.versions_max = 1;
+  for (const char* content : {"ab", ""}) {
+    const std::string key = cat('k', content);
+    EXPECT_EQ(t.put(key, content), "ok");
+    EXPECT_EQ(t.put(key, content), "ok");
+  }
+  for (const char* other : {"", "a", "ac", "abc"})
+    EXPECT_THAT(t.put("kab", other), IsUnavailable("MaxVersionsExceeded"));
+}
+
+TEST(S3Store, ListingRepeatsItsStart_ThatKeyIsLeftOut) {
+  SimulatedS3 t;
+  t.bucket.repeats_start = true;
+  t.bucket.objects = {{"a", ""}, {"b", ""}};
+  for (const std::size_t count : {1u, 10u}) {
+    EXPECT_THAT(t.run(t.store->list_first("", "a", count)).value().objects,
+                ::testing::ElementsAre(Object{"b", 0}));
+    EXPECT_TRUE(t.run(t.store->list_first("", "b", count)).value().objects.empty());
+  }
 }
 
 TEST(S3Store, VirtualHostAddressing_ReachesTheBucket) {
@@ -163,7 +198,7 @@ TEST(S3Store, FullBucket_IsNamedWithoutARetry) {
   SimulatedS3 t;
   t.bucket.faults.full = true;
   EXPECT_THAT(t.put("k", "x"), IsUnavailable("the store is full"));
-  EXPECT_EQ(t.bucket.requests.total(), 1u);
+  EXPECT_EQ(t.bucket.requests.put, 1u);
 }
 
 TEST(S3Store, DeniedAccess_IsNamed) {

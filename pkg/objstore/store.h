@@ -11,11 +11,12 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
+#include <vector>
 
 #include "pkg/async/task.h"
 #include "pkg/objstore/keys.h"
+#include "pkg/objstore/lifecycle.h"
 #include "pkg/objstore/sha256.h"
 
 namespace narad::objstore {
@@ -27,7 +28,10 @@ struct Content {
 
 struct Head {
   std::uint64_t bytes = 0;
-  std::optional<Expiry> expiry = {};
+  std::vector<Expiry> announced = {};  // see Lifecycle::expiry_of()
+  bool is_archived() const {
+    return std::ranges::count(announced, Expiry::Kind::archived, &Expiry::kind) > 0;
+  }
 };
 
 class Store {
@@ -46,6 +50,11 @@ class Store {
   // Returns the first objects, at any depth, whose keys begin with `prefix` and are greater than
   // `after`. `prefix` is empty or ends with '/'. Names that are not valid keys are left out.
   virtual Task<Result<Page>> list(std::string prefix, std::string after) = 0;
+  // The same, for a caller that needs only `count` objects. The page may have more, or fewer.
+  virtual Task<Result<Page>> list_first(std::string prefix, std::string after, std::size_t count);
+  // Returns the bucket's rules, or none if the store refuses to show them. Fails only if another
+  // attempt may succeed.
+  virtual Task<Result<std::vector<LifecycleRule>>> lifecycle_rules();
   // Describes the store for messages. It contains no secret.
   virtual std::string name() const = 0;
 };

@@ -68,7 +68,8 @@ std::string SegmentedLog::path(Offset base, std::string_view suffix) const {
 // ---- appending ---------------------------------------------------------------------------------
 
 Result<std::vector<AppendOutcome>> SegmentedLog::stage(const std::vector<AppendBatch>& batches,
-                                                       UnixMillis now, bool new_segment) {
+                                                       UnixMillis now, bool new_segment,
+                                                       bool time_falls) {
   NARAD_ASSERT(!staged_);
   if (closed_) return Error(Errc::unavailable, "the log is closed");
   if (latched_) return *latched_;
@@ -76,9 +77,9 @@ Result<std::vector<AppendOutcome>> SegmentedLog::stage(const std::vector<AppendB
     NARAD_TRY(validate(batch));
   }
   staged_.emplace();
-  staged_->commit_time = std::max(now, last_commit_);
+  staged_->commit_time = time_falls ? now : std::max(now, last_commit_);
   std::vector<AppendOutcome> outcomes = encode(batches);
-  auto written = buffer_.empty() ? Result<void>(ok()) : write_staged(new_segment);
+  auto written = buffer_.empty() ? Result<void>(ok()) : write_staged(new_segment || time_falls);
   if (!written) {
     ++stats_.failed_commits;
     staged_.reset();

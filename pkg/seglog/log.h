@@ -151,11 +151,13 @@ class SegmentedLog {
   // Errors: invalid_argument (sequences do not ascend), too_large (a record over 16 MiB),
   // unavailable (latched, disk full or failing), or the file system's error.
   //
-  // With `new_segment`, an active segment that has records counts as full.
+  // With `new_segment`, an active segment that has records counts as full. With `time_falls`, so it
+  // does too, and the commit time is `now`: the caller knows that last_commit() is in the future by
+  // more than kClockToleranceMs.
   //
   // REQUIRES: nothing staged.
   Result<std::vector<AppendOutcome>> stage(const std::vector<AppendBatch>& batches, UnixMillis now,
-                                           bool new_segment = false);
+                                           bool new_segment = false, bool time_falls = false);
   // Makes the staged frames part of the log: the high watermark and the origin table advance
   // together. Does not block. The records may be acknowledged once it returns.
   void publish();

@@ -10,6 +10,7 @@
 #include "pkg/seglog/log.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/scan.h"
+#include "pkg/seglog/segment_age.h"
 
 namespace narad::seglog {
 namespace {
@@ -409,6 +410,10 @@ class SegmentedLog::Opener {
       return log_->write_hwm(false);
     }
     active.bytes = plan.keep_bytes;
+    // The clock may have stepped back during the last write, too late for anyone to record that.
+    if (active.mtime.plus(kClockToleranceMs) < plan.last_commit && options_.clock != nullptr &&
+        plan.last_commit <= options_.clock->wall_millis())
+      active.mtime = plan.last_commit;
     auto copied = copy_fresh(fs_, *log_->file_, 0, active.bytes, fresh, path_of(active.base),
                              active.mtime, log_->id_);
     if (!copied && is_disk_full(copied.error())) return open_latched(active, plan, copied.error());

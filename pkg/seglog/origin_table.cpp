@@ -32,12 +32,17 @@ void OriginTable::touch(OriginId origin) {
 }
 
 void OriginTable::advance(OriginId origin, Sequence last_sequence, UnixMillis commit_time) {
-  newest_ = std::max(newest_, commit_time);
+  // After a fast clock, the entries would otherwise look newer than all that follow.
+  if (commit_time < newest_) {
+    for (auto& [other, entry] : entries_)
+      entry.last_commit = std::min(entry.last_commit, commit_time);
+  }
+  newest_ = commit_time;
   if (origin == OriginId(0)) return;
   const bool fresh = !entries_.contains(origin);
   Entry& entry = entries_[origin];
   entry.last_sequence = std::max(entry.last_sequence, last_sequence);
-  entry.last_commit = std::max(entry.last_commit, commit_time);
+  entry.last_commit = commit_time;
   entry.used = ++tick_;
   if (fresh) prune(origin);
 }

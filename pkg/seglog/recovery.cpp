@@ -41,7 +41,7 @@ Result<void> Recovery::feed(const ScanItem& item, LogId log) {
     now_.table.advance(item.header);
     now_.saw_records = true;
   }
-  now_.last_commit = std::max(now_.last_commit, item.header.commit_time);
+  now_.last_commit = item.header.commit_time;
   now_.frames_end = item.at + item.bytes;
   now_.end = item.to;
   // Everything before this frame had been synced, so earlier damage is not an incomplete sync.

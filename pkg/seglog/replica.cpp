@@ -233,7 +233,7 @@ Result<void> SegmentedLog::append_chunk(const Chunk& chunk) {
   backdate(fs_, path(active_.base, kSegmentSuffix), modified);
   for (const ScanItem& frame : frames) {
     if (!active_since_ && !frame.header.is_control()) active_since_ = frame.header.commit_time;
-    last_commit_ = std::max(last_commit_, frame.header.commit_time);
+    last_commit_ = frame.header.commit_time;
     table_.advance(frame.header);
     if (!frame.header.is_control()) continue;
     Markers markers;

@@ -61,6 +61,7 @@ Result<void> remove_segments(FileSystem& fs, const std::string& directory,
                              RetentionOutcome& outcome, std::optional<Offset> committed) {
   for (const SegmentInfo& segment : sealed) {
     if (committed && segment.end > *committed) return ok();
+    if (rule.keep_from && segment.end > *rule.keep_from) return ok();
     const bool obsolete = segment.end <= rule.obsolete_below;
     if (!obsolete && (rule.retention_ms <= 0 || !rule.trusted)) return ok();
     const std::string path = join_path(directory, segment_name(segment.base));

@@ -20,12 +20,13 @@ struct RetentionRule {
   bool records_start = false;     // whether to keep a file with kStartSuffix (names.h)
   // Whether the log is replicated. Its segments then stay while they hold uncommitted records.
   bool replicated = false;
-  // The segments below this offset are removed at any age: the log's owner has removed them, or the
-  // caller has other proof that they have expired or are in the object store.
+  // The segments below this offset are removed at any age: the caller has
+  // proof that they have expired or are in the object store.
   Offset obsolete_below{0};
   // The `.cut` files of the segments from this offset on outlive them. A tiered log sets it,
   // because it removes segments before their records expire.
   std::optional<Offset> keep_cuts_from = {};
+  std::optional<Offset> keep_from = {};  // no segment that reaches beyond it is removed
 };
 
 struct RetentionOutcome {

@@ -10,6 +10,8 @@
 
 namespace narad::seglog {
 
+// Times that differ by no more than this may both come from correct clocks.
+inline constexpr std::int64_t kClockToleranceMs = 5'000;
 inline constexpr std::int64_t kFileTimeToleranceMs = std::int64_t{24} * 3600 * 1000;
 
 struct SegmentTimes {
@@ -18,8 +20,8 @@ struct SegmentTimes {
 };
 
 // Returns the file time, or the last commit time if the file time is more than a day earlier. A
-// commit time more than a day in the future came from a wrong clock and is ignored. Commit times
-// never decrease, so trusting it would stop retention of the partition until that day.
+// commit time more than a day in the future came from a wrong clock and is ignored. Trusting it
+// would stop retention of the partition until that day.
 constexpr UnixMillis written_at(SegmentTimes times, UnixMillis now) {
   const std::int64_t earliest = times.last_commit.value() - kFileTimeToleranceMs;
   const bool contradicted = times.modified.value() < earliest && earliest <= now.value();

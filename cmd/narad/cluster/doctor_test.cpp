@@ -35,8 +35,8 @@ TEST(Doctor, Responses_BecomeFindings) {
   EXPECT_THAT(diagnosis(facts),
               ElementsAre(HasSubstr("n1: d1 was unmounted"), "! disk_fault [n2: 1 partition]",
                           HasSubstr("CN=n2 expires"), "node_silent [n3: late\\x1b]",
-                          "clock_skew [n2: 3 s behind]", "quarantined_copies [n1: 2 copies]",
-                          HasSubstr("n2: accepts one")));
+                          "clock_skew [n1: 3 s ahead; n2: 3 s behind]",
+                          "quarantined_copies [n1: 2 copies]", HasSubstr("n2: accepts one")));
   for (findings::MemberFacts& m : facts.members) m.previous_secret = true;
   EXPECT_THAT(findings::diagnose(facts).back().remedy, HasSubstr("--finish-rotation"));
   EXPECT_EQ(read_member_facts("{}", facts).error().code(), Errc::data_loss);

@@ -78,8 +78,9 @@ std::string VerifyReport::text() const {
     const std::string offsets =
         d.to > d.from ? cat("offsets ", d.from, " to ", d.to - 1) : cat("before offset ", d.from);
     rows.push_back({cat(d.topic, '/', d.partition), joined(d.nodes), d.kind,
-                    d.kind == "consumer_state" ? "damaged acks, delivery counts or fan-out cursors"
-                                               : cat("segment ", d.segment, ", ", offsets)});
+                    d.kind == "consumer_state"
+                        ? "damaged acks, delivery counts, leases or fan-out cursors"
+                        : cat("segment ", d.segment, ", ", offsets)});
     kinds.insert(d.kind);
   }
   for (const auto& [result, reasons] :

@@ -46,6 +46,8 @@ Terminal::Terminal()
   out_read_only_ = (::fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) == O_RDONLY;
 }
 
+bool Terminal::is_interactive() const { return out_is_terminal_ && ::isatty(STDIN_FILENO) == 1; }
+
 bool Terminal::out_closed() const {
   if (out_failed_ || out_read_only_) return true;
   pollfd request{STDOUT_FILENO, 0, 0};  // errors and hang-ups are always reported

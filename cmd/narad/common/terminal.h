@@ -29,6 +29,8 @@ class Terminal {
   // Returns whether standard output is a pipe that holds bytes that its reader has not taken.
   bool out_unread() const;
 
+  // Returns whether standard input and standard output are both terminals.
+  bool is_interactive() const;
   bool out_is_terminal() const { return out_is_terminal_; }
   bool err_is_terminal() const { return err_is_terminal_; }
   // Returns the current size of the terminal on standard output, or 24 by 80 if it is unknown.

@@ -284,6 +284,11 @@ std::unique_ptr<Broker> newcomer(Cluster& cluster, const std::string& id, std::u
   return std::make_unique<Broker>(data_dir, std::move(options));
 }
 
+// A thread of its own writes the log, so a line may follow the response that it belongs to.
+bool says(Broker& node, const char* text) {
+  return soon([&] { return node.child().out().find(text) != std::string::npos; }, 15s);
+}
+
 TEST(ClusterHostile, NodeWithAnotherSecret_IsToldWhyAndDisturbsNobody) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.start()) << cluster.why();
@@ -295,10 +300,8 @@ TEST(ClusterHostile, NodeWithAnotherSecret_IsToldWhyAndDisturbsNobody) {
   EXPECT_TRUE(soon([&] { return waiting_for(ports[1]).find("secret") != std::string::npos; }, 15s))
       << waiting_for(ports[1]);
   // It says so in its log, and the cluster in its own.
-  EXPECT_TRUE(soon([&] {
-    return cluster.node(0).child().out().find("refused a cluster connection") != std::string::npos;
-  }));
-  EXPECT_THAT(stranger->child().out(), HasSubstr("secret"));
+  EXPECT_TRUE(says(cluster.node(0), "refused a cluster connection")) << cluster.node(0).log();
+  EXPECT_TRUE(says(*stranger, "secret")) << stranger->log();
   ASSERT_NO_FATAL_FAILURE(expect_everything_works(cluster, "orders"));
   auto members = Http(cluster.node(0).port()).get("/v1/cluster/members");
   ASSERT_TRUE(members);
@@ -329,9 +332,6 @@ TEST(ClusterHostile, NodeOfAnotherCluster_IsToldWhyAndDisturbsNobody) {
   stranger->launch();
   ASSERT_NO_FATAL_FAILURE(expect_everything_works(cluster, "orders"));
   // Both say why: it serves what it has, and is no member of this cluster.
-  const auto says = [](Broker& node, const char* text) {
-    return soon([&] { return node.child().out().find(text) != std::string::npos; }, 15s);
-  };
   EXPECT_TRUE(says(cluster.node(0), "n3 belongs to cluster")) << cluster.node(0).child().out();
   EXPECT_TRUE(says(*stranger, "does not answer as a member of this cluster"))
       << stranger->child().out();

@@ -169,9 +169,8 @@ TEST(Sigterm, DelayedMessage_LetsOthersPassAndKeepsItsDelay) {
   ASSERT_TRUE(broker.start()) << broker.why();
   Http again(broker.port());
   EXPECT_EQ(text_field(again.post(good)->body, "code"), "already_acked");
-  EXPECT_EQ(text_field(again.post(slow)->body, "code"), "lease_lost");
-  (void)lease(again, "slow", 1);  // the restart ended its lease, which does not use up a delivery
   EXPECT_EQ(again.get("/v1/topics/t/consume")->status, 204);
+  EXPECT_EQ(again.post(slow)->status, 204);
 }
 
 TEST(Sigterm, UnderLoad_ExitsCleanlyWithinTheGraceAndKeepsEverything) {

@@ -94,9 +94,9 @@ TEST_F(Honest, LastRecordDamagedAfterItWasAcked_IsALossAndItsOffsetStaysTaken) {
   ASSERT_EQ(http.post("/v1/topics/t/produce", "later")->status, 202);
   EXPECT_EQ(consume_one(again.port()), 3) << "offset 2 belongs to the record that is lost";
   EXPECT_EQ(http.get("/v1/topics/t/consume?partition=0&offset=2")->status, 410);
-  const std::string log = again.child().out();
-  EXPECT_NE(log.find("the log ends before records that consumers have acked"), std::string::npos);
   EXPECT_EQ(again.terminate()->code, 0);
+  const std::string log = again.log();
+  EXPECT_NE(log.find("the log ends before records that consumers have acked"), std::string::npos);
 }
 
 TEST_F(Honest, WalGoneBesidePartitions_IsAnErrorInTheLogAndInFsck) {

@@ -83,6 +83,8 @@ TEST(QueueControlInACluster, MessageAndConsumers_AreFoundThroughAnyNode) {
   EXPECT_THAT(a.does({"sub", "jobs", "--count", "1", "--no-ack"}), HasSubstr("later"));
   EXPECT_THAT(b.fails({"topic", "reschedule", "jobs", kSecondJob, "--delay", "1m"}),
               HasSubstr("http 409"));
+  b.does({"topic", "reschedule", "jobs", kSecondJob, "--delay", "1h", "--force"});
+  EXPECT_THAT(c.does({"topic", "message", "jobs", kSecondJob}), HasSubstr("delayed until"));
 
   const auto received = Http(sqs_port).request(
       "POST", "/", cat(R"({"QueueUrl":"http://127.0.0.1:)", sqs_port, R"(/000000000000/jobs"})"),

@@ -328,7 +328,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
                          ::testing::Values("bccbb52", "level2", "level3", "level4", "level5",
                                            "level6", "level7", "level8", "level9", "level10",
-                                           "level11", "level12"),
+                                           "level11", "level12", "level13"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace

@@ -254,6 +254,7 @@ Task<Result<int>> abort_many(Session& s) {
   if (view.moves.empty() && s.args.given("node")) {
     NARAD_CO_TRY(co_await check_member(s, s.args.text("node")));
   }
+  print_err(s.terminal, abort_warnings(view.moves));
   if (!view.moves.empty() && !s.args.flag("yes")) {
     const std::string asked = cat(moves_table(view.moves, false), "abort ",
                                   view.moves.size() == 1 ? "this move?" : "all of these moves?");
@@ -288,6 +289,21 @@ std::string abort_usage_error(const Arguments& a) {
   return {};
 }
 
+// Warns if the move's source is dead. Returns false if the user then declines. A script is not
+// asked, and a failed lookup does not prevent the abort.
+Task<bool> may_abort(Session& s, TopicPartition id) {
+  std::string target = cat("/v1/cluster/moves?topic=", http::encode_component(id.topic));
+  auto answer = co_await s.client.call(client::kOk, Method::get, std::move(target));
+  if (!answer) co_return true;
+  auto view = read_moves(std::move(answer.value().body));
+  if (!view) co_return true;
+  std::erase_if(view.value().moves, [&](const RunningMove& m) { return m.partition != id; });
+  const std::string warning = abort_warnings(view.value().moves);
+  print_err(s.terminal, warning);
+  co_return warning.empty() || s.args.flag("yes") || !s.terminal.is_interactive() ||
+      confirmed(s, "abort this move?");
+}
+
 Task<Result<int>> abort(Session& s) {
   if (refuses_empty(s, {"target", "node"})) co_return kUsage;
   if (const std::string wrong = abort_usage_error(s.args); !wrong.empty())
@@ -296,7 +312,12 @@ Task<Result<int>> abort(Session& s) {
   const auto partition = partition_operand(s);
   if (!partition) co_return kUsage;
   const std::string& topic = s.args.operand(0);
-  std::string target = abort_target({topic, PartitionId(*partition)}, s.args.text("target"));
+  const TopicPartition id{topic, PartitionId(*partition)};
+  if (!co_await may_abort(s, id)) {
+    complain(s.terminal, "nothing was aborted");
+    co_return kRefused;
+  }
+  std::string target = abort_target(id, s.args.text("target"));
   auto answer = co_await s.client.call(client::kAccepted, Method::post, std::move(target));
   if (!answer) co_return with_hint(answer.error(), see_moves_of(topic));
   co_return show_response(s, std::move(answer.value().body), aborted_text, std::identity());
@@ -424,7 +445,9 @@ CommandSpec moves_abort_command() {
           "The partition stays on its current owner. A move of replicas loses those that it has "
           "added.\n\n"
           "Do not abort a move whose source is dead or has lost its disk, because the destination "
-          "may hold the only copy. Any other move is safe to abort at any stage.\n\n"
+          "may hold the only copy. Any other move is safe to abort at any stage. If the source is "
+          "dead, the command warns. If its input and output are both terminals, it then asks for "
+          "confirmation, unless it has --yes.\n\n"
           "With --all or --node, the command lists the moves in progress, asks for "
           "confirmation, and aborts them one at a time. A move that has ended by then is "
           "reported and is not undone.\n\n"

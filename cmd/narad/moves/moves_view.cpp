@@ -391,6 +391,20 @@ std::string started_text(const StartBody& m) {
              "see narad cluster moves --watch --topic ", m.partition.topic, "\n");
 }
 
+std::string abort_warnings(const std::vector<RunningMove>& moves) {
+  std::string out;
+  for (const RunningMove& m : moves) {
+    if (m.from_status != "dead" && m.from_status != "not_a_member") continue;
+    out += cat("warning: ", m.from, ", the source of ", to_string(m.partition), ", is dead. ",
+               m.to_replicas.empty()
+                   ? cat("The copy on ", m.to,
+                         " may be the only one left, and an abort leaves the partition offline. To "
+                         "use that copy, see narad cluster moves promote --help.\n")
+                   : cat("An abort may remove the replica on ", m.to, " that replaces it.\n"));
+  }
+  return out;
+}
+
 Result<std::string> aborted_text(std::string body) {
   NARAD_TRY(const json::Document document, read_object(std::move(body), unreadable_success()));
   const auto m = Fields(document.root()).read<RunningMove>();

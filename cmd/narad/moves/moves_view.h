@@ -38,6 +38,8 @@ std::string slower_than_writes(const std::string& partition, responses::TooSlow 
 Result<StartBody> read_started(std::string body);
 // Returns the result of a start request, with the command to run next.
 std::string started_text(const StartBody& move);
+// Returns a line for each move whose source is dead, which says what aborting it risks.
+std::string abort_warnings(const std::vector<RunningMove>& moves);
 // Returns the result of an abort request, from the body of its response.
 Result<std::string> aborted_text(std::string body);
 

@@ -483,5 +483,15 @@ TEST(MovesView, BlockedAsOneWordOrAbsent_IsCompletedFromTheDetails) {
   EXPECT_TRUE(view.value().moves.at(2).blocked.empty());
 }
 
+TEST(MovesView, AbortWarnings_NameOnlyTheMovesWhoseSourceIsDead) {
+  std::vector<RunningMove> moves{read_moves(kAnswer).value().moves.front()};
+  EXPECT_EQ(abort_warnings(moves), "");
+  moves[0].from_status = "dead";
+  EXPECT_TRUE(abort_warnings(moves).starts_with(
+      "warning: n1, the source of orders/3, is dead. The copy on n4"));
+  moves[0].to_replicas = {"n2", "n3", "n4"};
+  EXPECT_TRUE(abort_warnings(moves).ends_with("the replica on n4 that replaces it.\n"));
+}
+
 }  // namespace
 }  // namespace narad::cli

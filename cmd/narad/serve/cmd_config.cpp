@@ -105,19 +105,24 @@ std::vector<std::string> warnings_of(const Config& config) {
   return warnings;
 }
 
-Task<int> probe_store(objstore::Store& store, Random& random, bool read_only, Terminal& terminal,
-                      Result<void>& outcome) {
-  if (read_only) {
+Task<int> probe_store(objstore::Store& store, Env& env, const Config::Tiering& tiering,
+                      Terminal& terminal, Result<void>& outcome) {
+  if (tiering.read_only) {
     const auto listed = co_await store.list("", "");
     outcome = listed ? ok() : Result<void>(listed.error());
     co_return 0;
   }
-  std::optional<objstore::Expiry> expiry;
-  outcome = co_await objstore::probe(store, random, &expiry);
-  if (expiry) {
+  std::vector<objstore::Expiry> announced;
+  outcome = co_await objstore::probe(store, env.random, &announced);
+  if (!outcome) co_return 0;
+  objstore::Lifecycle lifecycle{.ignored = tiering.ignored_rules};
+  if (auto rules = co_await store.lifecycle_rules()) lifecycle.rules = std::move(rules).value();
+  const objstore::Object full_segment{"", 64u << 20};
+  if (const auto expiry = lifecycle.expiry_of(full_segment, env.clock.wall_millis(), announced)) {
     complain(terminal,
              cat("warning: tiering.store: the store says of a new object that ", expiry->text(),
-                 ". Remove the rule, because an object may be the only copy of its messages"));
+                 ". Remove the rule, because an object may be the only copy of its messages. If it "
+                 "only expires old versions, name it in tiering.ignored_rules"));
   }
   co_return 0;
 }
@@ -133,8 +138,7 @@ Result<std::string> try_store(const Config& config, Terminal& terminal) {
   StoreAccess access(runtime.env());
   NARAD_TRY(access.open(config));
   Result<void> tried = Error(Errc::unavailable, "the test of the store was interrupted");
-  runtime.run(
-      probe_store(access.store(), runtime.env().random, config.tiering.read_only, terminal, tried));
+  runtime.run(probe_store(access.store(), runtime.env(), config.tiering, terminal, tried));
   runtime.shutdown();
   if (tried) return access.store().name();
   std::string text = cat("tiering.store: ", tried.error().text());

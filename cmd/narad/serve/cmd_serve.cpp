@@ -236,12 +236,11 @@ Task<int> serve_until_stopped(Serving& s) {
                     s.loops.feed_watchdog(*interval, [&s] { notify(s, "WATCHDOG=1"); }));
     }
   }
-  if (started || s.stopping) {
-    while (!s.stopped) co_await s.ended.wait();
-  } else {
+  if (!started) {
     // Operator: The node exits. See [Start failures](operate/troubleshooting.md#start-failures).
     NARAD_LOG_ERROR(s.env.log, "start failed", {"error", started.error()});
   }
+  while ((started || s.stopping) && !s.stopped) co_await s.ended.wait();
   co_await s.tasks.stop();
   if (started || s.stopping) co_return kExitOk;
   co_return started.error().code() == Errc::invalid_argument ? s.bad_config_status : kExitFailure;

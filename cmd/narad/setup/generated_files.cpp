@@ -46,7 +46,8 @@ std::string peer_settings(const Description& cluster, const NodeDescription& sel
 
 // Returns the value in the JSON type of the setting, which its default shows.
 std::string json_value(const SettingInfo& setting, const std::string& value) {
-  const bool is_list = setting.path == "http.trusted_origins" ||
+  const bool is_list = setting.path == "tiering.ignored_rules" ||
+                       setting.path == "http.trusted_origins" ||
                        setting.path == "storage.data_dirs" || setting.path == "storage.lost_disks";
   if (is_list) {
     std::vector<std::string> items;

@@ -155,7 +155,8 @@ Task<Result<int>> purge_topic(Session& s) {
     const std::string answer = s.terminal.read_line();
     if (answer != "y" && answer != "Y" && answer != "yes") co_return refuse("aborted");
   }
-  const client::PurgeOptions options{.partial = s.args.flag("partial")};
+  const client::PurgeOptions options{.partial = s.args.flag("partial"),
+                                     .forget_ids = s.args.flag("forget-ids")};
   NARAD_CO_TRY(const client::Purged purged, co_await request_purge(s, options));
   co_return report_purge(s, purged,
                          cat("purged ", counted(purged.messages, "message"), " from ", name,
@@ -182,7 +183,8 @@ CommandSpec topic_peek_command() {
           "  narad topic peek orders-dlq\n"
           "  narad topic peek orders --state delayed --limit 0 -o jsonl\n\n"
           "A delayed message waits for the end of its delay or of a backoff. An exhausted one "
-          "waits for the dead-letter topic.\n\n"
+          "waits for the dead-letter topic. In an ordered topic, a ready one may be behind its "
+          "key: it waits for another message with that key.\n\n"
           "The exit status is 1 if a partition cannot be read. The others are still listed.",
       .flags = {{"partition", 0, integer, "0", "N", "list only this partition (default: all)", 0,
                  kPartitionMax},
@@ -210,12 +212,14 @@ CommandSpec topic_purge_command() {
               "If a node that may hold messages is down, nothing is purged unless you give "
               "--partial.\n\n"
               "The exit status is 1 if the purge, or the count of a dry run, is incomplete.",
-          .flags = {kYes,
-                    kForceAsYes,
-                    {"dry-run", 0, boolean, "false", "", "only count the messages"},
-                    {"partial", 0, boolean, "false", "",
-                     "purge what can be reached, and name the rest"},
-                    kTextOutput},
+          .flags =
+              {kYes,
+               kForceAsYes,
+               {"dry-run", 0, boolean, "false", "", "only count the messages"},
+               {"partial", 0, boolean, "false", "", "purge what can be reached, and name the rest"},
+               {"forget-ids", 0, boolean, "false", "",
+                "also empty the deduplication window, so that the same messages can be sent again"},
+               kTextOutput},
           .connects = true,
           .run = topic_purge};
 }

@@ -83,9 +83,11 @@ Task<Result<int>> reschedule_one_message(Session& s) {
     co_return refuse("give --delay or --deliver-at; --delay 0 means now");
   }
   NARAD_CO_TRY(const DueFlags due, read_due_flags(s.args));
+  const bool force = s.args.flag("force");
   const auto request = [&] {
-    if (due.deliver_at) return s.client.reschedule(m.topic, m.id, *due.deliver_at, m.location);
-    return s.client.reschedule(m.topic, m.id, due.delay, m.location);
+    if (due.deliver_at)
+      return s.client.reschedule(m.topic, m.id, *due.deliver_at, m.location, force);
+    return s.client.reschedule(m.topic, m.id, due.delay, m.location, force);
   };
   const Result<void> changed = co_await despite_rate_limit<void>(s, request);
   co_return report_message_change(s, m, changed, "rescheduled");
@@ -200,15 +202,18 @@ CommandSpec topic_reschedule_command() {
               "Give either --delay or --deliver-at. The message must be delayed or ready, "
               "and must be due before the topic's retention deletes it. It keeps its "
               "delivery count.\n\n"
+              "With --force, it may also be leased. The lease ends without counting as a "
+              "delivery. Its consumer is not stopped, so the job may run twice.\n\n"
               "  narad topic reschedule jobs $id --delay 0\n"
               "  narad topic reschedule jobs $id --deliver-at 2027-03-01T09:00:00Z\n\n"
               "The exit status is 1 if the message is unknown, settled or expired (http "
-              "404), if it is leased or exhausted (http 409), or if the result is not "
-              "certain (http 503).",
+              "404), if it is exhausted, or leased without --force (http 409), or if the "
+              "result is not certain (http 503).",
           .flags = {{"delay", 0, duration, "0", "DURATION",
                      "make the message due after this time, up to 365d (0 = now)"},
                     {"deliver-at", 0, text, "", "TIME",
                      "make the message due at this time, in RFC 3339 with Z or an offset"},
+                    {"force", 0, boolean, "false", "", "end the lease of a leased message"},
                     kMessagePartition,
                     kMessageOffset,
                     kTextOutput},

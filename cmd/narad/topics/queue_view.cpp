@@ -68,6 +68,8 @@ std::string backlog_note(const client::TopicInfo& topic) {
 
 std::string backlog_table(const std::vector<client::Backlog>& backlogs) {
   if (backlogs.empty()) return "no topics\n";
+  const bool has_keys =
+      std::ranges::any_of(backlogs, [](const auto& b) { return b.behind_key.has_value(); });
   std::vector<Row> rows;
   for (const client::Backlog& b : backlogs) {
     const std::string unavailable = counted(b.partitions_unavailable, "partition");
@@ -76,19 +78,21 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs) {
                     b.complete() ? "yes" : cat("no: ", unavailable, " unavailable"),
                     per_second_text(b.produced_per_second), per_second_text(b.settled_per_second),
                     b.consumers ? cat(*b.consumers) : "-", b.paused ? "yes" : "no"});
+    if (has_keys) rows.back().push_back(b.behind_key ? cat(*b.behind_key) : "-");
   }
-  return together(align({{"NAME"},
-                         {"BACKLOG", true},
-                         {"READY", true},
-                         {"LEASED", true},
-                         {"DELAYED", true},
-                         {"EXHAUSTED", true},
-                         {"COMPLETE"},
-                         {"PRODUCED/S", true},
-                         {"SETTLED/S", true},
-                         {"CONSUMERS", true},
-                         {"PAUSED"}},
-                        rows));
+  std::vector<Column> columns{{"NAME"},
+                              {"BACKLOG", true},
+                              {"READY", true},
+                              {"LEASED", true},
+                              {"DELAYED", true},
+                              {"EXHAUSTED", true},
+                              {"COMPLETE"},
+                              {"PRODUCED/S", true},
+                              {"SETTLED/S", true},
+                              {"CONSUMERS", true},
+                              {"PAUSED"}};
+  if (has_keys) columns.push_back({"BEHIND KEY", true});
+  return together(align(columns, rows));
 }
 
 std::string backlogs_json(const std::vector<client::Backlog>& backlogs) {
@@ -102,6 +106,7 @@ std::string backlogs_json(const std::vector<client::Backlog>& backlogs) {
     w.member("partitions_unavailable", b.partitions_unavailable).member("complete", b.complete());
     if (b.produced_per_second) w.member("produced_per_second", *b.produced_per_second);
     if (b.settled_per_second) w.member("settled_per_second", *b.settled_per_second);
+    if (b.behind_key) w.member("behind_key", *b.behind_key);
     if (b.consumers) w.member("consumers", *b.consumers);
     w.member("paused", b.paused).end_object();
   }
@@ -116,7 +121,8 @@ std::string peeked_text(const client::Peeked& peeked, std::int64_t utc_offset_s,
     out += cat("    ", printable(line, false), "\n");
   };
   const std::int64_t until_ms = std::max(peeked.ready_at_ms, m.lease_expires_at_ms);
-  add(cat(peeked.state, until_ms == 0 ? "" : cat(" until ", time_of_ms(until_ms)), ", ",
+  add(cat(peeked.state, peeked.behind_key ? ", behind its key" : "",
+          until_ms == 0 ? "" : cat(" until ", time_of_ms(until_ms)), ", ",
           counted(m.delivery_count, "delivery", "deliveries"), ", id ", m.id.text()));
   for (const client::Header& header : m.headers) {
     add(header.binary ? cat("binary header ", header.name, "=", to_base64(as_bytes(header.value)))
@@ -131,6 +137,7 @@ std::string peeked_json(const client::Peeked& peeked) {
   write_message_members(w.begin_object(), peeked.message, true);
   if (peeked.message.delivery_count == 0) w.member("delivery_count", 0);
   w.member("state", peeked.state);
+  if (peeked.behind_key) w.member("behind_key", true);
   if (peeked.ready_at_ms != 0) w.member("ready_at_ms", peeked.ready_at_ms);
   return w.end_object().take();
 }
@@ -207,7 +214,8 @@ std::vector<std::string> redrive_problems(const client::Redrive& r) {
   }
   if (r.skipped > 0) {
     lines.push_back(cat("skipped ", counted(r.skipped, "leased, delayed or exhausted message"),
-                        "; see ", shell_command("narad topic peek", {r.topic})));
+                        ", counting those behind one of their key", "; see ",
+                        shell_command("narad topic peek", {r.topic})));
   }
   for (const client::MessageId& id : r.missing_ids) {
     lines.push_back(cat(r.topic, " has no unacked message ", id.text()));

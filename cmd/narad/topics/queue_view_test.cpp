@@ -94,11 +94,12 @@ TEST(RedriveView, WhatStays_IsCountedAndExplained) {
             "moved 2 messages from dlq to t; 3 were refused and stay in dlq; 1 was not ready and "
             "stays in dlq\n");
   EXPECT_THAT(redrive_problems(r),
-              ::testing::ElementsAre(
-                  "refused the message at partition 0, offset 1: no", "refused 2 more messages",
-                  "skipped 1 leased, delayed or exhausted message; see narad topic peek dlq",
-                  "left out partition 4 of dlq, because its owner was down",
-                  "redrive 7 failed: the target t\\x0awas deleted"));
+              ::testing::ElementsAre("refused the message at partition 0, offset 1: no",
+                                     "refused 2 more messages",
+                                     "skipped 1 leased, delayed or exhausted message, counting "
+                                     "those behind one of their key; see narad topic peek dlq",
+                                     "left out partition 4 of dlq, because its owner was down",
+                                     "redrive 7 failed: the target t\\x0awas deleted"));
 }
 
 }  // namespace

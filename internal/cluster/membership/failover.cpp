@@ -21,7 +21,7 @@ Task<void> Failover::run() {
     // A plan may read every partition, so a stream of other entries must not cause one each.
     Basis basis = current_basis(raft);
     const Nanos now = env_.clock.mono();
-    if (basis == planned_ || (basis.nodes == planned_.nodes && now < next_scan_)) {
+    if (basis == planned_ || (basis.nodes == planned_.nodes && now < next_scan_) || in_doubt_()) {
       (void)co_await consensus_.changed().wait_for(options_.look);
       continue;
     }

@@ -5,6 +5,8 @@
 //
 // Each change names the version of the assignment that it was derived from. A change that fails is
 // derived again, so nothing has to survive a crash or an election.
+#include <functional>
+
 #include "internal/cluster/membership/consensus.h"
 #include "internal/cluster/membership/failover_rules.h"
 #include "internal/cluster/membership/leadership.h"
@@ -22,6 +24,8 @@ class Failover {
   // The references outlive this object.
   Failover(Env& env, Consensus& consensus, const Leadership& leadership, FailoverOptions options);
 
+  // Nothing is planned while `in_doubt` says that the members' faults may be out of date.
+  void wait_while(std::function<bool()> in_doubt) { in_doubt_ = std::move(in_doubt); }
   void start() { tasks_.spawn("failover", run()); }
   Task<void> stop() { return tasks_.stop(); }
   // Returns the number of partitions that this process has given to a new owner.
@@ -47,6 +51,7 @@ class Failover {
   Consensus& consensus_;
   const Leadership& leadership_;
   const FailoverOptions options_;
+  std::function<bool()> in_doubt_ = [] { return false; };
   metastore::RowMap<metastore::TopicRow> counted_topics_;
   RaftIndex counted_version_{0};
   std::size_t replicated_topics_ = 0;  // among counted_topics_

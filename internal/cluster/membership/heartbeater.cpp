@@ -1,5 +1,6 @@
 #include "internal/cluster/membership/heartbeater.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/async/timeout.h"
@@ -32,6 +33,14 @@ void Heartbeater::send_soon() {
   consensus_.changed().notify_all();  // run() waits for it
 }
 
+Task<void> Heartbeater::wait_for_time() {
+  const Deadline deadline = Deadline::after(env_, std::chrono::seconds(3));
+  while (!clock_->is_confirmed() && !deadline.passed(env_)) {
+    // A new leader may not have heard the other members yet.
+    if (!co_await changed_.wait_for(std::chrono::milliseconds(50))) send_soon();
+  }
+}
+
 bool Heartbeater::hold_changed() const {
   const wire::DrainStatus now = drain_();
   return now.hold_id != reported_.hold_id;
@@ -44,9 +53,13 @@ Task<void> Heartbeater::run() {
     const std::string leader = consensus_.leader_node();
     const std::uint64_t level = consensus_.view()->feature_level;
     due_ = false;
+    const std::uint64_t term = last_ ? last_->term : 0;
     const bool answered = co_await beat(leader);
     const bool awaited = reported_.hold_id.value() != 0 && !reported_.nothing_left();
-    const Nanos pause = answered && !awaited ? options_.every : options_.retry;
+    Nanos pause = answered && !awaited ? options_.every : options_.retry;
+    // A new leader's first response may lack the clocks of the other members.
+    if (clock_ != nullptr && answered && last_->term != term)
+      pause = std::min(pause, options_.retry);
     const Deadline next = Deadline::after(env_, pause);
     while (!next.passed(env_) && consensus_.leader_node() == leader && !hold_changed() && !due_ &&
            consensus_.view()->feature_level == level) {
@@ -77,9 +90,12 @@ std::string Heartbeater::next_other() {
 }
 
 Task<bool> Heartbeater::beat(std::string leader) {
-  const wire::HeartbeatRequest request{info_(), drain_(),
-                                       capacity_ ? capacity_() : wire::MemberCapacity{},
-                                       time_ ? time_() : UnixMillis(0)};
+  wire::HeartbeatRequest request{info_(), drain_(),
+                                 capacity_ ? capacity_() : wire::MemberCapacity{},
+                                 time_ ? time_() : UnixMillis(0)};
+  if (clock_ != nullptr && request.wall == UnixMillis(0))
+    request.doubted_wall = clock_->machine().wall_millis();
+  if (clock_ != nullptr && clock_->is_confirmed()) request.confirmed_time = clock_->wall_millis();
   reported_ = request.drain;
   // This node would never learn of partitions assigned to it, so it should be marked dead.
   if (consensus_.raft().stopped) {
@@ -115,6 +131,9 @@ Task<bool> Heartbeater::beat(std::string leader) {
   answered.index = answer.index;
   answered.term = answer.term;
   answered.wall = answer.wall;
+  answered.latest = answer.latest;
+  answered.received_boot = env_.clock.boot();
+  if (clock_ != nullptr) clock_->heard(answered.sent_boot, {answer.earliest, answer.latest});
   last_ = answered;
   trouble_.clear();
   failures_ = 0;

@@ -10,6 +10,7 @@
 
 #include "internal/cluster/membership/consensus.h"
 #include "internal/cluster/membership/membership_service.h"
+#include "internal/cluster/membership/node_clock.h"
 #include "internal/cluster/peer/peers.h"
 #include "internal/core/wire/member_messages.h"
 #include "pkg/async/task_group.h"
@@ -29,7 +30,9 @@ class Heartbeater {
     Nanos sent_boot{0};  // Clock::boot() before it was sent
     RaftIndex index{0};
     std::uint64_t term = 0;
-    UnixMillis wall{0};  // the time according to a majority of members; 0: unknown
+    UnixMillis wall{0};    // the time according to a majority of members; 0: unknown
+    UnixMillis latest{0};  // TimeBounds::latest; 0: unknown
+    Nanos received_boot{0};
   };
   using Info = std::function<wire::MemberInfo()>;
   using Drain = std::function<wire::DrainStatus()>;
@@ -46,9 +49,14 @@ class Heartbeater {
   void report_capacity(std::function<wire::MemberCapacity()> capacity) {
     capacity_ = std::move(capacity);
   }
-  // Sets the source of the wall time in heartbeats. None is reported until then, or if it returns
-  // 0.
-  void report_time(std::function<UnixMillis()> time) { time_ = std::move(time); }
+  // From now on, heartbeats report the machine's wall time, and their responses correct `clock`.
+  // `vouched` returns that time, or 0 if this node doubts it.
+  void exchange_time(NodeClock& clock, std::function<UnixMillis()> vouched) {
+    clock_ = &clock;
+    time_ = std::move(vouched);
+  }
+  // Returns once that clock is confirmed, or it seems that no two clocks will agree.
+  Task<void> wait_for_time();
   // Makes the next heartbeat due at once, because the member's description has changed.
   void send_soon();
   void start();
@@ -86,6 +94,7 @@ class Heartbeater {
   const Info info_;
   const Drain drain_;
   std::function<wire::MemberCapacity()> capacity_;
+  NodeClock* clock_ = nullptr;
   std::function<UnixMillis()> time_;
   const Others others_;
   const OnRemoved on_removed_;

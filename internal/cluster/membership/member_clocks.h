@@ -1,9 +1,13 @@
 #pragma once
-// The cluster's wall time, as the leader computes it from heartbeats: the latest time that a
-// majority of the members' clocks have reached. A single clock that is ahead cannot advance it,
-// even the leader's. Clocks that are behind can only delay it, so data is kept too long rather than
-// deleted too early. A member that doubts its own clock reports no time
-// (internal/storage/partitions/trusted_clock.h), and its last report is extrapolated. Pure.
+// What the leader concludes from the wall clocks that the members report in heartbeats. Pure.
+//
+// reached() is for deleting data: the latest time that a majority of the clocks have reached. A
+// single clock that is ahead cannot advance it, even the leader's. Clocks that are behind can only
+// delay it. A member that doubts its own clock (internal/storage/partitions/trusted_clock.h) does
+// not count, and its last report is extrapolated.
+//
+// bounds() is for everything else (node_clock.h). It counts doubted clocks too, so it follows a
+// step of all clocks at once.
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -17,11 +21,39 @@
 
 namespace narad::cluster {
 
+struct TimeBounds {
+  UnixMillis earliest{0}, latest{0};
+};
+
 class MemberClocks {
  public:
+  static constexpr Nanos kReadingAgeMax = std::chrono::seconds(30);
+
   // Records a member's wall time. `steady` is the leader's monotonic time when the report arrived.
   void heard(const std::string& member, Nanos steady, UnixMillis wall) {
     ahead_[member] = std::chrono::milliseconds(wall.value()) - steady;
+    heard_doubted(member, steady, wall);
+  }
+  // The same for a member that doubts its clock.
+  void heard_doubted(const std::string& member, Nanos steady, UnixMillis wall) {
+    readings_[member] = {steady, wall};
+  }
+  // Records the time that a member has kept since two clocks agreed on it.
+  void heard_confirmed(Nanos steady, UnixMillis time) { confirmed_ = {steady, time}; }
+  // Returns the median of the recent readings, or the two in the middle. A single wrong clock
+  // cannot put the true time outside them. A confirmed time decides between the two. Returns
+  // nullopt with fewer than two readings.
+  std::optional<TimeBounds> bounds(Nanos steady) const {
+    std::vector<UnixMillis> times;
+    for (const auto& [member, reading] : readings_) {
+      if (const auto time = reading.at(steady)) times.push_back(*time);
+    }
+    if (times.size() < 2) return std::nullopt;
+    std::ranges::sort(times);
+    TimeBounds middle{times[(times.size() - 1) / 2], times[times.size() / 2]};
+    if (const auto time = confirmed_ ? confirmed_->at(steady) : std::nullopt)
+      middle.earliest = middle.latest = std::clamp(*time, middle.earliest, middle.latest);
+    return middle;
   }
   // Returns nullopt until a majority has reported, and always in a one-node cluster, where there is
   // no second clock to compare with.
@@ -38,6 +70,17 @@ class MemberClocks {
   }
 
  private:
+  struct Reading {
+    Nanos steady{0};
+    UnixMillis wall{0};
+    // Returns what the clock reads at `now`, unless the reading is too old.
+    std::optional<UnixMillis> at(Nanos now) const {
+      if (now - steady > kReadingAgeMax) return std::nullopt;
+      return wall.plus((now - steady) / std::chrono::milliseconds(1));
+    }
+  };
+  std::optional<Reading> confirmed_;
+  std::map<std::string, Reading> readings_;
   std::map<std::string, Nanos> ahead_;  // wall minus steady time; includes former members
 };
 

@@ -70,6 +70,7 @@ class Membership {
   MembershipService& service() { return service_; }
   Leadership& leadership() { return leadership_; }
   const Failover& failover() const { return failover_; }
+  Failover& failover() { return failover_; }
   // Returns the time since the member's last heartbeat. Meaningful only on the leader.
   Nanos heartbeat_age(const std::string& node) const {
     return leadership_.liveness.heartbeat_age(node, env_.clock.mono());

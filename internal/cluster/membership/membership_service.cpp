@@ -180,6 +180,10 @@ Task<HeartbeatOutcome> MembershipService::heartbeat(wire::HeartbeatRequest reque
   leadership_.capacities.erase(id);
   if (!request.capacity.disks.empty()) leadership_.capacities.emplace(id, request.capacity);
   if (request.wall.value() != 0) leadership_.clocks.heard(id, env_.clock.boot(), request.wall);
+  if (request.doubted_wall.value() != 0)
+    leadership_.clocks.heard_doubted(id, env_.clock.boot(), request.doubted_wall);
+  if (request.confirmed_time.value() != 0)
+    leadership_.clocks.heard_confirmed(env_.clock.boot(), request.confirmed_time);
 
   auto round = co_await rounds_.confirmed();
   if (!round) co_return refusal_of(round.error());
@@ -205,6 +209,9 @@ Task<HeartbeatOutcome> MembershipService::heartbeat(wire::HeartbeatRequest reque
   answer.leader = node_;
   const auto time = leadership_.clocks.reached(raft.configuration.members(), env_.clock.boot());
   answer.wall = time.value_or(UnixMillis(0));
+  const TimeBounds bounds = leadership_.clocks.bounds(env_.clock.boot()).value_or(TimeBounds());
+  answer.earliest = bounds.earliest;
+  answer.latest = bounds.latest;
   co_return answer;
 }
 

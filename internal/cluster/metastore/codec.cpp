@@ -170,6 +170,11 @@ void describe(DeletedTopic& d, json::Table& f) {
   f.optional("has_objects", d.has_objects);
 }
 
+void describe(Deletion& d, json::Table& f) {
+  f("id", d.id);
+  f("before_ms", d.before);
+}
+
 void describe(MoveRecord& m, json::Table& f) {
   f("move_id", m.move_id);
   f("topic", m.topic);
@@ -233,6 +238,7 @@ std::string encode_schema(const SchemaVersion& schema) { return encode(schema); 
 std::string encode_member(const Member& member) { return encode(member); }
 std::string encode_tombstone(const Tombstone& tombstone) { return encode(tombstone); }
 std::string encode_deleted_topic(const DeletedTopic& deleted) { return encode(deleted); }
+std::string encode_deletion(const Deletion& deletion) { return encode(deletion); }
 std::string encode_move(const MoveRecord& move) { return encode(move); }
 std::string encode_user(const User& user) { return encode(user); }
 std::string encode_plan(const PlanRow& plan) { return encode(plan); }
@@ -280,6 +286,9 @@ Result<DeletedTopic> decode_deleted_topic(std::string_view text) {
     return Error(Errc::data_loss, cat("stored deleted topic has the bad id ", deleted.id));
   }
   return deleted;
+}
+Result<Deletion> decode_deletion(std::string_view text) {
+  return decode<Deletion>("stored deletion", text);
 }
 Result<PlanRow> decode_plan(std::string_view text) {
   NARAD_TRY(auto plan, decode<PlanRow>("stored plan", text));

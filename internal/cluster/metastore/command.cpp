@@ -133,6 +133,8 @@ constexpr std::string_view kOp<AdvanceRedrive> = "advance_redrive";
 template <>
 constexpr std::string_view kOp<CancelRedrive> = "cancel_redrive";
 template <>
+constexpr std::string_view kOp<RememberDeletion> = "remember_deletion";
+template <>
 constexpr std::string_view kOp<AddAccessKey> = "add_access_key";
 template <>
 constexpr std::string_view kOp<RemoveAccessKey> = "remove_access_key";
@@ -245,6 +247,11 @@ void describe(AdvanceRedrive& c, json::Table& f) {
   describe(c.tally, f);
   f("problem", c.problem);
   f("failed", c.failed);
+}
+void describe(RememberDeletion& c, json::Table& f) {
+  f.hex("incarnation", c.incarnation);
+  f("message_id", c.message_id);
+  f("before_ms", c.before);
 }
 void describe(CancelRedrive& c, json::Table& f) {
   f("name", c.name);

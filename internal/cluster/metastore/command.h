@@ -452,6 +452,13 @@ struct SetDiskDraining {
   bool draining = false;
 };
 
+// Adds a row to State::deletions. Needs feature level 13.
+struct RememberDeletion {
+  Incarnation incarnation{0};  // of the topic
+  std::string message_id;
+  UnixMillis before{0};
+};
+
 // Anything this build cannot apply.
 struct Unsupported {
   std::string op;  // as far as it could be read
@@ -468,7 +475,7 @@ using CommandVariant =
                  RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan,
                  SetPlanRate, SetPins, ChangeReplicas, PromoteReplica, SetStoreId, SetRemoteLog,
                  ForgetObjects, StartRedrive, AdvanceRedrive, CancelRedrive, AddAccessKey,
-                 RemoveAccessKey, StartExpiry, PulseStore, ClaimStore, AdoptTopic,
+                 RemoveAccessKey, StartExpiry, PulseStore, ClaimStore, AdoptTopic, RememberDeletion,
                  // Unsupported stays last.
                  Unsupported>;
 

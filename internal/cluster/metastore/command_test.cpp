@@ -147,7 +147,8 @@ std::vector<Command> one_of_each() {
                   {.fork_from = Offset(3), .fork_to = Offset(9), .fork_released = true},
                   {.acked = Offset(7)}}},
       pause,
-      chosen};
+      chosen,
+      RememberDeletion{Incarnation(1), "0190abcd-0000-7000-8000-000000000001", UnixMillis(5)}};
 }
 
 TEST(Command, Encoding_RoundTrips) {

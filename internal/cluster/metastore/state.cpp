@@ -171,6 +171,7 @@ std::uint64_t digest(const State& state) {
   state.moves.for_each([&](const auto& m) { add(encode_move(*m)); });
   state.plans.for_each([&](const auto& p) { add(encode_plan(*p)); });
   state.plan_parts.for_each([&](const auto& p) { add(encode_plan_part(*p)); });
+  state.deletions.rows().for_each([&](const auto& d) { add(encode_deletion(*d)); });
   return sum;
 }
 
@@ -271,6 +272,7 @@ void check_invariants(const State& state) {
   state.members.check_invariants();
   state.tombstones.check_invariants();
   state.deleted.check_invariants();
+  state.deletions.check_invariants();
   if (state.store_id == 0) NARAD_ASSERT(state.deleted.size() <= kDeletedTopicsKept);
   state.users.check_invariants();
   state.moves.check_invariants();

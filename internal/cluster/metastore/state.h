@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "internal/cluster/metastore/deletions.h"
 #include "internal/cluster/metastore/row_map.h"
 #include "internal/core/model/disk_fault.h"
 #include "internal/core/model/feature_level.h"
@@ -244,6 +245,7 @@ struct State {
   RowMap<User> users;
   RowMap<PlanRow> plans;
   RowMap<PlanPart> plan_parts;
+  Deletions deletions;  // of single messages; stored from feature level 13 on
 
   // Returns the first partition, in topic order, whose owner, target or follower is the member.
   std::optional<TopicPartition> partition_naming(std::string_view member) const;

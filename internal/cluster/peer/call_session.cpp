@@ -62,16 +62,25 @@ Task<void> CallSession::run(std::shared_ptr<CallSession> self, TaskGroup* tasks)
         co_await answer(self, std::move(call));
         continue;
       }
+      s.arrived_ = call->id;
       call->left = std::min<Nanos>(std::chrono::milliseconds(frame.value().deadline_ms),
                                    s.options_.deadline_max);
       begin(self, *tasks, std::move(call));
       if (!s.has_capacity()) co_await s.wait_for_capacity();
     }
+    if (s.options_.sends_receipts) s.add_receipt();
     s.writer_.send_now();
   } while (well_formed && !s.draining_ && co_await s.reader_.fill());
   while (s.calls_ > 0) co_await s.answered_.wait();
   s.deadlines_changed_.notify_all();
   s.writer_.close();
+}
+
+void CallSession::add_receipt() {
+  if (heard_at_ - receipt_at_ < kReceiptInterval || writer_.waiting_bytes() >= options_.bytes_max)
+    return;
+  receipt_at_ = heard_at_;
+  wire::append_receipt(writer_.frames(), arrived_);
 }
 
 // Most calls finish inside spawn_one() and need no timer.

@@ -21,6 +21,7 @@ struct CallSessionOptions {
   std::size_t calls_max = 1'024;
   std::size_t bytes_max = 16u << 20;
   Nanos deadline_max = std::chrono::minutes(10);
+  bool sends_receipts = false;
 };
 
 // The task that will produce a call's response; it has not been started.
@@ -56,6 +57,7 @@ class CallSession {
   static Task<void> answer(std::shared_ptr<CallSession> self, std::shared_ptr<Call> call);
   static Task<void> watch_deadlines(std::shared_ptr<CallSession> self);
   void cut_off_late_calls();
+  void add_receipt();
   bool has_capacity() const;
   Task<void> wait_for_capacity();
 
@@ -71,6 +73,8 @@ class CallSession {
   std::size_t calls_ = 0;
   std::size_t call_bytes_ = 0;
   Nanos heard_at_;
+  std::uint64_t arrived_ = 0;  // the id of the last call
+  Nanos receipt_at_ = heard_at_;
   Event answered_;
   // The running calls that are cancelled at their deadline.
   std::list<std::shared_ptr<Call>> timed_;

@@ -77,14 +77,35 @@ void Channel::end_late_calls() {
   if (silent) retire();
 }
 
+// A machine that has restarted resets the connection only when it receives something on it. A live
+// peer drops the note.
+void Channel::ping_if_quiet() {
+  if (waiting_.empty() || ended_ || writer_.waiting_bytes() > 0 ||
+      env_.clock.mono() - std::max(used_at_, heard_at_) < kQuietMax)
+    return;
+  append(writer_.frames(), wire::CallFrame{wire::kNoteId, 0, "/", {}});
+  writer_.send();
+}
+
 Task<void> Channel::watch_time(std::shared_ptr<Channel> self) {
   while (!self->ended_) {
     self->end_late_calls();
     if (self->next_deadline_ == Nanos::max()) {
       co_await self->earlier_.wait();
     } else {
-      (void)co_await self->earlier_.wait_for(self->next_deadline_ - self->env_.clock.mono());
+      (void)co_await self->earlier_.wait_for(
+          std::min(self->next_deadline_ - self->env_.clock.mono(), kQuietMax));
+      self->ping_if_quiet();
     }
+  }
+}
+
+void Channel::take_receipt(std::uint64_t arrived) {
+  ++receipts_;
+  for (const auto& [id, call] : waiting_) {
+    if (id <= arrived) continue;
+    call->in_transit = true;
+    call->ended.notify_all();
   }
 }
 
@@ -93,6 +114,7 @@ bool Channel::take_answers() {
   while (const auto bytes = reader_.next()) {
     const auto frame = wire::decode_answer_frame(*bytes);
     if (!frame) return false;
+    if (const auto arrived = wire::receipt_in(frame.value())) take_receipt(*arrived);
     const auto at = waiting_.find(frame.value().id);
     if (at == waiting_.end()) continue;  // the caller has given up
     Waiting& call = *at->second;
@@ -110,6 +132,11 @@ Task<void> Channel::read(std::shared_ptr<Channel> self) {
     ++self->heard_;
     self->heard_at_ = self->env_.clock.mono();
     if (!self->take_answers()) break;
+    // A response is on its way, and the others follow it.
+    if (self->reader_.has_rest() && self->heard_at_ - self->noted_at_ >= kReceiptInterval) {
+      self->noted_at_ = self->heard_at_;
+      self->take_receipt(0);
+    }
     co_await yield(self->env_);  // let the callers run first: a read now would find nothing
   }
   const bool lost = std::exchange(self->good_, false) && self->writer_.writes() > 0;

@@ -28,7 +28,14 @@ class Channel {
     ~Waiting();
     bool was_sent() const { return channel_->writer_.writes() > write_; }
 
-    // `ended` is notified when one of these three is set.
+    // REQUIRES: `until` is no earlier than the present deadline.
+    void postpone(Deadline until) {
+      until_ = until.at();
+      heard_ = channel_->heard_;
+    }
+
+    // `ended` is notified when one of these four is set.
+    bool in_transit = false;  // it or its response is still on its way; the caller resets this
     std::optional<http::Response> answer;
     bool late = false;
     bool lost = false;  // the connection has ended
@@ -38,9 +45,9 @@ class Channel {
     friend class Channel;
     const std::shared_ptr<Channel> channel_;
     const std::uint64_t id_;
-    const Nanos until_;
+    Nanos until_;
     const std::uint64_t write_;  // the call was sent once the writer's writes() exceeds this
-    const std::uint64_t heard_;  // the channel's heard_ when the call was made
+    std::uint64_t heard_;        // the channel's heard_ when the deadline was set
   };
 
   Channel(Env& env, std::shared_ptr<Stream> stream, std::size_t answer_bytes_max);
@@ -51,6 +58,7 @@ class Channel {
   // Returns whether new calls should use this channel: its stream is open and responses arrive.
   bool good() const { return good_; }
   std::size_t calls() const { return waiting_.size(); }
+  std::uint64_t receipts() const { return receipts_; }
   // Returns when the last call or note was sent.
   Nanos used_at() const { return used_at_; }
   void close() { stream_->close(); }
@@ -71,12 +79,15 @@ class Channel {
   static constexpr std::size_t kBufferBytesMax = 4u << 20;  // bytes
   static constexpr std::size_t kNoteBufferBytesMax = 256u << 10;
   static constexpr Nanos kLately = std::chrono::seconds(1);
+  static constexpr Nanos kQuietMax = std::chrono::seconds(5);
   static Task<void> read(std::shared_ptr<Channel> self);
   static Task<void> write(std::shared_ptr<Channel> self);
   // One timer serves all calls, instead of one per call that would almost never fire.
   static Task<void> watch_time(std::shared_ptr<Channel> self);
   void end_late_calls();
+  void ping_if_quiet();
   bool take_answers();
+  void take_receipt(std::uint64_t arrived);
 
   Env& env_;
   const std::shared_ptr<Stream> stream_;
@@ -88,7 +99,9 @@ class Channel {
   bool crowded_ = false;     // the last call was made while others were in flight
   std::uint64_t heard_ = 0;  // number of reads that returned data
   std::uint64_t last_id_ = 0;
+  std::uint64_t receipts_ = 0;
   Nanos used_at_, heard_at_;
+  Nanos noted_at_{0};                   // when the calls were last told of a partial response
   Nanos next_deadline_ = Nanos::max();  // the earliest deadline, at which watch_time() wakes
   Event earlier_;                       // there is an earlier deadline, or the connection has ended
   std::unordered_map<std::uint64_t, Waiting*> waiting_;  // by id

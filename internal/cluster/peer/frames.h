@@ -12,6 +12,9 @@
 
 namespace narad::peer {
 
+// The shortest time between two receipts on a connection.
+inline constexpr Nanos kReceiptInterval = std::chrono::milliseconds(100);
+
 class FrameReader {
  public:
   FrameReader(std::shared_ptr<Stream> stream, std::size_t frame_bytes_max)
@@ -19,6 +22,8 @@ class FrameReader {
 
   // Returns the next complete frame, without its length prefix. The view is valid until fill().
   std::optional<std::string_view> next();
+  // Whether bytes are left that next() has not returned.
+  bool has_rest() const { return end_ > begin_; }
   // Reads more data. Returns false if the stream has ended or failed, or a frame is too long.
   Task<bool> fill();
 

@@ -31,7 +31,8 @@ std::optional<std::string> explain_tls_failure(const error_code& error) {
            "_key_file and _ca_file on all nodes or on none, and restart those that you change";
   }
   if (failure == TlsFailure::own_certificate_rejected) {
-    return cat("it rejected this node's TLS certificate (", message, ")", kCertificateAdvice);
+    return cat("it rejected this node's TLS certificate (", message, ")", kCertificateAdvice,
+               ". A wrong clock on that node has the same effect");
   }
   return cat("TLS failed (", message,
              "): check the addresses in cluster.peers, and the security.cluster_tls_* settings of "

@@ -114,8 +114,20 @@ http::Response response_of(http::ClientResponse from) {
 // The deadline of a call, and the counter that is told how the call ended.
 struct Timing {
   Deadline until;
-  Nanos allowed{0};                // from the start of the call to `until`
+  Nanos allowed{0};                // from the start of the call to its first `until`
   CallCounter* counter = nullptr;  // may be null
+  Nanos postponed{0};
+
+  // The call or its response is on its way. Returns whether `until` has changed.
+  bool note_progress(Env& env, const std::function<void()>& on_progress) {
+    constexpr Nanos kTransitMax = std::chrono::minutes(5);
+    if (!on_progress || postponed >= kTransitMax) return false;
+    const Deadline later = Deadline::after(env, allowed);
+    postponed += later.at() - until.at();
+    until = later;
+    on_progress();
+    return true;
+  }
 
   // `response` is null if none arrived.
   void ended(Env& env, const http::Response* response) const {
@@ -127,9 +139,33 @@ struct Timing {
                 : response->status >= 400 ? CallOutcome::rejected
                                           : CallOutcome::ok;
     }
-    counter->ended(outcome, allowed - left);
+    counter->ended(outcome, allowed + postponed - left);
   }
 };
+
+// Returns when the channel can take the call, or its deadline has passed.
+Task<void> wait_to_send(Env& env, std::shared_ptr<Channel> channel, const Call& call,
+                        Timing& timing) {
+  while (channel->good() && !channel->has_capacity() && !timing.until.passed(env)) {
+    const std::uint64_t receipts = channel->receipts();
+    const Nanos left = timing.until.left(env);
+    auto capacity = Channel::wait_for_capacity(channel);
+    (void)co_await finishes_within(env, call.on_progress ? std::min(left, kReceiptInterval) : left,
+                                   std::move(capacity));
+    if (channel->receipts() != receipts) timing.note_progress(env, call.on_progress);
+  }
+}
+
+// Returns once the deadline has passed without any progress of the exchange.
+Task<void> until_silent(Env& env, const std::function<void()>& on_progress,
+                        const http::Exchange& exchange, Timing& timing) {
+  for (std::uint64_t steps = 0;;) {
+    co_await sleep_for(env, timing.until.left(env));
+    if (std::exchange(steps, exchange.steps) == exchange.steps ||
+        !timing.note_progress(env, on_progress))
+      co_return;
+  }
+}
 
 }  // namespace
 
@@ -423,7 +459,7 @@ Task<void> Peers::State::reopen_channel(std::shared_ptr<State> s, std::shared_pt
 
 Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s, std::string node,
                                                         Lane lane, Call call, Timing timing) {
-  const Deadline until = timing.until;
+  const Deadline& until = timing.until;
   const InFlight<State> counted(s);
   PeersStats& count = s->stats_of(lane);
   const auto pool = s->pool_of(node, lane, call.route);
@@ -438,8 +474,7 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
       channel = s->stopping ? nullptr : s->channel_of(*pool);
     }
     if (channel && !channel->has_capacity()) {
-      auto capacity = Channel::wait_for_capacity(channel);
-      (void)co_await finishes_within(s->env, until.left(s->env), std::move(capacity));
+      co_await wait_to_send(s->env, channel, call, timing);
       if (!until.passed(s->env)) continue;
     }
     if (!channel && pool->refused == Refused::lane_by_peer && lane != Lane::probe && !s->stopping &&
@@ -456,7 +491,11 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
                                              progress ? progress->stage : kQueued));
     }
     Channel::Waiting sent(std::move(channel), call.target, call.body, until);
-    while (!sent.answer && !sent.late && !sent.lost) co_await sent.ended.wait();
+    while (!sent.answer && !sent.late && !sent.lost) {
+      if (std::exchange(sent.in_transit, false) && timing.note_progress(s->env, call.on_progress))
+        sent.postpone(until);
+      co_await sent.ended.wait();
+    }
     if (sent.answer) {
       s->count_answer(node, lane);
       timing.ended(s->env, &*sent.answer);
@@ -534,8 +573,13 @@ Task<Result<http::Response>> Peers::State::call_alone(std::shared_ptr<State> s, 
   if (s->stopping) {
     progress->error = stopping_error();
   } else if (!until.passed(s->env)) {
+    const std::function<void()> on_progress = std::move(call.on_progress);
     auto running = run_call(s, s->pool_of(node, lane), std::move(call), until, progress);
-    (void)co_await finishes_within(s->env, until.left(s->env), std::move(running));
+    auto limited = on_progress ? finishes_before(
+                                     std::move(running),
+                                     until_silent(s->env, on_progress, *progress->exchange, timing))
+                               : finishes_within(s->env, until.left(s->env), std::move(running));
+    (void)co_await std::move(limited);
   }
   Result<http::Response> result = s->finish(lane, node, *progress);
   timing.ended(s->env, result ? &result.value() : nullptr);

@@ -33,6 +33,10 @@ struct Call {
   Lane otherwise = Lane::data;
   Route route;                    // that a call on the probe lane tests
   bool reaches_excluded = false;  // see LinkObserver
+  // If it is set, the deadline begins again, and this is called, while a response is arriving. On
+  // the replica lane, so it is while the peer is receiving this call or those ahead of it. The
+  // deadline then limits the peer's silence, and not the time that a slow link needs.
+  std::function<void()> on_progress;
 };
 
 // Reasons of `unavailable`: a process responded, but one side refused the handshake; the node is

@@ -227,6 +227,9 @@ TEST(PeerReal, TlsSettingsDiffer_TheCallerSaysHow) {
   expect(good, foreign, "this node rejected its TLS certificate");
   expect(foreign, good, "it rejected this node's TLS certificate");
   expect(ca.issue("expired", -60), good, "certificate expired");
+  expect(good, ca.issue("past", -60), "has expired by this machine's clock");
+  expect(good, ca.issue("future", 7200, {}, {.valid_in_seconds = 3600}),
+         "not yet valid by this machine's clock");
 }
 
 }  // namespace

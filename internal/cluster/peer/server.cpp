@@ -333,6 +333,7 @@ Task<void> Server::State::serve_calls(std::shared_ptr<State> s, std::unique_ptr<
   };
   CallSessionOptions limits;
   limits.call_bytes_max = call_bytes_max(proven->lane);
+  limits.sends_receipts = proven->lane == Lane::replica;
   limits.deadline_max = s->options.deadline_max;
   auto session = std::make_shared<CallSession>(s->env, std::move(stream), limits,
                                                std::move(handler), s->stats);

@@ -158,6 +158,7 @@ class Schema {
     text("tiering.encryption", "NARAD_TIERING_ENCRYPTION", c.tiering.encryption);
     text("tiering.kms_key_id", "NARAD_TIERING_KMS_KEY_ID", c.tiering.kms_key_id);
     flag("tiering.read_only", "NARAD_TIERING_READ_ONLY", c.tiering.read_only);
+    list("tiering.ignored_rules", "NARAD_TIERING_IGNORED_RULES", c.tiering.ignored_rules);
     number("tiering.cache_bytes", "NARAD_TIERING_CACHE_BYTES", c.tiering.cache_bytes);
     number("tiering.max_uploads", "NARAD_TIERING_MAX_UPLOADS", c.tiering.max_uploads);
     number("tiering.upload_bytes_per_second", "NARAD_TIERING_UPLOAD_BYTES_PER_SECOND",

@@ -119,6 +119,7 @@ struct Config {
     std::string encryption;
     std::string kms_key_id;
     bool read_only = false;
+    std::vector<std::string> ignored_rules;  // of the bucket's lifecycle
     // These four come only from the AWS_* variables.
     std::string profile;
     std::string access_key_id;
@@ -186,7 +187,7 @@ struct Config {
     Nanos move_tick = std::chrono::seconds(1);        // polling for moves to this node
     Nanos freeze_ttl = std::chrono::seconds(30);      // of a partition whose tail is copied
     Nanos tiering_check = std::chrono::seconds(1);
-    Nanos tiering_pulse{0};  // between writes of the writer object; 0: ten times tiering_check
+    Nanos tiering_pulse{0};  // between pulses in the store; 0: ten times tiering_check
     Nanos tiering_recheck = std::chrono::hours(1);  // between listings that look for orphans
     Nanos move_hold{0};           // a move to this node stays that long in that phase; 0: off
     std::string move_hold_phase;  // one of kMovePhases, or empty

@@ -106,6 +106,7 @@ constexpr Row kRows[] = {
     {"tiering.encryption", "NARAD_TIERING_ENCRYPTION", ""},
     {"tiering.kms_key_id", "NARAD_TIERING_KMS_KEY_ID", ""},
     {"tiering.read_only", "NARAD_TIERING_READ_ONLY", "false"},
+    {"tiering.ignored_rules", "NARAD_TIERING_IGNORED_RULES", ""},
     {"tiering.cache_bytes", "NARAD_TIERING_CACHE_BYTES", "268435456"},
     {"tiering.max_uploads", "NARAD_TIERING_MAX_UPLOADS", "2"},
     {"tiering.upload_bytes_per_second", "NARAD_TIERING_UPLOAD_BYTES_PER_SECOND", "0"},

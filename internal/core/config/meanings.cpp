@@ -15,7 +15,8 @@ constexpr Meaning kMeanings[] = {
      "Address of the HTTP API, as host:port. Without a host, the node listens on all interfaces."},
     {"http.read_timeout", "Time limit for receiving one request."},
     {"http.write_timeout",
-     "Time limit for sending one response. Must be longer than http.max_consume_wait."},
+     "Time limit for sending one response. Above 30s, it also raises the deadline for handling a "
+     "request. Must be longer than http.max_consume_wait."},
     {"http.idle_timeout", "A keep-alive connection without a request for this long is closed."},
     {"http.shutdown_grace",
      "How long requests in progress may take to finish when the node stops. At least "
@@ -182,6 +183,9 @@ constexpr Meaning kMeanings[] = {
     {"tiering.read_only",
      "Read from the object store, but never write to it or delete from it. Set this on a copy of a "
      "cluster, such as the rehearsal of a restore."},
+    {"tiering.ignored_rules",
+     "Ids of the bucket's lifecycle rules, and names of storage classes, that leave objects "
+     "readable although the store says otherwise. Local segments are removed despite them."},
     {"tiering.cache_bytes",
      "Memory for records that were fetched from the object store. At least 32 MiB."},
     {"tiering.max_uploads", "How many segments this node uploads at a time. From 1 to 16."},
@@ -269,7 +273,8 @@ constexpr Meaning kMeanings[] = {
     {"timing.freeze_ttl", "How long a freeze lasts unless the destination renews it."},
     {"timing.tiering_check", "Interval between checks for segments to upload or remove."},
     {"timing.tiering_pulse",
-     "Interval at which the store's writer object is renewed. 0: ten times timing.tiering_check."},
+     "Interval at which the cluster writes a pulse to its store. 0: ten times "
+     "timing.tiering_check."},
     {"timing.tiering_recheck",
      "Interval between listings of the object store that look for unused objects."},
     {"timing.move_hold",

@@ -24,6 +24,7 @@ constexpr std::string_view kSharedKeys[] = {"http.contract",
                                             "tiering.encryption",
                                             "tiering.kms_key_id",
                                             "moves.max_in_flight",
+                                            "moves.max_bytes_per_second",  // may differ
                                             "limits.",
                                             "security.enabled"};
 

@@ -52,6 +52,9 @@ std::vector<Family> narad_families() {
       {"use"});
   add("narad_ordering_memory_limit_bytes", gauge,
       "The limits of narad_ordering_memory_bytes, from storage.ordering_memory_bytes.", {"use"});
+  add("narad_ordering_copied_ids_bytes", gauge,
+      "The part of the memory for deduplication ids that copies to children use. They wait once it "
+      "is half of the limit.");
   add("narad_consume_wait_seconds", histogram,
       "Duration of consume requests, including the long poll, on the node that the client called. "
       "The outcome is hit, no_wait, timeout or cancelled.",
@@ -227,6 +230,11 @@ std::vector<Family> narad_families() {
       "Records in the ingress WAL that are not yet committed to their partitions.");
   add("narad_dispatch_rerouted_total", counter,
       "Records sent to another partition of their topic because their own was unavailable.");
+  add("narad_possible_duplicates_total", counter,
+      "Records that this node may have stored a second time; an upper bound. The cause is mirror "
+      "(a takeover, or a replay after a restart), reroute, or retry (a copy to a child, a dead "
+      "letter or a redrive had an unknown outcome).",
+      {"cause"});
   add("narad_dispatch_discarded_total", counter,
       "Records in the ingress WAL that were discarded because their topic was deleted.");
   add("narad_origin_dropped_total", counter,

@@ -66,22 +66,27 @@ DeadLetterOrigin take_origin(ByteReader& in) {
 
 }  // namespace
 
-Result<void> check_headers(const std::vector<MessageHeader>& headers) {
+std::size_t bytes_of(const MessageHeaders& headers) {
+  std::size_t bytes = 0;
+  for (const MessageHeader& header : headers) bytes += header.name.size() + header.value.size();
+  return bytes;
+}
+
+Result<void> check_headers(const std::vector<MessageHeader>& headers, std::size_t bytes_max) {
   if (headers.size() > kHeadersMax) {
     return bad_input(cat("a message may have at most ", kHeadersMax, " headers"));
   }
-  std::size_t bytes = 0;
   for (auto header = headers.begin(); header != headers.end(); ++header) {
     NARAD_TRY(check_header(*header));
     if (std::ranges::find(headers.begin(), header, header->name, &MessageHeader::name) != header) {
       return bad_input(cat("header ", header->name, " is given more than once"));
     }
-    bytes += header->name.size() + header->value.size();
   }
-  if (bytes <= kHeadersBytesMax) return ok();
-  return bad_input(cat("the names and values of the headers have ", bytes,
-                       " bytes, and the limit is ", kHeadersBytesMax,
-                       ": put larger data in the payload"));
+  const std::size_t bytes = bytes_of(headers);
+  if (bytes <= bytes_max) return ok();
+  return bad_input(cat(
+      "the names and values of the headers have ", bytes, " bytes, and the limit is ", bytes_max,
+      bytes_max == kHeadersBytesMax ? ": put larger data in the payload" : " beside this payload"));
 }
 
 std::string encode_attributes(const MessageAttributes& attributes) {
@@ -137,6 +142,15 @@ std::string attributes_of_copy(std::string_view encoded, const MessageId& place)
   attributes.deduplication_id = to_string(place);
   return encode_attributes(attributes);
 }
+
+bool is_id_of_copy(std::string_view deduplication_id) {
+  constexpr std::size_t kVersionAt = 14;
+  return deduplication_id.size() > kVersionAt && deduplication_id[kVersionAt] == '8' &&
+         parse_message_id(deduplication_id);
+}
+
+std::string id_of_dead_letter(const MessageId& place) { return "dead-" + to_string(place); }
+std::string id_of_redriven(const MessageId& place) { return "redriven-" + to_string(place); }
 
 std::string deduplication_id_of(std::string_view encoded, const MessageId& id) {
   const bool has_own = (ByteReader(as_bytes(encoded)).u8() & kHasDeduplicationId) != 0;

@@ -12,6 +12,7 @@
 //   with a deduplication id: string id
 //
 // A string is a varint length and the bytes. Anything after these fields is ignored.
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -28,6 +29,9 @@ namespace narad {
 inline constexpr std::size_t kHeadersMax = 64;
 inline constexpr std::size_t kHeaderNameBytesMax = 256;
 inline constexpr std::size_t kHeadersBytesMax = 32 << 10;  // of all names and values
+// From feature level 13 on, SQS and the JSON batches let headers use what the payload leaves of its
+// 1 MiB. This is the limit on both together.
+inline constexpr std::size_t kHeadersAndPayloadBytesMax = (1 << 20) + kHeadersBytesMax;
 inline constexpr std::chrono::milliseconds kMessageDelayMax = std::chrono::days(365);
 // A longer delay needs feature level 12, because earlier releases take it for damage.
 inline constexpr std::chrono::milliseconds kShortDelayMax = std::chrono::days(7);
@@ -76,7 +80,15 @@ struct MessageAttributes {
 
 // Returns invalid_argument unless the headers are within the limits, and their names are distinct
 // and made of the characters of an HTTP field name.
-Result<void> check_headers(const std::vector<MessageHeader>& headers);
+Result<void> check_headers(const std::vector<MessageHeader>& headers,
+                           std::size_t bytes_max = kHeadersBytesMax);
+// Returns the size of all names and values.
+std::size_t bytes_of(const MessageHeaders& headers);
+// Returns the limit on that size beside a payload, where large headers are allowed.
+constexpr std::size_t headers_room(std::size_t payload_bytes) {
+  return kHeadersAndPayloadBytesMax -
+         std::min(payload_bytes, kHeadersAndPayloadBytesMax - kHeadersBytesMax);
+}
 
 std::string encode_attributes(const MessageAttributes& attributes);
 // Malformed bytes give no attributes, so that they never keep a message from its consumers.
@@ -86,6 +98,12 @@ MessageAttributes decode_attributes(std::string_view encoded);
 // derived_id() of the record's place. The producer's own id would not do: two messages that were
 // sent with one id, a window apart, may be copied together.
 std::string attributes_of_copy(std::string_view encoded, const MessageId& place);
+// Whether it has the form that attributes_of_copy() gives it.
+bool is_id_of_copy(std::string_view deduplication_id);
+// One topic may get a record as a copy, as a dead letter and by a redrive, so each way has its own
+// deduplication ids.
+std::string id_of_dead_letter(const MessageId& place);
+std::string id_of_redriven(const MessageId& place);
 // Returns MessageAttributes::deduplication_id, or else the text of `id`.
 std::string deduplication_id_of(std::string_view encoded, const MessageId& id);
 

@@ -13,6 +13,11 @@ namespace narad {
 // a tenth of the retention, which leaves time for the deletion.
 constexpr std::int64_t segment_span_ms(std::int64_t retention_ms) { return retention_ms / 12; }
 
+// A commit time before the topic's creation came from a slow clock.
+constexpr UnixMillis not_before_creation(UnixMillis committed, std::int64_t created_at_s) {
+  return std::max(committed, UnixMillis(created_at_s * 1000));
+}
+
 // Releases up to 0.12.0 never let the active segment expire. Returns until when a record in it is
 // kept if its retention had already ended at `since` (State::expiry_since), and otherwise nullopt.
 constexpr std::optional<UnixMillis> overdue_kept_until(UnixMillis committed,

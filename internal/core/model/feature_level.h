@@ -18,6 +18,8 @@
 //      expiry of active segments, the makers of dead-letter links, changes of a topic's owner, the
 //      object store's writer, forks and manifests, actions on one message, delays of more than a
 //      week, paused topics, the lists of consumers, deduplication and ordered topics
+//  13  commit times that fall after a clock error, stalled disks, and a writer object that is
+//      rarely overwritten
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -41,7 +43,10 @@ inline constexpr std::uint64_t kFairQueueFeatureLevel = 12;
 inline constexpr std::uint64_t kStoreWriterFeatureLevel = 12;
 inline constexpr std::uint64_t kOneMessageFeatureLevel = 12;
 inline constexpr std::uint64_t kOrderingFeatureLevel = 12;
-inline constexpr std::uint64_t kSupportedFeatureLevel = 12;  // by this binary
+inline constexpr std::uint64_t kMachineFaultsFeatureLevel = 13;
+inline constexpr std::uint64_t kLargeHeadersFeatureLevel = 13;
+inline constexpr std::uint64_t kWindowMarksFeatureLevel = 13;
+inline constexpr std::uint64_t kSupportedFeatureLevel = 13;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;
 

@@ -68,7 +68,7 @@ struct Listing {
   // The content of `consumer.deliveries`, which the destination verifies. Empty below feature level
   // 5, and if there is nothing to tell.
   std::string deliveries;
-  // The content of `consumer.leases`, during the freeze of an ordered partition. Otherwise empty.
+  // The content of `consumer.leases`, during the freeze. Otherwise empty.
   std::string leases;
   std::vector<ChildLink> links;
   std::vector<Sidecar> cursors;

@@ -25,6 +25,8 @@ class MemoryShare {
   void set(std::uint64_t bytes) {
     budget_->used = budget_->used - std::exchange(bytes_, bytes) + bytes;
   }
+  bool is_half_free() const { return left() > budget_->limit / 2; }
+  bool is_unused() const { return budget_->used == 0; }
   std::uint64_t left() const { return budget_->limit - std::min(budget_->limit, budget_->used); }
 
  private:

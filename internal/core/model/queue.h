@@ -73,12 +73,14 @@ struct MessageChange {
   MessageId id;                                         // a record with another id is left alone
   std::vector<Offset> offsets;                          // at most kSearchIdsMax
   std::optional<std::chrono::milliseconds> delay = {};  // from now; unset: settle them
+  bool force = false;  // with a delay: end a lease; needs feature level 13
 };
 
 // The reasons why a message cannot be rescheduled.
 inline Error message_is_leased() {
   return Error(Errc::conflict,
-               "a consumer holds the message: try again when its lease has ended, or delete it");
+               "a consumer holds the message: try again when its lease has ended, "
+               "reschedule it with force, or delete it");
 }
 inline Error message_is_exhausted() {
   return Error(Errc::conflict,
@@ -90,6 +92,7 @@ struct PeekedRecord {
   MessageState state = MessageState::ready;
   std::uint32_t deliveries = 0;  // so far, including a live lease
   std::uint64_t wait_ms = 0;     // until its lease or its delay ends
+  bool behind_key = false;       // it is ready, but its key is not; needs feature level 13
 };
 
 // A page may be empty and still have a successor.

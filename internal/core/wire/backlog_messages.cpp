@@ -29,6 +29,7 @@ void describe(PartitionBacklog& m, json::Table& t) {
   t.optional("produced_per_ks", m.produced_per_ks);
   t.optional("settled_per_ks", m.settled_per_ks);
   t.optional("ready_age_ms", m.ready_age_ms);
+  t.optional("behind_key", m.behind_key);
 }
 
 void describe(TopicBacklog& m, json::Table& t) {

@@ -37,6 +37,7 @@ struct PartitionBacklog {
   std::uint64_t produced_per_ks = 0;  // in 1,000 seconds, at the current rate
   std::uint64_t settled_per_ks = 0;
   std::uint64_t ready_age_ms = 0;  // of the oldest ready message
+  std::uint64_t behind_key = 0;
   friend bool operator==(const PartitionBacklog&, const PartitionBacklog&) = default;
 };
 

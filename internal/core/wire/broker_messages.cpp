@@ -157,7 +157,8 @@ Result<CommitCall> decode_commit(std::string_view body) {
     if (with_ids) take_id_and_attributes(in, r);
     if (r.sequence <= std::exchange(previous, r.sequence)) in.fail();
   }
-  if (count == 0) in.fail();
+  // From feature level 13 on, an empty batch without an origin waits for the earlier ones.
+  if (count == 0 && call.batch.origin != OriginId(0)) in.fail();
   NARAD_TRY(in.finish());
   add_records(call, records);
   return call;
@@ -197,13 +198,15 @@ std::string encode(const ConsumeCall& call) {
   out.u8(call.partition ? 1 : 0);
   out.number(call.partition ? call.partition->value() : 0);
   out.number(call.max);
-  const bool has_attempt = call.attempt.id != 0;
+  const bool has_attempt = call.attempt.id != 0 || call.id != 0;
   if (call.bytes_max != 0 || call.visibility || has_attempt) out.number(call.bytes_max);
   if (call.visibility || has_attempt) put_duration(out, call.visibility);
   if (has_attempt) {
     out.number(call.attempt.id);
     out.u8(call.attempt.repeats ? 1 : 0);
   }
+  if (call.id != 0) out.number(call.id);
+  if (call.id != 0 && call.takes_exhausted) out.u8(1);
   return out.take();
 }
 
@@ -220,6 +223,8 @@ Result<ConsumeCall> decode_consume(std::string_view body) {
   if (in.has_trailer()) call.bytes_max = in.number();
   if (in.has_trailer()) call.visibility = take_visibility(in);
   if (in.has_trailer()) call.attempt = {in.number(), in.flag()};
+  if (in.has_trailer()) call.id = in.number();
+  call.takes_exhausted = call.id != 0 && in.has_trailer() && in.flag();
   NARAD_TRY(in.finish());
   return call;
 }
@@ -234,15 +239,21 @@ std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limi
     put(out, r.handle);
     put(out, r.record);
   }
+  const bool has_receives =
+      std::ranges::any_of(records, [](const LeasedRecord& r) { return r.uncounted_receives != 0; });
   if (!records.empty() && records.front().delivery_count != 0) {
     for (const LeasedRecord& r : records) out.number(r.delivery_count);
-    if (attended ||
+    if (attended || has_receives ||
         std::ranges::any_of(records, [](const LeasedRecord& r) { return !r.record.id.empty(); })) {
       for (const LeasedRecord& r : records) put_id_and_attributes(out, r.record);
     }
   }
   if (records.empty() && (limits != 0 || attended)) out.u8(limits);
-  if (attended && (records.empty() || records.front().delivery_count != 0)) out.u8(1);
+  if ((attended || has_receives) && (records.empty() || records.front().delivery_count != 0)) {
+    out.u8(attended ? 1 : 0);
+    for (std::size_t i = 0; has_receives && i < records.size(); ++i)
+      out.number(records[i].uncounted_receives);
+  }
   return out.take();
 }
 
@@ -266,7 +277,11 @@ Result<std::vector<LeasedRecord>> decode_leased(std::string_view body, DeliveryL
     const DeliveryLimits reached = records.empty() ? in.u8() : 0;
     if (limits != nullptr) *limits |= reached;
   }
-  if (attended != nullptr) *attended = in.has_trailer() && in.u8() != 0;
+  const bool is_attended = in.has_trailer() && in.u8() != 0;
+  if (attended != nullptr) *attended = is_attended;
+  if (in.has_trailer()) {
+    for (LeasedRecord& r : records) r.uncounted_receives = in.u32();
+  }
   NARAD_TRY(in.finish());
   return records;
 }
@@ -321,6 +336,32 @@ Result<SettleCall> decode_settle(std::string_view body) {
     if (std::cmp_greater(delay_ms, kRedeliveryDelayMax.count())) in.fail();
     if (in.ok()) how.delay = std::chrono::milliseconds(delay_ms);
   }
+  NARAD_TRY(in.finish());
+  return call;
+}
+
+std::string encode(const RevokeCall& call) {
+  Out out;
+  out.string(call.topic);
+  out.u64(call.incarnation.value());
+  out.number(call.partitions.size());
+  for (const PartitionId partition : call.partitions) out.number(partition.value());
+  out.number(call.calls.size());
+  for (const std::uint64_t id : call.calls) out.number(id);
+  out.number(call.handles.size());
+  for (const ReceiptHandle& h : call.handles) put(out, h);
+  return out.take();
+}
+
+Result<RevokeCall> decode_revoke(std::string_view body) {
+  In in("revoke", body);
+  RevokeCall call{in.topic(), Incarnation(in.u64())};
+  for (std::size_t left = in.count(1); left > 0 && in.ok(); --left)
+    call.partitions.push_back(in.partition());
+  for (std::size_t left = in.count(1); left > 0 && in.ok(); --left)
+    call.calls.push_back(in.number());
+  for (std::size_t left = in.count(kHandleBytesMin); left > 0 && in.ok(); --left)
+    call.handles.push_back(take_handle(in));
   NARAD_TRY(in.finish());
   return call;
 }

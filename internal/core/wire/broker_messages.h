@@ -39,11 +39,14 @@ struct ConsumeCall {
   std::uint64_t bytes_max = 0;                               // level 5; 0: the owner's own limit
   std::optional<std::chrono::milliseconds> visibility = {};  // level 10
   ReceiveAttempt attempt = {};                               // level 12
+  std::uint64_t id = 0;                                      // level 13; see RevokeCall
+  bool takes_exhausted = false;                              // only with an id
 };
 struct LeasedRecord {
   ReceiptHandle handle;
   StoredRecord record;
-  std::uint32_t delivery_count = 0;  // level 5; for all records of an answer, or 0 for all
+  std::uint32_t delivery_count = 0;      // level 5; for all records of an answer, or 0 for all
+  std::uint32_t uncounted_receives = 0;  // level 13
 };
 std::string encode(const ConsumeCall& call);
 Result<ConsumeCall> decode_consume(std::string_view body);
@@ -66,6 +69,19 @@ Result<SettleCall> decode_settle(std::string_view body);
 // One outcome per handle, in their order. Level 5: already_acked() keeps its identity.
 std::string encode(const std::vector<Result<void>>& outcomes);
 Result<std::vector<Result<void>>> decode_settled(std::string_view body);
+
+// Level 13. Takes back leases that no client has seen: those of the consume `calls`, and the
+// `handles`. The answer has one outcome for each of the `partitions`, in the form of the answer to
+// a settlement.
+struct RevokeCall {
+  std::string topic;
+  Incarnation incarnation{0};
+  std::vector<PartitionId> partitions = {};
+  std::vector<std::uint64_t> calls = {};
+  std::vector<ReceiptHandle> handles = {};
+};
+std::string encode(const RevokeCall& call);
+Result<RevokeCall> decode_revoke(std::string_view body);
 
 struct ReplayCall {
   TopicPartition partition;

@@ -56,6 +56,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 4:
       round_trip(body, decode_settle);
+      round_trip(body, decode_revoke);
       break;
     case 5:
       round_trip(body, decode_settled);

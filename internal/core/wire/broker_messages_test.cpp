@@ -247,6 +247,8 @@ TEST(BrokerMessages, BadValues_AreRefused) {
   call = commit_call();
   call.batch.records.clear();
   EXPECT_FALSE(decode_commit(encode(call)));
+  call.batch.origin = OriginId(0);
+  EXPECT_TRUE(decode_commit(encode(call))) << "it waits for the earlier batches";
   call = commit_call();
   call.partition.topic = "../etc";
   EXPECT_FALSE(decode_commit(encode(call)));

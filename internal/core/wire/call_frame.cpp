@@ -1,5 +1,7 @@
 #include "internal/core/wire/call_frame.h"
 
+#include <array>
+
 #include "pkg/base/assert.h"
 #include "pkg/base/bytes.h"
 
@@ -57,6 +59,19 @@ Result<AnswerFrame> decode_answer_frame(std::string_view rest) {
   if (!in.ok()) return Error(Errc::invalid_argument, "an answer is cut short");
   frame.body = rest.substr(in.position());
   return frame;
+}
+
+void append_receipt(std::string& out, std::uint64_t arrived) {
+  std::array<std::byte, sizeof arrived> body{};
+  store_le(body.data(), arrived);
+  append(out, AnswerFrame{kNoteId, 0, as_chars(body)});
+}
+
+std::optional<std::uint64_t> receipt_in(const AnswerFrame& frame) {
+  if (frame.id != kNoteId) return std::nullopt;
+  ByteReader in(as_bytes(frame.body));
+  const std::uint64_t arrived = in.u64();
+  return in.ok() ? std::optional(arrived) : std::nullopt;
 }
 
 }  // namespace narad::wire

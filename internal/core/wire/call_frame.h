@@ -7,6 +7,7 @@
 //   response  u64 id of the call, u16 status, body
 // Responses can arrive in any order. A call with id 0 is a note, which gets no response.
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -46,5 +47,10 @@ std::size_t frame_length(std::string_view bytes);
 // if it is too short.
 Result<CallFrame> decode_call_frame(std::string_view rest);
 Result<AnswerFrame> decode_answer_frame(std::string_view rest);
+
+// A receipt says that bytes are arriving, and names the last call that has arrived whole. It is an
+// answer with kNoteId, which older releases ignore, and its body is that call's id as a u64.
+void append_receipt(std::string& out, std::uint64_t arrived);
+std::optional<std::uint64_t> receipt_in(const AnswerFrame& frame);
 
 }  // namespace narad::wire

@@ -25,5 +25,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view rest(reinterpret_cast<const char*>(data), size);
   if (auto call = decode_call_frame(rest)) check_same(call.value(), rest);
   if (auto answer = decode_answer_frame(rest)) check_same(answer.value(), rest);
+  if (const auto arrived = receipt_in({kNoteId, 0, rest})) {
+    std::string again;
+    append_receipt(again, *arrived);
+    check(again.ends_with(rest.substr(0, sizeof *arrived)));
+  }
   return 0;
 }

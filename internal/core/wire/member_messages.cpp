@@ -90,6 +90,8 @@ void describe(HeartbeatRequest& m, json::Table& t) {
   t.object("drain", m.drain, describe_drain);
   capacity_field(t, m.capacity);
   t.optional("wall_ms", m.wall);
+  t.optional("doubted_wall_ms", m.doubted_wall);
+  t.optional("confirmed_time_ms", m.confirmed_time);
 }
 
 void describe(HeartbeatAnswer& m, json::Table& t) {
@@ -97,6 +99,8 @@ void describe(HeartbeatAnswer& m, json::Table& t) {
   t("term", m.term);
   t("leader", m.leader);
   t("leader_wall_ms", m.wall);
+  t.optional("earliest_ms", m.earliest);
+  t.optional("latest_ms", m.latest);
 }
 
 void describe(LinkNews& m, json::Table& t) {

@@ -120,7 +120,9 @@ struct HeartbeatRequest {
   MemberInfo member;
   DrainStatus drain;
   MemberCapacity capacity = {};
-  UnixMillis wall{0};  // the member's wall clock; 0: not reported (as by an older release)
+  UnixMillis wall{0};            // the member's wall clock if it vouches for it, and otherwise 0
+  UnixMillis doubted_wall{0};    // the same clock if it does not; older releases leave it out
+  UnixMillis confirmed_time{0};  // the time that it uses, if two clocks have agreed on that; or 0
   friend bool operator==(const HeartbeatRequest&, const HeartbeatRequest&) = default;
 };
 
@@ -133,6 +135,8 @@ struct HeartbeatAnswer {
   // The time according to a majority of the members' wall clocks (from an older release, the
   // leader's clock); 0: unknown. A member whose clock differs by five minutes expires no data.
   UnixMillis wall{0};
+  // The bounds of the true time, unless several clocks are wrong; 0: unknown.
+  UnixMillis earliest{0}, latest{0};
   friend bool operator==(const HeartbeatAnswer&, const HeartbeatAnswer&) = default;
 };
 

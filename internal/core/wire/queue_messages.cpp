@@ -1,5 +1,6 @@
 #include "internal/core/wire/queue_messages.h"
 
+#include <algorithm>
 #include <utility>
 #include "internal/core/model/attributes.h"
 #include "internal/core/wire/binary_body.h"
@@ -75,6 +76,9 @@ std::string encode(const PeekPage& page) {
     out.number(peeked.deliveries);
     out.number(peeked.wait_ms);
   }
+  if (std::ranges::any_of(page.records, &PeekedRecord::behind_key)) {
+    for (const PeekedRecord& peeked : page.records) out.u8(peeked.behind_key ? 1 : 0);
+  }
   return out.take();
 }
 
@@ -90,6 +94,9 @@ Result<PeekPage> decode_peek_page(std::string_view body) {
     peeked.deliveries = in.u32();
     peeked.wait_ms = in.number();
   }
+  if (in.has_trailer()) {
+    for (PeekedRecord& peeked : page.records) peeked.behind_key = in.flag();
+  }
   NARAD_TRY(in.finish());
   return page;
 }
@@ -99,12 +106,13 @@ std::string encode(const WalWaitCall& call) {
   out.string(call.topic);
   out.u64(call.incarnation.value());
   out.number(call.wait_ms);
+  if (call.asks_mirror) out.u8(1);
   return out.take();
 }
 
 Result<WalWaitCall> decode_wal_wait(std::string_view body) {
   binary::In in("wait for the WAL", body);
-  WalWaitCall call{in.topic(), Incarnation(in.u64()), in.u32()};
+  WalWaitCall call{in.topic(), Incarnation(in.u64()), in.u32(), in.has_trailer() && in.u8() != 0};
   NARAD_TRY(in.finish());
   return call;
 }
@@ -114,6 +122,7 @@ std::string encode(const PurgeCall& call) {
   out.number(call.ownership.value());
   out.u8(call.end ? 1 : 0);
   if (call.end) out.number(call.end->value());
+  if (call.forgets_ids) out.u8(1);
   return out.take();
 }
 
@@ -122,6 +131,7 @@ Result<PurgeCall> decode_purge(std::string_view body) {
   auto call = take_partition_call<PurgeCall>(in);
   call.ownership = RaftIndex(in.number());
   if (in.flag()) call.end = Offset(in.number());
+  call.forgets_ids = in.has_trailer() && in.flag();
   NARAD_TRY(in.finish());
   return call;
 }
@@ -165,6 +175,7 @@ std::string encode(const ChangeCall& call) {
   for (const Offset offset : change.offsets) out.number(offset.value());
   out.u8(change.delay ? 1 : 0);
   if (change.delay) out.number(static_cast<std::uint64_t>(change.delay->count()));
+  if (change.force) out.u8(1);
   return out.take();
 }
 
@@ -180,6 +191,7 @@ Result<ChangeCall> decode_change(std::string_view body) {
     if (std::cmp_greater(delay_ms, kMessageDelayMax.count())) in.fail();
     change.delay = std::chrono::milliseconds(in.ok() ? delay_ms : 0);
   }
+  change.force = in.has_trailer() && in.flag();
   if (change.offsets.size() > kSearchIdsMax) in.fail();
   NARAD_TRY(in.finish());
   return call;

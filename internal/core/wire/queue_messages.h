@@ -27,7 +27,11 @@ struct WalWaitCall {
   std::string topic;
   Incarnation incarnation{0};
   std::uint32_t wait_ms = 0;
+  // Level 13. The answer then has the bit kMirrorMayRepeat if the receiver is about to dispatch
+  // another node's messages again.
+  bool asks_mirror = false;
 };
+inline constexpr std::uint64_t kMirrorMayRepeat = std::uint64_t{1} << 62U;
 std::string encode(const WalWaitCall& call);
 Result<WalWaitCall> decode_wal_wait(std::string_view body);
 
@@ -39,6 +43,7 @@ struct PurgeCall {
   Incarnation incarnation{0};
   RaftIndex ownership{0};  // Assignment::owned_by_move when `end` was read
   std::optional<Offset> end = {};
+  bool forgets_ids = false;  // level 13
 };
 std::string encode(const PurgeCall& call);
 Result<PurgeCall> decode_purge(std::string_view body);

@@ -50,6 +50,9 @@ TEST(QueueMessages, SearchAndChange_RoundTripWithinTheirLimits) {
   EXPECT_FALSE(decode_search(encode(search)));
   ChangeCall change{search.partition, Incarnation(9), {id, {Offset(4)}, std::chrono::days(365)}};
   EXPECT_EQ(decode_change(encode(change)).value().change.delay, change.change.delay);
+  EXPECT_FALSE(decode_change(encode(change)).value().change.force);
+  change.change.force = true;
+  EXPECT_TRUE(decode_change(encode(change)).value().change.force);
   change.change.delay = std::chrono::days(366);
   EXPECT_FALSE(decode_change(encode(change)));
 }

@@ -169,7 +169,7 @@ Task<Result<std::optional<StoredRecord>>> FakeBroker::replay(ReplayRequest reque
 Task<Result<void>> FakeBroker::settle(std::string, Incarnation, ReceiptHandle handle,
                                       Settlement how) {
   last_delay = how.delay;
-  co_return settle_one(handle, how.mode);
+  co_return settle_one(handle, how);
 }
 
 Task<std::vector<Result<void>>> FakeBroker::settle_batch(std::string, Incarnation,
@@ -178,7 +178,7 @@ Task<std::vector<Result<void>>> FakeBroker::settle_batch(std::string, Incarnatio
   last_delay = how.delay;
   if (before_settle) co_await before_settle();
   std::vector<Result<void>> out;
-  for (const ReceiptHandle& h : handles) out.push_back(settle_one(h, how.mode));
+  for (const ReceiptHandle& h : handles) out.push_back(settle_one(h, how));
   co_return out;
 }
 
@@ -299,8 +299,9 @@ Incarnation FakeBroker::incarnation_of(const std::string& name) const {
   return row != nullptr ? row->topic.incarnation : Incarnation(0);
 }
 
-Result<void> FakeBroker::settle_one(ReceiptHandle handle, SettleMode mode) {
-  settled.emplace_back(handle, mode);
+Result<void> FakeBroker::settle_one(ReceiptHandle handle, const Settlement& how) {
+  settled.emplace_back(handle, how.mode);
+  settled_late = how.late;
   const auto refusal = refuse_settle.find(to_string(handle));
   if (refusal != refuse_settle.end()) return refusal->second;
   return ok();

@@ -33,6 +33,7 @@ class FakeBroker final : public Broker, public operations::Admin {
   std::map<Offset, StoredRecord> stored;
   std::optional<Error> refuse_replay;
   std::vector<std::pair<ReceiptHandle, SettleMode>> settled;
+  bool settled_late = false;                   // the last of them
   std::map<std::string, Error> refuse_settle;  // by handle
   std::function<Task<void>()> before_settle;   // a call to another node
   Readiness ready{true, false, {}};
@@ -135,7 +136,7 @@ class FakeBroker final : public Broker, public operations::Admin {
  private:
   static Result<Topic> topic_of(const metastore::CommandResult& result);
   Incarnation incarnation_of(const std::string& name) const;
-  Result<void> settle_one(ReceiptHandle handle, SettleMode mode);
+  Result<void> settle_one(ReceiptHandle handle, const Settlement& how);
 
   metastore::ViewPtr view_ = std::make_shared<const metastore::State>();
   metastore::TopicRow edited_;

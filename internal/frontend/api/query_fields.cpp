@@ -362,6 +362,7 @@ Result<PurgeQuery> parse_purge_query(http::Query query) {
   PurgeQuery out;
   NARAD_TRY(out.dry_run, parse_switch(query, "dry_run"));
   NARAD_TRY(out.partial, parse_switch(query, "partial"));
+  NARAD_TRY(out.forget_ids, parse_switch(query, "forget_ids"));
   return out;
 }
 

@@ -93,6 +93,7 @@ Result<MessageQuery> parse_message_query(http::Query query);
 struct PurgeQuery {
   bool dry_run = false;
   bool partial = false;
+  bool forget_ids = false;
 };
 Result<PurgeQuery> parse_purge_query(http::Query query);
 

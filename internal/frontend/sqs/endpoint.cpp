@@ -8,6 +8,7 @@
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/names.h"
 #include "internal/frontend/sqs/query/form.h"
+#include "internal/frontend/sqs/query/query_json.h"
 #include "internal/frontend/sqs/query/xml.h"
 #include "internal/frontend/sqs/signature.h"
 
@@ -277,7 +278,8 @@ void Endpoint::finish(const http::Request& request, http::Response& response,
   const std::string id = to_string(request_ids_.next(context_.env.clock.wall_millis()));
   response.headers.add("x-amzn-RequestId", id);
   if (uses_query(request) && response.content_type == kJsonType) {
-    convert_to_xml(response, request.match.route != nullptr ? action_of(request).name : "", id);
+    const auto convert = gets_xml(request) ? convert_to_xml : convert_to_query_json;
+    convert(response, request.match.route != nullptr ? action_of(request).name : "", id);
     response.no_store = true;  // the request may have been a GET
   }
   if (const security::Caller& caller = api::call_of(request).caller) {

@@ -127,7 +127,7 @@ Result<Attributes> read_attributes(const Parameters& parameters, std::string_vie
   return out;
 }
 
-Result<MessageHeaders> to_headers(Attributes attributes, Attributes system) {
+Result<MessageHeaders> to_headers(Attributes attributes, Attributes system, std::size_t bytes_max) {
   MessageHeaders headers;
   json::Writer types;
   types.begin_object();
@@ -144,16 +144,17 @@ Result<MessageHeaders> to_headers(Attributes attributes, Attributes system) {
     }
     headers.push_back({std::string(kTraceHeader), std::move(a.value)});
   }
-  const Result<void> valid = check_headers(headers);
+  const Result<void> valid = check_headers(headers, bytes_max);
   if (!valid) return valid.error().with_context("message attributes are stored as headers");
   return headers;
 }
 
 // A proxy may have added the field, so one that cannot be stored does not fail the send.
-void add_trace(MessageHeaders& headers, std::string_view trace) {
+void add_trace(MessageHeaders& headers, std::string_view trace, std::size_t room) {
   if (trace.empty()) return;
+  const std::size_t bytes_max = bytes_of(headers) > kHeadersBytesMax ? room : kHeadersBytesMax;
   headers.push_back({std::string(kTraceHeader), std::string(trace)});
-  if (!is_utf8(trace) || has_forbidden_character(trace) || !check_headers(headers))
+  if (!is_utf8(trace) || has_forbidden_character(trace) || !check_headers(headers, bytes_max))
     headers.pop_back();
 }
 
@@ -206,7 +207,8 @@ void write_system_attributes(json::Writer& w, const Delivery& delivery,
                              const MessageAttributes& stored, const WantedAttributes& wanted) {
   const StoredRecord& record = delivery.leased.record;
   // As on AWS, a dead letter keeps its count of receives.
-  std::uint64_t receives = delivery.leased.delivery_count;
+  std::uint64_t receives =
+      std::uint64_t{delivery.leased.delivery_count} + delivery.leased.uncounted_receives;
   for (const DeadLetterOrigin& origin : stored.origins) receives += origin.deliveries;
   const UnixMillis sent = stored.origins.empty() ? record.id.time().value_or(record.commit_time)
                                                  : stored.origins.front().produced_at;
@@ -304,8 +306,9 @@ Result<SentMessage> read_sent_message(const Parameters& parameters, std::string_
   }
   if (!attributes.empty()) out.attributes_md5 = md5_of_attributes(attributes);
   if (!system.empty()) out.system_attributes_md5 = md5_of_attributes(system);
-  NARAD_TRY(out.record.headers, to_headers(std::move(attributes), std::move(system)));
-  if (out.system_attributes_md5.empty()) add_trace(out.record.headers, trace);
+  const std::size_t room = headers_room(body.size());
+  NARAD_TRY(out.record.headers, to_headers(std::move(attributes), std::move(system), room));
+  if (out.system_attributes_md5.empty()) add_trace(out.record.headers, trace, room);
   return out;
 }
 

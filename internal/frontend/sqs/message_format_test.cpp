@@ -69,8 +69,9 @@ TEST(SqsMessage, InvalidAttribute_IsRefused) {
     EXPECT_EQ(code_of(sent_with_attribute(name, type, value)), "InvalidParameterValue")
         << name << ' ' << type << ' ' << value;
   }
-  EXPECT_EQ(code_of(sent_with_attribute("a", "String", std::string(kHeadersBytesMax, 'x'))),
-            "InvalidParameterValue");
+  EXPECT_EQ(
+      code_of(sent_with_attribute("a", "String", std::string(kHeadersAndPayloadBytesMax, 'x'))),
+      "InvalidParameterValue");
 }
 
 TEST(SqsMessage, BodyOutsideXmlOrInvalidId_IsRefused) {

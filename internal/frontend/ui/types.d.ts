@@ -179,7 +179,7 @@ interface Backlog { topics: TopicBacklog[]; unavailable_nodes: Unanswered[] }
 interface TopicBacklog {
   name: string; id: string; partitions: number; partitions_unavailable: number;
   backlog: number; in_flight: number; size_bytes: number; oldest_age_seconds: number; oldest_ready_age_seconds?: number;
-  ready: number; delayed: number; exhausted: number; produced_per_second: number; settled_per_second: number;
+  ready: number; behind_key?: number; delayed: number; exhausted: number; produced_per_second: number; settled_per_second: number;
   consumers?: number; paused?: boolean; expires_at?: number; dead_letter_link?: string;
 }
 interface Consumers { topic: string; consumers: Consumer[]; truncated: boolean; unavailable_nodes: Unanswered[] }
@@ -190,7 +190,7 @@ interface Due { delay_ms?: number; deliver_at?: string }
 
 /** As it is returned with `encoding=base64`. */
 interface PeekedMessage {
-  id: string; partition: number; offset: number; timestamp: number; state: string; delivery_count: number;
+  id: string; partition: number; offset: number; timestamp: number; state: string; behind_key?: boolean; delivery_count: number;
   key?: string; key_encoding?: string; payload: string; headers?: Record<string, string | { base64: string }>;
   ready_at_ms?: number; lease_expires_at_ms?: number; dead_letter?: DeadLetter;
 }

@@ -6,6 +6,7 @@
 
 #include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
+#include "internal/core/wire/refusal.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -61,6 +62,7 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.in_flight += reported->in_flight;
     total.delayed += reported->delayed;
     total.exhausted += reported->exhausted;
+    total.behind_key += reported->behind_key;
     total.size_bytes += reported->size_bytes;
     total.oldest_age_ms = std::max(total.oldest_age_ms, reported->oldest_age_ms);
     total.stored_for_ms = std::max(total.stored_for_ms, reported->stored_for_ms);
@@ -155,7 +157,7 @@ Task<Result<wire::BacklogReport>> BacklogQueries::call(std::string node, wire::B
   NARAD_CO_TRY(
       const http::Response response,
       co_await peers_->call(std::move(node), peer::Lane::control, std::move(request), kDeadline));
-  if (response.status != 200) co_return wire::decode_error(response.body);
+  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
   co_return wire::decode_backlog_report(response.body);
 }
 
@@ -194,7 +196,7 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
       own.partitions.push_back(
           {PartitionId(p), figures.backlog, figures.in_flight, figures.size_bytes,
            found->oldest_age_ms, figures.delayed, figures.exhausted, found->stored_for_ms, at_limit,
-           found->per_ks.produced, found->per_ks.settled, found->ready_age_ms});
+           found->per_ks.produced, found->per_ks.settled, found->ready_age_ms, figures.behind_key});
     }
     for (const ConsumerTable::Key key : consumers_.keys_of(env_.clock.mono(), own.incarnation))
       own.consumers.push_back(static_cast<std::uint32_t>(key >> 32));

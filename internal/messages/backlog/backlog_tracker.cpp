@@ -31,6 +31,7 @@ BacklogFigures figures_of(const storage::OpenPartition& partition) {
   figures.in_flight = consumers.in_flight;
   figures.delayed = consumers.delayed;
   figures.exhausted = consumers.exhausted;
+  figures.behind_key = partition.delivery->behind_keys();
   figures.first_unacked = std::max(consumers.frontier, partition.log->oldest());
   return figures;
 }
@@ -39,13 +40,17 @@ FlowRates::Counts counts_of(const storage::OpenPartition& partition) {
   return {partition.log->stats().log.records, partition.delivery->stats().settled_total()};
 }
 
-// Returns the first readable record at or above `from`, or nullopt if it is unknown.
+// Returns the first readable record at or above `from`, with its corrected commit time, or nullopt
+// if it is unknown.
 Task<std::optional<StoredRecord>> first_readable(std::shared_ptr<Partition> log, Offset from) {
   constexpr int kLostRangesMax = 8;
   for (int i = 0; i < kLostRangesMax; ++i) {
     auto read = co_await log->read(from, 1, 1);
     if (!read) break;
-    if (!read.value().records.empty()) co_return std::move(read.value().records.front());
+    if (auto& records = read.value().records; !records.empty()) {
+      records.front().commit_time = log->committed_at(records.front());
+      co_return std::move(records.front());
+    }
     from = read.value().next;
   }
   co_return std::nullopt;
@@ -56,7 +61,7 @@ Task<std::optional<StoredRecord>> first_readable(std::shared_ptr<Partition> log,
 std::optional<UnixMillis> uploaded_commit_time(Partition& log, RemoteRecords& remote,
                                                Offset offset) {
   const auto cached = log.read_cached(offset, 1, 1);
-  if (cached && !cached->records.empty()) return cached->records.front().commit_time;
+  if (cached && !cached->records.empty()) return log.committed_at(cached->records.front());
   return remote.committed_at(offset);
 }
 
@@ -84,6 +89,7 @@ struct BacklogTracker::Read {
     const auto time = read_commit_time(fs, directory, *first);
     scanned = time.has_value();
     if (scanned) committed = time.value();
+    if (committed > now) committed = std::min(stored->segment_written, now);  // by a fast clock
   }
 };
 
@@ -142,11 +148,25 @@ void BacklogTracker::files_changed(const TopicPartition& id) {
   at->second.retry_at = Nanos(0);
 }
 
+// The remembered times belong to the clock as it was.
+void BacklogTracker::follow_clock() {
+  const Nanos offset = env_.clock.wall() - env_.clock.boot();
+  if (std::chrono::abs(offset - std::exchange(clock_offset_, offset)) <= std::chrono::seconds(5))
+    return;
+  for (auto& [id, entry] : entries_) {
+    entry.oldest.reset();
+    entry.oldest_ready.reset();
+    files_changed(id);
+  }
+}
+
 Task<void> BacklogTracker::refresh() {
+  follow_clock();
   follow_assignments();
   follow_log_starts();
   co_await read_closed();
   date_remote_records();
+  co_await read_keys();
   co_await read_open();
   co_await read_oldest_ready();
   co_await scan_closed();
@@ -256,6 +276,22 @@ Task<void> BacklogTracker::read_closed() {
     co_await read(std::move(full), Tail::skip);
   }
   if (!batch.empty()) co_await read(std::move(batch), Tail::skip);
+}
+
+// Consumers read only as many keys as they need, which may not show what waits behind them.
+Task<void> BacklogTracker::read_keys() {
+  const Deadline end = Deadline::after(env_, std::chrono::milliseconds(200));
+  for (const auto& [id, entry] : entries_) {
+    std::shared_ptr<delivery::Delivery> consumers;
+    if (const auto open = find_open(id, entry.row); open && open->deduplicator)
+      consumers = open->delivery;
+    if (!consumers) continue;
+    const delivery::DeliveryStats stats = consumers->stats();
+    if (stats.in_flight + stats.delayed + stats.exhausted == 0) continue;
+    // After a failure the figure is too low, and the next refresh tries again.
+    (void)co_await consumers->read_keys(stats.frontier.plus(stats.lag),
+                                        delivery::KeyReader::observer, end);
+  }
 }
 
 // Reads the first due record of each open partition, if it has changed.

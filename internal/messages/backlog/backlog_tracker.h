@@ -86,6 +86,8 @@ class BacklogTracker {
                                                     const Assignment& row) const;
   void follow_assignments();
   void follow_log_starts();
+  void follow_clock();
+  Task<void> read_keys();
   std::optional<Read> prepare_read(const TopicPartition& id, Entry& entry);
   Task<void> read(std::vector<Read> reads, Tail tail);
   void store(const Read& read);
@@ -96,6 +98,7 @@ class BacklogTracker {
   void date_remote_records();
 
   Env& env_;
+  Nanos clock_offset_ = env_.clock.wall() - env_.clock.boot();  // at the last refresh
   const metastore::Proposer& metastore_;
   const storage::Partitions& partitions_;
   metastore::Selection used_{[](const Topic&, const Assignment& a) { return a.used; }};

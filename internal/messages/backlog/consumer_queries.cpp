@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "internal/core/wire/broker_messages.h"
+#include "internal/core/wire/refusal.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
 
@@ -65,7 +66,7 @@ Task<Result<wire::ConsumerReport>> ConsumerQueries::ask(std::string node, Incarn
   NARAD_CO_TRY(const http::Response response,
                co_await peers_->call(std::move(node), peer::Lane::control, std::move(request),
                                      kConsumersDeadline));
-  if (response.status != 200) co_return wire::decode_error(response.body);
+  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
   co_return wire::decode_consumer_report(response.body);
 }
 

@@ -24,6 +24,7 @@ struct BacklogFigures {
   std::uint64_t exhausted = 0;  // 0 for a closed partition, which the dead-letter service opens
   // The first unacked record that is not delayed. Only a refresh of the tracker sets it.
   std::optional<Offset> first_due = {};
+  std::uint64_t behind_key = 0;  // 0 for a closed partition
 };
 
 struct StoredBacklog {

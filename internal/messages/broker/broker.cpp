@@ -41,6 +41,7 @@ Broker::Broker(Env& env, std::string node_id, Parts parts, std::function<Readine
       excluded_(std::move(parts.excluded)),
       read_ranges_(std::move(parts.read_ranges)),
       prepare_tiering_(std::move(parts.prepare_tiering)),
+      on_duplicates_(std::move(parts.on_duplicates)),
       barriers_(
           env, [this](Nanos deadline) { return metastore_.barrier(deadline); }, kCatchUpRound),
       failovers_(env_, metastore_, partitions_),
@@ -375,6 +376,7 @@ Task<std::vector<Result<void>>> Broker::settle_at(std::string owner, std::string
 
 Task<void> Broker::stop() {
   co_await tasks_.stop();
+  co_await revoker_.stop();
   co_await barriers_.stop();
 }
 
@@ -395,6 +397,7 @@ dispatch::Route Broker::route(const TopicPartition& partition, Incarnation incar
   if (partition.partition.value() >= found->assignments.size()) return route;
   const Assignment& assignment = found->assignments[partition.partition.value()];
   route.assignment_index = assignment.changed_at;
+  route.replicated = assignment.replicas.size() > 1;
   route.frozen = assignment.freeze_armed;
   if (assignment.owner_node.empty()) return route;
   route.node = assignment.owner_node;
@@ -406,13 +409,17 @@ dispatch::Route Broker::route(const TopicPartition& partition, Incarnation incar
 Task<Result<CommitOutcome>> Broker::commit(TopicPartition partition, CommitBatch batch) {
   NARAD_CO_TRY(auto topic, row(partition.topic, batch.incarnation));
   NARAD_CO_TRY(std::string owner, owner_of(*topic, partition.partition));
-  if (owner == node_id_) {
-    co_return co_await local_.commit(std::move(partition), std::move(batch));
-  }
-  wire::CommitCall call{partition, std::move(batch)};
-  auto asked = remote_->commit(owner, std::move(call));
-  co_return co_await failovers_.while_owner(std::move(asked), owner, partition.topic,
-                                            partition.partition, Errc::unreachable);
+  PossibleDuplicates duplicates(on_duplicates_, topic->topic, batch);
+  // A replicated partition that cannot commit says so or fails over, so a late answer means load.
+  const std::chrono::seconds deadline(topic->topic.replication_factor > 1 ? 60 : 10);
+  auto committing =
+      owner == node_id_
+          ? local_.commit(partition, std::move(batch))
+          : failovers_.while_owner(remote_->commit(owner, {partition, std::move(batch)}, deadline),
+                                   owner, partition.topic, partition.partition, Errc::unreachable);
+  Result<CommitOutcome> outcome = co_await std::move(committing);
+  duplicates.on_outcome(outcome);
+  co_return outcome;
 }
 
 Task<Result<bool>> Broker::confirm_gone(std::string topic, Incarnation incarnation) {

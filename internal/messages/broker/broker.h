@@ -11,6 +11,7 @@
 #include <span>
 #include "internal/cluster/membership/read_index_batcher.h"
 #include "internal/cluster/metastore/metastore.h"
+#include "internal/messages/broker/answer_sizes.h"
 #include "internal/messages/broker/consume_core.h"
 #include "internal/messages/broker/drain.h"
 #include "internal/messages/broker/failover_watch.h"
@@ -18,7 +19,9 @@
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/long_poll_notifier.h"
 #include "internal/messages/broker/owner_turns.h"
+#include "internal/messages/broker/possible_duplicates.h"
 #include "internal/messages/broker/remote_owners.h"
+#include "internal/messages/broker/revoker.h"
 #include "internal/messages/dispatch/target.h"
 #include "internal/messages/ingress/ingress.h"
 #include "internal/messages/interface/broker.h"
@@ -52,6 +55,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
     metastore::RangeReader read_ranges = {};
     // Makes the cluster ready for a tiered topic, or says why it cannot have one. May be empty.
     std::function<Task<Result<void>>()> prepare_tiering = {};
+    PossibleDuplicates::Observer on_duplicates = {};
   };
   Broker(Env& env, std::string node_id, Parts parts, std::function<Readiness()> readiness);
 
@@ -80,6 +84,8 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   Task<std::vector<Result<void>>> settle_batch(std::string topic, Incarnation incarnation,
                                                std::vector<ReceiptHandle> handles,
                                                Settlement how) override;
+  Task<void> revoke(std::string topic, Incarnation incarnation,
+                    std::vector<ReceiptHandle> handles) override;
   Readiness readiness() const override;
 
   // Ends all current and future long polls at once. Called when the node is stopping.
@@ -151,6 +157,12 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   Task<Result<Messages>> poll_here(const ConsumeRequest& request, std::uint32_t* failed);
   Task<Result<Messages>> ask_owner(std::string owner, const ConsumeRequest& request,
                                    std::uint32_t* failed);
+  // Makes one call to another node, and revokes its leases unless it returns them.
+  Task<Result<Messages>> call_owner(const std::string& owner, const ConsumeRequest& request,
+                                    std::uint32_t* failed, bool* attended);
+  // The same, with a repeat if need be. The pointers are as for RemoteOwners::consume().
+  Task<Result<Messages>> consume_at(std::string owner, const ConsumeRequest& request,
+                                    std::uint32_t* failed = nullptr, bool* attended = nullptr);
   OwnerTurns& turns_of(const ConsumeRequest& request) {
     return turns_.of(*view(), request.incarnation);
   }
@@ -164,7 +176,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   Task<void> fill_up(const ConsumeRequest& request, Messages& found, bool from_here);
   // Returns no messages if the owner fails or takes longer than `patience`.
   Task<Messages> ask_briefly(std::string owner, ConsumeRequest request, Nanos patience);
-  // Lets the abandoned calls to the owner release their messages, which a poll would otherwise
+  // Lets the abandoned calls to the owner revoke their messages, which a poll would otherwise
   // miss.
   Task<void> await_overdue(const std::string& owner, Nanos limit);
   Task<void> run_call(std::string owner, ConsumeRequest request, std::shared_ptr<BriefCall> call);
@@ -224,9 +236,13 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   const std::function<std::string()> excluded_;
   const metastore::RangeReader read_ranges_;
   const std::function<Task<Result<void>>()> prepare_tiering_;
+  PossibleDuplicates::Observer on_duplicates_;
   cluster::ReadIndexBatcher barriers_;  // of catch_up()
   FailoverWatch failovers_;
+  Revoker revoker_{env_, node_id_, metastore_, local_, remote_};
   Lessors lessors_;
+  std::set<std::string> slow_owners_;  // whose next consume call gets the long deadline
+  AnswerSizes answer_sizes_;
   bool waits_ended_ = false;
   PerTopic<OwnerTurns> turns_;
   std::multiset<std::string> overdue_;  // the owners of calls that ask_briefly() has given up on

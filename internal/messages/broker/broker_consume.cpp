@@ -14,23 +14,20 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Nanos kAskDeadline = 5s;  // for the messages of one owner
+// An owner that is silent for the first of these times gets the second for its next call.
+constexpr Nanos kFirstAskDeadline = 1500ms, kAskDeadline = 5s;
 constexpr Nanos kSlowFailure = 1s;  // an owner that fails faster than this is not skipped
 constexpr Nanos kProbeInterval = 250ms;
 
-// Builds the call to another owner, without the fields that the feature level does not allow.
-wire::ConsumeCall consume_call(const ConsumeRequest& request, std::uint64_t feature_level) {
-  return {request.topic,
-          request.incarnation,
-          request.partition,
-          request.max,
-          feature_level >= kClientsFeatureLevel ? request.bytes_max : 0,
-          request.visibility,
-          request.attempt};
+// An owner that reports a failure of its own has kept no lease.
+bool may_have_leased(const Error& error) {
+  return !error.has(kNotSent) && error.code() != Errc::unavailable && error.code() != Errc::busy &&
+         error.code() != Errc::data_loss;
 }
 
 LeaseTerms terms_of(const ConsumeRequest& request) {
-  return {request.bytes_max, request.visibility, request.limits, false, request.attempt};
+  return {request.bytes_max,      request.visibility, request.limits, false, request.attempt, 0,
+          request.takes_exhausted};
 }
 
 std::optional<UnixMillis> oldest_of(const Result<std::vector<LeasedMessage>>& found) {
@@ -183,7 +180,13 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
   if (!skipped_here) {
     NARAD_CO_TRY(found, co_await poll_any(request, ticket, unavailable));
   }
-  if (!found.empty() && found.size() < request.max) co_await fill_up(request, found, skipped_here);
+  try {
+    if (!found.empty() && found.size() < request.max)
+      co_await fill_up(request, found, skipped_here);
+  } catch (...) {
+    revoker_.revoke(request.topic, request.incarnation, handles_of(found));
+    throw;
+  }
   co_return found;
 }
 
@@ -203,10 +206,7 @@ Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& comp
       part = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
                                      nullptr, terms_of(request));
     } else if (remote_ != nullptr && answers_soon(owner)) {
-      wire::ConsumeCall call = consume_call(request, local_.feature_level());
-      auto asked = remote_->consume(owner, std::move(call), kAskDeadline, nullptr, nullptr);
-      part = co_await failovers_.while_owner(std::move(asked), owner, request.topic, std::nullopt,
-                                             Errc::not_owner);
+      part = co_await consume_at(owner, request);
     }
     complete = complete && part;
     if (!part) continue;
@@ -275,11 +275,7 @@ Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const ConsumeRequest& 
                                     request.max, nullptr, terms_of(request));
   } else {
     if (overdue_.contains(owner.value())) co_await await_overdue(owner.value(), kSlowFailure);
-    wire::ConsumeCall call = consume_call(request, local_.feature_level());
-    auto asked =
-        remote_->consume(owner.value(), std::move(call), kAskDeadline, nullptr, request.limits);
-    found = co_await failovers_.while_owner(std::move(asked), owner.value(), request.topic,
-                                            request.partition, Errc::not_owner);
+    found = co_await consume_at(owner.value(), request);
   }
   co_return routed(*topic.value(), std::move(found));
 }
@@ -314,16 +310,82 @@ Task<Broker::Messages> Broker::poll_remote_owners(const ConsumeRequest& request,
   co_return Messages{};
 }
 
+Task<Result<Broker::Messages>> Broker::consume_at(std::string owner, const ConsumeRequest& request,
+                                                  std::uint32_t* failed, bool* attended) {
+  if (revoker_.awaits(request.topic, request.incarnation, owner))
+    co_await revoker_.wait_for(request.topic, request.incarnation, owner,
+                               Deadline::after(env_, kSlowFailure));
+  const bool was_slow = slow_owners_.contains(owner);
+  Result<Messages> found = co_await call_owner(owner, request, failed, attended);
+  if (found || was_slow || !slow_owners_.contains(owner)) co_return found;
+  // A request that has partitions of this node to fall back on does not wait again.
+  const auto topic = row(request.topic, request.incarnation);
+  if (!topic || (!request.partition && owned_by(*topic.value(), node_id_) > 0)) co_return found;
+  co_return co_await consume_at(std::move(owner), request, failed, attended);
+}
+
+Task<void> Broker::revoke(std::string topic, Incarnation incarnation,
+                          std::vector<ReceiptHandle> handles) {
+  revoker_.revoke(topic, incarnation, handles);
+  const Deadline deadline = Deadline::after(env_, kSlowFailure);
+  const auto found = row(topic, incarnation);
+  for (const ReceiptHandle& handle : handles) {
+    const auto owner = found ? owner_of(*found.value(), handle.partition) : found.error();
+    if (owner) co_await revoker_.wait_for(topic, incarnation, owner.value(), deadline);
+  }
+}
+
+Task<Result<Broker::Messages>> Broker::call_owner(const std::string& owner,
+                                                  const ConsumeRequest& request,
+                                                  std::uint32_t* failed, bool* attended) {
+  const std::uint64_t id = revoker_.next_call();
+  wire::ConsumeCall call{request.topic,
+                         request.incarnation,
+                         request.partition,
+                         request.max,
+                         0,
+                         request.visibility,
+                         request.attempt,
+                         id,
+                         request.takes_exhausted};
+  if (local_.feature_level() >= kClientsFeatureLevel)
+    call.bytes_max = std::min(answer_bytes_max(request.bytes_max), answer_sizes_.limit(owner));
+  const Nanos began = env_.clock.mono();
+  const RaftIndex applied = view()->applied;
+  // A call that cannot be revoked must not be cut short.
+  const bool is_brief = id != 0 && !slow_owners_.contains(owner);
+  auto asked = remote_->consume(owner, std::move(call), is_brief ? kFirstAskDeadline : kAskDeadline,
+                                failed, request.limits, attended);
+  Result<Messages> found = Messages();
+  try {
+    found = co_await failovers_.while_owner(std::move(asked), owner, request.topic,
+                                            request.partition, Errc::not_owner);
+  } catch (...) {
+    revoker_.revoke_call(request, owner, id, applied);
+    throw;
+  }
+  const Nanos took = env_.clock.mono() - began;
+  // The owner gives up a moment before this node does.
+  if (id != 0 && took >= kFirstAskDeadline - 10ms) {
+    slow_owners_.insert(owner);
+  } else if (found) {
+    slow_owners_.erase(owner);
+  }
+  if (!found) {
+    if (may_have_leased(found.error())) revoker_.revoke_call(request, owner, id, applied);
+    co_return found;
+  }
+  std::uint64_t bytes = 0;
+  for (const LeasedMessage& message : found.value()) bytes += message.record.bytes();
+  answer_sizes_.on_answer(owner, bytes, took);
+  co_return found;
+}
+
 Task<Result<Broker::Messages>> Broker::ask_owner(std::string owner, const ConsumeRequest& request,
                                                  std::uint32_t* failed) {
-  wire::ConsumeCall call = consume_call(request, local_.feature_level());
   const Nanos began = env_.clock.mono();
   bool attended = false;
-  // Use the full deadline: a call that is cut short would leave leases that no client holds.
-  auto asked =
-      remote_->consume(owner, std::move(call), kAskDeadline, failed, request.limits, &attended);
-  auto part = co_await failovers_.while_owner(std::move(asked), owner, request.topic, std::nullopt,
-                                              Errc::not_owner);
+  auto part = co_await consume_at(owner, request, failed, &attended);
   const Nanos now = env_.clock.mono();
   const bool full = part && !rest_of(request, part.value());
   turns_of(request).on_answer(owner, {oldest_of(part), full, attended, part ? now - began : 0ns},

@@ -77,8 +77,13 @@ Task<Broker::Messages> Broker::ask_briefly(std::string owner, ConsumeRequest req
       if (call.abandoned && !env.parking.dead()) overdue.insert(owner);
     }
   } const leave{env_, overdue_, owner, *call};
-  tasks_.spawn("ask an owner", run_call(owner, std::move(request), call));
-  if (!call->found) (void)co_await call->ended.wait_for(patience);
+  tasks_.spawn("ask an owner", run_call(owner, request, call));
+  try {
+    if (!call->found) (void)co_await call->ended.wait_for(patience);
+  } catch (...) {
+    if (call->found) revoker_.revoke(request.topic, request.incarnation, handles_of(*call->found));
+    throw;
+  }
   co_return call->found ? std::move(*call->found) : Messages();
 }
 
@@ -88,13 +93,9 @@ Task<void> Broker::run_call(std::string owner, ConsumeRequest request,
   call->found = answer ? std::move(answer).value() : Messages();
   call->ended.notify_all();
   if (!call->abandoned) co_return;
-  std::vector<ReceiptHandle> handles;
-  for (const LeasedMessage& message : *call->found) handles.push_back(message.handle);
-  if (!handles.empty()) {
-    // No client has seen them. If this fails, their leases run out.
-    (void)co_await settle_at(owner, request.topic, request.incarnation, std::move(handles),
-                             SettleMode::release);
-  }
+  revoker_.revoke(request.topic, request.incarnation, handles_of(*call->found));
+  co_await revoker_.wait_for(request.topic, request.incarnation, owner,
+                             Deadline::after(env_, std::chrono::seconds(1)));
   overdue_.erase(overdue_.find(owner));
   overdue_ended_.notify_all();
 }

@@ -1,15 +1,13 @@
 #include "internal/messages/broker/local_broker.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "internal/core/model/attributes.h"
 #include "internal/core/model/store_errors.h"
 #include "internal/storage/deduplication/deduplicator.h"
-#include "internal/storage/delivery/ordered/lease_journal.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/partitions/upload_lag.h"
-#include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -24,6 +22,8 @@ namespace {
 constexpr Nanos kFillTime = std::chrono::milliseconds(10);
 // A topic counts as attended for this long after a poll.
 constexpr Nanos kAttendedFor = std::chrono::milliseconds(100);
+// LeaseTerms::takes_exhausted holds for this long, which outlasts a long poll.
+constexpr Nanos kTakesExhaustedFor = std::chrono::minutes(1);
 // The limit on keys and payloads for take_exhausted(), whose records must fit one commit call.
 constexpr std::uint64_t kExhaustedBytes = 4u << 20;
 
@@ -42,27 +42,11 @@ PartitionStat with_records_in_store(PartitionStat stat, const RemoteLog& remote)
   return stat;
 }
 
-delivery::RetryRules retry_rules_of(const Topic& topic) {
-  return {topic.max_deliveries, topic.backoff()};
-}
-
 delivery::LeaseCaps caps_of(const Topic& topic) {
   delivery::LeaseCaps caps;
   caps.in_flight_max = static_cast<std::uint64_t>(topic.max_in_flight_per_partition);
   caps.acked_ahead_max = static_cast<std::uint64_t>(topic.max_acked_ahead_per_partition);
   return caps;
-}
-
-Result<void> outcome_of(delivery::SettleStatus status, const delivery::Delivery& consumers,
-                        Offset offset) {
-  if (status == delivery::SettleStatus::done) return ok();
-  if (status == delivery::SettleStatus::stale) {
-    return consumers.was_acked(offset) ? already_acked() : lease_lost();
-  }
-  return Error(Errc::unavailable,
-               cat(delivery::kRejectionsMax,
-                   " rejected messages of this partition wait for the "
-                   "dead-letter topic; the lease is unchanged, so try again or nack it"));
 }
 
 // Whether a commit of the batch would cost hardly more than that of one record.
@@ -114,6 +98,15 @@ Result<metastore::TopicRowPtr> LocalBroker::row(const TopicPartition& id,
 
 // ---- opening ---------------------------------------------------------------------------------
 
+delivery::RetryRules LocalBroker::retry_rules_of(const Topic& topic) {
+  delivery::RetryRules rules{topic.max_deliveries, topic.backoff()};
+  if (topic.ordering.ordered && topic.dead_letter_topic_deleted() &&
+      env_.clock.mono() <
+          rotations_.of(*metastore_.view(), topic.incarnation).takes_exhausted_until)
+    rules.deliveries_max = 0;
+  return rules;
+}
+
 storage::Standing LocalBroker::standing(const metastore::TopicRow& row, const TopicPartition& id,
                                         const storage::OpenPartition* open) const {
   const Assignment& asked = row.assignments[id.partition.value()];
@@ -154,9 +147,14 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, row.topic.incarnation, storage::OpenFor::read));
-  if (const auto role = pin->role; leases && role && role->doubts_consumers())
+  if (const auto role = pin->role;
+      (leases || purpose == Purpose::settle) && role && role->doubts_consumers())
     co_await role->gather_consumers();
-  NARAD_CO_TRY(const bool may, storage::may_serve(purpose, standing(row, id, pin.shared().get())));
+  const storage::Standing now = standing(row, id, pin.shared().get());
+  // The freeze of a move has ended without a new owner.
+  if (!assignment.replicated() && now.move == MoveState::open && !now.replaced)
+    pin->delivery->stored_leases().unseal();
+  NARAD_CO_TRY(const bool may, storage::may_serve(purpose, now));
   if (!may) co_return std::optional<storage::Pin>();
   if (leases && assignment.remote.acked != Offset(0))
     (void)pin->delivery->purge(assignment.remote.acked);
@@ -179,6 +177,23 @@ Task<Result<LocalBroker::Queue>> LocalBroker::open_queue(TopicPartition id,
 
 // ---- reading ---------------------------------------------------------------------------------
 
+struct LocalBroker::Unsent {
+  Env& env;
+  const LocalBroker& broker;
+  const Topic& topic;
+  std::vector<LeasedMessage> messages = {};
+  PartitionId partition{0};
+  std::vector<delivery::Lease> leases = {};  // of that partition
+
+  ~Unsent() {
+    if ((messages.empty() && leases.empty()) || env.parking.dead() || !broker.on_stranded_) return;
+    std::vector<ReceiptHandle> handles = handles_of(messages);
+    for (const delivery::Lease& lease : leases)
+      handles.push_back({partition, lease.offset, lease.nonce.value()});
+    broker.on_stranded_(topic, std::move(handles));
+  }
+};
+
 Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     std::string name, Incarnation incarnation, std::optional<PartitionId> pinned, std::uint32_t max,
     std::uint32_t* unavailable, LeaseTerms terms) {
@@ -197,11 +212,14 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
   } else {
     Rotation& rotation = rotations_.of(*metastore_.view(), incarnation);
     begin = rotation.next;
+    if (terms.takes_exhausted)
+      rotation.takes_exhausted_until = env_.clock.mono() + kTakesExhaustedFor;
     if (!terms.for_peer) rotation.attended_at = env_.clock.mono();
   }
   std::optional<Error> trouble;
   std::uint32_t failed = 0;
-  std::vector<LeasedMessage> messages;
+  Unsent unsent{env_, *this, topic->topic};
+  std::vector<LeasedMessage>& messages = unsent.messages;
   Nanos first_lease{0};
   std::uint64_t bytes = 0;
   const std::uint64_t bytes_max = answer_bytes_max(terms.bytes_max);
@@ -220,6 +238,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     options.bytes_max = bytes_max - bytes;
     options.visibility = lease_length(topic->topic, terms.visibility);
     options.attempt = terms.attempt;
+    options.call = std::max(terms.call, delivery::kUnnamedCall);
     auto part = co_await consume_from(TopicPartition{name, PartitionId(p)}, topic,
                                       std::move(options), terms.limits);
     if (!part) {
@@ -235,7 +254,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     std::move(part.value().begin(), part.value().end(), std::back_inserter(messages));
     if (messages.size() >= max) break;
   }
-  if (!messages.empty() || !trouble) co_return messages;
+  if (!messages.empty() || !trouble) co_return std::exchange(messages, {});
   if (unavailable != nullptr) *unavailable = failed;
   co_return *trouble;
 }
@@ -270,12 +289,16 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
   const storage::Pin& pin = *opened.value();
   options.caps = caps_of(row->topic);
   // Checked when leases are taken, so that a freeze that began meanwhile counts.
-  options.may_lease = [this, purpose, &row, &pin] {
+  options.may_lease = [this, purpose, &row, &pin, call = options.call] {
+    if (revoked_calls_.contains(call) || pin->delivery->stored_leases().is_sealed()) return false;
     const auto may = storage::may_serve(purpose, standing(*row, pin->id, pin.shared().get()));
     return may && may.value();
   };
+  Unsent unsent{.env = env_, .broker = *this, .topic = row->topic, .partition = id.partition};
+  options.stranded = &unsent.leases;
   auto result = co_await pin->delivery->consume(std::move(options));
   if (!result) co_return unless_moved(result.error());
+  unsent.leases.clear();
   if (limits != nullptr) *limits |= result.value().limits;
   messages.reserve(result.value().records.size());
   for (auto& leased : result.value().records) {
@@ -285,6 +308,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
     message.rejection = std::move(leased.rejection);
     message.record = std::move(leased.record);
     message.delivery_count = leased.deliveries;
+    message.uncounted_receives = leased.uncounted;
     messages.push_back(std::move(message));
   }
   co_return messages;
@@ -367,114 +391,6 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   co_return stat;
 }
 
-// ---- settling --------------------------------------------------------------------------------
-
-Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnation incarnation,
-                                                    std::vector<ReceiptHandle> handles,
-                                                    Settlement how) {
-  // A partition that was never used has no leases.
-  std::vector<Result<void>> results(handles.size(), Result<void>(lease_lost()));
-  auto found = row(topic, incarnation);
-  // The leases of an ordered topic outlast an owner, whose metadata may be from before their time.
-  const auto seems_unused = [&found](const ReceiptHandle& handle) {
-    const std::vector<Assignment>& assignments = found.value()->assignments;
-    return handle.partition.value() >= assignments.size() ||
-           !assignments[handle.partition.value()].used;
-  };
-  if (found && found.value()->topic.ordering.ordered &&
-      std::ranges::any_of(handles, seems_unused)) {
-    const auto current = co_await metastore_.barrier(delivery::kLeaseCommitTimeout);
-    found = current ? row(topic, incarnation) : current.error().with_code(Errc::unavailable);
-  }
-  if (!found) {
-    results.assign(handles.size(), Result<void>(found.error()));
-    co_return results;
-  }
-  if (how.mode == SettleMode::reject && found.value()->topic.max_deliveries == 0) {
-    const Error error(Errc::conflict,
-                      cat("topic ", topic,
-                          " has no dead-letter topic to take a rejected message: set "
-                          "max_deliveries and dead_letter_topic, or ack the message to drop it"));
-    results.assign(handles.size(), Result<void>(error));
-    co_return results;
-  }
-  std::map<PartitionId, std::vector<std::size_t>> by_partition;
-  for (std::size_t i = 0; i < handles.size(); ++i) by_partition[handles[i].partition].push_back(i);
-  const auto refuse = [&results](const std::vector<std::size_t>& indices, const Result<void>& why) {
-    if (why) return;
-    for (const std::size_t i : indices) results[i] = why;
-  };
-  ConcurrentTasks commits(env_);
-  std::map<PartitionId, ConcurrentTasks::Slot<Result<void>>> committed;
-  for (const auto& [partition, indices] : by_partition) {
-    if (seems_unused(handles[indices.front()])) continue;
-    auto settling = settle_in(*found.value(), handles, indices, how, results);
-    if (found.value()->topic.ordering.ordered) {
-      committed[partition] = commits.add(std::move(settling));
-    } else {
-      refuse(indices, co_await std::move(settling));
-    }
-  }
-  if (!committed.empty()) co_await commits.run();
-  for (const auto& [partition, outcome] : committed)
-    refuse(by_partition[partition], outcome->value());
-  co_return results;
-}
-
-Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,
-                                          const std::vector<ReceiptHandle>& handles,
-                                          const std::vector<std::size_t>& indices,
-                                          const Settlement& how,
-                                          std::vector<Result<void>>& results) {
-  const TopicPartition id{row.topic.name, handles[indices.front()].partition};
-  const Deadline deadline = Deadline::after(env_, delivery::kLeaseCommitTimeout);
-  NARAD_CO_TRY(const auto opened, co_await open_for(Purpose::settle, row, id));
-  const storage::Pin& pin = *opened;
-  delivery::Delivery& consumers = *pin->delivery;
-  delivery::LeaseJournal* const journal = consumers.journal();
-  if (journal != nullptr) {
-    const Result<void> ready = co_await journal->ready(deadline);
-    NARAD_CO_TRY(check(ready ? Purpose::settle_stored : Purpose::settle, row, pin));
-    NARAD_CO_TRY(ready);
-  }
-  std::vector<delivery::Lease> leases;
-  leases.reserve(indices.size());
-  for (std::size_t i : indices) {
-    leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
-  }
-  const Nanos visibility = lease_length(row.topic, how.visibility);
-  const auto statuses = consumers.settle_many(how, leases, visibility);
-  for (std::size_t k = 0; k < indices.size(); ++k) {
-    Result<void>& result = results[indices[k]];
-    result = outcome_of(statuses[k], consumers, leases[k].offset);
-    if (result || !how.late || is_already_acked(result.error())) continue;
-    result = co_await settle_late(row, pin, handles[indices[k]], how.mode, visibility);
-  }
-  if (journal == nullptr) co_return ok();
-  // Even a stale handle waits for an entry of its own. Followers refuse that of a replaced owner,
-  // and "already acked" must not be said of an ack that a failover can still undo.
-  journal->entry();
-  const Result<void> committed = co_await journal->commit(deadline);
-  if (committed) co_return ok();
-  co_return Error(Errc::unreachable, cat("the settlement may or may not last, so repeat it: ",
-                                         committed.error().text()));
-}
-
-Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, const storage::Pin& pin,
-                                            ReceiptHandle handle, SettleMode mode,
-                                            Nanos visibility) {
-  const auto read = co_await pin->log->read(handle.offset, 1, 0);
-  if (!read && read.error().code() == Errc::gone) co_return lease_lost();
-  NARAD_CO_TRY(check(Purpose::settle, row, pin));
-  if (!read) co_return read.error();
-  // Proof for an ack without a lease: the handle was made for the record that has its offset now.
-  const std::vector<StoredRecord>& records = read.value().records;
-  if (records.empty() || !is_handle_of(handle, records.front())) co_return lease_lost();
-  const delivery::Lease lease{handle.offset, delivery::LeaseNonce(handle.nonce)};
-  const delivery::SettleStatus status = pin->delivery->settle_late(mode, lease, visibility);
-  co_return outcome_of(status, *pin->delivery, handle.offset);
-}
-
 // ---- dead letters ----------------------------------------------------------------------------
 
 std::vector<LocalBroker::Exhausted> LocalBroker::exhausted() {
@@ -525,6 +441,8 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
+  // Nothing may suspend until the batch is queued: a deletion waits only for queued batches.
+  metastore_.view()->deletions.drop_covered(batch);
   std::vector<std::pair<std::size_t, UnixMillis>> delayed;  // by their indices
   delivery::IdSummary ids;
   for (std::size_t i = 0; i < batch.records.size(); ++i) {
@@ -535,12 +453,12 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
     const auto due = due_time(attributes, env_.clock.wall_millis());
     if (due) delayed.emplace_back(i, *due);
   }
-  Ordering ordering;
+  deduplication::WindowRules rules;
   if (pin->deduplicator) {
     NARAD_CO_TRY(const auto topic, row(id.topic, batch.incarnation));
-    ordering = topic->topic.ordering;
+    rules = {topic->topic.ordering, topic->topic.kept_ms(), !topic->topic.parent.empty()};
   }
-  auto committing = pin->deduplicator ? pin->deduplicator->commit(std::move(batch), ordering)
+  auto committing = pin->deduplicator ? pin->deduplicator->commit(std::move(batch), rules)
                                       : pin->log->commit(std::move(batch));
   NARAD_CO_TRY(CommitOutcome outcome, co_await std::move(committing));
   if (outcome.appended > 0)

@@ -7,8 +7,10 @@
 #include <vector>
 
 #include "internal/cluster/metastore/metastore.h"
+#include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/queue_messages.h"
 #include "internal/messages/broker/per_topic.h"
+#include "internal/messages/broker/revocations.h"
 #include "internal/messages/interface/broker.h"
 #include "internal/storage/partitions/access.h"
 #include "internal/storage/partitions/partitions.h"
@@ -23,6 +25,8 @@ struct LeaseTerms {
   DeliveryLimits* limits = nullptr;
   bool for_peer = false;  // the client is another node's
   ReceiveAttempt attempt = {};
+  std::uint64_t call = 0;        // see wire::ConsumeCall::id
+  bool takes_exhausted = false;  // see ConsumeRequest
 };
 
 // Returns the limit on keys and payloads in one response, across partitions, for a request with
@@ -63,6 +67,13 @@ class LocalBroker {
   // not_owner.
   Task<std::vector<Result<void>>> settle(std::string topic, Incarnation incarnation,
                                          std::vector<ReceiptHandle> handles, Settlement how);
+  // Returns an outcome for each of the call's partitions. On success, no later owner has the
+  // leases.
+  Task<std::vector<Result<void>>> revoke(wire::RevokeCall call);
+  // `listener` must revoke the leases that a failed or cancelled consume() has left behind. Pass an
+  // empty function to remove it.
+  using StrandedListener = std::function<void(const Topic&, std::vector<ReceiptHandle>)>;
+  void on_stranded(StrandedListener listener) { on_stranded_ = std::move(listener); }
   // Returns statistics in the order of `partitions`. Errors: not_found, not_owner, unavailable.
   Task<Result<std::vector<PartitionStat>>> stats(std::string topic, Incarnation incarnation,
                                                  std::vector<PartitionId> partitions);
@@ -85,6 +96,9 @@ class LocalBroker {
   // See wire::ChangeCall. The result is stored before this returns. Fails with conflict too.
   Task<Result<std::uint64_t>> change(wire::ChangeCall call);
   Task<Result<std::uint64_t>> wait_span(wire::WaitSpanCall call);
+  // Returns null unless this node has the partition open as its owner.
+  std::shared_ptr<delivery::Delivery> delivery_of(const TopicPartition& id,
+                                                  Incarnation incarnation) const;
   // Returns once the acks so far are on disk. Waits a few seconds for the followers to have them.
   Task<Result<void>> store_acks(TopicPartition id, Incarnation incarnation);
 
@@ -145,6 +159,15 @@ class LocalBroker {
                                                         metastore::TopicRowPtr row,
                                                         delivery::ConsumeOptions options,
                                                         DeliveryLimits* limits = nullptr);
+  delivery::RetryRules retry_rules_of(const Topic& topic);
+  // Reports the leases in its lists as stranded when it is destroyed, unless they are empty by
+  // then.
+  struct Unsent;
+
+  // These are in local_settle.cpp.
+  // Fails with not_owner if the next owner might not learn of a settlement.
+  Result<void> check_settling(const metastore::TopicRow& row, const storage::Pin& pin) const;
+  Task<Result<void>> revoke_in(PartitionId partition, const wire::RevokeCall& call);
   // Settles handles of one partition, whose positions in `results` are `indices`. In an ordered
   // topic, it waits until the journal of leases has committed the outcome. After an error,
   // `results` do not count.
@@ -164,9 +187,12 @@ class LocalBroker {
   struct Rotation {
     std::uint32_t next = 0;  // where the next unpinned consume begins
     std::optional<Nanos> attended_at;
+    Nanos takes_exhausted_until = Nanos::min();
   };
   PerTopic<Rotation> rotations_;
   std::function<Nanos()> commit_delay_;  // may be empty
+  StrandedListener on_stranded_;
+  RevokedCalls revoked_calls_;
   Turns search_turns_{env_};
   Event step_{env_};  // ends that delay for all batches at once
 };

@@ -1,5 +1,6 @@
 // The part of LocalBroker that lists, finds, changes and purges the messages of a partition.
 #include "internal/messages/broker/local_broker.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
 
 namespace narad::broker {
 
@@ -17,10 +18,24 @@ Task<Result<void>> store_acks_of(const storage::Pin& pin) {
   co_return co_await role->share_consumers(kShareTimeout);
 }
 
-Task<Result<void>> store_changes_of(const storage::Pin& pin) {
-  const std::uint64_t made = pin->delivery->changes_made();
+Task<Result<void>> store_all_of(const storage::Pin& pin) {
+  delivery::StoredLeases& leases = pin->delivery->stored_leases();
+  const std::uint64_t store = leases.begin_full_store();
   NARAD_CO_TRY(co_await pin->delivery->flush_history());
   NARAD_CO_TRY(co_await store_acks_of(pin));
+  leases.forget_changes(store);
+  co_return ok();
+}
+
+Task<Result<void>> store_changes_of(Env& env, const storage::Pin& pin) {
+  const std::uint64_t made = pin->delivery->changes_made();
+  delivery::StoredLeases& leases = pin->delivery->stored_leases();
+  if (leases.is_extended()) {
+    NARAD_CO_TRY(co_await leases.commit(Deadline::after(env, kShareTimeout)));
+  }
+  if (!leases.is_extended() || leases.changes().size() >= delivery::StoredLeases::kChangesMax) {
+    NARAD_CO_TRY(co_await store_all_of(pin));
+  }
   pin->delivery->confirm_changes(made);
   co_return ok();
 }
@@ -32,6 +47,10 @@ Task<Result<PeekPage>> LocalBroker::peek(TopicPartition id, Incarnation incarnat
   NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation));
   const auto& [topic, pin] = queue;
   if (!pin) co_return PeekPage();
+  // A redrive would take a new owner's lower high watermark for the end of its work.
+  if (const auto role = (*pin)->role; role && to_settle) {
+    NARAD_CO_TRY(co_await role->wait_until_shared());
+  }
   NARAD_CO_TRY(check(to_settle ? Purpose::change : Purpose::inspect, *topic, *pin));
   co_return co_await (*pin)->delivery->peek(range);
 }
@@ -47,9 +66,16 @@ Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
   if (!pin || (*pin)->by_move != call.ownership) co_return storage::changing_owner();
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   if (!call.end) co_return (*pin)->log->hwm().value();
+  delivery::StoredLeases& leases = (*pin)->delivery->stored_leases();
+  if (call.forgets_ids && !leases.is_extended())
+    co_return Error(Errc::not_owner, "the owner has not applied the new feature level yet");
   // Proof for settling messages that no consumer has had: a user has asked for that, and they were
   // committed under this ownership before the request was answered.
   NARAD_CO_TRY(const std::uint64_t purged, (*pin)->delivery->purge(*call.end));
+  if (call.forgets_ids) {
+    leases.mark_window({std::min(*call.end, (*pin)->log->hwm())});
+    NARAD_CO_TRY(co_await leases.commit(Deadline::after(env_, kShareTimeout)));
+  }
   NARAD_CO_TRY(co_await store_acks_of(*pin));
   co_return purged;
 }
@@ -67,7 +93,7 @@ Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle
   if (!page && !check(Purpose::settle, *topic, *pin)) co_return storage::changing_owner();
   // A message must not be reported as gone while a crash could undo its deletion.
   if (page && page.value().records.empty() && (*pin)->delivery->has_unconfirmed_changes()) {
-    NARAD_CO_TRY(co_await store_changes_of(*pin));
+    NARAD_CO_TRY(co_await store_changes_of(env_, *pin));
   }
   co_return page;
 }
@@ -79,6 +105,11 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
   if (!pin) co_return storage::changing_owner();
   if (const auto role = (*pin)->role) {
     NARAD_CO_TRY(co_await role->wait_until_shared());
+  }
+  // A follower's journal could otherwise replace the change.
+  if (delivery::LeaseJournal& journal = (*pin)->delivery->stored_leases().journal();
+      !journal.has_begun()) {
+    NARAD_CO_TRY(co_await journal.ready(Deadline::after(env_, kShareTimeout)));
   }
   // Proof for settling a message that no consumer has had: a user has named its id, and the record
   // at that offset has it.
@@ -94,7 +125,7 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
   }
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   NARAD_CO_TRY(const std::uint64_t changed, (*pin)->delivery->change(call.change));
-  NARAD_CO_TRY(co_await store_changes_of(*pin));
+  NARAD_CO_TRY(co_await store_changes_of(env_, *pin));
   co_return changed;
 }
 
@@ -107,9 +138,16 @@ Task<Result<std::uint64_t>> LocalBroker::wait_span(wire::WaitSpanCall call) {
   const PeekedRecord& first = oldest.records.front();
   const UnixMillis now = env_.clock.wall_millis();
   const auto longest_ms = (*pin)->delivery->longest_wait() / std::chrono::milliseconds(1);
-  co_return static_cast<std::uint64_t>(now.minus(std::min(now, first.record.commit_time))) +
+  co_return static_cast<std::uint64_t>(
+      now.minus(std::min(now, (*pin)->log->committed_at(first.record)))) +
       std::max(static_cast<std::uint64_t>(longest_ms),
                first.state == MessageState::delayed ? first.wait_ms : 0);
+}
+
+std::shared_ptr<delivery::Delivery> LocalBroker::delivery_of(const TopicPartition& id,
+                                                             Incarnation incarnation) const {
+  const auto open = partitions_.find_open(id);
+  return open && open->incarnation == incarnation ? open->delivery : nullptr;
 }
 
 Task<Result<void>> LocalBroker::store_acks(TopicPartition id, Incarnation incarnation) {

@@ -36,7 +36,8 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   wire::ConsumeCall& c = call.value();
   std::uint32_t unavailable = 0;
   DeliveryLimits limits = 0;
-  const LeaseTerms terms{c.bytes_max, c.visibility, &limits, true, c.attempt};
+  const LeaseTerms terms{c.bytes_max, c.visibility, &limits,          true,
+                         c.attempt,   c.id,         c.takes_exhausted};
   auto found = co_await local->consume(std::move(c.topic), c.incarnation, c.partition, c.max,
                                        &unavailable, terms);
   if (!found) co_return refuse(found.error(), unavailable);
@@ -44,7 +45,8 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   records.reserve(found.value().size());
   const bool with_counts = local->feature_level() >= kClientsFeatureLevel;
   for (auto& m : found.value()) {
-    records.push_back({m.handle, std::move(m.record), with_counts ? m.delivery_count : 0});
+    records.push_back({m.handle, std::move(m.record), with_counts ? m.delivery_count : 0,
+                       c.id != 0 ? m.uncounted_receives : 0});
   }
   co_return answer(wire::encode(records, limits, local->is_attended(c.incarnation)));
 }
@@ -62,6 +64,12 @@ Task<http::Response> settle(LocalBroker* local, http::Request request) {
     }
   }
   co_return answer(wire::encode(outcomes));
+}
+
+Task<http::Response> revoke(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_revoke(request.body);
+  if (!call) co_return refuse(call.error());
+  co_return answer(wire::encode(co_await local->revoke(std::move(call.value()))));
 }
 
 Task<http::Response> replay(LocalBroker* local, http::Request request) {
@@ -165,6 +173,7 @@ void add_broker_routes(peer::Server& server, LocalBroker& local, LongPollNotifie
   peer::RouteOptions settlements;
   settlements.runs_to_its_end = true;
   add("POST /peer/v1/settle", settle, settlements);
+  add("POST /peer/v1/revoke", revoke, settlements);
   add("POST /peer/v1/replay", replay);
   add("POST /peer/v1/stats", stats);
   add("POST /peer/v1/peek", peek);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <algorithm>
+#include "internal/core/wire/refusal.h"
 #include "pkg/base/text.h"
 
 namespace narad::broker {
@@ -10,23 +11,25 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The dispatcher accepts the response to a commit only for a limited time after sending it.
-constexpr Nanos kCommitDeadline = 10s;
+constexpr Nanos kChangeDeadline = 10s;
 constexpr Nanos kReadDeadline = 5s;
+constexpr Nanos kRevokeDeadline = 1500ms;
 constexpr Nanos kWakeDeadline = 2s;
 // Larger bodies travel on a connection of their own: the small ones would wait behind them.
 constexpr std::size_t kQuickBytes = 64 * 1024;
 constexpr std::uint32_t kQuickRecords = 16;  // limits a consume, whose response size is unknown
 
-// An error from the peer server itself has no error code, so derive one from the status.
-Error refusal(const http::Response& response) {
-  Error error = wire::decode_error(response.body);
-  if (error.code() != Errc::internal || response.status == 500) return error;
-  const Errc code = response.status == 503   ? Errc::unavailable
-                    : response.status == 403 ? Errc::forbidden
-                    : response.status == 400 ? Errc::invalid_argument
-                                             : Errc::internal;
-  return error.with_code(code);
+Error refusal(const std::string& node, const http::Response& response) {
+  const Error error = wire::error_of_refusal(response.status, response.body);
+  if (error.has(wire::kDeclined))
+    return error.with_code(Errc::unreachable)
+        .with_reason(kNotSent)
+        .with_context(cat("node ", node));
+  // This node knows the partition, so the metadata of one of the two is behind.
+  if (error.code() == Errc::not_found)
+    return Error(Errc::not_owner,
+                 cat("node ", node, " does not know the partition; retry: ", error.text()));
+  return error;
 }
 
 }  // namespace
@@ -37,6 +40,7 @@ Task<Result<std::string>> RemoteOwners::ask(std::string node, peer::Lane lane, s
   if (lane == peer::Lane::quick && body.size() > kQuickBytes) lane = peer::Lane::data;
   peer::Call call(http::Method::post, std::move(target), std::move(body));
   if (call.target == "/peer/v1/wake") call.otherwise = peer::Lane::control;
+  call.on_progress = [] {};  // a response that is arriving is not late
   auto answer = co_await caller_.call(node, lane, std::move(call), deadline);
   if (!answer) {
     const bool not_sent = answer.error().code() == Errc::unavailable;
@@ -48,12 +52,13 @@ Task<Result<std::string>> RemoteOwners::ask(std::string node, peer::Lane lane, s
   if (unavailable != nullptr) {
     *unavailable = wire::decode_unavailable_partitions(answer.value().body).value_or(*unavailable);
   }
-  co_return refusal(answer.value());
+  co_return refusal(node, answer.value());
 }
 
-Task<Result<CommitOutcome>> RemoteOwners::commit(std::string node, wire::CommitCall call) {
+Task<Result<CommitOutcome>> RemoteOwners::commit(std::string node, wire::CommitCall call,
+                                                 Nanos deadline) {
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::quick, "/peer/v1/commit",
-                                       wire::encode(call), kCommitDeadline));
+                                       wire::encode(call), deadline));
   co_return wire::decode_commit_outcome(body);
 }
 
@@ -66,7 +71,10 @@ Task<Result<std::vector<LeasedMessage>>> RemoteOwners::consume(
   NARAD_CO_TRY(auto records, wire::decode_leased(body, limits, attended));
   std::vector<LeasedMessage> messages;
   messages.reserve(records.size());
-  for (auto& r : records) messages.push_back({std::move(r.record), r.handle, r.delivery_count});
+  for (auto& r : records) {
+    messages.push_back({std::move(r.record), r.handle, r.delivery_count});
+    messages.back().uncounted_receives = r.uncounted_receives;
+  }
   co_return messages;
 }
 
@@ -82,6 +90,13 @@ Task<Result<std::vector<Result<void>>>> RemoteOwners::settle(std::string node,
                                         outcomes.size()));
   }
   co_return outcomes;
+}
+
+Task<Result<std::vector<Result<void>>>> RemoteOwners::revoke(std::string node,
+                                                             wire::RevokeCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::quick, "/peer/v1/revoke",
+                                       wire::encode(call), kRevokeDeadline));
+  co_return wire::decode_settled(body);
 }
 
 Task<Result<std::optional<StoredRecord>>> RemoteOwners::replay(std::string node,
@@ -126,7 +141,7 @@ Task<Result<std::uint64_t>> RemoteOwners::wait_for_wal(std::string node, wire::W
 
 Task<Result<std::uint64_t>> RemoteOwners::purge(std::string node, wire::PurgeCall call) {
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/purge",
-                                       wire::encode(call), kCommitDeadline));
+                                       wire::encode(call), kChangeDeadline));
   co_return wire::decode_count(body);
 }
 
@@ -138,7 +153,7 @@ Task<Result<PeekPage>> RemoteOwners::search(std::string node, wire::SearchCall c
 
 Task<Result<std::uint64_t>> RemoteOwners::change(std::string node, wire::ChangeCall call) {
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/change",
-                                       wire::encode(call), kCommitDeadline));
+                                       wire::encode(call), kChangeDeadline));
   co_return wire::decode_count(body);
 }
 

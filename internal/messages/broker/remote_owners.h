@@ -21,7 +21,7 @@ class RemoteOwners {
   // `caller` outlives this.
   explicit RemoteOwners(peer::Caller& caller) : caller_(caller) {}
 
-  Task<Result<CommitOutcome>> commit(std::string node, wire::CommitCall call);
+  Task<Result<CommitOutcome>> commit(std::string node, wire::CommitCall call, Nanos deadline);
   // On error, `unavailable` (which may be null) receives the number of partitions that the owner
   // could not read, if the owner reports it.
   Task<Result<std::vector<LeasedMessage>>> consume(std::string node, wire::ConsumeCall call,
@@ -30,6 +30,7 @@ class RemoteOwners {
                                                    DeliveryLimits* limits = nullptr,
                                                    bool* attended = nullptr);
   Task<Result<std::vector<Result<void>>>> settle(std::string node, wire::SettleCall call);
+  Task<Result<std::vector<Result<void>>>> revoke(std::string node, wire::RevokeCall call);
   Task<Result<std::optional<StoredRecord>>> replay(std::string node, wire::ReplayCall call);
   Task<Result<std::vector<PartitionStat>>> stats(std::string node, wire::StatsCall call);
   Task<Result<PeekPage>> peek(std::string node, wire::PeekCall call);

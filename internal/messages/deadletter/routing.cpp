@@ -44,7 +44,7 @@ void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin, bool dedupl
   record.id = record.id_at(origin.incarnation, origin.partition);
   origin.offset = record.offset;
   attributes.deduplication_id =
-      deduplicated ? to_string(record.place_id(origin.incarnation, origin.partition)) : "";
+      deduplicated ? id_of_dead_letter(record.place_id(origin.incarnation, origin.partition)) : "";
   origin.produced_at =
       origins.empty() ? record.id.time().value_or(record.commit_time) : origins.front().produced_at;
   if (origins.size() >= kOriginsOfMessageMax) origins.erase(origins.begin());

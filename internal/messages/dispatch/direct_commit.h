@@ -9,10 +9,12 @@
 namespace narad::dispatch {
 
 inline constexpr Nanos kDirectCommitTimeout = std::chrono::seconds(10);
+// A repeated commit is stored twice, and a replicated partition that is late is only overloaded.
+inline constexpr Nanos kReplicatedCommitTimeout = std::chrono::seconds(25);
 
 // Sends `batch` to the current owner of `to`. Succeeds only if the records are durable in a topic
 // that still exists. After an error, they may have been committed all the same.
-// Errors: those of CommitTarget::commit(), unavailable after kDirectCommitTimeout, and gone.
+// Errors: those of CommitTarget::commit(), unavailable after the timeout, and gone.
 Task<Result<void>> commit_directly(Env& env, CommitTarget& target, TopicPartition to,
                                    CommitBatch batch);
 

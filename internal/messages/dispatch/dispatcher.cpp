@@ -220,7 +220,11 @@ Task<void> Dispatcher::State::send(Send next) {
   BatchResult result = BatchResult::committed;
   if (!committed) {
     const bool frozen = target.route(to, incarnation).frozen;
-    result = frozen ? BatchResult::blocked : BatchResult::failed;
+    const bool overloaded =
+        !outcome || now - sent_at >= o.deadline || outcome->error().code() == Errc::busy;
+    result = frozen       ? BatchResult::blocked
+             : overloaded ? BatchResult::overloaded
+                          : BatchResult::failed;
   }
   const HealthChange change = plan->on_result(id, result, now);
   if (change == HealthChange::began_failing) {

@@ -328,7 +328,9 @@ std::vector<Plan::Entry> Plan::take_batch(Slot& home, std::size_t records_max) {
   while (!home.queue.empty() && entries.size() < records_max) {
     Entry& entry = home.queue.front();
     if (!entries.empty()) {
-      if (bytes + entry.bytes > options_.batch_bytes_max) break;
+      if (bytes + entry.bytes >
+          std::min(options_.batch_bytes_max, home.batch_bytes_max.value_or(UINT64_MAX)))
+        break;
       if (entry.origin != entries.front().origin) break;
     }
     bytes += entry.bytes;
@@ -366,7 +368,7 @@ void Plan::send(Slot& home, Slot& to, const Route& route, bool probe, Nanos now,
   ++home.out;
   if (probe) ++probes_;
   in_flight_.emplace(out.id, Batch{home.id, to.id, now, route.assignment_index, probe, &share,
-                                   bytes, std::move(entries)});
+                                   bytes, std::move(entries), route.replicated, share.bytes});
   actions.sends.push_back(std::move(out));
 }
 
@@ -396,12 +398,27 @@ HealthChange Plan::on_result(BatchId id, BatchResult result, Nanos now) {
     if (to.failing && to.failing->reported) change = HealthChange::recovered;
     clear_failing(to);
     if (&home == &to) rest(home, batch, records, now);
+    home.overloaded = false;
+    if (home.batch_bytes_max && now - batch.sent_at < options_.grace)
+      home.batch_bytes_max = std::min(2 * *home.batch_bytes_max, options_.batch_bytes_max);
+  } else if (is_due_to_load(batch, result, now)) {
+    ++stats_.failed_batches;
+    put_back(home, std::move(batch.entries));
+    home.overloaded = true;
+    home.batch_bytes_max = options_.small_batch_bytes;
+    set_timer(home, batch.sent_at + options_.retry);
+    free_lane(home);
+    return change;
   } else {
     ++stats_.failed_batches;
     put_back(home, std::move(batch.entries));
     const bool again = to.failing && to.failing->tried == batch.assignment_index;
-    const Nanos since = again ? to.failing->since : batch.sent_at;
-    Nanos unexplained = again ? to.failing->unexplained : batch.sent_at;
+    // A hand-over refuses a batch that load has held up, and this node may learn of it only later.
+    const Nanos began = batch.replicated && result == BatchResult::failed
+                            ? std::max(batch.sent_at, now - options_.grace / 2)
+                            : batch.sent_at;
+    const Nanos since = again ? to.failing->since : began;
+    Nanos unexplained = again ? to.failing->unexplained : began;
     if (result == BatchResult::blocked) unexplained = now;
     // A destination that hangs costs more than one that refuses, so it is retried less often.
     const Nanos pause = std::clamp(2 * (now - batch.sent_at), options_.retry, options_.retry_max);

@@ -67,6 +67,11 @@ struct PlanOptions {
   // How long a partition may fail, or have no owner, before its records are rerouted. Does not
   // apply if the owner is known to be dead.
   Nanos grace = std::chrono::seconds(3);
+  // How long a replicated partition may be overloaded, and take nothing, before it counts as
+  // failing.
+  Nanos overload_max = std::chrono::minutes(5);
+  // Any usable link carries this much in time. It is the size of a batch after an overload.
+  std::uint64_t small_batch_bytes = 16u << 10;
   // How long after its next retry time an idle destination's failure is forgotten.
   Nanos forget_failing = std::chrono::seconds(60);
   // After a successful batch a partition "rests" before its next one, for twice that batch's
@@ -113,9 +118,10 @@ struct ReadRequest {
 };
 
 enum class BatchResult : std::uint8_t {
-  committed,  // every record is durable at the destination
-  failed,     // refused, lost or timed out: the records may or may not be committed
-  blocked,    // like failed, but expected for a moment because the partition is frozen
+  committed,   // every record is durable at the destination
+  failed,      // refused or lost: the records may or may not be committed
+  blocked,     // like failed, but expected for a moment because the partition is frozen
+  overloaded,  // like failed, but the owner has not answered in time, or its queue is full
 };
 // A change in a destination's health that is worth logging. A blocked batch, or a failure that has
 // lasted less than PlanOptions::retry, is not one.
@@ -277,6 +283,10 @@ class Plan {
     // The homes to make ready when `lane` becomes free. May include this slot, and slots that have
     // since been removed.
     std::set<std::uint64_t> lane_waiters;
+    // Limits this home's batches after an overload. Doubles with each batch that succeeds quickly.
+    std::optional<std::uint64_t> batch_bytes_max;
+    // A failure was attributed to load, and no record has been dispatched since.
+    bool overloaded = false;
 
     bool has_records() const { return !queue.empty() || unread != 0; }  // not in flight
     bool awaits_retry() const { return timer && !resting; }
@@ -313,6 +323,10 @@ class Plan {
     // The records: not empty, ascending, of one origin, and all below the home's `pin`. A failure
     // returns them to the front of the home's queue.
     std::vector<Entry> entries;
+    // Route::replicated of the destination.
+    bool replicated = false;
+    // Share::bytes once the batch was sent.
+    std::uint64_t node_bytes = 0;
   };
 
   bool full() const;
@@ -360,6 +374,7 @@ class Plan {
   void update_rounds(Nanos now);
 
   // Defined in rerouting.cpp.
+  bool is_due_to_load(const Batch& batch, BatchResult result, Nanos now) const;
   bool reroute(Slot& home, const Route& route, Nanos now, const Routing& routing, Actions& actions);
   bool reroute_after_grace(Slot& home, const Route& route, Nanos now, const Routing& routing,
                            Actions& actions);

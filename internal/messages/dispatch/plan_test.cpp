@@ -25,6 +25,7 @@ class Routes final : public Routing {
     auto it = owners.find(tp);
     out.owner = it == owners.end() ? OwnerState::alive : it->second;
     out.assignment_index = index;
+    out.replicated = replicated;
     out.node = tp.topic;  // each topic lives on a node of its own
     return out;
   }
@@ -32,6 +33,7 @@ class Routes final : public Routing {
   std::map<TopicPartition, OwnerState> owners;
   std::set<std::string> gone;
   RaftIndex index{1};
+  bool replicated = false;
 };
 
 class PlanTest : public testing::Test {
@@ -94,10 +96,11 @@ class PlanTest : public testing::Test {
   std::vector<ConfirmGone> confirms;
   HealthChange last_turn = HealthChange::none;
 
+  Nanos now_{0};
+
  private:
   std::optional<Plan> plan_;
   std::vector<DurableRecord> all_;
-  Nanos now_{0};
 };
 
 TEST_F(PlanTest, InterleavedRecords_BecomeOneBatchAPartitionInOrder) {
@@ -818,6 +821,44 @@ TEST_F(PlanTest, FailingAndIdle_IsForgottenInTheEnd) {
   act(62s);
   EXPECT_EQ(plan().stats().failing, 0u);
   EXPECT_FALSE(plan().wake_at());
+}
+
+TEST_F(PlanTest, ReplicatedHomeIsOverloaded_ItGetsSmallBatchesThatGrowAgain) {
+  routes.replicated = true;
+  offer("t", std::vector<std::uint32_t>(20, 0), OriginId(1), 8'000);
+  for (const std::size_t records : {20u, 2u, 2u}) {
+    const Send send = act(now_).at(0);
+    EXPECT_FALSE(send.batch.rerouted);
+    EXPECT_EQ(send.batch.records.size(), records);
+    now_ += 10s;
+    done(send, BatchResult::overloaded);
+  }
+  done(act(now_).at(0));
+  const Send grown = act(now_ + 1s).at(0);
+  EXPECT_THAT(sequences(grown), ElementsAre(3, 4, 5, 6));
+  now_ += options.overload_max;
+  done(grown, BatchResult::overloaded);
+  EXPECT_TRUE(act(now_).at(0).batch.rerouted);
+}
+
+TEST_F(PlanTest, ReplicatedHomeRefusesASlowBatch_ItsNextOwnerIsAwaitedBriefly) {
+  routes.replicated = true;
+  offer("t", {0, 0});
+  const Send send = act(now_).at(0);
+  now_ += 8s;
+  done(send, BatchResult::failed);
+  EXPECT_TRUE(act(now_ + 1s).empty());
+  EXPECT_TRUE(act(now_ + 500ms).at(0).batch.rerouted);
+}
+
+TEST_F(PlanTest, HomeWithOneCopyIsLate_ItsRecordsAreReroutedOnlyAfterASmallBatch) {
+  offer("t", std::vector<std::uint32_t>(20, 0), OriginId(1), 8'000);
+  for (const bool rerouted : {false, false, true}) {
+    const Send send = act(now_).at(0);
+    EXPECT_EQ(send.batch.rerouted, rerouted);
+    now_ += 10s;
+    done(send, BatchResult::overloaded);
+  }
 }
 
 }  // namespace

@@ -3,10 +3,21 @@
 // once the home has failed or had no owner for PlanOptions::grace.
 //
 // A sibling does not deduplicate rerouted records, so one whose outcome is unknown may be committed
-// twice.
+// twice. A home that is merely overloaded therefore keeps its records.
 #include "internal/messages/dispatch/plan.h"
 
 namespace narad::dispatch {
+
+// Returns whether load explains why the batch did not succeed. A partition with one copy may hang
+// for ever, so it gets one more attempt, and only if much was being sent to its node.
+bool Plan::is_due_to_load(const Batch& batch, BatchResult result, Nanos now) const {
+  const Slot& home = slots_.at(batch.home);
+  if (batch.home != batch.to || result == BatchResult::blocked) return false;
+  if (result == BatchResult::overloaded && batch.replicated)
+    return home.waited(now) < options_.overload_max;
+  return !home.failing && !home.overloaded && batch.node_bytes > options_.small_batch_bytes &&
+         now - batch.sent_at >= options_.retry;
+}
 
 // Reroutes to the next sibling, in circular order, whose owner is alive and not waiting for a
 // retry, preferring one with a free lane. Returns true if a batch was sent or the home now waits

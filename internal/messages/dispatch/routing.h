@@ -23,6 +23,7 @@ struct Route {
   std::string node;               // the owner's id; in-flight limits apply per node
   RaftIndex assignment_index{0};  // version of the assignment that `owner` was read from
   bool frozen = false;            // a move's last step has briefly stopped commits
+  bool replicated = false;        // an owner that cannot commit says so, or is replaced
 };
 
 class Routing {

@@ -39,10 +39,11 @@ std::uint64_t Progress::advance(Offset to) {
   return passed - static_cast<std::uint64_t>(copied);
 }
 
-bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limits, UnixMillis now) {
+bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limits, UnixMillis now,
+                std::optional<UnixMillis> committed) {
   if (record.offset != end_) return false;
   if (cursor.delay_ms > 0) {
-    last_due_ = record.commit_time.plus(cursor.delay_ms);
+    last_due_ = committed.value_or(record.commit_time).plus(cursor.delay_ms);
     if (!first_due_) first_due_ = last_due_;
     if (now < *last_due_) return false;
   }

@@ -63,8 +63,10 @@ class Batch {
       : from_(from), end_(from), stores_ids_(stores_ids) {}
 
   // Adds the record and returns true, unless the batch is full, the record is not due at `now`, or
-  // unreadable records precede it. After false, no more records may be added.
-  bool add(StoredRecord record, const CursorSpec& cursor, BatchLimits limits, UnixMillis now);
+  // unreadable records precede it. After false, no more records may be added. A delay counts from
+  // `committed`, or else from the record's commit time.
+  bool add(StoredRecord record, const CursorSpec& cursor, BatchLimits limits, UnixMillis now,
+           std::optional<UnixMillis> committed = {});
   // Passes over the records below `to`. REQUIRES: the batch is empty.
   void skip_to(Offset to);
 
@@ -83,7 +85,7 @@ class Batch {
   std::size_t bytes() const { return bytes_; }
   std::size_t memory_bytes() const { return bytes_ + records() * kRecordOverheadBytes; }
   // For a delay child: the due times of the first and of the last record that add() was given.
-  // Commit times never fall, so no later record is due before last_due().
+  // Records are copied in order, so no later one is due before last_due().
   std::optional<UnixMillis> first_due() const { return first_due_; }
   std::optional<UnixMillis> last_due() const { return last_due_; }
 

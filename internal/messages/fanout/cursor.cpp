@@ -20,7 +20,7 @@ constexpr Nanos kWarnAfter = 10s;
 // A delay cursor sleeps this long past a due time, so that it copies many records with one sync.
 constexpr std::chrono::milliseconds kDueLinger = 100ms;
 // A delay cursor reads the wall clock at least this often, because the clock may step.
-constexpr std::chrono::milliseconds kSleepMax = 30s;
+constexpr std::chrono::milliseconds kSleepMax = 5s;
 // A delay cursor reads this many records first, and doubles the number while all of them are due.
 // So it never reads much more of a pending window than it copies.
 constexpr std::size_t kFirstDelayedRead = 16;
@@ -170,7 +170,8 @@ Task<void> Cursor::wait_for_records() {
     co_await parent_->changed().wait();
     tail_at_ = env_.clock.mono();
   }
-  while (!over() && head_due_) {
+  // If the clock has gone back, the due time may have come from a fast clock, and is read again.
+  while (!over() && head_due_ && env_.clock.wall() - env_.clock.boot() > head_clock_ - 1s) {
     const std::chrono::milliseconds left(head_due_->value() - env_.clock.wall_millis().value());
     if (left + kDueLinger <= 0ms) co_return;
     (void)co_await wake_.wait_for(std::min(left + kDueLinger, kSleepMax));
@@ -208,6 +209,7 @@ Task<Result<void>> Cursor::read_batch() {
   const Offset hwm = pin->log->hwm();
   const Nanos began = env_.clock.mono();
   tail_bytes_ = parent_->committed_bytes();
+  head_clock_ = env_.clock.wall() - env_.clock.boot();
   NARAD_CO_TRY(co_await fill(pin->log, batch));
   tail_at_ = batch.end() >= hwm ? std::optional(began) : std::nullopt;
   head_due_ = batch.first_due();
@@ -238,8 +240,10 @@ Task<Result<void>> Cursor::fill(std::shared_ptr<Partition> log, Batch& batch) {
       break;
     }
     const UnixMillis now = env_.clock.wall_millis();
+    head_clock_ = std::max(head_clock_, env_.clock.wall() - env_.clock.boot());
     for (StoredRecord& record : read.records) {
-      if (!batch.add(std::move(record), spec_, limits, now)) co_return ok();
+      const UnixMillis committed = spec_.delay_ms > 0 ? log->committed_at(record) : now;
+      if (!batch.add(std::move(record), spec_, limits, now, committed)) co_return ok();
     }
     wanted = 2 * records;
   }

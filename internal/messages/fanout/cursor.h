@@ -107,6 +107,7 @@ class Cursor {
   std::optional<Nanos> tail_at_;
   std::uint64_t tail_bytes_ = 0;
   std::optional<UnixMillis> head_due_;  // no record from the position on is due before this time
+  Nanos head_clock_{0};                 // the wall time minus the steady time when that was found
 
   std::optional<Nanos> failing_since_;
   Nanos backoff_{0};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "internal/core/wire/broker_messages.h"
+#include "internal/core/wire/refusal.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -129,7 +130,7 @@ Task<Result<wire::FanoutReport>> Queries::call(std::string node, Kind kind,
   NARAD_CO_TRY(const http::Response response,
                co_await peers_->call(std::move(node), peer::Lane::control, std::move(request),
                                      deadline_of(kind)));
-  if (response.status != 200) co_return wire::decode_error(response.body);
+  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
   co_return wire::decode_fanout_report(response.body);
 }
 

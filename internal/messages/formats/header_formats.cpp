@@ -21,8 +21,9 @@ std::optional<std::string> name_after(std::string_view prefix, std::string_view 
   return rest;
 }
 
-Result<MessageHeaders> checked_headers(MessageHeaders headers) {
-  NARAD_TRY(check_headers(headers));
+Result<MessageHeaders> checked_headers(MessageHeaders headers,
+                                       std::size_t bytes_max = kHeadersBytesMax) {
+  NARAD_TRY(check_headers(headers, bytes_max));
   return headers;
 }
 
@@ -51,7 +52,7 @@ void add_trace_header(const http::Headers& fields, MessageHeaders& headers) {
   if (!check_headers(headers)) headers.pop_back();
 }
 
-Result<MessageHeaders> parse_json_headers(json::Value object) {
+Result<MessageHeaders> parse_json_headers(json::Value object, std::size_t bytes_max) {
   MessageHeaders headers;
   if (object.is(json::Kind::null)) return headers;
   if (!object.is(json::Kind::object)) return bad_input("headers is not an object");
@@ -71,7 +72,7 @@ Result<MessageHeaders> parse_json_headers(json::Value object) {
     }
     headers.push_back({std::string(name), to_text(*bytes), true});
   }
-  return checked_headers(std::move(headers));
+  return checked_headers(std::move(headers), bytes_max);
 }
 
 Result<MessageHeaders> parse_binary_headers(std::string_view block) {
@@ -98,6 +99,10 @@ void append_json_headers(std::string& out, const MessageHeaders& headers) {
     }
   }
   out += '}';
+}
+
+bool fit_binary_format(const MessageHeaders& headers) {
+  return std::ranges::all_of(headers, [](const auto& h) { return h.value.size() <= UINT16_MAX; });
 }
 
 std::string binary_headers(const MessageHeaders& headers) {

@@ -28,7 +28,9 @@ Result<MessageHeaders> parse_header_fields(const http::Headers& fields);
 // Adds the field `traceparent` as a header, if that keeps the headers valid. Tracing libraries add
 // it to every request, so it never causes a refusal.
 void add_trace_header(const http::Headers& fields, MessageHeaders& headers);
-Result<MessageHeaders> parse_json_headers(json::Value object);
+Result<MessageHeaders> parse_json_headers(json::Value object, std::size_t bytes_max);
+// Whether binary_headers() can express them.
+bool fit_binary_format(const MessageHeaders& headers);
 Result<MessageHeaders> parse_binary_headers(std::string_view block);
 
 void append_json_headers(std::string& out, const MessageHeaders& headers);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "internal/messages/ingress/compaction.h"
+#include "internal/messages/ingress/frame_buffer.h"
 #include "internal/messages/ingress/wal.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/assert.h"
@@ -24,37 +25,12 @@ constexpr Nanos kGatherMax = std::chrono::milliseconds(10);  // caps gather() af
 // Writing this much takes about as long as the sync, so a larger group would save little.
 constexpr std::size_t kGatherBytesMax = 64u << 10;
 constexpr std::size_t kGatheredRecords = 16;
+constexpr Nanos kHeldBackMax = std::chrono::seconds(3);
+// Requests up to this size are not held back, as long as they stay within the bytes for a second.
+constexpr std::uint64_t kSmallRequestBytes = 4u << 10, kSmallBytesPerSecond = 32u << 10;
 constexpr Nanos kCompactionRetry = std::chrono::seconds(10);
 // One job compacts about this many full segments. The dispatcher's disk reads wait for the job.
 constexpr std::uint64_t kRunSegments = 4;
-
-// Frames back to back. Grows without zeroing what is about to be overwritten.
-class FrameBuffer {
- public:
-  // Adds `n` bytes and returns a pointer to them.
-  std::byte* extend(std::size_t n) {
-    if (size_ + n > capacity_) grow(size_ + n);
-    std::byte* at = data_.get() + size_;
-    size_ += n;
-    return at;
-  }
-  std::span<std::byte> bytes() { return {data_.get(), size_}; }
-  std::size_t size() const { return size_; }
-  std::size_t capacity() const { return capacity_; }
-  void clear() { size_ = 0; }
-
- private:
-  void grow(std::size_t needed) {
-    const std::size_t capacity = std::max({needed, 2 * capacity_, std::size_t{64} << 10});
-    auto data = std::make_unique_for_overwrite<std::byte[]>(capacity);
-    if (size_ != 0) std::memcpy(data.get(), data_.get(), size_);
-    data_ = std::move(data);
-    capacity_ = capacity;
-  }
-  std::unique_ptr<std::byte[]> data_;
-  std::size_t size_ = 0;
-  std::size_t capacity_ = 0;
-};
 
 // Everything that shares one write and one sync.
 struct Group {
@@ -161,6 +137,11 @@ struct Ingress::Impl {
   std::optional<Error> refusal(std::uint64_t bytes) const;
   std::optional<Error> refusal_for_home(const Message& message) const;
   bool group_full(std::uint64_t bytes) const;
+  bool is_held_back(const Message& message) const {
+    return o.mirrors != nullptr && o.mirrors->holds_back(message, open_group->frames.size());
+  }
+  Task<Result<void>> wait_for_mirrors(std::span<const MessagePtr> messages);
+  bool passes_as_small(std::span<const MessagePtr> messages);
   Task<std::optional<Error>> admit(std::uint64_t bytes, std::size_t count);
   void stage(const MessagePtr& message, std::size_t bytes);
   Task<void> wait_for(Group& group);
@@ -233,6 +214,8 @@ struct Ingress::Impl {
   std::size_t flying = 0;  // bytes being written
   Nanos last_write{0};     // how long the last write and its sync took
   FrameBuffer spare;
+  Nanos small_since{0};
+  std::uint64_t small_bytes = 0;  // that have passed a full window since then
 
   std::deque<SegmentInfo> sealed;
   std::uint64_t sealed_bytes = 0;
@@ -311,6 +294,34 @@ bool Ingress::Impl::group_full(std::uint64_t bytes) const {
   return staged != 0 && staged + bytes > o.group_bytes_max;
 }
 
+// Large requests would otherwise take every turn.
+bool Ingress::Impl::passes_as_small(std::span<const MessagePtr> messages) {
+  if (env.clock.mono() - small_since >= std::chrono::seconds(1)) {
+    small_since = env.clock.mono();
+    small_bytes = 0;
+  }
+  std::uint64_t bytes = 0;
+  for (const MessagePtr& message : messages) bytes += memory_of(*message);
+  if (bytes > kSmallRequestBytes || small_bytes + bytes > kSmallBytesPerSecond) return false;
+  small_bytes += bytes;
+  return true;
+}
+
+// Slows producers to the speed of the links. Nothing is written yet, so a refusal is safe to retry.
+Task<Result<void>> Ingress::Impl::wait_for_mirrors(std::span<const MessagePtr> messages) {
+  const Nanos until = env.clock.mono() + kHeldBackMax;
+  while (state == State::open && is_held_back(*messages.front()) && !passes_as_small(messages)) {
+    if (env.clock.mono() >= until) {
+      stats.refused += messages.size();
+      co_return Error(Errc::unavailable,
+                      "messages arrive faster than this node can copy them to the other nodes, so "
+                      "these were not stored; retry later");
+    }
+    (void)co_await o.mirrors->window_changed().wait_for(until - env.clock.mono());
+  }
+  co_return ok();
+}
+
 // Waits for space in the open group. Returns the reason if the records are refused.
 Task<std::optional<Error>> Ingress::Impl::admit(std::uint64_t bytes, std::size_t count) {
   while (true) {
@@ -352,7 +363,11 @@ Result<std::size_t> checked_frame_bytes(const Message& message) {
 
 Task<Result<Sequence>> Ingress::accept(MessagePtr message) {
   auto self = impl_;
+  if (self->o.correct_times) self->o.correct_times(std::span(&message, 1));
   NARAD_CO_TRY(const std::size_t bytes, checked_frame_bytes(*message));
+  if (self->is_held_back(*message)) {
+    NARAD_CO_TRY(co_await self->wait_for_mirrors(std::span(&message, 1)));
+  }
   if (auto error = self->refusal_for_home(*message)) {
     ++self->stats.refused;
     co_return *error;
@@ -378,6 +393,10 @@ Task<Result<Sequence>> Ingress::accept(MessagePtr message) {
 Task<Result<Sequence>> Ingress::accept_batch(std::vector<MessagePtr> messages) {
   auto self = impl_;
   NARAD_ASSERT(!messages.empty());
+  if (self->o.correct_times) self->o.correct_times(messages);
+  if (self->is_held_back(*messages.front())) {
+    NARAD_CO_TRY(co_await self->wait_for_mirrors(messages));
+  }
   std::vector<std::size_t> sizes(messages.size());
   std::uint64_t bytes = 0;
   for (std::size_t i = 0; i < messages.size(); ++i) {
@@ -893,6 +912,7 @@ bool Ingress::vouches_for(OriginId origin) const {
 Claim Ingress::claim(OriginId origin) const {
   const Impl& self = *impl_;
   if (!self.was_opened || !vouches_for(origin)) return {};
+  if (self.o.disk_stalled && self.o.disk_stalled()) return {};
   Sequence end = origin == self.writing_origin ? self.durable_end : self.ended_origins.at(origin);
   // The dispatcher does not get past a record that it cannot read.
   if (self.unreadable && *self.unreadable >= self.checkpoint) end = std::min(end, *self.unreadable);

@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -47,9 +48,14 @@ struct Options {
   Nanos segment_age_max = std::chrono::seconds(30);
   // Receives, on the loop, how long each group took to write and sync. May be empty.
   std::function<void(Nanos)> timed = {};
+  // Whether the node's disk is stalled. The WAL then claims nothing, so that the mirrors dispatch
+  // its records. May be empty.
+  std::function<bool()> disk_stalled = {};
   // Copies records to other nodes. May be null. No write waits for it, only the accept() of a
   // record that it copies.
   Mirrors* mirrors = nullptr;
+  // May replace the messages of an accept() with copies that have another time. May be empty.
+  std::function<void(std::span<MessagePtr>)> correct_times = {};
 };
 
 enum class State : std::uint8_t {

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "internal/core/model/message.h"
+#include "pkg/async/event.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"
 
@@ -23,6 +24,11 @@ class GroupCopies {
 class Mirrors {
  public:
   virtual ~Mirrors() = default;
+  // Returns whether the message must wait, because the links have enough to carry. `staged_bytes`
+  // are about to be sent.
+  virtual bool holds_back(const Message& message, std::uint64_t staged_bytes) const = 0;
+  // Notified when that may have changed.
+  virtual Event& window_changed() = 0;
   // Begins to copy those messages that need it. They have consecutive sequences. Returns null if
   // none does. Called as the group's own write begins.
   virtual std::shared_ptr<GroupCopies> send(OriginId origin, Sequence first,

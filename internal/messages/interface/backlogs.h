@@ -30,6 +30,7 @@ struct TopicBacklog {
   std::uint64_t ready_age_ms = 0;  // the maximum
   // Those of the nodes that have reported. Unset below feature level 12.
   std::optional<std::uint64_t> consumers = {};
+  std::uint64_t behind_key = 0;  // a part of ready()
 
   std::uint64_t ready() const {
     return messages - std::min(messages, in_flight + delayed + exhausted);

@@ -41,6 +41,9 @@ struct ConsumeRequest {
   // Only for an ordered topic. While leases of a request with this id last, they are returned in
   // place of new ones.
   ReceiveAttempt attempt = {};
+  // If an ordered topic's dead-letter topic was deleted, its exhausted messages are delivered again
+  // while such requests come. Another node needs feature level 13 for that.
+  bool takes_exhausted = false;
 };
 
 struct LeasedMessage {
@@ -52,7 +55,16 @@ struct LeasedMessage {
   // By this node's clock, and a little early, because it counts from before the owner was asked.
   UnixMillis lease_ends{0};
   std::optional<std::string> rejection = {};  // of an exhausted record: the consumer's reason
+  // How often consumers have had it without that counting as a delivery. Needs feature level 13.
+  std::uint32_t uncounted_receives = 0;
 };
+
+inline std::vector<ReceiptHandle> handles_of(const std::vector<LeasedMessage>& messages) {
+  std::vector<ReceiptHandle> handles;
+  handles.reserve(messages.size());
+  for (const LeasedMessage& message : messages) handles.push_back(message.handle);
+  return handles;
+}
 
 // Returns the length of a lease of this topic. Very long timeouts are capped at a century, so that
 // adding them to a clock cannot overflow. Release 0.13.0 could store a timeout of 0, with which no
@@ -177,6 +189,13 @@ class Interface {
   virtual Task<std::vector<Result<void>>> settle_batch(std::string topic, Incarnation incarnation,
                                                        std::vector<ReceiptHandle> handles,
                                                        Settlement how) = 0;
+  // Takes back leases from consume() that no client will see. Their messages are next, and nothing
+  // is counted. The node keeps trying after this has returned.
+  virtual Task<void> revoke(std::string topic, Incarnation incarnation,
+                            std::vector<ReceiptHandle> handles) {
+    (void)co_await settle_batch(std::move(topic), incarnation, std::move(handles),
+                                SettleMode::release);
+  }
 
   // Returns the state that /healthz and /readyz report.
   virtual Readiness readiness() const = 0;

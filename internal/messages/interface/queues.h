@@ -36,7 +36,8 @@ struct PeekedMessages {
 
 struct PurgeRequest {
   bool dry_run = false;
-  bool partial = false;  // purge what can be reached, even if that is not everything
+  bool partial = false;      // purge what can be reached, even if that is not everything
+  bool forgets_ids = false;  // empty the deduplication window too; needs feature level 13
 };
 
 struct PurgeReport {
@@ -82,8 +83,10 @@ class Queues {
   // Settles the messages, or makes them due after `delay`. That is stored before it returns.
   // Further errors: conflict (a message to reschedule is leased or exhausted), invalid_argument
   // (retention would delete it first), and unknown_outcome (some may have been changed).
+  // With `force`, which needs feature level 13, a reschedule ends a lease.
   virtual Task<Result<void>> change(metastore::TopicRowPtr topic, MessageName name,
-                                    std::optional<std::chrono::milliseconds> delay) = 0;
+                                    std::optional<std::chrono::milliseconds> delay,
+                                    bool force = false) = 0;
   // Returns the retention under which all unsettled messages last until they are due, or a longer
   // one. Leaves out the partitions that do not respond.
   virtual Task<std::chrono::milliseconds> retention_needed(metastore::TopicRowPtr topic) = 0;

@@ -16,6 +16,7 @@ constexpr std::chrono::milliseconds kSearchWalWait = std::chrono::seconds(2);
 constexpr Nanos kSearchTimeMax = std::chrono::seconds(10);
 constexpr Nanos kChangeRetryTimeout = std::chrono::seconds(5);
 constexpr Nanos kFailoverWait = std::chrono::seconds(2);
+constexpr Nanos kRememberTimeout = std::chrono::seconds(3);
 constexpr std::size_t kFoundMax = 100'000;
 
 Error unknown_message(const Topic& topic) {
@@ -25,10 +26,12 @@ Error unknown_message(const Topic& topic) {
 }
 
 // Returns the reason not to reschedule the record.
-Result<void> check_reschedule(const Topic& topic, const PeekedRecord& found, UnixMillis due) {
-  if (found.state == MessageState::leased) return message_is_leased();
+Result<void> check_reschedule(const Topic& topic, const PeekedRecord& found, UnixMillis due,
+                              bool force) {
+  if (found.state == MessageState::leased && !force) return message_is_leased();
   if (found.state == MessageState::exhausted) return message_is_exhausted();
-  if (topic.retention_ms == 0 || due.minus(found.record.commit_time) < topic.retention_ms)
+  if (topic.retention_ms == 0 ||
+      due.value() - found.record.commit_time.value() < topic.retention_ms)
     return ok();
   return bad_input(cat("retention deletes the message at ",
                        format_rfc3339(found.record.commit_time.plus(topic.retention_ms)),
@@ -42,6 +45,8 @@ struct Service::Located {
   std::size_t count = 0;
   std::map<PartitionId, std::string> unsearched;  // with the reason
   std::vector<std::string> doubts;                // about the WALs and the metadata
+  std::optional<PartitionId> only;                // the search was limited to it
+  bool mirror_may_repeat = false;
 
   // Returns the first reason why the topic may have more, or an empty string.
   std::string obstacle() const {
@@ -100,6 +105,7 @@ Task<Service::Located> Service::search_topic(const Topic& topic, std::optional<P
   const std::uint32_t partitions = std::max(topic.partitions, now ? now->topic.partitions : 0);
   const Deadline until = Deadline::after(env_, kSearchTimeMax);
   Located out;
+  out.only = only;
   ConcurrentTasks calls(env_);
   for (PartitionId p(0); p.value() < partitions; p = p.next()) {
     if (p == only.value_or(p)) calls.add(search_partition(topic, p, search, until, out));
@@ -112,9 +118,11 @@ Task<Service::Located> Service::search_accepted(const Topic& topic, std::optiona
                                                 IdSearch search) {
   // This node must know every member, and afterwards every partition that has got a message.
   Result<void> current = co_await uses_.broker.catch_up();
-  messages::PurgeReport wals = co_await empty_wals(topic, kSearchWalWait);
+  bool mirror_may_repeat = false;
+  messages::PurgeReport wals = co_await empty_wals(topic, kSearchWalWait, &mirror_may_repeat);
   if (current) current = co_await uses_.broker.catch_up();
   Located out = co_await search_topic(topic, only, std::move(search));
+  out.mirror_may_repeat = mirror_may_repeat;
   out.doubts = std::move(wals.obstacles);
   if (!current) out.doubts.push_back(current.error().text());
   co_return out;
@@ -174,19 +182,96 @@ Task<Result<std::uint64_t>> Service::change_at_owner(wire::ChangeCall call, cons
   }
 }
 
+Task<Result<void>> Service::await_commits(const Topic& topic, PartitionId partition,
+                                          RaftIndex index) {
+  const wire::CommitCall call{{topic.name, partition},
+                              {topic.incarnation, index, OriginId(0), false, {}}};
+  for (const Deadline until = Deadline::after(env_, kRememberTimeout);;) {
+    NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
+    if (!row.used) co_return ok();  // its owner applies a later entry before its first commit
+    NARAD_CO_TRY(check_reachable(row.owner_node));
+    auto asking = row.owner_node == node_id_
+                      ? uses_.local.commit(call.partition, call.batch)
+                      : uses_.remote->commit(row.owner_node, call, kRememberTimeout);
+    const auto done = co_await with_timeout(env_, kRememberTimeout, std::move(asking));
+    if (!done) co_return Error(Errc::unavailable, "an owner has not responded in time");
+    if (*done) co_return ok();
+    const Error cause = done->error().with_code(Errc::not_owner);
+    if (!co_await may_retry(cause, until)) co_return done->error();
+  }
+}
+
+Task<bool> Service::remember_deletion(const Topic& topic, MessageId id, Deadline margin) {
+  const auto warn = [&](std::string_view why) {
+    // Operator: A WAL could not be searched, and not every owner has learnt of the deletion. Delete
+    // the message again once all nodes are back.
+    NARAD_LOG_WARN(env_.log, "a copy of a deleted message may still be delivered",
+                   {"topic", topic.name}, {"id", to_string(id)}, {"error", why});
+    return false;
+  };
+  if (!margin.passed(env_)) co_await sleep_for(env_, margin.left(env_));
+  const std::optional<UnixMillis> now = uses_.confirmed_time();
+  if (!now) co_return warn("no other member has confirmed this node's time");
+  metastore::Command command = metastore::RememberDeletion{
+      topic.incarnation, to_string(id), now->plus(1 - metastore::kDeletionClockMargin.count())};
+  auto proposing = uses_.metastore.propose(std::move(command));
+  auto outcome = co_await with_timeout(env_, kRememberTimeout, std::move(proposing));
+  if (!outcome) co_return warn("the metastore has not responded in time");
+  if (const auto done = metastore::require_done(std::move(*outcome)); !done)
+    co_return warn(done.error().text());
+  const metastore::ViewPtr view = uses_.metastore.view();
+  std::vector<ConcurrentTasks::Slot<Result<void>>> answers;
+  ConcurrentTasks calls(env_);
+  for (PartitionId p(0); view->assignment(topic.name, p) != nullptr; p = p.next())
+    answers.push_back(calls.add(await_commits(topic, p, view->applied)));
+  co_await calls.run();
+  const auto failed = std::ranges::find_if(answers, [](const auto& a) { return !a->value(); });
+  if (failed != answers.end()) warn((*failed)->value().error().text());
+  co_return true;
+}
+
 Task<Result<void>> Service::change(metastore::TopicRowPtr row, messages::MessageName name,
-                                   std::optional<std::chrono::milliseconds> delay) {
+                                   std::optional<std::chrono::milliseconds> delay, bool force) {
   const Topic& topic = row->topic;
+  const MessageChange wanted{name.id, {}, delay, force};
+  Deadline margin = Deadline::after(env_, metastore::kDeletionClockMargin);
+  std::size_t dead = 0;
+  uses_.metastore.view()->members.for_each(
+      [&](const auto& m) { dead += m->status == metastore::MemberStatus::dead ? 1 : 0; });
   NARAD_CO_TRY(const Located found, co_await locate(topic, name, false));
+  NARAD_CO_TRY(co_await change_located(topic, found, wanted));
+  const metastore::ViewPtr view = uses_.metastore.view();
+  if (delay || (found.doubts.empty() && !found.mirror_may_repeat) ||
+      topic.ordering.deduplicates() || view->feature_level < kMachineFaultsFeatureLevel)
+    co_return ok();
+  // Each dead member causes one doubt. A producer has tried it before the node that stored a copy.
+  if (found.doubts.size() <= dead && !found.mirror_may_repeat) {
+    UnixMillis newest{0};
+    for (const auto& [partition, records] : found.records)
+      newest = std::max(newest, records.back().record.commit_time);
+    const std::chrono::milliseconds age(env_.clock.wall_millis().value() - newest.value());
+    margin = Deadline::after(
+        env_, std::min<Nanos>(margin.left(env_), metastore::kDeletionClockMargin - age));
+  }
+  if (!co_await remember_deletion(topic, name.id, margin)) co_return ok();
+  // A copy may have been committed between the search and the entry.
+  IdSearch search{{name.id}};
+  const Located late = co_await search_topic(topic, found.only, std::move(search));
+  co_return co_await change_located(topic, late, wanted);
+}
+
+Task<Result<void>> Service::change_located(const Topic& topic, const Located& found,
+                                           MessageChange change) {
+  const std::optional<std::chrono::milliseconds> delay = change.delay;
   std::vector<wire::ChangeCall> calls;
   const UnixMillis now = env_.clock.wall_millis();
   for (const auto& [partition, records] : found.records) {
     for (std::size_t i = 0; i < records.size(); ++i) {
       if (delay) {
-        NARAD_CO_TRY(check_reschedule(topic, records[i], now.plus(delay->count())));
+        NARAD_CO_TRY(check_reschedule(topic, records[i], now.plus(delay->count()), change.force));
       }
       if (i % kSearchIdsMax == 0)
-        calls.push_back({{topic.name, partition}, topic.incarnation, {name.id, {}, delay}});
+        calls.push_back({{topic.name, partition}, topic.incarnation, change});
       calls.back().change.offsets.push_back(records[i].record.offset);
     }
   }

@@ -1,6 +1,7 @@
 // The part of Service that purges a topic. It relies on no clock. Every WAL first dispatches what
 // it had accepted, and then each owner settles its partition up to a high watermark read after
 // that.
+#include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
@@ -49,19 +50,25 @@ Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWai
   co_return co_await uses_.remote->wait_for_wal(std::move(node), std::move(call));
 }
 
-Task<messages::PurgeReport> Service::empty_wals(const Topic& topic,
-                                                std::chrono::milliseconds wait) {
+Task<messages::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono::milliseconds wait,
+                                                bool* mirror_may_repeat) {
   if (topic.ordering.deduplicates()) co_return messages::PurgeReport();  // it bypasses them
   std::map<std::string, ConcurrentTasks::Slot<Result<std::uint64_t>>> answers{{node_id_, nullptr}};
   uses_.metastore.view()->members.for_each([&](const auto& member) { answers[member->id]; });
-  const wire::WalWaitCall call{topic.name, topic.incarnation,
-                               static_cast<std::uint32_t>(wait.count())};
+  const wire::WalWaitCall call{
+      topic.name, topic.incarnation, static_cast<std::uint32_t>(wait.count()),
+      mirror_may_repeat != nullptr &&
+          uses_.metastore.view()->feature_level >= kMachineFaultsFeatureLevel};
   ConcurrentTasks calls(env_);
   for (auto& [node, answer] : answers) answer = calls.add(wait_for_wal(node, call));
   co_await calls.run();
   messages::PurgeReport report;
   for (const auto& [node, answer] : answers) {
-    const Result<std::uint64_t>& left = answer->value();
+    Result<std::uint64_t> left = answer->value();
+    if (left && call.asks_mirror && left.value() >= wire::kMirrorMayRepeat) {
+      left.value() -= wire::kMirrorMayRepeat;
+      *mirror_may_repeat = true;
+    }
     if (!left) {
       report.obstacles.push_back(
           cat("the ingress WAL of node ", node, " may hold messages (", left.error().text(), ")"));
@@ -134,7 +141,8 @@ Task<messages::PurgeReport> Service::purge_delayed(const Topic& child,
   co_return restarted ? std::move(report) : stopped_by(restarted.error());
 }
 
-Task<Result<std::uint64_t>> Service::purge_at_owner(const Topic& topic, PartitionId partition) {
+Task<Result<std::uint64_t>> Service::purge_at_owner(const Topic& topic, PartitionId partition,
+                                                    bool forgets_ids) {
   NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
   if (!row.used && !row.remote.active()) co_return std::uint64_t{0};
   NARAD_CO_TRY(check_reachable(row.owner_node));
@@ -145,12 +153,14 @@ Task<Result<std::uint64_t>> Service::purge_at_owner(const Topic& topic, Partitio
   wire::PurgeCall call{{topic.name, partition}, topic.incarnation, row.owned_by_move};
   NARAD_CO_TRY(const std::uint64_t end, co_await ask(call));
   call.end = Offset(end);
+  call.forgets_ids = forgets_ids && topic.ordering.deduplicates();
   co_return co_await ask(call);
 }
 
-Task<Result<std::uint64_t>> Service::purge_partition(const Topic& topic, PartitionId partition) {
+Task<Result<std::uint64_t>> Service::purge_partition(const Topic& topic, PartitionId partition,
+                                                     bool forgets_ids) {
   for (const Deadline until = Deadline::after(env_, kPurgeRetryTimeout);;) {
-    Result<std::uint64_t> purged = co_await purge_at_owner(topic, partition);
+    Result<std::uint64_t> purged = co_await purge_at_owner(topic, partition, forgets_ids);
     if (purged || !co_await may_retry(purged.error(), until)) co_return purged;
   }
 }
@@ -185,7 +195,7 @@ Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
   std::vector<ConcurrentTasks::Slot<Result<std::uint64_t>>> answers;
   answers.reserve(now->topic.partitions);
   for (std::uint32_t p = 0; p < now->topic.partitions; ++p) {
-    answers.push_back(calls.add(purge_partition(topic, PartitionId(p))));
+    answers.push_back(calls.add(purge_partition(topic, PartitionId(p), request.forgets_ids)));
   }
   co_await calls.run();
   for (std::size_t p = 0; p < answers.size(); ++p) {

@@ -30,6 +30,8 @@ class Service final : public messages::Queues {
     WalWait& wal;
     metastore::RangeReader read_ranges;
     std::function<Task<std::vector<ChildLag>>(metastore::ViewPtr, std::string parent)> lags;
+    // Returns the node's time, unless it may differ from that of the other members.
+    std::function<std::optional<UnixMillis>()> confirmed_time;
   };
   Service(Env& env, std::string node_id, Uses uses, std::uint64_t delayed_max);
 
@@ -43,7 +45,7 @@ class Service final : public messages::Queues {
   Task<Result<messages::PlacedRecord>> find(metastore::TopicRowPtr topic,
                                             messages::MessageName name) override;
   Task<Result<void>> change(metastore::TopicRowPtr topic, messages::MessageName name,
-                            std::optional<std::chrono::milliseconds> delay) override;
+                            std::optional<std::chrono::milliseconds> delay, bool force) override;
   Task<std::chrono::milliseconds> retention_needed(metastore::TopicRowPtr topic) override;
   Task<bool> await_own_messages(metastore::TopicRowPtr topic,
                                 std::chrono::milliseconds timeout) override;
@@ -82,19 +84,29 @@ class Service final : public messages::Queues {
   // Fails unless it finds a message.
   Task<Result<Located>> locate(const Topic& topic, messages::MessageName name, bool only_first);
   Task<Result<std::uint64_t>> change_at_owner(wire::ChangeCall call, const Topic& topic);
+  // Applies `change`, which has no offsets, to the records.
+  Task<Result<void>> change_located(const Topic& topic, const Located& found, MessageChange change);
+  // Makes the owners drop the copies that are still in a WAL. Returns whether the deletion is
+  // stored. `margin` ends kDeletionClockMargin after the last accept that it must cover.
+  Task<bool> remember_deletion(const Topic& topic, MessageId id, Deadline margin);
+  // Waits until the owner has applied `index`, and has committed the batches that came before.
+  Task<Result<void>> await_commits(const Topic& topic, PartitionId partition, RaftIndex index);
 
   // These are in purge.cpp.
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
   // Counts the messages that the WALs still hold after `wait`, and notes the nodes that hold any.
-  Task<messages::PurgeReport> empty_wals(const Topic& topic, std::chrono::milliseconds wait);
+  Task<messages::PurgeReport> empty_wals(const Topic& topic, std::chrono::milliseconds wait,
+                                         bool* mirror_may_repeat = nullptr);
   // Counts the backlog of the partitions, and notes those whose owners do not report.
   Task<messages::PurgeReport> count_backlog(const Topic& topic);
   // Counts the messages that wait in the parent of a delay child. Unless it is a dry run, it drops
   // them too.
   Task<messages::PurgeReport> purge_delayed(const Topic& child, messages::PurgeRequest request);
   Task<Result<std::uint64_t>> count_delayed(const Topic& child);
-  Task<Result<std::uint64_t>> purge_partition(const Topic& topic, PartitionId partition);
-  Task<Result<std::uint64_t>> purge_at_owner(const Topic& topic, PartitionId partition);
+  Task<Result<std::uint64_t>> purge_partition(const Topic& topic, PartitionId partition,
+                                              bool forgets_ids);
+  Task<Result<std::uint64_t>> purge_at_owner(const Topic& topic, PartitionId partition,
+                                             bool forgets_ids);
 
   Env& env_;
   const std::string node_id_;

@@ -86,8 +86,9 @@ Result<Message> redriven_message(const metastore::State& state, const Topic& fro
   // A message that returns to a dead-letter topic still knows how it got there.
   origins.erase(attributes.returned ? origin : origins.begin(), origins.end());
   attributes.delay.reset();
-  attributes.deduplication_id =
-      to->ordering.deduplicates() ? to_string(record.place_id(from.incarnation, partition)) : "";
+  attributes.deduplication_id = to->ordering.deduplicates()
+                                    ? id_of_redriven(record.place_id(from.incarnation, partition))
+                                    : "";
   const MessageId id = record.id_at(from.incarnation, partition);
   return Message{to->incarnation,
                  to->name,

@@ -6,7 +6,6 @@
 #include "internal/messages/queue_admin/redrive_rules.h"
 #include "internal/messages/schemas/schemas.h"
 #include "internal/security/rates.h"
-#include "pkg/base/checksum.h"
 #include "pkg/base/shorten.h"
 #include "pkg/metrics/registry.h"
 
@@ -19,6 +18,7 @@ constexpr Nanos kRedrivePauseMin = 50ms, kRedrivePauseMax = 2s;
 // A user who is over a rate limit cannot even ask for the progress, so the debts are kept small.
 constexpr std::uint64_t kRateLimitedBatchBytes = 32 << 10;
 constexpr int kSettleAttemptsMax = 10;
+constexpr Nanos kRedriveHold = 1h;  // longer than any step
 
 std::string stored_text(std::string_view text) { return abridged(text, kRedriveTextBytesMax); }
 
@@ -28,22 +28,6 @@ struct Redriver::Schemas {
   Schemas(Env& env, metrics::Registry& registry) : cache(env), validator(env, registry, cache) {}
   schemas::SchemaCache cache;
   schemas::PayloadValidator validator;
-};
-
-// In an ordered topic, a message that is not ready keeps the later ones of its key with it.
-struct Redriver::StayingKeys {
-  RaftIndex redrive{0};
-  std::map<std::uint64_t, Offset> firsts;  // by the hash of the key
-
-  // A step that has failed is taken again, so a record may be seen twice.
-  bool may_move(const StoredRecord& record, bool is_ready) {
-    if (record.key.empty()) return is_ready;
-    const auto [first, added] = firsts.try_emplace(xxh3(as_bytes(record.key), 0), record.offset);
-    if (first->second < record.offset) return false;
-    first->second = record.offset;
-    if (is_ready) firsts.erase(first);
-    return is_ready;
-  }
 };
 
 // One batch of one partition.
@@ -60,10 +44,19 @@ struct Redriver::Step {
   std::map<TopicPartition, Part> parts = {};
   std::uint64_t bytes = 0;  // of the parts
   RedriveTally staying = {};
-  bool looks_ahead = false;             // reads more records than it may move, because many stay
-  StayingKeys* staying_keys = nullptr;  // null unless the topic is ordered
-  std::optional<Offset> cut_at = {};    // the first record that was read but not examined
+  // Consumers of the source must not get a message while it is being moved.
+  std::shared_ptr<delivery::Delivery> consumers = {};
+  delivery::Revocation held = {};
+  bool looks_ahead = false;    // reads more records than it may move, because many stay
+  std::set<Offset> left = {};  // the named records that earlier steps of a redrive by ids have left
+  std::optional<Offset> cut_at = {};  // the first record that was read but not examined
 
+  // In an ordered topic, a skipped message keeps the later ones of its key with it. One that was
+  // refused or not named does not. In doubt, one that an earlier step has left counts as skipped.
+  bool may_pass(Offset offset) const {
+    if (offset >= redrive.next || redrive.tally.skipped == 0) return true;
+    return !redrive.order.ids.empty() && !left.contains(offset);
+  }
   TopicPartition source() const { return {row->topic.name, PartitionId(redrive.partition)}; }
 };
 
@@ -96,7 +89,6 @@ Task<void> Redriver::watch() {
 
 Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
   bool some_stayed = false;
-  StayingKeys staying_keys;
   for (Nanos pause = kRedrivePauseMin;;) {
     const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(topic);
     const bool same_topic = row && row->topic.incarnation == incarnation;
@@ -110,10 +102,8 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     const Nanos began = env_.clock.mono();
     Step step{row, *redrive, {topic, incarnation, redrive->id, redrive->steps, redrive->next}};
     step.looks_ahead = some_stayed;
-    if (std::exchange(staying_keys.redrive, redrive->id) != redrive->id)
-      staying_keys.firsts.clear();
-    if (row->topic.ordering.ordered) step.staying_keys = &staying_keys;
     const Result<void> taken = co_await take_step(step);
+    if (step.consumers) std::exchange(step.consumers, nullptr)->revoke(step.held);
     some_stayed = step.report.tally.refused + step.report.tally.skipped > 0;
     const std::uint64_t moved = step.report.tally.moved;
     if (!taken) step.report.problem = stored_text(taken.error().text());
@@ -147,12 +137,15 @@ Task<Result<void>> Redriver::take_step(Step& step) {
   IdSearch search{{}, range.from, end, range.records_max, range.bytes_max, true};
   for (const std::string& id : redrive.order.ids)
     search.ids.push_back(parse_message_id(id).value_or(MessageId()));
-  auto reading =
-      search.ids.empty()
-          ? uses_.local.peek(step.source(), from.incarnation, range, true)
-          : uses_.local.search({step.source(), from.incarnation, std::move(search)}, true);
+  auto reading = search.ids.empty()
+                     ? uses_.local.peek(step.source(), from.incarnation, range, true)
+                     : uses_.local.search({step.source(), from.incarnation, search}, true);
   NARAD_CO_TRY(PeekPage page, co_await std::move(reading));
   std::erase_if(page.records, [end](const PeekedRecord& r) { return r.record.offset >= end; });
+  step.consumers = uses_.local.delivery_of(step.source(), from.incarnation);
+  if (from.ordering.ordered && step.consumers && !page.records.empty()) {
+    NARAD_CO_TRY(co_await read_order(step, std::move(search), page.records.back().record.offset));
+  }
   NARAD_CO_TRY(co_await sort_out(step, std::move(page.records)));
   if (rate_limited) uses_.rates->charge(redrive.order.user, step.bytes, env_.clock.mono());
 
@@ -181,24 +174,52 @@ Task<void> Redriver::wait_for_rate_limits(const Step& step) {
   }
 }
 
+// Nothing is remembered between steps, because the next may run at another owner.
+Task<Result<void>> Redriver::read_order(Step& step, IdSearch search, Offset last) {
+  for (bool done = false; !done;) {
+    NARAD_CO_TRY(done, co_await step.consumers->read_keys(last.next(), delivery::KeyReader::redrive,
+                                                          Deadline::after(env_, 1s)));
+    if (!done) co_await sleep_for(env_, kRedrivePauseMin);
+  }
+  if (search.ids.empty() || step.redrive.tally.skipped == 0) co_return ok();
+  wire::SearchCall earlier{
+      step.source(), step.row->topic.incarnation, {std::move(search.ids), Offset(0), search.from}};
+  for (;;) {
+    NARAD_CO_TRY(const PeekPage page, co_await uses_.local.search(earlier, true));
+    for (const PeekedRecord& found : page.records) step.left.insert(found.record.offset);
+    if (!page.next) co_return ok();
+    earlier.search.from = *page.next;
+  }
+}
+
 // Puts each record into a part, or counts it as staying.
 Task<Result<void>> Redriver::sort_out(Step& step, std::vector<PeekedRecord> records) {
   const metastore::ViewPtr view = uses_.metastore.view();
   NARAD_CO_TRY(check_redrive(*view, step.row->topic, step.redrive.order));
   const PartitionId partition = step.source().partition;
   std::uint32_t room = redrive_batch_size(step.redrive);
+  std::set<std::string> skipped_keys;
+  const delivery::MayPass may_pass = [&step](Offset offset) { return step.may_pass(offset); };
   for (PeekedRecord& peeked : records) {
     if (room == 0) {
       step.cut_at = peeked.record.offset;
       break;
     }
-    const bool is_ready = peeked.state == MessageState::ready;
-    if (step.staying_keys != nullptr ? !step.staying_keys->may_move(peeked.record, is_ready)
-                                     : !is_ready) {
+    if (!step.consumers ||
+        step.consumers != uses_.local.delivery_of(step.source(), step.row->topic.incarnation))
+      co_return storage::changing_owner();
+    const std::string& key = peeked.record.key;
+    const auto lease = peeked.state == MessageState::ready && !skipped_keys.contains(key)
+                           ? step.consumers->hold(peeked.record, kRedriveHold, may_pass)
+                           : std::nullopt;
+    if (!lease) {
+      if (step.row->topic.ordering.ordered && !key.empty()) skipped_keys.insert(key);
       ++step.staying.skipped;
       continue;
     }
-    const ReceiptHandle handle{partition, peeked.record.offset, handle_nonce(peeked.record, 0)};
+    step.held.leases.push_back(*lease);
+    const ReceiptHandle handle{partition, peeked.record.offset,
+                               handle_nonce(peeked.record, lease->nonce.value())};
     auto made = redriven_message(*view, step.row->topic, partition, step.redrive.order,
                                  std::move(peeked.record));
     const MessagePtr message =

@@ -45,13 +45,15 @@ class Redriver {
 
  private:
   struct Schemas;
-  struct StayingKeys;
   struct Step;
 
   Task<void> watch();
   Task<void> work(std::string topic, Incarnation incarnation);
   // Fills in `step.report`. On an error, it counts only the messages that were moved.
   Task<Result<void>> take_step(Step& step);
+  // Finds out what must stay in an ordered topic. `search` is the step's, and `last` its last
+  // record.
+  Task<Result<void>> read_order(Step& step, IdSearch search, Offset last);
   Task<Result<void>> sort_out(Step& step, std::vector<PeekedRecord> records);
   // Fails if the topic's schema rejects the payload.
   Task<Result<void>> check_schema(metastore::TopicRowPtr topic, MessagePtr message);

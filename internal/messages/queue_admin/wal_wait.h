@@ -23,8 +23,12 @@ class WalWait {
  public:
   // `ingress` outlives this object. `dispatcher` returns null until there is one.
   WalWait(Env& env, const ingress::Ingress& ingress,
-          std::function<const dispatch::Dispatcher*()> dispatcher)
-      : env_(env), ingress_(ingress), dispatcher_(std::move(dispatcher)) {}
+          std::function<const dispatch::Dispatcher*()> dispatcher,
+          std::function<bool()> mirror_may_repeat)
+      : env_(env),
+        ingress_(ingress),
+        dispatcher_(std::move(dispatcher)),
+        mirror_may_repeat_(std::move(mirror_may_repeat)) {}
 
   void add_route(peer::Server& server);
   // See wire::WalWaitCall. Fails with unavailable if the WAL is not open.
@@ -34,6 +38,7 @@ class WalWait {
   Env& env_;
   const ingress::Ingress& ingress_;
   const std::function<const dispatch::Dispatcher*()> dispatcher_;
+  const std::function<bool()> mirror_may_repeat_;
 };
 
 }  // namespace narad::queue_admin

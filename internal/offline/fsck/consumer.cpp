@@ -4,7 +4,7 @@
 
 #include "internal/offline/fsck/parts.h"
 #include "internal/storage/delivery/consumer_state.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
@@ -125,8 +125,8 @@ class ConsumerCheck {
       report_newer_format(in_, leases_path_, leases.problem);
     } else if (leases.readability == Readability::damaged) {
       in_.report.problem(Code::consumer_journal_damaged, leases_path_, leases.problem).remedy =
-          "none needed if another replica has the leases. Otherwise stop the topic's consumers "
-          "before you start the node, which may deliver the messages that they hold again";
+          "none needed if another replica has the leases. Otherwise leased messages are "
+          "delivered again, in an ordered topic after one visibility timeout";
     }
   }
 

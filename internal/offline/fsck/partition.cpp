@@ -5,6 +5,7 @@
 #include "internal/offline/fsck/segment_reader.h"
 #include "internal/offline/salvage/log_ends.h"
 #include "internal/storage/delivery/consumer_files.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/storage/side_files/side_files.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/text.h"
@@ -155,7 +156,8 @@ class PartitionCheck {
       } else if (name.find(cat(seglog::kSegmentSuffix, seglog::kStraySuffix)) != name.npos) {
         note_cut_file(path,
                       "was named like a segment but is not one; start-up recovery quarantined it");
-      } else if (name == delivery::kUnreadableSnapshotFileName) {
+      } else if (name == delivery::kUnreadableSnapshotFileName ||
+                 name == delivery::kUnreadableLeasesFileName) {
         in_.report.note(Code::leftover, path,
                         "is consumer state that could not be read and was quarantined");
       } else if (!storage::side_file_named(name)) {

@@ -3,7 +3,7 @@
 
 #include "internal/offline/fsck/check.h"
 #include "internal/offline/fsck/store_testing.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "pkg/base/checksum.h"
 #include "pkg/seglog/read.h"
 #include "pkg/sim/rng.h"

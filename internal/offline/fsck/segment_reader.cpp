@@ -6,6 +6,7 @@
 #include "pkg/base/text.h"
 #include "pkg/seglog/digest.h"
 #include "pkg/seglog/file_source.h"
+#include "pkg/seglog/segment_age.h"
 
 namespace narad::fsck {
 namespace {
@@ -101,7 +102,7 @@ SegmentReader::Outcome SegmentReader::read(const Segment& segment, seglog::ScanO
     outcome.whole = true;
     outcome.end = summary.end;
     outcome.records = summary.end.minus(segment.base);
-    last_commit_ = std::max(last_commit_, summary.last_commit);
+    last_commit_ = summary.last_commit;
   } else if (worker.progressed && worker.monitor.should_stop && worker.monitor.should_stop()) {
     worker.stopped = true;
     return outcome;
@@ -162,7 +163,9 @@ bool SegmentReader::scan(const Segment& segment, seglog::ScanOptions options, co
 }
 
 void SegmentReader::check_time(const Segment& segment, const seglog::ScanItem& item) {
-  if (item.header.commit_time >= last_commit_) {
+  // A node lowers the time only by more than the tolerance, after its clock was ahead.
+  if (item.header.commit_time >= last_commit_ ||
+      item.header.commit_time.plus(seglog::kClockToleranceMs) < last_commit_) {
     last_commit_ = item.header.commit_time;
     return;
   }

@@ -56,7 +56,7 @@ class ObjectsCheck {
       NARAD_CO_TRY(const objstore::Page page, co_await store_.list(partition_.prefix, after));
       for (const objstore::Object& object : page.objects) {
         const std::string name = object.key.substr(partition_.prefix.size());
-        if (name != tiering::kPositionName) sizes_[name] = object.bytes;
+        if (!name.ends_with(tiering::kPositionName)) sizes_[name] = object.bytes;
         if (const auto segment = tiering::parse_name(name)) present_.push_back(*segment);
       }
       if (!page.more) co_return ok();

@@ -8,7 +8,7 @@
 #include "internal/offline/repair/plan_parts.h"
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/delivery/consumer_state.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/names.h"

@@ -136,6 +136,10 @@ class Store {
         request.partition = PartitionId(p);
         const auto leased = c.on(1, c.broker(1).consume(std::move(request)));
         if (!leased) text += leased.error().text() + "\n";
+        if (leased) {
+          (void)c.on(1, c.broker(1).settle_batch(topic.name, topic.incarnation,
+                                                 handles_of(leased.value()), SettleMode::release));
+        }
       }
     }
     stop(c, 1);

@@ -363,7 +363,7 @@ Result<std::optional<Copy>> describe_downloads(FileSystem& fs, const std::string
   for (const std::string& name : names) {
     const std::string path = join_path(directory, name);
     const std::optional<tiering::RemoteSegment> named = tiering::parse_name(name);
-    if ((named && named->given_up()) || name == tiering::kPositionName) continue;
+    if ((named && named->given_up()) || name.ends_with(tiering::kPositionName)) continue;
     const auto stat = fs.stat(path);
     if (!stat) {
       copy.remarks.push_back(cat(path, " cannot be read: ", stat.error().text()));

@@ -11,7 +11,7 @@
 #include "internal/offline/salvage/selection.h"
 #include "internal/storage/datadir/quarantine_note.h"
 #include "internal/storage/delivery/consumer_state.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 #include "internal/storage/side_files/side_files.h"
 #include "internal/storage/transfer/staging_rules.h"
@@ -184,6 +184,12 @@ class Dumper {
                .number("offset", lease.offset.value())
                .number("deliveries", lease.deliveries)
                .number("length_ms", lease.length_ms));
+    }
+    for (const delivery::StoredDue& due : decoded.state.dues) {
+      emit(
+          line("rescheduled")
+              .number("offset", due.count.offset.value())
+              .number("due_ms", static_cast<std::uint64_t>(due.since.value()) + due.count.wait_ms));
     }
   }
 

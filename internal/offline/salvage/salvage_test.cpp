@@ -11,7 +11,7 @@
 #include "internal/offline/salvage/outbox.h"
 #include "internal/offline/salvage/store_for_test.h"
 #include "internal/storage/delivery/consumer_files.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "pkg/json/text.h"
 #include "pkg/reasons/reasons.h"
 #include "pkg/sqlite/generation_store.h"

@@ -289,7 +289,9 @@ std::unique_ptr<Reader> read_wal(FileSystem& fs, Wal wal, WalReadOptions options
 Record record_of(const ingress::Frame& frame) {
   Record record;
   record.number = frame.sequence.value();
-  record.time = frame.message.accepted_at;
+  // A node negates a time that no other member has confirmed.
+  const std::int64_t accepted_ms = std::max(frame.message.accepted_at.value(), -INT64_MAX);
+  record.time = UnixMillis(std::max(accepted_ms, -accepted_ms));
   record.key = frame.message.key;
   record.payload = frame.message.payload;
   record.id = frame.message.id;

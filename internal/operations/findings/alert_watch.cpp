@@ -90,6 +90,14 @@ Readings read_disk_use(const Registry& registry, UnixMillis now) {
   return out;
 }
 
+Readings read_id_use(const Registry& registry, UnixMillis now) {
+  const double limit = sum("narad_ordering_memory_limit_bytes", "use")(registry, now)["ids"].value;
+  if (limit == 0) return {};
+  const double all = sum("narad_ordering_memory_bytes", "use")(registry, now)["ids"].value;
+  const double copies = sum("narad_ordering_copied_ids_bytes")(registry, now)[""].value;
+  return {{"all ids", {all / limit}}, {"copies to children", {2 * copies / limit}}};
+}
+
 Readings read_slow_syncs(const Registry& registry, UnixMillis) {
   Readings out;
   for (const auto& [subject, metric] :
@@ -199,6 +207,15 @@ const std::vector<AlertRule> kAlertRules = {
      {Severity::warning, "dead_letters_stuck", "Messages cannot reach their dead-letter topic.",
       "The node's log gives the cause. Repair that topic, or name another with narad topic edit "
       "TOPIC --dead-letter-topic NAME."}},
+    {"NaradDeduplicationIdsFilling",
+     read_id_use,
+     Test::above,
+     0.8,
+     0s,
+     {Severity::warning, "ids_filling",
+      "Deduplication ids use over 80 % of their memory. At the limit, produces get 503, or copies "
+      "wait.",
+      "Shorten deduplication_window_ms, or raise storage.ordering_memory_bytes."}},
     {"NaradDispatchBehind",
      sum("narad_ingress_dispatch_backlog_records"),
      Test::above,

@@ -113,7 +113,9 @@ void check_clocks(const Facts& facts, Collector& out) {
   for (const MemberFacts& m : facts.members) {
     if (!m.clock_offset_ms) continue;
     // The offsets are relative to the responding node, whose own clock may be the wrong one.
-    const std::int64_t skew = *m.clock_offset_ms - offsets[offsets.size() / 2];
+    // If there are two in the middle, either may be right.
+    const std::int64_t low = offsets[(offsets.size() - 1) / 2], high = offsets[offsets.size() / 2];
+    const std::int64_t skew = *m.clock_offset_ms - (*m.clock_offset_ms >= high ? low : high);
     if (std::abs(skew) < kSkewWarningMs) continue;
     const bool untrusted = std::abs(skew) >= kSkewCriticalMs;
     out.add({untrusted ? critical : warning, "clock_skew",
@@ -167,6 +169,14 @@ void check_disk(const DiskFacts& d, Collector& out) {
   double used = d.total_bytes == 0 ? 0
                                    : 1 - static_cast<double>(d.available_bytes) /
                                              static_cast<double>(d.total_bytes);
+  if (d.fault == disk_fault::kFull && d.total_bytes != 0 && used < kDiskCriticalShare) {
+    out.add({critical, "disk_filling",
+             "Disks have free space, but have run out of inodes or reached a quota.",
+             "Check with df -i. Remove files of other programs, delete unused topics, or enlarge "
+             "the file system or the quota."},
+            cat(name, " refuses writes with ", format_bytes(d.available_bytes), " free"));
+    return;
+  }
   if (d.fault == disk_fault::kFull) used = 1;
   if (used < kDiskWarningShare) return;
   const bool urgent = used >= kDiskCriticalShare;
@@ -243,6 +253,50 @@ void check_partition(const plans::LayoutTopic& topic, std::size_t index, const S
   }
 }
 
+// Returns the limits that apply to a copy of the partition between two live nodes.
+std::vector<std::string> throttles_of(const std::string& partition,
+                                      std::initializer_list<const MemberFacts*> ends,
+                                      const ThrottleFacts& throttles) {
+  std::vector<std::string> found;
+  const auto add = [&](std::string_view name, std::uint64_t rate) {
+    if (rate != 0) found.push_back(cat(name, " is ", format_bytes(rate), "/s"));
+  };
+  if (const auto own = throttles.moves.find(partition); own != throttles.moves.end())
+    add("the move's own limit", own->second);
+  if (throttles.gentle) found.emplace_back("the cluster's throttle is gentle");
+  add("the cluster's throttle", throttles.cluster.value_or(0));
+  if (throttles.gentle || throttles.cluster) return found;
+  for (const MemberFacts* node : ends) {
+    for (const std::string_view setting : node->settings) {
+      if (!setting.starts_with(kMoveRateSetting)) continue;
+      add(cat("moves.max_bytes_per_second of ", node->id),
+          parse_number<std::uint64_t>(setting.substr(kMoveRateSetting.size())).value_or(0));
+    }
+  }
+  return found;
+}
+
+void check_repair(const plans::LayoutTopic& topic, std::size_t index, const Sites& sites,
+                  const ThrottleFacts& throttles, Collector& out) {
+  const plans::LayoutPartition& p = topic.partitions[index];
+  const auto is_alive = [&](const std::string& node) { return sites.is_alive(node); };
+  if (!is_alive(p.owner) ||
+      std::cmp_greater_equal(std::ranges::count_if(p.in_sync, is_alive), topic.replication_factor))
+    return;
+  for (const auto& replica : p.replicas) {
+    if (!is_alive(replica.node) || std::ranges::count(p.in_sync, replica.node) != 0) continue;
+    const MemberFacts* receiver = sites.members.at(replica.node);
+    const std::string name = cat(topic.name, '/', index);
+    const auto limits = throttles_of(name, {sites.members.at(p.owner), receiver}, throttles);
+    if (limits.empty() || !receiver->status_error.empty()) continue;
+    out.add({warning, "missing_replicas",
+             "A move throttle limits how fast missing replicas are restored.",
+             "Raise it with narad cluster throttle RATE, or lift it with narad cluster throttle "
+             "off. For a move's own limit, see narad cluster moves start --help."},
+            cat(name, " to ", replica.node, ": ", joined(limits)));
+  }
+}
+
 void check_topics(const Facts& facts, Collector& out) {
   const Sites sites(facts);
   for (const plans::LayoutTopic& topic : facts.topics) {
@@ -255,7 +309,10 @@ void check_topics(const Facts& facts, Collector& out) {
                                        "--help. Until then, keep backups."},
           topic.name);
     }
-    for (std::size_t i = 0; i < topic.partitions.size(); ++i) check_partition(topic, i, sites, out);
+    for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+      check_partition(topic, i, sites, out);
+      check_repair(topic, i, sites, facts.throttles, out);
+    }
   }
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // The checks behind GET /v1/cluster/findings and `narad cluster doctor`. Pure.
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -55,6 +56,13 @@ struct QueueFacts {
   std::string ineffective_attributes = {};  // those of an SQS queue that promise a protection
 };
 
+// The limits on copying that are in the metadata, in bytes per second.
+struct ThrottleFacts {
+  std::optional<std::uint64_t> cluster = {};  // replaces the nodes' settings; 0: no limit
+  bool gentle = false;
+  std::map<std::string, std::uint64_t> moves = {};  // by "topic/partition"
+};
+
 struct Facts {
   std::int64_t now_s = 0;
   std::string leader = {};
@@ -62,36 +70,63 @@ struct Facts {
   std::vector<DiskFacts> disks = {};
   std::vector<plans::LayoutTopic> topics = {};
   std::vector<QueueFacts> queues = {};
+  ThrottleFacts throttles = {};
 };
 
 enum class Severity : std::uint8_t { critical, warning };
 std::string_view to_string(Severity severity);
 
 // The names of the checks, which scripts rely on. Findings of one severity are in this order.
-inline constexpr std::string_view kChecks[] = {"data_lost",          "no_leader",
-                                               "partitions_offline", "node_dead",
-                                               "metastore_fault",    "disk_fault",
-                                               "missing_replicas",   "commits_refused",
-                                               "ingress_fault",      "certificate_expiring",
-                                               "disk_filling",       "node_silent",
-                                               "node_trouble",       "broken_link",
-                                               "settings_differ",    "store_mismatch",
-                                               "store_object_lost",  "store_writer",
-                                               "store_fork",         "store_expiry_rule",
-                                               "store_read_only",    "one_copy",
-                                               "shared_zone",        "even_voters",
-                                               "clock_skew",         "quarantined_copies",
-                                               "mixed_versions",     "previous_secret",
-                                               "node_held",          "restart_needed",
-                                               "messages_expired",   "overdue_messages",
-                                               "expiring_messages",  "ack_limit",
-                                               "topic_paused",       "no_consumers",
-                                               "consumers_behind",   "dead_letters_stuck",
-                                               "new_dead_letters",   "dead_letter_link",
-                                               "child_link",         "queue_not_protected",
-                                               "dispatch_behind",    "fanout_behind",
-                                               "move_blocked",       "store_failing",
-                                               "leader_unstable",    "server_errors",
+inline constexpr std::string_view kChecks[] = {"data_lost",
+                                               "no_leader",
+                                               "partitions_offline",
+                                               "node_dead",
+                                               "metastore_fault",
+                                               "disk_fault",
+                                               "missing_replicas",
+                                               "commits_refused",
+                                               "leases_damaged",
+                                               "ingress_fault",
+                                               "certificate_expiring",
+                                               "disk_filling",
+                                               "node_silent",
+                                               "node_trouble",
+                                               "broken_link",
+                                               "settings_differ",
+                                               "store_mismatch",
+                                               "store_object_lost",
+                                               "store_writer",
+                                               "store_fork",
+                                               "store_expiry_rule",
+                                               "store_read_only",
+                                               "one_copy",
+                                               "shared_zone",
+                                               "even_voters",
+                                               "clock_skew",
+                                               "quarantined_copies",
+                                               "mixed_versions",
+                                               "previous_secret",
+                                               "node_held",
+                                               "restart_needed",
+                                               "messages_expired",
+                                               "overdue_messages",
+                                               "expiring_messages",
+                                               "ack_limit",
+                                               "topic_paused",
+                                               "no_consumers",
+                                               "consumers_behind",
+                                               "dead_letters_stuck",
+                                               "new_dead_letters",
+                                               "dead_letter_link",
+                                               "child_link",
+                                               "queue_not_protected",
+                                               "dispatch_behind",
+                                               "fanout_behind",
+                                               "ids_filling",
+                                               "move_blocked",
+                                               "store_failing",
+                                               "leader_unstable",
+                                               "server_errors",
                                                "slow_node"};
 
 struct Finding {

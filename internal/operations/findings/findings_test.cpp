@@ -65,6 +65,25 @@ TEST(Doctor, LastReplicaInSync_IsCritical) {
   EXPECT_THAT(diagnosis(facts), ElementsAre("! missing_replicas [orders/0: 1 of 3]"));
 }
 
+TEST(Doctor, Throttle_IsNamedOnlyWhileItLimitsARepair) {
+  Facts facts = healthy_facts();
+  facts.members[0].settings = {"moves.max_bytes_per_second=0"};
+  facts.members[2].settings = {"moves.max_bytes_per_second=4096"};
+  EXPECT_THAT(diagnosis(facts), ElementsAre());
+  facts.topics[0].partitions[0].in_sync = {"n1", "n2"};
+  const auto all = [&] { return joined(diagnosis(facts)); };
+  EXPECT_THAT(all(), HasSubstr("orders/0 to n3: moves.max_bytes_per_second of n3 is 4"));
+  facts.throttles.cluster = 0;
+  EXPECT_EQ(all(), "missing_replicas [orders/0: 2 of 3]");
+  facts.throttles.cluster = 8192;
+  EXPECT_THAT(all(), HasSubstr("to n3: the cluster's throttle is 8"));
+  facts.throttles = {.gentle = true, .moves = {{"orders/0", 2048}}};
+  EXPECT_THAT(all(), HasSubstr("the move's own limit is 2"));
+  EXPECT_THAT(all(), HasSubstr("is gentle"));
+  facts.members[2].alive = false;
+  EXPECT_EQ(all(), "! node_dead [n3], missing_replicas [orders/0: 2 of 3]");
+}
+
 TEST(Doctor, SharedZone_HasARemedyThatDependsOnTheFreeZones) {
   Facts facts = healthy_facts();
   facts.members[0].zone = facts.members[1].zone = "";
@@ -98,6 +117,14 @@ TEST(Doctor, Disks_AreRatedByFaultAndFreeSpace) {
                                             "disk_filling [n1: /d has 19 B of 100 B free]"));
 }
 
+TEST(Doctor, FullDiskWithFreeSpace_IsNotBlamedOnItsSpace) {
+  Facts facts = healthy_facts();
+  facts.disks[0].available_bytes = 60;
+  facts.disks[0].fault = "full";
+  EXPECT_THAT(diagnosis(facts),
+              ElementsAre("! disk_filling [n1: /d refuses writes with 60 B free]"));
+}
+
 TEST(Doctor, Certificates_AreRatedByTheTimeLeftAndNamedOnce) {
   Facts facts = healthy_facts();
   facts.now_s = kOneDay;
@@ -114,6 +141,8 @@ TEST(Doctor, WrongClockOfTheRespondingNode_IsBlamedOnThatNode) {
   EXPECT_THAT(diagnosis(facts), ElementsAre("clock_skew [n1: 5 s ahead]"));
   facts.members[1].clock_offset_ms = facts.members[2].clock_offset_ms = 400'000;
   EXPECT_THAT(diagnosis(facts), ElementsAre("! clock_skew [n1: 400 s behind]"));
+  facts.members[2].clock_offset_ms.reset();
+  EXPECT_THAT(diagnose(facts).at(0).affected, ElementsAre("n1: 400 s behind", "n2: 400 s ahead"));
 }
 
 TEST(Doctor, CertificateAtTheProxy_IsNamedUnlessItIsThatOfANode) {
@@ -150,7 +179,7 @@ TEST(Doctor, EveryTroubleAndAlertOfANode_IsAFinding) {
   for (const auto& [trouble, finding] :
        {std::pair("restored: x", "! data_lost"),
         std::pair("metastore cannot write: x", "! metastore_fault"),
-        std::pair("ingress: x", "! ingress_fault"),
+        std::pair("ingress: x", "! ingress_fault"), std::pair("leases: x", "! leases_damaged"),
         std::pair("partition t/0: x", "! commits_refused"),
         std::pair("dispatch: x", "dispatch_behind"), std::pair("disk_fault: x", "! disk_fault"),
         std::pair("data_missing: x", "! disk_fault"),

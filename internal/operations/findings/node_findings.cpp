@@ -33,6 +33,10 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
     {"partition ",
      {Severity::critical, "commits_refused", "Partitions refuse commits after a failed sync.",
       "Check the disk. A partition recovers by itself once the disk works."}},
+    {"leases:",
+     {Severity::critical, "leases_damaged",
+      "Ordered partitions deliver nothing, because no sound copy of their leases exists.",
+      "Check the disk. Delivery resumes by itself after the topic's visibility timeout."}},
     {"dispatch:",
      {Severity::warning, "dispatch_behind", "Accepted messages do not reach their partitions.",
       "Start or repair the owners of those partitions."}},
@@ -66,9 +70,11 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
       "The object store has messages of another history, which no consumer gets.",
       "Download the objects and salvage them. Then run narad cluster store release-fork."}},
     {"store rule:",
-     {Severity::critical, "store_expiry_rule", "A lifecycle rule of the bucket deletes objects.",
-      "Remove the rule. Until then, the segments that it would delete too early stay on the "
-      "disks."}},
+     {Severity::critical, "store_expiry_rule",
+      "A lifecycle rule of the bucket deletes or archives objects.",
+      "Remove the rule, and restore archived objects. Until then, the affected segments stay on "
+      "the disks. If the rule only expires old versions, allow s3:GetLifecycleConfiguration, or "
+      "name it in tiering.ignored_rules."}},
     {"store read-only:",
      {Severity::warning, "store_read_only", "Nodes do not write to the object store.",
       "Unless this is a rehearsal, remove tiering.read_only and restart them."}},
@@ -103,7 +109,7 @@ void check_settings(const std::vector<MemberFacts>& members, Collector& out) {
   for (const MemberFacts& member : members) {
     for (const std::string& setting : member.settings) {
       const std::size_t equals = setting.find('=');
-      if (equals != std::string::npos)
+      if (equals != std::string::npos && !setting.starts_with(kMoveRateSetting))
         nodes[setting.substr(0, equals)][setting.substr(equals + 1)].push_back(member.id);
     }
   }

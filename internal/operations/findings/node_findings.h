@@ -4,6 +4,9 @@
 
 namespace narad::findings {
 
+// Nodes report this setting, but may differ in it.
+inline constexpr std::string_view kMoveRateSetting = "moves.max_bytes_per_second=";
+
 // Adds a finding for each trouble and each alert of the member.
 void check_reports(const MemberFacts& member, Collector& out);
 // Names each setting in which the members differ, with its values.

@@ -218,9 +218,15 @@ void Monitor::retention_failed(const TopicPartition& id) {
   }
 }
 
+// All times are published again, so that a step of the wall clock makes no loop look stale.
 void Monitor::polled(const char* loop) {
-  parts_.registry.gauge("narad_poller_last_success_timestamp_seconds", {loop})
-      .set(seconds(env_.clock.wall_millis()));
+  const Nanos now = env_.clock.mono();
+  polled_at_[loop] = now;
+  for (const auto& [name, at] : polled_at_) {
+    const std::int64_t polled_ms = (env_.clock.wall() - (now - at)) / std::chrono::milliseconds(1);
+    parts_.registry.gauge("narad_poller_last_success_timestamp_seconds", {name})
+        .set(seconds(UnixMillis(polled_ms)));
+  }
 }
 
 // ---- from memory -------------------------------------------------------------------------------

@@ -8,6 +8,7 @@
 // - space reads the free space of the disks;
 // - inventory walks the directories, for file sizes and quarantined copies.
 #include <functional>
+#include <map>
 #include <string_view>
 
 #include "internal/cluster/metastore/metastore.h"
@@ -118,6 +119,7 @@ class Monitor {
   void set(std::string_view gauge, double value) { parts_.registry.gauge(gauge).set(value); }
 
   Env& env_;
+  std::map<std::string, Nanos> polled_at_;  // by loop
   const Parts parts_;
   const Options options_;
   const datadir::DataDir& data_;

@@ -255,6 +255,7 @@ void NodeMetrics::publish_totals(const storage::Partitions& partitions) {
   registry_.gauge("narad_partitions_total").set(d(open.size()));
   registry_.gauge("narad_open_partition_logs").set(d(open.size()));
   registry_.gauge("narad_partitions_latched").set(d(latched));
+  registry_.gauge("narad_ordering_copied_ids_bytes").set(d(partitions.copied_id_memory().used));
   for (const auto& [use, memory] :
        {std::pair("ids", partitions.id_memory()), std::pair("keys", partitions.key_memory())}) {
     registry_.gauge("narad_ordering_memory_bytes", {use}).set(d(memory.used));
@@ -322,6 +323,17 @@ void NodeMetrics::remove_departed(const metastore::State& state, const std::stri
   // Other parts of the node add series too, even for a topic that lived between two calls.
   if (std::exchange(swept_topics_, state.versions.topics) == state.versions.topics) return;
   registry_.remove_unless("topic", [&](const auto& name) { return state.topics.contains(name); });
+}
+
+broker::PossibleDuplicates::Observer duplicate_counter(metrics::Registry& registry) {
+  using Causes = broker::PossibleDuplicates;
+  const auto count = [&registry](std::string_view cause, std::uint64_t records) {
+    registry.counter("narad_possible_duplicates_total", {std::string(cause)})
+        .add(static_cast<double>(records));
+  };
+  for (const std::string_view cause : {Causes::kMirror, Causes::kReroute, Causes::kRetry})
+    count(cause, 0);
+  return count;
 }
 
 }  // namespace narad::monitor

@@ -87,4 +87,7 @@ class NodeMetrics {
   RaftIndex swept_topics_{0};               // Versions::topics at the last search for stray series
 };
 
+// Returns an observer that counts in `registry`, which must outlive it.
+broker::PossibleDuplicates::Observer duplicate_counter(metrics::Registry& registry);
+
 }  // namespace narad::monitor

@@ -6,7 +6,10 @@
 #include "internal/cluster/metastore/topic_settings.h"
 #include "internal/cluster/metastore/topics.h"
 #include "internal/storage/tiering/context.h"
+#include "internal/storage/tiering/format/position.h"
 #include "internal/storage/tiering/manifest.h"
+#include "internal/storage/tiering/pulse_objects.h"
+#include "internal/storage/tiering/stored_topic.h"
 #include "pkg/base/words.h"
 
 namespace narad::store_admin {
@@ -16,12 +19,15 @@ using operations::StoredTopic;
 using tiering::Context;
 
 constexpr std::size_t kStoreIdsMax = 100;
+// Few, so that a listing ends before the delete markers of old pulses.
+constexpr std::size_t kKeysPerIdSearch = kStorePulsesKept - 1;
 constexpr std::uint64_t kPositionBytesMax = 1024;
 
 // Returns the lowest id above `after` that names a directory below `prefix`, or 0.
 Task<Result<std::uint64_t>> next_id(Context& context, std::string prefix, std::uint64_t after) {
   for (std::string from = cat(prefix, to_hex16(after), "/~");;) {
-    NARAD_CO_TRY(const objstore::Page page, co_await context.store.list(prefix, from));
+    NARAD_CO_TRY(const objstore::Page page,
+                 co_await context.store.list(prefix, from, kKeysPerIdSearch));
     for (const objstore::Object& object : page.objects) {
       const std::string_view name = std::string_view(object.key).substr(prefix.size());
       const std::uint64_t id =
@@ -63,7 +69,7 @@ Task<Result<void>> choose_store_id(Context& context, operations::AdoptStep& step
   co_return Error(Errc::conflict, cat("choose one of these store ids: ", joined(names)));
 }
 
-// Makes the store this cluster's, unless its writer object changes within three periods.
+// Makes the store this cluster's, unless it gets a new pulse within three periods.
 Task<Result<void>> take_store(Context& context, std::uint64_t id, tiering::Pulse before) {
   const metastore::ViewPtr view = context.metastore.view();
   if (context.options.read_only) {
@@ -75,7 +81,8 @@ Task<Result<void>> take_store(Context& context, std::uint64_t id, tiering::Pulse
           Errc::conflict,
           "another cluster has written to the store: stop it, and run narad cluster store claim");
     co_await sleep_for(context.env, context.options.pulse * kQuietPulsesNeeded);
-    NARAD_CO_TRY(const tiering::Pulse after, co_await context.store.read_pulse(id));
+    NARAD_CO_TRY(const tiering::Pulse after,
+                 co_await tiering::read_newest_pulse(context.store, id));
     if (after != before)
       co_return Error(Errc::conflict,
                       "another cluster is writing to the store: stop it, or set tiering.read_only "
@@ -167,19 +174,62 @@ class TopicInStore {
           tiering::partition_prefix(store_id_, report_.id, PartitionId(p), log);
       const std::vector<tiering::RemoteSegment>& listed = segments_[prefix];
       log = tiering::remote_log_of(log, listed);
-      const auto position = other_sizes_.find(cat(prefix, tiering::kPositionName));
-      if (position != other_sizes_.end() && position->second <= kPositionBytesMax) {
-        NARAD_CO_TRY(const std::string text,
-                     co_await context_.store.get(position->first, {0, position->second}));
-        if (const auto acked = tiering::decode_position(text))
-          log.acked = std::min(acked.value(), log.end);
-      }
+      NARAD_CO_TRY(log.acked, co_await read_position(PartitionId(p), prefix));
       operations::StoredPartition found{{log.start, log.end}, std::max(log.acked, log.start)};
       for (const tiering::RemoteSegment& segment : listed)
         found.last_commit = std::max(found.last_commit, segment.written);
       for (const tiering::OffsetSpan& span : tiering::missing_spans(log, listed))
         found.missing.push_back({span.from, span.to});
       report_.partitions.push_back(std::move(found));
+    }
+    co_return ok();
+  }
+
+  // Returns the highest position that belongs to the partition's records, or 0.
+  Task<Result<Offset>> read_position(PartitionId partition, std::string prefix) {
+    const RemoteLog log = manifest_.logs[partition.value()];
+    const tiering::Chain chain = tiering::chain_of(log, segments_[prefix]);
+    std::optional<Offset> highest;
+    Offset acked{0};
+    for (auto at = other_sizes_.lower_bound(prefix);
+         at != other_sizes_.end() && at->first.starts_with(prefix); ++at) {
+      const std::string name = at->first.substr(prefix.size());
+      const std::optional<Offset> offset = tiering::offset_in_position_name(name);
+      highest = std::max(highest, offset);
+      if (offset && tiering::position_name(*offset, chain) == name) acked = *offset;
+    }
+    if (!highest) {
+      NARAD_CO_TRY(const Offset plain, co_await read_plain_position(prefix));
+      highest = plain;
+      acked = plain <= log.end ? plain : Offset(0);
+      if (acked != plain) outdated_positions_.push_back(prefix);
+      if (acked > log.start)
+        report_.notes.push_back(cat("partition ", partition, " skips the offsets below ", acked,
+                                    " by a position of release 0.13.0, which cannot be verified; "
+                                    "replay them if the topic was adopted or restored before"));
+    }
+    if (!log.empty() && *highest > std::max(acked, log.start))
+      report_.notes.push_back(cat("the position ", *highest, " of partition ", partition,
+                                  " does not match its objects, and is ignored"));
+    co_return acked;
+  }
+
+  // Reads the position of a cluster below feature level 13, which has only an offset.
+  Task<Result<Offset>> read_plain_position(std::string prefix) {
+    const auto found = other_sizes_.find(cat(prefix, tiering::kPositionName));
+    if (found == other_sizes_.end() || found->second > kPositionBytesMax) co_return Offset(0);
+    NARAD_CO_TRY(const std::string text,
+                 co_await context_.store.get(found->first, {0, found->second}));
+    const auto acked = tiering::decode_position(text);
+    co_return acked ? acked.value() : Offset(0);
+  }
+
+  // New records get the offsets below such a position, and a later adoption would skip them.
+  Task<Result<void>> replace_outdated_positions() {
+    if (context_.options.read_only) co_return ok();
+    const auto no_objects = std::make_shared<const tiering::Chain>();
+    for (const std::string& prefix : outdated_positions_) {
+      NARAD_CO_TRY(co_await tiering::write_position(context_, prefix, Offset(0), no_objects));
     }
     co_return ok();
   }
@@ -200,6 +250,7 @@ class TopicInStore {
   }
 
   Task<Result<void>> create() {
+    NARAD_CO_TRY(co_await replace_outdated_positions());
     const Topic& t = manifest_.topic;
     metastore::CreateTopic c;
     c.name = t.name;
@@ -238,6 +289,7 @@ class TopicInStore {
   tiering::Manifest manifest_;
   std::map<std::string, std::vector<tiering::RemoteSegment>> segments_;  // by prefix
   std::map<std::string, std::uint64_t> other_sizes_;                     // by key
+  std::vector<std::string> outdated_positions_;  // prefixes whose plain position is beyond the log
 };
 
 }  // namespace
@@ -252,7 +304,8 @@ Task<Result<operations::AdoptStep>> adopt_next_topic(Context& context,
     NARAD_CO_TRY(co_await choose_store_id(context, step));
   }
   NARAD_CO_TRY(co_await context.store.size_of(tiering::marker_key(step.store_id)));
-  NARAD_CO_TRY(const tiering::Pulse pulse, co_await context.store.read_pulse(step.store_id));
+  NARAD_CO_TRY(const tiering::Pulse pulse,
+               co_await tiering::read_newest_pulse(context.store, step.store_id));
   step.last_written = pulse.written;
   NARAD_CO_TRY(const std::uint64_t id,
                co_await next_id(context, to_hex16(step.store_id) + '/', request.after.value()));

@@ -2,6 +2,7 @@
 
 #include "internal/operations/store_admin/adoption.h"
 #include "internal/storage/tiering/context.h"
+#include "internal/storage/tiering/pulse_objects.h"
 
 namespace narad::store_admin {
 namespace {
@@ -25,7 +26,7 @@ Task<Result<void>> StoreAdmin::claim() {
     co_return Error(Errc::conflict,
                     "tiering.read_only is set, so this node cannot claim the store");
   NARAD_CO_TRY(co_await context_.store.check_now());
-  NARAD_CO_TRY(const tiering::Pulse pulse, co_await context_.store.read_pulse(id));
+  NARAD_CO_TRY(const tiering::Pulse pulse, co_await tiering::read_newest_pulse(context_.store, id));
   metastore::Command command = metastore::ClaimStore{id, pulse.token};
   NARAD_CO_TRY(metastore::require_done(co_await context_.metastore.propose(std::move(command))));
   co_return ok();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
 #include "internal/replication/mirror/format.h"
@@ -62,7 +63,7 @@ void Service::add_routes(peer::Server& server, const ingress::Ingress& wal,
                  return serve_write(std::move(from.node_id), std::move(request.body));
                },
                {.body_bytes_max = peer::call_bytes_max(peer::Lane::replica)});
-  server.route(cat("POST ", kClaimPath), peer::Lane::replica,
+  server.route(cat("POST ", kClaimPath), {peer::Lane::control, peer::Lane::replica},
                [&wal](const peer::Sender&, http::Request request) {
                  return serve_claim(&wal, std::move(request.body));
                });
@@ -78,6 +79,7 @@ dispatch::CommitTarget& Service::start(const ingress::Ingress& wal, dispatch::Co
   const auto keep_mark = [this, &wal](const TopicPartition& to, CommitBatch& batch) {
     batch.keeps_mark = !wal.vouches_for(batch.origin) &&
                        mirrors_needed(*uses_.metastore.view(), to.topic, batch.incarnation) > 0;
+    if (batch.keeps_mark) repeats_until_ = env_.clock.mono() + ClaimWatch::kUnclaimedMax;
   };
   own_target_ = std::make_unique<EditingTarget>(target, keep_mark);
   return *own_target_;
@@ -134,6 +136,15 @@ void Service::note(Watch& watch, const StoredFile& file, const Result<void>& res
                  {"file", file.path}, {"error", result.error()});
 }
 
+bool Service::may_repeat() const {
+  return !store_.is_open() || env_.clock.mono() < repeats_until_ ||
+         std::ranges::any_of(
+             watches_,
+             [](const auto& item) {
+               return item.second.unclaimed || item.second.takeover != nullptr;
+             });
+}
+
 RaftIndex Service::outlived() {
   if (wal_ == nullptr || !wal_->is_open() || !store_.is_open()) return RaftIndex(0);
   const metastore::ViewPtr view = uses_.metastore.view();
@@ -157,8 +168,8 @@ Task<void> Service::watch_stream(Store::Stream& stream) {
     }
     ingress::Claim answer = co_await ask_source(stream, watch);
     const bool abandoned = watch.claims.abandoned(answer, highest_in(stream), env_.clock.mono());
-    if (answer.end != Sequence(0))
-      watch.report = std::make_shared<const ingress::Claim>(std::move(answer));
+    watch.unclaimed = answer.end == Sequence(0);
+    if (!watch.unclaimed) watch.report = std::make_shared<const ingress::Claim>(std::move(answer));
     if (watch.takeover) co_await follow_takeover(stream, watch, abandoned);
     if (!watch.takeover) co_await drop_reported(stream, watch);
     if (!watch.takeover && abandoned) begin_takeover(stream, watch);
@@ -170,8 +181,14 @@ Task<void> Service::watch_stream(Store::Stream& stream) {
 Task<ingress::Claim> Service::ask_source(const Store::Stream& stream, Watch& watch) {
   if (stream.source.empty()) co_return ingress::Claim{};
   peer::Call call(http::Method::post, std::string(kClaimPath), encode_question(stream.origin));
-  const auto answer = co_await uses_.caller.call(stream.source, peer::Lane::replica,
-                                                 std::move(call), kClaimDeadline);
+  call.on_progress = [] {};
+  // On the control lane, no records are ahead of the question. That lane may be full, though, and
+  // older releases answer only on the replica lane.
+  Result<http::Response> answer = Error(Errc::unavailable, "");
+  if (uses_.metastore.view()->feature_level >= kMachineFaultsFeatureLevel)
+    answer = co_await uses_.caller.call(stream.source, peer::Lane::control, call, kClaimDeadline);
+  if (answer ? answer.value().status != 200 : answer.error().code() == Errc::unavailable)
+    answer = co_await uses_.caller.call(stream.source, peer::Lane::replica, call, kClaimDeadline);
   if (!answer && answer.error().has(peer::kExcluded)) watch.claims.give_up();
   if (!answer || answer.value().status != 200) co_return ingress::Claim{};
   Result<ingress::Claim> claim = decode_claim(answer.value().body);

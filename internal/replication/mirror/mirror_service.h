@@ -37,6 +37,9 @@ class Service {
 
   // Returns 0 only if this node mirrors nothing.
   std::uint64_t records() const { return store_.records(); }
+  // Whether it holds records that their source does not vouch for, and so may dispatch them, or has
+  // just dispatched such records of its own.
+  bool may_repeat() const;
   // Returns the value for Member::outlived. Call it regularly, after start().
   RaftIndex outlived();
 
@@ -47,6 +50,7 @@ class Service {
     ClaimWatch claims;
     // The last claim that vouched for anything. What it reports as dispatched stays so.
     std::shared_ptr<const ingress::Claim> report = std::make_shared<const ingress::Claim>();
+    bool unclaimed = false;  // the last question got no claim
     std::unique_ptr<Takeover> takeover;
     std::string trouble;  // the last error that was logged
   };
@@ -72,6 +76,7 @@ class Service {
   std::map<OriginId, Watch> watches_;
   const ingress::Ingress* wal_ = nullptr;  // from start() on
   RemovalWatch removals_;
+  Nanos repeats_until_ = Nanos::min();  // its mirrors may not have noticed this node's restart
   TaskGroup tasks_;
 };
 

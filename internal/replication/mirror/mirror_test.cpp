@@ -180,5 +180,15 @@ TEST(RemovalWatch, Removal_IsOutlivedOnceOlderRecordsAndOrphansAreDispatched) {
   EXPECT_EQ(watch.outlived(RaftIndex(12), {Sequence(6), Sequence(9), false}), removal);
 }
 
+TEST(SendWindow, Writes_ShrinkItToTheRateOfASlowLinkAndDoubleItOnAFastOne) {
+  SendWindow window;
+  window.adapt(1'000'000, std::chrono::seconds(5));
+  EXPECT_EQ(window.bytes(), 200'000u);
+  window.adapt(100, {});
+  EXPECT_EQ(window.bytes(), 200'000u);
+  window.adapt(200'000, {});
+  EXPECT_EQ(window.bytes(), 400'000u);
+}
+
 }  // namespace
 }  // namespace narad::mirror

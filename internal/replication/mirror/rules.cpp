@@ -72,6 +72,14 @@ RaftIndex RemovalWatch::outlived(RaftIndex removal, const Held& held) {
   return outlived_;
 }
 
+void SendWindow::adapt(std::uint64_t queued, std::chrono::nanoseconds transit) {
+  constexpr std::uint64_t kBytesMin = 64u << 10, kBytesMax = 64u << 20;
+  constexpr std::uint64_t kTargetMs = 1000;
+  const auto ms = static_cast<std::uint64_t>(transit / std::chrono::milliseconds(1));
+  const std::uint64_t carried = queued * kTargetMs / std::max(ms, kTargetMs / 2);
+  bytes_ = std::clamp(ms > kTargetMs ? carried : std::max(bytes_, carried), kBytesMin, kBytesMax);
+}
+
 std::vector<std::string> order_mirrors(std::vector<Candidate> members, const std::string& self) {
   const auto rank = [&](const Candidate& c) {
     return std::tuple(c.unfit, c.failed_at, c.node < self, std::string_view(c.node));

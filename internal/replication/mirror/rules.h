@@ -77,6 +77,19 @@ class RemovalWatch {
   Sequence end_{0};  // of the WAL when `awaited_` was first seen
 };
 
+// Limits the bytes that a source has sent and no mirror has confirmed to what its links carry in
+// about a second.
+class SendWindow {
+ public:
+  std::uint64_t bytes() const { return bytes_; }
+  // A write has ended. `queued` bytes were unconfirmed when it began, including its own, and it
+  // was on its way for `transit`. The time of the mirror's sync does not count.
+  void adapt(std::uint64_t queued, std::chrono::nanoseconds transit);
+
+ private:
+  std::uint64_t bytes_ = 1u << 20;
+};
+
 struct Candidate {
   std::string node;
   bool unfit = false;                                   // marked dead, draining, or about to stop

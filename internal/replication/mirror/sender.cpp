@@ -15,7 +15,9 @@ namespace {
 
 // A write also goes to the next node if it is not confirmed within this time.
 constexpr Nanos kSlowAfter = std::chrono::milliseconds(80);
+// A write fails after this much silence, or when it has been on its way for kWriteTransitMax.
 constexpr Nanos kWriteDeadline = std::chrono::seconds(5);
+constexpr Nanos kWriteTransitMax = std::chrono::seconds(30);
 // Nodes that refuse a write, or cannot be reached, are tried again for this long.
 constexpr Nanos kRetryFor = std::chrono::seconds(1);
 constexpr Nanos kFailureRemembered = std::chrono::seconds(30);
@@ -38,7 +40,10 @@ std::size_t usual_write_bytes(std::span<const MessagePtr> messages) {
 // Records of one group that go into one write. They need the same number of mirrors.
 struct Sender::Part {
   Part(Env& env, std::uint32_t mirrors)
-      : needed(mirrors), deadline(Deadline::after(env, kWriteDeadline)), answered(env) {}
+      : needed(mirrors),
+        sent_at(env.clock.mono()),
+        deadline(Deadline::after(env, kWriteDeadline)),
+        answered(env) {}
   bool is_confirmed() const { return confirmed.size() >= needed; }
   void give_up() {
     given_up = true;
@@ -46,7 +51,10 @@ struct Sender::Part {
   }
 
   const std::size_t needed;
-  const Deadline deadline;
+  const Nanos sent_at;
+  Nanos progress_at = sent_at;  // when it was last known to be on its way to a mirror
+  Deadline deadline;
+  std::uint64_t queued = 0;  // see SendWindow::adapt()
   std::string body;
   std::size_t records = 0;
   // Each node is in at most one of these, so it counts once.
@@ -109,7 +117,18 @@ Sender::Sender(Env& env, std::string node_id, metastore::Proposer& metastore, pe
       caller_(caller),
       extra_writes_(registry.counter("narad_mirror_extra_writes_total")),
       unconfirmed_(registry.counter("narad_mirror_unconfirmed_records_total")),
+      window_changed_(env),
       tasks_(env) {}
+
+bool Sender::holds_back(const Message& message, std::uint64_t staged_bytes) const {
+  const auto is_full = [=](const Flow& flow) {
+    return flow.unconfirmed_bytes + staged_bytes >= flow.window.bytes();
+  };
+  if (std::ranges::none_of(flows_, is_full)) return false;
+  const std::uint32_t needed =
+      mirrors_needed(*metastore_.view(), message.topic, message.incarnation);
+  return needed > 0 && is_full(flows_.at(needed));
+}
 
 std::shared_ptr<ingress::GroupCopies> Sender::send(OriginId origin, Sequence first,
                                                    std::span<const MessagePtr> messages) {
@@ -133,8 +152,12 @@ std::shared_ptr<ingress::GroupCopies> Sender::send(OriginId origin, Sequence fir
     add_to_write(part->body, origin, first.plus(i), m);
     copies->assign(i, part);
   }
+  window_changed_.notify_all();  // no bytes are staged any more
   if (!copies) return nullptr;
   for (const auto& part : copies->parts) {
+    Flow& flow = flows_.at(part->needed);
+    flow.unconfirmed_bytes += part->body.size();
+    part->queued = flow.unconfirmed_bytes;
     if (tasks_.stopping()) part->give_up();
     tasks_.spawn("mirror: deliver", deliver(part));
   }
@@ -156,14 +179,26 @@ std::vector<std::string> Sender::candidates() {
 }
 
 void Sender::start_writes(const std::shared_ptr<Part>& part, std::size_t count) {
-  for (std::string& node : candidates()) {
+  const auto keeps_up = [&](const std::string& node) {
+    return writing_bytes_[node] < flows_.at(part->needed).window.bytes();
+  };
+  std::vector<std::string> nodes, behind;
+  for (std::string& node : candidates())
+    (keeps_up(node) ? nodes : behind).push_back(std::move(node));
+  nodes.insert(nodes.end(), behind.begin(), behind.end());
+  for (std::string& node : nodes) {
     if (count == 0) return;
+    // A further copy of a write that is making progress would only add to a full link's queue.
+    if (!keeps_up(node) && part->confirmed.size() + part->writing.size() >= part->needed &&
+        env_.clock.mono() - part->progress_at < kRetryFor)
+      return;
     if (part->confirmed.contains(node) || part->writing.contains(node) ||
         part->failed.contains(node))
       continue;
     if (part->confirmed.size() + part->writing.size() + part->failed.size() >= part->needed)
       extra_writes_.add();
     part->writing.insert(node);
+    writing_bytes_[node] += part->body.size();
     tasks_.spawn("mirror: write", write_to(part, std::move(node)));
     --count;
   }
@@ -188,13 +223,23 @@ Task<void> Sender::deliver(std::shared_ptr<Part> part) {
     (void)co_await part->answered.wait_for(slow.left(env_));
   }
   if (!part->is_confirmed()) unconfirmed_.add(static_cast<double>(part->records));
+  Flow& flow = flows_.at(part->needed);
+  flow.unconfirmed_bytes -= part->body.size();
+  flow.window.adapt(part->queued, part->progress_at - part->sent_at);
+  window_changed_.notify_all();
 }
 
 Task<void> Sender::write_to(std::shared_ptr<Part> part, std::string node) {
   peer::Call call(http::Method::post, std::string(kWritePath), part->body);
+  call.on_progress = [this, &part] {
+    part->progress_at = env_.clock.mono();
+    if (part->progress_at - part->sent_at < kWriteTransitMax)
+      part->deadline = Deadline::after(env_, kWriteDeadline);
+  };
   const auto answer =
       co_await caller_.call(node, peer::Lane::replica, std::move(call), part->deadline.left(env_));
   part->writing.erase(node);
+  writing_bytes_[node] -= part->body.size();
   if (answer && answer.value().status == 204) {
     part->confirmed.insert(node);
   } else {

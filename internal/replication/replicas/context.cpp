@@ -5,6 +5,7 @@
 
 #include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
+#include "internal/core/wire/refusal.h"
 #include "internal/replication/replicas/hand_over_rules.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
@@ -111,10 +112,12 @@ void Context::prune() {
     return row == nullptr || row->owner_epoch != item.second.epoch;
   });
   if (complete_.size() > prune_complete_at_) {
-    std::erase_if(complete_, [&](const auto& item) {
+    const auto is_gone = [&](const auto& item) {
       const Assignment* row = view->assignment(item.first.topic, item.first.partition);
       return row == nullptr || row->replica_on(node_id) == nullptr;
-    });
+    };
+    std::erase_if(complete_, is_gone);
+    partitions.confirmed_leases().forget_if(is_gone);
     prune_complete_at_ = 2 * complete_.size();
   }
   const Nanos since = env.clock.mono() - kFailureMemory;
@@ -131,15 +134,19 @@ void Context::update_rate() {
 }
 
 Task<Result<ReplicaState>> Context::call(std::string node, peer::Lane lane, std::string_view path,
-                                         std::string body, Nanos deadline) {
+                                         std::string body, Nanos deadline,
+                                         std::function<void()> on_progress) {
   peer::Call request(http::Method::post, std::string(path), std::move(body));
+  request.on_progress = std::move(on_progress);
   NARAD_CO_TRY(const http::Response response,
                co_await caller_.call(std::move(node), lane, std::move(request), deadline));
-  if (response.status != 200) co_return wire::decode_error(response.body);
+  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
   co_return decode_state(response.body);
 }
 
-Task<std::vector<MemberAnswer>> Context::ask_in_sync(TopicPartition id, Row row) {
+Task<std::vector<MemberAnswer>> Context::ask_in_sync(TopicPartition id, Row row,
+                                                     std::function<void()> on_progress,
+                                                     std::optional<delivery::LeaseVersion> leases) {
   ConcurrentTasks calls(env);
   std::vector<MemberAnswer> answers;
   std::vector<ConcurrentTasks::Slot<Result<ReplicaState>>> slots;
@@ -150,9 +157,9 @@ Task<std::vector<MemberAnswer>> Context::ask_in_sync(TopicPartition id, Row row)
     const bool lost = !row.view->has_disk(replica) ||
                       std::ranges::find(row->replicas, replica) == row->replicas.end();
     answers.push_back({replica, std::nullopt, dead, lost});
-    const ReplicaRef ref{id, row->incarnation, replica.disk, row->owner_epoch};
-    slots.push_back(calls.add(
-        call(replica.node, peer::Lane::replica, kStatePath, encode(ref), options.silence)));
+    const ReplicaRef ref{id, row->incarnation, replica.disk, row->owner_epoch, leases};
+    slots.push_back(calls.add(call(replica.node, peer::Lane::replica, kStatePath, encode(ref),
+                                   options.silence, on_progress)));
   }
   if (!slots.empty()) co_await calls.run();
   for (std::size_t i = 0; i < slots.size(); ++i) {
@@ -188,7 +195,7 @@ Task<Result<void>> Context::hand_over(TopicPartition id, Row row, PartitionRepli
 }
 
 Task<Result<void>> Context::resign(TopicPartition id, Row row, std::string why) {
-  const std::vector<MemberAnswer> answers = co_await ask_in_sync(id, row);
+  const std::vector<MemberAnswer> answers = co_await ask_in_sync(id, row, [] {});
   const MemberAnswer* best = nullptr;
   for (const MemberAnswer& answer : answers) {
     if (!answer.state || answer.state->failing) continue;

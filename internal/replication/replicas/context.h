@@ -15,6 +15,8 @@
 #include "internal/replication/replicas/hang_watch.h"
 #include "internal/replication/replicas/in_sync.h"
 #include "internal/replication/replicas/messages.h"
+#include "internal/storage/partitions/clock_watch.h"
+#include "internal/storage/partitions/confirmed_leases.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/storage/transfer/throttle.h"
 #include "pkg/async/event.h"
@@ -32,10 +34,12 @@ struct Options {
   std::uint64_t bytes_per_second = 0;
   // How long the preferred replica must be in sync before it gets its partition back. 0: never.
   Nanos return_after = std::chrono::minutes(1);
-  // Whether the ages of this node's files can be relied on.
-  std::function<bool()> files_are_dated = [] { return false; };
+  storage::ClockWatch* clock = nullptr;  // required; must outlive the service
   // Has the sweep delete or quarantine a copy that is in the way of a new replica.
   std::function<void(const TopicPartition&)> sweep_old_copy = [](const TopicPartition&) {};
+  // Whether a disk of this node is stalled. Its followers then refuse all calls, so that the owners
+  // drop them without waiting.
+  std::function<bool()> disk_stalled = [] { return false; };
 };
 
 // Totals since the process started.
@@ -111,11 +115,14 @@ class Context {
   // Forgets partitions that no longer need to be remembered.
   void prune();
 
-  // ---- calls
+  // ---- calls. `on_progress` is that of peer::Call.
   Task<Result<ReplicaState>> call(std::string node, peer::Lane lane, std::string_view path,
-                                  std::string body, Nanos deadline);
+                                  std::string body, Nanos deadline,
+                                  std::function<void()> on_progress = {});
   // Asks the other members of the in-sync set for their states, in the row's epoch.
-  Task<std::vector<MemberAnswer>> ask_in_sync(TopicPartition id, Row row);
+  Task<std::vector<MemberAnswer>> ask_in_sync(TopicPartition id, Row row,
+                                              std::function<void()> on_progress,
+                                              std::optional<delivery::LeaseVersion> leases = {});
   Task<Result<void>> propose(metastore::ReplicaChange change);
   Task<Result<void>> propose_all(metastore::ChangeReplicas changes);
   // Makes `successor` the owner. If `leave` is set, this node leaves the in-sync set where

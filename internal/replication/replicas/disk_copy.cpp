@@ -4,7 +4,7 @@
 #include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/divergence.h"
 #include "internal/replication/replicas/replica_files.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {

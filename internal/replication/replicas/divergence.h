@@ -49,6 +49,9 @@ struct MemberAnswer {
   bool lost = false;                  // its disk is gone
 };
 
+// Whether some member has a journal of leases with all committed entries.
+bool any_has_sound_leases(const std::vector<MemberAnswer>& others);
+
 struct Takeover {
   enum class Step : std::uint8_t {
     write,      // the owner may append its marker
@@ -64,7 +67,7 @@ struct Takeover {
 
 // What an owner knows about its own log.
 enum class Completeness : std::uint8_t {
-  suspect,  // damage may hide a marker
+  suspect,  // damage may hide a marker, or a lease of an ordered topic
   unknown,  // it looks whole, as it would after a restore or with its last commit damaged
   proven,   // this process has seen it complete, and it still has all that it had then
 };

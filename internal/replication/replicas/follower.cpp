@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/core/model/data_missing.h"
+#include "internal/replication/replicas/follower_expiry.h"
 #include "internal/replication/replicas/replica_files.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -20,8 +21,11 @@ std::shared_ptr<FollowerRole> role_of(const storage::Pin& followed) {
 
 }  // namespace
 
-FollowerRole::FollowerRole(Env& env, const storage::OpenPartition& opened)
+FollowerRole::FollowerRole(Env& env, const storage::OpenPartition& opened,
+                           storage::ConfirmedLeases& confirmed)
     : env_(env),
+      confirmed_(confirmed),
+      reset_(opened.by_move),
       incarnation_(opened.incarnation),
       log_(opened.log),
       storing_(env),
@@ -88,32 +92,46 @@ Task<Result<void>> FollowerRole::forget_from(Offset from) {
   co_return co_await blocking(env_, "follower consumer state", std::move(job));
 }
 
+Task<Result<HeldLeases>> FollowerRole::offer_leases(delivery::LeaseVersion known) {
+  const auto turn = co_await storing_leases_.lock();
+  if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
+  auto job = [&fs = env_.fs, directory = log_->directory(), identity = incarnation_.value(), known,
+              confirmed =
+                  confirmed_.of(log_->name(), {incarnation_, reset_})]() -> Result<HeldLeases> {
+    NARAD_TRY(const auto own, delivery::read_leases(fs, directory, identity));
+    HeldLeases held{.suspect = own.is_suspect(confirmed)};
+    if (own.version > known) held.offer = to_text(delivery::encode_again(identity, own));
+    return held;
+  };
+  co_return co_await blocking(env_, "follower leases", std::move(job));
+}
+
 Task<Result<HeldLeases>> FollowerRole::take_leases(AppendCall& call, bool log_is_level) {
+  delivery::LeaseUpdate update =
+      std::exchange(call.leases, std::nullopt).value_or(delivery::LeaseUpdate());
+  // The caller's journal has not begun, so no entry counts.
+  if (call.asks_leases) co_return co_await offer_leases(update.version);
   const auto turn = co_await storing_leases_.lock();
   if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
   if (!leases_)
     leases_ =
         std::make_shared<delivery::LeaseFile>(env_.fs, log_->directory(), incarnation_.value());
   const auto file = leases_;
-  delivery::LeaseUpdate update =
-      std::exchange(call.leases, std::nullopt).value_or(delivery::LeaseUpdate());
   HeldLeases held;
-  if (call.asks_leases) {
-    auto job = [&fs = env_.fs, directory = log_->directory(), identity = incarnation_.value(),
-                known = update.version]() -> Result<std::string> {
-      NARAD_TRY(const auto own, delivery::read_leases(fs, directory, identity));
-      if (own.version <= known) return std::string();
-      return to_text(delivery::encode_leases(identity, own.version, own.state));
-    };
-    NARAD_CO_TRY(held.offer, co_await blocking(env_, "follower leases", std::move(job)));
-    co_return held;  // the caller's journal has not begun, so no entry counts
-  }
   if (log_is_level && !update.bytes.empty()) {
     auto job = [file, update = std::move(update)] { return file->follow(update); };
     NARAD_CO_TRY(co_await blocking(env_, "follower leases", std::move(job)));
+    confirmed_.note(log_->name(), {incarnation_, reset_}, file->written());
   }
   if (file->written().epoch == call.to.epoch.value()) held.sequence = file->written().sequence;
   co_return held;
+}
+
+bool FollowerRole::checks_expiry_below(Offset oldest) {
+  const Nanos now = env_.clock.mono();
+  if (std::exchange(owners_oldest_, oldest) == oldest && now < expiry_check_due_) return false;
+  expiry_check_due_ = now + std::chrono::seconds(1);
+  return true;
 }
 
 Task<void> FollowerRole::stop() {
@@ -132,6 +150,8 @@ Task<void> FollowerRole::stop() {
 
 Task<Result<std::shared_ptr<Mutex>>> Followers::admit(const std::string& caller,
                                                       const ReplicaRef& ref) {
+  if (context_.options.disk_stalled())
+    co_return Error(Errc::unavailable, cat("a disk of node ", context_.node_id, " is stalled"));
   const Deadline deadline = Deadline::after(context_.env, context_.options.silence);
   while (!context_.started() || context_.metastore.view()->applied < ref.epoch) {
     if (deadline.passed(context_.env))
@@ -185,8 +205,14 @@ Task<Result<ReplicaState>> Followers::state(std::string caller, ReplicaRef ref) 
   const auto guard = co_await lock->lock();
   NARAD_CO_TRY(const auto pin, co_await open(ref));
   NARAD_CO_TRY(check(caller, ref));
-  if (pin) co_return state_now(*pin->shared());
-  co_return ReplicaState{.end = {}, .failing = context_.failed_recently(ref.id)};
+  if (!pin) co_return ReplicaState{.end = {}, .failing = context_.failed_recently(ref.id)};
+  ReplicaState state = state_now(*pin->shared());
+  if (!ref.leases) co_return state;
+  const auto role = role_of(*pin);
+  if (!role) co_return Error(Errc::unavailable, "the partition is closing");
+  state.consumers.emplace();
+  NARAD_CO_TRY(state.leases, co_await role->offer_leases(*ref.leases));
+  co_return state;
 }
 
 // ---- appending ---------------------------------------------------------------------------------
@@ -227,10 +253,13 @@ Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& ca
   const auto role = pin ? role_of(*pin) : nullptr;
   if (role != nullptr && role->copied_in == call.to.epoch && own.end.segment >= call.oldest)
     co_return pin;
+  const bool in_doubt = needed.step == Step::replace_expired &&
+                        !co_await has_expired_here(context_, (*pin)->log, needed.at.offset);
   pin.reset();
 
   NARAD_CO_TRY(const Row row, check(caller, call.to));
-  const OldFiles old = view ? judge_old_files(*row, *view, own, needed) : OldFiles{};
+  OldFiles old = view ? judge_old_files(*row, *view, own, needed) : OldFiles{};
+  if (in_doubt) old.disposable = false;
   const bool cuts = needed.step == Step::cut && !old.lost;
   if (cuts) {
     NARAD_CO_TRY(co_await cut(caller, call.to, needed.at));
@@ -342,10 +371,8 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
   if (state.consumers) state.consumers->own = std::move(offered);
   if (const auto& sealed = *log->view()->sealed;
       !sealed.empty() && sealed.front().end <= call.oldest) {
-    seglog::RetentionRule rule;
-    rule.records_start = true;
-    rule.obsolete_below = call.oldest;
-    (void)co_await log->apply_retention(rule);  // the next call tries again
+    if (const auto role = role_of(pin); role && role->checks_expiry_below(call.oldest))
+      co_await follow_expiry(context_, log, call.oldest);
   }
   co_return state;
 }

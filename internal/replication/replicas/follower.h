@@ -9,7 +9,7 @@
 #include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/context.h"
 #include "internal/replication/replicas/replica_files.h"
-#include "internal/storage/delivery/ordered/lease_file.h"
+#include "internal/storage/delivery/journal/lease_file.h"
 #include "pkg/async/task_group.h"
 
 namespace narad::replication {
@@ -18,7 +18,7 @@ namespace narad::replication {
 // the latest when the partition closes or this node becomes its owner.
 class FollowerRole final : public storage::ReplicaRole {
  public:
-  FollowerRole(Env& env, const storage::OpenPartition& opened);
+  FollowerRole(Env& env, const storage::OpenPartition& opened, storage::ConfirmedLeases& confirmed);
 
   void keep(std::string consumers);
   // Writes the copy that is waiting, if there is one.
@@ -27,8 +27,13 @@ class FollowerRole final : public storage::ReplicaRole {
   Task<Result<std::string>> offer();
   // Calls forget_consumers_from().
   Task<Result<void>> forget_from(Offset from);
+  // Offers the journal of leases if it is later than `known`, and says whether it is suspect.
+  Task<Result<HeldLeases>> offer_leases(delivery::LeaseVersion known);
   // Handles the journal of leases in a call. It stores the bytes only if `log_is_level`.
   Task<Result<HeldLeases>> take_leases(AppendCall& call, bool log_is_level);
+  // Whether to check the segments below the owner's `oldest` now. Those that stay would otherwise
+  // be checked in every call.
+  bool checks_expiry_below(Offset oldest);
   HeldConsumers held() const { return {digest_, consumers_.empty() && !storing_.locked()}; }
   Task<Result<void>> wait_until_shared() override { co_return ok(); }
   bool busy() const override { return false; }
@@ -42,11 +47,15 @@ class FollowerRole final : public storage::ReplicaRole {
   Task<void> store_later();
 
   Env& env_;
+  storage::ConfirmedLeases& confirmed_;
+  const RaftIndex reset_;  // Assignment::reset_id
   const Incarnation incarnation_;
   const std::shared_ptr<Partition> log_;
   std::shared_ptr<ConsumerCopyWriter> writer_;  // shared with its job; null until it is needed
   std::string consumers_;                       // empty if nothing is waiting
   std::uint64_t digest_ = 0;  // of the last copy; 0 if there was none, or it could not be stored
+  Offset owners_oldest_{0};
+  Nanos expiry_check_due_{0};
   bool scheduled_ = false;
   bool stopped_ = false;
   Mutex storing_;

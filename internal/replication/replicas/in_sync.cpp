@@ -26,7 +26,7 @@ void InSync::for_each_awaited(const Assignment& row, Visit visit) const {
   std::ranges::for_each(row.in_sync, wait_for);
   if (admission_pending(row)) std::ranges::for_each(proposed_, wait_for);
   for (const FollowerProgress& follower : followers_) {
-    if (follower.joining && !follower.failing) wait_for(follower.replica);
+    if (follower.joining && !follower.failing && !follower.slow) wait_for(follower.replica);
   }
 }
 
@@ -66,6 +66,10 @@ std::vector<PartitionReplica> InSync::wanted(const Assignment& row, Offset commi
     if (follower.failing || (follower.confirmed && *follower.confirmed < committed)) {
       drop(follower.replica);
     }
+  }
+  // The leader would add it to an unused partition again, whose first use would then start over.
+  for (const FollowerProgress& follower : followers_) {
+    if (follower.slow && row.used) drop(follower.replica);
   }
   return members;
 }

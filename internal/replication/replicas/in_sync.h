@@ -22,6 +22,9 @@ struct FollowerProgress {
   // with the high watermark until it is admitted.
   bool joining = false;
   std::uint64_t leases = 0;  // of an ordered partition: the last entry of the journal that it has
+  // Its call is taking long to arrive, while another follower is ahead. It is dropped if
+  // min_in_sync allows that, but commits are never refused because of it.
+  bool slow = false;
 };
 
 class InSync {

@@ -59,12 +59,17 @@ std::string encode(const ReplicaRef& ref) {
   Bytes bytes;
   ByteWriter out(bytes);
   write_ref(out, ref);
+  if (ref.leases) {
+    out.varint(ref.leases->epoch);
+    out.varint(ref.leases->sequence);
+  }
   return to_text(bytes);
 }
 
 Result<ReplicaRef> decode_ref(std::string_view body) {
   ByteReader in(as_bytes(body));
   ReplicaRef ref = read_ref(in);
+  if (in.ok() && in.remaining() > 0) ref.leases = delivery::LeaseVersion{in.varint(), in.varint()};
   return if_well_formed(in, std::move(ref));
 }
 
@@ -84,6 +89,7 @@ std::string encode(const ReplicaState& state) {
   if (!state.leases) return to_text(bytes);
   out.varint(state.leases->sequence);
   write_text(out, state.leases->offer);
+  if (state.leases->suspect) out.u8(1);
   return to_text(bytes);
 }
 
@@ -95,7 +101,8 @@ Result<ReplicaState> decode_state(std::string_view body) {
                      in.u8() != 0};
   if (in.ok() && in.remaining() > 0)
     state.consumers = HeldConsumers{in.u64(), in.u8() != 0, read_text(in)};
-  if (in.ok() && in.remaining() > 0) state.leases = HeldLeases{in.varint(), read_text(in)};
+  if (in.ok() && in.remaining() > 0)
+    state.leases = HeldLeases{in.varint(), read_text(in), in.remaining() > 0 && in.u8() != 0};
   return if_well_formed(in, std::move(state));
 }
 

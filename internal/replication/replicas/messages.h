@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "internal/core/model/names.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "pkg/base/result.h"
 #include "pkg/seglog/chunk.h"
 #include "pkg/seglog/view.h"
@@ -19,6 +19,8 @@ struct ReplicaRef {
   Incarnation incarnation{0};
   std::string disk;
   RaftIndex epoch{0};  // the caller's; 0 in a state call from anyone but the owner
+  // Only in the state call of a new ordered owner: the version of its journal of leases.
+  std::optional<delivery::LeaseVersion> leases = {};
   friend bool operator==(const ReplicaRef&, const ReplicaRef&) = default;
 };
 
@@ -30,10 +32,11 @@ struct HeldConsumers {
   friend bool operator==(const HeldConsumers&, const HeldConsumers&) = default;
 };
 
-// What a follower of an ordered partition says about its journal of leases.
+// What a follower says about its journal of leases.
 struct HeldLeases {
   std::uint64_t sequence = 0;  // of the last entry that it has synced in the caller's epoch, or 0
   std::string offer = {};      // its file, if the call asked for that and it is the later one
+  bool suspect = false;        // the call asked, and its file may lack committed entries
   friend bool operator==(const HeldLeases&, const HeldLeases&) = default;
 };
 
@@ -68,7 +71,8 @@ struct AppendCall {
   bool asks_consumers = false;     // the follower is to return its own
   bool stores_consumers = false;   // the follower is to make its copy durable before it responds
   std::uint64_t chunk_age_ms = 0;  // travels in place of Chunk::modified, so clocks may differ
-  // In every call of an ordered partition. It has no bytes unless the follower lacks some.
+  // In every call of a partition with a journal of leases. It has no bytes unless the follower
+  // lacks some.
   std::optional<delivery::LeaseUpdate> leases = {};
   bool asks_leases = false;  // the follower is to return a journal that is later than `leases`
 };

@@ -23,11 +23,12 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       ownership_(opened->by_move),
       log_(opened->log),
       delivery_(opened->delivery),
-      leases_(delivery_->journal()),
+      stored_leases_(delivery_->stored_leases()),
+      leases_(stored_leases_.journal()),
       reopen_(std::move(reopen)),
       core_(context.options.silence, context.env.clock.mono()),
       capture_(context.env, opened),
-      lacks_acks_(delivery_->stats().state_unreadable_total > 0),
+      lacks_acks_(doubt_leases() || delivery_->stats().state_unreadable_total > 0),
       doubts_consumers_(lacks_acks_ || !context.is_complete(id_, own_state())),
       decide_(context.env),
       news_(context.env),
@@ -37,7 +38,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       tasks_(context.env) {
   if (lacks_acks_) delivery_->rewrite();
   log_->observe_writes(this);
-  if (leases_ != nullptr) leases_->observe(this);
+  leases_.observe(this);
   tasks_.spawn("replica owner", run());
   tasks_.spawn("replica owner: watch", watch());
   tasks_.spawn("replica owner: consumer state", capture_consumers());
@@ -53,7 +54,7 @@ Task<void> Owner::stop() {
   co_await tasks_.stop();
   if (senders_) co_await senders_->stop();
   log_->observe_writes(nullptr);
-  if (leases_ != nullptr) leases_->observe(nullptr);
+  leases_.observe(nullptr);
   if (has_led_) context_.note_complete(id_, own_state());
   if (const Row row = current(); row && core_.may_resume(*row) && !log_->writing_since()) {
     context_.suspend_writing(id_, own_state());
@@ -69,8 +70,8 @@ Row Owner::current() const {
 
 OwnLog Owner::own_log() const {
   OwnLog own{log_->view()->end(), log_->hwm(), log_->accepts_commits()};
-  if (leases_ != nullptr)
-    own.leases = leases_->written_in(core_.epoch().value_or(RaftIndex(0)).value());
+  if (leases_.is_awaited())
+    own.leases = leases_.written_in(core_.epoch().value_or(RaftIndex(0)).value());
   return own;
 }
 
@@ -119,7 +120,9 @@ Task<Result<bool>> Owner::begin_epoch(Row row) {
     co_return Error(Errc::unavailable, std::string(kAwaitsPromotion));
   }
   const RaftIndex number = row->owner_epoch;
-  if (context_.resume_writing(id_, number, own_state())) co_return true;
+  if (context_.resume_writing(id_, number, own_state()) &&
+      completeness_of_leases({}) == Completeness::proven)
+    co_return true;
   if (!context_.is_unwritten(id_, number)) {
     metastore::ReplicaChange renewal = metastore::unchanged_replicas(id_, *row);
     renewal.new_epoch = true;
@@ -152,7 +155,12 @@ Task<Result<bool>> Owner::begin_epoch(Row row) {
 
 Task<Result<bool>> Owner::compare_logs(Row row) {
   const Nanos asked_at = context_.env.clock.mono();
-  const std::vector<MemberAnswer> others = co_await context_.ask_in_sync(id_, row);
+  const auto on_progress = [this] { core_.on_progress(context_.env.clock.mono()); };
+  std::optional<delivery::LeaseVersion> own_leases;
+  if (stored_leases_.is_ordered() && !leases_.has_begun())
+    own_leases = stored_leases_.latest_version();
+  const std::vector<MemberAnswer> others =
+      co_await context_.ask_in_sync(id_, row, on_progress, own_leases);
   const auto spares = std::ranges::count_if(row->replicas, [&](const PartitionReplica& replica) {
     const metastore::Member* member = row.view->members.find(replica.node);
     return !row->is_in_sync(replica) && member != nullptr &&
@@ -162,7 +170,8 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
   const Completeness completeness = log_->view()->may_lack_markers ? Completeness::suspect
                                     : proven                       ? Completeness::proven
                                                                    : Completeness::unknown;
-  const Takeover takeover = decide_takeover(*row, row.min_in_sync, own_state(), completeness,
+  const Takeover takeover = decide_takeover(*row, row.min_in_sync, own_state(),
+                                            std::min(completeness, completeness_of_leases(others)),
                                             others, static_cast<std::size_t>(spares));
   const Error silent(Errc::unavailable,
                      cat("its in-sync replica on ", nodes_of(takeover.members),
@@ -187,6 +196,10 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
       break;
   }
   core_.on_compared();
+  for (const MemberAnswer& other : others) {
+    if (other.state && other.state->leases) take_lease_offer(other.replica, *other.state->leases);
+  }
+  if (any_has_sound_leases(others)) stored_leases_.set_suspect(false);
   if (takeover.lost_up_to != Offset(0)) {
     const Offset end = log_->view()->hwm;
     ++context_.stats.losses;
@@ -206,7 +219,7 @@ Task<void> Owner::lead() {
   core_.begin_epoch(*row, row.min_in_sync);
   senders_ = std::make_unique<TaskGroup>(context_.env);
   for (std::size_t i = 0; i < core_.followers(); ++i) senders_->spawn("replica sender", send_to(i));
-  if (leases_ != nullptr) senders_->spawn("replica owner: leases", begin_leases());
+  senders_->spawn("replica owner: leases", begin_leases());
   update();
   for (; row && core_.leads(*row); row = current()) {
     if (core_.on_row(*row)) {
@@ -293,12 +306,12 @@ void Owner::refuse(std::string why) {
 void Owner::hold_commits() {
   if (!core_.refusal().empty()) return;
   log_->hold_commits();
-  if (leases_ != nullptr) leases_->hold();
+  leases_.hold();
 }
 
 void Owner::refuse_commits(const Error& why) {
   log_->refuse_commits(why);
-  if (leases_ != nullptr) leases_->refuse(why);
+  leases_.refuse(why);
 }
 
 void Owner::update() {
@@ -313,7 +326,9 @@ void Owner::update() {
     news_.notify_all();
   }
   while (!recent_.empty() && recent_.front().end <= log_->hwm()) recent_.pop_front();
-  if (leases_ != nullptr) leases_->confirm(todo.leases);
+  if (leases_.confirm(todo.leases))
+    context_.partitions.confirmed_leases().note(id_, {incarnation_, row->reset_id},
+                                                {leases_.version().epoch, todo.leases});
   if (todo.began_waiting) activity_.notify_all();
   if (todo.proposes) decide_.notify_all();
   if (!todo.refusal.empty()) refuse(std::move(todo.refusal));
@@ -324,7 +339,7 @@ void Owner::update() {
     }
     core_.on_accepting();
     log_->accept_commits();
-    if (leases_ != nullptr) leases_->accept();
+    leases_.accept();
   }
   progress_.notify_all();
 }
@@ -348,7 +363,7 @@ bool Owner::check_delays(Nanos awake_since) {
   const Nanos now = context_.env.clock.mono();
   if (core_.fail_overdue_calls(now, awake_since)) update();
   std::optional<Nanos> writing_since = log_->writing_since();
-  if (!writing_since && leases_ != nullptr) writing_since = leases_->writing_since();
+  if (!writing_since) writing_since = leases_.writing_since();
   const bool hangs = writing_since &&
                      now - std::max(*writing_since, awake_since) > context_.options.silence * 3 / 2;
   if (hangs && !std::exchange(resigning_, true))

@@ -5,7 +5,7 @@
 // nothing but the markers. Runs on the node's loop. See docs/internals/replication.md.
 //
 // owner.cpp has the epochs and the proposals, owner_sending.cpp the calls to the followers,
-// owner_consumers.cpp the consumer state, owner_leases.cpp the leases of an ordered partition,
+// owner_consumers.cpp the consumer state, owner_leases.cpp the journal of leases,
 // owner_hand_over.cpp the planned change of owner, and
 // owner_move.cpp its part in a move.
 #include <deque>
@@ -20,7 +20,7 @@
 #include "internal/replication/replicas/disk_copy.h"
 #include "internal/replication/replicas/move_progress.h"
 #include "internal/replication/replicas/owner_core.h"
-#include "internal/storage/delivery/ordered/lease_journal.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
 
@@ -135,7 +135,12 @@ class Owner final : public storage::ReplicaRole,
   // Lets the journal write in this epoch, once the followers have offered theirs.
   Task<void> begin_leases();
   void add_leases(std::size_t follower, AppendCall& call);
-  void take_lease_offer(std::size_t follower, std::string offer);
+  void take_lease_offer(const PartitionReplica& from, const HeldLeases& held);
+  delivery::LeaseVersion confirmed_leases() const;
+  // Returns whether the journal is damaged, or has less than this process has confirmed.
+  bool doubt_leases();
+  // Returns what is known about the journal of an ordered partition, given the members' answers.
+  Completeness completeness_of_leases(const std::vector<MemberAnswer>& others) const;
 
   Context& context_;
   const TopicPartition id_;
@@ -143,7 +148,8 @@ class Owner final : public storage::ReplicaRole,
   const RaftIndex ownership_;  // Assignment::owned_by_move
   const std::shared_ptr<Partition> log_;
   const std::shared_ptr<delivery::Delivery> delivery_;
-  delivery::LeaseJournal* const leases_;  // null unless the topic is ordered
+  delivery::StoredLeases& stored_leases_;
+  delivery::LeaseJournal& leases_;
   const std::function<void()> reopen_;
 
   OwnerCore core_;
@@ -160,9 +166,6 @@ class Owner final : public storage::ReplicaRole,
   std::deque<ConsumerCopy> offers_;  // that wait to be merged
   bool lacks_acks_;                  // its own consumer state was damaged
   bool doubts_consumers_;
-  // The latest journal of leases that a follower has offered, until begin_leases() has ended.
-  std::string lease_offer_;
-  delivery::LeaseVersion lease_offer_version_;
 
   Event decide_;       // wakes run()
   Event news_;         // wakes the senders

@@ -62,9 +62,11 @@ Task<Result<void>> Owner::share_consumers(Nanos timeout) {
 }
 
 Task<void> Owner::flush(Deadline deadline) {
+  stored_leases_.seal();
   (void)co_await capture_now(deadline);
   core_.demand_storage(core_.consumers_version());
   news_.notify_all();
+  if (leases_.is_awaited()) (void)co_await leases_.commit(deadline);
   while (!stopped_ && busy() && !deadline.passed(context_.env))
     (void)co_await progress_.wait_for(deadline.left(context_.env));
 }

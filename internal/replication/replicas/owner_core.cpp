@@ -77,8 +77,8 @@ OwnerCore::Update OwnerCore::update(const Assignment& row, std::uint32_t min_in_
   if (log.leases) {
     if (!current().fenced) todo.leases = in_sync.committed_leases(row, *log.leases);
     current().leases = std::max(current().leases, todo.leases);
-    in_sync.require_leases(current().leases);
   }
+  in_sync.require_leases(log.leases ? current().leases : 0);
 
   const Offset committed = todo.commit.value_or(log.committed);
   todo.proposes = in_sync.proposal(row, committed).has_value();
@@ -203,6 +203,7 @@ Result<void> OwnerCore::on_answer(std::size_t i, const ReplicaState& state, cons
   FollowerProgress& progress = current().in_sync.followers()[i];
   const Sent& sent = link.sent;
   link.called_at.reset();
+  progress.slow = false;
   if (sent.new_log && !state.matched)
     return Error(Errc::conflict, "the follower did not take a new log");
   if (sent.has_consumers && !state.took_consumers && state.matched &&
@@ -227,7 +228,10 @@ Result<void> OwnerCore::on_answer(std::size_t i, const ReplicaState& state, cons
   progress.confirmed = state.matched ? state.end.offset : Offset(0);
   // A follower whose writes fail still answers, so it must show that it can write again.
   progress.failing = state.failing && !wrote && state.end != sent.own_end;
-  const bool caught_up = progress.has_marker && (progress.joining || state.end >= sent.own_end);
+  // With every committed record it is admitted, so its next call must not be a throttled one:
+  // commits would wait for that, and see no progress.
+  const bool caught_up = progress.has_marker && (progress.joining || state.end >= sent.own_end ||
+                                                 state.end.offset >= log.committed);
   progress.joining = caught_up && row != nullptr && !row->is_in_sync(progress.replica);
   return ok();
 }
@@ -280,14 +284,28 @@ bool OwnerCore::consumers_gathered(const Assignment& row) const {
 
 // ---- delays ------------------------------------------------------------------------------------
 
+void OwnerCore::on_progress(Nanos now) {
+  if (waiting_since_) waiting_since_ = now;
+}
+
+void OwnerCore::on_call_progress(std::size_t i, Nanos now) {
+  current().links[i].progress_at = now;
+  if (!follower(i).failing) on_progress(now);
+}
+
 bool OwnerCore::fail_overdue_calls(Nanos now, Nanos awake_since) {
   bool any = false;
   for (std::size_t i = 0; i < followers(); ++i) {
     FollowerProgress& progress = current().in_sync.followers()[i];
     if (progress.failing || !is_overdue(current().links[i].called_at, silence_, now, awake_since))
       continue;
-    progress.failing = true;
-    any = true;
+    const auto is_ahead = [&](const FollowerProgress& other) {
+      return !other.failing && other.confirmed > progress.confirmed;
+    };
+    progress.failing = now - current().links[i].progress_at > silence_;
+    const bool was_slow =
+        std::exchange(progress.slow, std::ranges::any_of(current().in_sync.followers(), is_ahead));
+    any = any || progress.failing || progress.slow != was_slow;
   }
   return any;
 }

@@ -21,7 +21,7 @@ struct OwnLog {
   seglog::Position end;  // of its synced records
   Offset committed{0};
   bool accepts_commits = false;
-  // Only in an ordered partition: the last entry of its journal of leases that is durable. It is 0
+  // Only with a journal of leases: its last entry that is durable. It is 0
   // until the journal has been written in this epoch.
   std::optional<std::uint64_t> leases = {};
 };
@@ -138,12 +138,16 @@ class OwnerCore {
   bool consumers_stored(const Assignment& row, std::uint64_t version) const;
   // No follower is sent a copy before it has offered its own, nor while an offer is being merged.
   void set_merging(bool merging) { merging_ = merging; }
+  bool has_offered(std::size_t i) const { return current().links[i].has_offered; }
   // Whether the offers of all working members of the in-sync set have been merged.
   bool consumers_gathered(const Assignment& row) const;
 
   // ---- Delays. Time before `awake_since` does not count, because the process hung.
 
-  // Marks the followers whose calls are overdue as failing. Returns true if there were any.
+  // Another replica is still receiving a call. Time on a slow link is no silence.
+  void on_progress(Nanos now);
+  void on_call_progress(std::size_t i, Nanos now);
+  // Marks the followers whose calls are overdue as failing or slow. Returns true if there were any.
   bool fail_overdue_calls(Nanos now, Nanos awake_since);
   bool commits_overdue(Nanos now, Nanos awake_since) const;
   // Whether one of those two can become true without another event.
@@ -187,6 +191,7 @@ class OwnerCore {
     std::uint64_t stored = 0;             // the version that it has made durable
     bool has_offered = false;             // its own consumer state
     std::optional<Nanos> called_at = {};  // while a call that is not throttled is in flight
+    Nanos progress_at{0};                 // when a call was last known to be on its way
     Sent sent = {};
 
     bool starts_anew(const seglog::LogView& view) const {

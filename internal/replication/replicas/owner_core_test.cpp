@@ -242,5 +242,54 @@ TEST_F(SteppedOwner, FollowerRestartsBeforeItStoresTheConsumerState_IsSentItAgai
   EXPECT_TRUE(again.stores_consumers);
 }
 
+TEST_F(SteppedOwner, CallsAreStillArriving_NothingIsOverdueUntilTheFollowersFallSilent) {
+  confirm_all(2);
+  write_up_to(5);
+  for (const std::size_t i : {kB, kC}) call(i);
+  now += 1min;
+  for (const std::size_t i : {kB, kC}) core.on_call_progress(i, now);
+  EXPECT_FALSE(core.fail_overdue_calls(now, 0s));
+  EXPECT_FALSE(core.commits_overdue(now, 0s));
+  EXPECT_TRUE(core.fail_overdue_calls(now + 1001ms, 0s));
+  EXPECT_TRUE(core.follower(kB).failing);
+}
+
+TEST_F(SteppedOwner, FollowerHasEveryCommittedRecord_ItsNextCallIsNotThrottled) {
+  confirm_all(2);
+  apply_in_sync({on("a"), on("b")});
+  write_up_to(5);
+  confirm(kC, 3);
+  EXPECT_EQ(core.next_proposal(row, log.committed), (std::vector{on("a"), on("b"), on("c")}));
+  EXPECT_FALSE(core.catches_up(kC, row));
+}
+
+TEST_F(SteppedOwner, SlowFollowerOfAnUnusedPartition_StaysInSync) {
+  row.used = false;
+  confirm_all(2);
+  write_up_to(5);
+  call(kB);
+  confirm(kC, 5);
+  now += 2s;
+  core.on_call_progress(kB, now);
+  EXPECT_TRUE(core.fail_overdue_calls(now, 0s));
+  EXPECT_EQ(core.next_proposal(row, log.committed), std::nullopt);
+}
+
+TEST_F(SteppedOwner, OneFollowerHasASlowLink_ItIsDroppedUnlessCommitsNeedIt) {
+  row.used = true;
+  confirm_all(2);
+  write_up_to(5);
+  call(kB);
+  confirm(kC, 5);
+  now += 2s;
+  core.on_call_progress(kB, now);
+  EXPECT_TRUE(core.fail_overdue_calls(now, 0s));
+  EXPECT_EQ(core.next_proposal(row, log.committed), (std::vector{on("a"), on("c")}));
+  core.on_call_failed(kC);
+  update();
+  EXPECT_EQ(core.next_proposal(row, log.committed), (std::vector{on("a"), on("b")}));
+  EXPECT_EQ(core.refusal(), "");
+}
+
 }  // namespace
 }  // namespace narad::replication

@@ -32,12 +32,14 @@ Task<void> Owner::suspend_serving() {
   (void)co_await delivery_->wait_for_leases(Deadline::after(context_.env, kLeaseSettling));
   core_.set_handing(Handing::flushing);
   hold_commits();
+  stored_leases_.seal();
   news_.notify_all();
   capture_due_.notify_all();
 }
 
 void Owner::resume_serving() {
   core_.set_handing(Handing::no);
+  if (current()) stored_leases_.unseal();
   update();
   decide_.notify_all();
   progress_.notify_all();
@@ -46,7 +48,7 @@ void Owner::resume_serving() {
 
 bool Owner::is_quiet(const Assignment& row) const {
   return core_.epoch() == row.owner_epoch && !log_->writing_since() && capture_.is_current() &&
-         (leases_ == nullptr || leases_->all_committed());
+         leases_.has_begun() && (!leases_.is_awaited() || leases_.all_committed());
 }
 
 Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave) {

@@ -1,4 +1,4 @@
-// The owner's part in the journal of an ordered partition's leases. Every member of the in-sync set
+// The owner's part in the journal of leases. Every member of the in-sync set
 // has all committed entries, so the owner could go on from its own file. It still takes the latest
 // that a member has, because its own disk may have been damaged or rolled back.
 #include <utility>
@@ -7,22 +7,50 @@
 
 namespace narad::replication {
 
+delivery::LeaseVersion Owner::confirmed_leases() const {
+  const Row row = current();
+  if (!row) return {};
+  return context_.partitions.confirmed_leases().of(id_, {incarnation_, row->reset_id});
+}
+
+bool Owner::doubt_leases() {
+  if (leases_.version() < confirmed_leases() && !stored_leases_.is_suspect()) {
+    // Operator: The partition waits for a follower's copy. Check the disk.
+    NARAD_LOG_ERROR(context_.env.log, "stored leases have lost entries that were synced",
+                    {"partition", to_string(id_)});
+    stored_leases_.set_suspect(true);
+    leases_.rewrite();
+  }
+  return stored_leases_.is_suspect();
+}
+
+Completeness Owner::completeness_of_leases(const std::vector<MemberAnswer>& others) const {
+  if (!stored_leases_.is_ordered() || leases_.has_begun()) return Completeness::proven;
+  if (stored_leases_.is_suspect())
+    return any_has_sound_leases(others) ? Completeness::unknown : Completeness::suspect;
+  const bool has_confirmed = confirmed_leases().sequence != 0;
+  return has_confirmed ? Completeness::proven : Completeness::unknown;
+}
+
 Task<void> Owner::begin_leases() {
   const RaftIndex epoch = core_.epoch().value_or(RaftIndex(0));
   // The wait must end: commits may be refused until a follower is admitted, which needs the
   // journal.
   const Deadline deadline =
       Deadline::after(context_.env, (lacks_acks_ ? 20 : 2) * context_.options.silence);
-  while (!leases_->has_begun() && !deadline.passed(context_.env)) {
+  while (!leases_.has_begun() && !deadline.passed(context_.env)) {
     if (const Row row = current(); row && core_.consumers_gathered(*row) && core_.refusal().empty())
       break;
     (void)co_await progress_.wait_for(deadline.left(context_.env));
   }
-  if (!lease_offer_.empty()) {
-    NARAD_LOG_INFO(context_.env.log, "took over leases that only a follower had",
-                   {"partition", to_string(id_)});
-  }
-  delivery_->begin_lease_epoch(epoch.value(), std::exchange(lease_offer_, {}));
+  stored_leases_.begin_epoch(epoch.value());
+  progress_.notify_all();
+  // Each owner inherits the changes in the journal, so they would add up.
+  if (stored_leases_.changes().size() < delivery::StoredLeases::kChangesMax) co_return;
+  const std::uint64_t store = stored_leases_.begin_full_store();
+  if (co_await delivery_->flush_history() && co_await delivery_->flush() &&
+      co_await share_consumers(2 * context_.options.silence))
+    stored_leases_.forget_changes(store);
 }
 
 void Owner::leases_written() {
@@ -31,22 +59,27 @@ void Owner::leases_written() {
 }
 
 void Owner::add_leases(std::size_t follower, AppendCall& call) {
-  call.asks_leases = !leases_->has_begun();
+  // Without a journal of its own, the owner asks each follower once whether that has one.
+  if (!leases_.is_in_use() && (core_.has_offered(follower) || !stored_leases_.is_extended()))
+    return;
+  call.asks_leases = !leases_.has_begun() || !leases_.is_in_use();
   call.leases = core_.sends_leases(follower, call.chunk, own_log())
-                    ? leases_->since(core_.follower(follower).leases)
-                    : delivery::LeaseUpdate{leases_->version()};
+                    ? leases_.since(core_.follower(follower).leases)
+                    : delivery::LeaseUpdate{stored_leases_.latest_version()};
 }
 
-void Owner::take_lease_offer(std::size_t follower, std::string offer) {
+void Owner::take_lease_offer(const PartitionReplica& from, const HeldLeases& held) {
+  if (held.offer.empty() && !held.suspect) return;
+  // That file must be replaced, or its leases would return with a failover.
+  if (!leases_.is_in_use()) leases_.rewrite();
   const Row row = current();
-  if (leases_->has_begun() || !row || !row->is_in_sync(core_.follower(follower).replica)) return;
-  const delivery::DecodedLeases decoded =
-      delivery::decode_leases(as_bytes(offer), incarnation_.value());
-  const Offset reach = delivery::reach_of(decoded.state);
-  if (decoded.version <= lease_offer_version_ || reach > own_log().end.offset) return;
+  if (leases_.has_begun() || !row || !row->is_in_sync(from)) return;
+  const delivery::DecodedLeases offer =
+      delivery::decode_leases(as_bytes(held.offer), incarnation_.value());
+  const Offset reach = delivery::reach_of(offer.state);
+  if (offer.version <= stored_leases_.latest_version() || reach > own_log().end.offset) return;
   log_->commit_up_to(reach);  // only committed records are leased
-  lease_offer_ = std::move(offer);
-  lease_offer_version_ = decoded.version;
+  stored_leases_.take_offer(offer);
 }
 
 }  // namespace narad::replication

@@ -151,7 +151,7 @@ Task<Result<void>> Owner::switch_to(DiskCopy& copy) {
   const std::optional<seglog::Position> copied = copy.end(*log_->view());
   if (!copied) co_return Error(Errc::gone, "retention has removed the segment");
   NARAD_CO_TRY(co_await copy.close(std::min(log_->hwm(), copied->offset), core_.consumers(),
-                                   leases_ != nullptr ? leases_->snapshot() : Bytes()));
+                                   leases_.snapshot()));
   const Row row = current();
   if (wanted_disk() != copy.disk() || core_.epoch() != row->owner_epoch || log_->writing_since() ||
       copied != log_->view()->end()) {

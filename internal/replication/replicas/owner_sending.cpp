@@ -27,10 +27,11 @@ constexpr std::size_t kCallContentBytesMax = peer::call_bytes_max(peer::Lane::re
 
 // Returns 0 for bytes that are new, or whose age is in doubt.
 std::uint64_t age_ms_of(const seglog::Chunk& chunk, const Context& context) {
-  if (chunk.modified == UnixMillis(0) || !context.options.files_are_dated()) return 0;
   const UnixMillis now = context.env.clock.wall_millis();
-  return chunk.modified.plus(1000) < now ? static_cast<std::uint64_t>(now.minus(chunk.modified))
-                                         : 0;
+  storage::ClockWatch& clock = *context.options.clock;
+  if (chunk.modified == UnixMillis(0) || !clock.trusted()) return 0;
+  const UnixMillis written = clock.latest_write(chunk.modified);
+  return written.plus(1000) < now ? static_cast<std::uint64_t>(now.minus(written)) : 0;
 }
 
 }  // namespace
@@ -110,13 +111,17 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
     }
   }
   const Nanos began = context_.env.clock.mono();
-  if (leases_ != nullptr) add_leases(follower, call);
+  add_leases(follower, call);
   core_.complete_call(follower, call, *view, own_log(), kCallContentBytesMax, began);
   if (!call.throttled) activity_.notify_all();
-  NARAD_CO_TRY(const ReplicaState state,
-               co_await context_.call(
-                   replica.node, call.throttled ? peer::Lane::bulk : peer::Lane::replica,
-                   kAppendPath, encode(call), call.throttled ? kCatchUpDeadline : kAppendDeadline));
+  const auto on_progress = [this, follower] {
+    core_.on_call_progress(follower, context_.env.clock.mono());
+  };
+  NARAD_CO_TRY(
+      const ReplicaState state,
+      co_await context_.call(replica.node, call.throttled ? peer::Lane::bulk : peer::Lane::replica,
+                             kAppendPath, encode(call),
+                             call.throttled ? kCatchUpDeadline : kAppendDeadline, on_progress));
   if (window) co_await window->drain();
   // A window that a late chunk has ended is not opened again at once.
   fast = call.chunk && state.end >= call.chunk->to() &&
@@ -124,8 +129,7 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
   const Result<void> taken = core_.on_answer(follower, state, current().assignment, own_log());
   if (!taken && taken.error().code() == Errc::data_loss) write_failed(taken.error());
   if (taken && state.matched && state.consumers) take_offer(state.consumers->own);
-  if (taken && state.leases && !state.leases->offer.empty())
-    take_lease_offer(follower, state.leases->offer);
+  if (taken && state.leases) take_lease_offer(replica, *state.leases);
   co_return taken;
 }
 

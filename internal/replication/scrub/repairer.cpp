@@ -5,6 +5,7 @@
 
 #include "internal/core/model/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
+#include "internal/core/wire/refusal.h"
 #include "internal/core/wire/status.h"
 #include "internal/replication/scrub/consumer_check.h"
 #include "internal/replication/scrub/segments.h"
@@ -179,7 +180,7 @@ Task<Result<Fetched>> Repairer::fetch(std::string node, std::string_view path, F
   NARAD_CO_TRY(const http::Response response,
                co_await caller_.call(std::move(node), peer::Lane::replica, std::move(request),
                                      kFetchDeadline));
-  if (response.status != 200) co_return wire::decode_error(response.body);
+  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
   NARAD_CO_TRY(Fetched frames, decode_fetched(response.body));
   if (!frames) co_return frames;
   if (!call.wanted.contains({frames->from, frames->to()}))
@@ -214,6 +215,13 @@ Task<Result<void>> Repairer::open_and_repair(TopicPartition id, Incarnation inca
     if (log->known_committed() <= log->view()->hwm) co_return ok();
   }
   co_return co_await report_watermark(std::move(id), incarnation, seglog::kNoOffset);
+}
+
+delivery::LeaseVersion Repairer::confirmed_leases(const TopicPartition& id) const {
+  const metastore::ViewPtr state = metastore_.view();
+  const Assignment* row = state->assignment(id.topic, id.partition);
+  if (row == nullptr || !is_in_sync_on(*row, node_id())) return {};
+  return partitions_.confirmed_leases().of(id, {row->incarnation, row->reset_id});
 }
 
 Task<Result<void>> Repairer::repair_consumers(TopicPartition id, Incarnation incarnation) {

@@ -13,6 +13,7 @@
 #include "internal/cluster/peer/peers.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/replication/scrub/fetch.h"
+#include "internal/storage/partitions/confirmed_leases.h"
 #include "internal/storage/partitions/partitions.h"
 #include "pkg/async/event.h"
 
@@ -26,7 +27,7 @@ class Repairer {
       : env_(env), metastore_(metastore), partitions_(partitions), caller_(caller) {}
 
   void add_route(peer::Server& server);
-  const datadir::DataDir& data() const { return partitions_.data(); }
+  storage::Partitions& partitions() const { return partitions_; }
 
   // Opens this node's replica, as the owner or as a follower.
   Task<Result<storage::Pin>> open(TopicPartition id, Incarnation incarnation);
@@ -44,6 +45,8 @@ class Repairer {
                                       std::uint64_t consumers = 0);
   // Has this replica's damaged consumer state written again, with what the other replicas know.
   Task<Result<void>> repair_consumers(TopicPartition id, Incarnation incarnation);
+  // Returns the version that the journal of leases must have, while this replica is in sync.
+  delivery::LeaseVersion confirmed_leases(const TopicPartition& id) const;
 
  private:
   // The repairs of one partition, which run one at a time.

@@ -82,8 +82,9 @@ Task<void> Scrub::check_replica(Replica replica) {
                                              {segment.base, segment.end});
     throttle_.take_now(segment.bytes);
   }
-  const ConsumerCheck consumers = co_await check_consumers(env_, metastore_.view(), replica.id,
-                                                           replica.incarnation, replica.directory);
+  const ConsumerCheck consumers =
+      co_await check_consumers(env_, metastore_.view(), replica.id, replica.incarnation,
+                               replica.directory, repairer_.confirmed_leases(replica.id));
   if (consumers.damaged) {
     (void)co_await repairer_.repair_consumers(replica.id, replica.incarnation);
     co_return;

@@ -8,6 +8,7 @@
 
 #include "internal/core/model/names.h"
 #include "internal/core/wire/broker_messages.h"
+#include "internal/core/wire/refusal.h"
 #include "internal/core/wire/status.h"
 #include "internal/replication/scrub/consumer_check.h"
 #include "internal/replication/scrub/segments.h"
@@ -154,7 +155,7 @@ Task<Result<StepDigest>> Verifier::ask(std::string node, DigestCall call) {
   NARAD_CO_TRY(const http::Response response,
                co_await caller_.call(std::move(node), peer::Lane::replica, std::move(request),
                                      kDigestDeadline));
-  if (response.status != 200) co_return wire::decode_error(response.body);
+  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
   NARAD_CO_TRY(const StepDigest step, decode_step_digest(response.body));
   if (!answers(step, call.frames)) co_return malformed_message();
   co_return step;
@@ -193,6 +194,10 @@ Task<Result<StepDigest>> Verifier::read_digest(DigestCall call) {
   // This comes first, because opening the partition may repair the state.
   const bool consumers_damaged =
       call.frames.empty() && co_await has_damaged_consumers(call.id, *row);
+  if (std::optional<StepDigest> step = co_await read_closed(call, *row)) {
+    step->consumers_damaged = consumers_damaged;
+    co_return *step;
+  }
   NARAD_CO_TRY(const storage::Pin pin, co_await repairer_.open(call.id, incarnation));
   const std::shared_ptr<Partition> log = pin->log;
   const seglog::LogViewPtr view = log->view();
@@ -216,12 +221,32 @@ Task<Result<StepDigest>> Verifier::read_digest(DigestCall call) {
   co_return step;
 }
 
+Task<std::optional<StepDigest>> Verifier::read_closed(DigestCall call, Assignment row) {
+  storage::Partitions& partitions = repairer_.partitions();
+  const std::string* disk_id = row.disk_on(self_);
+  const datadir::Disk* disk = disk_id != nullptr ? partitions.data().disk(*disk_id) : nullptr;
+  if (disk == nullptr || partitions.find_replica(call.id)) co_return std::nullopt;
+  auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, call.id), id = row.log,
+              frames = call.frames]() -> Result<StepDigest> {
+    NARAD_TRY(const seglog::LogView view, view_of_files(fs, directory));
+    if (id != LogId(0) && view.log != id) return Error(Errc::data_loss, "it has another log");
+    if (frames.empty() || frames.from.segment < view.oldest())
+      return StepDigest{.oldest = view.oldest(), .committed = view.hwm};
+    return digest_frames(fs, directory, view, frames, kDigestStepBytes);
+  };
+  const Result<StepDigest> step = co_await blocking(env_, "replica digest", std::move(job));
+  if (!step || step.value().damaged || partitions.find_replica(call.id)) co_return std::nullopt;
+  co_return step.value();
+}
+
 Task<bool> Verifier::has_damaged_consumers(TopicPartition id, Assignment row) {
   const std::string* disk_id = row.disk_on(self_);
-  const datadir::Disk* disk = disk_id != nullptr ? repairer_.data().disk(*disk_id) : nullptr;
+  const datadir::Disk* disk =
+      disk_id != nullptr ? repairer_.partitions().data().disk(*disk_id) : nullptr;
   if (disk == nullptr) co_return false;
-  const ConsumerCheck found = co_await check_consumers(env_, metastore_.view(), id, row.incarnation,
-                                                       datadir::partition_path(*disk, id));
+  const ConsumerCheck found =
+      co_await check_consumers(env_, metastore_.view(), id, row.incarnation,
+                               datadir::partition_path(*disk, id), repairer_.confirmed_leases(id));
   if (found.damaged) (void)co_await repairer_.repair_consumers(id, row.incarnation);
   co_return found.damaged;
 }

@@ -2,6 +2,7 @@
 // Verifier compares the replicas of a partition for an operator, and answers the calls of other
 // nodes for digests. Owned by the node; runs on its loop; keeps no state between requests. See
 // docs/internals/replica-repair.md.
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -36,6 +37,9 @@ class Verifier {
   Task<Result<StepDigest>> ask(std::string node, DigestCall call);
   Task<http::Response> serve(std::string body);
   Task<Result<StepDigest>> read_digest(DigestCall call);
+  // Reads a closed replica from its files, because opening it would write to them. Returns nullopt
+  // if it is open, or may need a repair.
+  Task<std::optional<StepDigest>> read_closed(DigestCall call, Assignment row);
   // Starts the repair too.
   Task<bool> has_damaged_consumers(TopicPartition id, Assignment row);
   void start_repair(const TopicPartition& id, Incarnation incarnation, Offset segment);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "internal/core/model/attributes.h"
+#include "pkg/async/timeout.h"
 #include "pkg/reasons/reasons.h"
 
 namespace narad::deduplication {
@@ -17,11 +18,15 @@ constexpr Nanos kExpiryTick = std::chrono::seconds(1);
 }  // namespace
 
 Deduplicator::Deduplicator(Env& env, std::shared_ptr<Partition> log,
-                           std::shared_ptr<MemoryBudget> budget)
+                           std::shared_ptr<RemoteRecords> remote,
+                           std::shared_ptr<const WindowMarks> marks, IdBudgets budgets)
     : env_(env),
       log_(std::move(log)),
+      remote_(std::move(remote)),
+      marks_(std::move(marks)),
       seeds_{env.random.next(), env.random.next()},
-      memory_(std::move(budget)),
+      memory_(std::move(budgets.all)),
+      copy_memory_(std::move(budgets.copies)),
       progress_(env),
       commits_(env),
       tasks_(env) {}
@@ -30,9 +35,10 @@ Task<void> Deduplicator::stop() {
   co_await commits_.drain();
   co_await tasks_.stop();
   memory_.set(0);
+  copy_memory_.set(0);
 }
 
-Task<Result<CommitOutcome>> Deduplicator::commit(CommitBatch batch, Ordering rules) {
+Task<Result<CommitOutcome>> Deduplicator::commit(CommitBatch batch, WindowRules rules) {
   if (log_->closed()) co_return co_await log_->commit(std::move(batch));  // which says so
   auto filtered = filter_and_commit(std::move(batch), rules);
   co_return co_await commits_.run("deduplicate", std::move(filtered));
@@ -44,7 +50,7 @@ Digest Deduplicator::digest(std::string_view key, std::string_view attributes,
 }
 
 // A longer window takes in older records, and another scope needs other digests.
-void Deduplicator::follow(const Ordering& rules) {
+void Deduplicator::follow(const WindowRules& rules) {
   if (rules.window_ms > rules_.window_ms || rules.topic_scope != rules_.topic_scope) {
     window_ = {};
     unread_ = Offset(0);
@@ -52,7 +58,7 @@ void Deduplicator::follow(const Ordering& rules) {
   rules_ = rules;
 }
 
-Task<Result<CommitOutcome>> Deduplicator::filter_and_commit(CommitBatch batch, Ordering rules) {
+Task<Result<CommitOutcome>> Deduplicator::filter_and_commit(CommitBatch batch, WindowRules rules) {
   follow(rules);
   for (;;) {
     if (unread_ && !catching_up_) {
@@ -90,12 +96,16 @@ Task<Result<CommitOutcome>> Deduplicator::commit_new(CommitBatch batch,
     }
   }
   if (!fresh.empty()) {
-    NARAD_CO_TRY(check_room(fresh.size()));
+    const auto copies = static_cast<std::size_t>(
+        std::ranges::count_if(fresh, [&](std::size_t i) { return is_of_copy(digests[i]); }));
+    NARAD_CO_TRY(check_room(fresh.size(), copies));
+    claimed_copies_ += copies;
     for (const std::size_t i : fresh) claimed_.insert(digests[i]);
     expire();
     const Offset before = log_->hwm();
     const Result<CommitOutcome> committed = co_await log_->commit(std::move(batch));
     for (const std::size_t i : fresh) claimed_.erase(digests[i]);
+    claimed_copies_ -= copies;
     progress_.notify_all();
     if (!committed) {
       if (committed.error().code() == Errc::unknown_outcome)
@@ -127,7 +137,18 @@ Task<Result<CommitOutcome>> Deduplicator::commit_new(CommitBatch batch,
   co_return outcome;
 }
 
-Result<void> Deduplicator::check_room(std::size_t ids) const {
+Result<void> Deduplicator::check_room(std::size_t ids, std::size_t copies) const {
+  // A batch that is larger than the copies' whole share must not wait forever.
+  if (rules_.is_child && copies * IdWindow::kBytesPerId > copy_memory_.left() &&
+      !copy_memory_.is_unused()) {
+    return Error(
+               Errc::unavailable,
+               cat("copies to children would exceed half of the deduplication ids at the owner of ",
+                   to_string(log_->name()),
+                   ", and wait until some expire: shorten the children's "
+                   "deduplication_window_ms, or raise storage.ordering_memory_bytes"))
+        .with_reason(reasons::kDeduplicationFull);
+  }
   const bool partition_full = window_.size() + claimed_.size() + ids > kWindowIdsMax;
   if (!partition_full && ids * IdWindow::kBytesPerId <= memory_.left()) return ok();
   const std::string name = to_string(log_->name());
@@ -142,6 +163,13 @@ Result<void> Deduplicator::check_room(std::size_t ids) const {
 }
 
 // ---- reading the log ---------------------------------------------------------------------------
+
+// Retention counts from the write. A repeat must not be dropped for an original that it deletes.
+UnixMillis Deduplicator::window_start(Offset offset, UnixMillis written) const {
+  const UnixMillis committed = marks_->committed_at(offset, written);
+  if (rules_.kept_ms == 0) return committed;
+  return written.plus(std::min(committed.minus(written), rules_.kept_ms - rules_.window_ms));
+}
 
 Task<Result<void>> Deduplicator::catch_up(Incarnation incarnation, RaftIndex assignment_index) {
   const Offset from = std::exchange(unread_, std::nullopt).value_or(Offset(0));
@@ -161,16 +189,37 @@ Task<Result<void>> Deduplicator::catch_up(Incarnation incarnation, RaftIndex ass
   co_return read;
 }
 
-// Commit times never fall, so the window is the end of the log. The local segments hold all of it.
+// Tiering keeps the window's segments on the nodes, so an outage of the store stops no commit. Only
+// a log that continues after its objects, or whose window has grown, has a part of it in the store.
+Task<Offset> Deduplicator::oldest_to_read() {
+  const Offset local = log_->local_oldest();
+  if (!remote_ || log_->oldest() >= local) co_return local;
+  const Offset last_remote(local.value() - 1);
+  const Deadline deadline = Deadline::after(env_, kStoreWaitMax);
+  for (;; co_await remote_->wait_for_store()) {
+    if (const std::optional<UnixMillis> committed = remote_->committed_at(last_remote))
+      co_return window_start(last_remote, *committed).plus(rules_.window_ms) >
+              env_.clock.wall_millis()
+          ? log_->oldest()
+          : local;
+    // This loads the objects' names. A log continues after its objects only once they are known.
+    const Result<void> loaded = remote_->try_prefetch(last_remote);
+    if (loaded || loaded.error().code() != Errc::busy || deadline.passed(env_)) co_return local;
+  }
+}
+
+// The window is the end of the log. A record that is dated in the future only lowers the result.
 Task<Result<Offset>> Deduplicator::first_in_window(Offset from) {
+  const Offset oldest = co_await oldest_to_read();
   Offset high = log_->hwm();
   const Offset limit(high.value() - std::min(high.value(), kWindowIdsMax));
-  Offset low = std::min(high, std::max({from, log_->local_oldest(), limit}));
+  Offset low = std::min(high, std::max({from, oldest, limit, marks_->forgotten_below}));
   for (Offset probe(high.value() - 1); low < high; probe = low.plus(high.minus(low) / 2)) {
     const Result<ReadBatch> read = co_await log_->read(probe, 1, 0);
     if (!read && read.error().code() != Errc::gone) co_return read.error();
     const auto has_expired = [&](const StoredRecord& record) {
-      return record.commit_time.plus(rules_.window_ms) <= env_.clock.wall_millis();
+      return window_start(record.offset, record.commit_time).plus(rules_.window_ms) <=
+             env_.clock.wall_millis();
     };
     if (!read || std::ranges::any_of(read.value().records, has_expired)) {
       low = probe.next();
@@ -184,7 +233,7 @@ Task<Result<Offset>> Deduplicator::first_in_window(Offset from) {
 Task<Result<void>> Deduplicator::read_from(Offset from) {
   NARAD_CO_TRY(Offset next, co_await first_in_window(from));
   for (const Offset end = log_->hwm(); next < end;) {
-    const Result<ReadBatch> read = co_await log_->read(next, kReadRecords, kReadBytes);
+    Result<ReadBatch> read = co_await log_->read(next, kReadRecords, kReadBytes);
     if (!read && read.error().code() == Errc::gone && log_->oldest() > next) {
       next = log_->oldest();
       continue;
@@ -192,7 +241,8 @@ Task<Result<void>> Deduplicator::read_from(Offset from) {
     if (!read) co_return read.error();
     const UnixMillis wall = env_.clock.wall_millis();
     const Nanos now = env_.clock.mono();
-    for (const StoredRecord& record : read.value().records) {
+    for (StoredRecord& record : read.value().records) {
+      record.commit_time = window_start(record.offset, record.commit_time);
       const Nanos age = age_of(record, wall, rules_.window_ms);
       if (age >= length()) continue;
       window_.add(digest(record.key, record.attributes, record.id), record.offset, record.id,
@@ -206,7 +256,10 @@ Task<Result<void>> Deduplicator::read_from(Offset from) {
 // ---- expiry ------------------------------------------------------------------------------------
 
 void Deduplicator::expire() {
+  window_.forget_below(marks_->forgotten_below);
   window_.expire(env_.clock.mono() - length());
+  const std::size_t copies = rules_.is_child ? window_.copies() + claimed_copies_ : 0;
+  copy_memory_.set(copies * IdWindow::kBytesPerId);
   memory_.set((window_.size() + claimed_.size()) * IdWindow::kBytesPerId);
   if (window_.size() > 0 && !std::exchange(expiring_, true))
     tasks_.spawn("deduplicate: expire", expire_later());

@@ -16,28 +16,43 @@
 
 namespace narad::deduplication {
 
+// The memory of a node's ids. Those of fan-out copies count in both.
+struct IdBudgets {
+  std::shared_ptr<MemoryBudget> all, copies;
+};
+
+// The topic's settings.
+struct WindowRules : Ordering {
+  std::int64_t kept_ms = 0;  // Topic::kept_ms()
+  bool is_child = false;
+};
+
 class Deduplicator {
  public:
-  Deduplicator(Env& env, std::shared_ptr<Partition> log, std::shared_ptr<MemoryBudget> budget);
+  // `remote` is null if the log is never tiered.
+  Deduplicator(Env& env, std::shared_ptr<Partition> log, std::shared_ptr<RemoteRecords> remote,
+               std::shared_ptr<const WindowMarks> marks, IdBudgets budgets);
 
   // Like Partition::commit(), and the outcome has `places`. It runs to its end even if the caller
   // is cancelled. Also fails with unavailable and reasons::kDeduplicationFull, and with the errors
   // of reading the log.
-  Task<Result<CommitOutcome>> commit(CommitBatch batch, Ordering rules);
+  Task<Result<CommitOutcome>> commit(CommitBatch batch, WindowRules rules);
   // REQUIRES: the log is closed.
   Task<void> stop();
 
   std::uint64_t duplicates() const { return duplicates_; }
 
  private:
-  Task<Result<CommitOutcome>> filter_and_commit(CommitBatch batch, Ordering rules);
+  Task<Result<CommitOutcome>> filter_and_commit(CommitBatch batch, WindowRules rules);
   // REQUIRES: the window is complete, and none of the digests is claimed.
   Task<Result<CommitOutcome>> commit_new(CommitBatch batch, std::vector<Digest> digests);
-  Result<void> check_room(std::size_t ids) const;
-  void follow(const Ordering& rules);
+  Result<void> check_room(std::size_t ids, std::size_t copies) const;
+  void follow(const WindowRules& rules);
+  UnixMillis window_start(Offset offset, UnixMillis written) const;
   // Adds the records from `unread_` on to the window.
   Task<Result<void>> catch_up(Incarnation incarnation, RaftIndex assignment_index);
   Task<Result<void>> read_from(Offset from);
+  Task<Offset> oldest_to_read();
   Task<Result<Offset>> first_in_window(Offset from);
   Digest digest(std::string_view key, std::string_view attributes, const MessageId& id) const;
   Nanos length() const { return std::chrono::milliseconds(rules_.window_ms); }
@@ -46,17 +61,20 @@ class Deduplicator {
 
   Env& env_;
   const std::shared_ptr<Partition> log_;
+  const std::shared_ptr<RemoteRecords> remote_;
+  const std::shared_ptr<const WindowMarks> marks_;  // its owner keeps it current
   const Digest seeds_;
-  Ordering rules_;
+  WindowRules rules_;
   IdWindow window_;
   std::set<Digest> claimed_;
+  std::size_t claimed_copies_ = 0;
   // The window may lack records from here on: those of earlier owners, and those of commits whose
   // outcome is unknown.
   std::optional<Offset> unread_ = Offset(0);
   bool catching_up_ = false;
   bool expiring_ = false;
   std::uint64_t duplicates_ = 0;
-  MemoryShare memory_;
+  MemoryShare memory_, copy_memory_;
   Event progress_;  // a claim or a catch-up has ended
   Shield commits_;
   TaskGroup tasks_;

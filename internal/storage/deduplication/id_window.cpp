@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/core/model/attributes.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/checksum.h"
 
@@ -11,12 +12,12 @@ Digest digest_of(const Digest& seeds, std::string_view key, std::string_view ded
   const auto half = [&](std::uint64_t seed) {
     return xxh3(as_bytes(deduplication_id), xxh3(as_bytes(key), seed));
   };
-  return {half(seeds[0]), half(seeds[1])};
+  return {half(seeds[0]), half(seeds[1]) << 1U | (is_id_of_copy(deduplication_id) ? 1U : 0U)};
 }
 
 Nanos age_of(const StoredRecord& record, UnixMillis now, std::int64_t window_ms) {
   UnixMillis stored = record.commit_time;
-  // Commit times never fall, so they stay ahead after a clock was. Such ids would never expire.
+  // A fast clock has dated the record. By that time, its id would not expire.
   if (stored > now.plus(window_ms)) stored = record.id.time().value_or(now);
   return std::chrono::milliseconds(
       std::clamp<std::int64_t>(now.value() - stored.value(), 0, window_ms));
@@ -24,7 +25,7 @@ Nanos age_of(const StoredRecord& record, UnixMillis now, std::int64_t window_ms)
 
 std::optional<Placement> IdWindow::find(const Digest& digest) const {
   const auto found = index_.find(digest);
-  if (found == index_.end()) return std::nullopt;
+  if (found == index_.end() || (*found)->offset < forgotten_below_) return std::nullopt;
   return Placement{(*found)->offset, (*found)->id, true};
 }
 
@@ -34,12 +35,18 @@ void IdWindow::add(const Digest& digest, Offset offset, const MessageId& id, Nan
     index_.erase(known);
   }
   if (!entries_.empty()) at = std::max(at, entries_.back().at);
+  copies_ += is_of_copy(digest) ? 1 : 0;
   index_.insert(&entries_.emplace_back(Entry{digest, offset, id, at}));
 }
 
 void IdWindow::expire(Nanos at) {
-  if (entries_.empty() || entries_.front().at > at) return;
-  for (; !entries_.empty() && entries_.front().at <= at; entries_.pop_front()) {
+  const auto first_has_ended = [&] {
+    return !entries_.empty() &&
+           (entries_.front().at <= at || entries_.front().offset < forgotten_below_);
+  };
+  if (!first_has_ended()) return;
+  for (; first_has_ended(); entries_.pop_front()) {
+    copies_ -= is_of_copy(entries_.front().digest) ? 1 : 0;
     const auto found = index_.find(entries_.front().digest);
     if (found != index_.end() && *found == &entries_.front()) index_.erase(found);
   }

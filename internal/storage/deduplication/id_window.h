@@ -12,10 +12,12 @@
 
 namespace narad::deduplication {
 
-// 128 bits, so that no two ids of a window share one by chance.
+// 127 bits, so that no two ids of a window share one by chance. The last bit is is_id_of_copy().
 using Digest = std::array<std::uint64_t, 2>;
 // `key` is empty for the scope `topic`. `seeds` are random, and the same for a whole window.
 Digest digest_of(const Digest& seeds, std::string_view key, std::string_view deduplication_id);
+
+inline bool is_of_copy(const Digest& digest) { return (digest[1] & 1U) != 0; }
 
 // Returns how long ago a record was stored, by this node's wall clock.
 Nanos age_of(const StoredRecord& record, UnixMillis now, std::int64_t window_ms);
@@ -29,8 +31,11 @@ class IdWindow {
   void add(const Digest& digest, Offset offset, const MessageId& id, Nanos at);
   // Forgets the ids that were stored at or before `at`.
   void expire(Nanos at);
+  // Forgets the ids of the records below `end`. The next expire() frees their memory.
+  void forget_below(Offset end) { forgotten_below_ = end; }
 
   std::size_t size() const { return entries_.size(); }
+  std::size_t copies() const { return copies_; }
   std::optional<Nanos> oldest() const;
 
  private:
@@ -49,6 +54,8 @@ class IdWindow {
     bool operator()(const auto& a, const auto& b) const { return of(a) == of(b); }
   };
 
+  Offset forgotten_below_{0};
+  std::size_t copies_ = 0;
   std::deque<Entry> entries_;  // oldest first
   boost::unordered_flat_set<const Entry*, ByDigest, ByDigest> index_;
 };

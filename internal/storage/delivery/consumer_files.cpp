@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "internal/storage/delivery/journal/lease_file.h"
 #include "internal/storage/delivery/offset_set.h"
-#include "internal/storage/delivery/ordered/lease_file.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 

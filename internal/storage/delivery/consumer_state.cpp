@@ -157,11 +157,14 @@ std::uint32_t version_needed(const DeliveryHistory& history) {
   const auto needs_full = [](const DeliveryCount& count) {
     return count.rescheduled || std::cmp_greater(count.wait_ms, kShortDelayMax.count());
   };
+  const auto has_receives = [](const DeliveryCount& count) { return count.uncounted != 0; };
+  if (std::ranges::any_of(history.counts, has_receives)) return kReceivesHistoryVersion;
   if (std::ranges::any_of(history.counts, needs_full)) return kFullHistoryVersion;
   return is_basic(history) ? kConsumerStateVersion : kShortWaitsHistoryVersion;
 }
 
-void put_counts(Bytes& out, const std::vector<DeliveryCount>& counts, bool with_marks) {
+void put_counts(Bytes& out, const std::vector<DeliveryCount>& counts, std::uint32_t version) {
+  const bool with_marks = version >= kFullHistoryVersion;
   Bytes entries;
   ByteWriter to(entries);
   std::size_t written = 0;
@@ -173,6 +176,7 @@ void put_counts(Bytes& out, const std::vector<DeliveryCount>& counts, bool with_
     const std::uint64_t deliveries = count.deliveries;
     to.varint(with_marks ? 2 * deliveries + (count.rescheduled ? 1 : 0) : deliveries);
     to.varint(count.wait_ms);
+    if (version >= kReceivesHistoryVersion) to.varint(count.uncounted);
   }
   ByteWriter(out).varint(written);
   ByteWriter(out).bytes(entries);
@@ -195,14 +199,16 @@ std::optional<DeliveryHistory> take_history(ByteReader& in, std::uint32_t versio
   for (Offset next{0}; out.counts.size() < counts;) {
     const Offset offset = take_offset(in, next);
     std::uint64_t deliveries = in.varint();
-    const bool rescheduled = version == kFullHistoryVersion && deliveries % 2 == 1;
-    if (version == kFullHistoryVersion) deliveries /= 2;
+    const bool rescheduled = version >= kFullHistoryVersion && deliveries % 2 == 1;
+    if (version >= kFullHistoryVersion) deliveries /= 2;
     const std::uint64_t wait_ms = in.varint();
-    if (!in.ok() || deliveries > UINT32_MAX ||
+    const std::uint64_t uncounted = version >= kReceivesHistoryVersion ? in.varint() : 0;
+    if (!in.ok() || std::max(deliveries, uncounted) > UINT32_MAX ||
         std::cmp_greater(wait_ms, kMessageDelayMax.count())) {
       return std::nullopt;
     }
-    out.counts.push_back({offset, static_cast<std::uint32_t>(deliveries), wait_ms, rescheduled});
+    out.counts.push_back({offset, static_cast<std::uint32_t>(deliveries), wait_ms, rescheduled,
+                          static_cast<std::uint32_t>(uncounted)});
   }
   const std::uint64_t rejections = version != kConsumerStateVersion ? in.varint() : 0;
   if (rejections > kRejectionsMax) return std::nullopt;
@@ -227,7 +233,7 @@ Bytes encode_history(std::uint64_t identity, UnixMillis written_at,
   Bytes out;
   put_header(out, kHistoryMagic, {identity, static_cast<std::uint64_t>(written_at.value())},
              version);
-  put_counts(out, history.counts, version == kFullHistoryVersion);
+  put_counts(out, history.counts, version);
   ByteWriter to(out);
   if (version != kConsumerStateVersion) to.varint(history.rejections.size());
   Offset base{0};
@@ -244,7 +250,7 @@ Bytes encode_history(std::uint64_t identity, UnixMillis written_at,
 
 DecodedHistory decode_history(ByteView file) {
   DecodedHistory out;
-  Header header = take_header(file, kHistoryMagic);
+  Header header = take_header(file, kHistoryMagic, kReceivesHistoryVersion);
   out.identity = header.id.identity;
   if (header.readability != Readability::intact) {
     out.readability = header.readability;

@@ -6,7 +6,7 @@
 #include <cstdlib>
 
 #include "internal/storage/delivery/consumer_state.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "pkg/base/checksum.h"
 
 using namespace narad;

@@ -5,12 +5,17 @@
 #include <utility>
 
 #include "internal/storage/delivery/delivery_state.h"
+#include "internal/storage/delivery/journal/aged_leases.h"
+#include "internal/storage/delivery/journal/due_times.h"
 #include "internal/storage/delivery/ordered/key_selector.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
 namespace narad::delivery {
 namespace {
+
+// While records are delayed, the wall clock is checked for steps this often.
+constexpr Nanos kClockCheck = std::chrono::seconds(5);
 
 Task<void> watch_commits(DeliveryState& me) {
   for (;;) {
@@ -21,16 +26,66 @@ Task<void> watch_commits(DeliveryState& me) {
 
 Task<void> expire_leases(DeliveryState& me) {
   for (;;) {
-    const std::optional<Nanos> next = me.table.next_expiry();
+    std::optional<Nanos> next = me.table.next_expiry();
+    if (next || me.stored_leases->watches_clock())
+      next = std::min(next.value_or(DeliveryState::kNever), me.now() + kClockCheck);
     me.armed = next.value_or(DeliveryState::kNever);
     if (!next) {
       co_await me.lease_added.wait();
     } else if (*next > me.now()) {
       co_await me.lease_added.wait_for(*next - me.now());
     }
+    if (me.table.delayed() > 0 || me.stored_leases->watches_clock()) me.follow_clock();
     me.table.expire(me.now());
     me.offer();
   }
+}
+
+// Releases up to 0.13.0 stored waits of up to a year if their clock had been slow.
+Task<void> check_longest_delay(DeliveryState& me) {
+  std::pair<Offset, Nanos> longest{Offset(0), Nanos(0)};
+  for (const auto& delay : me.table.first_delays()) {
+    if (delay.second > longest.second && delay.first >= me.source->bounds().local) longest = delay;
+  }
+  if (longest.second <= me.now() + kRedeliveryDelayMax) co_return;
+  const auto read = co_await me.source->read(longest.first, 1, 0);
+  if (!read || read.value().records.empty()) co_return;
+  const Nanos due = me.wait_of(read.value().records.front()).value_or(me.now());
+  if (due + std::chrono::minutes(1) >= longest.second) co_return;
+  me.history.steps().forget_delays(me.now());
+  me.offer_and_arm();
+}
+
+struct LoadedFiles {
+  ConsumerFiles::Opened acks;
+  LoadedHistory history;
+  DecodedLeases leases;
+};
+
+Result<LoadedFiles> load_files(FileSystem& fs, const std::string& directory, std::uint64_t identity,
+                               Offset hwm, UnixMillis now) {
+  NARAD_TRY(auto acks, ConsumerFiles::open(fs, directory, identity, hwm));
+  NARAD_TRY(auto history, load_history(fs, directory, identity, hwm, now));
+  NARAD_TRY(auto leases, load_leases(fs, directory, identity, hwm));
+  add_due_times(history.history, history.written_at, leases.state.dues, now);
+  return LoadedFiles{std::move(acks), std::move(history), std::move(leases)};
+}
+
+void resume_leases(DeliveryState& me, const DecodedLeases& stored) {
+  // These are in the journal already, so the table reports only what comes after them.
+  me.adopt(stored.state.positions);
+  if (!stored.state.dues.empty()) me.history.forget_file();
+  if (me.config.ordered) {
+    auto by_key = std::make_unique<KeySelector>(me);
+    auto committed = std::make_unique<CommittedLeases>(me, stored.version, by_key->keys());
+    me.committed_leases = committed.get();
+    me.stored_leases = std::move(committed);
+    me.selector = std::move(by_key);
+  } else {
+    me.stored_leases = std::make_unique<AgedLeases>(me, stored.version);
+    me.selector = std::make_unique<OffsetSelector>(me);
+  }
+  me.stored_leases->start(stored);
 }
 
 }  // namespace
@@ -41,24 +96,14 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
                                                        std::shared_ptr<RecordSource> source) {
   FileSystem* fs = &env.fs;
   const Offset hwm = source->bounds().hwm;
-  auto job =
-      [fs, directory = config.directory, identity = config.identity, hwm,
-       now = env.clock.wall_millis()]() -> Result<std::pair<ConsumerFiles::Opened, LoadedHistory>> {
-    NARAD_TRY(auto files, ConsumerFiles::open(*fs, directory, identity, hwm));
-    NARAD_TRY(auto history, load_history(*fs, directory, identity, hwm, now));
-    return std::pair(std::move(files), std::move(history));
+  const UnixMillis now = env.clock.wall_millis();
+  const ClockSteps::Reading read{env.clock.mono(), std::chrono::milliseconds(now.value())};
+  auto job = [fs, directory = config.directory, identity = config.identity, hwm, now] {
+    return load_files(*fs, directory, identity, hwm, now);
   };
   auto result = co_await blocking(env, "open consumer state", std::move(job));
   if (!result) co_return result.error().with_context(to_string(config.partition));
-  Result<DecodedLeases> leases = DecodedLeases();
-  if (config.ordered) {
-    auto load = [fs, directory = config.directory, identity = config.identity, hwm] {
-      return load_leases(*fs, directory, identity, hwm);
-    };
-    leases = co_await blocking(env, "open leases", std::move(load));
-  }
-  if (!leases) co_return leases.error().with_context(to_string(config.partition));
-  ConsumerFiles::Opened opened = std::move(result.value().first);
+  ConsumerFiles::Opened opened = std::move(result.value().acks);
 
   const ConsumerStateReport report = std::move(opened.report);
   for (const std::string& problem : report.unreadable) {
@@ -78,24 +123,17 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
                    {"topic", config.partition.topic}, {"partition", config.partition.partition},
                    {"frontier", report.frontier_before}, {"hwm", hwm});
   }
-  const LoadedHistory& history = result.value().second;
+  const LoadedHistory& history = result.value().history;
   auto state = std::make_unique<DeliveryState>(env, std::move(config), std::move(source),
-                                               std::move(opened), history);
+                                               std::move(opened), history, read);
   DeliveryState& me = *state;
   me.counters.state_unreadable_total = report.unreadable.size() + (history.problem.empty() ? 0 : 1);
-  if (me.config.ordered) {
-    // These are in the journal already, so the table reports only what comes after them.
-    me.adopt(leases.value().state.positions);
-    auto by_key = std::make_unique<KeySelector>(me);
-    me.stored_leases.emplace(me, by_key->keys(), leases.value());
-    me.selector = std::move(by_key);
-  } else {
-    me.selector = std::make_unique<OffsetSelector>(me);
-  }
+  resume_leases(me, result.value().leases);
   std::shared_ptr<Delivery> out(new Delivery(std::move(state)));
   me.tasks.spawn("delivery: save", me.acks.run());
   me.tasks.spawn("delivery: save counts", me.history.run());
   me.tasks.spawn("delivery: expire", expire_leases(me));
+  if (me.table.delayed() > 0) me.tasks.spawn("delivery: check delays", check_longest_delay(me));
   me.tasks.spawn("delivery: watch commits", watch_commits(me));
   co_return out;
 }
@@ -114,11 +152,12 @@ Task<Result<void>> Delivery::close() {
   me.fetch_ended.notify_all();
   // The last writes wait until no running call could still settle a record.
   while (me.calls > 0) co_await me.call_ended.wait();
+  me.table.suspend_expiry(me.now());  // so that all the files agree
   me.acks.close();
   me.history.close();
-  if (me.stored_leases) co_await me.stored_leases->journal().close();
-  (void)co_await me.history.closed();
+  const Result<void> counted = co_await me.history.closed();
   const Result<void> saved = co_await me.acks.closed();
+  co_await me.stored_leases->close(counted && saved);
   co_await me.tasks.stop();
   co_return saved;
 }
@@ -132,6 +171,9 @@ Task<Result<void>> Delivery::flush() {
 
 Task<Result<void>> Delivery::flush_history() {
   auto self = shared_from_this();
+  // The journal of leases has had the changes to single records for itself so far.
+  state_->history.note_unsaved();
+  state_->note_change();
   const Result<void> saved = co_await state_->history.flush();
   if (saved && !state_->closing) co_return ok();
   co_return Error(Errc::unavailable, cat("the due times of ", to_string(state_->config.partition),
@@ -143,16 +185,11 @@ void Delivery::rewrite() {
   if (me.closing) return;
   me.acks.rewrite();
   me.history.rewrite();
+  if (me.stored_leases->journal().is_in_use()) me.stored_leases->journal().rewrite();
   me.note_change();
 }
 
-LeaseJournal* Delivery::journal() {
-  return state_->stored_leases ? &state_->stored_leases->journal() : nullptr;
-}
-
-void Delivery::begin_lease_epoch(std::uint64_t epoch, std::string_view offer) {
-  state_->stored_leases->begin_epoch(epoch, offer);
-}
+StoredLeases& Delivery::stored_leases() { return *state_->stored_leases; }
 
 // ---- waiting ------------------------------------------------------------------------------
 
@@ -179,13 +216,17 @@ Task<bool> Delivery::wait_for_messages(LeaseCaps caps, Deadline deadline) {
 Task<bool> Delivery::wait_for_leases(Deadline deadline) {
   auto self = shared_from_this();
   DeliveryState& me = *state_;
-  for (;;) {
+  if (me.config.ordered) co_return true;
+  me.waits_for_leases_until = deadline.at();
+  for (;; co_await me.leases_ended.wait_for(deadline.left(me.env))) {
     me.table.expire(me.now());
-    if (!me.table.has_leases() || me.stored_leases) co_return true;
-    if (me.closing || deadline.passed(me.env)) co_return false;
-    co_await me.leases_ended.wait_for(deadline.left(me.env));
+    if (!me.table.has_leases() || me.closing || deadline.passed(me.env)) break;
   }
+  me.waits_for_leases_until = Nanos::min();
+  co_return !me.table.has_leases();
 }
+
+bool Delivery::waits_for_leases() const { return state_->now() < state_->waits_for_leases_until; }
 
 void Delivery::wake_all() {
   state_->waiters->wake_all(false);
@@ -227,15 +268,54 @@ SettleStatus Delivery::settle_late(SettleMode mode, Lease lease, Nanos visibilit
   DeliveryState& me = *state_;
   if (me.closing || lease.offset >= me.source->bounds().hwm) return SettleStatus::stale;
   const bool ack = mode == SettleMode::ack;
-  if (me.config.ordered && !ack) return SettleStatus::stale;  // its key may have another holder
+  // Its key may have another holder.
+  if (me.config.ordered && (!ack || me.table.held(lease.offset))) return SettleStatus::stale;
   const SettleStatus status = ack ? me.table.ack_late(me.now(), lease.offset)
                                   : me.table.extend_late(me.now(), lease, visibility);
   if (status == SettleStatus::done) {
     ++(ack ? me.counters.acked_total : me.counters.extended_total);
     if (ack) me.note_settled({lease.offset, lease.offset.next()}, 1);
+    if (!ack) me.stored_leases->note_granted(lease);
   }
   me.offer_and_arm();
   return status;
+}
+
+void Delivery::revoke(const Revocation& unseen) {
+  if (state_->closing) return;
+  state_->table.revoke(state_->now(), unseen);
+  state_->offer_and_arm();
+}
+
+Task<Result<bool>> Delivery::read_keys(Offset end, KeyReader reader, Deadline deadline) {
+  auto self = shared_from_this();
+  co_return co_await state_->selector->read_keys(end, reader, deadline);
+}
+
+std::uint64_t Delivery::behind_keys() {
+  if (!state_->config.ordered || !state_->stored_leases->is_extended()) return 0;
+  const DeliveryStats now = stats();
+  state_->follow_changes();
+  const std::uint64_t others = now.in_flight + now.delayed + now.exhausted;
+  return state_->selector->behind_keys(now.backlog() - std::min(now.backlog(), others));
+}
+
+std::optional<Lease> Delivery::hold(const StoredRecord& record, Nanos time,
+                                    const MayPass& may_pass) {
+  DeliveryState& me = *state_;
+  const Offset offset = record.offset;
+  if (me.closing || offset >= me.source->bounds().hwm || me.table.is_settled(offset) ||
+      me.table.is_waiting(offset) || me.table.held(offset))
+    return std::nullopt;
+  me.follow_changes();
+  if (!me.selector->may_hold(record, may_pass ? may_pass : [](Offset) { return false; }))
+    return std::nullopt;
+  std::vector<Lease> taken;
+  me.table.lease_for(kUnnamedCall);
+  me.table.lease_chosen(offset, me.now() + time, taken);
+  me.selector->note_held(record);
+  me.offer_and_arm();
+  return taken.front();
 }
 
 Result<std::uint64_t> Delivery::purge(Offset end) {
@@ -256,8 +336,9 @@ bool Delivery::adopt(const ConsumerPositions& positions, const DeliveryHistory& 
   DeliveryState& me = *state_;
   if (me.closing) return false;
   const bool takes_acks = me.adopt(positions);
-  const bool takes_counts =
-      me.counters.state_unreadable_total > 0 && me.table.is_untouched() && !history.counts.empty();
+  const bool takes_counts = me.counters.state_unreadable_total > 0 &&
+                            (me.table.is_untouched() || me.counters.delivered_total == 0) &&
+                            !history.counts.empty();
   if (takes_counts) me.table.restore(me.now(), history);
   if (!takes_acks && !takes_counts) return false;
   me.note_positions();

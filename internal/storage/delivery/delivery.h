@@ -6,8 +6,8 @@
 //
 // An ack returns as soon as it is applied in memory. It is written within the journal tick, with
 // one write and one sync for all acks of that tick, and is durable at the latest when close() or
-// flush() succeeds. A crash forgets all leases. It redelivers only the records that were leased or
-// were acked within the last tick: an ack whose journal sync completed is never redelivered.
+// flush() succeeds. An ack
+// whose journal sync completed is never redelivered.
 //
 // While journal writes fail, consume and ack continue in memory, and a crash would redeliver the
 // records acked in that time. The failure is counted and logged, and the state is rewritten as soon
@@ -16,8 +16,8 @@
 // Delivery counts and delays are written by a separate task, kHistoryInterval after they change,
 // and by close(). A crash lowers them to the last write (history_file.h).
 //
-// An ordered partition also records its leases and settlements in a journal (ordered/). consume()
-// waits for that journal, and whoever settles must do so too.
+// Leases are stored in a journal (journal/stored_leases.h). In an ordered partition, consume()
+// waits for it, and whoever settles must do so too.
 #include <functional>
 #include <memory>
 #include <string>
@@ -37,7 +37,7 @@
 
 namespace narad::delivery {
 
-class LeaseJournal;
+class StoredLeases;
 struct DeliveryState;
 
 inline constexpr Nanos kJournalTick = std::chrono::milliseconds(100);
@@ -66,9 +66,12 @@ struct DeliveryConfig {
   // Called when records have become exhausted. Must not call the Delivery. May be empty.
   std::function<void()> on_exhausted;
   bool ordered = false;
+  bool replicated = false;  // see LeaseJournal::Options
+  // Returns whether the formats of feature level 13 may be written. Empty: they may not.
+  std::function<bool()> stores_all_leases;
   // These two count only if it is ordered.
-  bool replicated = false;                   // see LeaseJournal::Options
-  std::shared_ptr<MemoryBudget> key_memory;  // null: no limit
+  Nanos visibility = std::chrono::seconds(30);  // the topic's
+  std::shared_ptr<MemoryBudget> key_memory;     // null: no limit
 };
 
 struct ConsumeOptions {
@@ -82,13 +85,22 @@ struct ConsumeOptions {
   // Lease exhausted records for `visibility` instead (LeaseTable::reserve_exhausted).
   bool exhausted = false;
   ReceiveAttempt attempt;  // counts only in an ordered partition
+  std::uint64_t call = kUnnamedCall;
+  // Receives the leases that the next owner may have even if this call fails. May be null.
+  std::vector<Lease>* stranded = nullptr;
 };
+
+// An observer reads keys only while that needs neither the object store nor scarce memory.
+enum class KeyReader : std::uint8_t { observer, redrive };
+// Whether a redrive may move a record while the ready one at this offset, of the same key, stays.
+using MayPass = std::function<bool(Offset)>;
 
 struct LeasedRecord {
   StoredRecord record;
   LeaseNonce nonce{0};
   std::uint32_t deliveries = 1;               // so far, including this one
   std::optional<std::string> rejection = {};  // of an exhausted record: the consumer's reason
+  std::uint32_t uncounted = 0;                // earlier receives that were no deliveries
 };
 
 struct ConsumeResult {
@@ -159,9 +171,11 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // delivery closes first.
   Task<bool> wait_for_messages(LeaseCaps caps, Deadline deadline);
   // Returns true once no lease is live, or false if the deadline passes or the delivery closes
-  // first. It does not wait for the leases of an ordered partition, which the next owner takes
-  // over.
+  // first. It does not wait for the leases of an ordered partition, whose acks need
+  // no copying.
   Task<bool> wait_for_leases(Deadline deadline);
+  // Whether that call is running.
+  bool waits_for_leases() const;
   // Returns this partition's long-poll queue, for callers that wait for several things at once.
   const std::shared_ptr<Waiters>& waiters() const { return waiters_; }
   // Wakes all waiters so that they poll again, for example after caps or routing changed.
@@ -178,6 +192,16 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Acks or extends without a live lease (LeaseTable::ack_late). REQUIRES: the caller has checked
   // that the lease was one of the record that now has its offset.
   SettleStatus settle_late(SettleMode mode, Lease lease, Nanos visibility);
+  // Takes back leases that no client has seen, in memory.
+  void revoke(const Revocation& unseen);
+  // Keeps a ready record from consumers while the caller copies it. The lease is never stored. Ack
+  // or revoke it afterwards. Returns nullopt if the record or its key is not ready.
+  std::optional<Lease> hold(const StoredRecord& record, Nanos time, const MayPass& may_pass = {});
+  // Reads the keys of an ordered partition's records below `end`, as far as its limits allow.
+  // hold() and behind_keys() know only those. Returns false if the deadline has passed first.
+  Task<Result<bool>> read_keys(Offset end, KeyReader reader, Deadline deadline);
+  // Returns how many ready records wait for their keys. It is 0 below feature level 13.
+  std::uint64_t behind_keys();
   // Settles every record below `end` in memory, and returns how many were not settled. Fails with
   // unavailable when closing.
   Result<std::uint64_t> purge(Offset end);
@@ -193,9 +217,9 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   Task<Result<PeekPage>> search(IdSearch search, Turns& turns);
   // Call for records that were just committed, so that search() need not read them.
   void note_committed(OffsetRun records, const IdSummary& ids);
-  // Applies the change in memory, and returns how many of the records were not settled. REQUIRES:
-  // the caller has checked their ids. Errors: conflict (a record to reschedule is leased or
-  // exhausted) and unavailable.
+  // Applies the change in memory and to an extended journal, and returns how many of the records
+  // were not settled. REQUIRES: the caller has checked their ids. Errors: conflict (a record to
+  // reschedule is leased or exhausted) and unavailable.
   Result<std::uint64_t> change(const MessageChange& change);
   // Counts the calls of change(), and those of them whose results confirm_changes() says are safe.
   std::uint64_t changes_made() const;
@@ -218,12 +242,7 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // same.
   void set_retry_rules(RetryRules rules);
 
-  // Returns null unless the partition is ordered.
-  LeaseJournal* journal();
-  // Lets the journal of a replicated partition write in that epoch. If it has not written yet, and
-  // `offer` is a later journal, that replaces its own. REQUIRES: `offer` is empty, or refers only
-  // to records below the high watermark.
-  void begin_lease_epoch(std::uint64_t epoch, std::string_view offer);
+  StoredLeases& stored_leases();
 
   // On success, every ack so far is on disk.
   Task<Result<void>> flush();

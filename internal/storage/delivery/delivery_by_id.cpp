@@ -94,20 +94,28 @@ Result<std::uint64_t> Delivery::change(const MessageChange& change) {
   ++me.changes_made;
   std::uint64_t changed = 0;
   std::optional<Error> refusal;
+  const bool journals = me.stored_leases->is_extended();
+  me.table.expire(now);
+  me.offer();
   for (const Offset offset : change.offsets) {
     if (change.delay) {
+      if (const auto held = me.table.held(offset); held && change.force)
+        (void)me.table.pass(now, held->lease);
       const RescheduleStatus status = me.table.reschedule(now, offset, now + *change.delay);
-      if (status == RescheduleStatus::done) {
-        ++changed;
-      } else if (status != RescheduleStatus::settled) {
-        refusal = refusal_of(status);
+      if (status != RescheduleStatus::done) {
+        if (status != RescheduleStatus::settled) refusal = refusal_of(status);
+        continue;
       }
+      ++changed;
     } else if (me.table.discard(now, offset)) {
       ++changed;
       ++me.counters.discarded_total;
-      me.note_settled({offset, offset.next()}, 1);
+      me.acks.add({offset, offset.next()}, 1);
     }
+    if (journals) me.stored_leases->note_changed(offset);
   }
+  // The history is written and copied as a whole, which would cost more the more records wait.
+  if (journals) me.history_version = me.table.history_version();
   me.offer_and_arm();
   if (refusal) return *refusal;
   return changed;

@@ -39,7 +39,7 @@ Task<Result<void>> go_back_to_hwm(DeliveryState& me) {
   me.table.clamp(hwm);
   me.follow_changes();
   me.selector->forget_log();
-  if (me.stored_leases) me.stored_leases->journal().rewrite();
+  if (me.stored_leases->journal().is_in_use()) me.stored_leases->journal().rewrite();
   me.ahead.clear();
   me.ids = {};
   me.acks.rewrite();
@@ -51,9 +51,7 @@ Task<Result<void>> go_back_to_hwm(DeliveryState& me) {
 class ConsumeCall {
  public:
   ConsumeCall(DeliveryState& me, const ConsumeOptions& options)
-      : me_(me),
-        options_(options),
-        stored_(me.stored_leases && !options.exhausted ? &*me.stored_leases : nullptr) {
+      : me_(me), options_(options), stored_(options.exhausted ? nullptr : me.committed_leases) {
     ++me_.calls;
   }
   ConsumeCall(const ConsumeCall&) = delete;
@@ -81,10 +79,11 @@ class ConsumeCall {
 
   DeliveryState& me_;
   const ConsumeOptions& options_;
-  StoredLeases* const stored_;  // null if these leases are not stored
+  CommittedLeases* const stored_;  // null unless these leases are committed first
   Selection selected_;
   std::size_t next_ = 0;     // earlier leases are in the result, or lost
   std::uint64_t bytes_ = 0;  // of the records in the result
+  std::size_t taken_ = 0;    // in all rounds
   ConsumeResult out_;
   bool returned_ = false;  // the caller gets the result
 };
@@ -93,7 +92,7 @@ ConsumeCall::~ConsumeCall() {
   const std::size_t in_result = returned_ ? 0 : next_;
   // A consume that could not even try must wake nobody, or waiting ones would poll without end.
   if (!selected_.leases.empty()) release_rest();
-  for (std::size_t n = in_result; n-- > 0;) (void)me_.table.release(me_.now(), selected_.leases[n]);
+  for (std::size_t n = in_result; n-- > 0;) release(selected_.leases[n]);
   if (in_result > 0) me_.offer_and_arm();
   if (--me_.calls == 0) me_.call_ended.notify_all();
 }
@@ -128,6 +127,7 @@ Task<Result<ConsumeResult>> ConsumeCall::run(std::shared_ptr<Delivery> self, Del
     if (call.stored_ != nullptr) {
       NARAD_CO_TRY(
           co_await call.stored_->journal().ready(Deadline::after(me.env, kLeaseCommitTimeout)));
+      NARAD_CO_TRY(call.stored_->check_not_blocked());
     }
     if (!options.exhausted && me.selector->needs_preparing()) {
       NARAD_CO_TRY(co_await me.selector->prepare(options.records_max));
@@ -141,7 +141,6 @@ Task<Result<ConsumeResult>> ConsumeCall::run(std::shared_ptr<Delivery> self, Del
     if (out.outcome != ReserveOutcome::leased) break;
     const Result<void> read = co_await call.read_selected();
     if (!read && out.records.empty()) co_return read.error();
-    // The leases end with the delivery, so no consumer could settle them.
     if (me.closing) co_return me.closing_error();
     call.release_rest();
     if (!call.selected_.keys.empty()) call.keep_prefixes();
@@ -149,7 +148,11 @@ Task<Result<ConsumeResult>> ConsumeCall::run(std::shared_ptr<Delivery> self, Del
     // Records may remain when the attempts run out, so make offer() wake waiters again.
     if (round + 1 == kRoundsMax) me.offered = 0;
   }
-  if (call.stored_ != nullptr && !out.records.empty()) {
+  // The final entry must have exactly the leases that consumers get.
+  if (me.stored_leases->is_sealed() && !options.exhausted &&
+      out.records.size() != (call.stored_ != nullptr ? call.taken_ : 0))
+    co_return Error(Errc::not_owner, "the partition is changing its owner");
+  if (call.stored_ != nullptr && call.taken_ > 0) {
     NARAD_CO_TRY(co_await call.stored_->grant(out.records));
   }
   co_return call.finish();
@@ -160,12 +163,17 @@ ReserveOutcome ConsumeCall::select() {
   next_ = 0;
   me_.caps = options_.caps;  // another call may have changed them meanwhile
   me_.offer();               // count new records first, because their leases would hide them
+  me_.table.lease_for(options_.call);
   const ReserveOutcome outcome =
       options_.exhausted
           ? me_.table.reserve_exhausted(me_.now(), me_.source->bounds(), options_.visibility,
                                         options_.records_max, selected_.leases)
           : me_.selector->select(options_.records_max, options_.visibility, selected_);
   if (stored_ != nullptr) stored_->note_taken(selected_.leases, options_);
+  taken_ += selected_.leases.size();
+  if (stored_ != nullptr && options_.stranded != nullptr)
+    options_.stranded->insert(options_.stranded->end(), selected_.leases.begin(),
+                              selected_.leases.end());
   me_.log_dropped();
   me_.offer_and_arm();
   return outcome;
@@ -175,7 +183,8 @@ ReserveOutcome ConsumeCall::select() {
 // save reads: they may be lost, and the record itself decides, unless it was rescheduled.
 void ConsumeCall::hand_out(StoredRecord record) {
   const Lease lease = upcoming();
-  if (!record.attributes.empty() && !options_.exhausted) {
+  // A record that has been delivered is due, whatever the clock says now.
+  if (!record.attributes.empty() && !options_.exhausted && lease.deliveries == 1) {
     if (const auto due = me_.wait_of(record)) {
       if (me_.table.postpone(me_.now(), lease, *due) == SettleStatus::stale)
         me_.table.discount(lease);
@@ -185,6 +194,7 @@ void ConsumeCall::hand_out(StoredRecord record) {
   }
   bytes_ += record.bytes();
   out_.records.push_back(LeasedRecord{std::move(record), lease.nonce, lease.deliveries});
+  out_.records.back().uncounted = me_.table.uncounted(lease.offset);
   if (const std::string* reason =
           options_.exhausted ? me_.table.rejection(lease.offset) : nullptr) {
     out_.records.back().rejection = *reason;
@@ -304,6 +314,7 @@ ConsumeResult ConsumeCall::finish() {
     std::ranges::sort(out_.records, {}, by_offset);
   out_.limits = limits_of(me_, out_.outcome);
   for (const LeasedRecord& leased : out_.records) {
+    me_.stored_leases->note_granted({leased.record.offset, leased.nonce});
     me_.counters.delivered_bytes_total += leased.record.payload.size();
   }
   me_.counters.delivered_total += out_.records.size();

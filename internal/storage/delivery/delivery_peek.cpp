@@ -1,5 +1,6 @@
 // The part of Delivery that lists records without leasing them.
 #include "internal/storage/delivery/delivery_state.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
 
 namespace narad::delivery {
 namespace {
@@ -52,10 +53,15 @@ Task<Result<Offset>> read_due_times(DeliveryState& me, Offset from) {
 
 }  // namespace
 
-void DeliveryState::complete(PeekedRecord& found, StoredRecord record) const {
+void DeliveryState::complete(PeekedRecord& found, StoredRecord record) {
   found.record = std::move(record);
   const std::optional<Nanos> due = wait_of(found.record);
-  if (!due || found.state != MessageState::ready) return;
+  if (found.state != MessageState::ready) return;
+  if (!due) {
+    follow_changes();
+    found.behind_key = selector->is_behind_key(found.record) && stored_leases->is_extended();
+    return;
+  }
   found.state = MessageState::delayed;
   found.wait_ms = static_cast<std::uint64_t>((*due - now()) / std::chrono::milliseconds(1));
 }
@@ -75,6 +81,11 @@ Task<Result<PeekPage>> Delivery::peek(PeekRange range) {
   PeekPage selected = select_records(me.table, began, range, known);
   if (!selected.next && known < me.source->bounds().hwm) selected.next = known;
 
+  if (me.config.ordered && !selected.records.empty()) {
+    // If this fails, a record may not be known to wait for its key.
+    (void)co_await read_keys(selected.records.back().record.offset, KeyReader::observer,
+                             Deadline::after(me.env, kPeekTimeMax / 2));
+  }
   PeekPage page{{}, selected.next};
   std::uint64_t bytes = 0;
   for (PeekedRecord& found : selected.records) {

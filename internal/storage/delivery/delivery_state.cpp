@@ -61,7 +61,7 @@ void DeliveryState::offer_and_arm() {
 }
 
 void DeliveryState::follow_changes() {
-  if (stored_leases) stored_leases->follow(table_changes);
+  stored_leases->follow(table_changes);
   selector->follow(table_changes);
   table_changes.clear();
 }
@@ -79,6 +79,8 @@ Result<void> DeliveryState::try_prefetch(Offset offset) {
 SettleStatus DeliveryState::settle(const Settlement& how, Lease lease, Nanos visibility, Nanos at) {
   SettleStatus status = SettleStatus::stale;
   if (closing) return status;
+  if (how.mode != SettleMode::ack)
+    stored_leases->note_settling(lease, how.mode == SettleMode::extend ? at + visibility : at);
   switch (how.mode) {
     case SettleMode::ack:
       status = table.ack(at, lease);
@@ -90,8 +92,6 @@ SettleStatus DeliveryState::settle(const Settlement& how, Lease lease, Nanos vis
     case SettleMode::extend:
       status = table.extend(at, lease, visibility);
       if (status == SettleStatus::done) ++counters.extended_total;
-      if (status == SettleStatus::done && stored_leases)
-        stored_leases->note_held(lease, visibility);
       break;
     case SettleMode::nack:
       status = table.nack(at, lease, how.delay);
@@ -99,7 +99,7 @@ SettleStatus DeliveryState::settle(const Settlement& how, Lease lease, Nanos vis
       break;
     case SettleMode::release:
       // A node releases what it could not pass on, but a repeat may have reached the client.
-      if (!stored_leases || !stored_leases->was_repeated(lease.offset))
+      if (committed_leases == nullptr || !committed_leases->was_repeated(lease.offset))
         status = table.pass(at, lease);
       break;
     case SettleMode::reject:
@@ -164,17 +164,34 @@ void DeliveryState::log_dropped() {
 
 // ---- due times ----------------------------------------------------------------------------
 
-std::optional<Nanos> DeliveryState::wait_until(std::optional<UnixMillis> due) const {
+void DeliveryState::follow_clock() {
+  const bool trusted = source->clock_is_trusted();
+  history.steps().follow(history.now(), trusted);
+  stored_leases->follow_clock(trusted);
+  if (table.delayed() == 0) return;
+  // A file from before a step of the clock has the right time, and stays until the clock is
+  // trusted.
+  if (closing || (trusted ? !history.is_misdated() : history.is_misdated() || !history.is_old()))
+    return;
+  history.rewrite();
+  note_change();
+}
+
+std::optional<Nanos> DeliveryState::wait_until(std::optional<UnixMillis> due) {
   if (!due) return std::nullopt;
   const UnixMillis wall = env.clock.wall_millis();
   if (*due <= wall) return std::nullopt;
-  // If this clock is far behind, the record is examined again after the longest delay.
+  history.steps().note({now(), std::chrono::milliseconds(wall.value())});
   return now() + std::min(std::chrono::milliseconds(due->minus(wall)), kMessageDelayMax);
 }
 
-std::optional<Nanos> DeliveryState::wait_of(const StoredRecord& record) const {
+std::optional<Nanos> DeliveryState::wait_of(const StoredRecord& record) {
   if (record.attributes.empty() || table.is_rescheduled(record.offset)) return std::nullopt;
-  return wait_until(due_time(record.attributes, record.commit_time));
+  // Most records have no delay or are due, and need no corrected commit time.
+  if (!wait_until(due_time(record.attributes, record.commit_time))) return std::nullopt;
+  const UnixMillis committed = source->committed_at(record);
+  if (committed != record.commit_time) history.steps().note_slow();
+  return wait_until(due_time(record.attributes, committed));
 }
 
 void DeliveryState::note_due_time(const StoredRecord& record) {

@@ -10,7 +10,7 @@
 #include "internal/storage/delivery/delivery.h"
 #include "internal/storage/delivery/history_writer.h"
 #include "internal/storage/delivery/leases.h"
-#include "internal/storage/delivery/ordered/stored_leases.h"
+#include "internal/storage/delivery/ordered/committed_leases.h"
 #include "internal/storage/delivery/selector.h"
 #include "pkg/async/timeout.h"
 
@@ -20,13 +20,13 @@ struct DeliveryState {
   static constexpr Nanos kNever = Nanos::max();
 
   DeliveryState(Env& e, DeliveryConfig c, std::shared_ptr<RecordSource> s,
-                ConsumerFiles::Opened opened, const LoadedHistory& loaded)
+                ConsumerFiles::Opened opened, const LoadedHistory& loaded, ClockSteps::Reading read)
       : env(e),
         config(std::move(c)),
         source(std::move(s)),
         table(opened.positions, first_nonce(env.random.next())),
         acks(env, config, table, std::move(opened.files)),
-        history(env, config, table, acks, loaded) {}
+        history(env, config, table, acks, loaded, read) {}
 
   Env& env;
   const DeliveryConfig config;
@@ -39,7 +39,8 @@ struct DeliveryState {
   // Storing.
   AckWriter acks;
   HistoryWriter history;
-  std::optional<StoredLeases> stored_leases;  // of an ordered partition
+  std::unique_ptr<StoredLeases> stored_leases;
+  CommittedLeases* committed_leases = nullptr;  // the same, if the partition is ordered
   StateChanges changes;
   Event state_changed{env};
   std::uint64_t changes_made = 0, changes_confirmed = 0;  // by Delivery::change()
@@ -58,6 +59,7 @@ struct DeliveryState {
   Nanos armed = kNever;       // when the expiry task will next wake up
   Event lease_added{env};
   Event leases_ended{env};  // no lease is live
+  Nanos waits_for_leases_until = Nanos::min();
 
   DeliveryStats counters;
   // The table's counters as last seen.
@@ -97,14 +99,16 @@ struct DeliveryState {
   void skip_lost(std::span<const Lease> unread, const std::vector<OffsetRun>& runs);
   void log_dropped();
 
+  // Corrects the waits and their stored form after a step of the wall clock.
+  void follow_clock();
   // Returns when a record that is not due yet will be, on the monotonic clock.
-  std::optional<Nanos> wait_until(std::optional<UnixMillis> due) const;
+  std::optional<Nanos> wait_until(std::optional<UnixMillis> due);
   // The same for the due time in the record's attributes, if that still applies.
-  std::optional<Nanos> wait_of(const StoredRecord& record) const;
+  std::optional<Nanos> wait_of(const StoredRecord& record);
   // Tells the table that due time.
   void note_due_time(const StoredRecord& record);
   // Adds the content to what the table has said about the record.
-  void complete(PeekedRecord& found, StoredRecord record) const;
+  void complete(PeekedRecord& found, StoredRecord record);
 };
 
 }  // namespace narad::delivery

@@ -47,6 +47,7 @@ Result<LoadedHistory> read_history(FileSystem& fs, const std::string& directory,
     return out;
   }
   out.history = std::move(decoded.history);
+  out.written_at = decoded.written_at;
   shorten_waits(out.history, decoded.written_at, now);
   return out;
 }

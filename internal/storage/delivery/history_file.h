@@ -17,6 +17,7 @@ struct LoadedHistory {
   DeliveryHistory history;  // its waits count from `now`
   bool file_exists = false;
   std::string problem;  // why the file must be rewritten; empty if it need not be
+  UnixMillis written_at{0};
 };
 
 // Returns the history stored for `identity` in `directory`. Changes nothing. Fails only for a file

@@ -13,14 +13,15 @@ constexpr std::size_t kRememberedCountsMax = 4096;
 }  // namespace
 
 HistoryWriter::HistoryWriter(Env& env, const DeliveryConfig& config, LeaseTable& table,
-                             AckWriter& acks, const LoadedHistory& loaded)
+                             AckWriter& acks, const LoadedHistory& loaded, ClockSteps::Reading read)
     : WriteBehind(env),
       env_(env),
       config_(config),
       table_(table),
       acks_(acks),
+      steps_(table, loaded.history, loaded.written_at, read),
+      dated_offset_(steps_.restored_offset()),
       file_exists_(loaded.file_exists) {
-  table_.restore(env_.clock.mono(), loaded.history);
   if (loaded.problem.empty()) {
     remember(current());
     return;
@@ -33,10 +34,15 @@ HistoryWriter::HistoryWriter(Env& env, const DeliveryConfig& config, LeaseTable&
 }
 
 DeliveryHistory HistoryWriter::current(HistoryScope scope) {
-  const Nanos now = env_.clock.mono();
-  table_.expire(now);
-  return table_.history(
-      now, config_.history_scope ? std::min(scope, config_.history_scope()) : HistoryScope::basic);
+  const ClockSteps::Reading at = now();
+  steps_.follow(at, false);
+  table_.expire(at.mono);
+  DeliveryHistory history =
+      table_.history(at.mono, config_.history_scope ? std::min(scope, config_.history_scope())
+                                                    : HistoryScope::basic);
+  if (scope == HistoryScope::full && config_.stores_all_leases && config_.stores_all_leases())
+    table_.add_uncounted(history.counts);
+  return history;
 }
 
 void HistoryWriter::rewrite() {
@@ -62,6 +68,8 @@ Task<Result<void>> HistoryWriter::write(bool) {
   // The new file forgets the due time of a settled message, so the settlement is stored first.
   if (stores_due_times_ && acks_.unsaved_acks() > 0) (void)co_await acks_.flush();
   stored_.reset();
+  dated_offset_ = now().offset();
+  dated_at_ = now().mono;
   auto job = [fs = &env_.fs, directory = config_.directory, identity = config_.identity, history,
               now = env_.clock.wall_millis()] {
     return store_history(*fs, directory, identity, history, now);

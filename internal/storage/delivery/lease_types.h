@@ -3,6 +3,7 @@
 //
 // A record is "settled" once it is acked, purged, unreadable or deleted by retention. The
 // "frontier" is the lowest offset that is not settled.
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -23,7 +24,7 @@ struct OffsetRun {
   friend bool operator==(const OffsetRun&, const OffsetRun&) = default;
 };
 
-// Identifies one lease while the partition stays open. Only its low 32 bits count.
+// Identifies one lease of a record. Only its low 32 bits count.
 using LeaseNonce = StrongNumber<struct LeaseNonceTag>;
 
 // The settled offsets, in the form that is stored and moved: every offset below `frontier`, plus
@@ -51,8 +52,9 @@ struct RetryRules {
 struct DeliveryCount {
   Offset offset{0};
   std::uint32_t deliveries = 1;
-  std::uint64_t wait_ms = 0;  // the rest of its delay
-  bool rescheduled = false;   // the due time in its attributes no longer applies
+  std::uint64_t wait_ms = 0;    // the rest of its delay
+  bool rescheduled = false;     // the due time in its attributes no longer applies
+  std::uint32_t uncounted = 0;  // receives that did not count as deliveries; level 13
   friend bool operator==(const DeliveryCount&, const DeliveryCount&) = default;
 };
 
@@ -97,6 +99,32 @@ struct Lease {
            static_cast<std::uint32_t>(a.nonce.value() ^ b.nonce.value()) == 0;
   }
 };
+
+// Identifies the consume call that took a lease, so that the calling node can revoke it.
+inline constexpr std::uint64_t kIrrevocable = 0, kUnnamedCall = 1;
+
+// What is known about a consumer's lease, apart from its identity and its end.
+struct LeaseMarks {
+  std::uint64_t call = kIrrevocable;
+  bool stored = false;  // in the journal
+  // It was resumed after a crash, which may have lost its ack. Until its holder extends it, its
+  // expiry is no failed delivery.
+  bool doubtful = false;
+  // An earlier record of its key and batch has failed, so neither its nack nor its expiry counts.
+  bool excused = false;
+};
+
+// The leases that no client has seen: all those of the `calls`, and the listed ones.
+struct Revocation {
+  std::vector<std::uint64_t> calls;  // ascending
+  std::vector<Lease> leases;
+};
+
+// A lease keeps this much of its time across an outage, so that its holder can extend it.
+inline constexpr Nanos kLeaseGrace = std::chrono::seconds(5);
+constexpr Nanos left_after_outage(Nanos left, Nanos outage) {
+  return std::max(left - outage, std::min(left, kLeaseGrace));
+}
 
 enum class ReserveOutcome : std::uint8_t {
   leased,         // at least one

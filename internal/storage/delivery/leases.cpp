@@ -203,22 +203,11 @@ void LeaseTable::lease_chosen(Offset offset, Nanos expiry, std::vector<Lease>& o
   lease(offset, expiry, out);
 }
 
-bool LeaseTable::resume(Lease lease, Nanos expiry) {
-  const Offset offset = lease.offset;
-  if (is_settled(offset) || leases_.contains(offset)) return false;
-  return_fresh(offset.next());
-  forget({offset, offset.next()});
-  const std::uint32_t deliveries = std::min(lease.deliveries, RetryIndex::kDeliveriesMax);
-  leases_.emplace(offset, Held{lease.nonce, expiry, deliveries});
-  push_slot(Slot{expiry, offset, lease.nonce});
-  return true;
-}
-
 void LeaseTable::hold(Offset offset, Nanos expiry, std::uint32_t deliveries,
                       std::vector<Lease>& out) {
   const LeaseNonce nonce = next_nonce_;
   next_nonce_ = next_nonce_.next();
-  const bool fresh = leases_.emplace(offset, Held{nonce, expiry, deliveries}).second;
+  const bool fresh = leases_.emplace(offset, Held{nonce, expiry, deliveries, {call_}}).second;
   NARAD_ASSERT(fresh);
   push_slot(Slot{expiry, offset, nonce});
   out.push_back(Lease{offset, nonce, deliveries});
@@ -254,6 +243,7 @@ void LeaseTable::note_acked(Offset offset) {
   }
   if (offset >= excused_end_) ++counted_acks_;
   if (!rescheduled_.empty()) rescheduled_.erase(offset);
+  if (!uncounted_.empty()) uncounted_.erase(offset);
   if (offset == frontier_) {
     frontier_ = frontier_.next();
     absorb();
@@ -303,6 +293,12 @@ SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
   if (is_settled(offset) || leases_.contains(offset) || (is_waiting(offset) && !last.ran_out)) {
     return SettleStatus::stale;
   }
+  // A forced reschedule has taken the record from its holder.
+  if (is_rescheduled(offset) && uncounted(offset) > 0 && !last.ran_out) return SettleStatus::stale;
+  if (!last.ran_out && uncounted(offset) > 0) {
+    const auto is_excused = [&](const Expired& one) { return one.lease == lease && !one.counted; };
+    if (expired_.remove_if(is_excused) > 0) set_uncounted(offset, uncounted(offset) - 1);
+  }
   // A lease that ran out was counted as a failure, and now continues.
   resume({offset, lease.nonce, last.deliveries + (last.ran_out ? 0 : 1)}, now + visibility);
   ++history_version_;
@@ -325,6 +321,8 @@ SettleStatus LeaseTable::extend(Nanos now, Lease lease, Nanos visibility) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
   const Nanos expiry = now + visibility;
+  it->second.marks.doubtful = false;
+  if (it->second.marks.stored) outdated_.push_back(lease.offset);
   if (expiry == it->second.expiry) return SettleStatus::done;
   it->second.expiry = expiry;
   push_slot(Slot{expiry, lease.offset, it->second.nonce});
@@ -352,6 +350,7 @@ SettleStatus LeaseTable::release(Nanos now, Lease lease) {
 SettleStatus LeaseTable::pass(Nanos now, Lease lease) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
+  if (it->second.deliveries > 0) set_uncounted(lease.offset, uncounted(lease.offset) + 1);
   if (take_back(it, std::nullopt)) {
     const OffsetRun record{lease.offset, lease.offset.next()};
     returned_.erase(record);
@@ -387,6 +386,14 @@ void LeaseTable::delay(Offset offset, Nanos due) {
   ++history_version_;
 }
 
+void LeaseTable::hasten(Offset offset, Nanos due) {
+  const std::optional<RetryIndex::Entry> entry = retries_.find(offset);
+  if (!entry || entry->due <= due) return;
+  retries_.erase({offset, offset.next()});
+  retries_.put(offset, {entry->deliveries, due, entry->ran_out});
+  ++history_version_;
+}
+
 SettleStatus LeaseTable::reject(Nanos now, Lease lease, std::string_view reason) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
@@ -402,28 +409,15 @@ const std::string* LeaseTable::rejection(Offset offset) const {
   return it == rejected_.end() ? nullptr : &it->second;
 }
 
-void LeaseTable::discount(Lease lease) {
-  const auto held = leases_.find(lease.offset);
-  if (held != leases_.end() && held->second.deliveries > 0) {
-    held->second.deliveries = std::max(held->second.deliveries, 2u) - 1;
-    ++history_version_;
-    return;
-  }
-  const std::uint32_t deliveries = stored_deliveries(lease.offset);
-  // It was settled meanwhile, or another consumer has had it and rejected it.
-  if (deliveries == 0 || rejected_.contains(lease.offset)) return;
-  if (held != leases_.end()) erase_lease(held);
-  withdraw({lease.offset, lease.offset.next()});
-  put_back(lease.offset, deliveries - 1, std::nullopt);
-  ++history_version_;
-  compact_slots();
-}
-
 void LeaseTable::erase_lease(Leases::iterator it) {
   if (it->second.deliveries > 0) report(Change::lease_ended, it->first);
   if (it->second.deliveries == 0) {
     withdraw({it->first, it->first.next()});
     --exhausted_leases_;
+  }
+  if (it->second.marks.stored) {
+    --stored_leases_;
+    outdated_.push_back(it->first);
   }
   leases_.erase(it);
 }
@@ -432,7 +426,12 @@ void LeaseTable::give_back(Leases::iterator it, Nanos at, std::optional<Nanos> d
                            bool ran_out) {
   const Offset offset = it->first;
   const bool consumer = it->second.deliveries > 0;
-  const bool excused = consumer && is_behind_ && is_behind_(offset) && !rejected_.contains(offset);
+  const bool excused = consumer && !rejected_.contains(offset) &&
+                       (it->second.marks.excused || (ran_out && it->second.marks.doubtful) ||
+                        (is_behind_ && is_behind_(offset)));
+  if (excused) set_uncounted(offset, uncounted(offset) + 1);
+  if (consumer && ran_out)
+    note_expired({{offset, it->second.nonce}, it->second.marks.call, !excused});
   const std::uint32_t deliveries =
       consumer ? it->second.deliveries - (excused ? 1 : 0) : stored_deliveries(offset);
   const Nanos wait =
@@ -478,6 +477,8 @@ void LeaseTable::absorb() {
   acked_.erase({Offset(0), frontier_});
   lost_.erase({Offset(0), frontier_});
   if (!rescheduled_.empty()) rescheduled_.erase({Offset(0), frontier_});
+  if (!uncounted_.empty()) uncounted_.erase(uncounted_.begin(), uncounted_.lower_bound(frontier_));
+  while (!expired_.empty() && expired_.front().lease.offset < frontier_) expired_.pop_front();
   fresh_ = std::max(fresh_, frontier_);
 }
 
@@ -551,7 +552,7 @@ std::uint64_t LeaseTable::mark_lost(OffsetRun range, Offset hwm) {
 
 std::uint64_t LeaseTable::expire(Nanos now) {
   std::uint64_t expired = 0;
-  while (!slots_.empty() && slots_.front().expiry <= now) {
+  while (!suspended_at_ && !slots_.empty() && slots_.front().expiry <= now) {
     std::pop_heap(slots_.begin(), slots_.end(), Later{});
     const Slot slot = slots_.back();
     slots_.pop_back();
@@ -570,7 +571,7 @@ std::uint64_t LeaseTable::expire(Nanos now) {
 
 std::optional<Nanos> LeaseTable::next_expiry() {
   const std::optional<Nanos> due = retries_.next_due();
-  while (!slots_.empty()) {
+  while (!suspended_at_ && !slots_.empty()) {
     if (slot_is_live(slots_.front())) {
       return std::min(slots_.front().expiry, due.value_or(Nanos::max()));
     }
@@ -648,6 +649,8 @@ bool LeaseTable::clamp(Offset hwm) {
   forget(beyond);
   not_acked_.erase(beyond);
   rescheduled_.erase(beyond);
+  uncounted_.erase(uncounted_.lower_bound(hwm), uncounted_.end());
+  expired_.clear();
   ++history_version_;
   compact_slots();
   return forgot;

@@ -1,14 +1,14 @@
 #pragma once
 // LeaseTable tracks which records of one partition are acked, which are leased to a consumer, and
 // which to deliver next. It does no I/O: the caller passes in the monotonic time and the log's
-// bounds. Delivery (delivery.h) owns it and makes acks and delivery counts durable. Only an
-// ordered partition stores its leases. In any other, a restart delivers every unacked record again.
+// bounds. Delivery (delivery.h) owns it and makes acks, delivery counts and leases durable.
 //
 // Every offset at or above the frontier is in exactly one state: acked ahead, lost (unreadable),
 // leased, returned (expired or nacked), delayed (not due yet), exhausted (it has used up its
 // deliveries, or was rejected), or fresh (not delivered since the table was created). Returned and
 // fresh records take turns (returned.h). Delayed and exhausted records are "waiting".
 #include <algorithm>
+#include <list>
 #include <map>
 #include <optional>
 
@@ -40,11 +40,20 @@ class LeaseTable {
   // Nonces count up from `first_nonce` (see first_nonce()). `start` is normalised: runs below or
   // adjacent to the frontier are merged into it.
   LeaseTable(const ConsumerPositions& start, LeaseNonce first_nonce);
-  // Adopts a stored history, and ignores its counts of settled records. REQUIRES: nothing was
-  // leased yet; its offsets are below the HWM.
+  // Adopts a stored history, and ignores its counts of records that are settled or leased, or have
+  // a count. REQUIRES: its offsets are below the HWM.
   void restore(Nanos now, const DeliveryHistory& history);
   // A live lease is not counted: if it is lost with the table, its consumer has not failed.
   DeliveryHistory history(Nanos now, HistoryScope scope) const;
+
+  // Adds uncounted() to the counts of such a history.
+  void add_uncounted(std::vector<DeliveryCount>& counts) const;
+  // Returns how often a consumer has had the record without that counting as a delivery.
+  std::uint32_t uncounted(Offset offset) const {
+    const auto found = uncounted_.find(offset);
+    return found == uncounted_.end() ? 0 : found->second;
+  }
+  void set_uncounted(Offset offset, std::uint32_t receives);
 
   // Applies to leases that end from now on. A new `deliveries_max` also decides anew which records
   // are exhausted. Running delays keep their end.
@@ -84,6 +93,11 @@ class LeaseTable {
   SettleStatus postpone(Nanos now, Lease lease, Nanos due);
   // Delays a fresh record until `due`. Does nothing for any other, or if too many records wait.
   void delay(Offset offset, Nanos due);
+  // Makes a delayed record due at `due` if that is earlier.
+  void hasten(Offset offset, Nanos due);
+  // Returns the delayed records that were never delivered or rescheduled, with their due times.
+  std::vector<std::pair<Offset, Nanos>> first_delays() const;
+  std::optional<RetryIndex::Entry> retry_of(Offset offset) const { return retries_.find(offset); }
   // Ends the lease, and makes the record exhausted. REQUIRES: the rules limit the deliveries.
   SettleStatus reject(Nanos now, Lease lease, std::string_view reason);
   // Returns the consumer's reason if the record was rejected, and otherwise null.
@@ -134,7 +148,7 @@ class LeaseTable {
   // Settles the records that another replica knows to be settled, except those that are leased.
   // Returns the ones that were not settled.
   std::vector<OffsetRun> adopt(const ConsumerPositions& other, Offset hwm);
-  // Whether no record has been leased or waits, so that restore() may be called.
+  // Whether no record has been leased or waits.
   bool is_untouched() const { return leases_.empty() && retries_.empty() && rescheduled_.empty(); }
   // Forgets all state at or above `hwm`, so that records that later reuse those offsets are
   // delivered. Returns true if a settled position was forgotten; the stored state must then be
@@ -195,19 +209,43 @@ class LeaseTable {
   // A nack or an expiry counts no delivery if `is_behind` its key's first unsettled record, since
   // its consumer may never have reached it. The function must not change the table.
   void excuse_failures(std::function<bool(Offset)> is_behind) { is_behind_ = std::move(is_behind); }
+  // Sets LeaseMarks::excused, if a consumer holds the record.
+  void excuse(Offset offset);
   // Ends the leases and delays that are over, and skips the records that retention has deleted.
   void follow(Nanos now, LogBounds bounds);
   // Whether the record is free, and a consumer has had it.
   bool came_back(Offset offset) const { return returned_.was_seen(offset); }
   // REQUIRES: the record is below the HWM, and is not settled, leased or waiting.
   void lease_chosen(Offset offset, Nanos expiry, std::vector<Lease>& out);
+
+  // ---- For the journal and for revocations (leases_stored.cpp).
+  struct HeldLease {
+    Lease lease;
+    Nanos expiry;
+    LeaseMarks marks;
+  };
+  // Returns the record's lease, if a consumer holds it.
+  std::optional<HeldLease> held(Offset offset) const;
+  // The leases from now on belong to that call.
+  void lease_for(std::uint64_t call) { call_ = call; }
+  // REQUIRES of both: a consumer holds the record.
+  void mark_stored(Offset offset);
+  void forbid_revoking(Offset offset) { leases_.at(offset).marks.call = kIrrevocable; }
+  std::uint64_t stored_leases() const { return stored_leases_; }
+  // The records whose stored leases were extended or have ended. The caller empties the list.
+  std::vector<Offset>& outdated() { return outdated_; }
+  // Releases the leases, so that the lowest record is next, or discounts them if they have expired.
+  void revoke(Nanos now, const Revocation& unseen);
+  // No lease expires between these two calls. Afterwards each has left_after_outage().
+  void suspend_expiry(Nanos now);
+  void resume_expiry(Nanos now);
+  // Returns the rest of a lease, as resume_expiry() would make it.
+  Nanos time_left(Nanos now, Nanos expiry) const;
   // Resumes a stored lease. Returns false if the record is settled or leased. REQUIRES: it is below
   // the HWM, and the lease counts a delivery.
-  bool resume(Lease lease, Nanos expiry);
+  bool resume(Lease lease, Nanos expiry, LeaseMarks marks = {});
   // Returns the leases of consumers with their ends, ascending.
   std::vector<std::pair<Lease, Nanos>> consumer_leases() const;
-  // Returns the deliveries of the record's lease, or 0 unless a consumer holds it.
-  std::uint32_t deliveries_held(Offset offset) const;
   // Return and add to DeliveryHistory::acked.
   std::vector<OffsetRun> known_acks() const;
   void add_known_acks(const std::vector<OffsetRun>& runs);
@@ -223,6 +261,13 @@ class LeaseTable {
     LeaseNonce nonce;
     Nanos expiry;
     std::uint32_t deliveries;  // including this one; 0 for a lease of reserve_exhausted()
+    LeaseMarks marks;
+  };
+  // A lease that has run out, and may yet be revoked.
+  struct Expired {
+    Lease lease;
+    std::uint64_t call;
+    bool counted;  // as a delivery
   };
   // An entry of the expiry heap. Extending or settling a lease leaves its old slot in the heap, so
   // a slot is valid only if its nonce and expiry match the lease.
@@ -262,6 +307,8 @@ class LeaseTable {
   void note_acked(Offset offset);
   // Makes the fresh records below `end` returned ones.
   void return_fresh(Offset end);
+  void note_expired(Expired lease);
+  void undo(const Expired& expired);
   // Ends a lease without counting it. Returns true if the record is now a returned one.
   bool take_back(Leases::iterator it, std::optional<Nanos> due);
   void lease(Offset offset, Nanos expiry, std::vector<Lease>& out);
@@ -312,7 +359,13 @@ class LeaseTable {
   RetryRules rules_;
   Leases leases_;
   std::uint64_t exhausted_leases_ = 0;
-  std::vector<Slot> slots_;  // heap, earliest expiry first
+  std::uint64_t stored_leases_ = 0;
+  std::uint64_t call_ = kUnnamedCall;
+  std::vector<Offset> outdated_;
+  std::list<Expired> expired_;  // the latest, in order
+  std::optional<Nanos> suspended_at_;
+  absl::btree_map<Offset, std::uint32_t> uncounted_;  // may include settled records
+  std::vector<Slot> slots_;                           // heap, earliest expiry first
   LeaseNonce next_nonce_;
   std::uint64_t dropped_total_ = 0;
   std::uint64_t history_version_ = 0;

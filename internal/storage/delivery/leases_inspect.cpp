@@ -9,16 +9,18 @@
 namespace narad::delivery {
 
 void LeaseTable::restore(Nanos now, const DeliveryHistory& history) {
-  NARAD_ASSERT(leases_.empty() && retries_.empty());
   add_known_acks(history.acked);
   for (const DeliveryCount& count : history.counts) {
-    if (is_settled(count.offset)) continue;
+    if (is_settled(count.offset) || is_rescheduled(count.offset)) continue;
+    if (count.rescheduled) rescheduled_.insert(count.offset);
+    if (leases_.contains(count.offset) || stored_deliveries(count.offset) > 0) continue;
+    withdraw({count.offset, count.offset.next()});
+    if (count.uncounted != 0) uncounted_[count.offset] = count.uncounted;
     const auto& all = history.rejections;
     const auto rejection = std::ranges::lower_bound(all, count.offset, {}, &Rejection::offset);
     if (rejection != all.end() && rejection->offset == count.offset && count.deliveries > 0) {
       rejected_.emplace(count.offset, rejection->reason);
     }
-    if (count.rescheduled) rescheduled_.insert(count.offset);
     const Nanos due = now + std::chrono::milliseconds(count.wait_ms);
     put_back(count.offset, count.deliveries, due > now ? std::optional(due) : std::nullopt);
   }
@@ -77,9 +79,31 @@ std::vector<std::pair<Lease, Nanos>> LeaseTable::consumer_leases() const {
   return all;
 }
 
-std::uint32_t LeaseTable::deliveries_held(Offset offset) const {
-  const auto held = leases_.find(offset);
-  return held == leases_.end() ? 0 : held->second.deliveries;
+std::vector<std::pair<Offset, Nanos>> LeaseTable::first_delays() const {
+  std::vector<std::pair<Offset, Nanos>> all;
+  retries_.for_each(kAllOffsets, [&](Offset offset, RetryIndex::Entry entry) {
+    if (entry.due && entry.deliveries == 0 && !is_rescheduled(offset))
+      all.emplace_back(offset, *entry.due);
+  });
+  return all;
+}
+
+void LeaseTable::add_uncounted(std::vector<DeliveryCount>& counts) const {
+  if (uncounted_.empty()) return;
+  std::size_t room = kHistoryCountsMax - counts.size();
+  std::vector<DeliveryCount> merged;
+  auto next = counts.begin();
+  for (const auto& [offset, receives] : uncounted_) {
+    while (next != counts.end() && next->offset <= offset) merged.push_back(*next++);
+    if (merged.empty() || merged.back().offset != offset) {
+      if (room == 0 || is_settled(offset)) continue;
+      --room;
+      merged.push_back({offset, 0, 0});
+    }
+    merged.back().uncounted = receives;
+  }
+  merged.insert(merged.end(), next, counts.end());
+  counts = std::move(merged);
 }
 
 void LeaseTable::mark_rescheduled(std::vector<DeliveryCount>& counts) const {
@@ -108,7 +132,7 @@ PeekedRecord LeaseTable::describe(Nanos now, Offset offset) const {
   } else if (const auto held = leases_.find(offset); held != leases_.end()) {
     out.state = MessageState::leased;
     out.deliveries = held->second.deliveries;
-    until = held->second.expiry;
+    until = now + time_left(now, held->second.expiry);
   } else if (entry.due) {
     out.state = MessageState::delayed;
     until = *entry.due;

@@ -42,6 +42,10 @@ class RecordSource {
   // The same, but it waits for the fetch, and fails with busy only once the deadline has passed.
   virtual Task<Result<void>> prefetch(Offset offset, Deadline deadline) { co_return ok(); }
 
+  // Returns the record's commit time, or an earlier one if that is too late by this node's clock.
+  virtual UnixMillis committed_at(const StoredRecord& record) const { return record.commit_time; }
+  virtual bool clock_is_trusted() const { return true; }
+
   // Notified whenever the HWM rises. Lives as long as the source.
   virtual Event& committed() = 0;
 };

@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "internal/storage/delivery/delivery.h"
 #include "internal/storage/delivery/leases.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"
@@ -37,6 +38,14 @@ class Selector {
   // Receives the table's changes, if LeaseTable::report_to() was called with
   // DeliveryState::table_changes.
   virtual void follow(std::span<const TableChange> changes) {}
+  // These serve Delivery::read_keys(), hold(), peek() and stats().
+  virtual Task<Result<bool>> read_keys(Offset end, KeyReader reader, Deadline deadline) {
+    co_return true;
+  }
+  virtual bool may_hold(const StoredRecord& record, const MayPass& may_pass) const { return true; }
+  virtual void note_held(const StoredRecord& record) {}
+  virtual bool is_behind_key(const StoredRecord& ready_record) const { return false; }
+  virtual std::uint64_t behind_keys(std::uint64_t ready_records) const { return 0; }
   // Forgets what it has read from the log, because other records will get some of those offsets.
   virtual void forget_log() {}
 };

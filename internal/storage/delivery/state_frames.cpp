@@ -31,7 +31,7 @@ void put_header(Bytes& out, std::uint32_t magic, SnapshotId id, std::uint32_t ve
   to.u64(xxh3(ByteView(out).first(kHeaderChecksumAt), 0));
 }
 
-Header take_header(ByteView file, std::uint32_t magic) {
+Header take_header(ByteView file, std::uint32_t magic, std::uint32_t version_max) {
   Header out;
   if (file.size() < kConsumerHeaderBytes) {
     out.problem = cat("is ", file.size(), " bytes long, shorter than its header");
@@ -50,11 +50,10 @@ Header take_header(ByteView file, std::uint32_t magic) {
   }
   out.version = version;
   out.id = id;
-  const bool is_history = magic == kHistoryMagic;
-  if (version == 0 || version > (is_history ? kFullHistoryVersion : kConsumerStateVersion)) {
+  if (version == 0 || version > version_max) {
     out.readability = Readability::unknown_version;
     out.problem = cat("has version ", version, ", and this release knows ",
-                      is_history ? "versions 1 to 3" : "version 1", " only");
+                      version_max > 1 ? "versions 1 to " : "version ", version_max, " only");
     return out;
   }
   out.readability = Readability::intact;

@@ -18,7 +18,8 @@ struct Header {
 // REQUIRES: `out` is empty.
 void put_header(Bytes& out, std::uint32_t magic, SnapshotId id,
                 std::uint32_t version = kConsumerStateVersion);
-Header take_header(ByteView file, std::uint32_t magic);
+Header take_header(ByteView file, std::uint32_t magic,
+                   std::uint32_t version_max = kConsumerStateVersion);
 
 // Fills in the first kJournalEntryHeaderBytes of an entry whose body is complete.
 void seal_entry(Bytes& out, SnapshotId id);

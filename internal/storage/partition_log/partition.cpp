@@ -182,6 +182,8 @@ Partition::Partition(Env& env, PartitionOptions options, std::unique_ptr<seglog:
       tasks_(env) {
   last_used_ = env_.clock.mono();
   take_log_state();
+  active_at_open_ = view_->active;
+  ages_.reset(view_->hwm, env_.clock.boot());
 }
 
 Partition::~Partition() = default;
@@ -261,6 +263,8 @@ void Partition::wake_worker() {
 
 Task<void> Partition::work() {
   while (!log_closed_) {
+    if (options_.clock != nullptr && options_.clock->must_remember())
+      co_await options_.clock->remember();
     log_->set_committed(committed_below_);
     const auto when = due();
     if (when && *when <= env_.clock.mono()) {
@@ -330,11 +334,11 @@ Task<void> Partition::commit_group() {
     owners.push_back(request->batch);
   }
   const UnixMillis now = env_.clock.wall_millis();
+  const Nanos steady = env_.clock.boot();
   const std::optional<UnixMillis> since = active_since();
   const bool rolls = since && options_.segment_is_old && options_.segment_is_old(*since);
-  auto job = [log = log_, batches = std::move(batches), owners = std::move(owners), now, rolls] {
-    return log->stage(batches, now, rolls);
-  };
+  auto job = [log = log_, batches = std::move(batches), owners = std::move(owners), now, rolls,
+              falls = time_must_fall(now)] { return log->stage(batches, now, rolls, falls); };
   writing_since_ = env_.clock.mono();
   auto staged = co_await blocking(env_, "partition.commit", std::move(job));
   writing_since_.reset();
@@ -361,6 +365,7 @@ Task<void> Partition::commit_group() {
     if (observer_ != nullptr) observer_->write_failed(*failed);
     co_return;
   }
+  ages_.add(view_->hwm.plus(log_->staged_frames().records), log_->staged_commit_time(), steady);
   publish_group({std::move(group), std::move(staged).value(), log_->staged_commit_time()});
 }
 
@@ -390,6 +395,7 @@ void Partition::publish_group(WrittenGroup group) {
 }
 
 void Partition::finish_committed(Offset hwm_before) {
+  if (on_late_commit_) report_if_late(hwm_before);
   for (; !written_.empty() && written_.front().end <= hwm(); written_.pop_front()) {
     const WrittenGroup& group = written_.front();
     for (std::size_t i = 0; i < group.requests.size(); ++i) {
@@ -550,7 +556,10 @@ Task<void> Partition::run_command() {
     command->result.emplace(co_await blocking(env_, command->name, std::move(job)));
     take_log_state();
     // The cache's recent records must be consecutive, and the job may have skipped offsets.
-    if (view_->hwm != end_before) cache_.clear();
+    if (view_->hwm != end_before) {
+      cache_.clear();
+      ages_.reset(view_->hwm, env_.clock.boot());
+    }
     if (hwm() > before) committed_.notify_all();
   }
   command->done.notify_all();

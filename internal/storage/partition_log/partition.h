@@ -21,9 +21,13 @@
 #include <vector>
 
 #include <algorithm>
+#include <map>
 #include "internal/core/model/message.h"
 #include "internal/core/model/names.h"
+#include "internal/core/model/window_marks.h"
 #include "internal/storage/partition_log/cache_budget.h"
+#include "internal/storage/partition_log/clock_guard.h"
+#include "internal/storage/partition_log/commit_ages.h"
 #include "internal/storage/partition_log/record_cache.h"
 #include "internal/storage/partition_log/remote_records.h"
 #include "internal/storage/partition_log/write_rate.h"
@@ -94,6 +98,8 @@ struct PartitionOptions {
   DiskTimer timed;  // may be empty
   // Returns whether an active segment with a record from that time takes no more. May be empty.
   std::function<bool(UnixMillis active_since)> segment_is_old;
+  ClockGuard* clock = nullptr;           // may be null; must outlive the partition's close()
+  std::function<bool()> times_may_fall;  // by the feature level; required with `clock`
   bool replicated = false;
   SegmentRepair repair;                   // may be empty
   std::shared_ptr<RemoteRecords> remote;  // null: the log is never tiered
@@ -150,6 +156,9 @@ class Partition {
   // The same, but it waits for the fetch. It fails with busy only if the deadline has passed or the
   // partition is closing.
   Task<Result<void>> prefetch(Offset offset, Deadline deadline);
+  // `listener` learns of the records that are committed seconds after their write, and of those
+  // that are in the log now and not committed yet. Only for an owner.
+  void on_late_commit(std::function<void(LateCommit)> listener);
   // Returns hwm() plus the number of records being committed, which are not visible yet.
   Offset log_end() const { return view_->hwm.plus(in_flight_records_); }
   // Returns the snapshot for segment reads and listings: whole frames below the high watermark. In
@@ -227,6 +236,10 @@ class Partition {
   LogId id() const;
   // The first commit in the active segment, if it has one.
   std::optional<UnixMillis> active_since() const { return log_stats_.active_since; }
+  // Returns the record's commit time, or an earlier one if that is known to be too late by this
+  // node's present clock. Use it for delays and ages.
+  UnixMillis committed_at(const StoredRecord& record) const;
+  bool clock_is_trusted() const { return options_.clock != nullptr && options_.clock->trusted(); }
   // The monotonic time of the last read or commit, and whether any work is in progress. Used to
   // close idle partitions.
   Nanos last_used() const { return last_used_; }
@@ -255,7 +268,16 @@ class Partition {
   Task<void> close_log();
   std::vector<std::shared_ptr<Request>> next_group();
   Task<void> commit_group();
+  // Whether a fast clock has dated the last commit, so that the next one gets an earlier time.
+  bool time_must_fall(UnixMillis now) const;
+  // Returns a time by which the record had been written, according to the files.
+  std::optional<UnixMillis> last_write_of(Offset offset) const;
+  // Reads the last commit time of the record's segment. Call it for one that is in the future.
+  Task<void> learn_last_commit(Offset offset);
+  // Returns the record's segment. The active one is as it was at the opening.
+  const seglog::SegmentInfo& segment_with(Offset offset) const;
   void publish_group(WrittenGroup group);
+  void report_if_late(Offset hwm_before) const;
   void finish_committed(Offset hwm_before);
   void finish(Request& request, Result<CommitOutcome> result);
   // Returns the monotonic time of the next `hwm` write or repair attempt, or nullopt if none is
@@ -279,6 +301,13 @@ class Partition {
   std::shared_ptr<seglog::SegmentedLog> log_;
   seglog::LogViewPtr view_;
   seglog::LogStats log_stats_;
+  seglog::SegmentInfo active_at_open_;
+  CommitAges ages_;
+  // The last commit times of segments from before the opening, by their ends, where they are
+  // needed.
+  std::map<Offset, UnixMillis> last_commits_;
+  std::function<void(LateCommit)> on_late_commit_;
+  Offset inherited_end_{0};  // of the log when that listener was set
   Event committed_;
   Event wake_;
   Event log_closed_event_;

@@ -178,6 +178,11 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
       const DiskRead& disk = read.value();
       if (disk.index) cache_.keep_index(disk.index);
       if (disk.position) cache_.remember(*disk.position);
+      const UnixMillis future = env_.clock.wall_millis().plus(seglog::kClockToleranceMs);
+      for (const StoredRecord& record : disk.run->records) {
+        if (record.commit_time > future && options_.clock != nullptr)
+          co_await learn_last_commit(record.offset);
+      }
       co_return keep_and_take(disk.run, limits);
     }
     if (closing_) co_return closed_error();

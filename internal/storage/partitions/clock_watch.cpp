@@ -6,6 +6,7 @@
 
 #include "internal/storage/datadir/names.h"
 #include "pkg/async/task.h"
+#include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/env/fs.h"
 
@@ -16,6 +17,8 @@ constexpr std::string_view kFilePrefix = "clock";
 constexpr std::uint64_t kBytesMax = 256;
 constexpr std::int64_t kMillisMax = 9'000'000'000'000;  // fits in Nanos
 constexpr Nanos kWriteEvery = std::chrono::seconds(55);
+constexpr Nanos kWriteRetry = std::chrono::seconds(5);
+constexpr Nanos kClockTick = std::chrono::seconds(1);
 
 using Memory = TrustedClock::Memory;
 
@@ -48,9 +51,10 @@ std::optional<Memory> parse(std::string_view text) {
 
 }  // namespace
 
-ClockWatch::ClockWatch(Env& env, const std::string& data_dir, std::function<bool()> alone,
-                       std::function<Answer()> heard)
+ClockWatch::ClockWatch(Env& env, const Clock& machine, const std::string& data_dir,
+                       std::function<bool()> alone, std::function<Answer()> heard)
     : env_(env),
+      machine_(machine),
       path_(join_path(data_dir, datadir::kClockName)),
       alone_(std::move(alone)),
       heard_(std::move(heard)) {}
@@ -73,18 +77,40 @@ Task<void> ClockWatch::start(bool has_topics) {
                    "confirm the time or the node has run for a day; check that NTP sets the clock",
                    {"clock", date(now().wall)});
   }
-  (void)trusted();
   co_await remember();
+}
+
+// The readings are repeated if the process was held up between them.
+TrustedClock::Reading ClockWatch::now() const {
+  for (;;) {
+    const Nanos steady = machine_.boot(), wall = machine_.wall(), used = env_.clock.wall();
+    if (machine_.boot() - steady < kClockTick / 2) return {steady, wall, used - wall};
+  }
+}
+
+Task<void> ClockWatch::run(std::function<void()> stepped) {
+  for (;;) {
+    co_await sleep_for(env_, kClockTick);
+    (void)trusted();
+    if (std::exchange(stepped_, false)) stepped();
+    co_await remember();
+  }
 }
 
 bool ClockWatch::trusted() {
   const bool alone = alone_();
-  if (const Answer answer = heard_();
-      answer && answer->wall.value() != 0 && answer->sent_boot != last_heard_) {
+  const Answer answer = heard_();
+  if (answer && answer->latest.value() > 0 && answer->latest.value() <= kMillisMax)
+    clock_.heard_latest(answer->received_boot, std::chrono::milliseconds(answer->latest.value()));
+  if (answer && answer->wall.value() != 0 && answer->sent_boot != last_heard_) {
     last_heard_ = answer->sent_boot;
     clock_.heard(answer->sent_boot, std::chrono::milliseconds(answer->wall.value()));
   }
-  const TrustedClock::Reading reading = now();
+  const TrustedClock::Reading reading = now(), last = std::exchange(checked_, reading);
+  const Nanos step = (reading.wall - reading.steady) - (last.wall - last.steady);
+  if (std::max(std::chrono::abs(step), std::chrono::abs(reading.correction - last.correction)) >
+      TrustedClock::kNegligible)
+    stepped_ = true;
   const std::optional<Nanos> right = clock_.right(reading.steady);
   const bool trusted = clock_.check(reading, alone);
   if (trusted && warned_) {
@@ -109,26 +135,47 @@ bool ClockWatch::trusted() {
 
 UnixMillis ClockWatch::reported_time() {
   (void)trusted();
-  const TrustedClock::Reading reading = now();
-  return UnixMillis(clock_.vouches(reading) ? millis(reading.wall) : 0);
+  return UnixMillis(clock_.vouches(checked_) ? millis(checked_.wall) : 0);
+}
+
+UnixMillis ClockWatch::latest_time() const {
+  return UnixMillis(millis(std::max(env_.clock.wall(), reference_time())));
+}
+
+// It uses the reading that was checked, because the clock may step at any moment.
+std::optional<UnixMillis> ClockWatch::expiry_time(std::int64_t retention_ms) {
+  if (!trusted()) return std::nullopt;
+  return misdated().age_at(UnixMillis(millis(checked_.wall + checked_.correction)), retention_ms);
 }
 
 void ClockWatch::forget(Nanos longest) {
-  if (trusted()) clock_.forget(now().wall, longest);
+  if (trusted()) clock_.forget(checked_.wall, longest);
+}
+
+bool ClockWatch::must_remember() {
+  (void)trusted();
+  // A disk that cannot take the file must not stop the partitions of other disks.
+  if (!trouble_.empty() && checked_.steady < write_due_) return false;
+  const TrustedClock::Misdated misdated = clock_.memory(checked_).misdated;
+  return misdated.until > written_misdated_.until ||
+         misdated.by > written_misdated_.by + TrustedClock::kNegligible;
 }
 
 Task<void> ClockWatch::remember() {
-  const TrustedClock::Reading reading = now();
-  const bool due = !written_at_ || reading.steady - *written_at_ >= kWriteEvery;
-  if (!due && clock_.misdated() == written_misdated_) co_return;
-  const Memory memory = clock_.memory(reading);
+  const auto turn = co_await writing_.lock();
+  if (!must_remember() && checked_.steady < write_due_) co_return;
+  const Nanos steady = checked_.steady;
+  Memory memory = clock_.memory(checked_);
+  // An error that lasts also affects the files that are written before the next call.
+  if (memory.misdated.by > Nanos(0) && memory.misdated.until >= checked_.wall)
+    memory.misdated.until += 2 * kWriteEvery;
   auto written =
       co_await blocking(env_, "clock file", [&fs = env_.fs, path = path_, text = to_text(memory)] {
         return replace_file(fs, path, as_bytes(text));
       });
   const std::string trouble = written ? std::string() : std::string(written.error().text());
+  write_due_ = steady + (written ? kWriteEvery : kWriteRetry);
   if (written) {
-    written_at_ = reading.steady;
     written_misdated_ = memory.misdated;
   } else if (trouble != trouble_) {
     // Operator: Check the disk.

@@ -2,41 +2,57 @@
 // Connects TrustedClock to this node. It feeds in the leader's time and the state that the previous
 // process saved in the `clock` file, saves that state again, and logs when the wall clock loses or
 // regains trust. Owned by the node; runs on its event loop.
-//
-//   ClockWatch clock(env, data_dir, alone, heard);
-//   co_await clock.start(has_topics);
-//   every minute: if (clock.trusted()) ...; co_await clock.remember();
 #include <functional>
 #include <optional>
 #include <string>
 
+#include "internal/storage/partition_log/clock_guard.h"
 #include "internal/storage/partitions/trusted_clock.h"
+#include "pkg/async/event.h"
 #include "pkg/async/task.h"
 #include "pkg/env/env.h"
 
 namespace narad::storage {
 
-class ClockWatch {
+class ClockWatch final : public ClockGuard {
  public:
   // The cluster's time, from the leader's response to a heartbeat.
   struct LeaderTime {
-    Nanos sent_boot{0};  // Clock::boot() just before the heartbeat was sent
-    UnixMillis wall{0};  // the time according to most members' clocks; 0 if unknown
+    Nanos sent_boot{0};    // Clock::boot() just before the heartbeat was sent
+    UnixMillis wall{0};    // the time according to most members' clocks; 0 if unknown
+    UnixMillis latest{0};  // the latest time that may be the right one; 0 if unknown
+    Nanos received_boot{0};
   };
   using Answer = std::optional<LeaderTime>;
   // `alone` returns true if this node is the only member. `heard` returns the latest leader time.
-  ClockWatch(Env& env, const std::string& data_dir, std::function<bool()> alone,
-             std::function<Answer()> heard);
+  // `machine` is the clock that dates files, which the one in `env` may correct.
+  ClockWatch(Env& env, const Clock& machine, const std::string& data_dir,
+             std::function<bool()> alone, std::function<Answer()> heard);
 
   // Loads the `clock` file. `has_topics` is true if the disks hold data that could expire.
   Task<void> start(bool has_topics);
-  // Checks the clocks. Returns true if the wall clock may be used to expire data.
-  bool trusted();
-  // Whether, in addition, no file was written while the clock was behind, and so looks older.
-  bool files_are_dated() { return trusted() && misdated().by == Nanos(0); }
+  // Checks the clocks every second and saves the state, until it is cancelled. Calls `stepped` when
+  // the machine's or the node's time has jumped.
+  Task<void> run(std::function<void()> stepped);
+
+  // Returns the time that the node last relied on, advanced to now, or 0.
+  Nanos reference_time() const { return clock_.right(machine_.boot()).value_or(Nanos(0)); }
+  bool trusted() override;
+  UnixMillis latest_time() const override;
+  UnixMillis latest_write(UnixMillis modified) const override {
+    return misdated().latest(modified);
+  }
+  bool must_remember() override;
+  // Saves the state for the next process, if must_remember() or about a minute has passed.
+  Task<void> remember() override;
+
+  // Whether the clock is trusted, and no file was written while it was far behind.
+  bool files_are_dated() { return trusted() && misdated().by <= TrustedClock::kApartMax; }
+  // Returns the time against which to compare file times, or nullopt if nothing may expire.
+  std::optional<UnixMillis> expiry_time(std::int64_t retention_ms);
   // Returns the wall time to report to other members, or 0 if this node cannot vouch for it.
   UnixMillis reported_time();
-  const TrustedClock::Misdated& misdated() const { return clock_.misdated(); }
+  TrustedClock::Misdated misdated() const { return clock_.misdated(); }
   // Returns which file times may look too old to another node. While the clock is not trusted, it
   // may have stepped ahead, so that is all of them.
   TrustedClock::Misdated doubtful_times() {
@@ -44,19 +60,21 @@ class ClockWatch {
   }
   // `longest` is the longest retention of any topic. See TrustedClock::forget().
   void forget(Nanos longest);
-  // Saves the state for the next process: about once a minute, or at once if misdated() changed.
-  Task<void> remember();
 
  private:
-  TrustedClock::Reading now() const { return {env_.clock.boot(), env_.clock.wall()}; }
+  TrustedClock::Reading now() const;
 
   Env& env_;
+  const Clock& machine_;
   const std::string path_;
   const std::function<bool()> alone_;
   const std::function<Answer()> heard_;
   TrustedClock clock_;
   std::optional<Nanos> last_heard_;
-  std::optional<Nanos> written_at_;
+  TrustedClock::Reading checked_ = now();  // by the last call of trusted()
+  bool stepped_ = false;                   // since run() last reported a step
+  Mutex writing_{env_};
+  Nanos write_due_ = Nanos::min();  // by the steady clock
   TrustedClock::Misdated written_misdated_;
   std::string trouble_;  // the error of the last write; empty if it succeeded
   bool warned_ = false;  // the loss of trust has been logged

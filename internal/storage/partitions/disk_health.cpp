@@ -51,6 +51,18 @@ Task<void> DiskHealth::check(bool node_failing) {
   log_changes();
 }
 
+bool DiskHealth::set_stalled(std::set<std::string> disks) {
+  if (disks == stalled_) return false;
+  stalled_ = std::move(disks);
+  log_changes();
+  return true;
+}
+
+std::string_view DiskHealth::cause(const std::string& disk_id) const {
+  if (stalled_.contains(disk_id)) return "it is stalled, and has finished no write for seconds";
+  return disks_.at(disk_id).found.error;
+}
+
 void DiskHealth::log_changes() {
   for (auto& [id, known] : disks_) {
     const std::string_view now = disk_fault::refuses(fault(id)) ? fault(id) : std::string_view();
@@ -62,7 +74,7 @@ void DiskHealth::log_changes() {
       // Operator: Look up `fault` under [Disk faults](operate/disks.md#disk-faults).
       // `a disk receives partitions again` marks its end.
       NARAD_LOG_WARN(env_.log, "a disk has a fault and receives no partitions", {"path", path},
-                     {"fault", now}, {"error", known.found.error});
+                     {"fault", now}, {"error", cause(id)});
     }
   }
 }
@@ -89,8 +101,11 @@ std::string_view DiskHealth::fault(const std::string& disk_id) const {
   const auto known = disks_.find(disk_id);
   const std::string_view own = known == disks_.end() ? "" : known->second.found.fault;
   if (own == disk_fault::kUnavailable || disk_fault::is_unwritable(own)) return own;
+  if (stalled_.contains(disk_id) && own != disk_fault::kDataMissing) return disk_fault::kFailing;
   if (data_dir_replaced()) return disk_fault::kReplaced;
-  return node_failing_ && !disk_fault::refuses(own) ? disk_fault::kNodeFailing : own;
+  return (node_failing_ || !stalled_.empty()) && !disk_fault::refuses(own)
+             ? disk_fault::kNodeFailing
+             : own;
 }
 
 std::vector<std::string> DiskHealth::faults() const {
@@ -103,7 +118,8 @@ std::vector<std::string> DiskHealth::faults() const {
 }
 
 Result<void> DiskHealth::check_mounted(const datadir::Disk& disk) const {
-  const std::string_view found = fault(disk.id);
+  std::string_view found = fault(disk.id);
+  if (stalled_.contains(disk.id) && data_dir_replaced()) found = disk_fault::kReplaced;
   if (!disk_fault::may_be_unmounted(found)) return ok();
   return Error(Errc::unavailable,
                cat(disk.path, " receives no partitions: it ", disk_fault::describe(found)));
@@ -122,8 +138,7 @@ std::vector<std::string> DiskHealth::troubles() const {
     // The cause of `node_failing` has a line of its own.
     if (!disk_fault::refuses(found) || found == disk_fault::kNodeFailing) continue;
     out.push_back(cat("disk_fault: ", data_.disk(id)->path, " receives no partitions: it ",
-                      disk_fault::describe(found), known.found.error.empty() ? "" : ": ",
-                      known.found.error));
+                      disk_fault::describe(found), cause(id).empty() ? "" : ": ", cause(id)));
   }
   return out;
 }

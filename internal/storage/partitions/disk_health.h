@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -34,6 +35,9 @@ class DiskHealth {
   // Probes every disk. The first call, and then every fifth, tries a write on each. `node_failing`
   // means that the node has lost its data directory or cannot write its metadata.
   Task<void> check(bool node_failing);
+  // Sets the ids of the stalled disks, and returns whether they have changed. They get the fault
+  // `failing`, and the node's other disks `node_failing` (stall_watch.h).
+  bool set_stalled(std::set<std::string> disks);
 
   std::uint32_t max_disk_percent() const { return max_disk_percent_; }
 
@@ -63,6 +67,7 @@ class DiskHealth {
   };
   std::vector<DiskProbe> probes(bool writes);
   bool data_dir_replaced() const;
+  std::string_view cause(const std::string& disk_id) const;
   void log_changes();
 
   Env& env_;
@@ -73,6 +78,7 @@ class DiskHealth {
   std::uint64_t checks_ = 0;
   std::map<std::string, Known> disks_;  // by id
   bool node_failing_ = false;
+  std::set<std::string> stalled_;
   // The last result of data_dir_replaced(), for this version of the assignments and number of
   // disks.
   mutable bool replaced_ = false;

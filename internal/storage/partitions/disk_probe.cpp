@@ -25,6 +25,18 @@ Result<void> write_probe_file(FileSystem& fs, const std::string& path) {
   return written ? removed : written;
 }
 
+// An empty file needs an inode, but no space.
+bool lacks_inodes(FileSystem& fs, const std::string& path) {
+  const auto space = fs.space(parent_path(path));
+  if (!space || !fault_of_space(space.value(), 100, {}).empty()) return false;
+  if (const auto file = fs.open(path, OpenMode::create); !file) {
+    return file.error().os_errno() == ENOSPC;
+  }
+  // Proof: the file has just been created, and is empty.
+  (void)fs.remove(path);
+  return false;
+}
+
 DiskFinding finding_of_write(FileSystem& fs, const std::string& topics) {
   const std::string path = join_path(topics, datadir::kProbeName);
   Result<void> written = write_probe_file(fs, path);
@@ -32,6 +44,9 @@ DiskFinding finding_of_write(FileSystem& fs, const std::string& topics) {
   if (written) return {};
   const Error& why = written.error();
   if (why.os_errno() == EMFILE || why.os_errno() == ENFILE) return {};
+  if (why.os_errno() == ENOSPC && lacks_inodes(fs, path)) {
+    return {disk_fault::kFull, "it has free space, but no inodes for new files (see df -i)"};
+  }
   if (is_disk_full(why)) return {disk_fault::kFull, std::string(why.text())};
   return {why.os_errno() == EROFS ? disk_fault::kReadOnly : disk_fault::kFailing,
           std::string(why.text())};

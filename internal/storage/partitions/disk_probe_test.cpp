@@ -36,5 +36,19 @@ TEST(ProbeDisk, OneFailedWrite_IsNoFaultAndLeavesNoFile) {
   EXPECT_TRUE(fs.list("/d/topics").value().empty());
 }
 
+TEST(ProbeDisk, NoNewFileDespiteFreeSpace_NamesTheInodes) {
+  sim::SimFs fs(1);
+  ASSERT_TRUE(make_directories(fs, "/d/topics"));
+  ASSERT_TRUE(replace_file(fs, "/d/disk.id", as_bytes("0123456789abcdef\n")));
+  const DiskProbe probe{{"0123456789abcdef", "/d", ""}, {}, "", true};
+  for (const sim::FsCall call : {sim::FsCall::pwrite, sim::FsCall::open}) {
+    fs.fail_call(call, 1, true, ENOSPC, "/d/topics/");
+    const DiskFinding found = probe_disk(fs, probe);
+    EXPECT_EQ(found.fault, disk_fault::kFull);
+    EXPECT_EQ(found.error.find("inodes") != std::string::npos, call == sim::FsCall::open);
+    EXPECT_TRUE(fs.list("/d/topics").value().empty());
+  }
+}
+
 }  // namespace
 }  // namespace narad::storage

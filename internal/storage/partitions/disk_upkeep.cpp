@@ -25,8 +25,18 @@ Task<void> DiskUpkeep::run() {
 Task<void> DiskUpkeep::check_disks() {
   co_await parts_.watch.check(parts_.wal_open());
   DiskHealth& health = parts_.partitions.health();
-  co_await health.check(!parts_.watch.data_dir_lost().empty() || parts_.metastore_failing());
-  const std::vector<std::string> before = std::exchange(faults_, health.faults());
+  const auto is_failing = [this] {
+    return !parts_.watch.data_dir_lost().empty() || parts_.metastore_failing();
+  };
+  const bool was_failing = is_failing();
+  co_await health.check(was_failing);
+  // The probes may have waited for the end of the stall that made the metastore fail.
+  if (was_failing && !is_failing()) co_await health.check(false);
+  report_faults();
+}
+
+void DiskUpkeep::report_faults() {
+  const auto before = std::exchange(faults_, parts_.partitions.health().faults());
   if (before != faults_) parts_.on_faults();
 }
 

@@ -33,6 +33,8 @@ class DiskUpkeep {
   Task<void> start();
   // Repeats them until it is cancelled.
   Task<void> run();
+  // Calls `on_faults` if the fault of a disk has changed.
+  void report_faults();
 
  private:
   Task<void> check_disks();

@@ -7,6 +7,7 @@
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/closed_log.h"
+#include "pkg/seglog/names.h"
 
 namespace narad::storage {
 namespace {
@@ -24,22 +25,33 @@ UnixMillis after_retention(UnixMillis written, std::int64_t retention_ms) {
   return UnixMillis(from + std::min(retention_ms, INT64_MAX - from - 1) + 1);
 }
 
+std::vector<std::string> postdated_files(const std::string& directory, const seglog::LogView& view,
+                                         UnixMillis latest) {
+  std::vector<std::string> paths;
+  const auto check = [&](const seglog::SegmentInfo& segment) {
+    if (segment.mtime > latest.plus(seglog::kClockToleranceMs))
+      paths.push_back(join_path(directory, seglog::segment_name(segment.base)));
+  };
+  std::ranges::for_each(*view.sealed, check);
+  check(view.active);
+  return paths;
+}
+
 }  // namespace
 
 struct Expiry::Ages {
   Offset expired_below{0};  // the end of the consecutive segments that have expired
   bool active_expired = false;
-  UnixMillis next_written{0};  // of the first segment that has not expired, or the present
+  bool was_closed_cleanly = false;
+  UnixMillis next_written{0};          // of the first segment that has not expired, or the present
+  std::vector<std::string> postdated;  // the paths of the segments that are dated in the future
 };
 
 Task<void> Expiry::run(RetentionOptions options) {
   for (;;) {
     co_await sleep_for(env_, std::min(options.interval, kExpiryTick));
     if (options.metadata_is_stale() || !clock_.trusted()) continue;
-    if (metastore_.view()->expiry_since == UnixMillis(0)) {
-      co_await start_in_cluster();
-      continue;
-    }
+    if (metastore_.view()->expiry_since == UnixMillis(0)) co_await start_in_cluster();
     const std::vector<Place> due = find_due(options.closed_interval > Nanos(0));
     for (std::size_t first = 0; first < due.size(); first += kVisitsAtOnce) {
       ConcurrentTasks visits(env_);
@@ -73,22 +85,33 @@ std::vector<Expiry::Place> Expiry::find_due(bool closed_too) {
   const UnixMillis now = env_.clock.wall_millis();
   const std::pair versions(view->versions.topics, view->versions.assignments);
   std::vector<Place> due;
+  const bool started = view->expiry_since != UnixMillis(0);
+  if (std::exchange(started_, started) != started || std::exchange(stepped_, false)) {
+    next_.clear();
+    earliest_ = UnixMillis(0);
+  }
   if (std::exchange(versions_, versions) == versions && now < earliest_) return due;
   const std::string& self = partitions_.data().identity().node_id;
   std::map<TopicPartition, Next> known = std::exchange(next_, {});
   earliest_ = kNeverDue;
   view->topics.for_each([&](const metastore::TopicRowPtr& topic) {
-    const std::int64_t retention_ms = topic->topic.kept_ms();
-    for (std::uint32_t p = 0; retention_ms > 0 && p < topic->assignments.size(); ++p) {
+    const std::int64_t retention_ms = started ? topic->topic.kept_ms() : 0;
+    const std::int64_t shorter_ms =
+        topic->topic.retention_ms < retention_ms ? topic->topic.retention_ms : 0;
+    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
       const Assignment& row = topic->assignments[p];
       if (!row.used || row.disk_on(self) == nullptr) continue;
       const TopicPartition id{topic->topic.name, PartitionId(p)};
       auto old = known.extract(id);
       Next& next = old ? next_.insert(next_.end(), std::move(old))->second : next_[id];
-      if (next.row_changed_at != row.changed_at || next.retention_ms != retention_ms)
-        next = {row.changed_at, retention_ms};
+      const std::int64_t delivered_ms = row.owner_node == self ? shorter_ms : 0;
+      if (next.row_changed_at != row.changed_at || next.retention_ms != retention_ms ||
+          next.delivered_ms != delivered_ms)
+        next = {row.changed_at, retention_ms, delivered_ms};
       if (next.due <= now && (closed_too || partitions_.find_replica(id))) {
-        due.push_back({id, row, retention_ms});
+        due.push_back(
+            {id, row, retention_ms, delivered_ms,
+             row.owner_node == self && row.replicated() && topic->topic.ordering.deduplicates()});
       } else {
         earliest_ = std::min(earliest_, next.due);
       }
@@ -97,18 +120,21 @@ std::vector<Expiry::Place> Expiry::find_due(bool closed_too) {
   return due;
 }
 
-Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now) {
+Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now, Offset from) {
   const datadir::DataDir& data = partitions_.data();
   const datadir::Disk* disk = data.disk(*place.row.disk_on(data.identity().node_id));
   if (disk == nullptr || !disk->missing.empty()) co_return Error(Errc::unavailable, "no disk");
   const auto open = partitions_.find_replica(place.id);
   const std::optional<seglog::LogStats> stats =
       open ? std::optional(open->log->stats().log) : std::nullopt;
-  auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, place.id), now, stats,
-              retention_ms = place.retention_ms,
+  auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, place.id), now, from, stats,
+              retention_ms = place.retention_ms, latest = clock_.latest_time(),
               tiered = place.row.remote.active()]() -> Result<Ages> {
     NARAD_TRY(const seglog::ClosedLog log, seglog::view_closed(fs, directory));
     Ages ages;
+    ages.was_closed_cleanly = log.clean;
+    ages.postdated = postdated_files(directory, log.view, latest);
+    if (retention_ms == 0) return ages;
     const auto has_expired = [&](seglog::SegmentTimes times) {
       ages.next_written = seglog::written_at(times, now);
       return after_retention(ages.next_written, retention_ms) <= now;
@@ -116,6 +142,7 @@ Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now)
     // The sealed segments of a tiered log expire through the metastore.
     for (std::size_t i = 0; !tiered && i < log.view.sealed->size(); ++i) {
       const seglog::SegmentInfo& segment = (*log.view.sealed)[i];
+      if (from > Offset(0) && segment.end <= from) continue;
       NARAD_TRY(const seglog::SegmentTimes times, seglog::times_of(fs, directory, segment));
       if (!has_expired(times)) return ages;
       ages.expired_below = segment.end;
@@ -131,10 +158,99 @@ Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now)
   co_return co_await blocking(env_, "ages of segments", std::move(job));
 }
 
+bool Expiry::may_expire_at(const Place& place, UnixMillis now) {
+  const metastore::TopicRowPtr topic = metastore_.view()->topics.get(place.id.topic);
+  return topic && topic->topic.incarnation == place.row.incarnation &&
+         topic->topic.kept_ms() == place.retention_ms &&
+         clock_.expiry_time(place.retention_ms) >= now;
+}
+
+// Proof that nothing expires early: the files were written before the present.
+Task<Result<void>> Expiry::redate(const Place& place, std::vector<std::string> paths) {
+  if (!clock_.trusted()) co_return ok();
+  auto work = [paths = std::move(paths),
+               now = clock_.latest_time()](FileSystem& fs) -> Result<std::string> {
+    for (const std::string& path : paths) {
+      NARAD_TRY(fs.set_mtime(path, now));
+    }
+    return std::string();
+  };
+  NARAD_CO_TRY(co_await partitions_.in_directory(place.id, place.row, std::move(work)));
+  co_return ok();
+}
+
 Task<Result<UnixMillis>> Expiry::visit(Place place) {
+  Result<UnixMillis> files = co_await expire_files(place);
+  if (place.owns_window) {
+    if (const auto committed = co_await commit_inherited(place); !committed)
+      files = committed.error();
+  }
+  if (place.delivered_ms == 0) co_return files;
+  NARAD_CO_TRY(const UnixMillis deliveries, co_await end_deliveries(std::move(place)));
+  co_return files ? Result<UnixMillis>(std::min(files.value(), deliveries)) : files;
+}
+
+Task<Result<void>> Expiry::commit_inherited(Place place) {
+  if (const auto open = partitions_.find_replica(place.id)) {
+    if (open->log->hwm() == open->log->view()->hwm || open->log->accepts_commits()) co_return ok();
+  } else {
+    place.retention_ms = 0;
+    NARAD_CO_TRY(const Ages ages, co_await read_ages(place, UnixMillis(0)));
+    if (ages.was_closed_cleanly) co_return ok();
+  }
+  NARAD_CO_TRY(const Pin pin,
+               co_await partitions_.open(place.id, place.row.incarnation, OpenFor::read));
+  const auto role = pin->role;
+  if (!role || pin->log->hwm() == pin->log->view()->hwm) co_return ok();
+  const auto shared = co_await with_timeout(env_, kEpochWait, role->wait_until_shared());
+  co_return shared.value_or(Error(Errc::unavailable, "the partition takes no commits yet"));
+}
+
+Task<Result<UnixMillis>> Expiry::end_deliveries(Place place) {
+  const std::int64_t retention_ms = place.retention_ms = place.delivered_ms;
+  place.row.remote = {};  // tiering leaves the window's segments here
   const UnixMillis wall = env_.clock.wall_millis();
-  const UnixMillis now = clock_.misdated().age_at(wall, place.retention_ms);
+  const std::optional<UnixMillis> now = clock_.expiry_time(retention_ms);
+  if (!now) co_return UnixMillis(0);
+  const auto next_after = [&](const Ages& ages) {
+    const UnixMillis next = after_retention(ages.next_written, retention_ms);
+    return next > wall ? next : wall.plus(kLookAgainMs);  // the files may be misdated
+  };
+  if (!partitions_.find_open(place.id)) {
+    NARAD_CO_TRY(const Ages ages, co_await read_ages(place, *now));
+    if (ages.expired_below == Offset(0) && !ages.active_expired) co_return next_after(ages);
+  }
+  // A partition that is open already gets no pin, which would keep it from ever being idle.
+  std::shared_ptr<OpenPartition> open = partitions_.find_open(place.id);
+  if (!open) {
+    NARAD_CO_TRY(const Pin pin,
+                 co_await partitions_.open(place.id, place.row.incarnation, OpenFor::read));
+    open = pin.shared();
+  }
+  const Offset end = open->log->hwm();
+  NARAD_CO_TRY(const Ages ages, co_await read_ages(place, *now, open->delivery->stats().frontier));
+  const metastore::TopicRowPtr topic = metastore_.view()->topics.get(place.id.topic);
+  if (!topic || topic->topic.retention_ms != retention_ms ||
+      clock_.expiry_time(retention_ms) < now || open->incarnation != place.row.incarnation ||
+      open != partitions_.find_open(place.id))
+    co_return wall;
+  // Proof: these segments have expired by the trusted clock.
+  open->delivery->expire_below(ages.active_expired ? end : ages.expired_below);
+  const bool has_uncommitted = end < open->log->view()->hwm;
+  co_return has_uncommitted ? std::min(next_after(ages), wall.plus(kLookAgainMs))
+                            : next_after(ages);
+}
+
+Task<Result<UnixMillis>> Expiry::expire_files(Place place) {
+  const UnixMillis wall = env_.clock.wall_millis();
+  const std::optional<UnixMillis> trusted_time = clock_.expiry_time(place.retention_ms);
+  if (!trusted_time) co_return UnixMillis(0);
+  const UnixMillis now = *trusted_time;
   NARAD_CO_TRY(Ages ages, co_await read_ages(place, now));
+  if (!ages.postdated.empty() && co_await redate(place, std::move(ages.postdated))) {
+    NARAD_CO_TRY(ages, co_await read_ages(place, now));
+  }
+  if (place.retention_ms == 0) co_return kNeverDue;
   UnixMillis next = after_retention(ages.next_written, place.retention_ms);
   const bool owns = place.row.owner_node == partitions_.data().identity().node_id;
   if (const auto open = partitions_.find_open(place.id)) warn_of_grace(*open, place.retention_ms);
@@ -142,7 +258,7 @@ Task<Result<UnixMillis>> Expiry::visit(Place place) {
     const auto grace = co_await seal(place, now);
     if (grace && !grace.value()) {
       NARAD_CO_TRY(ages, co_await read_ages(place, now));
-      next = after_retention(ages.next_written, place.retention_ms);
+      next = ages.active_expired ? wall : after_retention(ages.next_written, place.retention_ms);
     } else {
       // The grace ends early once the overdue messages are acked.
       next = wall.plus(grace ? std::min(segment_span_ms(place.retention_ms) + kLookAgainMs,
@@ -150,10 +266,15 @@ Task<Result<UnixMillis>> Expiry::visit(Place place) {
                              : kLookAgainMs);
     }
   }
+  // Files that may be misdated count as younger for a while.
+  if (now < wall && next <= wall) {
+    const UnixMillis corrected(clock_.misdated().until / std::chrono::milliseconds(1));
+    const UnixMillis outlived = after_retention(corrected, place.retention_ms);
+    next = std::min(next.plus(wall.minus(now)), outlived);
+  }
   if (ages.expired_below == Offset(0)) co_return next;
 
-  const metastore::TopicRowPtr topic = metastore_.view()->topics.get(place.id.topic);
-  if (!topic || topic->topic.kept_ms() != place.retention_ms || !clock_.trusted()) co_return wall;
+  if (!may_expire_at(place, now)) co_return wall;
   const auto removed =
       co_await partitions_.retain_one(place.id, place.row, {now, place.retention_ms, true});
   const bool complete = removed && removed.value().oldest >= ages.expired_below;
@@ -181,11 +302,8 @@ Task<Result<std::optional<UnixMillis>>> Expiry::seal(const Place& place, UnixMil
   // A record may have arrived meanwhile, and only the open log knows its last commit.
   const Offset end = pin->log->hwm();
   NARAD_CO_TRY(const Ages ages, co_await read_ages(place, now));
+  if (!ages.active_expired || !may_expire_at(place, now)) co_return std::optional<UnixMillis>();
   const metastore::TopicRowPtr topic = metastore_.view()->topics.get(place.id.topic);
-  if (!ages.active_expired || !topic || topic->topic.incarnation != place.row.incarnation ||
-      topic->topic.kept_ms() != place.retention_ms || !clock_.trusted()) {
-    co_return std::optional<UnixMillis>();
-  }
   // The destination of a move expects no new segment after the freeze.
   const Assignment& row = topic->assignments[place.id.partition.value()];
   Result<void> sealed = Error(Errc::unavailable, "the partition is moving, or takes no commits");
@@ -203,7 +321,11 @@ std::optional<UnixMillis> Expiry::grace_of(const OpenPartition& partition,
                                            std::int64_t retention_ms) const {
   const std::optional<UnixMillis> since = partition.log->active_since();
   if (!since) return std::nullopt;
-  const auto until = overdue_kept_until(*since, retention_ms, metastore_.view()->expiry_since);
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::TopicRow* row = view->topics.find(partition.id.topic);
+  if (row == nullptr) return std::nullopt;
+  const auto until = overdue_kept_until(not_before_creation(*since, row->topic.created_at_s),
+                                        retention_ms, view->expiry_since);
   if (!until || (*until <= env_.clock.wall_millis() && clock_.trusted()) ||
       partition.delivery->stats().frontier >= partition.end_at_open) {
     return std::nullopt;
@@ -227,10 +349,13 @@ bool Expiry::segment_is_old(const TopicPartition& id, UnixMillis active_since) {
   const metastore::ViewPtr view = metastore_.view();
   const metastore::TopicRow* topic = view->topics.find(id.topic);
   const std::int64_t retention_ms = topic != nullptr ? topic->topic.kept_ms() : 0;
-  if (retention_ms == 0 || view->expiry_since == UnixMillis(0) ||
-      env_.clock.wall_millis().value() - active_since.value() <= segment_span_ms(retention_ms)) {
-    return false;
-  }
+  if (retention_ms == 0 || view->expiry_since == UnixMillis(0)) return false;
+  // Deliveries end segment by segment, even if a window keeps the files.
+  constexpr std::int64_t kSpanInWindowMsMin = 5'000;
+  const std::int64_t span_ms =
+      std::min(segment_span_ms(retention_ms),
+               std::max(segment_span_ms(topic->topic.retention_ms), kSpanInWindowMsMin));
+  if (env_.clock.wall_millis().value() - active_since.value() <= span_ms) return false;
   const auto open = partitions_.find_open(id);
   return open && !grace_of(*open, retention_ms);
 }

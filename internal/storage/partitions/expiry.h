@@ -1,12 +1,13 @@
 #pragma once
 // Expiry ends the retention of each record on time, also in a partition that is quiet or closed. It
 // remembers when each local log next has something that expires. It then seals the active segment
-// if necessary, and has retention delete what has expired. Owned by the node; runs on its event
-// loop.
+// if necessary, and has retention delete what has expired. It also gives the present time to files
+// that a fast clock has dated in the future. Owned by the node; runs on its event loop.
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "internal/storage/partitions/clock_watch.h"
 #include "internal/storage/partitions/partitions.h"
@@ -21,6 +22,8 @@ class Expiry {
       : env_(env), partitions_(partitions), metastore_(metastore), clock_(clock) {}
 
   Task<void> run(RetentionOptions options);  // until it is cancelled
+  // Has every log examined again, because the clock has stepped.
+  void look_again() { stepped_ = true; }
   // See PartitionsOptions::segment_is_old.
   bool segment_is_old(const TopicPartition& id, UnixMillis active_since);
 
@@ -30,12 +33,15 @@ class Expiry {
   struct Next {
     RaftIndex row_changed_at{0};
     std::int64_t retention_ms = 0;
+    std::int64_t delivered_ms = 0;
     UnixMillis due{0};
   };
   struct Place {
     TopicPartition id;
     Assignment row;
-    std::int64_t retention_ms = 0;
+    std::int64_t retention_ms = 0;  // of the files
+    std::int64_t delivered_ms = 0;  // at the owner, the topic's retention if it is shorter; else 0
+    bool owns_window = false;       // as the owner of a replicated partition that deduplicates
   };
   struct Ages;
 
@@ -43,7 +49,17 @@ class Expiry {
   std::vector<Place> find_due(bool closed_too);
   // Returns when to look at the log again.
   Task<Result<UnixMillis>> visit(Place place);
-  Task<Result<Ages>> read_ages(const Place& place, UnixMillis now);
+  // Commits what an earlier owner may have left uncommitted. The window of those records begins
+  // then, and must not wait for the next request.
+  Task<Result<void>> commit_inherited(Place place);
+  Task<Result<UnixMillis>> expire_files(Place place);
+  // Settles the records that have expired, and whose files a deduplication window keeps.
+  Task<Result<UnixMillis>> end_deliveries(Place place);
+  // Leaves out the sealed segments that end at or below `from`.
+  Task<Result<Ages>> read_ages(const Place& place, UnixMillis now, Offset from = Offset(0));
+  Task<Result<void>> redate(const Place& place, std::vector<std::string> paths);
+  // Whether `now` is still a safe time for this place, after a suspension.
+  bool may_expire_at(const Place& place, UnixMillis now);
   // Returns the end of the grace if the active segment has one, and otherwise seals it.
   Task<Result<std::optional<UnixMillis>>> seal(const Place& place, UnixMillis now);
   std::optional<UnixMillis> grace_of(const OpenPartition& partition,
@@ -55,6 +71,8 @@ class Expiry {
   metastore::Proposer& metastore_;
   ClockWatch& clock_;
   std::map<TopicPartition, Next> next_;
+  bool started_ = false;  // the cluster lets active segments expire
+  bool stepped_ = false;
   UnixMillis earliest_{0};                    // of next_
   std::pair<RaftIndex, RaftIndex> versions_;  // of the topics and assignments in next_
   std::set<std::string> named_;               // the topics whose grace has been logged

@@ -7,8 +7,11 @@
 #include "internal/core/model/feature_level.h"
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/deduplication/deduplicator.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
+#include "internal/storage/partitions/confirmed_leases.h"
 #include "internal/storage/partitions/old_logs.h"
 #include "internal/storage/partitions/record_source.h"
+#include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/checksum.h"
@@ -122,6 +125,7 @@ Partitions::Partitions(Env& env, PartitionsOptions options, const datadir::DataD
       data_(data),
       metastore_(metastore),
       health_(env, data, metastore, options_.max_disk_percent),
+      confirmed_leases_(std::make_unique<ConfirmedLeases>()),
       read_ahead_(std::make_shared<delivery::ReadAheadBudget>(options_.read_ahead_bytes)),
       cache_(std::make_shared<CacheBudget>(options_.cache_bytes)),
       shield_(env) {}
@@ -257,6 +261,12 @@ Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, O
     co_return Error(Errc::unavailable,
                     cat("partition ", to_string(id),
                         " cannot be used for the first time: the metastore has no leader"));
+  }
+  for (const Deadline until = Deadline::after(env_, std::chrono::seconds(1));
+       !following && options_.awaits_time && options_.awaits_time();) {
+    if (until.passed(env_))
+      co_return Error(Errc::unavailable, "this node has not yet compared its clock with another");
+    co_await sleep_for(env_, std::chrono::milliseconds(20));
   }
   Task<Result<Pin>> opening = open_now_or_wait(std::move(id), incarnation, purpose);
   co_return co_await shield_.run("open partition", std::move(opening));
@@ -495,6 +505,10 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   options.knobs = options_.log;
   options.cache = cache_;
   options.timed = options_.timed;
+  options.clock = options_.clock;
+  options.times_may_fall = [this] {
+    return metastore_.view()->feature_level >= kMachineFaultsFeatureLevel;
+  };
   if (options_.segment_is_old)
     options.segment_is_old = std::bind_front(options_.segment_is_old, id);
   options.remote = remote_records(id);
@@ -545,14 +559,47 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   }
 
   opened->end_at_open = opened->log->view()->hwm;
+  delivery::DeliveryConfig config = delivery_config(*opened, row);
+  config.topic_waiters = slot->waiters;
+  config.ordered = ordering.ordered;
+  auto source = std::make_shared<PartitionSource>(opened->log);
+  auto delivery = co_await delivery::Delivery::open(env_, std::move(config), std::move(source));
+  if (!delivery) {
+    const Error error = delivery.error();
+    co_await opened->log->close();
+    co_return error;
+  }
+  opened->delivery = std::move(delivery.value());
+  if (ordering.deduplicates()) add_deduplicator(*opened);
+  if (options_.opened) options_.opened(*opened);
+  if (row.replicated() && host_ != nullptr) {
+    opened->role = host_->start_role(opened);
+  } else if (row.replicated()) {
+    opened->log->refuse_commits(Error(Errc::unavailable, "this node cannot reach other replicas"));
+  }
+  co_return opened;
+}
+
+void Partitions::add_deduplicator(OpenPartition& opened) {
+  opened.log->on_late_commit([weak = std::weak_ptr(opened.delivery)](LateCommit commit) {
+    if (const auto delivery = weak.lock()) delivery->stored_leases().note_late_commit(commit);
+  });
+  std::shared_ptr<const WindowMarks> marks(opened.delivery,
+                                           &opened.delivery->stored_leases().window_marks());
+  opened.deduplicator = std::make_shared<deduplication::Deduplicator>(
+      env_, opened.log, remote_records(opened.id), std::move(marks),
+      deduplication::IdBudgets{id_memory_, copied_id_memory_});
+}
+
+delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened,
+                                                     const Assignment& row) {
+  const TopicPartition& id = opened.id;
   delivery::DeliveryConfig config;
   config.partition = id;
-  config.directory = opened->directory;
+  config.directory = opened.directory;
   config.identity = row.incarnation.value();
-  config.topic_waiters = slot->waiters;
   config.read_ahead = read_ahead_;
   config.journal_tick = options_.ack_sync_interval;
-  config.ordered = ordering.ordered;
   config.replicated = row.replicated();
   config.key_memory = key_memory_;
   config.may_store_history = [this] {
@@ -568,24 +615,14 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
            : level >= kQueueFeatureLevel    ? short_waits
                                             : basic;
   };
-  auto source = std::make_shared<PartitionSource>(opened->log);
-  auto delivery = co_await delivery::Delivery::open(env_, std::move(config), std::move(source));
-  if (!delivery) {
-    const Error error = delivery.error();
-    co_await opened->log->close();
-    co_return error;
+  config.stores_all_leases = [this] {
+    return metastore_.view()->feature_level >= kMachineFaultsFeatureLevel;
+  };
+  if (const auto topic = metastore_.view()->topics.get(id.topic)) {
+    config.visibility =
+        std::min(std::chrono::milliseconds(topic->topic.visibility_timeout_ms), kVisibilityMax);
   }
-  opened->delivery = std::move(delivery.value());
-  if (ordering.deduplicates())
-    opened->deduplicator =
-        std::make_shared<deduplication::Deduplicator>(env_, opened->log, id_memory_);
-  if (options_.opened) options_.opened(*opened);
-  if (row.replicated() && host_ != nullptr) {
-    opened->role = host_->start_role(opened);
-  } else if (row.replicated()) {
-    opened->log->refuse_commits(Error(Errc::unavailable, "this node cannot reach other replicas"));
-  }
-  co_return opened;
+  return config;
 }
 
 Task<void> Partitions::close(std::shared_ptr<OpenPartition> partition) {
@@ -764,7 +801,7 @@ bool Partitions::is_idle(const OpenPartition& partition, Nanos unused_for) const
   // The limit on open files comes first.
   if (partition.role && partition.role->busy() && unused_for != Nanos(0)) return false;
   if (partition.follower()) return true;
-  // Closing forgets leases, and acks that the disk has not taken yet.
+  // A closed partition lets no lease expire, and forgets acks that the disk has not taken yet.
   const auto stats = partition.delivery->stats();
   if (stats.in_flight > 0 || stats.unsaved_acks > 0) return false;
   // A closed partition neither announces the end of a delay nor offers dead letters, so one that

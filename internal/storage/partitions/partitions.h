@@ -35,6 +35,8 @@ class Deduplicator;
 
 namespace narad::storage {
 
+class ConfirmedLeases;
+
 // The work that the owner or a follower of a replicated partition does while it is open.
 class ReplicaRole {
  public:
@@ -121,6 +123,10 @@ struct PartitionsOptions {
   SegmentRepair repair;  // PartitionOptions::repair, for replicated partitions
   // Returns PartitionOptions::remote for the log that the applied state names. May be empty.
   std::function<std::shared_ptr<RemoteRecords>(const TopicPartition&)> remote;
+  ClockGuard* clock = nullptr;  // PartitionOptions::clock
+  // Whether the node's time may still jump to the cluster's. An owner's open waits for that,
+  // because it turns stored times into waits. May be empty.
+  std::function<bool()> awaits_time;
   // PartitionOptions::segment_is_old for that partition. May be empty.
   std::function<bool(const TopicPartition&, UnixMillis active_since)> segment_is_old;
   // Called when the files of a partition have been opened, before any commit. May be empty.
@@ -190,9 +196,11 @@ class Partitions {
   // `host` may be null. Replicated partitions that are opened without one take no commits.
   void replicate_with(ReplicaHost* host) { host_ = host; }
   const datadir::DataDir& data() const { return data_; }
+  ConfirmedLeases& confirmed_leases() { return *confirmed_leases_; }
   DiskHealth& health() { return health_; }
   const DiskHealth& health() const { return health_; }
   const MemoryBudget& id_memory() const { return *id_memory_; }
+  const MemoryBudget& copied_id_memory() const { return *copied_id_memory_; }  // a part of that
   const MemoryBudget& key_memory() const { return *key_memory_; }
 
   // Returns the waiting consumers of a topic, which all of its partitions share.
@@ -358,6 +366,8 @@ class Partitions {
                                                           std::shared_ptr<Partition> followed);
   Task<Result<std::shared_ptr<Partition>>> open_log(TopicPartition id, Assignment row,
                                                     const datadir::Disk& disk);
+  void add_deduplicator(OpenPartition& opened);
+  delivery::DeliveryConfig delivery_config(const OpenPartition& opened, const Assignment& row);
   // Whether the follower's log stays open because this node has become the owner.
   bool is_promoted(const OpenPartition& partition) const;
   // Whether the applied state still shows that log on that disk of this node.
@@ -376,11 +386,14 @@ class Partitions {
   const datadir::DataDir& data_;
   metastore::Proposer& metastore_;
   DiskHealth health_;
+  const std::unique_ptr<ConfirmedLeases> confirmed_leases_;
   ReplicaHost* host_ = nullptr;
   std::shared_ptr<delivery::ReadAheadBudget> read_ahead_;
   std::shared_ptr<CacheBudget> cache_;
   const std::shared_ptr<MemoryBudget> id_memory_ =
       std::make_shared<MemoryBudget>(MemoryBudget{options_.ordering_bytes / 4 * 3});
+  const std::shared_ptr<MemoryBudget> copied_id_memory_ =
+      std::make_shared<MemoryBudget>(MemoryBudget{id_memory_->limit / 2});
   const std::shared_ptr<MemoryBudget> key_memory_ =
       std::make_shared<MemoryBudget>(MemoryBudget{options_.ordering_bytes / 4});
   std::map<TopicPartition, std::shared_ptr<OpenPartition>> open_;

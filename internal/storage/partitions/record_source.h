@@ -19,6 +19,10 @@ class PartitionSource final : public delivery::RecordSource {
   }
   Task<Result<delivery::ReadBatch>> read(Offset from, std::uint32_t records_max,
                                          std::uint64_t bytes_max) override;
+  UnixMillis committed_at(const StoredRecord& record) const override {
+    return log_->committed_at(record);
+  }
+  bool clock_is_trusted() const override { return log_->clock_is_trusted(); }
   Event& committed() override { return log_->committed(); }
 
  private:

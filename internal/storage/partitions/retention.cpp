@@ -40,15 +40,13 @@ Task<void> retention_loop(Env& env, const datadir::DataDir& data, Partitions& pa
   Nanos closed_due{0};
   for (;;) {
     co_await sleep_for(env, options.interval);
-    (void)clock.trusted();
-    co_await clock.remember();
     if (options.metadata_is_stale() && co_await disks_have_space(env, data)) {
       NARAD_LOG_INFO(env.log, "retention waits until this node has caught up with the metadata");
       continue;
     }
-    const bool trusted = clock.trusted();
     if (clock.misdated().by != Nanos(0)) clock.forget(longest_retention(*metastore.view()));
     const UnixMillis now = env.clock.wall_millis();
+    const bool trusted = clock.trusted();
     const bool closed_too = options.closed_interval > Nanos(0) && env.clock.mono() >= closed_due;
     // A pass with an untrusted clock deletes nothing, so it does not count.
     if (closed_too && trusted) closed_due = env.clock.mono() + options.closed_interval;

@@ -20,6 +20,8 @@
 // nodes were off. The node then waits until it has run for a day, which gives NTP or an operator
 // time to correct the clock. After that it accepts the clock, because a node that never expired
 // anything would fill its disk.
+//
+// An error within the tolerance can still exceed a short retention, so misdated() includes it.
 #include <optional>
 
 #include "pkg/base/ids.h"
@@ -29,6 +31,9 @@ namespace narad::storage {
 
 class TrustedClock {
  public:
+  static constexpr Nanos kNegligible = std::chrono::seconds(2);
+  // A single node that finds its clock further ahead at a start does not rely on that gap.
+  static constexpr Nanos kRestartMax = std::chrono::minutes(2);
   static constexpr Nanos kApartMax = std::chrono::minutes(5);
   static constexpr Nanos kPauseMax = std::chrono::minutes(15);
   static constexpr Nanos kDoubtMax = std::chrono::hours(24);
@@ -39,6 +44,7 @@ class TrustedClock {
   struct Reading {
     Nanos steady{0};  // Clock::boot()
     Nanos wall{0};
+    Nanos correction{0};  // what the node adds to `wall` to get the time that it uses
   };
   // The wall clock was behind until `until` (if it still is, `until` is the current reference
   // time). A file last written before then may appear older than it is, by at most `by`.
@@ -48,6 +54,8 @@ class TrustedClock {
     // Returns the time against which to compare file times with a retention period. It is earlier
     // than `now` until a full period has passed since the clock was corrected.
     UnixMillis age_at(UnixMillis now, std::int64_t retention_ms) const;
+    // Returns the latest time at which a file with that time can have been written.
+    UnixMillis latest(UnixMillis modified) const;
     friend bool operator==(const Misdated&, const Misdated&) = default;
   };
   // The state that is saved across restarts.
@@ -61,6 +69,8 @@ class TrustedClock {
 
   // Records that the cluster's time was `wall` when the steady clock read `steady`.
   void heard(Nanos steady, Nanos wall);
+  // Records that another clock, which may be the right one, read `wall` at that moment.
+  void heard_latest(Nanos steady, Nanos wall) { latest_ = wall - steady; }
   // Restores the saved state at start-up.
   void recall(Reading now, const Memory& memory);
   // Makes the wall clock the reference. REQUIRES: the node has no data that could expire too early.
@@ -79,12 +89,17 @@ class TrustedClock {
   bool trusted() const { return trusted_; }
   // Returns the reference time, or nullopt if none was reported or restored.
   std::optional<Nanos> right(Nanos steady) const;
-  const Misdated& misdated() const { return misdated_; }
+  // Includes by how much the node's time was ahead of the reference at the last check.
+  Misdated misdated() const;
   Memory memory(Reading now) const;
 
  private:
+  bool check_trust(Reading now, bool alone);
   bool agrees(Nanos ahead, bool alone) const;
   void trust(Reading now);
+  // Makes the wall clock of a single node the reference, after a start or a day of a small error.
+  void follow_own_clock(Reading now, Nanos passed);
+  void note_behind(Nanos until, Nanos by);
   // Returns true once the clock has been untrusted for kDoubtMax.
   bool waited(Nanos ahead, Nanos passed);
 
@@ -92,13 +107,16 @@ class TrustedClock {
   std::optional<Nanos> right_;       // the reference time
   bool own_ = false;                 // right_ is based only on this node's clock
   std::optional<Nanos> reported_;    // the time that the leader last reported
+  std::optional<Nanos> latest_;      // from heard_latest()
   Nanos pause_{0};                   // extra tolerance above right_, for downtime
   std::optional<Nanos> before_;      // the previous process's last reading
   std::optional<Nanos> seen_;        // the reading at the last check
   std::optional<Nanos> checked_at_;  // the steady clock at the last check
   std::optional<Nanos> lowest_;      // the lowest reading since just before trust was lost
   Nanos doubted_{0};
+  Nanos apart_for_{0};  // how long a trusted clock has differed from a single node's reference
   Misdated misdated_;
+  Misdated lead_;  // of the node's time over the reference
   bool trusted_ = false;
 };
 

@@ -78,7 +78,7 @@ TEST(TrustedClock, Alone_PutRightInTime_IsTrustedAtOnce) {
   d.clock.recall(d.at(0s), {kNow, kNow, 0s, {}});
   EXPECT_FALSE(d.runs(23h, 365 * kDay));
   EXPECT_TRUE(d.runs(0s, 3min));
-  EXPECT_EQ(d.clock.misdated().by, 0s) << "what was written while it was ahead looks too young";
+  EXPECT_EQ(d.clock.misdated().by, 3min) << "only the gap of the restart, and not the year";
 }
 
 TEST(TrustedClock, Alone_ADayOfDoubtGoesOnInTheNextLife) {

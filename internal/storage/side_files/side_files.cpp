@@ -6,7 +6,7 @@
 #include "internal/storage/datadir/quarantine_note.h"
 #include "internal/storage/datadir/quarantine_salvage.h"
 #include "internal/storage/delivery/consumer_state.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 #include "internal/storage/tiering/format/list_file.h"
 #include "internal/storage/transfer/staging_rules.h"

@@ -10,6 +10,8 @@ namespace narad::tiering {
 namespace {
 
 constexpr Nanos kMarkerValid = std::chrono::seconds(10);
+constexpr Nanos kRulesValid = std::chrono::minutes(5);
+constexpr int kRuleFailuresMax = 3;
 // The text of such an error is "ACTION AND ADDRESS: CAUSE (DETAILS); ADVICE".
 constexpr ErrorReason kNamesStore{"names_store"};
 
@@ -21,12 +23,13 @@ Error not_configured() {
 
 ClusterStore::ClusterStore(Env& env, std::unique_ptr<objstore::Store> store,
                            metastore::Proposer& metastore, metrics::Registry& registry,
-                           bool read_only)
+                           const Options& options)
     : env_(env),
       store_(std::move(store)),
       metastore_(metastore),
       registry_(registry),
-      read_only_(read_only) {
+      read_only_(options.read_only),
+      lifecycle_{.ignored = options.ignored_rules} {
   if (!store_) return;
   // The series exist from the start, so that their first increase shows in a rate.
   for (const char* request : {"put", "get", "head", "delete", "list"}) {
@@ -104,22 +107,47 @@ Task<Result<std::string>> ClusterStore::get(std::string key, objstore::ByteRange
 
 Task<Result<objstore::Head>> ClusterStore::head(std::string key) {
   if (!store_) co_return not_configured();
-  NARAD_CO_TRY(objstore::Head found, counted("head", key, co_await store_->head(key)));
+  co_return counted("head", key, co_await store_->head(key));
+}
+
+// A store that keeps failing only this request is treated like one that does not show its rules.
+Task<Result<void>> ClusterStore::refresh_rules() {
+  if (env_.clock.mono() < rules_valid_until_) co_return ok();
+  auto rules = co_await store_->lifecycle_rules();
+  rule_failures_ = rules ? 0 : rule_failures_ + 1;
+  if (!rules && rule_failures_ <= kRuleFailuresMax)
+    co_return counted("get", "", std::move(rules)).error();
+  if (rules) lifecycle_.rules = std::move(rules).value();
+  rules_valid_until_ = env_.clock.mono() + kRulesValid;
+  co_return ok();
+}
+
+Task<Result<ClusterStore::Examined>> ClusterStore::examine(std::string key, UnixMillis created) {
+  NARAD_CO_TRY(const objstore::Head object, co_await head(key));
+  NARAD_CO_TRY(co_await refresh_rules());
+  Examined found{object.bytes,
+                 lifecycle_.expiry_of({key, object.bytes}, created, object.announced)};
   if (!found.expiry) co_return found;
   if (expiry_rule().empty()) {
     // Operator: Remove `rule`: the messages may exist nowhere else.
-    NARAD_LOG_WARN(env_.log, "a lifecycle rule of the bucket will delete objects", {"key", key},
-                   {"rule", found.expiry->text()});
+    // See [bucket rules](operate/tiering.md#bucket-rules).
+    NARAD_LOG_WARN(env_.log, "a lifecycle rule of the bucket deletes or archives objects",
+                   {"key", key}, {"rule", found.expiry->text()});
   }
   expiry_rule_ = cat("the store says of an object that ", found.expiry->text());
   expiring_key_ = key;
+  expiring_created_ = created;
   co_return found;
 }
 
 Task<void> ClusterStore::recheck_expiry_rule() {
-  if (expiry_rule_.empty()) co_return;
+  if (expiry_rule_.empty()) {
+    if (env_.clock.mono() >= rules_valid_until_)
+      (void)co_await examine(marker_key(metastore_.view()->store_id), env_.clock.wall_millis());
+    co_return;
+  }
   const std::string key = expiring_key_;
-  const auto found = co_await head(key);
+  const auto found = co_await examine(key, expiring_created_);
   const bool has_ended = found ? !found.value().expiry : found.error().code() == Errc::not_found;
   if (has_ended && key == expiring_key_) expiry_rule_.clear();
 }
@@ -129,27 +157,15 @@ Task<Result<std::uint64_t>> ClusterStore::size_of(std::string key) {
   co_return found.bytes;
 }
 
-Task<Result<Pulse>> ClusterStore::read_pulse(std::uint64_t store_id) {
-  const std::string key = writer_key(store_id);
-  const auto text = co_await get(key, {0, kPulseBytes});
-  if (!text && text.error().code() == Errc::not_found) co_return Pulse{};
-  if (!text) {
-    const auto size = co_await size_of(key);
-    if (!size || size.value() >= kPulseBytes) co_return text.error();
-  } else if (const std::optional<Pulse> pulse = decode_pulse(text.value())) {
-    co_return *pulse;
-  }
-  co_return store_error(Errc::data_loss, cat(key, " is damaged"));
-}
-
 Task<Result<void>> ClusterStore::remove(std::string key) {
   NARAD_CO_TRY(check_writable());
   co_return counted("delete", key, co_await store_->remove(key));
 }
 
-Task<Result<objstore::Page>> ClusterStore::list(std::string prefix, std::string after) {
+Task<Result<objstore::Page>> ClusterStore::list(std::string prefix, std::string after,
+                                                std::size_t count) {
   if (!store_) co_return not_configured();
-  co_return counted("list", prefix, co_await store_->list(prefix, std::move(after)));
+  co_return counted("list", prefix, co_await store_->list_first(prefix, std::move(after), count));
 }
 
 Task<Result<std::vector<RemoteSegment>>> ClusterStore::list_segments(std::string prefix,

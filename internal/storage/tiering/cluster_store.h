@@ -10,7 +10,7 @@
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/storage/tiering/format/chain.h"
 #include "internal/storage/tiering/format/object_index.h"
-#include "internal/storage/tiering/format/pulse.h"
+#include "internal/storage/tiering/options.h"
 #include "pkg/objstore/store.h"
 
 namespace narad::metrics {
@@ -26,7 +26,7 @@ class ClusterStore {
  public:
   // `store` is null on a node without tiering.store, where every request fails.
   ClusterStore(Env& env, std::unique_ptr<objstore::Store> store, metastore::Proposer& metastore,
-               metrics::Registry& registry, bool read_only);
+               metrics::Registry& registry, const Options& options);
 
   bool configured() const { return store_ != nullptr; }
   bool last_put_failed() const { return last_put_failed_; }
@@ -42,13 +42,19 @@ class ClusterStore {
   Task<Result<objstore::Head>> head(std::string key);
   Task<Result<std::uint64_t>> size_of(std::string key);
   Task<Result<void>> remove(std::string key);
-  Task<Result<objstore::Page>> list(std::string prefix, std::string after);
+  Task<Result<objstore::Page>> list(std::string prefix, std::string after,
+                                    std::size_t count = objstore::kPageObjectsMax);
 
-  // Returns a Pulse without a serial if the object is missing, and data_loss if it is damaged.
-  Task<Result<Pulse>> read_pulse(std::uint64_t store_id);
-  // Describes a rule of the bucket that was announced for an object, or returns an empty string.
+  struct Examined {
+    std::uint64_t bytes = 0;
+    std::optional<objstore::Expiry> expiry;
+  };
+  // Returns an object's size, and what the bucket's rules will do to it. The object was not written
+  // before `created`.
+  Task<Result<Examined>> examine(std::string key, UnixMillis created);
+  // Describes a rule of the bucket that applies to an object, or returns an empty string.
   const std::string& expiry_rule() const { return expiry_rule_; }
-  // Forgets the rule if it no longer applies to that object.
+  // Forgets the rule if it no longer applies to that object. Otherwise looks for one now and then.
   Task<void> recheck_expiry_rule();
 
   // Lists a partition's segments that begin at or after `from`.
@@ -67,6 +73,8 @@ class ClusterStore {
   template <class T>
   Result<T> counted(const char* request, std::string_view key, Result<T> result);
   Result<void> check_writable() const;
+  // Reads the bucket's rules, unless that was done in the last minutes.
+  Task<Result<void>> refresh_rules();
   // Returns the end of the remote log that has this prefix, or 0.
   Offset end_of_log_at(const std::string& prefix) const;
 
@@ -79,6 +87,10 @@ class ClusterStore {
   bool last_put_failed_ = false;
   std::string expiry_rule_;
   std::string expiring_key_;
+  UnixMillis expiring_created_{0};
+  objstore::Lifecycle lifecycle_;
+  Nanos rules_valid_until_{0};
+  int rule_failures_ = 0;  // in a row
 };
 
 // Returns the error without the store's address, for those who are not its operators.

@@ -6,14 +6,14 @@ namespace narad::tiering {
 
 Context::Context(Env& e, Options o, Uses uses, std::unique_ptr<objstore::Store> object_store)
     : env(e),
-      options(o),
+      options(std::move(o)),
       metastore(uses.metastore),
       partitions(uses.partitions),
       clock(uses.clock),
       registry(uses.registry),
       metadata_is_stale(std::move(uses.metadata_is_stale)),
       fault_changed(std::move(uses.fault_changed)),
-      store(e, std::move(object_store), metastore, registry, options.read_only),
+      store(e, std::move(object_store), metastore, registry, options),
       catalog(e, store, partitions),
       logs(e, partitions, options.recheck),
       cache(e, store, options.cache_bytes),

@@ -4,6 +4,8 @@
 #include <set>
 
 #include "internal/core/model/store_errors.h"
+#include "internal/storage/tiering/manifest.h"
+#include "internal/storage/tiering/stored_topic.h"
 #include "internal/storage/tiering/upload.h"
 
 namespace narad::tiering {
@@ -12,7 +14,8 @@ namespace {
 // Per partition and pass, so that one long log does not hold up the others.
 constexpr std::size_t kRemovalsMax = 64;
 
-bool expires_early(const objstore::Head& head, const RemoteSegment& segment, const Topic& topic) {
+bool expires_early(const ClusterStore::Examined& head, const RemoteSegment& segment,
+                   const Topic& topic) {
   return head.expiry && (topic.retention_ms == 0 ||
                          head.expiry->at.value() - segment.written.value() < topic.retention_ms);
 }
@@ -134,6 +137,11 @@ Task<Result<void>> Keeper::skip_forward(Place place) {
     NARAD_CO_TRY(co_await confirm(place, local, chain, held, false));
     NARAD_CO_TRY(co_await context_.store.check_now());
   }
+  if (place.topic().ordering.deduplicates()) {
+    // The objects' names tell the deduplicator that its window reaches into the store.
+    NARAD_CO_TRY(co_await context_.catalog.listed(place));
+    context_.report("list", to_string(place.id), co_await context_.catalog.save(place));
+  }
   const std::optional<Place> now = context_.here(place.id);
   if (!now || !now->same_log(place) || now->row().freeze_armed || !pin->log->accepts_commits())
     co_return ok();
@@ -157,9 +165,11 @@ Task<Result<void>> Keeper::remove_uploaded(Place place, LocalLog local, ChainPtr
   // A new owner needs the segments of a deduplication window, even if the disk is full.
   const std::int64_t kept_ms = std::max(needs_space(place) ? 0 : place.topic().local_retention_ms,
                                         place.topic().ordering.window_ms);
-  if (place.topic().ordering.deduplicates() && !context_.clock.trusted()) co_return ok();
-  const UnixMillis cutoff(kept_ms == 0 ? INT64_MAX
-                                       : context_.env.clock.wall_millis().value() - kept_ms);
+  const std::optional<UnixMillis> now = place.topic().ordering.deduplicates()
+                                            ? context_.clock.expiry_time(kept_ms)
+                                            : context_.env.clock.wall_millis();
+  if (!now) co_return ok();
+  const UnixMillis cutoff(kept_ms == 0 ? INT64_MAX : now->value() - kept_ms);
   Offset end = local.view->oldest();
   Result<void> confirmed = ok();
   for (std::size_t n = 0; n < kRemovalsMax && confirmed; ++n) {
@@ -171,6 +181,8 @@ Task<Result<void>> Keeper::remove_uploaded(Place place, LocalLog local, ChainPtr
                  object != nullptr && !object->given_up() ? object->written : segment->mtime) >=
         cutoff)
       break;
+    NARAD_CO_TRY(const bool adoptable, co_await is_in_manifest(place));
+    if (!adoptable) break;
     confirmed = co_await confirm(place, local, chain,
                                  {std::max(end, place.remote().start), segment->end}, true);
     if (confirmed) end = segment->end;
@@ -178,10 +190,32 @@ Task<Result<void>> Keeper::remove_uploaded(Place place, LocalLog local, ChainPtr
   if (end > local.view->oldest()) {
     NARAD_CO_TRY(co_await context_.store.check_now());
     // Proof: the metastore records these segments' objects, which were read back after their
-    // upload, and the cluster's store has just shown each of them with its size.
+    // upload, and the cluster's store has just shown each of them with its size, and readable. It
+    // also has the manifest that leads to them.
     NARAD_CO_TRY(co_await context_.remove_below(place, end));
   }
   co_return confirmed;
+}
+
+Task<Result<bool>> Keeper::is_in_manifest(Place place) {
+  // Below that level, there are no manifests.
+  if (context_.metastore.view()->feature_level < kStoreWriterFeatureLevel) co_return true;
+  if (context_.env.clock.mono() - manifests_since_ >= context_.options.pulse / 2) {
+    manifests_.clear();
+    manifests_since_ = context_.env.clock.mono();
+  }
+  const Incarnation topic = place.row().incarnation;
+  if (!manifests_.contains(topic)) {
+    NARAD_CO_TRY(std::string text,
+                 co_await read_manifest_text(context_.store, topic_prefix(place.store_id, topic)));
+    auto job = [text = std::move(text)] { return decode_manifest(text); };
+    const auto manifest =
+        co_await blocking(context_.env, "tiering: read a manifest", std::move(job));
+    manifests_[topic] = manifest ? manifest.value().logs : std::vector<RemoteLog>();
+  }
+  const std::vector<RemoteLog>& logs = manifests_[topic];
+  const std::size_t partition = place.id.partition.value();
+  co_return partition < logs.size() && logs[partition].series == place.remote().series;
 }
 
 bool Keeper::needs_space(const Place& place) const {
@@ -207,11 +241,16 @@ Task<Result<void>> Keeper::confirm(Place place, LocalLog local, ChainPtr chain, 
     }
     NARAD_CO_TRY(co_await context_.store.check());
     const std::string key = prefix + name_of(*segment);
-    const auto head = co_await context_.store.head(key);
+    const auto head = co_await context_.store.examine(key, segment->written);
     if (head && lasting && expires_early(head.value(), *segment, place.topic()))
       co_return store_failure(
           cat("the local segment of ", key, " stays, because ", head.value().expiry->text()));
-    if (head && head.value().bytes == segment->object_bytes()) continue;
+    if (head && head.value().bytes == segment->object_bytes()) {
+      if (!lasting) continue;
+      // Stores have many names for their archives, so only a read proves that it is in none.
+      NARAD_CO_TRY(co_await context_.store.get(key, {0, 1}));
+      continue;
+    }
     if (!head && head.error().code() != Errc::not_found) co_return head.error();
     NARAD_CO_TRY(const bool restored, co_await upload_again(place, local, *segment));
     if (restored) continue;

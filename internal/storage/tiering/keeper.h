@@ -4,6 +4,7 @@
 // the remote log and the local one. Owned by the Service; runs on the node's loop.
 #include <map>
 #include <string>
+#include <vector>
 
 #include "internal/storage/tiering/context.h"
 #include "internal/storage/tiering/format/offset_history.h"
@@ -23,14 +24,19 @@ class Keeper {
   Task<Result<void>> skip_forward(Place place);
   Task<Result<void>> remove_uploaded(Place place, LocalLog local, ChainPtr chain);
   // Succeeds if the store has the objects with these offsets, or an operator has given them up.
-  // With `lasting`, it also fails if a rule of the bucket would delete one within its retention.
+  // With `lasting`, it also fails if one cannot be read, or a rule of the bucket would delete or
+  // archive it within its retention.
   Task<Result<void>> confirm(Place place, LocalLog local, ChainPtr chain, OffsetSpan offsets,
                              bool lasting);
+  // Whether the manifest in the store would lead an adoption to the partition's objects.
+  Task<Result<bool>> is_in_manifest(Place place);
   bool needs_space(const Place& place) const;
   Task<Result<bool>> upload_again(Place place, LocalLog local, RemoteSegment segment);
 
   Context& context_;
-  std::map<std::string, OffsetHistory> ends_;  // of the remote logs, by prefix
+  std::map<std::string, OffsetHistory> ends_;                // of the remote logs, by prefix
+  std::map<Incarnation, std::vector<RemoteLog>> manifests_;  // as read since `manifests_since_`
+  Nanos manifests_since_{0};
 };
 
 }  // namespace narad::tiering

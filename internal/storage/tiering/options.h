@@ -3,6 +3,8 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <string>
+#include <vector>
 
 #include "pkg/base/text.h"
 
@@ -27,8 +29,9 @@ struct Options {
   Nanos roll_after = std::chrono::hours(1);
   Nanos check = std::chrono::seconds(1);   // between two passes over the partitions
   Nanos recheck = std::chrono::hours(1);   // longer than an upload takes
-  Nanos pulse = std::chrono::seconds(10);  // between two writes of the writer object
+  Nanos pulse = std::chrono::seconds(10);  // between two pulses in the store
   bool read_only = false;
+  std::vector<std::string> ignored_rules = {};  // see objstore::Lifecycle
 };
 
 // The referenced objects must outlive the Service's stop().

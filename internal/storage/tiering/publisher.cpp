@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/storage/tiering/manifest.h"
+#include "internal/storage/tiering/stored_topic.h"
 #include "pkg/base/checksum.h"
 
 namespace narad::tiering {
@@ -21,12 +22,14 @@ Task<void> Publisher::run() {
   }
 }
 
-Task<Result<void>> Publisher::write(std::string key, std::string text) {
+Task<Result<void>> Publisher::write_manifest(std::string prefix, std::string text) {
   NARAD_CO_TRY(co_await context_.store.check());
+  NARAD_CO_TRY(const std::string stored, co_await read_manifest_text(context_.store, prefix));
+  if (stored == text) co_return ok();
   auto job = [text = std::move(text)] { return objstore::content_of(text); };
   objstore::Content content =
       co_await blocking(context_.env, "tiering: hash a manifest", std::move(job));
-  co_return co_await context_.store.put(std::move(key), std::move(content));
+  co_return co_await context_.store.put(cat(prefix, kManifestName), std::move(content));
 }
 
 Task<void> Publisher::write_manifests() {
@@ -43,18 +46,20 @@ Task<void> Publisher::write_manifests() {
     const metastore::TopicRowPtr row = view->topics.get(name);
     if (!row) continue;
     Written& written = manifests_[row->topic.incarnation] = before[row->topic.incarnation];
+    // Local segments wait for the manifest, so one that was lost or replaced must come back.
+    if (context_.env.clock.mono() - written.checked_at >= context_.options.recheck) written = {};
     if (written.changed_at == row->changed_at || context_.is_backing_off("manifest", name))
       continue;
     std::string text = encode_manifest(*row);
     const std::uint64_t hash = xxh3(as_bytes(text), 0);
     if (hash != written.hash) {
-      const std::string key =
-          cat(topic_prefix(view->store_id, row->topic.incarnation), kManifestName);
-      const Result<void> outcome = co_await write(key, std::move(text));
+      const Result<void> outcome = co_await write_manifest(
+          topic_prefix(view->store_id, row->topic.incarnation), std::move(text));
       context_.report_attempt("manifest", name, outcome);
       if (!outcome) continue;
+      written.checked_at = context_.env.clock.mono();
     }
-    written = {row->changed_at, hash};
+    written = {row->changed_at, hash, written.checked_at};
   }
 }
 
@@ -80,12 +85,22 @@ Task<void> Publisher::write_positions() {
         proven == RaftIndex(0) || context_.is_backing_off("position", to_string(id)))
       continue;
     const Result<void> outcome =
-        co_await write(cat(place->prefix(), kPositionName), encode_position(acked));
+        co_await write_position(context_, place->prefix(), acked, context_.catalog.known(*place));
     context_.report_attempt("position", to_string(id), outcome);
     if (!outcome) continue;
     position.written = acked;
     position.written_at = now;
+    co_await tidy_positions(*place, acked);
   }
+}
+
+Task<void> Publisher::tidy_positions(Place place, Offset written) {
+  if (context_.env.clock.mono() < tidy_after_) co_return;
+  const Result<void> outcome =
+      co_await remove_replaced_positions(context_, place.prefix(), written);
+  context_.report("old positions", to_string(place.id), outcome);
+  // The refusals of a locked bucket must stay too rare for an alert.
+  if (!outcome) tidy_after_ = context_.env.clock.mono() + context_.options.recheck;
 }
 
 }  // namespace narad::tiering

@@ -19,6 +19,7 @@ class Publisher {
   struct Written {
     RaftIndex changed_at{0};  // of the topic's row
     std::uint64_t hash = 0;
+    Nanos checked_at{0};
   };
   struct Position {
     OffsetHistory acked;
@@ -28,11 +29,13 @@ class Publisher {
   };
   Task<void> write_manifests();
   Task<void> write_positions();
-  Task<Result<void>> write(std::string key, std::string text);
+  Task<Result<void>> write_manifest(std::string prefix, std::string text);
+  Task<void> tidy_positions(Place place, Offset written);
 
   Context& context_;
   std::map<Incarnation, Written> manifests_;
   std::map<std::string, Position> positions_;  // by prefix
+  Nanos tidy_after_{0};
 };
 
 }  // namespace narad::tiering

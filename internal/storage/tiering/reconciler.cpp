@@ -94,8 +94,9 @@ class Comparison {
     if (end_ == Offset(0) && place_.remote().empty()) return true;
     const std::int64_t retention_ms = place_.topic().kept_ms();
     const UnixMillis last = log_->stats().log.last_commit;
-    return retention_ms > 0 && context_.clock.trusted() && last > UnixMillis(0) &&
-           context_.env.clock.wall_millis().value() - last.value() > retention_ms;
+    const std::optional<UnixMillis> now = context_.clock.expiry_time(retention_ms);
+    return retention_ms > 0 && now && last > UnixMillis(0) &&
+           now->value() - last.value() > retention_ms;
   }
 
   // A record that cannot be read on either side differs from nothing.

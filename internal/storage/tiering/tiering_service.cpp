@@ -4,6 +4,7 @@
 #include "internal/storage/tiering/garbage.h"
 #include "internal/storage/tiering/keeper.h"
 #include "internal/storage/tiering/publisher.h"
+#include "internal/storage/tiering/pulse_cleaner.h"
 #include "internal/storage/tiering/reader.h"
 #include "internal/storage/tiering/upkeep.h"
 
@@ -11,7 +12,7 @@ namespace narad::tiering {
 
 struct Service::Parts {
   Parts(Env& env, Options options, Uses uses, std::unique_ptr<objstore::Store> store)
-      : context(env, options, std::move(uses), std::move(store)), tasks(env) {}
+      : context(env, std::move(options), std::move(uses), std::move(store)), tasks(env) {}
 
   // A cluster that has never had a tiered topic runs no timers for it.
   Task<void> start_when_needed() {
@@ -23,6 +24,7 @@ struct Service::Parts {
       }
     }
     tasks.spawn("tiering: writer", context.writer.run());
+    tasks.spawn("tiering: old pulses", pulse_cleaner.run());
     tasks.spawn("tiering: manifests", publisher.run());
     tasks.spawn("tiering: upkeep", upkeep.run());
     tasks.spawn("tiering: local retention", keeper.run());
@@ -38,13 +40,14 @@ struct Service::Parts {
   Keeper keeper{context};
   Garbage garbage{context};
   Publisher publisher{context};
+  PulseCleaner pulse_cleaner{context};
   metastore::Selection forked{
       [](const Topic&, const Assignment& a) { return a.remote.keeps_fork(); }};
   TaskGroup tasks;
 };
 
 Service::Service(Env& env, Options options, Uses uses, std::unique_ptr<objstore::Store> store)
-    : parts_(std::make_unique<Parts>(env, options, std::move(uses), std::move(store))) {}
+    : parts_(std::make_unique<Parts>(env, std::move(options), std::move(uses), std::move(store))) {}
 
 Service::~Service() = default;
 

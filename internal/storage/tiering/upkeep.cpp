@@ -87,25 +87,26 @@ Task<Result<void>> Upkeep::expire(Place place, LocalLog local) {
   const std::int64_t retention_ms = place.topic().kept_ms();
   if (retention_ms == 0) co_return ok();
   const ChainPtr chain = co_await context_.catalog.stored(place);
-  if (!context_.clock.trusted()) co_return ok();
+  const std::optional<UnixMillis> trusted_time = context_.clock.expiry_time(retention_ms);
+  if (!trusted_time) co_return ok();
   const RemoteLog& remote = place.remote();
-  const UnixMillis now = context_.env.clock.wall_millis();
+  const UnixMillis now = *trusted_time, latest = context_.clock.latest_time();
   const UnixMillis cutoff(now.value() - retention_ms);
-  Offset start = end_of_older(*chain, cutoff);
+  Offset start = end_of_older(*chain, cutoff, latest);
 
   // A segment that could not be uploaded expires all the same, unless an earlier one is kept.
   const auto is_kept = [&](const RemoteSegment& s) { return !s.given_up() && s.written >= cutoff; };
-  const UnixMillis file_now = context_.clock.misdated().age_at(now, retention_ms);
-  const UnixMillis file_cutoff(file_now.value() - retention_ms);
   std::vector<seglog::SegmentInfo> old;
   for (const seglog::SegmentInfo& segment : *local.view->sealed) {
     if (segment.end <= remote.end) continue;
-    if (segment.end > local.committed || segment.mtime >= file_cutoff) break;
+    // A file that was dated in the future has got another time since.
+    if (segment.end > local.committed || (segment.mtime >= cutoff && segment.mtime <= latest))
+      break;
     old.push_back(segment);
   }
   if (!old.empty() && std::ranges::none_of(chain->segments, is_kept)) {
-    auto job = [&fs = context_.env.fs, directory = place.directory, old, file_now, file_cutoff] {
-      return end_of_older_files(fs, directory, old, file_now, file_cutoff);
+    auto job = [&fs = context_.env.fs, directory = place.directory, old, now, cutoff] {
+      return end_of_older_files(fs, directory, old, now, cutoff);
     };
     NARAD_CO_TRY(const Offset end,
                  co_await blocking(context_.env, "tiering: segment ages", std::move(job)));

@@ -18,7 +18,7 @@ struct BuildJob {
   RemoteSegment range;
   std::size_t chunk_bytes = 0;
   UnixMillis now{0};
-  std::int64_t misdated_ms = 0;
+  storage::TrustedClock::Misdated misdated;
   bool from_device = false;
 
   Result<BuiltObject> operator()() const {
@@ -36,9 +36,9 @@ struct BuildJob {
 
     RemoteSegment segment = range;
     // A name never changes, so it gets the latest time at which the file can have been written.
-    const std::int64_t written =
-        seglog::written_at({stat.mtime, indexed.last_commit}, now).value() + misdated_ms;
-    segment.written = UnixMillis(std::max<std::int64_t>(written, 0));
+    const UnixMillis written =
+        misdated.latest(seglog::written_at({stat.mtime, indexed.last_commit}, now));
+    segment.written = std::max(std::min(written, now), UnixMillis(0));
     segment.first_commit =
         indexed.first_commit > UnixMillis(0) ? indexed.first_commit : segment.written;
     segment.segment_bytes = stat.size;
@@ -55,16 +55,12 @@ struct BuildJob {
 
 Task<Result<BuiltObject>> build_object(Context& context, Place place, LogId log,
                                        seglog::SegmentInfo segment) {
-  const storage::TrustedClock::Misdated misdated = context.clock.misdated();
-  const bool may_be_misdated = std::chrono::milliseconds(segment.mtime.value()) <= misdated.until;
   BuildJob job{context.env.fs,
                join_path(place.directory, seglog::segment_name(segment.base)),
                {.base = segment.base, .end = segment.end, .log = log},
                context.options.chunk_bytes,
-               context.env.clock.wall_millis(),
-               may_be_misdated
-                   ? std::chrono::duration_cast<std::chrono::milliseconds>(misdated.by).count()
-                   : 0};
+               context.clock.latest_time(),
+               context.clock.misdated()};
   if (auto built = co_await blocking(context.env, "tiering: read a segment", job);
       built && !built.value().damaged)
     co_return built;

@@ -4,11 +4,17 @@
 
 #include "internal/core/model/store_errors.h"
 #include "internal/storage/tiering/context.h"
+#include "internal/storage/tiering/pulse_objects.h"
 
 namespace narad::tiering {
 namespace {
 
 constexpr RaftIndex kEveryEntry{UINT64_MAX};
+constexpr int kClosingFailuresMax = 4;
+
+bool has_pulse_objects(const metastore::State& view) {
+  return view.feature_level >= kMachineFaultsFeatureLevel;
+}
 
 bool is_store_error_in(const Result<void>& outcome) {
   return !outcome && is_store_error(outcome.error());
@@ -65,12 +71,14 @@ bool WriterWatch::is_needed() {
 
 Task<Result<void>> WriterWatch::look() {
   const metastore::ViewPtr view = context_.metastore.view();
-  Result<Pulse> read = co_await context_.store.read_pulse(view->store_id);
+  const auto read_store = has_pulse_objects(*view) ? read_pulses : read_writer_object;
+  Result<SeenPulses> read = co_await read_store(context_.store, view->store_id);
   // A damaged object says nothing, and is written again.
-  const bool damaged = !read && read.error().code() == Errc::data_loss;
-  if (damaged) read = Pulse{};
-  const Sighting sighting =
-      read && !damaged ? sighting_of(view->store_writer, read.value()) : Sighting::recent;
+  const bool damaged = read && read.value().damaged && read.value().newest.empty();
+  const StoreWriter& writer = view->store_writer;
+  const Sighting sighting = read && !damaged
+                                ? sighting_of(writer, decisive_pulse(writer, read.value().newest))
+                                : Sighting::recent;
   if (read && sighting != Sighting::latest) {
     if (const auto marked = co_await context_.store.check_now(); !marked) read = marked.error();
   }
@@ -81,7 +89,8 @@ Task<Result<void>> WriterWatch::look() {
   if (!damaged) {
     sees_old_ = sighting == Sighting::stale || sighting == Sighting::ancient;
     has_seen_current_ = has_seen_current_ || !sees_old_;
-    shared_after_ = std::max(shared_after_, shared_after(view->store_writer, read.value()));
+    for (const Pulse& pulse : read.value().newest)
+      shared_after_ = std::max(shared_after_, shared_after(writer, pulse));
   }
   // On a copy of the store, a write would make the other nodes' store look like the copy.
   const bool renews =
@@ -96,19 +105,27 @@ Task<Result<void>> WriterWatch::look() {
   if (renews && renewed) renewed = co_await renew(view, read.value(), sighting);
   if (renews && renewed) sees_old_ = false;
   if (probes && renewed) {
-    renewed = co_await context_.store.put(probe_key(view->store_id),
-                                          objstore::content_of("A node has tested its writes.\n"));
+    const std::string key = probe_prefix(view->store_id) + to_hex16(context_.env.random.next());
+    renewed =
+        co_await context_.store.put(key, objstore::content_of("A node has tested its writes.\n"));
   }
   note(is_store_error_in(renewed) ? store_fault::kFailing : sees_old_ ? store_fault::kStale : "");
   co_return renewed;
 }
 
-Task<Result<void>> WriterWatch::renew(metastore::ViewPtr view, Pulse read, Sighting sighting) {
+Task<Result<void>> WriterWatch::renew(metastore::ViewPtr view, SeenPulses seen, Sighting sighting) {
   const StoreWriter& writer = view->store_writer;
-  const bool has_stood = sighting == Sighting::latest && written_ == read.token;
+  const Pulse read = decisive_pulse(writer, seen.newest);
+  // If the writer object could not be closed, another writer's pulses there may have old serials.
+  const bool is_undisturbed = !has_pulse_objects(*view) || is_closing(seen.writer_object) ||
+                              (!seen.damaged && seen.writer_object == closing_.found);
+  const bool has_stood = sighting == Sighting::latest && written_ == read.token && is_undisturbed;
   written_ = 0;
-  const bool repeats =
-      !writer.pulses.empty() && (sighting == Sighting::recent || sighting == Sighting::stale);
+  // A claim since the read may have excused what it found.
+  if (context_.metastore.view()->store_writer.excused != writer.excused) co_return ok();
+  // A repeated pulse must become the newest, which it cannot after an excused one.
+  const bool repeats = read.serial < writer.serial() &&
+                       (sighting == Sighting::recent || sighting == Sighting::stale);
   Pulse next{writer.serial(), repeats ? writer.pulses.back().token : 0};
   if (!repeats) {
     next.serial = std::max(writer.serial(), read.serial) + 1;
@@ -129,10 +146,24 @@ Task<Result<void>> WriterWatch::renew(metastore::ViewPtr view, Pulse read, Sight
     }
   }
   next.written = context_.env.clock.wall_millis();
-  NARAD_CO_TRY(co_await context_.store.put(writer_key(view->store_id),
-                                           objstore::content_of(encode_pulse(next))));
+  const std::string key = has_pulse_objects(*view) ? pulse_prefix(view->store_id) + pulse_name(next)
+                                                   : writer_key(view->store_id);
+  NARAD_CO_TRY(co_await context_.store.put(key, objstore::content_of(encode_pulse(next))));
   written_ = next.token;
+  if (has_pulse_objects(*view) && !is_closing(seen.writer_object))
+    co_await close_writer_object(view->store_id, seen.writer_object, next);
   co_return ok();
+}
+
+// A refusal is no fault: if the object takes no more versions, no other cluster can pulse there.
+Task<void> WriterWatch::close_writer_object(std::uint64_t store_id, Pulse found, Pulse latest) {
+  if (closing_.found != found) closing_ = {found};
+  if (context_.env.clock.mono() < closing_.retry_at) co_return;
+  const Result<void> closed = co_await context_.store.put(
+      writer_key(store_id), objstore::content_of(encode_pulse(closing_pulse(latest))));
+  closing_.failures = closed ? 0 : closing_.failures + 1;
+  if (closing_.failures >= kClosingFailuresMax)
+    closing_.retry_at = context_.env.clock.mono() + context_.options.recheck;
 }
 
 void WriterWatch::note(std::string_view seen) {

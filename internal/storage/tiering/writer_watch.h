@@ -1,5 +1,5 @@
 #pragma once
-// WriterWatch reads the store's writer object on every node, and renews it on one. From that it
+// WriterWatch reads the store's pulses on every node, and writes them on one. From that it
 // knows whether this node has the cluster's store, and whether another cluster writes to it.
 // format/pulse.h has the decisions. Owned by the Context; runs on the node's loop.
 #include <optional>
@@ -13,6 +13,7 @@
 namespace narad::tiering {
 
 struct Context;
+struct SeenPulses;
 
 class WriterWatch {
  public:
@@ -21,6 +22,8 @@ class WriterWatch {
 
   // Returns the value for Member::store_fault.
   std::string fault() const;
+  // Whether the cluster uses its store, and therefore writes pulses.
+  bool is_active() const { return needed_; }
   // Whether this node does the work for the whole cluster: the leader, unless it has a fault and
   // another member has none.
   bool leads() const;
@@ -39,7 +42,8 @@ class WriterWatch {
   bool is_needed();
   FaultTracker::Others others() const;
   Task<Result<void>> look();
-  Task<Result<void>> renew(metastore::ViewPtr view, Pulse read, Sighting sighting);
+  Task<Result<void>> renew(metastore::ViewPtr view, SeenPulses seen, Sighting sighting);
+  Task<void> close_writer_object(std::uint64_t store_id, Pulse found, Pulse latest);
   void note(std::string_view seen);
 
   Context& context_;
@@ -51,6 +55,12 @@ class WriterWatch {
   bool sees_old_ = false;                // the last read found a stale or ancient pulse
   RaftIndex shared_after_{0};
   std::uint64_t written_ = 0;  // the token that this node wrote a period ago, or 0
+  struct Closing {
+    Pulse found;  // in the writer object
+    int failures = 0;
+    Nanos retry_at{0};
+  };
+  Closing closing_;
 };
 
 }  // namespace narad::tiering

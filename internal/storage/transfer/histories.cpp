@@ -13,7 +13,11 @@ Task<Result<std::string>> compare_block(Env& env, ReadCalls& owners, const CopyI
   NARAD_CO_TRY(std::string read,
                co_await owners.chunk(copy.owner, copy.move, block.base, block.from, block.bytes));
   auto compare = [&fs = env.fs, directory = copy.directory, log = copy.log, block,
-                  read = std::move(read)] {
+                  needs_proof = copy.may_be_deleted,
+                  read = std::move(read)]() -> Result<std::string> {
+    if (needs_proof && !matches_digest(log, block, read))
+      return Error(Errc::unavailable,
+                   cat("the owner's bytes of segment ", block.base, " do not match its digest"));
     return find_divergence(fs, directory, log, block, read);
   };
   co_return co_await blocking(env, "compare a block", std::move(compare));

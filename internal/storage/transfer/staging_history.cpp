@@ -94,13 +94,15 @@ Result<std::optional<seglog::LostRange>> intact_only_here(FileSystem& fs,
   return frames.differing;
 }
 
-Result<std::string> find_divergence(FileSystem& fs, const std::string& directory, LogId log,
-                                    const BlockInDoubt& block, const std::string& read) {
+bool matches_digest(LogId log, const BlockInDoubt& block, const std::string& read) {
   seglog::BlockDigester digester(log);
   digester.update(as_bytes(read));
-  const bool vouched =
-      read.size() == block.bytes && !read.empty() && digester.digests().front() == block.digest;
-  if (!vouched) return std::string();
+  return read.size() == block.bytes && !read.empty() && digester.digests().front() == block.digest;
+}
+
+Result<std::string> find_divergence(FileSystem& fs, const std::string& directory, LogId log,
+                                    const BlockInDoubt& block, const std::string& read) {
+  if (!matches_digest(log, block, read)) return std::string();
   NARAD_TRY(const BlockFrames frames,
             compare_block(fs, directory, log, block, read, Scan::if_bytes_differ));
   if (!frames.differing) return std::string();

@@ -34,4 +34,7 @@ Result<std::optional<seglog::LostRange>> intact_only_here(FileSystem& fs,
 Result<std::vector<StagedSegment>> read_staged(FileSystem& fs, const std::string& directory,
                                                LogId log);
 
+// Returns whether `read` is the block for which the owner has given its digest.
+bool matches_digest(LogId log, const BlockInDoubt& block, const std::string& read);
+
 }  // namespace narad::transfer

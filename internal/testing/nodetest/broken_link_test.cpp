@@ -85,6 +85,20 @@ TEST_F(BrokenLink, OwnerLosesLargePackets_ItIsExcludedAndSaysSoUntilTheyPass) {
   EXPECT_TRUE(sim.run_until([&] { return ready(2); }, 20s));
 }
 
+TEST_F(BrokenLink, SettlementThroughAnExcludedNode_FailsWithAnErrorToRetry) {
+  ASSERT_TRUE(produce_through(1, "job"));
+  sim.run_for(1s);
+  const ReceiptHandle handle = consume_once(*this, 3, topic).value().at(0).handle;
+  for (const int node : {1, 2, 4}) net.limit_chunks(at(3), at(node), 1'000);
+  std::set<Errc> codes;
+  for (int i = 0; i < 50; ++i, sim.run_for(200ms)) {
+    const auto extended =
+        on(3, broker(3).settle(topic.name, topic.incarnation, handle, SettleMode::extend));
+    if (!extended) codes.insert(extended.error().code());
+  }
+  EXPECT_EQ(codes, std::set{Errc::unreachable});
+}
+
 TEST_F(BrokenLink, NodeIsCutOffFromAll_ItKnowsOfNoMajorityAndStaysReady) {
   net.partition({at(2)});
   sim.run_for(20s);

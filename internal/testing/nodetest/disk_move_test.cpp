@@ -97,14 +97,19 @@ TEST(DiskMove, ThereAndBackAtOnce_CarriesAcksAndFreesTheOldDisk) {
   t.expect_only_on("/data");
 }
 
-TEST(DiskMove, UntilTheFlip_LeasesOfTheOldDiskCanBeSettled) {
+TEST(DiskMove, LeasesOfTheOldDisk_AreSettledOnTheNewOne) {
   TwoDisks t("flipping");
   const auto leased = consume_once(t.c, 1, t.topic).value();
   t.order("/volume");
   ASSERT_TRUE(t.until([&] { return t.in_phase("flipping"); }));
   ASSERT_TRUE(t.holds("/volume/topics/t/p00000/"));
-  EXPECT_TRUE(t.c.on(
-      1, t.c.broker(1).settle("t", t.topic.incarnation, leased.at(0).handle, SettleMode::ack)));
+  const auto ack = [&] {
+    return t.c.on(
+        1, t.c.broker(1).settle("t", t.topic.incarnation, leased.at(0).handle, SettleMode::ack));
+  };
+  EXPECT_EQ(ack().error().code(), Errc::not_owner);
+  ASSERT_TRUE(t.until([&] { return t.path() == "/volume"; }));
+  EXPECT_TRUE(ack());
 }
 
 TEST(DiskMove, MessagesProducedDuringTheFreeze_AreStoredOnceOnTheNewDisk) {

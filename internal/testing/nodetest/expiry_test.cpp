@@ -126,7 +126,9 @@ TEST_F(TieredNodes, RetentionOfAQuietPartition_EndsInTheStoreAndOnEveryReplica) 
     EXPECT_EQ(oldest_stored(machine(node), topic), sent.size()) << node;
   std::vector<std::string> names;
   names.reserve(bucket.objects.size());
-  for (const auto& [key, bytes] : bucket.objects) names.push_back(key.substr(key.rfind('/') + 1));
+  for (const auto& [key, bytes] : bucket.objects) {
+    if (key.find("/pulses/") == std::string::npos) names.push_back(key.substr(key.rfind('/') + 1));
+  }
   EXPECT_THAT(names, ::testing::UnorderedElementsAre("marker", "writer", "manifest.ndjson"));
 }
 

@@ -317,10 +317,9 @@ TEST_F(FanoutCursor, Delay_ClockThatStepsBack_LowersNoCommitTimeAndReleasesNothi
   const std::vector<StoredRecord> originals = records(parent);
   ASSERT_EQ(originals.size(), 4u);
   EXPECT_TRUE(std::ranges::is_sorted(originals, {}, &StoredRecord::commit_time));
-  c.sim.run_for(1min);
+  c.sim.run_for(5s);
   EXPECT_TRUE(received(child).empty());
-  c.machine(1).clock().step_wall(2min);
-  c.sim.run_for(31s);
+  c.sim.run_for(10s);
   EXPECT_EQ(received(child), numbers(0, 4));
 }
 

@@ -426,6 +426,8 @@ TEST_F(ThreeReplicas, OwnersDiskHangs_FollowerTakesOver) {
 }
 
 TEST_F(ThreeReplicas, FollowerBehindRetention_BeginsAgainAtTheOldestSegment) {
+  consume_all(*this, first, topic);  // the follower would quarantine young unsettled records
+  sim.run_for(10s);
   kill(second);
   commit(30);
   const seglog::RetentionRule everything{UnixMillis(4'000'000'000'000), 1, true};
@@ -433,6 +435,10 @@ TEST_F(ThreeReplicas, FollowerBehindRetention_BeginsAgainAtTheOldestSegment) {
       on(first, partitions(first).find_open(id)->log->apply_retention(everything)).value().oldest,
       Offset(20));
   commit(1);
+  const Offset oldest = partitions(first).find_open(id)->log->oldest();
+  // A follower expires records only by its own clock.
+  ASSERT_TRUE(on(
+      third, partitions(third).find_replica(id)->log->apply_retention({.obsolete_below = oldest})));
   machine(second).boot();
   expect_healed();
 }
@@ -445,6 +451,10 @@ TEST_F(ThreeReplicas, FollowerEndsWhereTheOwnersLogBegins_ContinuesItsLog) {
   const auto log = partitions(first).find_open(id)->log;
   ASSERT_EQ(on(first, log->apply_retention(everything)).value().oldest, Offset(24));
   machine(second).boot();
+  sim.run_for(20s);
+  // A follower expires records only by its own clock.
+  for (const int node : {second, third})
+    ASSERT_TRUE(on(node, partitions(node).find_replica(id)->log->apply_retention(everything)));
   expect_healed();
   EXPECT_TRUE(publishes(second, "narad_replication_events_total{event=\"log_replaced\"} 0\n"));
 }

@@ -48,6 +48,22 @@ class WalMirrors : public ::testing::Test, public Cluster {
     return names && !names.value().empty();
   }
 
+  void limit_links(std::uint64_t bytes_per_second) { net.link.bytes_per_second = bytes_per_second; }
+  double possible_duplicates() {
+    double sum = 0;
+    for (int i = 1; i <= 3; ++i) {
+      running(i).node.metrics().for_each("narad_possible_duplicates_total",
+                                         [&](const auto& sample) { sum += sample.value; });
+    }
+    return sum;
+  }
+  // Consumes everything without acks, and returns the number of records.
+  std::size_t count_stored() {
+    std::size_t stored = 0;
+    while (const std::size_t more = consume_once(*this, 3, topic).value().size()) stored += more;
+    return stored;
+  }
+
   Topic topic;
   bool source_stuck = false;
   std::map<int, std::set<bool>> kept_marks;  // of the batches that each node has sent
@@ -104,6 +120,63 @@ TEST_F(WalMirrors, MirrorHangsOrDies_TheProducerSeesNoErrorAndNoLongWait) {
   machine(2).resume();
   machine(3).kill(sim::Machine::Kill::process_exit);
   produce_quickly();
+}
+
+TEST_F(WalMirrors, BurstOnSlowLinks_ProducersWaitOrAreRefusedAndNothingIsStoredTwice) {
+  ASSERT_TRUE(produce(topic, "first"));
+  net.faults.split_read = net.faults.partial_write = 0;  // keeps the chunks large and few
+  limit_links(150'000);
+  std::vector<std::shared_ptr<std::optional<Result<void>>>> outcomes;
+  for (int n = 0; n < 60; ++n) {
+    const int i = 1 + n % 3;
+    outcomes.push_back(std::make_shared<std::optional<Result<void>>>());
+    auto message = message_for(topic, PartitionId(0), std::string(100'000, 'x'));
+    running(i).tasks.spawn("produce", keep(broker(i).produce(message), outcomes.back()));
+  }
+  sim.run_for(100ms);
+  EXPECT_TRUE(produce(topic, "a small message is not held back"));
+  sim.run_for(2min);
+  std::size_t accepted = 0;
+  for (const auto& outcome : outcomes) {
+    const Result<void> result = outcome->value_or(Error(Errc::internal, "no response"));
+    accepted += result ? 1 : 0;
+    EXPECT_TRUE(result || result.error().code() == Errc::unavailable) << result.error().text();
+  }
+  EXPECT_GE(accepted, 30u);
+  EXPECT_LT(accepted, outcomes.size());
+  for (int i = 1; i <= 3; ++i) EXPECT_FALSE(holds_any(i)) << "records are still undispatched";
+  limit_links(0);
+  EXPECT_EQ(count_stored(), accepted + 2);
+  EXPECT_EQ(possible_duplicates(), 0);
+}
+
+TEST_F(WalMirrors, LargeConsumeOverASlowLink_DeliversEachMessageOnce) {
+  net.faults.split_read = net.faults.partial_write = 0;
+  for (const std::uint32_t max : {10u, 100u}) {  // these use different lanes
+    limit_links(0);
+    for (int n = 0; n < 10; ++n) ASSERT_TRUE(produce(topic, std::string(200'000, 'x')));
+    sim.run_for(2s);
+    limit_links(250'000);
+    const int node = owner_of(*this, topic) % 3 + 1;
+    for (std::size_t left = 10; left > 0;) {
+      const auto got = on(node, broker(node).consume({topic.name, topic.incarnation, {}, max}));
+      ASSERT_TRUE(got && !got.value().empty());
+      for (const api::LeasedMessage& message : got.value()) EXPECT_EQ(message.delivery_count, 1u);
+      left -= got.value().size();
+    }
+  }
+}
+
+TEST_F(WalMirrors, SourceWakesAfterATakeover_TheExtraCopyIsCounted) {
+  source_stuck = true;
+  ASSERT_TRUE(produce(topic, "a"));
+  machine(1).pause();
+  sim.run_for(15s);
+  source_stuck = false;
+  machine(1).resume();
+  sim.run_for(40s);
+  EXPECT_EQ(count_stored(), 2u);
+  EXPECT_EQ(possible_duplicates(), 1);
 }
 
 TEST_F(WalMirrors, TooFewMirrors_OnlyTheTopicThatNeedsThemFails) {

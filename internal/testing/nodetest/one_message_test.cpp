@@ -108,6 +108,115 @@ TEST_F(OneMessage, WalCannotDispatch_TheAnswerIsNeverNotFound) {
   EXPECT_TRUE(remove({sent->id}));
 }
 
+TEST_F(OneMessage, ForcedReschedule_EndsTheLeaseWithoutCountingIt) {
+  begin(3);
+  const MessagePtr sent = accept(parent, 1);
+  const auto held = take(parent);
+  EXPECT_THAT(reschedule(sent, 5s).error().text(), HasSubstr("force"));
+  ASSERT_TRUE(c.on(1, queues().change(row_of(parent), {sent->id}, 5s, true)));
+  EXPECT_EQ(settle(parent, held.at(0), SettleMode::ack).error().code(), Errc::gone);
+  EXPECT_EQ(find({sent->id}).value().second.deliveries, 0u);
+  EXPECT_TRUE(take(parent).empty());
+  c.sim.run_for(5s);
+  EXPECT_EQ(take(parent).size(), 1u);
+}
+
+class LateCopy : public OneMessage {
+ protected:
+  // Commits a message, and leaves a copy of it in the WAL of the last node.
+  void strand(int nodes) {
+    options.wrap_target = [this](dispatch::CommitTarget& inner) {
+      return std::make_unique<ScriptedTarget>(inner, script);
+    };
+    begin(nodes);
+    id = accept(parent, 1)->id;
+    c.sim.run_for(5s);
+    script.refuse = [](const TopicPartition&) { return true; };
+    send_copy(nodes, "old");
+  }
+  void send_copy(int node, std::string payload) {
+    Message copy{parent.incarnation,
+                 parent.name,
+                 PartitionId(0),
+                 "",
+                 c.running(node).node.clock().wall_millis(),
+                 std::move(payload),
+                 id};
+    ASSERT_TRUE(
+        c.on(node, c.broker(node).produce(std::make_shared<const Message>(std::move(copy)))));
+  }
+  // Lets the WALs dispatch, and returns the payloads that are then delivered.
+  std::string delivered() {
+    script.refuse = nullptr;
+    c.sim.run_for(10s);
+    std::string payloads;
+    for (const auto& message : take(parent)) payloads += message.record.payload;
+    return payloads;
+  }
+  std::size_t remembered() { return c.broker(1).view()->deletions.rows().size(); }
+
+  MessageId id;
+};
+
+TEST_F(LateCopy, ItsNodeReturnsWithASlowClock_OnlyALaterMessageIsDelivered) {
+  strand(3);
+  restart(3, false, [&] {
+    EXPECT_TRUE(remove({id}));
+    c.machine(3).clock().step_wall(-1h);
+  });
+  EXPECT_EQ(delivered(), "");
+  send_copy(3, "new");
+  EXPECT_EQ(delivered(), "new");
+}
+
+TEST_F(LateCopy, ClockOfASingleNodeStepsBack_OnlyALaterMessageIsDelivered) {
+  strand(1);
+  ASSERT_TRUE(remove({id}));
+  c.machine(1).clock().step_wall(-1h);
+  send_copy(1, "new");
+  EXPECT_EQ(delivered(), "new");
+}
+
+TEST_F(LateCopy, CommittedBetweenTheSearchAndTheEntry_IsDeletedToo) {
+  strand(3);
+  const Nanos searched = c.machine(1).clock().mono() + 2500ms;
+  script.refuse = [this, searched](const TopicPartition&) {
+    return c.machine(1).clock().mono() < searched;
+  };
+  ASSERT_TRUE(remove({id}));
+  ASSERT_EQ(remembered(), 1u);
+  ASSERT_EQ(records(parent).size(), 2u);
+  EXPECT_EQ(delivered(), "");
+}
+
+TEST_F(LateCopy, MirrorRepeatsItAfterARestart_IsNotDelivered) {
+  strand(3);
+  script.refuse = nullptr;
+  replicate();
+  c.sim.run_for(5s);
+  script.refuse = [](const TopicPartition&) { return true; };
+  send_copy(3, "mirrored");
+  restart(3, false, [&] { script.refuse = nullptr; });
+  ASSERT_TRUE(remove({id}));
+  EXPECT_EQ(remembered(), 1u);
+  EXPECT_EQ(delivered(), "");
+}
+
+TEST_F(LateCopy, AnotherCopyIsNamedByItsOffset_ItStays) {
+  strand(3);
+  ASSERT_TRUE(remove({id, PartitionId(0), Offset(0)}));
+  EXPECT_EQ(delivered(), "old");
+  ASSERT_TRUE(remove({id}));
+  EXPECT_EQ(remembered(), 0u) << "every WAL has answered";
+}
+
+TEST_F(LateCopy, BelowTheFeatureLevel_TheDeletionSucceedsWithoutAnEntry) {
+  options.release = {"0.13.0", kMachineFaultsFeatureLevel - 1};
+  strand(1);
+  EXPECT_TRUE(remove({id}));
+  EXPECT_EQ(remembered(), 0u);
+}
+
 TEST_F(OneMessage, NewDueTimes_SurviveACrashAMoveAndAFailover) {
   begin(3);
   const MessagePtr sooner = accept(parent, 1, delayed_by(std::chrono::days(300)));

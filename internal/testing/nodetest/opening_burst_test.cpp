@@ -40,6 +40,7 @@ void expect_smooth_burst(Nanos sync_latency, std::size_t threads, int topic_coun
   c.sim.run_for(20s);
 
   for (int i = 1; i <= 3; ++i) {
+    EXPECT_EQ(c.machine(i).log().count("a disk has a fault and receives no partitions"), 0u);
     const std::string metrics = c.running(i).node.metrics().expose();
     for (const char* name : {"narad_replication_events_total{event=\"follower_dropped\"}",
                              "narad_dispatch_rerouted_total"}) {

@@ -1,8 +1,8 @@
 // Deduplication windows and ordered topics on whole nodes. A message is written as "a1": its key is
 // the letter, and the whole text is its payload and its deduplication id.
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/testing/nodetest/queue_for_test.h"
-#include "internal/testing/nodetest/tiering_for_test.h"
+#include "internal/testing/nodetest/store_safety_for_test.h"
 #include "pkg/reasons/reasons.h"
 
 namespace narad::node {
@@ -79,33 +79,9 @@ class OrderedTest : public QueueTest {
     for (const api::LeasedMessage& message : leased)
       ASSERT_TRUE(settle(topic, message, SettleMode::ack));
   }
-  // Blocks the messages of `node` to the others, and with `both_ways` theirs too.
-  void cut_off(int node, bool both_ways = true) {
-    for (int other = 1; other <= 3; ++other) {
-      if (other == node) continue;
-      c.net.block(c.machine(node).id(), c.machine(other).id());
-      if (both_ways) c.net.block(c.machine(other).id(), c.machine(node).id());
-    }
-  }
   Result<void> ack_at(int node, const api::LeasedMessage& message) {
     return c.on(node, c.broker(node).settle(parent.name, parent.incarnation, message.handle,
                                             SettleMode::ack));
-  }
-  // Calls `check` after each way in which a partition can begin anew.
-  void through_every_change(const std::function<void()>& check) {
-    const std::vector<std::pair<const char*, std::function<void()>>> changes{
-        {"restart", [&] { restart(2, true); }},
-        {"crash", [&] { restart(2, false); }},
-        {"move", [&] { ASSERT_TRUE(move_to(c, parent, 3)); }},
-        {"replicas", [&] { replicate(); }},
-        {"hand-over", [&] { ASSERT_TRUE(move_to(c, parent, 2)); }},
-        {"failover", [&] { lose_owner(); }}};
-    for (const auto& [name, change] : changes) {
-      SCOPED_TRACE(name);
-      ASSERT_NO_FATAL_FAILURE(change());
-      c.sim.run_for(5s);
-      ASSERT_NO_FATAL_FAILURE(check());
-    }
   }
 
  private:
@@ -212,6 +188,98 @@ TEST_F(Window, MemoryIsUsedUp_NewIdsAreRefusedUntilOldOnesExpire) {
   EXPECT_FALSE(put("b1").duplicate);
 }
 
+TEST_F(Window, OutageOutlastsIt_ItBeginsWithTheCommitAlsoForTheNextOwner) {
+  begin_with(3, {.window_ms = 30'000});
+  replicate();
+  put("a1");
+  cut_off(1);
+  cut_off(3);
+  for (int n = 0; n < 8; ++n) ASSERT_FALSE(attempt({"a2"}, 2));
+  c.net.heal();
+  c.sim.run_for(10s);
+  EXPECT_TRUE(put("a2").duplicate);
+  EXPECT_FALSE(put("a1").duplicate);
+  lose_owner();
+  EXPECT_TRUE(put("a2").duplicate);
+  c.sim.run_for(30s);
+  EXPECT_FALSE(put("a2").duplicate);
+}
+
+TEST_F(Window, OwnerChangesAfterIt_ItDoesNotBeginAgain) {
+  begin_with(3, {.window_ms = 30'000});
+  const auto put_and_wait = [&] {
+    EXPECT_FALSE(put("a1").duplicate);
+    c.sim.run_for(31s);
+  };
+  put_and_wait();
+  through_every_change(put_and_wait);
+}
+
+TEST_F(Window, OwnerDiesAtOnceAndNoRequestComes_ItStillEnds) {
+  begin_with(3, {.window_ms = 30'000});
+  replicate();
+  put("a1", 2);
+  lose_owner();
+  c.sim.run_for(35s);
+  EXPECT_FALSE(put("a1").duplicate);
+}
+
+TEST_F(Window, PurgeForgetsTheIds_TheyStayForgottenAndNewOnesCount) {
+  begin_with(3, {.window_ms = kWindowMillisMax});
+  ASSERT_TRUE(attempt(numbered('a', 10)));
+  ASSERT_TRUE(c.on(1, queues().purge(row_of(parent), {.forgets_ids = true})));
+  int n = 0;
+  const auto check = [&] {
+    EXPECT_FALSE(put(cat('a', n++)).duplicate);
+    EXPECT_TRUE(put("a0").duplicate);
+  };
+  check();
+  through_every_change(check);
+}
+
+TEST_F(Window, RetentionIsShorter_ItEndsDeliveriesUnderSteadyTrafficAndKeepsTheIds) {
+  begin_with(1, kOrdered, 60'000);
+  for (const std::string& text : numbered('a', 100)) {
+    put(text);
+    c.sim.run_for(1s);
+  }
+  EXPECT_THAT(take(parent, 1000, 1s).size(), testing::AllOf(testing::Ge(58u), testing::Le(70u)));
+  restart(1, false);
+  c.sim.run_for(70s);
+  EXPECT_THAT(take(parent), IsEmpty());
+  EXPECT_TRUE(put("a0").duplicate);
+}
+
+TEST_F(Window, CopiesHaveHalfOfTheIds_TheyWaitAndProducesGetTheRest) {
+  configure = [](Config& config) { config.storage.ordering_memory_bytes = 1U << 20U; };
+  begin_with(1, {});
+  const Topic child =
+      c.on(1, c.broker(1).create_child({spec_of("audit", kOrdered), link()})).value();
+  for (int n = 0; n < 9; ++n) accept(parent, 1000);
+  c.sim.run_for(20s);
+  restart(1, true);
+  c.sim.run_for(20s);
+  EXPECT_LE(progress(child).backlog, 6'144u);
+  parent = create("direct", kOrdered);
+  EXPECT_TRUE(attempt(numbered('a', 6'144)));
+  c.sim.run_for(11min);
+  EXPECT_EQ(progress(child).backlog, 9'000u);
+}
+
+TEST_F(Window, ChildAlsoGetsDeadLettersAndARedrive_NoneIsTakenForItsCopy) {
+  begin_with(1, kOrdered);
+  const Topic child =
+      c.on(1, c.broker(1).create_child({spec_of("review", kWindow), link()})).value();
+  set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 1, "review"});
+  ASSERT_TRUE(attempt({"a1", "b1"}));
+  catch_up();
+  ASSERT_TRUE(settle(parent, take(parent, 1).at(0), SettleMode::reject));
+  c.sim.run_for(2s);
+  ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(parent), {"review"})));
+  c.sim.run_for(2s);
+  EXPECT_THAT(stored(child), ElementsAre("a1", "b1", "a1", "b1"));
+}
+
 TEST_F(Window, SourceOfAMoveDies_TheCopyIsNotPromotedWithoutAnOperator) {
   begin_with(3, {.window_ms = 3'600'000});
   put("a1");
@@ -240,25 +308,59 @@ TEST_F(Window, OneIdAWindowApart_BothReachTheChildThatCopiesThemTogether) {
   EXPECT_THAT(stored(child), ElementsAre("a1", "a1"));
 }
 
-using TieredWindow = Tiering;
+class TieredWindow : public StoreSafety {
+ protected:
+  // Gives a tiered topic with this window 200 messages, of which most are uploaded.
+  void fill(std::int64_t window_ms) {
+    metastore::TopicSpec spec = topic_spec("t", 1);
+    spec.ordering = {.window_ms = window_ms, .ordered = true};
+    spec.replication_factor = copies;
+    topic = on(1, broker(1).create_topic(spec)).value();
+    ASSERT_TRUE(alter(1000));
+    for (const std::string& text : texts) put(text);
+    sim.run_for(20s);
+    ASSERT_GT(objects().size(), 1u);
+  }
+  Result<std::vector<Placement>> attempt(const std::string& text) {
+    return on(1, broker(1).send(messages_of(topic, {text}, machine(1).clock().wall_millis(), ids)));
+  }
+  Placement put(const std::string& text) { return attempt(text).value()[0]; }
+
+  const Texts texts = numbered('a', 200);
+  std::uint32_t copies = 3;
+  MessageIdSource ids{3, 4};
+};
+
+TEST_F(TieredWindow, AdoptedTopic_KnowsTheIdsInTheStoreAndWaitsForThem) {
+  fill(3'600'000);
+  const std::uint64_t uploaded = row().remote.end.value();
+  restore(Backup(4));
+  sim.run_for(10s);
+  ASSERT_EQ(adopt(false).value().topic.value().outcome, "adopted");
+  sim.run_for(10s);
+  bucket.faults.down = true;
+  restart_all();
+  EXPECT_FALSE(attempt("a0"));
+  bucket.faults.down = false;
+  sim.run_for(30s);
+  for (std::size_t n = 0; n < texts.size(); ++n)
+    ASSERT_EQ(put(texts[n]).duplicate, n < uploaded) << n;
+}
+
+TEST_F(TieredWindow, WindowIsOnTheNodes_ANewOwnerNeedsNoStore) {
+  fill(60'000);
+  sim.run_for(11min);  // until the last segment has left
+  put("b0");
+  bucket.faults.down = true;
+  restart_all();
+  EXPECT_TRUE(put("b0").duplicate);
+  EXPECT_FALSE(put("a199").duplicate);
+}
 
 TEST_F(TieredWindow, ShortLocalRetention_KeepsTheWindowOnTheNodeAndOrderInTheStore) {
-  metastore::TopicSpec spec = topic_spec("t", 1);
-  spec.ordering = {.window_ms = 60'000, .ordered = true};
-  ASSERT_TRUE(sim.run_until(
-      [&] { return broker(1).view()->feature_level >= kOrderingFeatureLevel; }, 1min));
-  topic = on(1, broker(1).create_topic(spec)).value();
-  ASSERT_TRUE(alter(1000));
-  MessageIdSource ids(3, 4);
-  const auto put = [&](const std::string& text) {
-    const UnixMillis now = machine(1).clock().wall_millis();
-    return on(1, broker(1).send(messages_of(topic, {text}, now, ids))).value()[0];
-  };
-  const Texts texts = numbered('a', 200);
-  for (const std::string& text : texts) put(text);
-  sim.run_for(20s);
+  copies = 1;
+  fill(60'000);
   const int owner = owner_of(*this, topic);
-  ASSERT_GT(objects().size(), 1u);
   restart(owner);
   EXPECT_TRUE(put("a0").duplicate);
   ASSERT_TRUE(sim.run_until([&] { return local(owner).size() == 1; }, 5min));
@@ -461,6 +563,60 @@ TEST_F(InOrder, JournalOfTheOwnerIsDamaged_AFollowersLeasesAreUsed) {
   ack_all(parent, held);
 }
 
+TEST_F(InOrder, JournalsOfTheSuccessorsAreCut_TheyWaitForTheOldOwner) {
+  begin_with(3, kOrdered);
+  set(parent, &metastore::TopicPatch::replication_factor, 2u);
+  wait_until([&] { return row(parent).in_sync.size() == 2 && !row(parent).moving(); });
+  put("a1");
+  c.sim.run_for(2s);
+  const std::string path = "/data/topics/payments/p00000/consumer.leases";
+  sim::SimFs& disk = c.machine(row(parent).replica_on("n1") != nullptr ? 1 : 3).disk();
+  const Bytes before = disk.seen_bytes(path).value();
+  const auto held = take(parent);
+  ASSERT_TRUE(replace_file(disk, path, before));
+  restart(2, false, [&] {
+    c.sim.run_for(1min);
+    const auto got = c.on(1, c.broker(1).consume({parent.name, parent.incarnation, {}, 10}));
+    EXPECT_TRUE(!got || got.value().empty());
+    c.sim.run_for(1min);
+  });
+  c.sim.run_for(5s);
+  EXPECT_THAT(take(parent), IsEmpty());
+  ack_all(parent, held);
+}
+
+TEST_F(InOrder, FollowersAreDownForLongerThanALease_ItsHolderKeepsIt) {
+  begin_with(3, kOrdered);
+  replicate();
+  put("a1");
+  const auto held = take(parent, 1, 10s);
+  for (const int node : {1, 3}) c.machine(node).kill(sim::Machine::Kill::process_exit);
+  const auto extend = [&] {
+    return c.on(2, c.broker(2).settle(parent.name, parent.incarnation, held.at(0).handle,
+                                      SettleMode::extend));
+  };
+  ASSERT_FALSE(attempt({"b1"}, 2));
+  ASSERT_FALSE(extend());
+  c.sim.run_for(20s);
+  for (const int node : {1, 3}) c.machine(node).boot();
+  wait_until([&] { return c.all_ready(); });
+  c.sim.run_for(2s);
+  EXPECT_TRUE(extend());
+}
+
+TEST_F(InOrder, BatchRunsOutBeforeANewOwnerHasScanned_OnlyItsFirstHasFailed) {
+  begin_with(1, kOrdered);
+  ASSERT_TRUE(attempt({"a1", "a2"}));
+  ASSERT_EQ(take(parent, 2, 5s).size(), 2u);
+  restart(1, false);
+  ASSERT_EQ(progress(parent).in_flight, 2u);
+  c.sim.run_for(10s);
+  const auto again = take(parent);
+  EXPECT_EQ(again.at(0).delivery_count, 2u);
+  EXPECT_EQ(again.at(1).delivery_count, 1u);
+  EXPECT_EQ(again.at(1).uncounted_receives, 1u);
+}
+
 TEST_F(InOrder, DelayOrBackoff_HoldsBackOnlyItsKey) {
   begin_with(1, kOrdered);
   ASSERT_TRUE(c.on(1, c.broker(1).send(make({"a1"}, 60s))));
@@ -521,6 +677,73 @@ TEST_F(InOrder, Redrive_LeavesWhatFollowsALeasedMessageOfItsKey) {
   wait_until([&] { return !row_of(parent)->topic.redrives.back().running(); });
   EXPECT_THAT(stored(other), ElementsAre("b1", "b2"));
   EXPECT_EQ(row_of(parent)->topic.redrives.back().tally.skipped, 2u);
+}
+
+TEST_F(InOrder, RestOfABatchIsNackedAfterItsFirstHasGone_NoneOfItLosesADelivery) {
+  begin_with(3, kOrdered);
+  const Topic dead = create("dead", kOrdered);
+  place(dead, 1);
+  set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 1, "dead"});
+  ASSERT_TRUE(attempt({"a1", "a2", "a3"}));
+  const auto batch = take(parent, 10, 1h);
+  ASSERT_TRUE(settle(parent, batch.at(0), SettleMode::nack));
+  through_every_change([] {});
+  for (const std::size_t n : {1, 2}) ASSERT_TRUE(settle(parent, batch.at(n), SettleMode::nack));
+  // After an ack, the next message is the one that has failed.
+  const auto rest = take(parent);
+  ASSERT_THAT(texts_of(rest), ElementsAre("a2", "a3"));
+  ASSERT_TRUE(settle(parent, rest[0], SettleMode::ack));
+  ASSERT_TRUE(settle(parent, rest[1], SettleMode::nack));
+  c.sim.run_for(5s);
+  EXPECT_THAT(stored(dead), ElementsAre("a1", "a3"));
+}
+
+TEST_F(InOrder, RedriveByIds_PassesOnlyReadyMessagesThatItDoesNotName) {
+  begin_with(1, kOrdered);
+  const Topic other = create("other", kOrdered);
+  ASSERT_TRUE(c.on(1, c.broker(1).send(make({"d1"}, 1h))));
+  const auto places = attempt({"a1", "e1", "b1", "b2", "e2", "d2", "b3", "b4", "a2"}).value();
+  const auto first = take(parent, 1);
+  ASSERT_THAT(texts_of(take(parent, 1)), ElementsAre("e1"));
+  messages::RedriveRequest request{"other", 0, 1};
+  for (const std::size_t n : {0, 3, 4, 5, 6, 7, 8}) request.ids.push_back(places[n].id);
+  ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(parent), request)));
+  c.sim.run_for(500ms);
+  ASSERT_TRUE(settle(parent, first.at(0), SettleMode::release));
+  restart(1, true);
+  wait_until([&] { return !row_of(parent)->topic.redrives.back().running(); });
+  EXPECT_THAT(stored(other), ElementsAre("b2", "b3", "b4"));
+}
+
+TEST_F(InOrder, LargeMessages_ABatchIsStillFilledFromOneKey) {
+  begin_with(1, kOrdered);
+  for (const char* text : {"a1", "b1", "c1", "a2", "b2", "c2", "a3", "c3"}) {
+    Message large = *make({text})[0];
+    large.payload = std::string(1'000'000, 'x');
+    ASSERT_TRUE(c.on(1, c.broker(1).send({std::make_shared<const Message>(large)})));
+  }
+  std::string keys;
+  for (const api::LeasedMessage& message : take(parent, 3)) keys += message.record.key;
+  EXPECT_EQ(keys, "aaa");
+  // A response that its size cuts short leaves the other keys free.
+  api::ConsumeRequest request{parent.name, parent.incarnation, {}, 10};
+  request.bytes_max = 2'000'000;
+  const auto cut = c.on(1, c.broker(1).consume(request)).value();
+  EXPECT_EQ(cut.at(0).record.key + cut.at(1).record.key, "bb");
+}
+
+TEST_F(InOrder, RedriveRefusesACopy_TheDeadLetterBehindItStillReturns) {
+  begin_with(1, kOrdered);
+  const Topic child =
+      c.on(1, c.broker(1).create_child({spec_of("review", kOrdered), link()})).value();
+  set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 1, "review"});
+  put("a1");
+  catch_up();
+  ASSERT_TRUE(settle(parent, take(parent).at(0), SettleMode::reject));
+  c.sim.run_for(2s);
+  ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(child), {"", 0, 1})));
+  c.sim.run_for(5s);
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("a1"));
 }
 
 TEST_F(InOrder, PauseAndActionsOnOneMessage_KeepTheOrder) {

@@ -84,6 +84,30 @@ class QueueTest : public FanoutTest {
     wait_until([&] { return owner_of(c, parent) != owner; });
     c.sim.run_for(std::chrono::seconds(3));
   }
+  // Blocks the messages of `node` to the others, and with `both_ways` theirs too.
+  void cut_off(int node, bool both_ways = true) {
+    for (int other = 1; other <= 3; ++other) {
+      if (other == node) continue;
+      c.net.block(c.machine(node).id(), c.machine(other).id());
+      if (both_ways) c.net.block(c.machine(other).id(), c.machine(node).id());
+    }
+  }
+  // Calls `check` after each way in which a partition can begin anew.
+  void through_every_change(const std::function<void()>& check) {
+    const std::vector<std::pair<const char*, std::function<void()>>> changes{
+        {"restart", [&] { restart(2, true); }},
+        {"crash", [&] { restart(2, false); }},
+        {"move", [&] { ASSERT_TRUE(move_to(c, parent, 3)); }},
+        {"replicas", [&] { replicate(); }},
+        {"hand-over", [&] { ASSERT_TRUE(move_to(c, parent, 2)); }},
+        {"failover", [&] { lose_owner(); }}};
+    for (const auto& [name, change] : changes) {
+      SCOPED_TRACE(name);
+      ASSERT_NO_FATAL_FAILURE(change());
+      c.sim.run_for(std::chrono::seconds(5));
+      ASSERT_NO_FATAL_FAILURE(check());
+    }
+  }
 
   DeliveryLimits limits = 0;  // that the last take() met
 

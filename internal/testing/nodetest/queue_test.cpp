@@ -100,11 +100,12 @@ TEST_F(WorkQueue, Visibility_SetsTheLeaseAtAnotherOwnerAndAnEmptyAnswerNamesTheL
   EXPECT_EQ(take(parent).at(0).delivery_count, 2u);
 }
 
-TEST_F(WorkQueue, LeasesEndedByAMove_UseNoDeliveryAndCanBeSettledLate) {
+TEST_F(WorkQueue, LeasesEndedByACrash_UseNoDeliveryAndCanBeSettledLate) {
   begin(3);
   accept(parent, 3);
   const auto held = take(parent);
-  ASSERT_TRUE(move_to(c, parent, 3));
+  restart(2, false);
+  c.sim.run_for(40s);  // for the old connections to close
   EXPECT_FALSE(settle(parent, held[0], SettleMode::ack));
   api::LeasedMessage other_record = held[0];
   other_record.handle.nonce = held[1].handle.nonce;

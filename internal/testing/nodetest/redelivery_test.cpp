@@ -35,10 +35,8 @@ struct Redelivery : testing::Test {
   }
   void expect_all_remembered(int node) {
     EXPECT_TRUE(is_already_acked(settle(node, first[0].handle, SettleMode::ack).error()));
-    const Error lost = settle(node, first[3].handle, SettleMode::ack).error();
-    EXPECT_EQ(lost.code(), Errc::gone);
-    EXPECT_FALSE(is_already_acked(lost));
-    EXPECT_EQ(consume(node), (Counts{{2, 2}, {3, 1}}));
+    EXPECT_EQ(consume(node), (Counts{{2, 2}}));
+    EXPECT_TRUE(settle(node, first[3].handle, SettleMode::ack));
     for (const auto& m : leased) EXPECT_TRUE(settle(node, m.handle, SettleMode::ack));
     c.sim.run_for(10min);
     EXPECT_EQ(consume(node), (Counts{{1, 2}}));

@@ -30,19 +30,21 @@ TEST_F(ReplicaChanges, OwnerStops_LeaseIsSettledFirstAndNothingIsRepeated) {
     EXPECT_EQ(machine(i).log().count("partitions failed over to other replicas"), 0u);
 }
 
-TEST_F(ReplicaChanges, LeaseIsNotSettled_StopGoesOnAndTheMessageIsDeliveredAgain) {
+TEST_F(ReplicaChanges, LeaseIsNotSettled_StopGoesOnAndTheSuccessorKeepsIt) {
   create({"n2", "n3", "n4"});
   api::ConsumeRequest request;
   request.topic = topic.name;
   request.incarnation = topic.incarnation;
   request.max = 1;
-  ASSERT_EQ(on(1, broker(1).consume(request)).value().size(), 1u);
+  const api::LeasedMessage held = on(1, broker(1).consume(request)).value().at(0);
+  sent.erase(held.record.payload);
   begin_stop(2);
   sim.run_for(10ms);
   request.wait = 100ms;  // a long poll sleeps although messages are ready
   EXPECT_TRUE(on(2, broker(2).consume(request)).value().empty());
   ASSERT_TRUE(sim.run_until([&] { return row().owner_node == "n3"; }, 500ms));
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  EXPECT_TRUE(on(1, broker(1).settle(topic.name, topic.incarnation, held.handle, SettleMode::ack)));
 }
 
 TEST_F(ReplicaChanges, PreferredReplicaReturns_ItGetsAnOpenOrClosedPartitionBack) {

@@ -115,6 +115,21 @@ TEST_F(VerifiedReplicas, ComparisonAndScrub_ChangeNoFileOfAReplica) {
   for (const auto& [node, files] : before) EXPECT_TRUE(files_of(node) == files) << "scrubbed";
 }
 
+TEST_F(VerifiedReplicas, ReplicasThatWereClosedAsIdle_AreComparedAndStayClosed) {
+  const std::uint64_t bytes = compare().bytes;
+  const auto all_closed = [this] {
+    return std::ranges::none_of(std::array{1, 2, 3}, [this](int node) {
+      return running(node).node.partitions().find_replica(id) != nullptr;
+    });
+  };
+  ASSERT_TRUE(sim.run_until(all_closed, 2h));
+  sim.run_for(5s);
+  const wire::ReplicaComparison found = compare();
+  EXPECT_TRUE(found.differences.empty() && found.unchecked.empty());
+  EXPECT_EQ(found.bytes, bytes);
+  EXPECT_TRUE(all_closed());
+}
+
 TEST_F(VerifiedReplicas, DeadFollower_IsReportedButIsNoDifference) {
   machine(follower).kill(sim::Machine::Kill::process_exit);
   wire::ReplicaComparison found = compare();

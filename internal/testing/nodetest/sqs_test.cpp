@@ -112,7 +112,7 @@ class SqsCluster : public Cluster {
   SqsAnswer exchange(Endpoint to, http::ClientRequest request) {
     Caller& caller = client_.component<Caller>();
     const auto out = std::make_shared<std::optional<Result<http::ClientResponse>>>();
-    const Deadline deadline = Deadline::after(client_.env(), 25s);
+    const Deadline deadline = Deadline::after(client_.env(), 35s);
     caller.tasks.spawn("call",
                        keep(caller.http.request(std::move(to), std::move(request), deadline), out));
     sim.run_until([&] { return out->has_value(); }, 1min);
@@ -149,6 +149,34 @@ TEST(SqsNodes, AnyNodeServesANewQueue_AndBothApisSeeItsMessages) {
   const Nanos before = c.sim.now();
   EXPECT_EQ(c.sqs(2, "ReceiveMessage", R"("WaitTimeSeconds":20)").body, "{}");
   EXPECT_GE(c.sim.now() - before, 20s);
+}
+
+TEST(SqsNodes, StalledDisk_EndsRunningSendsOfBothApisAndFailsTheCheckOfTheProxy) {
+  for (const bool native : {false, true}) {
+    SqsCluster c;
+    ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");
+    c.machine(1).disk().faults.sync_latency = 1h;
+    const Nanos before = c.sim.now();
+    const SqsAnswer late = native ? c.native(1, http::Method::post, "/v1/topics/q/produce", "1")
+                                  : c.sqs(1, "SendMessage", R"("MessageBody":"1")");
+    EXPECT_EQ(late.status, 503);
+    EXPECT_EQ(late.code(), native ? "" : "ServiceUnavailable");
+    EXPECT_LT(c.sim.now() - before, 10s);
+    EXPECT_EQ(c.native(1, http::Method::get, "/readyz?for=proxy").status, 503);
+    EXPECT_EQ(c.native(2, http::Method::get, "/readyz?for=proxy").status, 200);
+  }
+}
+
+TEST(SqsNodes, StalledDiskOfTheLastUsableNode_KeepsItInTheProxyAndEndsRequestsAtTheirDeadline) {
+  SqsCluster c;
+  ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");
+  for (const int other : {2, 3}) c.machine(other).disk().faults.read_only_below = "/data/topics";
+  c.sim.run_for(20s);
+  c.machine(1).disk().faults.sync_latency = 1h;
+  const Nanos before = c.sim.now();
+  EXPECT_EQ(c.native(1, http::Method::post, "/v1/topics/q/produce", "1").status, 503);
+  EXPECT_GE(c.sim.now() - before, 30s);
+  EXPECT_EQ(c.native(1, http::Method::get, "/readyz?for=proxy").status, 200);
 }
 
 TEST(SqsNodes, ShortPollAndCount_SeeTheSendBeforeThem) {
@@ -277,6 +305,10 @@ TEST(SqsNodes, Counts_AreRefusedWhileNoPartitionReports) {
 TEST(SqsNodes, RequestWithoutItsOwnSignature_ChangesNothing) {
   SqsCluster c;
   ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");
+  const auto step_clocks = [&c](Nanos by) {
+    for (const auto& machine : c.machines) machine->clock().step_wall(by);
+    c.sim.run_for(15s);
+  };
   for (const std::size_t bytes : {1, 200'000}) {
     const std::string body =
         cat(R"({"QueueUrl":"q","MessageBody":")", std::string(bytes, 'a'), "\"}");
@@ -284,9 +316,9 @@ TEST(SqsNodes, RequestWithoutItsOwnSignature_ChangesNothing) {
     changed.body[body.size() - 3] = 'b';
     EXPECT_EQ(c.send(1, changed).code(), "SignatureDoesNotMatch");
     const http::ClientRequest old = c.signed_request("SendMessage", body);
-    c.machine(1).clock().step_wall(16min);
+    step_clocks(16min);
     EXPECT_THAT(c.send(1, old).body, HasSubstr("Signature expired"));
-    c.machine(1).clock().step_wall(-16min);
+    step_clocks(-16min);
   }
   http::ClientRequest plain(http::Method::post, "/");
   plain.body = "Action=PurgeQueue";
@@ -429,6 +461,112 @@ TEST(SqsNodes, EveryAcceptedMessage_IsReceivedAfterCrashes) {
       parse_number<std::uint64_t>(first == nullptr ? "1" : first).value_or(1);
   SCOPED_TRACE(cat("NARAD_SQS_SEED=", seed));
   run_sqs_with_crashes(seed);
+}
+
+// Makes "q" a FIFO queue whose messages go to "q-dead" after one delivery.
+void create_fifo(SqsCluster& c) {
+  c.use_new_key("admin");
+  for (
+      const char* topic :
+      {R"({"name":"q-dead","partitions":1,"ordered":true})",
+       R"({"name":"q","partitions":1,"ordered":true,"max_deliveries":1,"dead_letter_topic":"q-dead"})"})
+    EXPECT_EQ(c.native(1, http::Method::post, "/v1/topics", topic).status, 201);
+  c.sim.run_for(2s);
+}
+
+// The first letter of the body is its group.
+void send_to_group(SqsCluster& c, std::string_view body, std::string_view more = "") {
+  const SqsAnswer sent = c.sqs(1, "SendMessage",
+                               cat(R"("MessageBody":")", body, R"(","MessageGroupId":")", body[0],
+                                   R"(","MessageDeduplicationId":")", body, '"', more));
+  EXPECT_EQ(sent.code(), "ok") << sent.body;
+}
+
+TEST(SqsNodes, FifoQueueIsPurged_TheSameMessagesArriveAgain) {
+  SqsCluster c;
+  create_fifo(c);
+  const auto arrives = [&] {
+    send_to_group(c, "a1");
+    return c.sqs(3, "ReceiveMessage")["Body"] == "a1";
+  };
+  EXPECT_TRUE(arrives());
+  EXPECT_EQ(c.native(2, http::Method::post, "/v1/topics/q/purge").status, 200);
+  EXPECT_FALSE(arrives());
+  EXPECT_EQ(c.native(2, http::Method::post, "/v1/topics/q/purge?forget_ids=true").status, 200);
+  EXPECT_TRUE(arrives());
+  EXPECT_EQ(c.send(2, c.signed_request("PurgeQueue", R"({"QueueUrl":"http://h/0/q"})")).code(),
+            "ok");
+  EXPECT_TRUE(arrives());
+}
+
+TEST(SqsNodes, DeadLetterQueueOfAFifoQueueIsGone_ReceivesGoOnThroughEveryNode) {
+  SqsCluster c;
+  create_fifo(c);
+  send_to_group(c, "a1");
+  ASSERT_EQ(c.native(1, http::Method::delete_, "/v1/topics/q-dead").status, 204);
+  for (const int node : {1, 2, 3}) {
+    for (int n = 0; n < 2; ++n)
+      EXPECT_EQ(
+          c.sqs(node, "ReceiveMessage", R"("WaitTimeSeconds":5,"VisibilityTimeout":1)")["Body"],
+          "a1");
+    c.sim.run_for(70s);
+    EXPECT_EQ(c.native(node, http::Method::get, "/v1/topics/q/consume").status, 204);
+  }
+}
+
+TEST(SqsNodes, MessagesWaitForTheirGroup_TheBacklogAndAPeekSaySo) {
+  SqsCluster c;
+  create_fifo(c);
+  send_to_group(c, "a1");
+  const SqsAnswer held = c.sqs(1, "ReceiveMessage");
+  for (const char* body : {"a2", "b1", "a3", "b2"}) send_to_group(c, body);
+  ASSERT_EQ(c.native(1, http::Method::post, "/v1/topics/q/produce?key=b&delay=1h", "1").status,
+            202);
+  c.sim.run_for(15s);
+  for (const int node : {1, 2, 3}) {
+    EXPECT_THAT(c.native(node, http::Method::get, "/v1/backlog").body,
+                HasSubstr(R"("behind_key":2)"));
+    const std::string peeked = c.native(node, http::Method::get, "/v1/topics/q/messages").body;
+    std::string keys;
+    for (std::size_t at = 0; (at = peeked.find("behind_key", at + 1)) != peeked.npos;)
+      keys += sqs_member(peeked.substr(peeked.rfind(R"("key":)", at)), "key");
+    EXPECT_EQ(keys, "aa");
+  }
+  EXPECT_EQ(c.settle(1, held).code(), "ok");
+  EXPECT_THAT(c.native(1, http::Method::get, "/v1/topics/q/messages").body,
+              testing::Not(HasSubstr("behind_key")));
+}
+
+TEST(SqsNodes, LargeAttribute_PassesThroughDeadLettersChildrenAndNativeJson) {
+  SqsCluster c;
+  create_fifo(c);
+  ASSERT_EQ(
+      c.native(1, http::Method::post, "/v1/topics", R"({"name":"q-copy","parent":"q"})").status,
+      201);
+  const std::string trace(200'000, 'x');
+  send_to_group(c, "a1",
+                cat(R"(,"MessageAttributes":{"trace":{"DataType":"String","StringValue":")", trace,
+                    R"("}})"));
+  EXPECT_EQ(c.sqs(2, "ReceiveMessage",
+                  R"("VisibilityTimeout":1,"MessageAttributeNames":["All"])")["StringValue"],
+            trace);
+  const auto consume = [&](std::string_view topic) {
+    http::ClientRequest request(http::Method::get,
+                                cat("/v1/topics/", topic, "/consume?max=5&wait=5s"));
+    request.headers.add("Authorization", http::basic_authorization("admin", "password"));
+    request.headers.add("Accept", "application/vnd.narad.batch; version=2");
+    return c.exchange({"n3", 7942}, std::move(request));
+  };
+  EXPECT_EQ(consume("q-dead")["trace"], trace);
+  EXPECT_EQ(consume("q-copy")["trace"], trace);
+  const auto produce = [&](std::size_t payload_bytes) {
+    return c.native(1, http::Method::post, "/v1/topics/q/produce/batch",
+                    cat(R"({"messages":[{"key":"b","payload":")", std::string(payload_bytes, 'p'),
+                        R"(","headers":{"trace":")", trace, R"("}}]})"));
+  };
+  EXPECT_THAT(produce(900'000).body, HasSubstr("beside this payload"));
+  EXPECT_EQ(produce(1).status, 202);
+  EXPECT_EQ(consume("q")["trace"], trace);
 }
 
 }  // namespace

@@ -1,8 +1,7 @@
 // Restores, copies and misconfigured nodes of a cluster with tiered topics, and buckets that
 // refuse.
-#include "internal/operations/interface/store.h"
 #include "internal/storage/tiering/format/pulse.h"
-#include "internal/testing/nodetest/tiering_for_test.h"
+#include "internal/testing/nodetest/store_safety_for_test.h"
 
 namespace narad::node {
 namespace {
@@ -14,88 +13,6 @@ using ::testing::IsSupersetOf;
 using ::testing::Not;
 using ::testing::SizeIs;
 using ::testing::StartsWith;
-
-class StoreSafety : public Tiering {
- protected:
-  using Files = std::map<std::string, Bytes>;
-  using Backup = std::vector<Files>;
-
-  void start_all() {
-    for (int i = 1; i <= 4; ++i) start(i);
-    ASSERT_TRUE(
-        sim.run_until([&] { return serves(1) && serves(2) && serves(3) && serves(4); }, 1min));
-    sim.run_for(5s);
-  }
-  void restart_all() {
-    for (int i = 1; i <= 4; ++i) kill(i);
-    start_all();
-  }
-  Backup back_up() {
-    Backup backup(4);
-    for (int i = 1; i <= 4; ++i) kill(i);
-    for (int i = 1; i <= 4; ++i) {
-      for (const std::string& path : machine(i).disk().all_paths()) {
-        if (auto bytes = machine(i).disk().seen_bytes(path))
-          backup.at(i - 1)[path] = std::move(*bytes);
-      }
-    }
-    start_all();
-    return backup;
-  }
-  static void put_files(sim::SimFs& disk, const Files& files) {
-    disk.wipe();
-    for (const auto& [path, bytes] : files) {
-      ASSERT_TRUE(make_directories(disk, parent_path(path)));
-      ASSERT_TRUE(replace_file(disk, path, bytes));
-    }
-  }
-  // An empty backup gives a new cluster.
-  void restore(const Backup& backup) {
-    for (int i = 1; i <= 4; ++i) kill(i);
-    for (int i = 1; i <= 4; ++i) put_files(machine(i).disk(), backup.at(i - 1));
-    start_all();
-  }
-  // Starts the backup on a network of its own, with the same bucket.
-  void start_copy(const Backup& backup) {
-    objstore::sim::serve_on(other_s3, bucket);
-    for (int i = 1; i <= 4; ++i) {
-      copy.push_back(std::make_unique<sim::Machine>(sim, other_net, 10 + i, cat('n', i)));
-      put_files(copy.back()->disk(), backup.at(i - 1));
-      Config config = cluster_config(cat('n', i), 4);
-      configure(i, config);
-      copy.back()->boot([config, how = node_options()](Env& env) {
-        return std::make_shared<Running>(env, config, how);
-      });
-    }
-    sim.run_for(10s);
-  }
-  void stop_copy() {
-    for (const auto& machine : copy) {
-      if (machine->up()) machine->kill(sim::Machine::Kill::process_exit);
-    }
-    if (other_s3.up()) other_s3.kill(sim::Machine::Kill::process_exit);
-  }
-  void TearDown() override {
-    stop_copy();
-    Tiering::TearDown();
-  }
-  std::vector<std::string> troubles() {
-    std::vector<std::string> all;
-    for (int i = 1; i <= 4; ++i) {
-      for (const std::string& trouble : broker(i).readiness().waiting_for)
-        all.push_back(cat('n', i, ' ', trouble));
-    }
-    return all;
-  }
-  operations::Store& store() { return running(1).node.store(); }
-  Result<operations::AdoptStep> adopt(bool dry_run) {
-    return on(1, store().adopt_next({.dry_run = dry_run}));
-  }
-
-  sim::SimNet other_net{sim};
-  sim::Machine other_s3{sim, other_net, 19, "s3"};
-  std::vector<std::unique_ptr<sim::Machine>> copy;
-};
 
 TEST_F(StoreSafety, WholeClusterIsRestored_ContinuesAfterWhatWasUploadedSince) {
   create_tiered({"n2", "n3", "n4"});
@@ -357,6 +274,14 @@ TEST_F(StoreSafety, AdoptionWhileTheWriterObjectChanges_IsRefused) {
   EXPECT_EQ(broker(1).view()->store_id, 0u);
 }
 
+TEST_F(StoreSafety, AdoptionWhileTheClusterRuns_IsRefused) {
+  create_tiered({"n2"});
+  const Backup backup = back_up();
+  restore(Backup(4));
+  start_copy(backup);
+  EXPECT_THAT(adopt(false).error().text(), HasSubstr("another cluster is writing"));
+}
+
 TEST_F(StoreSafety, LifecycleRule_KeepsTheSegmentsThatItWouldDeleteTooEarly) {
   create_on({"n2"});
   bucket.expiration = R"(expiry-date="Fri, 01 Jan 2100 00:00:00 GMT", rule-id="tidy")";
@@ -377,9 +302,10 @@ TEST_F(StoreSafety, DeletionsAreRefusedForGood_TheAttemptsBecomeRare) {
   bucket.faults.keeps = true;
   ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
   sim.run_for(3min);
-  const std::uint64_t before = bucket.requests.list;
+  const std::string prefix = tiering::topic_prefix(broker(1).view()->store_id, topic.incarnation);
+  const std::uint64_t before = bucket.listings[prefix];
   sim.run_for(10min);
-  EXPECT_EQ(bucket.requests.list - before, 2u);
+  EXPECT_EQ(bucket.listings[prefix] - before, 2u);
 }
 
 TEST_F(StoreSafety, SeveralObjectsAreLost_OneCommandGivesThemUp) {

@@ -25,6 +25,7 @@ class Tiering : public FourNodes {
     config.timing.tiering_recheck = 1min;
     config.timing.tiering_pulse = pulse;
     config.tiering.read_only = read_only;
+    config.tiering.ignored_rules = ignored_rules;
     config.moves.force_promote_after = 1h;
   }
 
@@ -74,6 +75,19 @@ class Tiering : public FourNodes {
     }
     return keys;
   }
+  std::vector<std::string> keys_with(std::string_view part) const {
+    std::vector<std::string> keys;
+    for (const auto& [key, bytes] : bucket.objects) {
+      if (key.find(part) != std::string::npos) keys.push_back(key);
+    }
+    return keys;
+  }
+  // Returns its key.
+  std::string await_pulse() {
+    const std::string before = keys_with("/pulses/").at(0);
+    EXPECT_TRUE(sim.run_until([&] { return keys_with("/pulses/").at(0) != before; }, 1min));
+    return keys_with("/pulses/").at(0);
+  }
   static tiering::RemoteSegment segment_of(const std::string& key) {
     return tiering::parse_name(key.substr(key.rfind('/') + 1)).value();
   }
@@ -107,6 +121,7 @@ class Tiering : public FourNodes {
   int without_store = 0;
   int on_old_store = 0;
   bool read_only = false;
+  std::vector<std::string> ignored_rules;
   objstore::sim::Bucket bucket;
   sim::Machine s3{sim, net, 9, "s3"};
 };

@@ -133,9 +133,7 @@ TEST_F(Tiering, AnotherStore_IsNeitherWrittenNorTrusted) {
   ASSERT_TRUE(alter(60'000));
   produce(60);
   // No write is on its way just after a pulse.
-  const std::string writer = tiering::writer_key(broker(1).view()->store_id);
-  const auto pulse = bucket.objects.at(writer);
-  ASSERT_TRUE(sim.run_until([&] { return bucket.objects.at(writer) != pulse; }, 1min));
+  await_pulse();
   const auto ours = std::exchange(bucket.objects, {});
   sim.run_for(20s);
   produce(40);
@@ -151,10 +149,8 @@ TEST_F(Tiering, AnotherStore_IsNeitherWrittenNorTrusted) {
 
 TEST_F(Tiering, AnotherStoreGetsThePulseThatWasOnItsWay_NothingMoreIsWritten) {
   create_tiered({"n2"});
-  const std::string writer = tiering::writer_key(broker(1).view()->store_id);
-  const auto pulse = bucket.objects.at(writer);
-  ASSERT_TRUE(sim.run_until([&] { return bucket.objects.at(writer) != pulse; }, 1min));
-  std::erase_if(bucket.objects, [&](const auto& object) { return object.first != writer; });
+  const std::string latest = await_pulse();
+  std::erase_if(bucket.objects, [&](const auto& object) { return object.first != latest; });
   const auto other = bucket.objects;
   sim.run_for(2min);
   EXPECT_EQ(bucket.objects, other);
@@ -256,11 +252,11 @@ TEST_F(Tiering, SixteenThousandSegments_AreListedOnceAndThenOpenWithOneListingOf
   EXPECT_THAT(tiering::decode_list(as_chars(machine(2).disk().seen_bytes(list).value())).segments,
               SizeIs(16'000));
 
-  const std::uint64_t listings = bucket.requests.list;
+  const std::uint64_t listings = bucket.listings[prefix];
   restart(2);
   produce(1);
   EXPECT_TRUE(replay(remote.end).value());
-  EXPECT_EQ(bucket.requests.list, listings + 1);
+  EXPECT_EQ(bucket.listings[prefix], listings + 1);
   EXPECT_THAT(payload_at(Offset(3)), ::testing::StartsWith("m3x"));
 }
 

@@ -121,6 +121,7 @@ Task<void> App::main() {
   } else if (world_.replicas_) {
     if (index_ == 0) clients_.spawn("replication operator", replication_operator());
     if (world_.order_) start_ordered_workload();
+    if (world_.plan_.option("link_rate", 0) != 0) start_congestion();
     if (index_ == 1 && world_.plan_.option("fair_partitions", 0) != 0)
       clients_.spawn("fairness", operate(fairness_workload()));
     if (index_ < 2 && world_.plan_.option("replica_moves", 0) != 0)
@@ -276,7 +277,7 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
       }
     } else if (dice < 87) {
       // From now on anybody may get it: somebody else's answer may come before ours.
-      if (world_.knobs_.nodes > 1) world_.oracle_.nacked(log, message.handle.offset);
+      world_.oracle_.nacked(log, message.handle.offset);
       auto r =
           co_await broker.settle(topic.name, topic.incarnation, message.handle, SettleMode::nack);
       if (r) world_.oracle_.nacked(log, message.handle.offset);

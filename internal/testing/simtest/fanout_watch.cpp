@@ -50,9 +50,14 @@ void FanoutWatch::stepped(sim::Machine& machine, node::Node* node,
       }
     }
   }
-  const UnixMillis now = machine.clock().wall_millis();
+  const UnixMillis now = (node != nullptr ? node->clock() : machine.clock()).wall_millis();
+  const std::int64_t steady_ms = machine.clock().boot() / std::chrono::milliseconds(1);
   for (Followed& followed : observed.logs) {
-    *followed.owner_clock = std::max(*followed.owner_clock, now);
+    // After its clock has gone back, an owner counts on by its steady clock.
+    const std::int64_t passed_ms = steady_ms - followed.steady_ms.value_or(steady_ms);
+    followed.steady_ms = steady_ms;
+    *followed.owner_clock =
+        std::max(followed.owner_clock->plus(std::max<std::int64_t>(passed_ms, 0)), now);
     report(machine, followed, true);
   }
   report_drops(machine, node);

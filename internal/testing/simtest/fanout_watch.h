@@ -50,6 +50,7 @@ class FanoutWatch {
     Offset reported{0};  // the end of the reported records
     Offset oldest{0};
     UnixMillis* owner_clock = nullptr;
+    std::optional<std::int64_t> steady_ms = {};  // when that was last advanced
   };
   struct Observed {
     metastore::ViewPtr view;

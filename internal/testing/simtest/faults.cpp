@@ -83,6 +83,8 @@ void World::apply(const sim::Fault& fault) {
     faults.capacity_bytes = machine.disk().used_bytes() + number;
     later(in_time(4s),
           [&machine] { machine.disk().faults.capacity_bytes = sim::FsFaults{}.capacity_bytes; });
+  } else if (fault.kind.starts_with("stall_")) {
+    stall_disk(fault);
   } else if (fault.kind == "short_io") {
     faults.short_read = faults.short_write = static_cast<sim::Ppm>(number);
   } else if (fault.kind == "slow_disk") {

@@ -231,11 +231,19 @@ Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan) {
   k.config.moves.force_promote_after = 1h;
   k.config.replication.return_after = r.below(2) == 0 ? Nanos(0) : Nanos(1s);
   k.config.replication.replace_after = r.below(3) == 0 ? Nanos(0) : Nanos(2s);
+  // Only batches of the real sizes can fill a link.
+  if (plan.option("link_rate", 0) != 0) {
+    k.log = {};
+    k.log.segment_bytes = 1u << 20;
+    k.ingress = {};
+    k.dispatch = {};
+  }
   // An owner that responds slowly misses turns.
   if (plan.option("fair_workers", 0) != 0) k.slow_disk_max = Nanos(0);
   if (plan.option("lasting", 0) != 0) {
     const Config defaults;
     k.config.replication = defaults.replication;
+    if (plan.option("quick_return", 0) != 0) k.config.replication.return_after = 2s;
     k.config.moves.max_bytes_per_second = 0;
     timing.raft_tick = defaults.timing.raft_tick;
     timing.dispatch_retry = defaults.timing.dispatch_retry;

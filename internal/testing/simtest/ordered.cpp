@@ -34,6 +34,7 @@ OrderOracle::Delivery delivery_of(const api::LeasedMessage& message) {
 }  // namespace
 
 sim::Plan ordered_plan_of(std::uint64_t seed) {
+  if (seed % 4 == 1) return order_edges_plan_of(seed);
   sim::Plan plan = replication_plan_of(seed);
   plan.options["ordered"] = 1;
   return plan;
@@ -47,6 +48,11 @@ std::vector<std::string> ordered_marks() {
           "order: repeated attempt",
           "order: lease outlived its owner",
           "order: lease left to expire",
+          "order: failing batch",
+          "order: original committed after an outage",
+          "order: redrive beside a lease",
+          "order: retention within the window",
+          "order: ids forgotten",
           "log: took over leases that only a follower had"};
 }
 

@@ -225,6 +225,10 @@ class World {
   bool apply_to_replicas(const sim::Fault& fault);
   void rot_consumers(int node, std::uint64_t number);
   void check_quarantines();
+  // These are in stalls.cpp.
+  void stall_disk(const sim::Fault& fault);
+  void check_failed_over(int node);
+  void check_progress_in_stall(Nanos began);
   // These are in partial_failures.cpp. The first two return false for a fault of another kind.
   bool apply_partial(std::string_view kind, int node, int other);
   bool apply_lasting(const sim::Fault& fault);
@@ -336,6 +340,7 @@ class World {
   void look_regularly();
   Oracle::Reroutes reroutes() const {
     if (replicas_ && !plan_.faults.empty()) return Oracle::Reroutes::mirrored;
+    if (plan_.option("link_rate", 0) != 0) return Oracle::Reroutes::none;
     // The new log does not know which WAL records are among the uploaded ones.
     if (reset_from_store_) return Oracle::Reroutes::mirrored;
     return knobs_.reroutes || deaths_ ? Oracle::Reroutes::possible : Oracle::Reroutes::none;
@@ -386,8 +391,7 @@ class World {
   struct RottedLeases {
     int node = 0;
     std::string path;
-    Bytes start;  // of the file, up to the byte in which `bit` is flipped
-    std::byte bit{};
+    Bytes contents;  // just after the damage
   };
   std::vector<RottedLeases> rotted_leases_;
   std::set<int> damaged_;  // the nodes whose disks lost a part of their data
@@ -569,6 +573,11 @@ class App {
   Task<void> fanout_operator(std::uint32_t topic);
   Task<void> create_or_attach(Rng& random, std::string name);
   Task<void> change_fanout_topic(Rng& random, Topic topic);
+  // These are in congestion.cpp.
+  void start_congestion();
+  Task<void> watch_duplicates();
+  Task<void> bulk_producer(std::uint32_t index);
+
   // These are in fairness.cpp.
   struct FairRun;
   Task<void> fairness_workload();

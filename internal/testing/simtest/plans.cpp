@@ -346,8 +346,7 @@ sim::Plan fanout_plan_of(std::uint64_t seed) {
   }
   sim::Plan plan = sim::draw_plan(shape, seed);
   for (sim::Fault& fault : std::exchange(plan.faults, {})) {
-    // Commit times never fall, so a clock that was an hour ahead would hold up a delay child for an
-    // hour. These steps are multiples of 3 s, between -9 s and 9 s.
+    // These steps are as long as the delays: multiples of 3 s, between -9 s and 9 s.
     if (fault.kind == "wall_step") fault.number = 3'600 + (fault.number % 7 - 3) * 3;
     // Late enough for links to exist, and early enough for the source to be replaced.
     if (fault.kind == "source_away") fault.at_ms = 2'000 + fault.at_ms / 3;
@@ -410,8 +409,12 @@ const std::vector<ScenarioInfo>& scenarios() {
       {kReplicationScenario, replication_plan_of},
       {kLastingScenario, lasting_plan_of},
       {kFairnessScenario, fairness_plan_of},
+      {kClocksScenario, clocks_plan_of},
+      {kLeasesScenario, leases_plan_of},
+      {kCongestionScenario, congestion_plan_of},
       {kOrderedScenario, ordered_plan_of},
       {kTieringScenario, tiering_plan_of},
+      {kStallsScenario, stalls_plan_of},
       {kWalkScenario, [](std::uint64_t seed) { return walk_plan(seed); }},
   };
   return all;
@@ -438,8 +441,12 @@ std::vector<std::string> required_marks(std::string_view scenario) {
   if (scenario == kRecoveryScenario) return recovery_marks();
   if (scenario == kLastingScenario) return lasting_marks();
   if (scenario == kFairnessScenario) return fairness_marks();
+  if (scenario == kClocksScenario) return clocks_marks();
+  if (scenario == kLeasesScenario) return leases_marks();
+  if (scenario == kCongestionScenario) return congestion_marks();
   if (scenario == kOrderedScenario) return ordered_marks();
   if (scenario == kDisksScenario) return disk_marks();
+  if (scenario == kStallsScenario) return stalls_marks();
   if (scenario == kFanoutScenario) return fanout_marks();
   if (scenario == kRetriesScenario) return retry_marks();
   if (scenario == kPlansScenario) return plan_marks();

@@ -2,7 +2,8 @@
 // the promise of min_in_sync, faults that are aimed at a commit, and proposals without a reply.
 #include <algorithm>
 
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
+#include "internal/storage/delivery/state_frames.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 #include "internal/testing/simtest/disks.h"
 #include "internal/testing/simtest/parts.h"
@@ -69,7 +70,7 @@ bool is_running(sim::Machine& machine) {
   return machine.up() && !machine.paused() && machine.component<App>().ready();
 }
 
-// Edits the disk of a machine that is down, without the failures that faults have armed.
+// Edits the disk of a machine, and cancels the failures that faults have armed.
 void edit_disk(sim::SimFs& disk, const std::function<void()>& edit) {
   const sim::FsFaults faults = std::exchange(disk.faults, {});
   disk.cancel_cut();
@@ -101,6 +102,27 @@ void remove_durably(sim::SimFs& disk, const std::string& directory) {
     NARAD_ASSERT(remove_tree(disk, directory));
     NARAD_ASSERT(disk.sync_dir(parent_path(directory)));
   });
+}
+
+// Cuts a lease journal after one of its entries, so that it looks intact. Returns false if it has
+// fewer than two.
+bool cut_between_entries(sim::SimFs& disk, const std::string& path, std::uint64_t dice) {
+  const Bytes file = disk.seen_bytes(path).value_or(Bytes());
+  const std::uint64_t identity = delivery::decode_leases(file, 0).identity;
+  std::vector<std::size_t> ends;
+  for (std::size_t at = delivery::kConsumerHeaderBytes; at < file.size(); ends.push_back(at)) {
+    const auto size = delivery::verified_entry(ByteView(file).subspan(at), identity);
+    if (!size) break;
+    at += *size;
+  }
+  if (ends.size() < 2) return false;
+  bool cut = false;
+  edit_disk(disk, [&] {
+    const auto opened = disk.open(path, OpenMode::read_write);
+    cut = opened && opened.value()->truncate(ends[dice % (ends.size() - 1)]) &&
+          opened.value()->sync();
+  });
+  return cut;
 }
 
 }  // namespace
@@ -209,15 +231,6 @@ void World::within_promise(int node, bool with_raft_log, std::function<void()> l
 void World::note_disk_lost(int node, const char* how) {
   look();
   reach_.hit(cat("replicas: ", how));
-  // A damaged journal stays unnoticed until it is rewritten. With it, this loss would be one too
-  // many.
-  for (const RottedLeases& rotted : rotted_leases_) {
-    sim::SimFs& disk = machine(rotted.node).disk();
-    Bytes start = disk.seen_bytes(rotted.path).value_or(Bytes());
-    start.resize(rotted.start.size());
-    if (rotted.node != node && start == rotted.start)
-      (void)disk.corrupt(rotted.path, start.size() - 1, rotted.bit);
-  }
   if (!damaged_.empty() && replicas_->excused().empty()) reach_.hit("replicas: lost after healing");
   replicas_->excuse(node);
   if (replicas_->excused().size() > 1) reach_.hit("replicas: two disks lost at once");
@@ -235,10 +248,17 @@ void World::watch_healing() {
     return !app.machine().paused() &&
            raft_status_of(app.machine()).standing == raft::Standing::voter;
   };
+  // The ordered promises cover one damaged journal, so it counts as a lost disk until its repair.
+  std::erase_if(rotted_leases_, [this](const RottedLeases& rotted) {
+    const auto file = machine(rotted.node).disk().seen_bytes(rotted.path);
+    return !file || (*file != rotted.contents && delivery::decode_leases(*file, 0).readability ==
+                                                     delivery::Readability::intact);
+  });
   const bool wounded = !replicas_->excused().empty();
   if ((wounded || !had_all_voters_) && each_node(is_voter)) {
     had_all_voters_ = true;
-    if (replicas_->why_uncommitted().empty() && replicas_->why_out_of_sync().empty()) {
+    if (rotted_leases_.empty() && replicas_->why_uncommitted().empty() &&
+        replicas_->why_out_of_sync().empty()) {
       replicas_->healed();
       raft_logs_lost_.clear();
     }
@@ -280,19 +300,22 @@ void World::rot_replica(int node, std::uint64_t number) {
   if (fsck_) fsck_->replica_rotted(parent_path(frame.path));
 }
 
-// One bit flips in each file with acks, delivery counts or a fan-out cursor.
+// One bit flips in each file with acks, delivery counts, leases or a fan-out cursor. A lease
+// journal may lose its last entries instead.
 void World::rot_consumers(int node, std::uint64_t number) {
   sim::SimFs& disk = machine(node).disk();
   for (const std::string& path : disk.all_paths()) {
     const std::string_view name = std::string_view(path).substr(path.rfind('/') + 1);
     if (!name.starts_with("consumer.") && !fanout::is_cursor_file_name(name)) continue;
     const std::size_t size = disk.seen_bytes(path).value_or(Bytes()).size();
-    if (size == 0 || !disk.corrupt(path, number / 8 % size, std::byte{1} << (number % 8))) continue;
-    if (name == delivery::kLeasesFileName) {
-      Bytes start = disk.seen_bytes(path).value_or(Bytes());
-      start.resize(number / 8 % size + 1);
-      rotted_leases_.push_back({node, path, std::move(start), std::byte{1} << (number % 8)});
+    const bool is_journal = name == delivery::kLeasesFileName;
+    if (is_journal && number % 3 == 0 && cut_between_entries(disk, path, number / 3)) {
+      reach_.hit("replicas: lease journal cut");
+    } else if (size == 0 || !disk.corrupt(path, number / 8 % size, std::byte{1} << (number % 8))) {
+      continue;
     }
+    if (is_journal && path.find(cat('/', kOrderedTopic, '/')) != std::string::npos)
+      rotted_leases_.push_back({node, path, disk.seen_bytes(path).value_or(Bytes())});
     // Damage to the snapshot also makes the journal useless.
     if (fsck_) fsck_->stays_damaged(path.substr(0, path.rfind('.') + 1).substr(path.find('/', 1)));
   }

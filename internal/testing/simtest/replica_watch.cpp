@@ -218,6 +218,11 @@ std::string ReplicaWatch::why_lacking(const LogName& log, const PartitionReplica
     const Bytes file = disk.durable_bytes(path).value_or(Bytes{});
     for (const auto& [at, frame] : it->second) {
       if (holds_frame(file, at, frame)) continue;
+      // The owner has expired the segment before this follower got the markers at its end.
+      if (expires && at >= file.size() &&
+          committed->second.without_records.contains({it->first, at}) &&
+          end_of_replica(disk, root, log).first > name)
+        continue;
       if (at + frame.size() <= file.size() && lasting_rot_.contains({name, at})) continue;
       const bool may_be_rot = rot_may_remain && at + frame.size() <= file.size();
       if (may_be_rot && rot_sites_.contains({machine_of(replica).id(), path, at})) continue;

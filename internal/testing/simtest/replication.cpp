@@ -166,8 +166,6 @@ void World::check_quarantines() {
       // A staged copy is kept if its source, the only other copy, is dead when the move ends.
       if (path.find("/.moves/") != path.npos) continue;
       const std::optional<QuarantineReason> reason = reason_in_note(as_chars(note));
-      // A partition with one copy has moved on while its former owner was away.
-      if (reason == QuarantineReason::moved_on) continue;
       // A move of one copy leaves behind the bytes of a commit that a power cut has torn.
       if (plan_.option("one_copy_first", 0) != 0 && reason == QuarantineReason::cut_by_recovery)
         continue;

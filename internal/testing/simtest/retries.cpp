@@ -76,6 +76,7 @@ Task<void> App::make_retry_topics() {
   co_await make_topic(kRetryTopics[1], 1, retries);
 }
 
+constexpr Nanos kConsumeAbandonedAfter = 1500ms;
 constexpr Nanos kCutMax = std::chrono::seconds(3);  // of the links in this scenario
 
 // Every call names its partition and does not wait, so a lost response shows as an error. Outside
@@ -83,6 +84,11 @@ constexpr Nanos kCutMax = std::chrono::seconds(3);  // of the links in this scen
 Task<bool> App::consume_and_fail(Rng& random, Topic topic, bool drain) {
   RetryOracle& oracle = *world_.retries_;
   const std::uint64_t chosen = random.below(topic.partitions);
+  // A request that waits in a cut link still arrives, although its caller has given up.
+  const auto give_up = [this, &oracle](std::uint64_t call) {
+    world_.sim_.after(kCutMax, sim::kWorld, "abandoned consume",
+                      [&oracle, call](bool) { oracle.consume_ended(call, false); });
+  };
   bool got_any = false;
   for (std::uint32_t p = 0; p < topic.partitions; ++p) {
     const LogName log{{topic.name, PartitionId(p)}, topic.incarnation};
@@ -99,11 +105,13 @@ Task<bool> App::consume_and_fail(Rng& random, Topic topic, bool drain) {
     request.max = static_cast<std::uint32_t>(random.range(1, 40));
     const World::Moment asked = world_.moment();
     const std::uint64_t call = oracle.consume_began(topic.name);
+    const Nanos began = env_.clock.mono();
     auto got = co_await node_.broker().consume(std::move(request));
+    // The node may have abandoned a first call, whose leases can run out before they are revoked.
+    if (env_.clock.mono() - began >= kConsumeAbandonedAfter)
+      give_up(oracle.consume_began(topic.name));
     if (!got && got.error().code() == Errc::unreachable) {
-      // A request that waits in a cut link still arrives, although its caller has given up.
-      world_.sim_.after(kCutMax, sim::kWorld, "abandoned consume",
-                        [&oracle, call](bool) { oracle.consume_ended(call, false); });
+      give_up(call);
       continue;
     }
     if (!got) {

@@ -52,7 +52,9 @@ void RetryOracle::delivered(const LogName& log, const StoredRecord& record, std:
   // Counts that never repeat and never exceed the limit also bound the number of failures.
   const bool repeated = tenure && used_up_.contains({log, record.offset, count, *tenure});
   const bool may_fall = disks_fail_ || crashed_at_ > message.sent_at || oracle_.contested(log);
-  if (repeated && !may_fall) report(" for the second time, without a crash");
+  // A late revocation lowers a count, but not below what clients have seen.
+  if (repeated && !may_fall && count < message.deliveries)
+    report(" for the second time, without a crash");
 }
 
 void RetryOracle::reported_as_acked(std::uint64_t id) {

@@ -35,7 +35,7 @@ class RetryOracle {
   void delivered(const LogName& log, const StoredRecord& record, std::uint32_t count,
                  std::optional<std::uint64_t> tenure);
   // The owner has confirmed a nack of that delivery, so its count is used up. A lease that the
-  // broker ends does not use one up, and a nack under a freeze may not reach the next owner.
+  // broker ends does not use one up, and the last nacks may not reach an owner that is promoted.
   void failed(const LogName& log, Offset offset, std::uint32_t count, std::uint64_t tenure) {
     used_up_.emplace(log, offset, count, tenure);
   }

@@ -33,6 +33,29 @@ const std::map<std::string, sim::Ppm Faults::*>& store_chances() {
   return all;
 }
 
+tiering::Pulse writer_object_in(const objstore::sim::Bucket& bucket, std::uint64_t store_id) {
+  const auto object = bucket.objects.find(tiering::writer_key(store_id));
+  if (object == bucket.objects.end()) return {};
+  return tiering::decode_pulse(object->second).value_or(tiering::Pulse{});
+}
+
+std::vector<tiering::Pulse> pulses_in(const objstore::sim::Bucket& bucket, std::uint64_t store_id) {
+  const std::string prefix = tiering::pulse_prefix(store_id);
+  std::vector<tiering::Pulse> pulses;
+  for (auto at = bucket.objects.lower_bound(prefix);
+       at != bucket.objects.end() && at->first.starts_with(prefix); ++at) {
+    if (const auto pulse = tiering::parse_pulse_name(at->first.substr(prefix.size())))
+      pulses.push_back(*pulse);
+  }
+  return pulses;
+}
+
+tiering::Pulse newest_pulse_in(const objstore::sim::Bucket& bucket, std::uint64_t store_id) {
+  const auto newest =
+      tiering::newest_pulses(pulses_in(bucket, store_id), writer_object_in(bucket, store_id));
+  return newest.empty() ? tiering::Pulse{} : newest.front();
+}
+
 }  // namespace
 
 StoreWatch::StoreWatch(sim::Sim& sim, sim::SimNet& net, sim::NodeId id, Oracle& oracle,
@@ -43,6 +66,14 @@ StoreWatch::StoreWatch(sim::Sim& sim, sim::SimNet& net, sim::NodeId id, Oracle& 
       machine_(sim, net, id, "s3"),
       newest_(std::make_shared<const metastore::State>()) {
   objstore::sim::serve_on(machine_, bucket_);
+}
+
+void StoreWatch::make_odd() {
+  bucket_.versions_max = 25;
+  bucket_.write_interval = kSimulatedPulse / 10;
+  bucket_.repeats_start = true;
+  bucket_.expiration = R"(expiry-date="Thu, 01 Jan 1970 00:00:00 GMT", rule-id="versions")";
+  bucket_.lifecycle = "<Rule><ID>versions</ID><NoncurrentVersionExpiration/></Rule>";
 }
 
 std::vector<sim::FaultKind> StoreWatch::fault_kinds() {
@@ -62,7 +93,7 @@ bool StoreWatch::apply(const sim::Fault& fault) {
   };
   bucket_.faults.slow_max = bucket_.faults.late_max = std::chrono::seconds(4);
   if (fault.kind == "store_rival") {
-    write_as_rival(sim_.now() + std::chrono::milliseconds(fault.number));
+    write_as_rival(sim_.now() + std::chrono::milliseconds(fault.number), fault.number % 3 == 0);
     return true;
   }
   if (fault.kind == "store_setting") {
@@ -89,26 +120,28 @@ std::vector<int> StoreWatch::correct_settings() {
   return nodes;
 }
 
-// A copy of the cluster renews the writer object as this cluster does.
-void StoreWatch::write_as_rival(Nanos until) {
+// A copy of the cluster pulses as this cluster does, or as release 0.13.0 does.
+void StoreWatch::write_as_rival(Nanos until, bool is_old_release) {
   if (sim_.now() >= until) return rival_since_.reset();
   if (newest_->store_id != 0) {
     if (!rival_since_) rival_since_ = newest_->applied;
-    std::string& object = bucket_.objects[tiering::writer_key(newest_->store_id)];
-    const std::uint64_t serial =
-        tiering::decode_pulse(object).value_or(tiering::Pulse{}).serial + 1;
-    object = tiering::encode_pulse({serial, static_cast<std::uint64_t>(sim_.now().count())});
+    const std::uint64_t id = newest_->store_id;
+    const bool overwrites = is_old_release || newest_->feature_level < kMachineFaultsFeatureLevel;
+    const tiering::Pulse read =
+        overwrites ? writer_object_in(bucket_, id) : newest_pulse_in(bucket_, id);
+    const tiering::Pulse next{read.serial + 1, static_cast<std::uint64_t>(sim_.now().count())};
+    const std::string key =
+        overwrites ? tiering::writer_key(id) : tiering::pulse_prefix(id) + pulse_name(next);
+    bucket_.objects[key] = tiering::encode_pulse(next);
   }
   sim_.after(kSimulatedPulse, sim::kWorld, "rival pulse",
-             [this, until](bool) { write_as_rival(until); });
+             [this, until, is_old_release](bool) { write_as_rival(until, is_old_release); });
 }
 
 std::optional<metastore::ClaimStore> StoreWatch::claim() const {
   if (newest_->store_writer.doubt.empty()) return std::nullopt;
-  const auto object = bucket_.objects.find(tiering::writer_key(newest_->store_id));
-  const auto pulse =
-      object == bucket_.objects.end() ? std::nullopt : tiering::decode_pulse(object->second);
-  return metastore::ClaimStore{newest_->store_id, pulse ? pulse->token : 0};
+  return metastore::ClaimStore{newest_->store_id,
+                               newest_pulse_in(bucket_, newest_->store_id).token};
 }
 
 std::string StoreWatch::prefix_of(const LogName& log, const Assignment& row) const {
@@ -196,10 +229,13 @@ std::string StoreWatch::find_orphan() const {
   std::map<std::string, Offset> starts;  // by prefix
   std::vector<std::string> before_resets;
   std::set<std::string> manifests;
+  std::size_t pulses_and_probes = 0;
+  bool uses_store = false;
   each_log(newest_.get(), [&](const LogName& log, const Topic&, const Assignment& row) {
     starts[prefix_of(log, row)] = row.remote.keeps_fork()
                                       ? std::min(row.remote.start, row.remote.fork_from)
                                       : row.remote.start;
+    uses_store = uses_store || row.remote.active();
     manifests.insert(
         cat(tiering::topic_prefix(newest_->store_id, log.incarnation), tiering::kManifestName));
     if (row.remote.series != RaftIndex(0))
@@ -208,9 +244,13 @@ std::string StoreWatch::find_orphan() const {
   });
   for (const auto& [key, bytes] : bucket_.objects) {
     // A marker stays behind if its id was not chosen, and the proposer could not find that out.
-    if (key.ends_with("/marker") || key.ends_with("/writer") || key.ends_with("/probe") ||
-        manifests.contains(key))
+    if (key.ends_with("/marker") || key.ends_with("/writer") || manifests.contains(key)) continue;
+    if (key.starts_with(tiering::pulse_prefix(newest_->store_id)) ||
+        key.starts_with(tiering::probe_prefix(newest_->store_id))) {
+      // They are removed in batches, while the cluster uses its store.
+      if (++pulses_and_probes > 4 * kStorePulsesKept && uses_store) return key;
       continue;
+    }
     const std::size_t name = key.rfind('/') + 1;
     const auto start = starts.find(key.substr(0, name));
     if (start != starts.end() && key.ends_with(tiering::kPositionName)) continue;

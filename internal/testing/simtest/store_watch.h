@@ -28,6 +28,8 @@ class StoreWatch {
   sim::Machine& machine() { return machine_; }
   objstore::Settings settings() const { return bucket_.settings(machine_.host()); }
 
+  // Gives the bucket the limits and oddities of some real ones, for the whole run.
+  void make_odd();
   static std::vector<sim::FaultKind> fault_kinds();
   // Returns false if the fault is of another kind.
   bool apply(const sim::Fault& fault);
@@ -57,7 +59,7 @@ class StoreWatch {
   std::string prefix_of(const LogName& log, const Assignment& row) const;
   tiering::Chain chain_in_store(const LogName& log, const Assignment& row) const;
   void read_log(const LogName& log, const Assignment& row, const Found& found) const;
-  void write_as_rival(Nanos until);
+  void write_as_rival(Nanos until, bool is_old_release);
   void excuse_forgotten(const metastore::State& recovered);
   void check_expiry(const LogName& log, const Topic& topic, const tiering::Chain& before,
                     const RemoteLog& now, std::optional<UnixMillis> latest_wall);

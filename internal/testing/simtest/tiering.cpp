@@ -16,6 +16,7 @@ sim::Plan tiering_plan_of(std::uint64_t seed) {
                                  recovery_plan_of,    retries_plan_of};
   sim::Plan plan = kBases.at(sim::derive(seed, "tiered scenario") % kBases.size())(seed);
   plan.options["tiering"] = 1;
+  if (sim::derive(seed, "odd bucket") % 2 == 0) plan.options["odd_bucket"] = 1;
   // S3 refuses a node whose clock is wrong by more than a quarter of an hour.
   for (sim::Fault& fault : plan.faults) {
     if (fault.kind == "wall_step") fault.number = 3'600 + (fault.number % 7 - 3) * 3;
@@ -47,6 +48,7 @@ sim::Plan tiering_plan_of(std::uint64_t seed) {
 
 void World::start_store() {
   store_ = std::make_shared<StoreWatch>(sim_, net_, knobs_.nodes, oracle_, reach_);
+  if (plan_.option("odd_bucket", 0) != 0) store_->make_odd();
   Rng random = sim_.stream("tiering knobs");
   knobs_.log.segment_bytes = 4096;
   knobs_.log.frame_raw_bytes = 2048;

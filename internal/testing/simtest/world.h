@@ -68,6 +68,11 @@ inline constexpr const char* kReplicationScenario = "replication";
 sim::Plan replication_plan_of(std::uint64_t seed);
 sim::Plan replica_moves_plan_of(std::uint64_t seed);  // always has that option
 
+// A run of "replication" in which one disk hangs. Unless it has other faults, progress is checked.
+inline constexpr const char* kStallsScenario = "stalls";
+sim::Plan stalls_plan_of(std::uint64_t seed);
+std::vector<std::string> stalls_marks();
+
 // A run of "replication" with default timing and one lasting fault, in which progress is checked.
 inline constexpr const char* kLastingScenario = "lasting";
 sim::Plan lasting_plan_of(std::uint64_t seed);
@@ -78,9 +83,26 @@ inline constexpr const char* kFairnessScenario = "fairness";
 sim::Plan fairness_plan_of(std::uint64_t seed);
 std::vector<std::string> fairness_marks();
 
+// One node or three, with delays and retention, and one clock that is wrong for a while.
+inline constexpr const char* kClocksScenario = "clocks";
+sim::Plan clocks_plan_of(std::uint64_t seed);
+std::vector<std::string> clocks_marks();
+
+// One node or three, whose workers hold long jobs across planned changes and faults.
+inline constexpr const char* kLeasesScenario = "leases";
+sim::Plan leases_plan_of(std::uint64_t seed);
+std::vector<std::string> leases_marks();
+
+// A run of "replication" without faults, in which producers overload slow links.
+inline constexpr const char* kCongestionScenario = "congestion";
+sim::Plan congestion_plan_of(std::uint64_t seed);
+std::vector<std::string> congestion_marks();
+
 // Runs of "replication" with an ordered topic, whose promises OrderOracle checks.
 inline constexpr const char* kOrderedScenario = "ordered";
 sim::Plan ordered_plan_of(std::uint64_t seed);
+// Every fourth seed has this plan instead, in which order meets other features.
+sim::Plan order_edges_plan_of(std::uint64_t seed);
 std::vector<std::string> ordered_marks();
 
 // A run of "replication", "cluster", "fanout", "recovery" or "retries" in which an operator tiers
@@ -180,5 +202,10 @@ RunResult run(const sim::Plan& plan, const sim::RunRequest& request = {},
 
 // Returns the coverage marks that a CI run must reach at least once across its seeds.
 std::vector<std::string> required_marks(std::string_view scenario);
+
+// What run() does for the scenarios "clocks" and "leases".
+RunResult run_clocks(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
+RunResult run_order_edges(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
+RunResult run_leases(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 
 }  // namespace narad::simtest

@@ -130,6 +130,10 @@ TEST(ReplicationWorld, WithoutFaults_EverythingIsStoredOnceAndNoReplicaChanges) 
   plan.faults.clear();
   plan.options["min_in_sync"] = 2;
   plan.options["replica_moves"] = 0;
+  // The balancer then has nowhere to move a replica.
+  plan.options["nodes"] = plan.options["factor"] = 3;
+  plan.options["volume"] = 0;
+  plan.options["last_stop"] = 0;
   const RunResult r = run(plan);
   EXPECT_EQ(r.outcome.violation, "") << r.options;
   EXPECT_GT(r.counts.accepted, 100u);

@@ -56,7 +56,8 @@ UnixMillis millis_of(const ASN1_TIME* time) {
 // Returns the rest of a sentence about a certificate that is outside its validity period.
 std::optional<std::string> period_fault(const X509* x) {
   if (X509_cmp_current_time(X509_get0_notAfter(x)) < 0) {
-    return cat("has expired (at ", format_rfc3339(millis_of(X509_get0_notAfter(x))), "); renew it");
+    return cat("has expired (at ", format_rfc3339(millis_of(X509_get0_notAfter(x))),
+               "); renew it, or correct the clock");
   }
   if (X509_cmp_current_time(X509_get0_notBefore(x)) > 0) {
     return cat("is not valid yet; wait until ", format_rfc3339(millis_of(X509_get0_notBefore(x))),

@@ -235,6 +235,32 @@ TEST(RealBlocking, TwoJobs_Overlap) {
             0);
 }
 
+// Each job hangs until the last one has started.
+TEST(RealBlocking, MoreHungJobsThanThreads_DoNotBlockTheNextJob) {
+  static constexpr int kJobs = 7;
+  auto options = quiet();
+  options.blocking_threads = 2;
+  Runtime runtime(options);
+  TaskGroup group(runtime.env());
+  static constexpr auto kMeet = [](Env& env, std::atomic<int>& count) -> Task<void> {
+    auto job = [&count] {
+      ++count;
+      count.notify_all();
+      for (int n = count; n < kJobs; n = count) count.wait(n);
+      return true;
+    };
+    (void)co_await blocking(env, "meet", std::move(job));
+  };
+  const auto main = [](Env& env, TaskGroup& others, std::atomic<int>& count) -> Task<int> {
+    for (int i = 1; i < kJobs; ++i) others.spawn("meet", kMeet(env, count));
+    co_await kMeet(env, count);
+    co_await others.stop();
+    co_return count.load();
+  };
+  std::atomic<int> started = 0;
+  EXPECT_EQ(runtime.run(main(runtime.env(), group, started)), kJobs);
+}
+
 TEST(RealBlocking, JobsLeftAtTheEnd_AreDroppedUnlessStarted) {
   auto options = quiet();
   options.blocking_threads = 1;

@@ -18,6 +18,7 @@
 #include "pkg/base/text.h"
 #include "pkg/env/env.h"
 #include "pkg/env/real/movable_stream.h"
+#include "pkg/env/real/system.h"
 
 namespace narad {
 namespace {
@@ -106,7 +107,12 @@ class VerifyCategory final : public boost::system::error_category {
  public:
   const char* name() const noexcept override { return kTlsVerifyCategory; }
   std::string message(int why) const override {
-    return cat("certificate verify failed: ", X509_verify_cert_error_string(why));
+    std::string text = cat("certificate verify failed: ", X509_verify_cert_error_string(why));
+    if (why != X509_V_ERR_CERT_NOT_YET_VALID && why != X509_V_ERR_CERT_HAS_EXPIRED) return text;
+    // Only the date is given, so that a repeated failure has the same text.
+    const std::string now = format_rfc3339(RealClock().wall_millis());
+    return cat(text, " by this machine's clock, whose date is ", now.substr(0, now.find('T')),
+               "; if the clock is wrong, correct it");
   }
 };
 

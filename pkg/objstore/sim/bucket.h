@@ -4,6 +4,8 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 
 #include "pkg/env/clock.h"
@@ -43,6 +45,13 @@ struct Requests {
   std::uint64_t total() const { return put + get + head + remove + list; }
 };
 
+// The PUTs of one key.
+struct Writes {
+  std::uint64_t versions = 0;
+  std::uint64_t refused = 0;  // because of Bucket::versions_max or Bucket::write_interval
+  Nanos last_at{0};
+};
+
 struct Bucket {
   std::string name = "bucket";
   std::string region = "us-east-1";
@@ -51,9 +60,18 @@ struct Bucket {
   std::map<std::string, std::string> objects;  // by whole key, including a store's prefix
   std::string expiration;                      // the x-amz-expiration of every object, if set
   bool ranges_with_200 = false;                // in place of 206
+  // The Rule elements of the lifecycle configuration. If unset, reading it is denied.
+  std::optional<std::string> lifecycle;
+  std::set<std::string> archived;           // keys whose GET is refused
+  std::string archive_class = "GLACIER";    // what a HEAD says of those
+  bool repeats_start = false;               // a listing begins with the key of start-after
+  std::uint64_t versions_max = UINT64_MAX;  // of one key; with 1, nothing can be overwritten
+  Nanos write_interval{0};                  // a PUT that follows another of its key sooner gets 429
+  std::map<std::string, Writes> writes;     // by whole key
   Faults faults;
   Requests requests;
-  std::uint64_t connections = 0;  // accepted so far
+  std::map<std::string, std::uint64_t> listings;  // requests by prefix
+  std::uint64_t connections = 0;                  // accepted so far
 
   // Returns the settings of a store that uses the whole bucket, for a server on port 80 of `host`.
   Settings settings(const std::string& host) const {

@@ -128,6 +128,10 @@ http::Response list_objects(const http::Request& request, const Bucket& bucket,
   }
   auto next =
       after < prefix ? bucket.objects.lower_bound(prefix) : bucket.objects.upper_bound(after);
+  if (bucket.repeats_start && after > prefix && !query.first("continuation-token"))
+    next = bucket.objects.lower_bound(after);
+  keys_max = std::min(
+      keys_max, parse_number<std::size_t>(query.first("max-keys").value_or("")).value_or(keys_max));
   const auto has_next = [&] {
     return next != bucket.objects.end() && next->first.starts_with(prefix);
   };
@@ -140,6 +144,12 @@ http::Response list_objects(const http::Request& request, const Bucket& bucket,
   content += element("IsTruncated", has_next() ? "true" : "false");
   if (has_next()) content += element("NextContinuationToken", '+' + to_base64(as_bytes(after)));
   return xml_response(200, element("ListBucketResult", content));
+}
+
+http::Response get_lifecycle(const Bucket& bucket) {
+  if (!bucket.lifecycle) return s3_error(403, "AccessDenied");
+  if (bucket.lifecycle->empty()) return s3_error(404, "NoSuchLifecycleConfiguration");
+  return xml_response(200, element("LifecycleConfiguration", *bucket.lifecycle));
 }
 
 http::Response get_object(const std::string& object, std::string_view range) {

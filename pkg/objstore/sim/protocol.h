@@ -22,9 +22,12 @@ struct Address {
 };
 Address address_of(const http::Request& request, const Bucket& bucket);
 
-// Responds to ListObjectsV2 with at most `keys_max` keys.
+// Responds to ListObjectsV2 with at most `keys_max` keys, or as many as it asks for.
 http::Response list_objects(const http::Request& request, const Bucket& bucket,
                             std::size_t keys_max);
+
+// Responds to GetBucketLifecycleConfiguration.
+http::Response get_lifecycle(const Bucket& bucket);
 
 // Responds to a GET of "bytes=<first>-<last>". Any other `range` gets the whole object.
 http::Response get_object(const std::string& object, std::string_view range);

@@ -3,6 +3,7 @@
 #include "pkg/async/stream_io.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/http/query.h"
 #include "pkg/objstore/keys.h"
 #include "pkg/objstore/sha256.h"
 #include "pkg/objstore/sim/protocol.h"
@@ -100,6 +101,9 @@ Task<http::Response> Server::handle(http::Request request) {
   if (address.bucket != bucket_.name) co_return s3_error(404, "NoSuchBucket");
   if (address.key.empty()) {
     if (request.method != http::Method::get) co_return s3_error(501, "NotImplemented");
+    const http::Query query(request.query());
+    if (query.first("lifecycle")) co_return get_lifecycle(bucket_);
+    ++bucket_.listings[query.first("prefix").value_or("")];
     const std::size_t keys_max =
         rng_.chance(bucket_.faults.short_page) ? rng_.below(3) : kPageObjectsMax;
     co_return list_objects(request, bucket_, keys_max);
@@ -118,6 +122,15 @@ http::Response Server::handle_put(http::Request& request, std::string key, Strea
     return s3_error(400, "InvalidRequest");  // as with Object Lock
   if (request.peer->host == bucket_.faults.read_only_host) return s3_error(403, "AccessDenied");
   if (bucket_.faults.full) return s3_error(507, "InsufficientCapacity");
+  Writes& writes = bucket_.writes[key];
+  const bool too_soon = writes.versions > 0 && env_.clock.mono() >= writes.last_at &&
+                        env_.clock.mono() < writes.last_at + bucket_.write_interval;
+  if (too_soon || (writes.versions >= bucket_.versions_max && bucket_.objects.contains(key))) {
+    ++writes.refused;
+    return too_soon ? s3_error(429, "TooManyRequests") : s3_error(400, "MaxVersionsExceeded");
+  }
+  ++writes.versions;
+  writes.last_at = env_.clock.mono();
   if (rng_.chance(bucket_.faults.late_put)) {
     const Nanos delay = draw_delay(rng_, bucket_.faults.late_max);
     tasks_.spawn("late put", put_later(std::move(key), std::move(request.body), delay));
@@ -138,6 +151,10 @@ Task<http::Response> Server::handle_get(const http::Request& request, std::strin
   if (found == bucket_.objects.end()) co_return s3_error(404, "NoSuchKey");
   const std::string_view range = request.headers.get("Range").value_or("");
   http::Response response = get_object(found->second, range);
+  if (bucket_.archived.contains(key)) {
+    if (request.method == http::Method::get) co_return s3_error(403, "InvalidObjectState");
+    response.headers.add("x-amz-storage-class", bucket_.archive_class);
+  }
   if (!bucket_.expiration.empty()) response.headers.add("x-amz-expiration", bucket_.expiration);
   if (response.status != 206) co_return response;
   if (bucket_.ranges_with_200) response.status = 200;

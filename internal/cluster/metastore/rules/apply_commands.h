@@ -18,6 +18,7 @@ namespace narad::metastore::commands {
 CommandResult run(State& state, RaftIndex index, const CreateTopic& c);
 CommandResult run(State& state, RaftIndex index, const UpdateTopic& c);
 CommandResult run(State& state, RaftIndex index, const StartExpiry& c);
+CommandResult run(State& state, RaftIndex index, const RememberDeletion& c);
 CommandResult run(State& state, RaftIndex index, const DeleteTopic& c);
 CommandResult run(State& state, RaftIndex index, const PutSchema& c);
 CommandResult run(State& state, RaftIndex index, const AssignPartition& c);

@@ -409,4 +409,13 @@ CommandResult run(State& state, RaftIndex index, const MarkUsed& c) {
   return done(std::move(result));
 }
 
+CommandResult run(State& state, RaftIndex, const RememberDeletion& c) {
+  const std::optional<MessageId> id = parse_message_id(c.message_id);
+  if (!id || c.before <= UnixMillis(0))
+    return refuse(Error(Errc::invalid_argument, "a deletion needs a message id and a time"));
+  state.deletions.put(
+      std::make_shared<const Deletion>(Deletion{deletion_key(c.incarnation, *id), c.before}));
+  return done();
+}
+
 }  // namespace narad::metastore::commands

@@ -24,11 +24,19 @@ enum class Table : std::uint8_t {
   move = 9,
   plan = 10,
   plan_part = 11,
+  deletion = 12,
   end = 255,
 };
 
 Error wrong(std::string_view what) {
   return Error(Errc::data_loss, cat("snapshot of the metastore: ", what));
+}
+
+template <class Rows, class Row>
+Result<void> put_decoded(Rows& rows, Result<Row> row) {
+  if (!row) return row.error();
+  rows.put(std::make_shared<const Row>(std::move(row).value()));
+  return ok();
 }
 
 }  // namespace
@@ -67,6 +75,8 @@ Result<void> write_snapshot(const State& state, const std::function<Result<void>
   state.moves.for_each([&](const auto& m) { add(Table::move, encode_move(*m)); });
   state.plans.for_each([&](const auto& p) { add(Table::plan, encode_plan(*p)); });
   state.plan_parts.for_each([&](const auto& p) { add(Table::plan_part, encode_plan_part(*p)); });
+  state.deletions.rows().for_each(
+      [&](const auto& d) { add(Table::deletion, encode_deletion(*d)); });
   Bytes count;
   ByteWriter(count).u64(rows);
   put(Table::end, count);
@@ -117,41 +127,22 @@ Result<void> SnapshotReader::row(std::uint8_t table, std::string_view doc) {
       topic_->schemas.push_back(std::make_shared<const SchemaVersion>(std::move(schema)));
       return ok();
     }
-    case Table::member: {
-      NARAD_TRY(auto member, decode_member(doc));
-      state_.members.put(std::make_shared<const Member>(std::move(member)));
-      return ok();
-    }
-    case Table::tombstone: {
-      NARAD_TRY(auto tombstone, decode_tombstone(doc));
-      state_.tombstones.put(std::make_shared<const Tombstone>(std::move(tombstone)));
-      return ok();
-    }
-    case Table::deleted: {
-      NARAD_TRY(auto deleted, decode_deleted_topic(doc));
-      state_.deleted.put(std::make_shared<const DeletedTopic>(std::move(deleted)));
-      return ok();
-    }
-    case Table::user: {
-      NARAD_TRY(auto user, decode_user(doc));
-      state_.users.put(std::make_shared<const User>(std::move(user)));
-      return ok();
-    }
-    case Table::move: {
-      NARAD_TRY(auto move, decode_move(doc));
-      state_.moves.put(std::make_shared<const MoveRecord>(std::move(move)));
-      return ok();
-    }
-    case Table::plan: {
-      NARAD_TRY(auto plan, decode_plan(doc));
-      state_.plans.put(std::make_shared<const PlanRow>(std::move(plan)));
-      return ok();
-    }
-    case Table::plan_part: {
-      NARAD_TRY(auto part, decode_plan_part(doc));
-      state_.plan_parts.put(std::make_shared<const PlanPart>(std::move(part)));
-      return ok();
-    }
+    case Table::member:
+      return put_decoded(state_.members, decode_member(doc));
+    case Table::tombstone:
+      return put_decoded(state_.tombstones, decode_tombstone(doc));
+    case Table::deleted:
+      return put_decoded(state_.deleted, decode_deleted_topic(doc));
+    case Table::user:
+      return put_decoded(state_.users, decode_user(doc));
+    case Table::move:
+      return put_decoded(state_.moves, decode_move(doc));
+    case Table::plan:
+      return put_decoded(state_.plans, decode_plan(doc));
+    case Table::plan_part:
+      return put_decoded(state_.plan_parts, decode_plan_part(doc));
+    case Table::deletion:
+      return put_decoded(state_.deletions, decode_deletion(doc));
     case Table::end:
       break;
   }

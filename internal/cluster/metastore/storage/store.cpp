@@ -43,6 +43,9 @@ constexpr const char* kLaterTables = R"(
   CREATE TABLE IF NOT EXISTS plan(id TEXT PRIMARY KEY, doc TEXT NOT NULL) WITHOUT ROWID;
   CREATE TABLE IF NOT EXISTS plan_part(id TEXT PRIMARY KEY, doc TEXT NOT NULL) WITHOUT ROWID;
 )";
+// Made with its first row, which needs feature level 13.
+constexpr const char* kDeletionTable =
+    "CREATE TABLE IF NOT EXISTS deletion(id TEXT PRIMARY KEY, doc TEXT NOT NULL) WITHOUT ROWID";
 
 // A statement that is prepared when it is first run, since most processes need only a few of them.
 class Lazy {
@@ -88,6 +91,8 @@ struct Statements {
   Lazy drop_plan{db, "DELETE FROM plan WHERE id = ?1"};
   Lazy plan_part{db, "INSERT OR REPLACE INTO plan_part VALUES(?1, ?2)"};
   Lazy drop_plan_part{db, "DELETE FROM plan_part WHERE id = ?1"};
+  Lazy deletion{db, "INSERT OR REPLACE INTO deletion VALUES(?1, ?2)"};
+  Lazy drop_deletion{db, "DELETE FROM deletion WHERE id = ?1"};
 };
 
 // The error for a damaged file: its path, the damage and the recovery steps.
@@ -234,9 +239,9 @@ Result<void> load_moves(sqlite::Database& db, State& state) {
 }
 
 // Loads the rows that `query` selects as (key, document).
-template <class Row>
+template <class Row, class Rows>
 Result<void> load_keyed(sqlite::Database& db, const char* query,
-                        Result<Row> (*decode)(std::string_view), RowMap<Row>& out) {
+                        Result<Row> (*decode)(std::string_view), Rows& out) {
   NARAD_TRY(auto rows, db.prepare(query));
   for (;;) {
     NARAD_TRY(bool more, rows.step());
@@ -258,6 +263,11 @@ Result<void> load_plan_parts(sqlite::Database& db, State& state) {
                     state.plan_parts);
 }
 
+Result<void> load_deletions(sqlite::Database& db, State& state) {
+  return load_keyed(db, "SELECT id, doc FROM deletion ORDER BY id", decode_deletion,
+                    state.deletions);
+}
+
 Result<State> load(sqlite::Database& db, std::int64_t version) {
   State state;
   NARAD_TRY(load_summary(db, state));
@@ -266,7 +276,7 @@ Result<State> load(sqlite::Database& db, std::int64_t version) {
   for (const auto& [table, load_rows] :
        {std::pair("deleted_topic", &load_deleted), std::pair("user", &load_users),
         std::pair("move", &load_moves), std::pair("plan", &load_plans),
-        std::pair("plan_part", &load_plan_parts)}) {
+        std::pair("plan_part", &load_plan_parts), std::pair("deletion", &load_deletions)}) {
     NARAD_TRY(const bool there, has_table(db, table));
     if (!there) continue;
     NARAD_TRY(load_rows(db, state));
@@ -351,6 +361,13 @@ Result<void> write_difference(Statements& sql, const State& before, const State&
     if (failure) return;
     note(b != nullptr ? sql.plan_part.run(b->row_key, encode_plan_part(*b))
                       : sql.drop_plan_part.run(a->row_key));
+  });
+  if (!failure && before.deletions.rows().empty() && !after.deletions.rows().empty())
+    note(sql.db.exec(kDeletionTable));
+  before.deletions.rows().diff(after.deletions.rows(), [&](const Deletion* a, const Deletion* b) {
+    if (failure) return;
+    note(b != nullptr ? sql.deletion.run(b->id, encode_deletion(*b))
+                      : sql.drop_deletion.run(a->id));
   });
   if (failure) return *failure;
   if (after.feature_level != before.feature_level) {

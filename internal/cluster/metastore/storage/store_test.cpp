@@ -450,5 +450,20 @@ TEST(Store, FormatOfAnotherRelease_IsRefusedUnchanged) {
   EXPECT_NE(f.error().text().find("has format 9; this release reads 3"), std::string::npos);
 }
 
+TEST(Store, RememberedDeletion_IsReadBack) {
+  sim::SimFs fs;
+  std::uint64_t written = 0;
+  {
+    Fixture f = Fixture::open(fs).value();
+    f.state.feature_level = kMachineFaultsFeatureLevel;
+    ASSERT_TRUE(f.commit(
+        {RememberDeletion{Incarnation(1), "0190abcd-0000-7000-8000-000000000001", UnixMillis(5)}}));
+    ASSERT_EQ(f.state.deletions.rows().size(), 1u);
+    written = digest(f.state);
+    ASSERT_TRUE(f.close());
+  }
+  EXPECT_EQ(digest(Fixture::open(fs).value().state), written);
+}
+
 }  // namespace
 }  // namespace narad::metastore

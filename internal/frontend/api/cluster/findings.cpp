@@ -5,8 +5,23 @@
 #include "internal/placement/plans/plan_service.h"
 #include "internal/placement/plans/status.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/text.h"
 
 namespace narad::api {
+namespace {
+
+findings::ThrottleFacts throttle_facts(const metastore::State& state) {
+  findings::ThrottleFacts facts{state.move_rate, state.moves_gentle};
+  state.topics.for_each([&](const metastore::TopicRowPtr& row) {
+    for (std::size_t p = 0; p < row->assignments.size(); ++p) {
+      const Assignment& a = row->assignments[p];
+      if (a.moving() && a.move_rate != 0) facts.moves[cat(row->topic.name, '/', p)] = a.move_rate;
+    }
+  });
+  return facts;
+}
+
+}  // namespace
 
 Task<http::Response> list_findings(Context& context, http::Request request) {
   const security::Caller caller = call_of(request).caller;
@@ -28,6 +43,7 @@ Task<http::Response> list_findings(Context& context, http::Request request) {
   // The layout lists every partition.
   plans::Service::Reader reader = [facts](const metastore::State& state) -> Result<std::string> {
     facts->topics = plans::current_layout(state, nullptr).topics;
+    facts->throttles = throttle_facts(state);
     return findings::findings_json(findings::diagnose(*facts));
   };
   auto body = co_await context.plans->read(plans::Service::Freshness::local, std::move(reader));

@@ -105,12 +105,9 @@ std::optional<std::uint64_t> level_lacking(const Context& context, const Settlem
 }
 
 // A late ack would unlock a key under its new holder, and a late extend would add a second holder.
-std::optional<http::Response> refuse_late(const Topic& topic, const Settlement& how) {
-  if (!how.late || !topic.ordering.ordered) return std::nullopt;
-  return http::error_response(
-      400,
-      "an ordered topic takes no late settlements, because another consumer "
-      "may have the key: leave out late, and extend leases in time");
+// So an ordered topic settles only live leases.
+void drop_late_if_ordered(const Topic& topic, Settlement& how) {
+  if (topic.ordering.ordered) how.late = false;
 }
 
 // Returns the end of a lease that is extended from now on, or nullopt for any other mode.
@@ -201,7 +198,7 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
                     ? parse_handle_list(http::Query(request.query()), std::move(request.body))
                     : parse_settle_batch(std::move(request.body));
   if (!parsed) co_return fail(log, "ack", parsed.error());
-  const SettleBatch batch = std::move(parsed.value());
+  SettleBatch batch = std::move(parsed.value());
   if (const auto level = level_lacking(context, batch.how)) {
     auto refusal = co_await refuse_below_level(context, *level);
     if (refusal) co_return std::move(*refusal);
@@ -209,7 +206,7 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
-  if (auto refusal = refuse_late(row->topic, batch.how)) co_return std::move(*refusal);
+  drop_late_if_ordered(row->topic, batch.how);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, batch.how);
   HandleList list;
   list.handles.reserve(batch.handles.size());
@@ -287,7 +284,7 @@ Task<http::Response> ack(Context& context, http::Request request) {
   }
   auto query = parse_settle_query(http::Query(request.query()));
   if (!query) co_return fail(log, "ack", query.error());
-  const Settlement& how = query.value().how;
+  Settlement& how = query.value().how;
   if (const auto level = level_lacking(context, how)) {
     auto refusal = co_await refuse_below_level(context, *level);
     if (refusal) co_return std::move(*refusal);
@@ -295,7 +292,7 @@ Task<http::Response> ack(Context& context, http::Request request) {
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
-  if (auto refusal = refuse_late(row->topic, how)) co_return std::move(*refusal);
+  drop_late_if_ordered(row->topic, how);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, how);
   auto settled =
       co_await context.broker.settle(name, row->topic.incarnation, query.value().handle, how);

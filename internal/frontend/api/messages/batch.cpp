@@ -37,29 +37,6 @@ Result<void> check_record(std::string_view key, KeyRule rule, std::string_view v
 Error too_many() { return bad_input(cat("a batch has at most ", kBatchRecordsMax, " records")); }
 Error none() { return bad_input("a batch has at least one record"); }
 
-// Rejects a line that is too large to hold a valid record before it is parsed, because the parse
-// tree can take forty times the size of the text. Whitespace is not counted, and one byte of a
-// string may be written as a six-byte escape.
-Result<void> check_line_size(std::string_view line) {
-  constexpr std::size_t kEnvelopeBytes = 256 + 16 * kHeadersMax;
-  if (line.size() <= kMessageBytesMax) return ok();
-  std::size_t structure = 0, text = 0;
-  bool in_string = false, escaped = false;
-  for (const char c : line) {
-    if (in_string && (escaped || c != '"')) {
-      escaped = !escaped && c == '\\';
-      ++text;
-    } else if (c != ' ' && c != '\t' && c != '\r') {
-      in_string = in_string != (c == '"');
-      ++structure;
-    }
-  }
-  const bool fits =
-      structure <= kMessageBytesMax + kEnvelopeBytes &&
-      text <= 6 * (kMessageBytesMax + kKeyBytesMax + kHeadersBytesMax) + kEnvelopeBytes;
-  return fits ? ok() : Result<void>(message_too_large());
-}
-
 Result<std::string> base64_field(std::string_view name, json::Value value) {
   std::optional<Bytes> bytes;
   if (value.is(json::Kind::string)) bytes = parse_base64(value.as_string());
@@ -68,7 +45,7 @@ Result<std::string> base64_field(std::string_view name, json::Value value) {
 }
 
 Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
-  NARAD_TRY(check_line_size(line));
+  NARAD_TRY(check_json_size(line));
   auto document = json::Document::parse(std::string(line), json::kPayloadDepthMax);
   if (!document) return bad_input(cat("invalid json: ", document.error().text()));
   const json::Value object = document.value().root();
@@ -157,10 +134,32 @@ Error array_instead_of_lines() {
 
 }  // namespace
 
+// Whitespace is not counted, and one byte of a string may be written as a six-byte escape.
+Result<void> check_json_size(std::string_view json) {
+  constexpr std::size_t kEnvelopeBytes = 256 + 16 * kHeadersMax;
+  if (json.size() <= kMessageBytesMax) return ok();
+  std::size_t structure = 0, text = 0;
+  bool in_string = false, escaped = false;
+  for (const char c : json) {
+    if (in_string && (escaped || c != '"')) {
+      escaped = !escaped && c == '\\';
+      ++text;
+    } else if (c != ' ' && c != '\t' && c != '\r') {
+      in_string = in_string != (c == '"');
+      ++structure;
+    }
+  }
+  const bool fits =
+      structure <= kMessageBytesMax + kEnvelopeBytes &&
+      text <= 6 * (kMessageBytesMax + kKeyBytesMax + kHeadersBytesMax) + kEnvelopeBytes;
+  return fits ? ok() : Result<void>(message_too_large());
+}
+
 Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& record) {
   if (value.is(json::Kind::null)) return ok();
   if (field == ExtraField::headers) {
-    NARAD_TRY(record.headers, formats::parse_json_headers(value));
+    NARAD_TRY(record.headers,
+              formats::parse_json_headers(value, headers_room(record.value.size())));
   } else if (field == ExtraField::delay_ms) {
     NARAD_TRY(record.delay, checked_delay(json::as<std::uint64_t>(value)));
   } else if (field == ExtraField::deliver_at) {

@@ -58,8 +58,13 @@ struct BatchRecord {
   Offset offset{0};
 
   bool is_delayed() const { return delay && delay->count() > 0; }
+  bool has_large_headers() const { return bytes_of(headers) > kHeadersBytesMax; }
   bool needs_queue_level() const { return !headers.empty() || is_delayed() || !id.empty(); }
 };
+
+// Fails with too_large if the text cannot be a valid record. Call it before parsing, because the
+// parse tree can take forty times the size of the text.
+Result<void> check_json_size(std::string_view json);
 
 // Says that `error` is about the record at `index`, which counts from 0. The text then begins with
 // "record 1" (binary), "record 1: line 3" (ndjson) or "message 0" (json). Older clients parse that.

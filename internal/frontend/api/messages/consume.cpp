@@ -129,6 +129,13 @@ void append_binary(std::string& body, const LeasedMessage& m, const Topic* for_v
   if (!m.record.attributes.empty()) body.append(headers).append(origin);
 }
 
+bool fit_version_2(const std::vector<LeasedMessage>& messages) {
+  return std::ranges::all_of(messages, [](const LeasedMessage& m) {
+    return m.record.attributes.size() <= kHeadersBytesMax ||
+           formats::fit_binary_format(decode_attributes(m.record.attributes).headers);
+  });
+}
+
 // Like messages_response(), in the binary batch format. It has the limits of kWrapped.
 http::Response binary_response(std::vector<LeasedMessage>& messages, const Topic* for_version_2,
                                std::uint64_t budget) {
@@ -155,18 +162,6 @@ http::Response binary_response(std::vector<LeasedMessage>& messages, const Topic
   store_le(reinterpret_cast<std::byte*>(body.data()) + 4, count);
   messages.erase(messages.begin(), messages.begin() + count);
   return response;
-}
-
-// Gives back the messages that did not fit into the response. No client has seen them, so this does
-// not count as a delivery. If it fails, the leases expire later.
-Task<void> release_unsent(Context& context, metastore::TopicRowPtr row,
-                          std::vector<LeasedMessage> messages) {
-  std::vector<ReceiptHandle> handles;
-  handles.reserve(messages.size());
-  for (const LeasedMessage& m : messages) handles.push_back(m.handle);
-  messages.clear();
-  (void)co_await context.broker.settle_batch(row->topic.name, row->topic.incarnation,
-                                             std::move(handles), SettleMode::release);
 }
 
 // Adds the headers that every response of this route has. Even for a GET, a cache must not repeat a
@@ -293,9 +288,10 @@ Task<http::Response> consume(Context& context, http::Request request) {
     co_return finished(std::move(response), query, acks);
   }
   const bool binary = query.max && accepts_binary(request, row->topic);
-  const Shape& shape = binary ? kWrapped : shape_of(context, request, query, format);
+  const Topic* for_version_2 = binary && accepts_ids(request) ? &row->topic : nullptr;
+  const Shape& shape = shape_of(context, request, query, format);
   ConsumeRequest wanted = lease_request(row->topic, partition, query);
-  wanted.bytes_max = shape.lease_bytes_max;
+  wanted.bytes_max = (binary ? kWrapped : shape).lease_bytes_max;
   // The client must learn of such a failure while the lease is still live.
   if (acks && acks->needs_retry()) wanted.wait = Nanos(0);
   // An owner that did not respond to an ack would hold up the consume for as long again.
@@ -315,14 +311,16 @@ Task<http::Response> consume(Context& context, http::Request request) {
   if (messages.empty()) co_return finished(nothing_response(unavailable, limits), query, acks);
   const std::size_t leased = messages.size();
   const std::uint64_t budget = context.responses.available();
-  http::Response response =
-      binary ? binary_response(messages, accepts_ids(request) ? &row->topic : nullptr, budget)
-             : messages_response(row->topic, messages, shape, format, budget);
+  http::Response response = binary && (for_version_2 == nullptr || fit_version_2(messages))
+                                ? binary_response(messages, for_version_2, budget)
+                                : messages_response(row->topic, messages, shape, format, budget);
   if (messages.size() == leased || !context.responses.charge(response)) {
     response = ResponseBudget::refusal();
   }
   poll.delivered(leased - messages.size());
-  if (!messages.empty()) co_await release_unsent(context, row, std::move(messages));
+  if (!messages.empty())
+    co_await context.broker.revoke(name, row->topic.incarnation,
+                                   broker::handles_of(std::exchange(messages, {})));
   co_return finished(std::move(response), query, acks);
 }
 

@@ -137,13 +137,8 @@ Result<std::string> payload_of(const Fields& fields) {
 }
 
 Result<void> read_extra_text(ExtraField field, std::string_view text, BatchRecord& record) {
-  // Headers of the largest size fit even if every byte is escaped.
-  constexpr std::size_t kExtraTextBytesMax = 8 * kHeadersBytesMax;
   if (text == kNull) return ok();
-  if (text.size() > kExtraTextBytesMax) {
-    return bad_input(cat("headers, delay_ms or id is too long: headers may have ", kHeadersBytesMax,
-                         " bytes in all"));
-  }
+  if (!check_json_size(text)) return bad_input("headers, delay_ms or id is too long");
   NARAD_TRY(const auto document, json::Document::parse(std::string(text), json::kPayloadDepthMax));
   return read_extra_field(field, document.root(), record);
 }

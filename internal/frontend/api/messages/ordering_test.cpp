@@ -149,12 +149,12 @@ TEST(ProduceOnce, Failure_HasACodeAndAsksForARepeat) {
   EXPECT_TRUE(full.headers.get("Retry-After"));
 }
 
-TEST(OrderedTopic, LateSettlement_IsRefused) {
+TEST(OrderedTopic, LateSettlement_AppliesOnlyToALiveLease) {
   OrderingFixture f;
-  EXPECT_THAT(outcome_text(f.post("/v1/topics/ordered/ack?receipt_handle=0:1:2&late=true")),
-              fails_with(400, "no late settlements"));
-  EXPECT_TRUE(f.broker.settled.empty());
+  EXPECT_EQ(f.post("/v1/topics/ordered/ack?receipt_handle=0:1:2&late=true").status, 204);
+  EXPECT_FALSE(f.broker.settled_late);
   EXPECT_EQ(f.post("/v1/topics/once/ack?receipt_handle=0:1:2&late=true").status, 204);
+  EXPECT_TRUE(f.broker.settled_late);
 }
 
 }  // namespace

@@ -48,6 +48,8 @@ Result<void> check_for_topic(const Context& context, const Destination& to, Batc
 // Returns the feature level that the records need, if the cluster is not known to have it.
 std::optional<std::uint64_t> level_lacking(const Destination& to,
                                            std::span<const BatchRecord> records) {
+  if (std::ranges::any_of(records, &BatchRecord::has_large_headers))
+    return kLargeHeadersFeatureLevel;
   if (!to.long_delays && std::ranges::any_of(records, has_long_delay))
     return kOneMessageFeatureLevel;
   if (!to.stores_ids && std::ranges::any_of(records, &BatchRecord::needs_queue_level)) {

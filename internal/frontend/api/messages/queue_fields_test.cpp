@@ -127,6 +127,15 @@ TEST(QueueFields, BadRequestsForOneMessage_AreRefused) {
     EXPECT_THAT(f.error(f.post("/v1/topics/jobs/redrives", body)), HasSubstr("ids")) << body;
 }
 
+TEST(QueueFields, ForcedReschedule_NeedsATimeAndItsLevel) {
+  QueueFixture f(kMachineFaultsFeatureLevel - 1);
+  const std::string path = cat("/v1/topics/jobs/messages/", kGivenId, "/reschedule");
+  EXPECT_EQ(f.post(path, R"({"force":true})").status, 400);
+  EXPECT_EQ(f.post(path, R"({"delay_ms":0,"force":"yes"})").status, 400);
+  EXPECT_EQ(f.post(path, R"({"delay_ms":0,"force":true})").status, 409);
+  EXPECT_NE(f.post(path, R"({"delay_ms":0,"force":false})").status, 409);
+}
+
 TEST(QueueFields, BadHeadersAndDelays_RefuseTheWholeRequest) {
   QueueFixture f;
   EXPECT_THAT(f.error(f.produce("?delay=1h")), HasSubstr("not shorter than the retention of jobs"));

@@ -28,12 +28,13 @@ Result<NamedMessage> named_message(Context& context, const http::Request& reques
   return out;
 }
 
-Result<std::chrono::milliseconds> parse_new_delay(std::string body, UnixMillis now) {
+Result<std::chrono::milliseconds> parse_new_delay(std::string body, UnixMillis now,
+                                                  std::optional<bool>& force) {
   std::optional<std::int64_t> delay_ms;
   std::optional<std::string> deliver_at;
   NARAD_TRY(const auto document, json::parse_body(body.empty() ? "{}" : std::move(body)));
   json::Decoder d(document.root());
-  d.field("delay_ms", delay_ms).field("deliver_at", deliver_at);
+  d.field("delay_ms", delay_ms).field("deliver_at", deliver_at).field("force", force);
   NARAD_TRY(d.finish());
   if (delay_ms.has_value() == deliver_at.has_value())
     return bad_input(R"(give either delay_ms or deliver_at; {"delay_ms":0} means now)");
@@ -49,17 +50,18 @@ Result<std::chrono::milliseconds> parse_new_delay(std::string body, UnixMillis n
 
 // Without a `delay`, the message is deleted. REQUIRES: `request` outlives the task.
 Task<http::Response> change_message(Context& context, const http::Request& request,
-                                    std::optional<std::chrono::milliseconds> delay) {
+                                    std::optional<std::chrono::milliseconds> delay,
+                                    bool force = false) {
   const char* const op = delay ? "reschedule" : "delete message";
   const auto named = named_message(context, request);
   if (!named) co_return fail(context.env.log, op, named.error());
   const auto& [row, name, base64] = named.value();
   const Call& call = call_of(request);
   call.target = cat(row->topic.name, ' ', to_string(name.id));
-  if (delay) call.target += cat(" (due in ", format_duration(*delay), ')');
+  if (delay) call.target += cat(" (due in ", format_duration(*delay), force ? ", forced)" : ")");
   const InFlightLimit::Permit permit(context.consumes, request, 1);
   if (!permit.granted()) co_return context.consumes.refusal();
-  const Result<void> changed = co_await context.options.queues->change(row, name, delay);
+  const Result<void> changed = co_await context.options.queues->change(row, name, delay, force);
   if (changed) co_return http::empty_response(204);
   call.outcome_unknown = changed.error().code() == Errc::unknown_outcome;
   co_return fail(context.env.log, op, changed.error());
@@ -88,9 +90,15 @@ Task<http::Response> delete_message(Context& context, http::Request request) {
 }
 
 Task<http::Response> reschedule_message(Context& context, http::Request request) {
-  const auto delay = parse_new_delay(std::move(request.body), context.env.clock.wall_millis());
+  std::optional<bool> force;
+  const auto delay =
+      parse_new_delay(std::move(request.body), context.env.clock.wall_millis(), force);
   if (!delay) co_return fail(context.env.log, "reschedule", delay.error());
-  co_return co_await change_message(context, request, delay.value());
+  if (force.value_or(false)) {
+    if (auto refusal = co_await refuse_below_level(context, kMachineFaultsFeatureLevel))
+      co_return std::move(*refusal);
+  }
+  co_return co_await change_message(context, request, delay.value(), force.value_or(false));
 }
 
 }  // namespace narad::api

@@ -37,6 +37,7 @@ std::string peeked_json(const Topic& topic, const messages::PlacedRecord& found,
   const UnixMillis until = now.plus(static_cast<std::int64_t>(peeked.wait_ms));
   if (peeked.state == MessageState::leased) text += cat(R"(,"lease_expires_at_ms":)", until);
   if (peeked.state == MessageState::delayed) text += cat(R"(,"ready_at_ms":)", until);
+  if (peeked.behind_key) text += R"(,"behind_key":true)";
   return text + '}';
 }
 

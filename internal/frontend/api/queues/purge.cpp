@@ -1,4 +1,5 @@
 // POST /v1/topics/{topic}/purge: settles every message that the topic has accepted.
+#include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/status.h"
@@ -13,7 +14,13 @@ Task<http::Response> purge(Context& context, http::Request request) {
   const auto row = find_queue(context, request);
   if (!row) co_return fail(log, "purge", row.error());
   const std::string& name = row.value()->topic.name;
-  const messages::PurgeRequest wanted{query.value().dry_run, query.value().partial};
+  const messages::PurgeRequest wanted{query.value().dry_run, query.value().partial,
+                                      query.value().forget_ids};
+  if (wanted.forgets_ids) {
+    call_of(request).target = cat(name, " (with its deduplication ids)");
+    if (auto refusal = co_await refuse_below_level(context, kWindowMarksFeatureLevel))
+      co_return std::move(*refusal);
+  }
   if (wanted.dry_run || wanted.partial) {
     call_of(request).target = cat(name, wanted.dry_run ? " (dry run)" : " (partial)");
   }

@@ -38,8 +38,9 @@ findings::QueueFacts risks_of(const metastore::State& state, const Topic& topic,
   if (topic.retention_ms == 0 || stored_ms < topic.retention_ms - topic.retention_ms / 5)
     return risks;
   const UnixMillis committed(now.value() - stored_ms);
-  const UnixMillis since = state.expiry_since == UnixMillis(0) ? now : state.expiry_since;
-  const auto grace = overdue_kept_until(committed, topic.retention_ms, since);
+  const UnixMillis since = state.feature_level < kFairQueueFeatureLevel ? now : state.expiry_since;
+  const auto grace = overdue_kept_until(not_before_creation(committed, topic.created_at_s),
+                                        topic.retention_ms, since);
   risks.overdue = grace && *grace > now;
   risks.expires_s =
       (risks.overdue ? grace->value() : committed.value() + topic.retention_ms) / 1000;
@@ -95,6 +96,7 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
         .member("delayed", backlog.delayed)
         .member("exhausted", backlog.exhausted)
         .member("complete", backlog.partitions_unavailable == 0);
+    if (rows[i]->topic.ordering.ordered) w.member("behind_key", backlog.behind_key);
     // Below feature level 12, some nodes report none of these.
     if (backlog.consumers) {
       w.member("oldest_ready_age_seconds", backlog.ready_age_ms / 1000);

@@ -25,10 +25,13 @@ Result<void> refuse_other_delay_field(json::Value body, std::string_view other,
 }
 
 // Reads some settings early, because the order in which a body's errors are found is released.
+// The decoder keeps the errors of types, and the range must have no setting with other errors.
 void read_early(json::Decoder& d, std::string_view first, std::string_view last,
                 metastore::TopicPatch& out) {
-  for (const TopicSetting& setting : topic_settings(first, last))
-    (void)read_setting(d, setting, out);
+  for (const TopicSetting& setting : topic_settings(first, last)) {
+    const Result<void> read = read_setting(d, setting, out);
+    NARAD_ASSERT(read.has_value());
+  }
 }
 
 // Reads all settings, and returns the first error of the body.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/topic_rules.h"
+#include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/topics/topic_json.h"
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/limits.h"
@@ -256,7 +257,9 @@ Task<Reply> purge_queue(Call& call) {
                     cat("A purge of ", call.topic().name, " is still in progress."));
   }
   const PurgeMark mark(call);
-  NARAD_CO_TRY(co_await call.context.options.queues->purge(call.queue, {}));
+  const messages::PurgeRequest request{.forgets_ids = call.context.broker.view()->feature_level >=
+                                                      kWindowMarksFeatureLevel};
+  NARAD_CO_TRY(co_await call.context.options.queues->purge(call.queue, request));
   co_return empty_reply();
 }
 

@@ -3,7 +3,7 @@
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/limits.h"
 #include "internal/frontend/sqs/message_format.h"
-#include "internal/frontend/sqs/query/form.h"
+#include "internal/frontend/sqs/query/query_json.h"
 #include "internal/frontend/sqs/queue_attributes.h"
 #include "pkg/base/checksum.h"
 
@@ -40,6 +40,7 @@ Result<Receive> read_receive(const Call& call) {
       broker::lease_length(topic, out.consume.visibility).count() <= kNoVisibilityMillis;
   if (out.stays_visible) out.consume.visibility = kBriefLease;
   if (!topic.ordering.ordered) return out;
+  out.consume.takes_exhausted = true;  // SQS has no way to show a message that stops its group
   NARAD_TRY(const std::string_view attempt, read_id(given, "ReceiveRequestAttemptId"));
   const std::uint64_t user = xxh3(as_bytes(security::name_of(call.caller())), 0);
   if (!attempt.empty()) out.consume.attempt.id = xxh3(as_bytes(attempt), user);
@@ -74,21 +75,12 @@ UnixMillis first_receive_of(Call& call, const broker::LeasedMessage& leased) {
   const StoredRecord& record = leased.record;
   const MessageId id = record.id_at(call.topic().incarnation, leased.handle.partition);
   if (const auto known = call.shared.first_receives.find(id)) return *known;
-  if (leased.delivery_count > 1) {
+  if (leased.delivery_count + leased.uncounted_receives > 1) {
     return due_time(record.attributes, record.commit_time).value_or(record.commit_time);
   }
   const UnixMillis now = call.context.env.clock.wall_millis();
   call.shared.first_receives.note(id, now);
   return now;
-}
-
-// A lease that cannot be ended runs out.
-Task<void> give_back(Call& call, const LeasedMessages& messages, Settlement how) {
-  std::vector<ReceiptHandle> handles;
-  handles.reserve(messages.size());
-  for (const broker::LeasedMessage& message : messages) handles.push_back(message.handle);
-  (void)co_await call.context.broker.settle_batch(call.topic().name, call.topic().incarnation,
-                                                  std::move(handles), std::move(how));
 }
 
 // SQS reports its limit only to a short poll of a standard queue. A topic's own lower limit just
@@ -125,20 +117,23 @@ Task<Reply> receive_message(Call& call) {
   w.begin_object().key("Messages").begin_array();
   for (const broker::LeasedMessage& message : messages) {
     const UnixMillis first = first_receive_of(call, message);
-    write_received_message(w, {call.topic(), message, first, call.region, uses_query(call.request)},
+    write_received_message(w, {call.topic(), message, first, call.region, gets_xml(call.request)},
                            wanted);
   }
   http::Response response;
   response.body = w.end_array().end_object().take();
   if (!context.responses.charge(response)) {
-    co_await give_back(call, messages, SettleMode::release);
+    co_await context.broker.revoke(call.topic().name, call.topic().incarnation,
+                                   broker::handles_of(messages));
     co_return too_many_responses();
   }
   call.charge = std::move(response.charge);
   poll.delivered(messages.size());
   if (receive.stays_visible) {
     const Settlement at_once(SettleMode::nack, std::chrono::milliseconds(0));
-    co_await give_back(call, messages, at_once);
+    // A lease that cannot be ended runs out.
+    (void)co_await context.broker.settle_batch(call.topic().name, call.topic().incarnation,
+                                               broker::handles_of(messages), at_once);
   }
   co_return std::move(response.body);
 }

@@ -85,7 +85,7 @@ VALID_ATTRIBUTES = {
     "ten": {f"a{number}": text_attribute("v") for number in range(10)},
     "long name": {"n" * 256: text_attribute("v")},
     "long type": {"a": text_attribute("v", "String.".ljust(256, "t"))},
-    "32 KiB": {"a": text_attribute("v" * 32_767)},
+    "1 MiB": {"a": text_attribute("v" * (2**20 - len("aStringm")))},
     "38 digits": {"a": text_attribute("9" * 38, "Number")},
     "extreme numbers": {"a": text_attribute("1e126", "Number"), "b": text_attribute("1e-128", "Number")},
 }
@@ -93,7 +93,6 @@ INVALID_ATTRIBUTES = {
     "eleven": {f"a{number}": text_attribute("v") for number in range(11)},
     "long name": {"n" * 257: text_attribute("v")},
     "long type": {"a": text_attribute("v", "String.".ljust(257, "t"))},
-    "over 32 KiB": {"a": text_attribute("v" * 32_768)},
     "39 digits": {"a": text_attribute("9" * 39, "Number")},
     "large number": {"a": text_attribute("1e127", "Number")},
     "not a number": {"a": text_attribute("seven", "Number")},
@@ -103,6 +102,12 @@ INVALID_ATTRIBUTES = {
     "text as binary": {"a": text_attribute("v", "Binary")},
     **{name: {name: text_attribute("v")} for name in ["aWs.a", "Amazon.a", ".a", "a.", "a..b", "a b", "sqs!types"]},
 }
+
+
+def test_attributes_count_toward_the_size_of_a_message(queue):
+    attributes = {"a": text_attribute("v" * (2**20 - len("aString")))}
+    with refused("InvalidParameterValue", "must be shorter"):
+        queue.send_message(MessageBody="m", MessageAttributes=attributes)
 
 
 @pytest.mark.parametrize("case", VALID_ATTRIBUTES)

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/frontend/sqs/query/form.h"
+#include "internal/frontend/sqs/query/query_json.h"
 #include "internal/frontend/sqs/query/xml.h"
 #include "internal/frontend/sqs/sqs_for_test.h"
 #include "pkg/base/text.h"
@@ -66,10 +67,40 @@ TEST(SqsXml, Result_HasFlatListsAndKeepsTextAsText) {
 }
 
 TEST(SqsXml, Error_HasItsCodeAndNamesTheQueuesAttributes) {
-  EXPECT_EQ(as_xml("", fault_response(bad_input("<raise retention_ms, not local_retention_ms"))),
-            "<Error><Type>Sender</Type><Code>InvalidParameterValue</Code><Message>&lt;raise "
-            "MessageRetentionPeriod, not "
-            "local_retention_ms</Message></Error><RequestId>7</RequestId></ErrorResponse>");
+  EXPECT_EQ(
+      as_xml("", fault_response(bad_input("<raise retention_ms, not local_retention_ms"))),
+      "<Error><Type>Sender</Type><Code>InvalidParameterValue</Code><Message>&lt;raise "
+      "MessageRetentionPeriod, not "
+      "local_retention_ms</Message><Detail/></Error><RequestId>7</RequestId></ErrorResponse>");
+}
+
+TEST(SqsQueryJson, OnlyARequestThatAcceptsNoXml_GetsIt) {
+  for (const auto& [accept, xml] :
+       {std::pair("application/json", false), std::pair("application/json, */*;q=0", false),
+        std::pair("application/json, text/plain, */*", true),
+        std::pair("text/xml, application/json", true), std::pair("", true)}) {
+    http::Request request;
+    request.headers.add("Accept", accept);
+    EXPECT_EQ(gets_xml(request), xml) << accept;
+  }
+}
+
+TEST(SqsQueryJson, Response_HasTheEnvelopeAndListsForMaps) {
+  const auto converted = [](http::Response response) {
+    convert_to_query_json(response, "ReceiveMessage", "7");
+    return response.body;
+  };
+  for (const auto& [given, messages] :
+       {std::pair("{}", "null"),
+        std::pair(R"({"Messages":[{"Body":"\"","Attributes":{"Tags":"v"}}]})",
+                  R"([{"Body":"\"","Attributes":[{"Name":"Tags","Value":"v"}]}])")}) {
+    EXPECT_EQ(converted(http::json_response(200, given)),
+              cat(R"({"ReceiveMessageResponse":{"ReceiveMessageResult":{"messages":)", messages,
+                  R"(},"ResponseMetadata":{"RequestId":"7"}}})"));
+  }
+  EXPECT_EQ(
+      converted(fault_response(bad_input("no"))),
+      R"({"Error":{"Code":"InvalidParameterValue","Message":"no","Type":"Sender"},"RequestId":"7"})");
 }
 
 }  // namespace

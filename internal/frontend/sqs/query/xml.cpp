@@ -25,6 +25,7 @@ class XmlOfJson {
                R"(">)");
   }
   void open(std::string_view name) { out_ += cat('<', name, '>'); }
+  void empty(std::string_view name) { out_ += cat('<', name, "/>"); }
   void close(std::string_view name) { out_ += cat("</", name, '>'); }
   void text(std::string_view name, std::string_view utf8) {
     open(name);
@@ -98,6 +99,7 @@ void convert_to_xml(http::Response& response, std::string_view action,
     xml.text("Type", error->substr(error->find(';') + 1));
     xml.text("Code", error->substr(0, error->find(';')));
     xml.text("Message", json::get<std::string_view>(root, "message").value_or(""));
+    xml.empty("Detail");
     xml.close("Error");
     xml.text("RequestId", request_id);
   } else {

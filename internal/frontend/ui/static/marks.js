@@ -80,11 +80,12 @@ export function relations({topic, deadLettersOf}, show = topicLink) {
 
 /** @param {Queue} queue */
 export function problems({topic, stats}) {
-  const {partitions_unavailable: missing = 0, exhausted = 0, expires_at: expiresAt = 0} = stats || {};
+  const {partitions_unavailable: missing = 0, exhausted = 0, behind_key: behind = 0, expires_at: expiresAt = 0} = stats || {};
   return [
     missing > 0 &&
       note('warn', `${count(missing)} of ${counted(topic.partitions, 'partition')} did not report, so the backlog is incomplete.`),
     exhausted > 0 && note('warn', `${counted(exhausted, 'message waits', 'messages wait')} for the dead-letter topic.`),
+    behind > 0 && note('plain', `${counted(behind, 'ready message waits', 'ready messages wait')} behind another of the same key.`),
     expiresAt > 0 && note('warn', `Retention deletes the oldest unsettled message at ${time(expiresAt * 1000)}.`),
     topic.dead_letter_topic_deleted && note('warn', `The dead-letter topic ${topic.dead_letter_topic} was deleted. Name another.`),
     (topic.warnings || []).map(warning => note('warn', warning)),

@@ -11,7 +11,7 @@ const DELAY_DAYS_MAX = 365;
 
 /** @param {PeekedMessage} message */
 export function canReschedule({state}) {
-  return state === 'ready' || state === 'delayed';
+  return state === 'ready' || state === 'delayed' || state === 'leased';
 }
 
 /** One change to each of several messages. After a failure, it continues with the message that failed. */
@@ -50,7 +50,7 @@ class Batch {
         const error = /** @type {import('./api.js').ApiError} */ (thrown);
         if (error.status === 404 && !error.reasons.includes('topic_not_found')) {
           this.gone++;
-        } else if (error.status === 409 && body) {
+        } else if (error.status === 409 && body && !error.reasons.includes('upgrade_needed')) {
           this.held++;
         } else {
           if (this.changed === 0) throw error;
@@ -81,12 +81,17 @@ export function deleteMessages(topic, messages, report) {
 export function rescheduleMessages(topic, chosen, report) {
   const messages = chosen.filter(canReschedule);
   const others = chosen.length - messages.length;
+  const leased = messages.filter(message => message.state === 'leased').length;
   const batch = new Batch(topic, messages, 'Rescheduled', report);
   const fields = dueFields(DELAY_DAYS_MAX, true);
   const body = () => h('div', {class: 'stack'},
     fields,
-    others > 0 && note('warn', `${counted(others, 'other is', 'others are')} leased or exhausted, and cannot be rescheduled.`),
+    leased > 0 && note('warn',
+      `${counted(leased, 'is', 'are')} leased. Ending a lease does not stop its consumer, so the job may run twice.`),
+    leased > 0 && h('label', {class: 'choice'},
+      h('input', {type: 'checkbox', name: 'force', required: leased === messages.length}), 'Force: end the leases'),
+    others > 0 && note('warn', `${counted(others, 'other is', 'others are')} exhausted, and cannot be rescheduled.`),
     batch.progress());
   confirm({title: `Reschedule ${counted(messages.length, 'message')}`, verb: 'Reschedule', check: 'the messages', body},
-    async form => batch.send('POST', '/reschedule', dueOf(form, DELAY_DAYS_MAX)));
+    async form => batch.send('POST', '/reschedule', {...dueOf(form, DELAY_DAYS_MAX), force: form.has('force') || undefined}));
 }

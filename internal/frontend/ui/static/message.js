@@ -73,7 +73,10 @@ export function messageDetails(message, href) {
 export const MESSAGE_COLUMNS = [
   {
     title: 'State', class: 'state',
-    cell: m => [badge(STATE_TONES[m.state] || 'plain', m.state), m.ready_at_ms && muted(` until ${time(m.ready_at_ms)}`)],
+    cell: m => [
+      m.behind_key ? badge('plain', 'behind its key') : badge(STATE_TONES[m.state] || 'plain', m.state),
+      m.ready_at_ms && muted(` until ${time(m.ready_at_ms)}`),
+    ],
   },
   {title: 'Partition', class: 'number', cell: m => m.partition},
   {title: 'Offset', class: 'number', cell: m => m.offset},

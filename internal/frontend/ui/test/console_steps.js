@@ -154,9 +154,9 @@ function addConsoleSteps(helpers) {
     assert.equal((await api('GET', 'mail/consume?partition=0')).id, ids[6]);
     await api('DELETE', `mail/messages/${ids[7]}`);
     await actOnChosen('Reschedule…');
-    await browser.shows('dialog[open]', /Reschedule 3 messages .* 1 other is leased/);
+    await browser.shows('dialog[open]', /Reschedule 4 messages .* 1 is leased/);
     await confirm('Reschedule');
-    await browser.shows('#outcome', 'Rescheduled 1 message. 1 was already settled. 1 was leased or exhausted by then');
+    await browser.shows('#outcome', 'Rescheduled 1 message. 1 was already settled. 2 were leased or exhausted by then');
     assert.equal((await stored(ids[5])).state, 'ready');
     await listed(5);
 
@@ -169,6 +169,15 @@ function addConsoleSteps(helpers) {
     const urls = await browser.run(() => performance.getEntriesByType('resource').map(entry => entry.name));
     assert.ok(urls.some(url => url.endsWith(`/messages/${ids[8]}?partition=0&offset=8`)));
   }, /reschedule.* 40[49] /);
+
+  step('a leased message is rescheduled with force', async () => {
+    await choose(ids[6]);
+    await actOnChosen('Reschedule…');
+    await browser.click('dialog[open] [name=force]');
+    await confirm('Reschedule');
+    await browser.shows('#outcome', 'Rescheduled 1 message.');
+    assert.equal((await stored(ids[6])).state, 'ready');
+  });
 
   step('chosen dead letters are redriven, and one that is gone is named', async () => {
     await browser.goTo('topics/mail-dead/messages');

@@ -4,7 +4,7 @@
 
 #include "internal/placement/moves/destination/copy_rules.h"
 #include "internal/storage/delivery/consumer_state.h"
-#include "internal/storage/delivery/ordered/lease_format.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "pkg/base/assert.h"
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/status.h"
+#include "internal/core/wire/refusal.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 
@@ -15,23 +15,11 @@ using peer::Lane;
 
 constexpr Nanos kLeaderDeadline = 5s;
 
-// Maps an HTTP status to an error code, using the code in the body only where the status is
-// ambiguous. A refusal by the peer layer itself (older release, unknown sender, deadline) has no
-// code in its body.
-Errc code_of(int status, Errc said) {
-  if (status == 503 || status == 403 || status == 429) return Errc::unavailable;
-  if (said != Errc::internal && wire::status_of(said) == status) return said;
-  if (status == 400 || status == 413) return Errc::invalid_argument;
-  if (status == 404) return Errc::not_found;
-  if (status == 409) return Errc::conflict;
-  if (status == 410) return Errc::gone;
-  if (status == 421) return Errc::not_owner;
-  return Errc::internal;
-}
-
 Error refusal(const std::string& node, const http::Response& response) {
-  const Error said = wire::decode_error(response.body);
-  return said.with_code(code_of(response.status, said.code())).with_context(cat("node ", node));
+  const Error said = wire::error_of_refusal(response.status, response.body);
+  const bool temporary = response.status == 503 || response.status == 403 || response.status == 429;
+  return said.with_code(temporary ? Errc::unavailable : said.code())
+      .with_context(cat("node ", node));
 }
 Error invalid_response(const std::string& node, std::string_view why) {
   return Error(Errc::internal, cat("node ", node, " sent an invalid response: ", why));

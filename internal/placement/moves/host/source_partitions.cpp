@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/storage/delivery/ordered/lease_journal.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "internal/storage/transfer/serve.h"
 #include "pkg/async/timeout.h"
@@ -99,12 +99,11 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
     listing.cursors = fanout::with_anchors(std::move(listing.cursors), found.records,
                                            fanout::partition_links(*now, move.partition),
                                            move.incarnation, log->oldest(), log->hwm);
+    if (frozen) pin->delivery->stored_leases().seal();
     if (now->feature_level >= kClientsFeatureLevel) {
       set_deliveries(listing, *pin->delivery, frozen, env_.clock.wall_millis());
     }
-    if (const delivery::LeaseJournal* journal = pin->delivery->journal();
-        journal != nullptr && frozen)
-      listing.leases = to_text(journal->snapshot());
+    if (frozen) listing.leases = to_text(pin->delivery->stored_leases().journal().snapshot());
   }
 
   const UnixMillis listed_at = env_.clock.wall_millis();

@@ -53,10 +53,12 @@ Classification quarantine_because(std::string why) {
   return {SweepVerdict::quarantine, std::move(why)};
 }
 
-// Whether a move copied it from the owner, and no move brought it back there. The caller compares
-// the bytes, which an owner of an older release cannot do.
-bool is_leftover_install(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
-  return !copy.copied_from.empty() && copy.copied_from == terms.owner && owner.opening != 0 &&
+// Whether the owner did not get its log from this node, but may have the same records: it is the
+// copy's source, or its log is as long. The proof is the caller's comparison of the bytes, which an
+// owner of an older release does not support.
+bool is_judged_by_bytes(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
+  const bool from_owner = !copy.copied_from.empty() && copy.copied_from == terms.owner;
+  return (from_owner || copy.end <= owner.hwm) && owner.opening != 0 &&
          (!owner.marker || owner.marker->source != terms.self);
 }
 
@@ -66,7 +68,7 @@ std::string not_from_here(const LocalCopy& copy, const Listing& owner, const Swe
   if (terms.replicated) {
     if (terms.cuts_matter && copy.has_cut_files)
       return "its .cut files hold records that the owner's log lacks";
-  } else if (is_leftover_install(copy, owner, terms)) {
+  } else if (is_judged_by_bytes(copy, owner, terms)) {
     // The owner's marker says nothing about this copy.
   } else if (!owner.marker) {
     return "the owner's records did not come from a move";
@@ -163,7 +165,7 @@ Classification classify_stale_copy(const LocalCopy& copy, const Listing& owner,
   }
   if (auto why = not_from_here(copy, owner, terms); !why.empty())
     return quarantine_because(std::move(why));
-  const Offset vouched = terms.replicated || is_leftover_install(copy, owner, terms)
+  const Offset vouched = terms.replicated || is_judged_by_bytes(copy, owner, terms)
                              ? owner.hwm
                              : std::min(owner.hwm, owner.marker->promoted_hwm);
   std::string missing = missing_there(copy, owner, vouched, terms);

@@ -5,8 +5,8 @@
 // A copy with records that retention keeps is deleted only if the owner, queried after this node
 // lost the partition, shows that it has all of them: its last move took its records from this node,
 // none of them is missing there, and the copy does not extend past the end of that move. Otherwise
-// the copy is quarantined. A former replica has the owner's own bytes, and so has a copy that an
-// aborted move installed. Neither needs a move to the owner, whose log must only reach as far.
+// the copy is quarantined. A former replica needs no move to the owner, whose log must only reach
+// as far and have the same bytes. The same holds if the owner got its records from another node.
 #include <cstdint>
 #include <optional>
 #include <string>

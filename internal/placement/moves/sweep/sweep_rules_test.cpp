@@ -120,7 +120,7 @@ TEST(SweepRules, SWP_9_a_leftover_install_is_judged_like_any_copy) {
   EXPECT_EQ(verdict(copy(), never_moved), SweepVerdict::quarantine);
 }
 
-TEST(SweepRules, ALeftoverInstall_IsReclaimedIfItsSourceStillHasAllOfIt) {
+TEST(SweepRules, ALeftoverInstall_IsReclaimedIfTheOwnerHasAllOfIt) {
   LocalCopy installed = copy();
   installed.copied_from = "new";
   Listing source = owner();
@@ -137,7 +137,9 @@ TEST(SweepRules, ALeftoverInstall_IsReclaimedIfItsSourceStillHasAllOfIt) {
   EXPECT_EQ(judged(), SweepVerdict::quarantine) << "the bytes cannot be compared";
   source.opening = 1;
   t.owner = "third";
-  EXPECT_EQ(judged(), SweepVerdict::quarantine) << "the partition has moved on";
+  EXPECT_EQ(judged(), SweepVerdict::reclaim) << "the partition has moved on";
+  source.hwm = Offset(29);
+  EXPECT_EQ(judged(), SweepVerdict::quarantine) << "it has moved on without the last record";
 }
 
 // It was called dead and went on serving: what it took after the promotion is nowhere else.

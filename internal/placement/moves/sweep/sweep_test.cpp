@@ -138,6 +138,7 @@ class FakeOwner final : public transfer::ReadCalls {
   Task<Result<std::string>> chunk(std::string, MoveRef, Offset base, std::uint64_t from,
                                   std::uint64_t length) override {
     const Bytes bytes = file(base);
+    if (garbles) co_return std::string(length, '?');
     co_return to_text(ByteView(bytes).subspan(from, length));
   }
   Task<Result<SegmentDigests>> digests(std::string, MoveRef, Offset base) override {
@@ -158,6 +159,7 @@ class FakeOwner final : public transfer::ReadCalls {
   FileSystem* fs = nullptr;  // where its log lies
   std::string directory;
   bool damaged = false;  // it cannot vouch for its first block
+  bool garbles = false;  // its bytes do not match its digests
 };
 
 class FakePlace final : public StaleCopyStore {
@@ -217,6 +219,22 @@ struct SweepWorld {
     marker.durable_at = UnixMillis(1);
     owner.answer.marker = marker;
   }
+  // Gives the copy and the owner logs of the same length.
+  void write_logs(std::string_view owners_records) {
+    FileSystem& fs = solo.machine.disk();
+    write_log(fs, "/d/orders/3", 50);
+    write_log(fs, "/owner", 50, owners_records);
+    place.copy = read_local_copy(fs, "/d/orders/3").value();
+    owner.fs = &fs;
+    owner.directory = "/owner";
+    owner.answer.opening = 5;
+    owner.answer.hwm = owner.answer.marker->promoted_hwm = Offset(50);
+    owner.answer.segments.clear();
+    const auto theirs = read_local_copy(fs, "/owner");
+    for (const LocalSegment& s : theirs.value().segments) {
+      owner.answer.segments.push_back({s.base, s.bytes, s.sealed, s.mtime});
+    }
+  }
   // Answers how many copies stay for now.
   std::size_t run() {
     auto done = solo.run([this](Env&) { return sweep.run(); });
@@ -249,25 +267,31 @@ TEST(Sweep, CopyOfAnotherHistoryOrOfWhatIsDamagedThere_IsQuarantined) {
   enum : std::uint8_t { same, others, damaged };
   for (const auto there : {same, others, damaged}) {
     SweepWorld world;
-    FileSystem& fs = world.solo.machine.disk();
-    write_log(fs, "/d/orders/3", 50);
-    write_log(fs, "/owner", 50, there == others ? "others " : "record ");
+    world.write_logs(there == others ? "others " : "record ");
     world.owner.damaged = there == damaged;
-    world.place.copy = read_local_copy(fs, "/d/orders/3").value();
-    world.owner.fs = &fs;
-    world.owner.directory = "/owner";
-    world.owner.answer.opening = 5;
-    world.owner.answer.hwm = world.owner.answer.marker->promoted_hwm = Offset(50);
-    world.owner.answer.segments.clear();
-    const auto theirs = read_local_copy(fs, "/owner");
-    for (const LocalSegment& s : theirs.value().segments) {
-      world.owner.answer.segments.push_back({s.base, s.bytes, s.sealed, s.mtime});
-    }
     world.run();
     EXPECT_EQ(world.place.events,
               (SweepWorld::Events{"inspect", there == same ? "reclaim" : "quarantine"}))
         << world.place.why;
   }
+}
+
+TEST(Sweep, OwnerGotItsLogFromAThirdNode_TheBytesDecide) {
+  for (const bool same : {true, false}) {
+    SweepWorld world;
+    world.write_logs(same ? "record " : "others ");
+    world.owner.answer.marker->source = "third";
+    world.run();
+    EXPECT_EQ(world.place.events, (SweepWorld::Events{"inspect", same ? "reclaim" : "quarantine"}));
+  }
+}
+
+TEST(Sweep, OwnersBytesDoNotMatchItsDigest_TheCopyStays) {
+  SweepWorld world;
+  world.write_logs("others ");
+  world.owner.garbles = true;
+  EXPECT_EQ(world.run(), 1u);
+  EXPECT_EQ(world.place.events, SweepWorld::Events{"inspect"});
 }
 
 TEST(Sweep, SWP_8_it_waits_while_it_cannot_know) {

@@ -11,6 +11,13 @@ constexpr std::uint32_t kScanRecords = 1024;
 constexpr std::uint64_t kScanBytes = 1U << 20U;
 // One consume scans for this long. The next one goes on from there.
 constexpr Nanos kScanTime = std::chrono::seconds(1);
+// To fill a batch from one key, a consume scans for this long, or until this many records are
+// ready.
+constexpr Nanos kLookAheadTime = std::chrono::milliseconds(500);
+constexpr std::uint64_t kLookAheadRecords = 4096;
+constexpr std::uint64_t kUncutResponseBytes = 4U << 20U;
+// Up to this many queued records, those behind their keys are counted one by one.
+constexpr std::uint64_t kExactCountRecords = 20'000;
 // A partition may queue this many records even if the node's memory for keys is used up.
 constexpr std::uint64_t kQueuedRecordsMin = 4096;
 // This keeps the journal small enough for one call to a follower.
@@ -48,10 +55,48 @@ std::uint64_t KeySelector::ready() {
   return std::min(allowed, keys_.ready_keys() + unscanned);
 }
 
+std::uint64_t KeySelector::behind_keys(std::uint64_t ready_records) const {
+  if (keys_.queued() <= kExactCountRecords) return keys_.count_held_back();
+  const Offset hwm = state_.source->bounds().hwm;
+  const std::uint64_t unscanned = hwm.minus(std::min(hwm, keys_.scan_position()));
+  return ready_records - std::min(ready_records, keys_.deliverable() + unscanned);
+}
+
+Task<Result<bool>> KeySelector::read_keys(Offset end, KeyReader reader, Deadline deadline) {
+  for (;; co_await yield(state_.env)) {
+    if (state_.closing) co_return state_.closing_error();
+    const LogBounds bounds = state_.source->bounds();
+    state_.table.follow(state_.now(), bounds);
+    state_.follow_changes();
+    const Offset from = keys_.scan_position();
+    const bool is_costly = from < bounds.local || !memory_.is_half_free();
+    if (from >= std::min(end, bounds.hwm) || scan_is_full() ||
+        (reader == KeyReader::observer && is_costly))
+      co_return true;
+    if (deadline.passed(state_.env)) co_return false;
+    Result<void> scanned = co_await state_.source->prefetch(from, deadline);
+    if (scanned) scanned = co_await scan();
+    if (!scanned && scanned.error().code() != Errc::busy) co_return scanned.error();
+    if (!scanned) co_return false;
+  }
+}
+
+// Records in the object store would be fetched twice.
+bool KeySelector::may_fill_batch(std::size_t records_max, Offset end) const {
+  const Offset from = keys_.scan_position();
+  return from < end && from >= state_.source->bounds().local && !scan_is_full() &&
+         keys_.deliverable() < kLookAheadRecords && keys_.ready_keys() > 0 &&
+         keys_.next_queue_length() < records_max;
+}
+
 Task<Result<void>> KeySelector::prepare(std::size_t records_max) {
   const Deadline deadline = Deadline::after(state_.env, kScanTime);
+  const Deadline look_ahead = Deadline::after(state_.env, kLookAheadTime);
+  const Offset end = state_.source->bounds().hwm;
   for (bool first = true; !state_.closing && room() > 0; first = false) {
-    const bool short_of_records = first && keys_.queued() < state_.table.in_flight() + records_max;
+    const bool short_of_records =
+        (first && keys_.queued() < state_.table.in_flight() + records_max) ||
+        (may_fill_batch(records_max, end) && !look_ahead.passed(state_.env));
     if ((keys_.has_fresh_key() && !short_of_records) || scan_is_full() ||
         keys_.scan_position() >= state_.source->bounds().hwm)
       break;
@@ -77,6 +122,7 @@ Task<Result<void>> KeySelector::scan() {
   const Result<void> fetched = state_.try_prefetch(from);
   Result<ReadBatch> batch = fetched ? Result<ReadBatch>(ReadBatch()) : fetched.error();
   if (fetched) batch = co_await state_.source->read(from, kScanRecords, kScanBytes);
+  if (state_.closing) co_return state_.closing_error();
   if (!batch && state_.source->bounds().oldest > from) co_return ok();  // deleted by retention
   if (!batch) co_return state_.read_error(batch.error());
   if (!batch.value().lost.empty()) {
@@ -86,7 +132,9 @@ Task<Result<void>> KeySelector::scan() {
     state_.skip_lost(held, batch.value().lost);
   }
   state_.follow_changes();
+  if (keys_.queued() == 0) record_bytes_max_ = 0;
   for (const StoredRecord& record : batch.value().records) {
+    record_bytes_max_ = std::max<std::uint64_t>(record_bytes_max_, record.bytes());
     state_.note_due_time(record);
     keys_.add(record.offset, key_hash(record));
   }
@@ -100,8 +148,9 @@ ReserveOutcome KeySelector::select(std::size_t records_max, Nanos visibility, Se
   if (allowed == 0) return ReserveOutcome::cap;
   keys_.reserve(state_.now() + visibility, std::min<std::uint64_t>(allowed, records_max),
                 out.leases);
-  // A read that ends early then leaves a prefix of each key.
-  std::ranges::sort(out.leases, {}, &Lease::offset);
+  // Reading by offset is faster. But a response that is cut short would then lock every key.
+  if (record_bytes_max_ * out.leases.size() <= kUncutResponseBytes)
+    std::ranges::sort(out.leases, {}, &Lease::offset);
   for (const Lease& lease : out.leases) out.keys.push_back(keys_.key_of(lease.offset));
   if (!out.leases.empty()) return ReserveOutcome::leased;
   const bool is_held_back = scan_is_full() && keys_.scan_position() < state_.source->bounds().hwm;

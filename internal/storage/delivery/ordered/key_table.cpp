@@ -12,12 +12,22 @@ std::uint64_t key_hash(const StoredRecord& record) {
   return xxh3(as_bytes(record.key), record.key.empty() ? record.offset.value() : 0);
 }
 
-void KeyTable::follow(const TableChange& change) {
-  if (change.kind == TableChange::Kind::lease_ended) {
-    const std::uint64_t hash = locks_.extract(change.records.begin).mapped();
-    --keys_.at(hash).locks;
-    return refresh(hash);
+void KeyTable::unlock(Offset offset) {
+  const std::uint64_t hash = locks_.extract(offset).mapped();
+  if (Key& key = keys_.at(hash); --key.locks == 0) key.redriven = false;
+  if (!unscanned_.empty() && table_.is_settled(offset)) unscanned_.erase({hash, offset});
+  followers_.erase({hash, offset});
+  // The record may be a dead letter by the time that its consumer gives back the rest of the batch.
+  if (!table_.was_acked(offset)) {
+    for (auto later = followers_.upper_bound({hash, offset});
+         later != followers_.end() && later->first == hash; later = followers_.erase(later))
+      table_.excuse(later->second);
   }
+  refresh(hash);
+}
+
+void KeyTable::follow(const TableChange& change) {
+  if (change.kind == TableChange::Kind::lease_ended) return unlock(change.records.begin);
   for (Offset from = change.records.begin;;) {
     const auto head = heads_.lower_bound(from);
     if (head == heads_.end() || head->first >= change.records.end) return;
@@ -29,11 +39,16 @@ void KeyTable::follow(const TableChange& change) {
 void KeyTable::add(Offset offset, std::uint64_t hash) {
   if (offset < scanned_) return;
   scanned_ = offset.next();
+  if (!unscanned_.empty()) unscanned_.erase({hash, offset});
   if (table_.is_settled(offset)) return;
   Key& key = keys_[hash];
   const bool was_empty = key.empty();
   key.queue.push_back(offset);
   ++queued_;
+  if (key.deliverable > 0) {
+    ++key.deliverable;
+    ++deliverable_;
+  }
   if (was_empty) refresh(hash);
 }
 
@@ -44,17 +59,66 @@ void KeyTable::scan_again() {
   fresh_.clear();
   returned_.clear();
   scanned_ = Offset(0);
-  queued_ = 0;
+  queued_ = deliverable_ = 0;
 }
 
 void KeyTable::lock(Offset offset, std::uint64_t hash) {
   locks_.emplace(offset, hash);
-  ++keys_[hash].locks;
+  if (offset >= scanned_) unscanned_.emplace(hash, offset);
+  if (++keys_[hash].locks > 1) followers_.emplace(hash, offset);
   refresh(hash);
+}
+
+void KeyTable::lock_for_redrive(Offset offset, std::uint64_t hash) {
+  lock(offset, hash);
+  keys_.at(hash).redriven = true;
+}
+
+bool KeyTable::may_redrive(Offset offset, std::uint64_t hash,
+                           const std::function<bool(Offset)>& may_pass) const {
+  // If the scan has reached a limit, any record beyond it may have this key.
+  if (const Offset unknown = scan_position();
+      unknown < offset && (!may_pass(unknown) || table_.delayed() + table_.exhausted() > 0))
+    return false;
+  const auto found = keys_.find(hash);
+  if (found == keys_.end()) return true;
+  const Key& key = found->second;
+  if (!key.redriven && is_held_back(hash)) return false;
+  const auto first = key.queue.begin() + key.first;
+  for (auto at = std::lower_bound(first, key.queue.end(), offset); at != first;) {
+    const Offset earlier = *--at;
+    if (locks_.contains(earlier)) break;  // which has passed this check
+    if (!table_.is_settled(earlier) && (table_.is_waiting(earlier) || !may_pass(earlier)))
+      return false;
+  }
+  return true;
+}
+
+bool KeyTable::is_held_back(std::uint64_t hash) const {
+  const auto found = keys_.find(hash);
+  return found != keys_.end() && found->second.deliverable == 0;
+}
+
+std::uint64_t KeyTable::count_held_back() const {
+  std::uint64_t count = 0;
+  if (queued_ == deliverable_) return count;
+  for (const auto& [hash, key] : keys_) {
+    for (std::size_t i = key.first; key.deliverable == 0 && i < key.queue.size(); ++i) {
+      const Offset at = key.queue[i];
+      count += locks_.contains(at) || table_.is_settled(at) || table_.is_waiting(at) ? 0 : 1;
+    }
+  }
+  return count;
+}
+
+std::size_t KeyTable::next_queue_length() const {
+  const std::optional<Offset> head = next();
+  return head ? keys_.at(heads_.find(*head)->second).deliverable : 0;
 }
 
 void KeyTable::refresh(std::uint64_t hash) {
   Key& key = keys_.at(hash);
+  deliverable_ -= std::exchange(key.deliverable, 0);
   if (!key.empty()) {
     heads_.erase(key.queue[key.first]);
     fresh_.erase(key.queue[key.first]);
@@ -72,6 +136,8 @@ void KeyTable::refresh(std::uint64_t hash) {
   const Offset head = key.queue[key.first];
   heads_.emplace(head, hash);
   if (key.locks > 0 || table_.is_waiting(head)) return;
+  key.deliverable = static_cast<std::uint32_t>(key.queue.size()) - key.first;
+  deliverable_ += key.deliverable;
   if (table_.came_back(head)) {
     key.turn = ++turns_;
     returned_.emplace(key.turn, head);
@@ -87,7 +153,9 @@ bool KeyTable::is_behind(Offset offset) const {
   for (std::size_t i = key.first; i < key.queue.size() && key.queue[i] < offset; ++i) {
     if (!table_.is_settled(key.queue[i])) return true;
   }
-  return false;
+  return std::any_of(unscanned_.lower_bound({lock->second, Offset(0)}),
+                     unscanned_.lower_bound({lock->second, offset}),
+                     [this](const auto& earlier) { return !table_.is_settled(earlier.second); });
 }
 
 std::optional<Offset> KeyTable::next() const {
@@ -114,7 +182,7 @@ void KeyTable::reserve_of(std::uint64_t hash, Nanos expiry, std::size_t count,
     if (table_.is_waiting(offset)) break;
     table_.lease_chosen(offset, expiry, out);
     locks_.emplace(offset, hash);
-    ++key.locks;
+    if (++key.locks > 1) followers_.emplace(hash, offset);
   }
   // The records that were settled behind the first leave the queue, so that no batch passes them
   // again.

@@ -41,6 +41,13 @@ class KeyTable {
   // Locks the key for a lease that the table has restored. The scan need not have reached it.
   void lock(Offset offset, std::uint64_t key);
 
+  // Whether a redrive may take the record: no consumer holds its key, and each earlier record is
+  // settled, or the redrive has it, or it is ready and `may_pass` accepts it.
+  bool may_redrive(Offset offset, std::uint64_t key,
+                   const std::function<bool(Offset)>& may_pass) const;
+  // Like lock(), for a record that a redrive has taken.
+  void lock_for_redrive(Offset offset, std::uint64_t key);
+
   // Leases up to `count` records of ready keys, and appends them to `out`.
   void reserve(Nanos expiry, std::size_t count, std::vector<Lease>& out);
   // Returns the first record that reserve() would lease.
@@ -48,6 +55,14 @@ class KeyTable {
   // REQUIRES: a consumer holds the record.
   std::uint64_t key_of(Offset offset) const { return locks_.at(offset); }
 
+  // Whether a record of the key is leased, or its first one waits.
+  bool is_held_back(std::uint64_t key) const;
+  // Counts the ready records of such keys. It visits every key.
+  std::uint64_t count_held_back() const;
+  // Return the lengths of the queue from which reserve() would begin, and of all ready keys'
+  // queues.
+  std::size_t next_queue_length() const;
+  std::uint64_t deliverable() const { return deliverable_; }
   std::size_t ready_keys() const { return fresh_.size() + returned_.size(); }
   bool has_fresh_key() const { return !fresh_.empty(); }
   std::uint64_t queued() const { return queued_; }
@@ -61,11 +76,14 @@ class KeyTable {
     std::uint32_t locks = 0;
     std::uint64_t turn = 0;  // its place in `returned_`, or 0
 
+    std::uint32_t deliverable = 0;  // its part of `deliverable_`; 0 unless it is ready
+    bool redriven = false;          // its locks, if any, are those of a redrive
     bool empty() const { return first == queue.size(); }
   };
 
   // Drops the settled records at the front of the key's queue, and decides whether it is ready.
   void refresh(std::uint64_t hash);
+  void unlock(Offset offset);
   // Whether an earlier record of a leased one's key is known to be unsettled.
   bool is_behind(Offset offset) const;
   bool returned_is_next() const { return !returned_.empty() && (fresh_.empty() || returned_turn_); }
@@ -77,6 +95,10 @@ class KeyTable {
   absl::btree_map<Offset, std::uint64_t> heads_;     // the keys, by their first records
   absl::btree_set<Offset> fresh_;                    // the first records of some ready keys
   absl::btree_map<std::uint64_t, Offset> returned_;  // those of the others, by their turns
+  absl::btree_set<std::pair<std::uint64_t, Offset>> unscanned_;  // were locked before their scan
+  // The leases that may follow another of their key, and are not excused.
+  absl::btree_set<std::pair<std::uint64_t, Offset>> followers_;
+  std::uint64_t deliverable_ = 0;
   std::uint64_t turns_ = 0;
   bool returned_turn_ = false;
   Offset scanned_{0};

@@ -183,10 +183,10 @@ OffsetSpan with_missing_after(OffsetSpan offsets, Offset limit,
   return {offsets.from, std::max(offsets.to, limit)};
 }
 
-Offset end_of_older(const Chain& chain, UnixMillis cutoff) {
+Offset end_of_older(const Chain& chain, UnixMillis cutoff, UnixMillis now) {
   Offset end{0};
   for (const RemoteSegment& s : chain.segments) {
-    if (s.given_up()) continue;
+    if (s.given_up() || s.written > now) continue;
     if (s.written >= cutoff) break;
     end = s.end;
   }
@@ -194,6 +194,7 @@ Offset end_of_older(const Chain& chain, UnixMillis cutoff) {
 }
 
 UnixMillis estimate_commit(const RemoteSegment& s, Offset offset) {
+  if (offset > s.base && offset.next() == s.end) return s.written;
   const double part =
       static_cast<double>(offset.minus(s.base)) / static_cast<double>(s.end.minus(s.base));
   const std::int64_t first = std::min(s.first_commit, s.written).value();

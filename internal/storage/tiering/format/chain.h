@@ -71,10 +71,12 @@ OffsetSpan with_missing_after(OffsetSpan offsets, Offset limit,
 // Returns the end of the leading segments that were written before `cutoff`, or 0 if there are
 // none. Offsets that were given up or are missing have no time of their own, and go with the next
 // segment.
-Offset end_of_older(const Chain& chain, UnixMillis cutoff);
+// A segment that is dated after `now` counts only if a later one does.
+Offset end_of_older(const Chain& chain, UnixMillis cutoff, UnixMillis now = UnixMillis(INT64_MAX));
 
 // Estimates the commit time of one of the segment's records, as if they had arrived at a steady
 // rate.
+// For the last record, the estimate is never too early.
 UnixMillis estimate_commit(const RemoteSegment& segment, Offset offset);
 
 }  // namespace narad::tiering

@@ -99,6 +99,7 @@ TEST_F(Chains, UnrecordedObjects_ExtendTheLogAsFarAsTheyContinueItsChain) {
 TEST_F(Chains, CommitTime_IsInterpolated) {
   EXPECT_EQ(estimate_commit(b, Offset(10)), UnixMillis(19'000));
   EXPECT_EQ(estimate_commit(b, Offset(15)), UnixMillis(19'500));
+  EXPECT_EQ(estimate_commit(b, Offset(19)), b.written);
 }
 
 TEST_F(Chains, Names_AreFixedAndHaveOneSpelling) {

@@ -1,6 +1,7 @@
 #include "internal/storage/tiering/format/pulse.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -9,6 +10,9 @@ namespace narad::tiering {
 namespace {
 
 constexpr std::string_view kPulseStart = "narad-writer 1 ";
+constexpr std::uint64_t kClosingToken = UINT64_MAX;
+constexpr std::uint64_t kClosingSerialLead = 1u << 28;  // 85 years of pulses
+constexpr std::size_t kPulseNameBytes = 3 * 16 + 2;
 // The members notice an outage of the store, and its end, up to a period apart.
 constexpr int kLoneFailuresMax = 4;
 
@@ -44,6 +48,45 @@ std::optional<Pulse> decode_pulse(std::string_view text) {
   pulse.written = UnixMillis(parse_number<std::int64_t>(next_word()).value_or(0));
   const bool valid = pulse.serial != 0 && pulse.serial < INT64_MAX && encode_pulse(pulse) == text;
   return valid ? std::optional(pulse) : std::nullopt;
+}
+
+std::string pulse_name(const Pulse& pulse) {
+  return cat(to_hex16(~pulse.serial), '-', to_hex16(pulse.token), '-',
+             to_hex16(static_cast<std::uint64_t>(pulse.written.value())));
+}
+
+std::optional<Pulse> parse_pulse_name(std::string_view name) {
+  if (name.size() != kPulseNameBytes) return std::nullopt;
+  const auto field = [&](std::size_t n) {
+    return parse_hex16(name.substr(17 * n, 16)).value_or(0);
+  };
+  const Pulse pulse{~field(0), field(1), UnixMillis(static_cast<std::int64_t>(field(2)))};
+  const bool valid = pulse.serial != 0 && pulse.serial < INT64_MAX && pulse_name(pulse) == name;
+  return valid ? std::optional(pulse) : std::nullopt;
+}
+
+Pulse closing_pulse(const Pulse& latest) {
+  return {latest.serial + kClosingSerialLead, kClosingToken, latest.written};
+}
+
+bool is_closing(const Pulse& pulse) { return pulse.token == kClosingToken; }
+
+std::vector<Pulse> newest_pulses(std::vector<Pulse> listed, const Pulse& writer_object) {
+  if (writer_object.serial != 0 && !is_closing(writer_object)) listed.push_back(writer_object);
+  std::ranges::sort(listed, std::greater(), &Pulse::serial);
+  listed.resize(std::min(listed.size(), kPulsesRead));
+  return listed;
+}
+
+Pulse decisive_pulse(const StoreWriter& writer, const std::vector<Pulse>& newest) {
+  if (newest.empty()) return {};
+  if (sighting_of(writer, newest.front()) == Sighting::stale) return newest.front();
+  const auto excused = std::ranges::find(newest, writer.excused, &Pulse::token);
+  for (const Pulse& pulse : newest) {
+    if (excused != newest.end() && pulse.serial <= excused->serial) break;
+    if (sighting_of(writer, pulse) == Sighting::foreign) return pulse;
+  }
+  return newest.front();
 }
 
 Sighting sighting_of(const StoreWriter& writer, const Pulse& read) {

@@ -1,17 +1,24 @@
 #pragma once
-// The store's writer object, and the decisions that follow from reading it. Pure.
+// The pulses in the store, and the decisions that follow from reading them. Pure.
 //
-// It is one line, padded with spaces to kPulseBytes:
+// Below feature level 13, each pulse replaces the writer object. That is one line, padded with
+// spaces to kPulseBytes:
 //   narad-writer 1 SERIAL TOKEN UNIX_MILLISECONDS XXH3
+// From that level on, each pulse is an object of its own, whose name has three hexadecimal numbers:
+//   COMPLEMENT_OF_SERIAL-TOKEN-UNIX_MILLISECONDS
+// So a listing begins with the newest, and need not pass old pulses or their delete markers.
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "internal/core/model/store_writer.h"
 
 namespace narad::tiering {
 
 inline constexpr std::size_t kPulseBytes = 128;
+// How many of the newest pulses a node looks at.
+inline constexpr std::size_t kPulsesRead = 8;
 
 struct Pulse {
   std::uint64_t serial = 0;  // 0: the object is missing
@@ -23,6 +30,21 @@ struct Pulse {
 std::string encode_pulse(const Pulse& pulse);
 // Returns nullopt if the text is damaged.
 std::optional<Pulse> decode_pulse(std::string_view text);
+
+std::string pulse_name(const Pulse& pulse);
+// Accepts only what pulse_name() returns.
+std::optional<Pulse> parse_pulse_name(std::string_view name);
+
+// Returns the last content of the writer object. A copy of the cluster that reads only that object
+// takes it for another writer's pulse. Its serial is so high that the copy's answer is the newest.
+Pulse closing_pulse(const Pulse& latest);
+bool is_closing(const Pulse& pulse);
+
+// Returns up to kPulsesRead of the listed pulses and that of the writer object, newest first.
+std::vector<Pulse> newest_pulses(std::vector<Pulse> listed, const Pulse& writer_object);
+// Returns the pulse by which to judge the store. That is the newest, unless it is current and
+// follows one of another writer. An excused pulse excuses all that are not newer.
+Pulse decisive_pulse(const StoreWriter& writer, const std::vector<Pulse>& newest);
 
 enum class Sighting : std::uint8_t {
   latest,

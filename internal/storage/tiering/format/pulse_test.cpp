@@ -44,6 +44,34 @@ TEST(Pulse, Sighting_TellsCopiesOfTheStoreFromOtherWriters) {
   EXPECT_EQ(sighting_of({}, {1, 101}), Sighting::foreign);
 }
 
+TEST(Pulse, Name_SortsTheNewestFirstWhateverTheClocksSay) {
+  const Pulse pulse{7, 0xabc, UnixMillis(16)};
+  EXPECT_EQ(pulse_name(pulse), "fffffffffffffff8-0000000000000abc-0000000000000010");
+  EXPECT_EQ(parse_pulse_name(pulse_name(pulse) + ".tmp-0123456789abcdef"), std::nullopt);
+  for (const std::int64_t time : {-5, 0, 99}) {
+    const Pulse next{8, 0xfff, UnixMillis(time)};
+    EXPECT_LT(pulse_name(next), pulse_name(pulse));
+    EXPECT_EQ(parse_pulse_name(pulse_name(next)), next);
+  }
+}
+
+TEST(Pulse, SlowRival_IsSeenBehindNewerPulsesUntilAClaim) {
+  StoreWriter writer = writer_with(5, 20);
+  const std::vector<Pulse> newest = {{20, 120}, {19, 119}, {19, 999}, {4, 104}};
+  EXPECT_EQ(decisive_pulse(writer, newest), (Pulse{19, 999}));
+  writer.excused = 119;
+  EXPECT_EQ(decisive_pulse(writer, newest), (Pulse{20, 120}));
+}
+
+TEST(Pulse, ClosedWriterObject_IsForeignToOldReadersAndTheirAnswerIsTheNewest) {
+  const Pulse closing = closing_pulse({20, 120});
+  EXPECT_EQ(sighting_of(writer_with(5, 20), decode_pulse(encode_pulse(closing)).value()),
+            Sighting::foreign);
+  const std::vector<Pulse> listed = {{1'000'000, 1}};
+  EXPECT_EQ(newest_pulses(listed, closing), listed);
+  EXPECT_EQ(newest_pulses(listed, {closing.serial + 1, 999}).front().token, 999u);
+}
+
 TEST(Pulse, SharedAfter_LagsByTwoPulses) {
   EXPECT_EQ(shared_after(writer_with(1, 5), {4, 104}), RaftIndex(20));
   EXPECT_EQ(shared_after(writer_with(1, 5), {2, 102}), RaftIndex(0));

@@ -88,7 +88,9 @@ std::string marker_key(std::uint64_t store_id) { return cat(to_hex16(store_id), 
 
 std::string writer_key(std::uint64_t store_id) { return cat(to_hex16(store_id), "/writer"); }
 
-std::string probe_key(std::uint64_t store_id) { return cat(to_hex16(store_id), "/probe"); }
+std::string pulse_prefix(std::uint64_t store_id) { return cat(to_hex16(store_id), "/pulses/"); }
+
+std::string probe_prefix(std::uint64_t store_id) { return cat(to_hex16(store_id), "/probes/"); }
 
 std::string topic_prefix(std::uint64_t store_id, Incarnation incarnation) {
   return cat(to_hex16(store_id), '/', to_hex16(incarnation.value()), '/');

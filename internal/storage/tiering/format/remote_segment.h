@@ -44,11 +44,12 @@ std::string name_before(Offset base);
 
 // The object whose presence shows that a store is the cluster's.
 std::string marker_key(std::uint64_t store_id);
-// The object that the cluster keeps fresh (pulse.h).
+// The writer object, and the prefix of the pulse objects (pulse.h).
 std::string writer_key(std::uint64_t store_id);
-// A node writes this object to learn whether it can. Nothing reads it.
-std::string probe_key(std::uint64_t store_id);
-// The names of a topic's manifest and of a partition's consumer position, after their prefixes.
+std::string pulse_prefix(std::uint64_t store_id);
+// A node writes an object with a new key below this prefix to learn whether it can.
+std::string probe_prefix(std::uint64_t store_id);
+// The name of a topic's manifest, and the end of the names of consumer positions (position.h).
 inline constexpr std::string_view kManifestName = "manifest.ndjson";
 inline constexpr std::string_view kPositionName = "position.json";
 // The prefixes of the keys of a topic and of a partition. They end with a slash.

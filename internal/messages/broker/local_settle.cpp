@@ -1,0 +1,197 @@
+// The part of LocalBroker that settles and revokes leases.
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "internal/core/model/feature_level.h"
+#include "internal/messages/broker/local_broker.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
+#include "pkg/async/concurrent_tasks.h"
+
+namespace narad::broker {
+
+using storage::Purpose;
+
+namespace {
+
+// How long a revocation, or a consumer that gives an ordinary lease back, waits for the journal.
+constexpr Nanos kJournalWait = std::chrono::seconds(1);
+
+Result<void> outcome_of(delivery::SettleStatus status, const delivery::Delivery& consumers,
+                        Offset offset) {
+  if (status == delivery::SettleStatus::done) return ok();
+  if (status == delivery::SettleStatus::stale) {
+    return consumers.was_acked(offset) ? already_acked() : lease_lost();
+  }
+  return Error(Errc::unavailable,
+               cat(delivery::kRejectionsMax,
+                   " rejected messages of this partition wait for the "
+                   "dead-letter topic; the lease is unchanged, so try again or nack it"));
+}
+
+}  // namespace
+
+Result<void> LocalBroker::check_settling(const metastore::TopicRow& row,
+                                         const storage::Pin& pin) const {
+  delivery::StoredLeases& leases = pin->delivery->stored_leases();
+  if (leases.is_sealed()) return storage::changing_owner();
+  // A freeze lists the leases for the next owner once it has waited for them.
+  const bool is_listed =
+      leases.is_ordered() || (leases.is_extended() && !pin->delivery->waits_for_leases());
+  return check(is_listed ? Purpose::settle_stored : Purpose::settle, row, pin);
+}
+
+Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnation incarnation,
+                                                    std::vector<ReceiptHandle> handles,
+                                                    Settlement how) {
+  // A partition that was never used has no leases.
+  std::vector<Result<void>> results(handles.size(), Result<void>(lease_lost()));
+  auto found = row(topic, incarnation);
+  // Leases outlast an owner, whose metadata may be from before their time.
+  const auto seems_unused = [&found](const ReceiptHandle& handle) {
+    const std::vector<Assignment>& assignments = found.value()->assignments;
+    return handle.partition.value() >= assignments.size() ||
+           !assignments[handle.partition.value()].used;
+  };
+  if (found &&
+      (found.value()->topic.ordering.ordered || feature_level() >= kMachineFaultsFeatureLevel) &&
+      std::ranges::any_of(handles, seems_unused)) {
+    const auto current = co_await metastore_.barrier(delivery::kLeaseCommitTimeout);
+    found = current ? row(topic, incarnation) : current.error().with_code(Errc::unavailable);
+  }
+  if (!found) {
+    results.assign(handles.size(), Result<void>(found.error()));
+    co_return results;
+  }
+  if (how.mode == SettleMode::reject && found.value()->topic.max_deliveries == 0) {
+    const Error error(Errc::conflict,
+                      cat("topic ", topic,
+                          " has no dead-letter topic to take a rejected message: set "
+                          "max_deliveries and dead_letter_topic, or ack the message to drop it"));
+    results.assign(handles.size(), Result<void>(error));
+    co_return results;
+  }
+  std::map<PartitionId, std::vector<std::size_t>> by_partition;
+  for (std::size_t i = 0; i < handles.size(); ++i) by_partition[handles[i].partition].push_back(i);
+  const auto refuse = [&results](const std::vector<std::size_t>& indices, const Result<void>& why) {
+    if (why) return;
+    for (const std::size_t i : indices) results[i] = why;
+  };
+  ConcurrentTasks commits(env_);
+  std::map<PartitionId, ConcurrentTasks::Slot<Result<void>>> committed;
+  for (const auto& [partition, indices] : by_partition) {
+    if (seems_unused(handles[indices.front()])) continue;
+    auto settling = settle_in(*found.value(), handles, indices, how, results);
+    // Those that may wait for their journals do so together.
+    if (by_partition.size() > 1 &&
+        (found.value()->topic.ordering.ordered || how.mode != SettleMode::ack)) {
+      committed[partition] = commits.add(std::move(settling));
+    } else {
+      refuse(indices, co_await std::move(settling));
+    }
+  }
+  if (!committed.empty()) co_await commits.run();
+  for (const auto& [partition, outcome] : committed)
+    refuse(by_partition[partition], outcome->value());
+  co_return results;
+}
+
+Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,
+                                          const std::vector<ReceiptHandle>& handles,
+                                          const std::vector<std::size_t>& indices,
+                                          const Settlement& how,
+                                          std::vector<Result<void>>& results) {
+  const TopicPartition id{row.topic.name, handles[indices.front()].partition};
+  const Deadline deadline = Deadline::after(env_, delivery::kLeaseCommitTimeout);
+  NARAD_CO_TRY(const auto opened, co_await open_for(Purpose::settle, row, id));
+  const storage::Pin& pin = *opened;
+  delivery::Delivery& consumers = *pin->delivery;
+  delivery::StoredLeases& stored = consumers.stored_leases();
+  if (stored.is_ordered()) {
+    const Result<void> ready = co_await stored.journal().ready(deadline);
+    NARAD_CO_TRY(check(Purpose::settle, row, pin));
+    NARAD_CO_TRY(ready);
+  }
+  NARAD_CO_TRY(check_settling(row, pin));
+  std::vector<delivery::Lease> leases;
+  leases.reserve(indices.size());
+  for (std::size_t i : indices) {
+    leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
+  }
+  const Nanos visibility = lease_length(row.topic, how.visibility);
+  const auto statuses = consumers.settle_many(how, leases, visibility);
+  const bool is_urgent = stored.take_urgency();
+  for (std::size_t k = 0; k < indices.size(); ++k) {
+    Result<void>& result = results[indices[k]];
+    result = outcome_of(statuses[k], consumers, leases[k].offset);
+    if (result || !how.late || is_already_acked(result.error())) continue;
+    result = co_await settle_late(row, pin, handles[indices[k]], how.mode, visibility);
+  }
+  if (!stored.is_ordered()) {
+    // A crash would otherwise bring the longer lease back. That is no reason to fail.
+    if (is_urgent) (void)co_await stored.commit(Deadline::after(env_, kJournalWait));
+    co_return ok();
+  }
+  // Even a stale handle waits for an entry of its own. Followers refuse that of a replaced owner,
+  // and "already acked" must not be said of an ack that a failover can still undo.
+  stored.journal().entry();
+  const Result<void> committed = co_await stored.commit(deadline);
+  if (committed) co_return ok();
+  co_return Error(Errc::unreachable, cat("the settlement may or may not last, so repeat it: ",
+                                         committed.error().text()));
+}
+
+Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, const storage::Pin& pin,
+                                            ReceiptHandle handle, SettleMode mode,
+                                            Nanos visibility) {
+  const auto read = co_await pin->log->read(handle.offset, 1, 0);
+  if (!read && read.error().code() == Errc::gone) co_return lease_lost();
+  NARAD_CO_TRY(check_settling(row, pin));
+  if (!read) co_return read.error();
+  // Proof for an ack without a lease: the handle was made for the record that has its offset now.
+  const std::vector<StoredRecord>& records = read.value().records;
+  if (records.empty() || !is_handle_of(handle, records.front())) co_return lease_lost();
+  const delivery::Lease lease{handle.offset, delivery::LeaseNonce(handle.nonce)};
+  const delivery::SettleStatus status = pin->delivery->settle_late(mode, lease, visibility);
+  co_return outcome_of(status, *pin->delivery, handle.offset);
+}
+
+Task<std::vector<Result<void>>> LocalBroker::revoke(wire::RevokeCall call) {
+  std::erase_if(call.calls, [](std::uint64_t id) { return id <= delivery::kUnnamedCall; });
+  std::ranges::sort(call.calls);
+  for (const std::uint64_t id : call.calls) revoked_calls_.add(id, env_.clock.mono());
+  ConcurrentTasks tasks(env_);
+  std::vector<ConcurrentTasks::Slot<Result<void>>> slots;
+  slots.reserve(call.partitions.size());
+  for (const PartitionId partition : call.partitions)
+    slots.push_back(tasks.add(revoke_in(partition, call)));
+  if (!slots.empty()) co_await tasks.run();
+  std::vector<Result<void>> outcomes;
+  outcomes.reserve(slots.size());
+  for (const auto& slot : slots) outcomes.push_back(slot->value());
+  co_return outcomes;
+}
+
+Task<Result<void>> LocalBroker::revoke_in(PartitionId partition, const wire::RevokeCall& call) {
+  const TopicPartition id{call.topic, partition};
+  const Deadline deadline = Deadline::after(env_, kJournalWait);
+  NARAD_CO_TRY(const auto topic, row(id, call.incarnation));
+  if (topic->assignments[partition.value()].owner_node != node_id_) co_return storage::new_owner();
+  NARAD_CO_TRY(const auto pin, co_await open_for(Purpose::settle, *topic, id));
+  if (!pin) co_return ok();
+  delivery::Revocation unseen{call.calls, {}};
+  for (const ReceiptHandle& handle : call.handles) {
+    if (handle.partition == partition)
+      unseen.leases.push_back({handle.offset, delivery::LeaseNonce(handle.nonce)});
+  }
+  delivery::StoredLeases& leases = (*pin)->delivery->stored_leases();
+  // Until the journal has begun, a follower's copy may bring further leases.
+  for (;;) {
+    NARAD_CO_TRY(check_settling(*topic, *pin));
+    (*pin)->delivery->revoke(unseen);
+    if (leases.journal().has_begun()) co_return co_await leases.commit(deadline);
+    NARAD_CO_TRY(co_await leases.journal().ready(deadline));
+  }
+}
+
+}  // namespace narad::broker

@@ -1,0 +1,72 @@
+#pragma once
+// The bookkeeping of revocations, which take back leases that no client has seen. Revoker
+// (revoker.h) makes the calls. Pure. See docs/internals/leases.md.
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <unordered_set>
+#include <vector>
+
+#include "internal/cluster/metastore/state.h"
+#include "internal/core/wire/broker_messages.h"
+#include "pkg/base/text.h"
+
+namespace narad::broker {
+
+// How long a consume call may be on its way after its caller has given up.
+inline constexpr Nanos kCallDelayMax = std::chrono::minutes(1);
+
+// The calls that an owner must lease nothing for, because their revocations have overtaken them.
+class RevokedCalls {
+ public:
+  void add(std::uint64_t call, Nanos now);
+  bool contains(std::uint64_t call) const { return !calls_.empty() && calls_.contains(call); }
+
+ private:
+  std::unordered_set<std::uint64_t> calls_;
+  std::deque<std::pair<Nanos, std::uint64_t>> by_age_;
+};
+
+// The revocations of one topic that some owner has not confirmed yet.
+class Revocations {
+ public:
+  // Beyond this many, the leases of the oldest run out instead.
+  static constexpr std::size_t kPendingMax = 8192;
+
+  // Adds a call to `callee` with an unknown outcome, which was made at the applied index `since`.
+  void add_call(const metastore::TopicRow& row, const std::string& callee, std::uint64_t call,
+                RaftIndex since, Nanos now);
+  void add_handles(const metastore::TopicRow& row, const std::vector<ReceiptHandle>& handles,
+                   Nanos now);
+
+  // Returns the nodes that must be asked, and forgets the revocations that are complete.
+  std::set<std::string> nodes(const metastore::TopicRow& row, Nanos now);
+  struct Batch {
+    wire::RevokeCall call;
+    std::vector<std::uint64_t> numbers = {};  // of its revocations
+  };
+  Batch batch_for(const metastore::TopicRow& row, const std::string& node) const;
+  // `outcomes` are those of the batch's partitions.
+  void on_answer(const std::string& node, const Batch& batch,
+                 const std::vector<Result<void>>& outcomes);
+  // Whether the node that has granted some of the leases has not answered yet.
+  bool awaits(const std::string& node) const;
+  bool awaits_owners() const;
+  bool empty() const { return pending_.empty(); }
+
+ private:
+  struct Pending {
+    std::string lessor;  // until it has answered
+    Nanos added_at{0};
+    std::uint64_t call = 0;
+    std::vector<ReceiptHandle> handles = {};
+    std::set<PartitionId> partitions = {};  // whose owners have not confirmed it
+  };
+  void add(Pending revocation);
+
+  std::map<std::uint64_t, Pending> pending_;  // by number
+  std::uint64_t added_ = 0;
+};
+
+}  // namespace narad::broker

@@ -1,0 +1,135 @@
+#include "internal/messages/broker/revoker.h"
+
+#include <algorithm>
+
+#include "internal/core/model/feature_level.h"
+
+namespace narad::broker {
+namespace {
+
+constexpr Nanos kRevocationRetry = std::chrono::milliseconds(200);
+constexpr Nanos kRevocationsAtStop = std::chrono::seconds(2);
+
+}  // namespace
+
+Revoker::Revoker(Env& env, std::string node_id, metastore::Proposer& metastore, LocalBroker& local,
+                 RemoteOwners* remote)
+    : env_(env),
+      node_id_(std::move(node_id)),
+      metastore_(metastore),
+      local_(local),
+      remote_(remote),
+      changed_(env),
+      tasks_(env) {
+  local_.on_stranded([this](const Topic& topic, const std::vector<ReceiptHandle>& handles) {
+    revoke(topic.name, topic.incarnation, handles);
+  });
+}
+
+Task<void> Revoker::stop() {
+  const Deadline deadline = Deadline::after(env_, kRevocationsAtStop);
+  const auto is_unconfirmed = [](const auto& topic) { return topic.second.awaits_owners(); };
+  while (!tasks_.stopping() && std::ranges::any_of(topics_, is_unconfirmed) &&
+         !deadline.passed(env_))
+    (void)co_await changed_.wait_for(deadline.left(env_));
+  local_.on_stranded({});
+  co_await tasks_.stop();
+}
+
+std::uint64_t Revoker::next_call() {
+  if (local_.feature_level() < kMachineFaultsFeatureLevel) return 0;
+  if (last_call_ == 0) last_call_ = (env_.random.next() >> 2U) + delivery::kUnnamedCall;
+  return ++last_call_;
+}
+
+metastore::TopicRowPtr Revoker::row_of(const TopicId& topic) const {
+  const metastore::TopicRowPtr row = metastore_.view()->topics.get(topic.first);
+  return row && row->topic.incarnation == topic.second ? row : nullptr;
+}
+
+void Revoker::revoke_call(const ConsumeRequest& request, const std::string& callee,
+                          std::uint64_t call, RaftIndex since) {
+  const TopicId topic{request.topic, request.incarnation};
+  const metastore::TopicRowPtr row = row_of(topic);
+  if (!row || call == 0) return;
+  topics_[topic].add_call(*row, callee, call, since, env_.clock.mono());
+  wake();
+}
+
+void Revoker::revoke(const std::string& topic, Incarnation incarnation,
+                     const std::vector<ReceiptHandle>& handles) {
+  const metastore::TopicRowPtr row = row_of({topic, incarnation});
+  if (!row || handles.empty()) return;
+  topics_[{topic, incarnation}].add_handles(*row, handles, env_.clock.mono());
+  wake();
+}
+
+bool Revoker::awaits(const std::string& topic, Incarnation incarnation,
+                     const std::string& node) const {
+  if (topics_.empty()) return false;
+  const auto found = topics_.find({topic, incarnation});
+  return found != topics_.end() && found->second.awaits(node);
+}
+
+Task<void> Revoker::wait_for(std::string topic, Incarnation incarnation, std::string node,
+                             Deadline deadline) {
+  while (awaits(topic, incarnation, node) && !deadline.passed(env_))
+    (void)co_await changed_.wait_for(deadline.left(env_));
+}
+
+void Revoker::wake() {
+  changed_.notify_all();
+  if (!std::exchange(running_, true)) tasks_.spawn("revoke leases", run());
+}
+
+// Each node has a call of its own, so that a silent one delays no other.
+Task<void> Revoker::run() {
+  co_await yield(env_);  // the caller may be a destructor
+  for (;; (void)co_await changed_.wait_for(kRevocationRetry)) {
+    for (auto at = topics_.begin(); at != topics_.end();) {
+      const metastore::TopicRowPtr row = row_of(at->first);
+      for (const std::string& node :
+           row ? at->second.nodes(*row, env_.clock.mono()) : std::set<std::string>()) {
+        if (asking_.emplace(at->first, node).second)
+          tasks_.spawn("revoke leases", ask(at->first, node));
+      }
+      // A call in flight refers to the numbers of this object.
+      const auto call = asking_.lower_bound({at->first, ""});
+      const bool is_idle = call == asking_.end() || call->first != at->first;
+      at = !row || (at->second.empty() && is_idle) ? topics_.erase(at) : std::next(at);
+    }
+    if (topics_.empty()) break;
+  }
+  running_ = false;
+  changed_.notify_all();
+}
+
+Task<void> Revoker::ask(TopicId topic, std::string node) {
+  if (const metastore::TopicRowPtr row = row_of(topic); row && topics_.contains(topic)) {
+    const Revocations::Batch batch = topics_.at(topic).batch_for(*row, node);
+    const Result<Outcomes> outcomes = co_await send(node, batch.call);
+    if (outcomes && topics_.contains(topic))
+      topics_.at(topic).on_answer(node, batch, outcomes.value());
+    changed_.notify_all();
+    if (!outcomes || !std::ranges::all_of(outcomes.value(), &Result<void>::has_value))
+      co_await sleep_for(env_, kRevocationRetry);
+  }
+  asking_.erase({topic, node});
+  changed_.notify_all();
+}
+
+Task<Result<Revoker::Outcomes>> Revoker::send(std::string node, wire::RevokeCall call) {
+  if (node == node_id_ || remote_ == nullptr) co_return co_await local_.revoke(std::move(call));
+  const std::uint64_t level = local_.feature_level();
+  if (level >= kMachineFaultsFeatureLevel)
+    co_return co_await remote_->revoke(std::move(node), std::move(call));
+  const SettleMode mode = level < kClientsFeatureLevel ? SettleMode::nack : SettleMode::release;
+  wire::SettleCall release{call.topic, call.incarnation, mode, call.handles};
+  NARAD_CO_TRY(const Outcomes released,
+               co_await remote_->settle(std::move(node), std::move(release)));
+  const auto failed = std::ranges::find_if(
+      released, [](const Result<void>& r) { return !r && r.error().code() != Errc::gone; });
+  co_return Outcomes(call.partitions.size(), failed == released.end() ? ok() : *failed);
+}
+
+}  // namespace narad::broker

@@ -1,0 +1,112 @@
+// The part of Node that stops it.
+#include "internal/node/node_impl.h"
+
+namespace narad::node {
+
+namespace {
+
+constexpr Nanos kPeerGrace = std::chrono::seconds(2);  // for requests of other nodes
+
+}  // namespace
+
+Task<void> Node::Impl::stop() {
+  if (shutting_down) {  // another call is stopping the node: wait for it
+    while (!stopped) co_await phase_ended.wait();
+    co_return;
+  }
+  shutting_down = true;
+  NARAD_LOG_INFO(env.log, "node stopping");
+  while (starting) co_await phase_ended.wait();
+  if (drain) co_await drain->wait_for_proxies();
+  if (replicas) co_await replicas->hand_over_all();
+  if (broker) broker->end_waits();  // long polls would delay the stop for their whole wait
+  if (plane) co_await plane->transfer_leadership();
+  if (listeners) co_await listeners->stop(config.http.shutdown_grace);
+  co_await tasks.stop();
+  co_await close_parts();
+  stopped = true;
+  phase_ended.notify_all();
+  NARAD_LOG_INFO(env.log, "node stopped");
+}
+
+// Closes the parts that were opened, in reverse start order.
+Task<void> Node::Impl::close_parts() {
+  if (metrics_listener) co_await metrics_listener->stop();
+  if (stalls) co_await stalls->stop();
+  if (monitor) co_await monitor->stop();
+  if (redriver) co_await redriver->stop();
+  if (queues) co_await queues->stop();
+  if (security) co_await security->stop();
+  if (alone) co_await alone->stop();
+  if (moves) co_await moves->stop_working();
+  if (copies) co_await copies->stop();
+  if (dispatcher) co_await dispatcher->stop();
+  if (mirrors) co_await mirrors->stop();
+  if (dead_letters) co_await dead_letters->stop();
+  if (fanout) co_await fanout->stop();
+  if (broker) co_await broker->stop();
+  if (admin) co_await admin->stop();
+  if (usage) co_await usage->stop();
+  if (restore) co_await restore->stop();
+  if (notifier) co_await notifier->stop();
+  if (drain) co_await drain->stop();
+  if (tiering) co_await tiering->stop();
+  if (scrub) co_await scrub->stop();
+  if (verifier) co_await verifier->stop();
+  if (replicas) co_await replicas->stop();
+  if (plane) co_await plane->stop(kPeerGrace);
+  if (disks) co_await disks->stop();
+  if (moves) co_await moves->stop();
+  if (ingress) {
+    if (auto closed = co_await ingress->close(); !closed) {
+      // Operator: Nothing is lost. Check the disk.
+      NARAD_LOG_WARN(env.log, "ingress WAL not closed cleanly; the next start checks it",
+                     {"error", closed.error()});
+    }
+  }
+  if (partitions) co_await partitions->close_all();
+  if (metastore) co_await metastore->close();
+  listeners.reset();
+  api.reset();
+  metrics_listener.reset();
+  redriver.reset();
+  queues.reset();
+  security.reset();
+  dispatcher.reset();
+  source.reset();
+  wrapped_target.reset();
+  admin.reset();
+  plans.reset();
+  usage.reset();
+  dead_letters.reset();
+  broker.reset();
+  drain.reset();
+  notifier.reset();
+  local.reset();
+  fanout.reset();
+  copies.reset();
+  restore.reset();
+  stalls.reset();
+  upkeep.reset();
+  ingress.reset();
+  mirrors.reset();
+  disks.reset();
+  replica_admin.reset();
+  monitor.reset();
+  storage.reset();
+  partitions.reset();
+  tiering.reset();
+  scrub.reset();
+  verifier.reset();
+  repairer.reset();
+  replicas.reset();
+  moves.reset();
+  alone.reset();
+  clock.reset();
+  cleanup.reset();
+  metastore.reset();
+  plane.reset();
+  data.reset();
+}
+
+}  // namespace narad::node

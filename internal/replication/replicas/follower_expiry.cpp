@@ -1,0 +1,61 @@
+#include "internal/replication/replicas/follower_expiry.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "internal/replication/replicas/consumer_copy.h"
+
+namespace narad::replication {
+namespace {
+
+struct ExpiryTerms {
+  bool tiered = false;  // the metastore and the object store then decide what is needed
+  // A tenth less than the topic's, because the replicas' file times and clocks differ a little.
+  std::int64_t retention_ms = 0;
+};
+
+ExpiryTerms expiry_terms(const Context& context, const Partition& log) {
+  const Row row = context.row(log.name(), log.incarnation());
+  if (!row) return {};
+  const std::int64_t kept_ms = row.view->topics.find(log.name().topic)->topic.kept_ms();
+  return {row->remote.active(), kept_ms - kept_ms / 10};
+}
+
+}  // namespace
+
+Task<void> follow_expiry(Context& context, std::shared_ptr<Partition> log, Offset oldest) {
+  const ExpiryTerms terms = expiry_terms(context, *log);
+  const std::optional<UnixMillis> now = context.options.clock->expiry_time(terms.retention_ms);
+  const seglog::RetentionRule rule{.now = now.value_or(UnixMillis(0)),
+                                   .retention_ms = terms.retention_ms,
+                                   .trusted = now.has_value(),
+                                   .records_start = true,
+                                   .obsolete_below = terms.tiered ? oldest : Offset(0),
+                                   .keep_from = oldest};
+  (void)co_await log->apply_retention(rule);  // a later call tries again
+}
+
+// A follower that has just started may not trust its clock yet, and must not wait for that to catch
+// up. So this uses the last commit time, which does not depend on the owner's file times.
+Task<bool> has_expired_here(Context& context, std::shared_ptr<Partition> log, Offset shared_end) {
+  const ExpiryTerms terms = expiry_terms(context, *log);
+  const Offset end = std::min(shared_end, log->view()->hwm);
+  if (terms.tiered || end <= log->view()->oldest()) co_return true;
+  const UnixMillis now = context.env.clock.wall_millis();
+  StoredRecord newest;
+  newest.offset = Offset(log->view()->hwm.value() - 1);
+  newest.commit_time = log->stats().log.last_commit;
+  if (end < log->view()->hwm) {
+    const Result<ReadBatch> read = co_await log->read(Offset(end.value() - 1), 1, 0);
+    if (read && !read.value().records.empty()) newest = read.value().records.front();
+  }
+  const UnixMillis last = log->committed_at(newest);
+  if (terms.retention_ms > 0 && now.value() - last.value() > terms.retention_ms) co_return true;
+  auto job = [&fs = context.env.fs, directory = log->directory(), incarnation = log->incarnation(),
+              now] { return read_consumers(fs, directory, incarnation, now); };
+  const auto stored = co_await blocking(context.env, "follower consumer state", std::move(job));
+  co_return stored&& stored.value().copy.positions.frontier >= end;
+}
+
+}  // namespace narad::replication

@@ -1,0 +1,63 @@
+#include "internal/storage/delivery/journal/aged_leases.h"
+
+#include <algorithm>
+
+#include "internal/storage/delivery/delivery_state.h"
+
+namespace narad::delivery {
+
+void AgedLeases::follow(std::span<const TableChange>) {
+  if (!table_.outdated().empty()) start_ticking();
+}
+
+void AgedLeases::note_granted(Lease lease) {
+  if (!state_.config.stores_all_leases) return;
+  start_ticking();
+  young_.push_back({lease, next_tick_});
+}
+
+void AgedLeases::start_ticking() {
+  if (std::exchange(ticking_, true)) return;
+  next_tick_ = state_.now() + kTick;
+  state_.tasks.spawn("delivery: store leases", tick());
+}
+
+Task<void> AgedLeases::tick() {
+  do {
+    co_await sleep_for(state_.env, kTick);
+    next_tick_ = state_.now() + kTick;
+    write_outdated();
+    store_granted_by(is_extended() ? state_.now() - kAge : Nanos::min());
+  } while (!young_.empty());
+  std::vector<Young>().swap(young_);
+  ticking_ = false;
+}
+
+void AgedLeases::store_granted_by(Nanos time) {
+  if (table_.in_flight() == table_.stored_leases()) young_.clear();
+  std::erase_if(young_, [&](const Young& one) {
+    const auto held = table_.held(one.lease.offset);
+    if (!held || held->lease != one.lease) return true;
+    if (one.granted_at > time || table_.stored_leases() >= kStoredMax) return false;
+    table_.mark_stored(one.lease.offset);
+    write_held(one.lease.offset);
+    return true;
+  });
+}
+
+void AgedLeases::complete(StoredLease& lease) const {
+  lease.since = state_.env.clock.wall_millis();
+}
+
+std::optional<Nanos> AgedLeases::time_left(const StoredLease& lease) const {
+  using std::chrono::milliseconds;
+  // The delivery counts are newer than the journal, and may hold a backoff.
+  const std::uint32_t ended =
+      table_.retry_of(lease.offset).value_or(RetryIndex::Entry()).deliveries +
+      table_.uncounted(lease.offset);
+  if (ended >= lease.deliveries + lease.uncounted) return std::nullopt;
+  const UnixMillis now = std::max(state_.env.clock.wall_millis(), lease.since);
+  return left_after_outage(milliseconds(lease.length_ms), milliseconds(now.minus(lease.since)));
+}
+
+}  // namespace narad::delivery

@@ -1,0 +1,136 @@
+#pragma once
+// The format of `consumer.leases`, the journal of a partition's leases, and of changes to single
+// records. It has the header and the entries of consumer_state.h. The header's sequence is the
+// owner's epoch, and the entries are numbered consecutively. The first describes the whole state.
+// Pure.
+//
+// An entry is a list of operations. Each is a u8 kind and an offset, which is the zigzag varint
+// distance from the offset of the operation before it in the entry:
+//   1 held:    u64 hash of the key, u32 nonce, varint deliveries, varint length of the lease in ms
+//   2 ended:   nothing; the lease is over
+//   3 settled: varint number of records, whose leases are over too
+//   4 acked:   the same, and a consumer is known to have acked them
+//   5 held for an attempt: as 1, and then the u64 attempt
+// Version 2, from feature level 13 on, has these in place of 1 and 5. 7, 8 and 10 ignore their
+// offset.
+//   6 held:    u8 flags, u32 nonce, u64 call, varint deliveries, varint other receives, varint
+//              length in ms, and then the u64 key (flag 1) and the u64 attempt (flag 2). Flag 4:
+//              doubtful. Flag 8: excused. The other flags are free for further fields.
+//   7 time:    varint Unix time in ms, from which the following lengths and waits count
+//   8 final:   nothing; the owner settles no lease unless it writes another entry
+//   9 due:     varint deliveries, varint other receives, varint wait in ms, after a reschedule
+//  10 blocked: varint ms for which nothing may be leased, because leases were lost
+//  11 forget:  nothing; the records below the offset are not in the deduplication window
+//  12 late:    varint number of records, which were committed only at the present time (7)
+#include <string>
+#include <vector>
+
+#include "internal/core/model/window_marks.h"
+#include "internal/storage/delivery/consumer_state.h"
+
+namespace narad::delivery {
+
+inline constexpr std::uint32_t kLeasesMagic = 0x4c43'524e;  // "NRCL"
+inline constexpr const char* kLeasesFileName = "consumer.leases";
+// A copy of a damaged journal that no replica could replace.
+inline constexpr const char* kUnreadableLeasesFileName = "consumer.leases.unreadable";
+
+// Of two journals of one partition, the one with the higher version is the later.
+struct LeaseVersion {
+  std::uint64_t epoch = 0;
+  std::uint64_t sequence = 0;  // of the last entry; 0: there is no journal
+  friend auto operator<=>(const LeaseVersion&, const LeaseVersion&) = default;
+};
+
+// A part of an owner's journal, on its way to a file.
+struct LeaseUpdate {
+  LeaseVersion version;     // of the journal with these bytes
+  std::uint64_t after = 0;  // the entry that they follow; 0 if they are a whole file
+  std::string bytes = {};
+  friend bool operator==(const LeaseUpdate&, const LeaseUpdate&) = default;
+};
+
+struct StoredLease {
+  Offset offset{0};
+  std::uint64_t key = 0;
+  std::uint32_t nonce = 0;
+  std::uint32_t deliveries = 1;
+  std::uint64_t length_ms = 0;
+  std::uint64_t attempt = 0;  // see attempts.h
+  // Only version 2 has the others.
+  std::uint64_t call = kUnnamedCall;
+  std::uint32_t uncounted = 0;
+  bool doubtful = false;
+  UnixMillis since{0};
+  bool excused = false;
+  friend bool operator==(const StoredLease&, const StoredLease&) = default;
+};
+
+struct StoredDue {
+  DeliveryCount count;
+  UnixMillis since{0};
+  friend bool operator==(const StoredDue&, const StoredDue&) = default;
+};
+
+struct LeaseState {
+  ConsumerPositions positions;           // all of them only in an ordered partition
+  std::vector<OffsetRun> acked = {};     // as in DeliveryHistory
+  std::vector<StoredLease> leases = {};  // ascending
+  bool extended = false;                 // it has version 2, which the others need
+  std::vector<StoredDue> dues = {};      // ascending
+  bool is_final = false;
+  std::uint64_t blocked_ms = 0;
+  WindowMarks window = {};
+  friend bool operator==(const LeaseState&, const LeaseState&) = default;
+};
+// Returns the offset after the last record that the state refers to. All below it were committed.
+Offset reach_of(const LeaseState& state);
+
+// Collects the operations of one entry.
+class LeaseEntry {
+ public:
+  void held(const StoredLease& lease, bool extended = false);
+  void due(const StoredDue& due);
+  void mark_final();
+  void blocked(std::uint64_t ms);
+  void window(const WindowMarks& marks);
+  void ended(Offset offset);
+  void settled(OffsetRun records, bool acked);
+  // Returns the entry, and begins the next.
+  Bytes take(SnapshotId id);
+
+ private:
+  void begin(std::uint8_t kind, Offset offset);
+  void set_time(UnixMillis time);
+
+  std::optional<UnixMillis> time_;
+  Bytes bytes_ = Bytes(kJournalEntryHeaderBytes);
+  Offset last_{0};
+};
+
+// Returns a whole file with one entry. REQUIRES: the version's sequence is not 0.
+Bytes encode_leases(std::uint64_t identity, LeaseVersion version, const LeaseState& state);
+
+struct DecodedLeases {
+  // A file is intact if only its last entry is incomplete, which is normal after a crash.
+  Readability readability = Readability::damaged;
+  std::string problem;
+  std::uint64_t identity = 0;  // if the header verifies
+  // These describe the entries before the first that does not verify.
+  LeaseVersion version;
+  LeaseState state;
+
+  // Whether it may lack committed entries, given the last version that is known to have been
+  // durable.
+  bool is_suspect(LeaseVersion confirmed) const {
+    return readability != Readability::intact || version < confirmed;
+  }
+};
+// A file of another `identity` counts as damaged and empty. 0 accepts any.
+DecodedLeases decode_leases(ByteView file, std::uint64_t identity);
+// Returns a whole file with what could be decoded. It is damaged if the original was.
+Bytes encode_again(std::uint64_t identity, const DecodedLeases& decoded);
+// Removes the offsets at or above `hwm`.
+void clamp_leases(LeaseState& state, Offset hwm);
+
+}  // namespace narad::delivery

@@ -1,0 +1,311 @@
+#include "internal/storage/delivery/journal/stored_leases.h"
+
+#include <algorithm>
+
+#include "internal/storage/delivery/delivery_state.h"
+#include "internal/storage/delivery/journal/due_times.h"
+
+namespace narad::delivery {
+namespace {
+
+std::uint64_t whole_millis(Nanos time) {
+  return static_cast<std::uint64_t>(
+      std::chrono::ceil<std::chrono::milliseconds>(std::max(time, Nanos(0))).count());
+}
+
+}  // namespace
+
+StoredLeases::StoredLeases(DeliveryState& state, LeaseVersion stored)
+    : state_(state),
+      table_(state.table),
+      journal_(state.env, {state.config.partition, state.config.directory, state.config.identity,
+                           stored, state.config.replicated, [this] { return describe(); },
+                           state.config.ordered, [this] { update_expiry(); }}) {}
+
+bool StoredLeases::is_ordered() const { return state_.config.ordered; }
+
+bool StoredLeases::is_extended() {
+  if (!extended_ && state_.config.stores_all_leases && state_.config.stores_all_leases()) {
+    extended_ = true;
+    journal_.start_new_file();
+  }
+  return extended_;
+}
+
+// ---- resuming ----------------------------------------------------------------------------------
+
+void StoredLeases::start(const DecodedLeases& stored) {
+  update_expiry();
+  resume(stored.state);
+  if (stored.state.is_final) journal_.rewrite();
+  if (stored.readability == Readability::intact) return;
+  suspect_ = true;
+  ++state_.counters.state_unreadable_total;
+  // Operator: Without a sound copy, leased messages are delivered again, and recent deletions of
+  // single messages and new due times may be lost. Check the disk.
+  NARAD_LOG_ERROR(state_.env.log,
+                  "stored leases are damaged; a follower's copy is used if there is one",
+                  {"partition", to_string(state_.config.partition)}, {"problem", stored.problem});
+  if (journal_.has_begun()) give_up_lost_leases();
+  journal_.rewrite();
+}
+
+void StoredLeases::resume(const LeaseState& stored) {
+  extended_ = extended_ || stored.extended;
+  window_.merge(stored.window);
+  table_.add_known_acks(stored.acked);
+  for (const StoredLease& lease : stored.leases) {
+    // The other consumer files have its holder's ack, which the journal did not get in time.
+    if (is_ordered() && table_.is_settled(lease.offset))
+      table_.add_known_acks({{lease.offset, lease.offset.next()}});
+    const std::optional<Nanos> left = time_left(lease);
+    const Nanos expiry = state_.now() + left.value_or(Nanos(0));
+    const Lease resumed{lease.offset, LeaseNonce(lease.nonce), lease.deliveries};
+    const bool doubtful = !is_ordered() && (lease.doubtful || !stored.is_final);
+    if (!left || !table_.resume(resumed, expiry, {lease.call, true, doubtful, lease.excused}))
+      continue;
+    table_.set_uncounted(lease.offset, lease.uncounted);
+    on_resumed(lease);
+    if (!journal_.has_begun()) resumed_.emplace_back(resumed, expiry);
+  }
+  if (stored.blocked_ms != 0)
+    blocked_until_ = state_.now() + std::chrono::milliseconds(stored.blocked_ms);
+  for (const StoredDue& due : stored.dues) changed_.insert(due.count.offset);
+  if (is_ordered()) return;  // its journal has all the positions
+  if (stored.positions.frontier > Offset(0))
+    changed_.insert({Offset(0), stored.positions.frontier});
+  for (const OffsetRun& run : stored.positions.acked_ahead) changed_.insert(run);
+  for (const OffsetRun& run : stored.acked) changed_.erase(run);
+}
+
+// An ordinary partition is already serving, so the leases that it has granted or extended stay.
+void StoredLeases::take_offer(const DecodedLeases& offer) {
+  if (state_.closing || offer.version <= latest_version()) return;
+  offered_ = offer.version;
+  const Nanos now = state_.now();
+  for (const auto& [lease, expiry] : std::exchange(resumed_, {})) {
+    if (const auto held = table_.held(lease.offset);
+        held && (is_ordered() || held->expiry == expiry))
+      (void)table_.release(now, lease);
+  }
+  state_.adopt(offer.state.positions);
+  for (const StoredDue& due : offer.state.dues) {
+    const Offset offset = due.count.offset;
+    if (is_outdated(due, describe_due(offset).count)) continue;
+    const std::chrono::milliseconds wait(wait_ms_at(due, state_.env.clock.wall_millis()));
+    (void)table_.reschedule(now, offset, now + wait);
+  }
+  state_.follow_changes();
+  resume(offer.state);
+  state_.offer_and_arm();
+  NARAD_LOG_INFO(state_.env.log, "took over leases that only a follower had",
+                 {"partition", to_string(state_.config.partition)});
+}
+
+void StoredLeases::begin_epoch(std::uint64_t epoch) {
+  decltype(resumed_)().swap(resumed_);
+  if (suspect_) give_up_lost_leases();
+  journal_.begin_epoch({epoch, offered_.sequence});
+}
+
+void StoredLeases::give_up_lost_leases() {
+  suspect_ = false;
+  if (!is_ordered()) return;
+  const Nanos wait = state_.config.visibility;
+  blocked_until_ = state_.now() + wait;
+  journal_.replace_damaged();
+  // Operator: Consumers may still hold its keys, so it waits for one visibility timeout. Messages
+  // that were acked just before may come again. The file is kept as `consumer.leases.unreadable`.
+  NARAD_LOG_ERROR(state_.env.log, "no sound copy of the leases exists; the ordered partition waits",
+                  {"partition", to_string(state_.config.partition)},
+                  {"for", format_duration(wait)});
+}
+
+Result<void> StoredLeases::check_not_blocked() const {
+  if (!blocked_until_ || *blocked_until_ <= state_.now()) return ok();
+  const auto left = std::chrono::ceil<std::chrono::seconds>(*blocked_until_ - state_.now());
+  return Error(Errc::unavailable,
+               cat("partition ", to_string(state_.config.partition),
+                   ": its leases are damaged, and consumers may still hold its keys, so it "
+                   "delivers nothing for ",
+                   format_duration(left)));
+}
+
+// ---- writing -----------------------------------------------------------------------------------
+
+StoredLease StoredLeases::describe(const LeaseTable::HeldLease& held) const {
+  StoredLease lease{.offset = held.lease.offset,
+                    .nonce = static_cast<std::uint32_t>(held.lease.nonce.value()),
+                    .deliveries = held.lease.deliveries,
+                    .length_ms = whole_millis(table_.time_left(state_.now(), held.expiry)),
+                    .call = held.marks.call,
+                    .uncounted = table_.uncounted(held.lease.offset),
+                    .doubtful = held.marks.doubtful,
+                    .excused = held.marks.excused};
+  complete(lease);
+  return lease;
+}
+
+StoredDue StoredLeases::describe_due(Offset offset) const {
+  RetryIndex::Entry entry = table_.retry_of(offset).value_or(RetryIndex::Entry());
+  if (const auto held = table_.held(offset)) entry.deliveries = held->lease.deliveries - 1;
+  const std::uint64_t wait_ms = entry.due ? whole_millis(*entry.due - state_.now()) : 0;
+  return {{offset, entry.deliveries, wait_ms, true, table_.uncounted(offset)},
+          state_.env.clock.wall_millis()};
+}
+
+LeaseState StoredLeases::describe() {
+  state_.follow_changes();
+  LeaseState all{.positions = {}, .extended = is_extended(), .is_final = is_final_};
+  for (const auto& [lease, expiry] : table_.consumer_leases()) {
+    if (const auto held = table_.held(lease.offset); held && held->marks.stored)
+      all.leases.push_back(describe(*held));
+  }
+  window_.clamp(state_.source->bounds().hwm);
+  all.window = window_;
+  changed_.erase({state_.source->bounds().hwm, Offset(UINT64_MAX)});
+  for (const OffsetRun& run : changed_.runs()) {
+    for (Offset at = run.begin; at < run.end;) {
+      const Offset next = std::min(table_.next_unsettled(at), run.end);
+      if (next > at) all.positions.acked_ahead.push_back({at, next});
+      if (next < run.end && table_.is_rescheduled(next)) all.dues.push_back(describe_due(next));
+      at = next.next();
+    }
+  }
+  if (!is_ordered()) return all;
+  all.positions = table_.positions();
+  all.acked = table_.known_acks();
+  if (all.extended && blocked_until_) all.blocked_ms = whole_millis(*blocked_until_ - state_.now());
+  return all;
+}
+
+void StoredLeases::note_clock() {
+  const Nanos offset = state_.history.now().offset();
+  if (std::chrono::abs(offset - std::exchange(clock_offset_, offset).value_or(offset)) >
+      ClockSteps::kStepMin)
+    may_be_misdated_ = true;
+}
+
+void StoredLeases::follow_clock(bool trusted) {
+  note_clock();
+  const bool has_times = !changed_.empty() || (!is_ordered() && table_.stored_leases() > 0);
+  if (has_times && trusted && may_be_misdated_ && !sealed_) journal_.rewrite();
+  may_be_misdated_ = has_times && !trusted;
+}
+
+void StoredLeases::write_held(Offset offset) {
+  if (!is_ordered()) note_clock();
+  const bool extended = is_extended();
+  if (const auto held = table_.held(offset)) journal_.entry().held(describe(*held), extended);
+}
+
+void StoredLeases::write_outdated() {
+  for (const Offset offset : std::exchange(table_.outdated(), {})) {
+    if (const auto held = table_.held(offset); held && held->marks.stored) {
+      write_held(offset);
+    } else if (is_ordered() || !table_.is_settled(offset)) {
+      journal_.entry().ended(offset);
+    } else {
+      journal_.entry().settled({offset, offset.next()}, table_.was_acked(offset));
+    }
+  }
+}
+
+void StoredLeases::note_settling(Lease lease, Nanos expiry) {
+  const auto held = table_.held(lease.offset);
+  urgent_ =
+      urgent_ || (held && held->lease == lease && held->marks.stored && expiry < held->expiry);
+}
+
+Task<Result<void>> StoredLeases::commit(Deadline deadline) {
+  state_.follow_changes();
+  write_outdated();
+  if (blocked_until_ && check_not_blocked()) {
+    blocked_until_.reset();
+    journal_.rewrite();
+  }
+  return journal_.commit(deadline);
+}
+
+void StoredLeases::note_changed(Offset offset) {
+  note_clock();
+  state_.follow_changes();
+  write_outdated();
+  if (!table_.is_settled(offset)) {
+    journal_.entry().due(describe_due(offset));
+  } else if (is_ordered()) {
+    return;
+  } else {
+    journal_.entry().settled({offset, offset.next()}, false);
+  }
+  changed_.insert(offset);
+  if (changed_since_) changed_since_->insert(offset);
+}
+
+void StoredLeases::mark_window(const WindowMarks& marks) {
+  window_.merge(marks);
+  if (!is_extended() || state_.closing) return;
+  journal_.entry().window(marks);
+  if (is_final_) journal_.entry().mark_final();
+}
+
+void StoredLeases::note_late_commit(LateCommit commit) {
+  // What consumers know of was committed by an earlier owner.
+  commit.begin = std::max(commit.begin, table_.position_end());
+  if (commit.begin < commit.end) mark_window({.late = {commit}});
+}
+
+std::uint64_t StoredLeases::begin_full_store() {
+  // Stores that overlap share a number, so the first of them that succeeds counts.
+  if (!changed_since_) changed_since_.emplace();
+  return full_stores_;
+}
+
+void StoredLeases::forget_changes(std::uint64_t store) {
+  if (store != full_stores_ || !changed_since_) return;
+  ++full_stores_;
+  if (!changed_.empty()) journal_.rewrite();
+  changed_ = std::move(*changed_since_);
+  changed_since_.reset();
+}
+
+// ---- changing the owner ------------------------------------------------------------------------
+
+void StoredLeases::update_expiry() {
+  const bool suspends = sealed_ || (is_ordered() && !journal_.is_ready());
+  if (state_.closing || std::exchange(expiry_suspended_, suspends) == suspends) return;
+  if (suspends) {
+    table_.suspend_expiry(state_.now());
+  } else {
+    table_.resume_expiry(state_.now());
+  }
+  state_.offer_and_arm();
+}
+
+void StoredLeases::seal() {
+  if (sealed_ || !is_extended()) return;
+  sealed_ = true;
+  update_expiry();
+  state_.offer();
+  write_outdated();
+  store_all();
+  is_final_ = table_.stored_leases() > 0;
+  if (is_final_ || blocked_until_) journal_.rewrite();
+}
+
+void StoredLeases::unseal() {
+  if (!sealed_ || state_.closing) return;
+  sealed_ = false;
+  update_expiry();
+  if (std::exchange(is_final_, false)) journal_.rewrite();
+}
+
+Task<void> StoredLeases::close(bool rest_is_stored) {
+  const bool was_sealed = sealed_;
+  seal();
+  if (!rest_is_stored && !was_sealed) is_final_ = false;
+  if (rest_is_stored && !state_.config.replicated) forget_changes(begin_full_store());
+  return journal_.close();
+}
+
+}  // namespace narad::delivery

@@ -1,0 +1,135 @@
+#pragma once
+// StoredLeases makes the leases of a partition, and the changes to single records, outlast its
+// owner. It writes them to the journal, and resumes those of an earlier owner. Its subclasses
+// decide when a lease is written: AgedLeases for an ordinary topic, and CommittedLeases for an
+// ordered one. Part of a Delivery. See docs/internals/leases.md.
+#include <span>
+#include <string_view>
+
+#include "internal/storage/delivery/delivery.h"
+#include "internal/storage/delivery/journal/lease_journal.h"
+#include "internal/storage/delivery/leases.h"
+
+namespace narad::delivery {
+
+class StoredLeases {
+ public:
+  // The journal holds this many changes before the other consumer files must take them over.
+  static constexpr std::uint64_t kChangesMax = 65'536;
+
+  // `state` must outlive this object.
+  StoredLeases(DeliveryState& state, LeaseVersion stored);
+  virtual ~StoredLeases() = default;
+  // Resumes the stored leases. REQUIRES: the table has the stored positions and due times.
+  void start(const DecodedLeases& stored);
+  // Writes the final entry. `rest_is_stored` says that the other consumer files are up to date.
+  Task<void> close(bool rest_is_stored);
+
+  LeaseJournal& journal() { return journal_; }
+  bool is_ordered() const;
+  // Whether the cluster has feature level 13. Below it, only ordered leases are stored.
+  bool is_extended();
+  // Returns once all that is to be stored so far is committed. Errors: see LeaseJournal::commit().
+  Task<Result<void>> commit(Deadline deadline);
+  // Returns true, once, if a consumer has given back or shortened a stored lease.
+  bool take_urgency() { return std::exchange(urgent_, false); }
+
+  // ---- A planned change of owner
+
+  // Stores every lease in a final entry. Until unseal(), none expires, and none may be settled.
+  void seal();
+  void unseal();
+  bool is_sealed() const { return sealed_; }
+
+  // ---- With replicas
+
+  // Takes over a follower's journal if that is the latest so far. REQUIRES: the journal has not
+  // begun, and the offer refers only to records below the high watermark.
+  void take_offer(const DecodedLeases& offer);
+  LeaseVersion latest_version() const { return std::max(offered_, journal_.version()); }
+  // Lets the journal write in that epoch.
+  void begin_epoch(std::uint64_t epoch);
+
+  // ---- Damage
+
+  // Whether committed entries may be missing.
+  bool is_suspect() const { return suspect_; }
+  void set_suspect(bool suspect) { suspect_ = suspect; }
+  // Fails while an ordered partition waits for leases to end that no journal has any more.
+  Result<void> check_not_blocked() const;
+
+  // ---- Changes to single records
+
+  // Call for a record that a user has deleted or rescheduled. REQUIRES: is_extended().
+  void note_changed(Offset offset);
+  const OffsetSet& changes() const { return changed_; }
+  // Call before the other consumer files are stored on every in-sync replica, and pass the result
+  // to forget_changes() afterwards.
+  std::uint64_t begin_full_store();
+  void forget_changes(std::uint64_t store);
+
+  // ---- The deduplication window
+
+  const WindowMarks& window_marks() const { return window_; }
+  // Adds to them. Below feature level 13, they are kept only in memory.
+  void mark_window(const WindowMarks& marks);
+  void note_late_commit(LateCommit commit);
+
+  // ---- For the Delivery
+
+  // Call after each change to the table.
+  virtual void follow(std::span<const TableChange> changes) = 0;
+  // Call for a lease that a consumer is about to get.
+  virtual void note_granted(Lease lease) {}
+  // Call before a lease is given back or extended. It is to end at `expiry`.
+  void note_settling(Lease lease, Nanos expiry);
+  // Writes the journal's times again once the clock is right. Call it every few seconds while
+  // watches_clock(), or while records wait.
+  void follow_clock(bool trusted);
+  bool watches_clock() const { return may_be_misdated_ || table_.stored_leases() > 0; }
+
+ protected:
+  // Writes what has become of the table's outdated() leases.
+  void write_outdated();
+  void write_held(Offset offset);
+
+  DeliveryState& state_;
+  LeaseTable& table_;
+  LeaseJournal journal_;
+
+ private:
+  // Marks every lease that a consumer has got as stored.
+  virtual void store_all() {}
+  // Returns the rest of the lease, or nullopt if it is known to have ended.
+  virtual std::optional<Nanos> time_left(const StoredLease& lease) const = 0;
+  virtual void on_resumed(const StoredLease& lease) {}
+  // Adds what only the subclass knows.
+  virtual void complete(StoredLease& lease) const {}
+
+  void resume(const LeaseState& stored);
+  void give_up_lost_leases();
+  // Lets no lease expire while its holder cannot extend it.
+  void update_expiry();
+  void note_clock();
+  LeaseState describe();
+  StoredLease describe(const LeaseTable::HeldLease& held) const;
+  StoredDue describe_due(Offset offset) const;
+
+  bool extended_ = false;
+  bool sealed_ = false;
+  bool is_final_ = false;
+  bool expiry_suspended_ = false;
+  std::optional<Nanos> clock_offset_;  // of the wall clock from the monotonic one
+  bool may_be_misdated_ = false;
+  bool suspect_ = false;
+  bool urgent_ = false;
+  std::optional<Nanos> blocked_until_;
+  WindowMarks window_;
+  LeaseVersion offered_;
+  std::vector<std::pair<Lease, Nanos>> resumed_;  // with their ends, until the journal has begun
+  OffsetSet changed_;
+  std::optional<OffsetSet> changed_since_;  // the beginning of a full store
+  std::uint64_t full_stores_ = 0;
+};
+
+}  // namespace narad::delivery

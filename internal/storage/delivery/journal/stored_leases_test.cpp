@@ -1,0 +1,261 @@
+#include "internal/storage/delivery/journal/stored_leases.h"
+
+#include <gmock/gmock.h>
+
+#include "internal/storage/delivery/fixture_testing.h"
+
+namespace narad::delivery::testing {
+namespace {
+
+using namespace std::chrono_literals;
+
+class LastingLeases : public DeliveryTest {
+ protected:
+  using Numbers = std::vector<std::uint64_t>;
+  LastingLeases() {
+    config.stores_all_leases = config.may_store_history = [this] { return upgraded; };
+    config.history_scope = [] { return HistoryScope::full; };
+  }
+  void begin(std::uint64_t records) {
+    log->commit(records);
+    open();
+  }
+  void restart(Nanos down = 0s) {
+    ASSERT_TRUE(close());
+    world.advance(down);
+    open();
+  }
+  std::optional<Bytes> journal() { return world.disk.seen_bytes(path); }
+  // Restarts with a journal that is older than the other files.
+  void restart_with(const Bytes& file) {
+    ASSERT_TRUE(close());
+    ASSERT_TRUE(replace_file(world.disk, path, file));
+    open();
+  }
+  void change(std::uint64_t offset, std::optional<std::chrono::milliseconds> delay) {
+    EXPECT_EQ(delivery->change({{}, {Offset(offset)}, delay}).value(), 1u);
+    EXPECT_TRUE(world.run(delivery->stored_leases().commit(Deadline::after(world.env, 1s))));
+  }
+  // Returns the deliveries and the other receives of the next record.
+  Numbers counts() {
+    const LeasedRecord next = try_consume().value().records.at(0);
+    return {next.deliveries, next.uncounted};
+  }
+
+  bool upgraded = true;
+  const std::string path = join_path(kDirectory, kLeasesFileName);
+};
+
+TEST_F(LastingLeases, QuickJobs_WriteNoJournal) {
+  begin(20);
+  for (int n = 0; n < 20; ++n) {
+    const Lease lease = one();
+    world.advance(990ms);
+    ack(lease);
+  }
+  restart();
+  EXPECT_FALSE(journal());
+}
+
+TEST_F(LastingLeases, Restart_KeepsTheHandleTheCountAndTheEnd) {
+  begin(2);
+  const auto held = take(2);
+  restart(10s);
+  EXPECT_EQ(ack(held[0]), SettleStatus::done);
+  world.advance(19s);
+  EXPECT_EQ(offsets(1), Numbers{});
+  world.advance(2s);
+  EXPECT_EQ(counts(), (Numbers{2, 0}));
+}
+
+TEST_F(LastingLeases, OutageOutlastsTheLease_ItsHolderCanStillExtendIt) {
+  begin(1);
+  const Lease held = one();
+  restart(1h);
+  world.advance(4s);
+  delivery->stored_leases().seal();
+  world.advance(1h);
+  delivery->stored_leases().unseal();
+  EXPECT_EQ(delivery->extend(held, 30s), SettleStatus::done);
+}
+
+TEST_F(LastingLeases, LevelRisesUnderARunningJob_ItIsStoredOnlyThen) {
+  upgraded = false;
+  begin(1);
+  const Lease held = one();
+  world.advance(5s);
+  EXPECT_FALSE(journal());
+  upgraded = true;
+  world.advance(1s);
+  crash();
+  EXPECT_EQ(ack(held), SettleStatus::done);
+}
+
+TEST_F(LastingLeases, Crash_OnlyALeaseThatWasExtendedSinceCanFail) {
+  begin(2);
+  const auto held = take(2);
+  // Service has resumed since this final entry.
+  delivery->stored_leases().seal();
+  world.advance(1s);
+  delivery->stored_leases().unseal();
+  world.advance(1s);
+  crash();
+  EXPECT_EQ(delivery->extend(held[1], 60s), SettleStatus::done);
+  restart();
+  world.advance(40s);
+  EXPECT_EQ(counts(), (Numbers{1, 1}));
+  world.advance(21s);
+  EXPECT_EQ(counts(), (Numbers{2, 0}));
+}
+
+TEST_F(LastingLeases, JournalIsOlderThanANack_TheBackoffStays) {
+  begin(1);
+  change(0, 0ms);
+  const Lease held = one();
+  world.advance(2s);
+  const Bytes old = journal().value();
+  delivery->settle_many({SettleMode::nack, 1h}, {held}, 0s);
+  restart_with(old);
+  world.advance(59min);
+  EXPECT_EQ(offsets(1), Numbers{});
+  world.advance(2min);
+  EXPECT_EQ(counts(), (Numbers{2, 0}));
+}
+
+TEST_F(LastingLeases, OfferOfAFollower_LeavesTheLeasesThatWereGrantedMeanwhile) {
+  config.replicated = true;
+  begin(3);
+  const Lease own = one();
+  DecodedLeases offer{Readability::intact, {}, config.identity, {4, 9}, {}};
+  offer.state.leases = {{Offset(0), 0, 41, 1, 60'000}, {Offset(1), 0, 42, 1, 60'000}};
+  delivery->stored_leases().take_offer(offer);
+  delivery->stored_leases().begin_epoch(5);
+  EXPECT_EQ(offsets(3), Numbers{2});
+  EXPECT_EQ(ack(own), SettleStatus::done);
+  EXPECT_EQ(ack({Offset(1), LeaseNonce(42)}), SettleStatus::done);
+}
+
+TEST_F(LastingLeases, JournalCannotBeWritten_ConsumersGoOn) {
+  begin(2);
+  ASSERT_TRUE(world.disk.mkdir(path + ".tmp"));
+  const Lease held = one();
+  world.advance(3s);
+  EXPECT_EQ(world.warnings(), 1u);
+  EXPECT_EQ(ack(held), SettleStatus::done);
+  EXPECT_EQ(offsets(1), Numbers{1});
+}
+
+TEST_F(LastingLeases, RevokedCall_KeepsTheOrderAndCountsNothing) {
+  begin(5);
+  (void)one();
+  options.call = 7;
+  ASSERT_EQ(take(3).size(), 3u);
+  restart();
+  delivery->revoke({{7}, {}});
+  options.call = 8;
+  options.visibility = 1s;
+  EXPECT_EQ(offsets(2), (Numbers{1, 2}));
+  world.advance(2s);
+  for (int repeat = 0; repeat < 2; ++repeat) delivery->revoke({{8}, {}});
+  EXPECT_EQ(counts(), (Numbers{1, 0}));
+  EXPECT_EQ(offsets(9), (Numbers{2, 3, 4}));
+}
+
+TEST_F(LastingLeases, RepeatedAttempt_IsNotRevokedWithItsFirstCall) {
+  config.ordered = true;
+  begin(1);
+  options.call = options.attempt.id = 7;
+  const Lease held = one();
+  options.attempt.repeats = true;
+  ASSERT_EQ(one(), held);
+  crash();
+  delivery->revoke({{7}, {held}});
+  EXPECT_EQ(ack(held), SettleStatus::done);
+}
+
+TEST_F(LastingLeases, Release_CountsAsAReceiveAcrossARestart) {
+  begin(1);
+  delivery->settle_many(SettleMode::release, {one()}, 0s);
+  restart();
+  EXPECT_EQ(counts(), (Numbers{1, 1}));
+}
+
+TEST_F(LastingLeases, DeleteAndReschedule_WriteNoHistoryAndSurviveCrashes) {
+  begin(3);
+  const StateChanges before = delivery->changes();
+  change(0, 1h);
+  world.advance(5s);
+  change(1, std::nullopt);
+  EXPECT_EQ(delivery->changes(), before);
+  EXPECT_FALSE(world.disk.seen_bytes(join_path(kDirectory, kHistoryFileName)));
+  crash();
+  change(2, std::nullopt);  // which writes the whole journal again
+  crash();
+  restart();
+  EXPECT_EQ(decode_leases(journal().value(), 0).state,
+            (LeaseState{.positions = {}, .extended = true}));
+  EXPECT_EQ(offsets(3), Numbers{});
+  world.advance(1h);
+  EXPECT_EQ(offsets(3), Numbers{0});
+}
+
+TEST_F(LastingLeases, ForcedReschedule_CannotBeUndoneByALateExtend) {
+  begin(1);
+  const Lease held = one();
+  ASSERT_TRUE(delivery->change({{}, {held.offset}, 0ms, true}));
+  restart();
+  EXPECT_EQ(delivery->settle_late(SettleMode::extend, held, 1h), SettleStatus::stale);
+  EXPECT_EQ(counts(), (Numbers{1, 1}));
+}
+
+TEST_F(LastingLeases, LateExtendAfterAnExcusedExpiry_IsNoFurtherReceive) {
+  begin(1);
+  const Lease held = one();
+  world.advance(2s);
+  crash();
+  world.advance(1min);
+  ASSERT_EQ(delivery->settle_late(SettleMode::extend, held, 1s), SettleStatus::done);
+  world.advance(2s);
+  EXPECT_EQ(counts(), (Numbers{2, 0}));
+}
+
+TEST_F(LastingLeases, LastOrderedLeaseIsDamaged_ItIsNotTakenForATornWrite) {
+  config.ordered = true;
+  begin(2);
+  ack(one());
+  (void)one();
+  const std::size_t end = journal().value().size();
+  world.advance(2s);
+  Bytes damaged = journal().value();
+  damaged[end - 1] ^= std::byte{1};
+  restart_with(damaged);
+  EXPECT_FALSE(try_consume());
+}
+
+TEST_F(LastingLeases, HeldForARedrive_GoesToNoConsumerAndIsNotStored) {
+  begin(2);
+  const Lease held = one();
+  StoredRecord record;
+  EXPECT_FALSE(delivery->hold(record, 1h));
+  record.offset = held.offset.next();
+  ASSERT_TRUE(delivery->hold(record, 1h));
+  EXPECT_EQ(offsets(1), Numbers{});
+  restart();
+  EXPECT_EQ(counts(), (Numbers{1, 0}));
+}
+
+TEST_F(LastingLeases, OnlyCopyOfAnOrderedJournalIsDamaged_NothingIsLeasedForATimeout) {
+  config.ordered = true;
+  begin(1);
+  (void)one();
+  restart_with(Bytes(100));
+  world.advance(20s);
+  restart();
+  EXPECT_THAT(try_consume().error().text(), ::testing::HasSubstr("delivers nothing for 10s"));
+  EXPECT_EQ(world.disk.seen_bytes(join_path(kDirectory, kUnreadableLeasesFileName)), Bytes(100));
+  world.advance(10s);
+  EXPECT_EQ(offsets(1), Numbers{0});
+}
+
+}  // namespace
+}  // namespace narad::delivery::testing

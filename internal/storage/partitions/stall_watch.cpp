@@ -1,0 +1,120 @@
+#include "internal/storage/partitions/stall_watch.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "internal/storage/datadir/names.h"
+#include "pkg/base/text.h"
+
+namespace narad::storage {
+namespace {
+
+// A stall is found within 6 s. If this node leads, Raft needs 3 s more to replace it.
+constexpr Nanos kStallTick = std::chrono::milliseconds(500);
+
+// Makes a write that needs no space and leaves no file. Returns the directory's volume. An error
+// is a response too; DiskHealth finds the disks that return errors.
+std::optional<std::uint64_t> touch_directory(FileSystem& fs, const std::string& path,
+                                             UnixMillis now) {
+  const Result<FileStat> stat = fs.stat(path);
+  if (!stat) return std::nullopt;
+  (void)fs.set_mtime(path, now);
+  (void)fs.sync_dir(path);
+  return stat.value().volume;
+}
+
+}  // namespace
+
+StallWatch::StallWatch(Env& env, Partitions& partitions, metastore::Proposer& metastore,
+                       std::function<void()> on_change)
+    : env_(env),
+      partitions_(partitions),
+      metastore_(metastore),
+      on_change_(std::move(on_change)),
+      tasks_(env) {
+  add_new_directories();
+  wal_ = directories_.size();
+  for (const auto& path : {partitions.data().ingress_path(), partitions.data().metastore_path()}) {
+    directories_.push_back({path, partitions.data().disks().front().id});
+    detector_.add();
+  }
+}
+
+// A running node may take a disk back (own_disks.h).
+void StallWatch::add_new_directories() {
+  for (const datadir::Disk& disk : partitions_.data().disks()) {
+    if (!disk.missing.empty() || std::ranges::count(directories_, disk.id, &Directory::disk) > 0)
+      continue;
+    directories_.push_back({join_path(disk.path, datadir::kTopicsName), disk.id});
+    detector_.add();
+  }
+}
+
+void StallWatch::on_wal_written() { detector_.on_written(wal_); }
+
+void StallWatch::on_committed(const TopicPartition& partition) {
+  const auto open = partitions_.find_replica(partition);
+  for (std::size_t i = 0; open && i < directories_.size(); ++i) {
+    // The first directory of each disk is its `topics/`.
+    if (directories_[i].disk == open->disk) return detector_.on_written(i);
+  }
+}
+
+Task<void> StallWatch::run() {
+  for (;;) {
+    co_await sleep_for(env_, kStallTick);
+    add_new_directories();
+    for (std::size_t i = 0; i < directories_.size(); ++i) {
+      const auto& started = directories_[i].probe_started;
+      if (started && *started) detector_.on_probe_started(i);
+    }
+    for (const std::size_t due : detector_.tick()) tasks_.spawn("stall probe", probe(due));
+    detector_.check_invariants();
+    publish();
+  }
+}
+
+Task<void> StallWatch::probe(std::size_t index) {
+  directories_[index].probe_started = std::make_shared<std::atomic<bool>>(false);
+  auto job = [&fs = env_.fs, directory = directories_[index], now = env_.clock.wall_millis()] {
+    *directory.probe_started = true;
+    return touch_directory(fs, directory.path, now);
+  };
+  const auto volume = co_await blocking(env_, "stall probe", std::move(job));
+  directories_[index].probe_started.reset();
+  if (detector_.is_stalled(index) && !std::exchange(responds_, true))
+    responded_at_ = env_.clock.mono();
+  detector_.on_probe_ended(index, volume);
+}
+
+void StallWatch::publish() {
+  std::set<std::string> stalled;
+  for (std::size_t i = 0; i < directories_.size(); ++i) {
+    if (detector_.is_stalled(i)) stalled.insert(directories_[i].disk);
+  }
+  if (stalled.empty()) responds_ = false;
+  out_of_service_ = !stalled.empty() && others_can_serve();
+  if (partitions_.health().set_stalled(std::move(stalled))) on_change_();
+}
+
+bool StallWatch::has_just_ended() const {
+  return responded_at_ && env_.clock.mono() - *responded_at_ < 16 * kStallTick;
+}
+
+bool StallWatch::others_can_serve() const {
+  bool any = false;
+  metastore_.view()->members.for_each([&](const auto& member) {
+    any = any || (member->id != partitions_.data().identity().node_id &&
+                  member->status == metastore::MemberStatus::alive && !member->faulty());
+  });
+  return any;
+}
+
+std::string StallWatch::why_out_of_service() const {
+  if (!out_of_service_) return {};
+  return cat("a disk of node ", partitions_.data().identity().node_id, " is stalled");
+}
+
+}  // namespace narad::storage

@@ -1,0 +1,70 @@
+#pragma once
+// StallWatch finds the disks that have stopped finishing writes, and tells DiskHealth. The other
+// checks cannot, because they hang too. It runs StallDetector for `topics/` of each disk, the
+// ingress WAL and the metastore, each of which may be a volume of its own. Owned by the node; runs
+// on its event loop. Nothing here survives a restart.
+//
+// One stalled disk takes the whole node out of service. A job that hangs on it cannot be cancelled,
+// and its task holds locks that the partitions on the other disks need too.
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/storage/partitions/partitions.h"
+#include "internal/storage/partitions/stall_detector.h"
+#include "pkg/async/task_group.h"
+
+namespace narad::storage {
+
+class StallWatch {
+ public:
+  // The referenced objects must outlive this one. `on_change` is called when a stall begins or
+  // ends.
+  StallWatch(Env& env, Partitions& partitions, metastore::Proposer& metastore,
+             std::function<void()> on_change);
+  void start() { tasks_.spawn("stall watch", run()); }
+  Task<void> stop() { return tasks_.stop(); }
+
+  // A finished write shows that its volume is at most busy, and saves a probe.
+  void on_wal_written();
+  void on_committed(const TopicPartition& partition);
+
+  // Whether clients should use other nodes: a disk is stalled, and another member
+  // can serve, as far as this node knows. May be called on any thread.
+  bool is_out_of_service() const { return out_of_service_; }
+  // Returns the same as a text, which is empty while the node is in service.
+  std::string why_out_of_service() const;
+  // Whether a stalled disk has begun to respond again in the last seconds. The other nodes may
+  // share its storage, and their reports of the stall are then committed only now, and withdrawn
+  // one after the other.
+  bool has_just_ended() const;
+
+ private:
+  struct Directory {
+    std::string path;
+    std::string disk;                                       // id
+    std::shared_ptr<std::atomic<bool>> probe_started = {};  // null without a probe
+  };
+  Task<void> run();
+  Task<void> probe(std::size_t index);
+  void add_new_directories();
+  void publish();
+  bool others_can_serve() const;
+
+  Env& env_;
+  Partitions& partitions_;
+  metastore::Proposer& metastore_;
+  const std::function<void()> on_change_;
+  std::vector<Directory> directories_;  // in the order of detector_
+  std::size_t wal_ = 0;                 // its index
+  StallDetector detector_;
+  std::optional<Nanos> responded_at_;  // the first end of a probe in the present or the last stall
+  bool responds_ = false;              // that is of the present stall
+  std::atomic<bool> out_of_service_ = false;
+  TaskGroup tasks_;
+};
+
+}  // namespace narad::storage

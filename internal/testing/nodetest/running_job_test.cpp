@@ -1,0 +1,142 @@
+// The leases of an ordinary topic outlast its owners, and none stays without a holder.
+#include "internal/messages/broker/local_broker.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
+#include "internal/testing/nodetest/queue_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+class RunningJob : public QueueTest {
+ protected:
+  static constexpr const char* kJournal = "/data/topics/orders/p00000/consumer.leases";
+
+  api::ConsumeRequest request() const {
+    return {.topic = parent.name,
+            .incarnation = parent.incarnation,
+            .partition = {},
+            .max = 10,
+            .visibility = 1h};
+  }
+  std::size_t stored_on(int node) {
+    return delivery::decode_leases(c.machine(node).disk().seen_bytes(kJournal).value(), 0)
+        .state.leases.size();
+  }
+};
+
+TEST_F(RunningJob, EveryChangeOfOwner_KeepsItsLease) {
+  begin(3);
+  produce(6);
+  auto held = take(parent, 6, 1h);
+  through_every_change([&] {
+    c.sim.run_for(40s);  // for the old connections to close
+    ASSERT_THAT(take(parent), IsEmpty());
+    ASSERT_TRUE(settle(parent, held.back(), SettleMode::ack));
+    held.pop_back();
+    c.sim.run_for(1s);
+  });
+  EXPECT_EQ(progress(parent).backlog, 0u);
+}
+
+TEST_F(RunningJob, AckAfterTheFinalEntry_IsLeftToTheNextOwner) {
+  begin(3);
+  replicate();
+  produce(1);
+  const auto held = take(parent, 1, 1h);
+  c.running(2)
+      .node.partitions()
+      .find_open({"orders", PartitionId(0)})
+      ->delivery->stored_leases()
+      .seal();
+  EXPECT_EQ(settle(parent, held.at(0), SettleMode::ack).error().code(), Errc::not_owner);
+  ASSERT_TRUE(move_to(c, parent, 3));
+  EXPECT_TRUE(settle(parent, held[0], SettleMode::ack));
+}
+
+TEST_F(RunningJob, NackJustBeforeAFailover_DoesNotBringTheLeaseBack) {
+  begin(3);
+  replicate();
+  produce(1);
+  const auto held = take(parent, 1, 1h);
+  c.sim.run_for(2s);
+  ASSERT_TRUE(settle(parent, held.at(0), SettleMode::nack));
+  lose_owner();
+  EXPECT_THAT(take(parent), SizeIs(1));
+}
+
+TEST_F(RunningJob, LeasesOfAnOwnerThatWasCutOff_DoNotReturnWithIt) {
+  begin(3);
+  replicate();
+  produce(1);
+  cut_off(2);
+  ASSERT_THAT(c.on(2, c.broker(2).consume(request())).value(), SizeIs(1));
+  c.sim.run_for(10s);
+  ASSERT_EQ(stored_on(2), 1u);
+  c.net.heal();
+  wait_until([&] { return row(parent).in_sync.size() == 3; });
+  c.sim.run_for(2s);
+  EXPECT_EQ(stored_on(2), 0u);
+}
+
+TEST_F(RunningJob, ResponseOfTheOwnerIsLost_ItsMessagesAreNextAndUncounted) {
+  begin(3);
+  produce(13);
+  ASSERT_THAT(take(parent, 1, 1h), SizeIs(1));
+  cut_off(2, false);
+  EXPECT_FALSE(c.on(1, c.broker(1).consume(request())));
+  c.net.heal();
+  wait_until([&] {
+    return c.broker(1).view()->members.find("n2")->status == metastore::MemberStatus::alive;
+  });
+  c.sim.run_for(2s);
+  const auto again = take(parent);
+  ASSERT_THAT(again, SizeIs(12));
+  EXPECT_EQ(again[0].delivery_count + again[0].uncounted_receives, 1u);
+}
+
+TEST_F(RunningJob, RevocationOvertakesItsCall_TheCallLeasesNothing) {
+  begin(1);
+  produce(1);
+  Node& node = c.running(1).node;
+  broker::LocalBroker owner(c.machine(1).env(), "n1", node.metastore(), node.partitions());
+  ASSERT_TRUE(
+      c.on(1, owner.revoke({parent.name, parent.incarnation, {PartitionId(0)}, {7}})).at(0));
+  const auto consume = [&](std::uint64_t call) {
+    return c.on(1, owner.consume(parent.name, parent.incarnation, {}, 1, nullptr, {.call = call}))
+        .value();
+  };
+  EXPECT_THAT(consume(7), IsEmpty());
+  EXPECT_THAT(consume(8), SizeIs(1));
+}
+
+TEST_F(RunningJob, ClockIsCorrectedBeforeACrash_TheLeaseKeepsItsEnd) {
+  begin(1);
+  produce(1);
+  c.machine(1).clock().step_wall(-1h);
+  ASSERT_THAT(take(parent, 1, 10min), SizeIs(1));
+  c.sim.run_for(2s);
+  c.machine(1).clock().step_wall(1h);
+  c.sim.run_for(10s);
+  restart(1, false);
+  EXPECT_GT(peek(parent).messages.at(0).second.wait_ms, 500'000u);
+}
+
+TEST_F(RunningJob, JournalLosesEntries_TheScrubRepairsIt) {
+  begin(3);
+  replicate();
+  produce(2);
+  ASSERT_THAT(take(parent, 1, 12h), SizeIs(1));
+  c.sim.run_for(2s);
+  const Bytes before = c.machine(2).disk().seen_bytes(kJournal).value();
+  ASSERT_THAT(take(parent, 1, 12h), SizeIs(1));
+  c.sim.run_for(2s);
+  for (const int node : {2, 3}) ASSERT_TRUE(replace_file(c.machine(node).disk(), kJournal, before));
+  for (int n = 0; n < 120 && stored_on(2) + stored_on(3) < 4; ++n) c.sim.run_for(10s);
+  EXPECT_EQ(stored_on(2) + stored_on(3), 4u);
+}
+
+}  // namespace
+}  // namespace narad::node

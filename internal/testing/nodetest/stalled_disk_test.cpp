@@ -1,0 +1,135 @@
+// Three nodes with three copies and default settings, of which one has a disk that hangs.
+#include "internal/testing/nodetest/traffic_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+
+// The parameter says whether the node with that disk is the Raft leader. Every node has the disks
+// /data and /volume, and owns a partition of each topic on both.
+class StalledDisk : public testing::TestWithParam<bool> {
+ protected:
+  static constexpr std::uint32_t kPartitions = 6;
+
+  void SetUp() override {
+    for (int i = 1; i <= 3; ++i) {
+      Config config = cluster_config(cat("n", i), 3);
+      config.storage.data_dirs = {"/volume"};
+      ASSERT_TRUE(c.machine(i).disk().mkdir("/volume"));
+      c.machine(i).disk().make_mount_point("/volume");
+      c.machine(i).boot([config](Env& env) { return std::make_shared<Running>(env, config); });
+    }
+    ASSERT_TRUE(c.sim.run_until([&] { return c.all_ready(); }, 1min));
+    c.sim.run_for(10s);
+    while (c.running(sick).node.metastore().leader().is_self != GetParam()) ++sick;
+    well = sick % 3 + 1;
+    used = create("used");
+    unused = create("unused");
+    expect_service(well, used);
+  }
+  Topic create(const std::string& name) {
+    metastore::TopicSpec spec = topic_spec(name, kPartitions);
+    spec.replication_factor = 3;
+    Topic topic = c.on(well, c.broker(well).create_topic(spec)).value();
+    c.sim.run_for(500ms);
+    return topic;
+  }
+  void produce(int node, const Topic& topic) {
+    for (std::uint32_t p = 0; p < kPartitions; ++p) {
+      const std::string payload = cat(p, " at ", c.sim.now().count());
+      EXPECT_TRUE(c.on(node, c.broker(node).produce(message_for(topic, PartitionId(p), payload))));
+      sent[topic.name].insert(payload);
+    }
+  }
+  void expect_service(int node, const Topic& topic) {
+    produce(node, topic);
+    c.sim.run_for(1s);
+    EXPECT_EQ(consume_all(c, node, topic), std::exchange(sent[topic.name], {})) << topic.name;
+    c.sim.run_for(1s);
+  }
+  // Makes every write below the path hang.
+  void stall(std::string below) {
+    sim::SimFs& disk = c.machine(sick).disk();
+    disk.set_watch([&disk, below = std::move(below)](sim::FsCall, const std::string& path) {
+      disk.faults.sync_latency = path.starts_with(below) ? Nanos(1h) : Nanos(0);
+    });
+  }
+  std::string fault(std::size_t disk) {
+    const metastore::Member member = *c.broker(well).view()->members.find(cat("n", sick));
+    return std::string(member.fault_of(member.disks.at(disk)));
+  }
+
+  Cluster c{7};
+  int sick = 1, well = 0;
+  Topic used, unused;
+  std::map<std::string, std::set<std::string>> sent;  // and not yet consumed, by topic
+};
+INSTANTIATE_TEST_SUITE_P(Leads, StalledDisk, testing::Bool(), testing::PrintToStringParamName());
+
+TEST_P(StalledDisk, IdleNode_LosesUsedUnusedAndNewPartitionsWithinTenSeconds) {
+  stall("/");
+  c.sim.run_for(10s);
+  EXPECT_EQ(fault(0), disk_fault::kFailing);
+  EXPECT_FALSE(c.broker(sick).readiness().ready);
+  EXPECT_TRUE(has_trouble(c, sick, "disk_fault: /data"));
+  const auto refused = c.on(sick, c.broker(sick).produce(message_for(used, PartitionId(0), "x")));
+  EXPECT_EQ(refused.error().code(), Errc::unavailable);
+  for (const Topic& topic : {used, unused, create("new")}) expect_service(well, topic);
+}
+
+TEST_P(StalledDisk, NoFreeThread_AcceptedMessagesAreDeliveredAndTheNodeReturnsByItself) {
+  produce(sick, unused);
+  c.machine(sick).blocking().latency_min = 30s;
+  c.sim.run_for(10s);
+  EXPECT_EQ(fault(0), disk_fault::kFailing);
+  expect_service(well, unused);
+  c.machine(sick).blocking().latency_min = 0s;
+  c.sim.run_for(30s);
+  EXPECT_TRUE(c.all_ready());
+  EXPECT_EQ(fault(0), "");
+  expect_service(sick, used);
+  for (const Assignment& row : c.broker(well).view()->topics.get("used")->assignments)
+    EXPECT_EQ(row.in_sync.size(), 3u);
+}
+
+TEST_P(StalledDisk, AllNodesAtOnce_KeepTheirPartitions) {
+  const auto before = c.broker(well).view()->topics.get("used");
+  const Nanos end = c.sim.now() + 15s;
+  for (; c.sim.now() < end; c.sim.run_for(50ms)) {
+    for (int i = 1; i <= 3; ++i) c.machine(i).disk().faults.sync_latency = end - c.sim.now();
+  }
+  for (int i = 1; i <= 3; ++i) c.machine(i).disk().faults.sync_latency = 0s;
+  c.sim.run_for(20s);
+  EXPECT_TRUE(std::ranges::equal(before->assignments,
+                                 c.broker(well).view()->topics.get("used")->assignments, {},
+                                 &Assignment::owner_node, &Assignment::owner_node));
+  expect_service(sick, used);
+}
+
+TEST_P(StalledDisk, SecondDisk_IsNamedAndTakesItsNodeOutOfService) {
+  c.machine(sick).blocking().threads = 256;  // as the real pool grows
+  stall("/volume");
+  for (const Topic& topic : {used, unused}) produce(sick, topic);
+  c.sim.run_for(10s);
+  EXPECT_EQ(fault(0), disk_fault::kNodeFailing);
+  EXPECT_EQ(fault(1), disk_fault::kFailing);
+  EXPECT_FALSE(c.broker(sick).readiness().ready);
+  for (const Topic& topic : {used, unused, create("new")}) expect_service(well, topic);
+}
+
+TEST_P(StalledDisk, SlowDiskOfAProcessThatOftenHangs_HasNoFault) {
+  c.machine(sick).disk().faults.sync_latency = 500ms;
+  for (int i = 0; i < 15; ++i) {
+    produce(well, used);
+    c.sim.run_for(700ms);
+    c.machine(sick).pause();
+    c.sim.run_for(7s);
+    c.machine(sick).resume();
+  }
+  for (const auto& line : c.machine(sick).log().lines())
+    EXPECT_EQ(line.text.find("it is stalled"), std::string::npos) << line.text;
+}
+
+}  // namespace
+}  // namespace narad::node
