@@ -126,7 +126,7 @@ set(NARAD_CONTROL_PLANE
   cmd/narad cmd/narad-demo cmd/narad-docs internal/core/config internal/placement/plans internal/placement/moves
   internal/placement/moves/host internal/messages/backlog internal/messages/queue_admin internal/offline/quorum_recovery
   internal/offline/repair internal/operations/admin internal/operations/findings internal/operations/monitor
-  internal/operations/quarantine internal/operations/rollback_watch)
+  internal/operations/quarantine internal/operations/rollback_watch internal/messages/freeing)
 
 # A directory comes after its dependencies. docs/architecture.md describes the folders of internal/.
 foreach(dir
@@ -143,7 +143,7 @@ foreach(dir
     internal/placement/moves internal/placement/moves/host
     internal/messages/interface internal/messages/formats internal/messages/schemas internal/messages/ingress
     internal/messages/dispatch internal/messages/broker internal/messages/fanout internal/messages/deadletter
-    internal/messages/backlog internal/messages/queue_admin
+    internal/messages/backlog internal/messages/queue_admin internal/messages/freeing
     internal/replication/replicas internal/replication/scrub internal/replication/mirror
     internal/offline/salvage internal/offline/fsck internal/offline/repair internal/offline/quorum_recovery
     internal/operations/interface internal/operations/quarantine internal/operations/rollback_watch

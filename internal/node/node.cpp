@@ -274,6 +274,9 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.segment_is_old = [this](const TopicPartition& id, UnixMillis since) {
     return expiry->segment_is_old(id, since);
   };
+  partition_options.drop_expired = [this](auto opening, Assignment row) {
+    return expiry->drop_expired(std::move(opening), std::move(row));
+  };
   partition_options.opened = [this](const storage::OpenPartition& partition) {
     if (restore) restore->on_opened(partition);
     if (fanout) fanout->opened(partition);
@@ -347,6 +350,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   open_plans();
   local = std::make_unique<broker::LocalBroker>(env, node_id, *metastore, *partitions,
                                                 &moves->source());
+  open_freeing();
   wal_wait = std::make_unique<queue_admin::WalWait>(
       env, *ingress, [this] { return dispatcher.get(); },
       [this] { return mirrors && mirrors->may_repeat(); });
@@ -372,6 +376,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   parts.excluded = [this] { return why_out_of_service(); };
   parts.on_consume_end = std::bind_front(&monitor::NodeMetrics::consumed, &publisher);
   parts.on_duplicates = monitor::duplicate_counter(registry);
+  parts.make_room = std::bind_front(&freeing::Relief::make_room, relief.get());
   broker = std::make_unique<broker::Broker>(env, node_id, std::move(parts),
                                             [this] { return readiness(); });
   open_admin();
@@ -379,6 +384,19 @@ Task<Result<void>> Node::Impl::open_parts() {
   fanout->start(*broker);
   open_queues();
   co_return ok();
+}
+
+void Node::Impl::open_freeing() {
+  const freeing::Uses uses{
+      *metastore,        *partitions,         *clock,  *local,
+      *tiering,          monitor->backlogs(), peers(), options.log.segment_bytes,
+      options.on_freeing};
+  freer = std::make_unique<freeing::Freer>(env, uses);
+  relief = std::make_unique<freeing::Relief>(env, uses, *freer);
+  if (plane) relief->add_route(plane->server());
+  monitor->tracker().ask_about_freeing([this](const TopicPartition& id) {
+    return backlog::BacklogTracker::Freeing{freer->held(id), freer->kept_bytes(id)};
+  });
 }
 
 void Node::Impl::open_queues() {
@@ -616,6 +634,9 @@ void Node::Impl::start_loops() {
     if (plane) plane->membership().heartbeats().send_soon();
   }));
   tasks.spawn("expiry", expiry->run(retention));
+  tasks.spawn("freeing", freer->run());
+  tasks.spawn("freeing: disks", relief->watch_disks());
+  tasks.spawn("freeing: limits", relief->watch_limits());
   tasks.spawn("retention", storage::retention_loop(env, *data, *partitions, *metastore, *clock,
                                                    std::move(retention)));
   const auto count_closed = [this](std::size_t closed) { publisher.idle_closed(closed); };

@@ -70,6 +70,8 @@ struct NodeOptions {
   std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)> wrap_target;
   moves::host::MoveHooks moves;
   fanout::Hooks fanout;
+  // For simulation: called just before an owner frees the records below the offset.
+  std::function<void(const TopicPartition&, Offset)> on_freeing;
   std::size_t store_chunk_bytes = 1u << 20;  // in which objects are fetched
   // For simulation: like wrap_target, for the commits to dead-letter topics.
   std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)>

@@ -12,6 +12,7 @@
 #include "internal/messages/broker/drain.h"
 #include "internal/messages/deadletter/dead_letter_service.h"
 #include "internal/messages/dispatch/source.h"
+#include "internal/messages/freeing/relief.h"
 #include "internal/messages/queue_admin/queue_service.h"
 #include "internal/messages/queue_admin/redriver.h"
 #include "internal/node/client_listeners.h"
@@ -78,6 +79,7 @@ struct Node::Impl {
   Task<void> start_upkeep();
   void open_plans();
   void open_queues();
+  void open_freeing();
   void open_admin();
   void start_dispatching();
   void start_loops();
@@ -176,6 +178,8 @@ struct Node::Impl {
   std::unique_ptr<FanoutParts> fanout;
   std::unique_ptr<deadletter::Service> dead_letters;
   std::unique_ptr<broker::LocalBroker> local;
+  std::unique_ptr<freeing::Freer> freer;
+  std::unique_ptr<freeing::Relief> relief;
   std::unique_ptr<broker::LongPollNotifier> notifier;
   std::unique_ptr<broker::Drain> drain;
   std::unique_ptr<broker::Broker> broker;

@@ -33,6 +33,7 @@ Task<void> Node::Impl::stop() {
 Task<void> Node::Impl::close_parts() {
   if (metrics_listener) co_await metrics_listener->stop();
   if (stalls) co_await stalls->stop();
+  if (freer) co_await freer->stop();
   if (monitor) co_await monitor->stop();
   if (redriver) co_await redriver->stop();
   if (queues) co_await queues->stop();
@@ -82,6 +83,8 @@ Task<void> Node::Impl::close_parts() {
   broker.reset();
   drain.reset();
   notifier.reset();
+  relief.reset();
+  freer.reset();
   local.reset();
   fanout.reset();
   copies.reset();

@@ -8,9 +8,9 @@
 namespace narad::reasons {
 namespace {
 
-constexpr std::array kSent{kNothingChanged, kTopicNotFound,    kRecord,         kFeatureLevel,
-                           kLevelRising,    kPurgeIncomplete,  kRedriveRunning, kDataMissing,
-                           kObjectStore,    kDeduplicationFull};
+constexpr std::array kSent{kNothingChanged, kTopicNotFound,     kRecord,         kFeatureLevel,
+                           kLevelRising,    kPurgeIncomplete,   kRedriveRunning, kDataMissing,
+                           kObjectStore,    kDeduplicationFull, kTopicFull};
 
 }  // namespace
 

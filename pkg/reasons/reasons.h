@@ -26,6 +26,8 @@ inline constexpr ErrorReason kDataMissing{"data_missing"};
 inline constexpr ErrorReason kObjectStore{"object_store"};
 // A partition or a node cannot remember more deduplication ids until older ones have expired.
 inline constexpr ErrorReason kDeduplicationFull{"deduplication_full"};
+// The topic has reached its max_backlog_messages or its max_size_bytes.
+inline constexpr ErrorReason kTopicFull{"topic_full"};
 
 inline constexpr const char* kHeader = "X-Narad-Reason";
 

@@ -403,6 +403,13 @@ Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
   outcome.oldest = view_->oldest();
   RetentionRule own = rule;
   own.replicated = replicated_;
+  outcome.freed = rule.settled_below > Offset(0);
+  if (rule.settled_below > settled_below_) {
+    // Freeing must work on a full disk. Without the mark, settled records may be reported as lost.
+    (void)mark_settled(fs_, directory_, settled_below_, rule.settled_below);
+    settled_below_ = rule.settled_below;
+    remake_view();
+  }
   auto removed = remove_expired(fs_, directory_, *sealed_, own, outcome, committed());
   if (outcome.segments > 0) {
     auto list = std::make_shared<std::vector<SegmentInfo>>(sealed_->begin() + outcome.segments,
@@ -487,6 +494,7 @@ void SegmentedLog::remake_view() {
   view->hwm = hwm_;
   view->markers = markers_;
   view->may_lack_markers = may_lack_markers_;
+  view->settled_below = settled_below_;
   view_ = std::move(view);
 }
 

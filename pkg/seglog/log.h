@@ -279,6 +279,7 @@ class SegmentedLog {
   Offset committed_{0};
   std::shared_ptr<const Markers> markers_ = std::make_shared<const Markers>();
   bool may_lack_markers_ = false;
+  Offset settled_below_{0};
   Chunk published_;
   std::uint64_t dropped_at_open_ = 0;  // origins evicted during recovery; not counted in stats()
   std::optional<BlockDigester> digester_;

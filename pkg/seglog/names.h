@@ -18,6 +18,11 @@ inline constexpr std::string_view kStraySuffix = ".stray";  // added to a ".log"
 inline constexpr std::string_view kFreshSuffix = ".fresh";  // a copy or new segment being written
 // An empty file that says that retention has removed every offset below the one in its name.
 inline constexpr std::string_view kStartSuffix = ".start";
+// An empty file that says that the owner has freed every offset below the one in its name: all of
+// them were settled, and copied to the topic's children.
+inline constexpr std::string_view kSettledSuffix = ".settled";
+// An empty file that says that the record with this offset could not be read. It stops freeing.
+inline constexpr std::string_view kUnreadableSuffix = ".unreadable";
 
 // Returns the base offset as 20 digits, then the suffix: "00000000000000000042.log".
 std::string log_file_name(Offset base, std::string_view suffix);

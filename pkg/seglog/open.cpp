@@ -89,6 +89,8 @@ class SegmentedLog::Opener {
 
       } else if (const auto start = parse_log_file_name(name, kStartSuffix)) {
         start_ = *start;
+      } else if (const auto settled = parse_log_file_name(name, kSettledSuffix)) {
+        log_->settled_below_ = *settled;
       }
     }
     return ok();

@@ -121,7 +121,7 @@ Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId 
 bool is_unfinished_replica(const std::vector<std::string>& names) {
   return std::ranges::all_of(names, [](const std::string& name) {
     return name == kCopiedName || parse_log_file_name(name, kStartSuffix) ||
-           parse_log_file_name(name, kFreshSuffix);
+           parse_log_file_name(name, kSettledSuffix) || parse_log_file_name(name, kFreshSuffix);
   });
 }
 

@@ -62,7 +62,7 @@ Result<void> remove_segments(FileSystem& fs, const std::string& directory,
   for (const SegmentInfo& segment : sealed) {
     if (committed && segment.end > *committed) return ok();
     if (rule.keep_from && segment.end > *rule.keep_from) return ok();
-    const bool obsolete = segment.end <= rule.obsolete_below;
+    const bool obsolete = segment.end <= std::max(rule.obsolete_below, rule.settled_below);
     if (!obsolete && (rule.retention_ms <= 0 || !rule.trusted)) return ok();
     const std::string path = join_path(directory, segment_name(segment.base));
     NARAD_TRY(FileStat stat, fs.stat(path));
@@ -75,7 +75,8 @@ Result<void> remove_segments(FileSystem& fs, const std::string& directory,
     if (rule.replicated) (void)fs.sync_dir(directory);
     // Proof: the segment is sealed and is the oldest remaining one. By a clock that the cluster
     // agrees on, its last write is older than the topic's retention period. Or it is obsolete:
-    // the caller has that proof from elsewhere, or has found its records in the object store.
+    // the caller has that proof from elsewhere, knows that its records are settled, or has
+    // found them in the object store.
     NARAD_TRY(remove_if_there(fs, path));
     ++outcome.segments;
     outcome.bytes += stat.size;
@@ -91,7 +92,8 @@ Result<void> remove_segments(FileSystem& fs, const std::string& directory,
 Result<void> remove_cuts_below(FileSystem& fs, const std::string& directory, Offset end) {
   NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
   for (const std::string& name : names) {
-    const std::optional<Offset> base = parse_cut_file_name(name);
+    std::optional<Offset> base = parse_cut_file_name(name);
+    if (!base) base = parse_log_file_name(name, kUnreadableSuffix);
     if (!base || *base >= end) continue;
     // Proof: the records of its segment have expired, and the segment is gone.
     NARAD_TRY(remove_if_there(fs, join_path(directory, name)));
@@ -108,6 +110,14 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
   if (outcome.segments == 0 && !rule.keep_cuts_from) return ok();
   return remove_cuts_below(fs, directory,
                            std::min(outcome.oldest, rule.keep_cuts_from.value_or(outcome.oldest)));
+}
+
+Result<void> mark_settled(FileSystem& fs, const std::string& directory, Offset old, Offset end) {
+  const std::string path = join_path(directory, log_file_name(end, kSettledSuffix));
+  if (!fs.rename(join_path(directory, log_file_name(old, kSettledSuffix)), path)) {
+    NARAD_TRY(fs.open(path, OpenMode::create));
+  }
+  return fs.sync_dir(directory);
 }
 
 Result<SegmentTimes> times_of(FileSystem& fs, const std::string& directory,

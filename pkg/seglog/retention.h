@@ -27,6 +27,9 @@ struct RetentionRule {
   // because it removes segments before their records expire.
   std::optional<Offset> keep_cuts_from = {};
   std::optional<Offset> keep_from = {};  // no segment that reaches beyond it is removed
+  // Like `obsolete_below`, for records that are settled. It becomes LogView::settled_below.
+  // REQUIRES: it is not above the log's end.
+  Offset settled_below{0};
 };
 
 struct RetentionOutcome {
@@ -35,6 +38,7 @@ struct RetentionOutcome {
   Offset oldest{0};           // the first offset still there (the active base if nothing is sealed)
   std::uint64_t records = 0;  // removed
   bool uploaded = false;      // the records remain in the object store
+  bool freed = false;         // they were settled, and have not expired
 };
 
 // Removes the expired segments among `sealed` (sorted by base offset). Each removal is durable
@@ -45,8 +49,12 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
                             RetentionOutcome& outcome,
                             std::optional<Offset> committed = std::nullopt);
 
+// Replaces the file with kSettledSuffix (names.h) for the offset `old` by one for `end`, or creates
+// it. The result is durable.
+Result<void> mark_settled(FileSystem& fs, const std::string& directory, Offset old, Offset end);
+
 // Applies retention to the directory of a log that is not open.
-// REQUIRES: the log stays closed during the call.
+// REQUIRES: the log stays closed during the call, and the rule has no `settled_below`.
 Result<RetentionOutcome> retain_cold(FileSystem& fs, const std::string& directory,
                                      const RetentionRule& rule);
 

@@ -28,12 +28,17 @@ struct LogView {
   Offset hwm{0};
   std::shared_ptr<const Markers> markers = nullptr;  // null only in a view that no log made
   bool may_lack_markers = false;                     // damage may hide the last ones
+  // The records below it are gone because they were settled, and not because they expired. A crash
+  // may leave some of them in the log, and those count as any other.
+  Offset settled_below{0};
 
   // The first offset that still exists (== hwm if none does).
   Offset oldest() const { return sealed->empty() ? active.base : sealed->front().base; }
   Position start() const { return {oldest(), 0, oldest()}; }
   Position end() const { return {active.base, active.bytes, hwm}; }
   std::size_t segments() const { return sealed->size() + 1; }
+  // Returns the size of the records from `from` on. Within a segment, it is an estimate.
+  std::uint64_t bytes_from(Offset from) const;
 };
 using LogViewPtr = std::shared_ptr<const LogView>;
 

@@ -172,6 +172,25 @@ constexpr TopicSetting kTopicSettings[] = {
               .help = "deliver the messages of each key in order, to one consumer at a time; the "
                       "deduplication window is then 5m by default",
               .in_edit = false}},
+    {.name = "keep_acked_ms",
+     .field = NARAD_FIELD(t.keep_acked),
+     .kind = SettingKind::duration,
+     .min = kKeepAckedNone,
+     .level = kFreeingFeatureLevel},
+    {.name = "max_backlog_messages",
+     .field = NARAD_FIELD(t.max_backlog_messages),
+     .kind = SettingKind::count,
+     .rule = "must not be negative (0 means no limit)",
+     .level = kFreeingFeatureLevel},
+    {.name = "max_size_bytes",
+     .field = NARAD_FIELD(t.max_size_bytes),
+     .kind = SettingKind::count,
+     .rule = "must not be negative (0 means no limit)",
+     .level = kFreeingFeatureLevel},
+    {.name = "fanout_only",
+     .field = NARAD_FIELD(t.fanout_only),
+     .kind = SettingKind::boolean,
+     .level = kFreeingFeatureLevel},
 };
 
 #undef NARAD_FIELD

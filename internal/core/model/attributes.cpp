@@ -13,6 +13,7 @@ namespace {
 constexpr std::uint8_t kHasDelay = 1;
 constexpr std::uint8_t kReturned = 2;
 constexpr std::uint8_t kHasDeduplicationId = 4;
+constexpr std::uint8_t kCarried = 8;
 
 bool is_header_name_character(char c) {
   const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
@@ -94,7 +95,8 @@ std::string encode_attributes(const MessageAttributes& attributes) {
   Bytes bytes;
   ByteWriter out(bytes);
   out.u8((attributes.delay ? kHasDelay : 0) | (attributes.returned ? kReturned : 0) |
-         (attributes.deduplication_id.empty() ? 0 : kHasDeduplicationId));
+         (attributes.deduplication_id.empty() ? 0 : kHasDeduplicationId) |
+         (attributes.carried ? kCarried : 0));
   if (attributes.delay) {
     out.u64(static_cast<std::uint64_t>(attributes.delay->due.value()));
     out.varint(static_cast<std::uint64_t>(attributes.delay->length.count()));
@@ -117,6 +119,10 @@ std::string encode_attributes(const MessageAttributes& attributes) {
     put_attribute_text(out, header.value);
   }
   if (!attributes.deduplication_id.empty()) put_attribute_text(out, attributes.deduplication_id);
+  if (attributes.carried) {
+    out.varint(attributes.carried->offset.value());
+    out.u64(static_cast<std::uint64_t>(attributes.carried->commit_time.value()));
+  }
   return to_text(bytes);
 }
 
@@ -134,6 +140,8 @@ MessageAttributes decode_attributes(std::string_view encoded) {
     header.value = take_attribute_text(in);
   }
   if ((flags & kHasDeduplicationId) != 0) out.deduplication_id = take_attribute_text(in);
+  if ((flags & kCarried) != 0)
+    out.carried = {Offset(in.varint()), UnixMillis(static_cast<std::int64_t>(in.u64()))};
   return in.ok() ? out : MessageAttributes();
 }
 
@@ -167,7 +175,12 @@ std::optional<UnixMillis> due_time(std::string_view encoded, UnixMillis committe
 }
 
 bool is_returned(std::string_view encoded) {
-  return (ByteReader(as_bytes(encoded)).u8() & kReturned) != 0;
+  return (ByteReader(as_bytes(encoded)).u8() & (kReturned | kCarried)) != 0;
+}
+
+std::optional<CarriedFrom> carried_from(std::string_view encoded) {
+  if ((ByteReader(as_bytes(encoded)).u8() & kCarried) == 0) return std::nullopt;
+  return decode_attributes(encoded).carried;
 }
 
 }  // namespace narad

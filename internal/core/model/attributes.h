@@ -4,12 +4,13 @@
 // form as opaque bytes, which are empty for a message without attributes. Needs feature level 10.
 // Pure.
 //
-//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id
+//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id, 8 carried
 //   with a delay: i64 due time in Unix ms, varint delay in ms
 //   varint number of origins, each {string topic, u64 incarnation, varint partition, varint offset,
 //     u8 rejected, string detail, varint deliveries, i64 time first produced}
 //   varint number of headers, each {string name, u8 binary, string value}
 //   with a deduplication id: string id
+//   if carried: varint first offset, i64 first commit time in Unix ms
 //
 // A string is a varint length and the bytes. Anything after these fields is ignored.
 #include <algorithm>
@@ -67,6 +68,14 @@ struct DeadLetterOrigin {
   friend bool operator==(const DeadLetterOrigin&, const DeadLetterOrigin&) = default;
 };
 
+// The original of a delayed message that was appended to its partition again, so that the segment
+// of the original could be freed. Needs feature level 13.
+struct CarriedFrom {
+  Offset offset{0};
+  UnixMillis commit_time{0};
+  friend bool operator==(const CarriedFrom&, const CarriedFrom&) = default;
+};
+
 struct MessageAttributes {
   std::vector<MessageHeader> headers;
   std::optional<MessageDelay> delay = {};
@@ -75,6 +84,8 @@ struct MessageAttributes {
   bool returned = false;
   // Counts only in a topic with a window. If it is empty, the text of the message's id does.
   std::string deduplication_id = {};
+  // It describes one record. A copy in another partition must not have it.
+  std::optional<CarriedFrom> carried = {};
   friend bool operator==(const MessageAttributes&, const MessageAttributes&) = default;
 };
 
@@ -112,6 +123,14 @@ std::string deduplication_id_of(std::string_view encoded, const MessageId& id);
 // Returns when a delayed record may be delivered. That is never more than its delay after its
 // commit, even if the accepting node's clock was far ahead.
 std::optional<UnixMillis> due_time(std::string_view encoded, UnixMillis committed);
+// Whether the record was returned or carried, so that the topic's children have it already.
 bool is_returned(std::string_view encoded);
+// Reads the rest only if the record was carried.
+std::optional<CarriedFrom> carried_from(std::string_view encoded);
+// Returns the commit time that readers see, which for a carried record is that of its original.
+inline UnixMillis first_commit_time(std::string_view encoded, UnixMillis committed) {
+  if (encoded.empty()) return committed;
+  return carried_from(encoded).value_or(CarriedFrom{Offset(0), committed}).commit_time;
+}
 
 }  // namespace narad

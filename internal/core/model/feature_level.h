@@ -18,8 +18,10 @@
 //      expiry of active segments, the makers of dead-letter links, changes of a topic's owner, the
 //      object store's writer, forks and manifests, actions on one message, delays of more than a
 //      week, paused topics, the lists of consumers, deduplication and ordered topics
-//  13  commit times that fall after a clock error, stalled disks, and a writer object that is
-//      rarely overwritten
+//  13  the stored leases of ordinary topics and their revocation, forced reschedules, remembered
+//      deletions, counts of receives, commit times that fall after a clock error, stalled disks,
+//      pulses and positions as new objects, large headers, the purges and late commits of
+//      deduplication windows, the freeing of settled messages, and limits on a topic's size
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -46,6 +48,7 @@ inline constexpr std::uint64_t kOrderingFeatureLevel = 12;
 inline constexpr std::uint64_t kMachineFaultsFeatureLevel = 13;
 inline constexpr std::uint64_t kLargeHeadersFeatureLevel = 13;
 inline constexpr std::uint64_t kWindowMarksFeatureLevel = 13;
+inline constexpr std::uint64_t kFreeingFeatureLevel = 13;
 inline constexpr std::uint64_t kSupportedFeatureLevel = 13;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;

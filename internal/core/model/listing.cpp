@@ -100,6 +100,7 @@ void describe_listing(Listing& m, json::Table& t) {
   if (t.has("bytes_per_second", true)) t("bytes_per_second", m.bytes_per_second);
   t.optional_hex("opening", m.opening);
   t.optional("older_left_out", m.older_left_out);
+  if (t.has("settled_below", m.settled_below != Offset(0))) t("settled_below", m.settled_below);
 }
 
 }  // namespace narad

@@ -82,6 +82,7 @@ struct Listing {
   std::uint64_t opening = 0;
   // Older segments did not fit in this response and must be requested separately.
   bool older_left_out = false;
+  Offset settled_below{0};  // seglog::LogView::settled_below
   friend bool operator==(const Listing&, const Listing&) = default;
 };
 // The JSON fields of a listing. REQUIRES: a reader has a move_format().

@@ -73,7 +73,8 @@ struct MessageChange {
   MessageId id;                                         // a record with another id is left alone
   std::vector<Offset> offsets;                          // at most kSearchIdsMax
   std::optional<std::chrono::milliseconds> delay = {};  // from now; unset: settle them
-  bool force = false;  // with a delay: end a lease; needs feature level 13
+  bool force = false;    // with a delay: end a lease; needs feature level 13
+  bool carried = false;  // they are settled because they have copies; never sent to another node
 };
 
 // The reasons why a message cannot be rescheduled.

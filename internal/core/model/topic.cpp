@@ -18,6 +18,12 @@ std::string_view to_string(TopicRole role) {
   NARAD_ASSERT(false, "unknown topic role");
 }
 
+std::optional<std::int64_t> Topic::freed_after_ms() const {
+  if (keep_acked == kKeepAckedNone) return 0;
+  if (keep_acked == kKeepAckedAsRetention && retention_ms != 0 && !tiered()) return retention_ms;
+  return keep_acked > 0 ? std::optional(keep_acked) : std::nullopt;
+}
+
 const PartitionReplica* Assignment::replica_on(std::string_view node) const {
   const auto found = std::ranges::find(replicas, node, &PartitionReplica::node);
   return found == replicas.end() ? nullptr : &*found;

@@ -2,6 +2,7 @@
 // A topic's settings and its partition assignments, as the metastore stores them. Pure values.
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <vector>
@@ -26,6 +27,11 @@ inline constexpr std::uint32_t kMaxDeliveriesMax = 1'000;
 inline constexpr std::uint32_t kReplicationFactorMax = 7;
 inline constexpr std::int64_t kVisibilityTimeoutMillis = 30'000;  // unless another is configured
 
+// The values of TopicSettings::keep_acked that are not a time. 0 means that it is not set.
+inline constexpr std::int64_t kKeepAckedForever = -1;
+inline constexpr std::int64_t kKeepAckedAsRetention = -2;
+inline constexpr std::int64_t kKeepAckedNone = -3;  // a time of 0
+
 // The settings that a topic shares with the commands that create and change it. In a change, `Slot`
 // is std::optional. metastore/topic_settings.h describes each one.
 template <template <class> class Slot = std::type_identity_t>
@@ -39,6 +45,14 @@ struct TopicSettings {
   Slot<std::int64_t> max_acked_ahead_per_partition = {};
   Slot<std::string> owner = {};  // a username, at first the creator's; or empty
   Slot<bool> paused = {};        // consumers get no new leases; everything else goes on
+  // How long settled messages can be replayed, in milliseconds from their commit, or one of the
+  // constants above. Read it through Topic::freed_after_ms().
+  Slot<std::int64_t> keep_acked = {};
+  // Above either, producers are refused. 0: no limit.
+  Slot<std::int64_t> max_backlog_messages = {};
+  Slot<std::int64_t> max_size_bytes = {};
+  // While the topic has children, a message is settled as soon as all of them have it.
+  Slot<bool> fanout_only = {};
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };
 
@@ -100,11 +114,15 @@ struct Topic : TopicSettings<> {
   // With a window, the partition count is fixed, and no message passes through an ingress WAL.
   Ordering ordering = {};
 
-  // Returns the age at which segments are deleted, or 0. A new owner finds the ids of the window in
-  // them, so they outlast a shorter retention.
+  // Returns the age at which segments are deleted, or 0. They outlast a shorter retention if they
+  // are kept for replay, or if a new owner needs them for the ids of the window.
   std::int64_t kept_ms() const {
-    return retention_ms == 0 ? 0 : std::max(retention_ms, ordering.window_ms);
+    if (retention_ms == 0 || keep_acked == kKeepAckedForever) return 0;
+    return std::max({retention_ms, ordering.window_ms, keep_acked});
   }
+  // Returns the age at which settled messages are freed. They go earlier if space is short. Returns
+  // nullopt if they are never freed, so that only retention deletes them.
+  std::optional<std::int64_t> freed_after_ms() const;
   Backoff backoff() const {
     return {redelivery_backoff_ms, redelivery_backoff_percent, redelivery_backoff_max_ms};
   }

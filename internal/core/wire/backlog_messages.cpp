@@ -30,6 +30,17 @@ void describe(PartitionBacklog& m, json::Table& t) {
   t.optional("settled_per_ks", m.settled_per_ks);
   t.optional("ready_age_ms", m.ready_age_ms);
   t.optional("behind_key", m.behind_key);
+  t.optional("finished_bytes", m.finished_bytes);
+  t.optional("freeable_bytes", m.freeable_bytes);
+  if (!t.has("held_by", m.held.by != HeldSpace::By::nothing)) return;
+  auto by = static_cast<std::uint64_t>(m.held.by);
+  t("held_by", by);
+  // A later release may know more obstacles.
+  if (by > static_cast<std::uint64_t>(HeldSpace::By::unreadable) || by == 0) return;
+  m.held.by = static_cast<HeldSpace::By>(by);
+  t("held_offset", m.held.offset);
+  t.optional("held_child", m.held.child);
+  t("held_bytes", m.held.bytes);
 }
 
 void describe(TopicBacklog& m, json::Table& t) {

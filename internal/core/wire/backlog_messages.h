@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "internal/core/model/consumer.h"
+#include "internal/core/model/held_space.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 
@@ -38,6 +39,9 @@ struct PartitionBacklog {
   std::uint64_t settled_per_ks = 0;
   std::uint64_t ready_age_ms = 0;  // of the oldest ready message
   std::uint64_t behind_key = 0;
+  std::uint64_t finished_bytes = 0;  // the part of `size_bytes` that settled messages take
+  std::uint64_t freeable_bytes = 0;  // the part of that which does not count against a size limit
+  HeldSpace held = {};
   friend bool operator==(const PartitionBacklog&, const PartitionBacklog&) = default;
 };
 

@@ -64,6 +64,12 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.exhausted += reported->exhausted;
     total.behind_key += reported->behind_key;
     total.size_bytes += reported->size_bytes;
+    total.finished_bytes += reported->finished_bytes;
+    total.freeable_bytes += reported->freeable_bytes;
+    if (reported->held.bytes > total.held.bytes) {
+      total.held = reported->held;
+      total.held_in = PartitionId(p);
+    }
     total.oldest_age_ms = std::max(total.oldest_age_ms, reported->oldest_age_ms);
     total.stored_for_ms = std::max(total.stored_for_ms, reported->stored_for_ms);
     total.partitions_at_ack_limit += reported->at_ack_limit ? 1 : 0;
@@ -196,7 +202,8 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
       own.partitions.push_back(
           {PartitionId(p), figures.backlog, figures.in_flight, figures.size_bytes,
            found->oldest_age_ms, figures.delayed, figures.exhausted, found->stored_for_ms, at_limit,
-           found->per_ks.produced, found->per_ks.settled, found->ready_age_ms, figures.behind_key});
+           found->per_ks.produced, found->per_ks.settled, found->ready_age_ms, figures.behind_key,
+           figures.finished_bytes, figures.size_bytes - found->counted_bytes, found->held});
     }
     for (const ConsumerTable::Key key : consumers_.keys_of(env_.clock.mono(), own.incarnation))
       own.consumers.push_back(static_cast<std::uint32_t>(key >> 32));

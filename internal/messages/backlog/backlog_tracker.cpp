@@ -33,6 +33,7 @@ BacklogFigures figures_of(const storage::OpenPartition& partition) {
   figures.exhausted = consumers.exhausted;
   figures.behind_key = partition.delivery->behind_keys();
   figures.first_unacked = std::max(consumers.frontier, partition.log->oldest());
+  divide_size(figures, *partition.log->view(), partition.log->hwm());
   return figures;
 }
 
@@ -117,6 +118,14 @@ std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
     found.figures.in_flight = 0;
   } else {
     return std::nullopt;
+  }
+  found.counted_bytes = found.figures.size_bytes;
+  if (const metastore::TopicRow* topic = metastore_.view()->topics.find(id.topic);
+      freeing_ && topic != nullptr && topic->topic.freed_after_ms()) {
+    Freeing freeing = freeing_(id);
+    found.counted_bytes =
+        std::min(found.counted_bytes, found.figures.frontier_bytes + freeing.kept_bytes);
+    found.held = std::move(freeing.held);
   }
   if (found.figures.backlog > found.figures.delayed && entry != nullptr && entry->oldest) {
     const auto since = [now = env_.clock.wall_millis()](UnixMillis then) {

@@ -5,6 +5,7 @@
 // and no request is made to the object store.
 // Owned by Monitor; runs on the node's loop.
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/selection.h"
+#include "internal/core/model/held_space.h"
 #include "internal/messages/backlog/flow_rates.h"
 #include "internal/messages/backlog/stored_backlog.h"
 #include "internal/storage/partitions/partitions.h"
@@ -27,6 +29,8 @@ struct PartitionBacklog {
   bool oldest_is_due = false;      // no delayed message is older
   std::uint64_t ready_age_ms = 0;  // like oldest_age_ms, for the oldest ready message
   FlowRates::Counts per_ks = {};
+  std::uint64_t counted_bytes = 0;  // against max_size_bytes: the size less what can be freed
+  HeldSpace held = {};
 
   std::uint64_t ready() const {
     const std::uint64_t others = figures.in_flight + figures.delayed + figures.exhausted;
@@ -49,6 +53,15 @@ class BacklogTracker {
   // Reads what find() needs and does not have yet. Scans of closed segments that do not fit into
   // about a second are left to the next call. One call at a time.
   Task<void> refresh();
+
+  // What the freeing of settled messages knows about an owned partition.
+  struct Freeing {
+    HeldSpace held;
+    std::uint64_t kept_bytes = 0;  // below the consumer position, and yet not to be freed
+  };
+  void ask_about_freeing(std::function<Freeing(const TopicPartition&)> ask) {
+    freeing_ = std::move(ask);
+  }
 
   // Call these when a partition has been opened, and when its files have changed or vanished.
   void opened(const storage::OpenPartition& partition);
@@ -101,6 +114,7 @@ class BacklogTracker {
   Nanos clock_offset_ = env_.clock.wall() - env_.clock.boot();  // at the last refresh
   const metastore::Proposer& metastore_;
   const storage::Partitions& partitions_;
+  std::function<Freeing(const TopicPartition&)> freeing_;  // may be empty
   metastore::Selection used_{[](const Topic&, const Assignment& a) { return a.used; }};
   // Only refresh() erases entries, so its iterators stay valid while it is suspended.
   std::map<TopicPartition, Entry> entries_;

@@ -22,10 +22,15 @@ struct Segment {
 };
 
 // Returns the segments in order of their offsets. Fails if there are none.
-Result<std::vector<Segment>> list_segments(FileSystem& fs, const std::string& directory) {
+// `settled_below`, which may be null, receives seglog::LogView::settled_below.
+Result<std::vector<Segment>> list_segments(FileSystem& fs, const std::string& directory,
+                                           Offset* settled_below = nullptr) {
   NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
   std::vector<Segment> segments;
   for (const std::string& name : names) {
+    if (const auto mark = seglog::parse_log_file_name(name, seglog::kSettledSuffix);
+        mark && settled_below != nullptr)
+      *settled_below = *mark;
     const auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix);
     if (!base) continue;
     std::string path = join_path(directory, name);
@@ -34,6 +39,15 @@ Result<std::vector<Segment>> list_segments(FileSystem& fs, const std::string& di
   }
   if (segments.empty()) return Error(Errc::data_loss, cat(directory, " has no segment"));
   return segments;
+}
+
+seglog::LogView view_of(const std::vector<Segment>& segments, Offset end) {
+  std::vector<seglog::SegmentInfo> sealed;
+  for (std::size_t i = 0; i + 1 < segments.size(); ++i)
+    sealed.push_back({segments[i].base, segments[i + 1].base, segments[i].stat.size});
+  return {.sealed = std::make_shared<const std::vector<seglog::SegmentInfo>>(std::move(sealed)),
+          .active = {segments.back().base, end, segments.back().stat.size},
+          .hwm = end};
 }
 
 // Returns the last segment that starts at or below `offset`, or else the first.
@@ -133,10 +147,24 @@ void count_delayed(FileSystem& fs, const std::string& directory, Incarnation top
 
 }  // namespace
 
+void divide_size(BacklogFigures& figures, const seglog::LogView& view, Offset end) {
+  figures.frontier_bytes = std::min(view.bytes_from(figures.first_unacked), figures.size_bytes);
+  // A log without records has neither kind.
+  if (end <= view.oldest()) return;
+  const std::uint64_t records = end.minus(std::min(figures.first_unacked, end));
+  const double unfinished = figures.backlog >= records ? 1
+                                                       : static_cast<double>(figures.backlog) /
+                                                             static_cast<double>(records);
+  figures.finished_bytes =
+      figures.size_bytes -
+      static_cast<std::uint64_t>(unfinished * static_cast<double>(figures.frontier_bytes));
+}
+
 Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,
                                           const Assignment& row, std::optional<Offset> start,
                                           Tail tail, UnixMillis now) {
-  NARAD_TRY(const std::vector<Segment> segments, list_segments(fs, directory));
+  Offset settled_below{0};
+  NARAD_TRY(const std::vector<Segment> segments, list_segments(fs, directory, &settled_below));
   NARAD_TRY(const auto hwm, read_hwm(fs, directory));
   if (hwm && row.log != LogId(0) && hwm->log != row.log) {
     return Error(Errc::data_loss, cat(directory, " holds another log than the metadata names"));
@@ -149,14 +177,19 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
     stored.complete = true;
   }
   delivery::ConsumerStateReport ignored;  // the next opening reports damaged files
-  NARAD_TRY(const delivery::ConsumerPositions acks,
+  NARAD_TRY(delivery::ConsumerPositions acks,
             delivery::stored_positions(fs, directory, row.incarnation.value(), ignored));
-  stored.figures = count_unacked(acks, {std::min(start.value_or(segments.front().base), end), end});
+  const Offset oldest = std::min(start.value_or(segments.front().base), end);
+  acks.frontier = std::max(acks.frontier, std::min(settled_below, oldest));
+  std::erase_if(acks.acked_ahead, [&](const auto& run) { return run.end <= acks.frontier; });
+  for (delivery::OffsetRun& run : acks.acked_ahead) run.begin = std::max(run.begin, acks.frontier);
+  stored.figures = count_unacked(acks, {oldest, end});
   count_delayed(fs, directory, row.incarnation, now, acks, stored);
   const Offset first = stored.figures.first_due.value_or(stored.figures.first_unacked);
   stored.first_is_remote = first < segments.front().base;
   stored.figures.segments = segments.size();
   for (const Segment& segment : segments) stored.figures.size_bytes += segment.stat.size;
+  divide_size(stored.figures, view_of(segments, end), end);
   stored.segment_written = segment_of(segments, first).stat.mtime;
   return stored;
 }

@@ -8,6 +8,7 @@
 
 #include "internal/core/model/topic.h"
 #include "pkg/env/fs.h"
+#include "pkg/seglog/view.h"
 
 namespace narad::backlog {
 
@@ -24,8 +25,13 @@ struct BacklogFigures {
   std::uint64_t exhausted = 0;  // 0 for a closed partition, which the dead-letter service opens
   // The first unacked record that is not delayed. Only a refresh of the tracker sets it.
   std::optional<Offset> first_due = {};
-  std::uint64_t behind_key = 0;  // 0 for a closed partition
+  std::uint64_t behind_key = 0;      // 0 for a closed partition
+  std::uint64_t frontier_bytes = 0;  // the part of `size_bytes` from `first_unacked` on
+  std::uint64_t finished_bytes = 0;  // the part that settled messages take; an estimate
 };
+
+// Sets the last two figures from the others. `end` is the high watermark.
+void divide_size(BacklogFigures& figures, const seglog::LogView& view, Offset end);
 
 struct StoredBacklog {
   BacklogFigures figures;

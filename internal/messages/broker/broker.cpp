@@ -41,6 +41,7 @@ Broker::Broker(Env& env, std::string node_id, Parts parts, std::function<Readine
       excluded_(std::move(parts.excluded)),
       read_ranges_(std::move(parts.read_ranges)),
       prepare_tiering_(std::move(parts.prepare_tiering)),
+      make_room_(std::move(parts.make_room)),
       on_duplicates_(std::move(parts.on_duplicates)),
       barriers_(
           env, [this](Nanos deadline) { return metastore_.barrier(deadline); }, kCatchUpRound),
@@ -186,16 +187,35 @@ Result<Drain::Admitted> Broker::admit() {
 
 Task<Result<void>> Broker::produce(MessagePtr message) {
   NARAD_CO_TRY(const Drain::Admitted admitted, admit());
-  auto sequence = co_await ingress_.accept(std::move(message));
-  if (!sequence) co_return sequence.error();
-  co_return ok();
+  auto sequence = co_await ingress_.accept(message);
+  if (sequence) co_return ok();
+  std::vector<MessagePtr> messages{std::move(message)};
+  co_return co_await produce_again(std::move(messages), sequence.error());
 }
 
 Task<Result<void>> Broker::produce_batch(std::vector<MessagePtr> messages) {
   NARAD_CO_TRY(const Drain::Admitted admitted, admit());
-  auto first = co_await ingress_.accept_batch(std::move(messages));
-  if (!first) co_return first.error();
-  co_return ok();
+  auto first = co_await ingress_.accept_batch(messages);
+  if (first) co_return ok();
+  co_return co_await produce_again(std::move(messages), first.error());
+}
+
+Task<Result<void>> Broker::produce_again(std::vector<MessagePtr> messages, Error refusal) {
+  const Deadline until = Deadline::after(env_, 5s);
+  while (make_room_ && refusal.code() == Errc::unavailable && !until.passed(env_)) {
+    auto making = make_room_(messages.front()->topic, refusal);
+    const auto made = co_await with_timeout(env_, until.left(env_), std::move(making));
+    if (!made) break;
+    NARAD_CO_TRY(*made);
+    // The WAL tries its disk again about once a second.
+    for (const Deadline probed = Deadline::after(env_, 1500ms);
+         ingress_.stats().state == ingress::State::refusing && !probed.passed(env_);)
+      co_await sleep_for(env_, 20ms);
+    const auto first = co_await ingress_.accept_batch(messages);
+    if (first) co_return ok();
+    refusal = first.error();
+  }
+  co_return refusal;
 }
 
 Task<Result<std::optional<StoredRecord>>> Broker::replay(ReplayRequest request) {

@@ -56,6 +56,9 @@ class Broker final : public Interface, public dispatch::CommitTarget {
     // Makes the cluster ready for a tiered topic, or says why it cannot have one. May be empty.
     std::function<Task<Result<void>>()> prepare_tiering = {};
     PossibleDuplicates::Observer on_duplicates = {};
+    // Called when the WAL has refused a message of the topic. It succeeds if it has freed space on
+    // a full disk. Otherwise it returns the refusal, with advice if it has any. May be empty.
+    std::function<Task<Result<void>>(std::string topic, Error refusal)> make_room = {};
   };
   Broker(Env& env, std::string node_id, Parts parts, std::function<Readiness()> readiness);
 
@@ -187,6 +190,8 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   Task<bool> await_messages(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
                             ConsumeCore::Step step);
   void set_lease_ends(const ConsumeRequest& request, UnixMillis began, Messages& found) const;
+  // Frees space if the WAL lacks it, and then tries again.
+  Task<Result<void>> produce_again(std::vector<MessagePtr> messages, Error refusal);
   Task<Result<void>> prepare_for(std::int64_t local_retention_ms);
   // Fails with unavailable if every partition that the request may read is unavailable.
   Result<void> check_available(const ConsumeRequest& request, Unavailable& unavailable) const;
@@ -236,6 +241,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   const std::function<std::string()> excluded_;
   const metastore::RangeReader read_ranges_;
   const std::function<Task<Result<void>>()> prepare_tiering_;
+  std::function<Task<Result<void>>(std::string, Error)> make_room_;
   PossibleDuplicates::Observer on_duplicates_;
   cluster::ReadIndexBatcher barriers_;  // of catch_up()
   FailoverWatch failovers_;

@@ -102,6 +102,21 @@ class LocalBroker {
   // Returns once the acks so far are on disk. Waits a few seconds for the followers to have them.
   Task<Result<void>> store_acks(TopicPartition id, Incarnation incarnation);
 
+  // ---- Freeing settled messages (local_freeing.cpp). Errors are as above.
+
+  // Settles the records below `copied`, makes the consumer state durable on every in-sync replica,
+  // and returns the position that it has at least. REQUIRES (proof): nobody needs those records.
+  Task<Result<Offset>> store_position(TopicPartition id, Incarnation incarnation, Offset copied);
+  struct Carried {
+    std::uint64_t records = 0;
+    std::uint64_t bytes = 0;
+    std::optional<Offset> obstacle = {};  // the unsettled record that cannot be carried
+  };
+  // Appends one batch of the oldest unsettled records below `end` again, and settles the originals.
+  // It takes only those that were never delivered and are not due soon. REQUIRES: the topic has no
+  // window, and its children have those records.
+  Task<Result<Carried>> carry(TopicPartition id, Incarnation incarnation, Offset end);
+
   // ---- Dead letters. A record is "exhausted" once its topic has max_deliveries, the record has
   // been delivered that often, and its last lease was nacked or has expired. Consumers no longer
   // get it, and it stays unacked. Raising or removing max_deliveries makes it deliverable again,
@@ -163,6 +178,15 @@ class LocalBroker {
   // Reports the leases in its lists as stranded when it is destroyed, unless they are empty by
   // then.
   struct Unsent;
+
+  // These are in local_freeing.cpp.
+  // Keeps the messages at their offsets while the result exists. It holds nothing if the topic's
+  // messages are never carried.
+  Task<Result<Mutex::Guard>> hold_offsets(const Topic& topic, const storage::Pin& pin);
+  // Returns the unsettled records that are carried copies of the one that was at `offset`.
+  Task<Result<PeekPage>> find_carried(const storage::Pin& pin, MessageId id, Offset offset);
+  // Settles the carried copies, from `end` on, of records below `end`. Returns their number.
+  Task<Result<std::uint64_t>> purge_carried(const storage::Pin& pin, Offset end);
 
   // These are in local_settle.cpp.
   // Fails with not_owner if the next owner might not learn of a settlement.

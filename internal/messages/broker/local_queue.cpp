@@ -1,6 +1,7 @@
 // The part of LocalBroker that lists, finds, changes and purges the messages of a partition.
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
+#include "internal/storage/partitions/carry_state.h"
 
 namespace narad::broker {
 
@@ -16,6 +17,12 @@ Task<Result<void>> store_acks_of(const storage::Pin& pin) {
   const auto role = pin->role;
   if (!role) co_return ok();
   co_return co_await role->share_consumers(kShareTimeout);
+}
+
+// Whether the record that was at `offset` may now be at another one.
+bool may_be_carried(const Topic& topic, const storage::Pin& pin, Offset offset) {
+  return topic.keep_acked != 0 && !topic.ordering.deduplicates() &&
+         (offset < pin->log->settled_below() || pin->delivery->was_acked(offset));
 }
 
 Task<Result<void>> store_all_of(const storage::Pin& pin) {
@@ -69,9 +76,16 @@ Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
   delivery::StoredLeases& leases = (*pin)->delivery->stored_leases();
   if (call.forgets_ids && !leases.is_extended())
     co_return Error(Errc::not_owner, "the owner has not applied the new feature level yet");
+  NARAD_CO_TRY(Mutex::Guard offsets_held, co_await hold_offsets(topic->topic, *pin));
+  NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   // Proof for settling messages that no consumer has had: a user has asked for that, and they were
   // committed under this ownership before the request was answered.
-  NARAD_CO_TRY(const std::uint64_t purged, (*pin)->delivery->purge(*call.end));
+  NARAD_CO_TRY(std::uint64_t purged, (*pin)->delivery->purge(*call.end));
+  if ((*pin)->carry) {
+    NARAD_CO_TRY(const std::uint64_t copies, co_await purge_carried(*pin, *call.end));
+    purged += copies;
+  }
+  offsets_held.release();
   if (call.forgets_ids) {
     leases.mark_window({std::min(*call.end, (*pin)->log->hwm())});
     NARAD_CO_TRY(co_await leases.commit(Deadline::after(env_, kShareTimeout)));
@@ -89,7 +103,18 @@ Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle
     NARAD_CO_TRY(co_await role->wait_until_shared());
   }
   NARAD_CO_TRY(check(to_settle ? Purpose::change : Purpose::inspect, *topic, *pin));
-  auto page = co_await (*pin)->delivery->search(std::move(call.search), search_turns_);
+  const auto carries = [&open = *pin] { return open->carry ? open->carry->carries : 0; };
+  const std::uint64_t carries_before = carries();
+  const Offset hwm = (*pin)->log->hwm();
+  const IdSearch& search = call.search;
+  auto page = co_await (*pin)->delivery->search(search, search_turns_);
+  if (page && page.value().records.empty() && search.ids.size() == 1 &&
+      search.end == search.from.next() && may_be_carried(topic->topic, *pin, search.from)) {
+    NARAD_CO_TRY(const Mutex::Guard offsets_held, co_await hold_offsets(topic->topic, *pin));
+    page = co_await find_carried(*pin, search.ids.front(), search.from);
+  } else if (page && !page.value().next && carries() != carries_before && hwm < search.end) {
+    page.value().next = hwm;  // a message may have moved from ahead of the search to beyond its end
+  }
   if (!page && !check(Purpose::settle, *topic, *pin)) co_return storage::changing_owner();
   // A message must not be reported as gone while a crash could undo its deletion.
   if (page && page.value().records.empty() && (*pin)->delivery->has_unconfirmed_changes()) {
@@ -111,9 +136,13 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
       !journal.has_begun()) {
     NARAD_CO_TRY(co_await journal.ready(Deadline::after(env_, kShareTimeout)));
   }
+  NARAD_CO_TRY(Mutex::Guard offsets_held, co_await hold_offsets(topic->topic, *pin));
+  std::optional<Offset>
+      left;  // the highest of the offsets that a message may have been carried from
   // Proof for settling a message that no consumer has had: a user has named its id, and the record
   // at that offset has it.
   for (const Offset offset : std::exchange(call.change.offsets, {})) {
+    if (may_be_carried(topic->topic, *pin, offset)) left = std::max(offset, left.value_or(offset));
     const auto read = co_await (*pin)->log->read(offset, 1, 0);
     if (!read && read.error().code() == Errc::gone) continue;
     if (!read)
@@ -123,8 +152,16 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
         records.front().id_at(call.incarnation, id.partition) == call.change.id)
       call.change.offsets.push_back(offset);
   }
+  if (left) {
+    NARAD_CO_TRY(const PeekPage copies, co_await find_carried(*pin, call.change.id, *left));
+    for (const PeekedRecord& copy : copies.records) {
+      if (std::ranges::count(call.change.offsets, copy.record.offset) == 0)
+        call.change.offsets.push_back(copy.record.offset);
+    }
+  }
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   NARAD_CO_TRY(const std::uint64_t changed, (*pin)->delivery->change(call.change));
+  offsets_held.release();
   NARAD_CO_TRY(co_await store_changes_of(env_, *pin));
   co_return changed;
 }

@@ -50,6 +50,7 @@ void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin, bool dedupl
   if (origins.size() >= kOriginsOfMessageMax) origins.erase(origins.begin());
   origins.push_back(std::move(origin));
   attributes.delay.reset();
+  attributes.carried.reset();
   attributes.returned = false;
   record.attributes = encode_attributes(attributes);
 }

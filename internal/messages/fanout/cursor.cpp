@@ -316,17 +316,23 @@ void Cursor::finish_batch() {
   memory_.shrink_to(0);
   head_due_ = tail_at_ ? std::nullopt : batch.last_due();
   if (batch.records() > 0) shared_.metrics.finished(batch);
-  const std::uint64_t dropped = progress_->advance(batch.end());
+  std::uint64_t dropped = progress_->advance(batch.end());
+  if (dropped == 0) return;
+  // Freed records are no loss: the child has them, or was attached after they were gone.
+  const auto parent = shared_.partitions.find_open(spec_.parent.id);
+  const Offset from =
+      std::clamp(parent ? parent->log->settled_below() : Offset(0), batch.from(), batch.end());
+  dropped -= std::min(dropped, from.minus(batch.from()));
   if (dropped == 0) return;
   shared_.metrics.dropped(spec_, dropped);
   // Operator: The child does not get the offsets from `from` up to `to`, unless it had them before
   // its cursor file was lost. Raise the parent's retention. If they had not expired, check the
   // parent's disk.
   NARAD_LOG_WARN(env_.log, "fan-out skipped records that had expired or were unreadable",
-                 {"partition", to_string(spec_.parent.id)}, {"child", spec_.child},
-                 {"from", batch.from()}, {"to", batch.end()});
+                 {"partition", to_string(spec_.parent.id)}, {"child", spec_.child}, {"from", from},
+                 {"to", batch.end()});
   if (const auto& hook = shared_.options.hooks.dropped) {
-    hook(spec_.parent.id, spec_.child, batch.from(), batch.end());
+    hook(spec_.parent.id, spec_.child, from, batch.end());
   }
 }
 

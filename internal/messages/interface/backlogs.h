@@ -10,6 +10,7 @@
 
 #include <optional>
 #include "internal/cluster/metastore/state.h"
+#include "internal/core/model/held_space.h"
 #include "pkg/async/task.h"
 
 namespace narad::messages {
@@ -30,7 +31,13 @@ struct TopicBacklog {
   std::uint64_t ready_age_ms = 0;  // the maximum
   // Those of the nodes that have reported. Unset below feature level 12.
   std::optional<std::uint64_t> consumers = {};
-  std::uint64_t behind_key = 0;  // a part of ready()
+  std::uint64_t behind_key = 0;      // a part of ready()
+  std::uint64_t finished_bytes = 0;  // the part of `size_bytes` that settled messages take
+  std::uint64_t freeable_bytes = 0;  // the part of that which does not count against a size limit
+  // Of the partition in which the most is held. Known only for topics that free settled messages
+  // before their retention ends, and for all that free any while the owner's disk is filling up.
+  HeldSpace held = {};
+  PartitionId held_in{0};
 
   std::uint64_t ready() const {
     return messages - std::min(messages, in_flight + delayed + exhausted);

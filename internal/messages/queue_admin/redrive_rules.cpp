@@ -86,6 +86,7 @@ Result<Message> redriven_message(const metastore::State& state, const Topic& fro
   // A message that returns to a dead-letter topic still knows how it got there.
   origins.erase(attributes.returned ? origin : origins.begin(), origins.end());
   attributes.delay.reset();
+  attributes.carried.reset();
   attributes.deduplication_id = to->ordering.deduplicates()
                                     ? id_of_redriven(record.place_id(from.incarnation, partition))
                                     : "";

@@ -307,6 +307,7 @@ class Dumper {
       out.raw("dead_letter", formats::dead_letter_json(attributes.origins.back()));
     }
     out.flag("returned", attributes.returned);
+    if (attributes.carried) out.time("first_committed", attributes.carried->commit_time);
   }
 
   void gap(const Gap& found) {

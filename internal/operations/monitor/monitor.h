@@ -94,6 +94,7 @@ class Monitor {
   Task<void> stop();
 
   messages::Backlogs& backlogs() { return queries_; }
+  backlog::BacklogTracker& tracker() { return tracker_; }
   messages::Consumers& consumers() { return consumers_; }
   // Returns the use of the data directory's disk, as last measured.
   const wire::DiskUse& disk_use() const { return disk_use_; }

@@ -136,7 +136,7 @@ void NodeMetrics::retained(const TopicPartition& id, const seglog::RetentionOutc
   registry_.histogram("narad_storage_retention_run_duration_seconds", labels)
       .observe(seconds(took));
   if (outcome.segments == 0) return;
-  labels.emplace_back(outcome.uploaded ? "uploaded" : "age");
+  labels.emplace_back(outcome.uploaded ? "uploaded" : outcome.freed ? "acked" : "age");
   registry_.counter("narad_storage_retention_bytes_deleted_total", labels).add(d(outcome.bytes));
   registry_.counter("narad_storage_retention_messages_deleted_total", labels)
       .add(d(outcome.records));

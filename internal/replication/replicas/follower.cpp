@@ -254,6 +254,7 @@ Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& ca
   if (role != nullptr && role->copied_in == call.to.epoch && own.end.segment >= call.oldest)
     co_return pin;
   const bool in_doubt = needed.step == Step::replace_expired &&
+                        std::min(needed.at.offset, view->hwm) > call.settled_below &&
                         !co_await has_expired_here(context_, (*pin)->log, needed.at.offset);
   pin.reset();
 
@@ -343,6 +344,11 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
     NARAD_CO_TRY(check(caller, call.to));
   }
   log->commit_up_to(call.committed);
+  // This also comes first, because the append may need the space.
+  if (call.chunk && lags_in_freeing(*log, call.settled_below)) {
+    co_await follow_freeing(log, call.settled_below);
+    NARAD_CO_TRY(check(caller, call.to));
+  }
 
   const seglog::Position end = log->view()->end();
   if (call.chunk && (call.chunk->from == end ||
@@ -369,6 +375,7 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
     context_.note_complete(call.to.id, state);
   NARAD_CO_TRY(co_await take_consumers(caller, call, pin, state));
   if (state.consumers) state.consumers->own = std::move(offered);
+  if (lags_in_freeing(*log, call.settled_below)) co_await follow_freeing(log, call.settled_below);
   if (const auto& sealed = *log->view()->sealed;
       !sealed.empty() && sealed.front().end <= call.oldest) {
     if (const auto role = role_of(pin); role && role->checks_expiry_below(call.oldest))

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "internal/core/model/attributes.h"
 #include "internal/replication/replicas/consumer_copy.h"
 
 namespace narad::replication {
@@ -36,6 +37,19 @@ Task<void> follow_expiry(Context& context, std::shared_ptr<Partition> log, Offse
   (void)co_await log->apply_retention(rule);  // a later call tries again
 }
 
+bool lags_in_freeing(const Partition& log, Offset settled_below) {
+  const Offset end = std::min(settled_below, log.hwm());
+  const seglog::LogViewPtr view = log.view();
+  return end > view->settled_below || (!view->sealed->empty() && view->sealed->front().end <= end);
+}
+
+// Proof: the owner frees only committed records that are settled, and that its children have.
+Task<void> follow_freeing(std::shared_ptr<Partition> log, Offset settled_below) {
+  const seglog::RetentionRule rule{.keep_cuts_from = Offset(0),
+                                   .settled_below = std::min(settled_below, log->hwm())};
+  (void)co_await log->apply_retention(rule);  // a later call tries again
+}
+
 // A follower that has just started may not trust its clock yet, and must not wait for that to catch
 // up. So this uses the last commit time, which does not depend on the owner's file times.
 Task<bool> has_expired_here(Context& context, std::shared_ptr<Partition> log, Offset shared_end) {
@@ -51,7 +65,10 @@ Task<bool> has_expired_here(Context& context, std::shared_ptr<Partition> log, Of
     if (read && !read.value().records.empty()) newest = read.value().records.front();
   }
   const UnixMillis last = log->committed_at(newest);
-  if (terms.retention_ms > 0 && now.value() - last.value() > terms.retention_ms) co_return true;
+  // A carried record is older than those before it.
+  if (terms.retention_ms > 0 && now.value() - last.value() > terms.retention_ms &&
+      !carried_from(newest.attributes))
+    co_return true;
   auto job = [&fs = context.env.fs, directory = log->directory(), incarnation = log->incarnation(),
               now] { return read_consumers(fs, directory, incarnation, now); };
   const auto stored = co_await blocking(context.env, "follower consumer state", std::move(job));

@@ -11,6 +11,11 @@ namespace narad::replication {
 // or nearly so. The others stay until this node's own retention removes them.
 Task<void> follow_expiry(Context& context, std::shared_ptr<Partition> log, Offset oldest);
 
+// Removes the segments that the owner has freed, and takes over its mark. The first says whether
+// the second has work. REQUIRES: the log is a prefix of the owner's.
+bool lags_in_freeing(const Partition& log, Offset settled_below);
+Task<void> follow_freeing(std::shared_ptr<Partition> log, Offset settled_below);
+
 // Whether no record of the log is needed, because all are settled or have about expired. The log
 // ends before the owner's begins, and its records from `shared_end` on were never committed.
 Task<bool> has_expired_here(Context& context, std::shared_ptr<Partition> log, Offset shared_end);

@@ -12,6 +12,7 @@ constexpr int kStoresConsumers = 2;
 constexpr int kHasChunkAge = 4;
 constexpr int kHasLeases = 8;
 constexpr int kAsksLeases = 16;
+constexpr int kHasSettled = 32;
 
 void write_text(ByteWriter& out, std::string_view text) {
   out.varint(text.size());
@@ -117,10 +118,10 @@ std::string encode(const AppendCall& call) {
   write_text(out, call.consumers);
   out.u8(call.chunk ? 1 : 0);
   // Releases up to 0.12.0 ignore these flags, which come last.
-  const int flags = (call.asks_consumers ? kAsksConsumers : 0) |
-                    (call.stores_consumers ? kStoresConsumers : 0) |
-                    (call.chunk_age_ms != 0 ? kHasChunkAge : 0) | (call.leases ? kHasLeases : 0) |
-                    (call.asks_leases ? kAsksLeases : 0);
+  const int flags =
+      (call.asks_consumers ? kAsksConsumers : 0) | (call.stores_consumers ? kStoresConsumers : 0) |
+      (call.chunk_age_ms != 0 ? kHasChunkAge : 0) | (call.leases ? kHasLeases : 0) |
+      (call.asks_leases ? kAsksLeases : 0) | (call.settled_below != Offset(0) ? kHasSettled : 0);
   Bytes last;
   if (flags != 0) ByteWriter(last).u8(static_cast<std::uint8_t>(flags));
   if (call.chunk_age_ms != 0) ByteWriter(last).varint(call.chunk_age_ms);
@@ -131,6 +132,7 @@ std::string encode(const AppendCall& call) {
       leases.varint(number);
     write_text(leases, call.leases->bytes);
   }
+  if (call.settled_below != Offset(0)) ByteWriter(last).varint(call.settled_below.value());
   const std::string trailer = to_text(last);
   if (!call.chunk) return to_text(bytes) + trailer;
   write_position(out, call.chunk->from);
@@ -167,6 +169,8 @@ Result<AppendCall> decode_append(std::string_view body) {
   call.asks_leases = (flags & kAsksLeases) != 0;
   if ((flags & kHasLeases) != 0)
     call.leases = delivery::LeaseUpdate{{in.varint(), in.varint()}, in.varint(), read_text(in)};
+  if ((flags & kHasSettled) != 0) call.settled_below = Offset(in.varint());
+  if (call.settled_below > call.oldest) in.fail();
   const bool own_epoch_last = call.markers.empty() || call.markers.back().epoch == call.to.epoch;
   if (call.to.epoch == RaftIndex(0) || call.log == LogId(0) || !own_epoch_last) in.fail();
   return if_well_formed(in, std::move(call));

@@ -75,6 +75,7 @@ struct AppendCall {
   // lacks some.
   std::optional<delivery::LeaseUpdate> leases = {};
   bool asks_leases = false;  // the follower is to return a journal that is later than `leases`
+  Offset settled_below{0};   // the owner has freed these records; never above `oldest`
 };
 
 std::string encode(const ReplicaRef& ref);

@@ -160,6 +160,7 @@ void OwnerCore::describe_log(AppendCall& call, const seglog::LogView& view,
   call.to.epoch = current().number;
   call.log = view.log;
   call.oldest = view.oldest();
+  call.settled_below = std::min(view.settled_below, call.oldest);
   call.committed = log.committed;
   call.end = log.end.offset;
 }

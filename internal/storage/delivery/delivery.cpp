@@ -74,6 +74,9 @@ Result<LoadedFiles> load_files(FileSystem& fs, const std::string& directory, std
 void resume_leases(DeliveryState& me, const DecodedLeases& stored) {
   // These are in the journal already, so the table reports only what comes after them.
   me.adopt(stored.state.positions);
+  // A position that was lost or is outdated must not make freed records count as expired.
+  if (const Offset settled = me.source->settled_below(); settled > me.table.frontier())
+    me.adopt({settled, {}});
   if (!stored.state.dues.empty()) me.history.forget_file();
   if (me.config.ordered) {
     auto by_key = std::make_unique<KeySelector>(me);

@@ -109,7 +109,7 @@ Result<std::uint64_t> Delivery::change(const MessageChange& change) {
       ++changed;
     } else if (me.table.discard(now, offset)) {
       ++changed;
-      ++me.counters.discarded_total;
+      if (!change.carried) ++me.counters.discarded_total;
       me.acks.add({offset, offset.next()}, 1);
     }
     if (journals) me.stored_leases->note_changed(offset);

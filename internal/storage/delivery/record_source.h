@@ -42,6 +42,8 @@ class RecordSource {
   // The same, but it waits for the fetch, and fails with busy only once the deadline has passed.
   virtual Task<Result<void>> prefetch(Offset offset, Deadline deadline) { co_return ok(); }
 
+  // Returns the offset below which records are gone because they were settled.
+  virtual Offset settled_below() const { return Offset(0); }
   // Returns the record's commit time, or an earlier one if that is too late by this node's clock.
   virtual UnixMillis committed_at(const StoredRecord& record) const { return record.commit_time; }
   virtual bool clock_is_trusted() const { return true; }

@@ -103,6 +103,8 @@ struct PartitionOptions {
   bool replicated = false;
   SegmentRepair repair;                   // may be empty
   std::shared_ptr<RemoteRecords> remote;  // null: the log is never tiered
+  // Is told of a local record that cannot be read, before the reader is. May be empty.
+  std::function<Task<void>(Offset)> on_unreadable;
 };
 
 struct PartitionStats {
@@ -150,6 +152,9 @@ class Partition {
   // Return the first offset that has not expired, and the first that this node has.
   Offset oldest() const;
   Offset local_oldest() const { return view_->oldest(); }
+  // Returns the offset below which records were freed because they were settled. It is never above
+  // oldest(), so no mark can keep a stored record from its consumers.
+  Offset settled_below() const { return std::min(view_->settled_below, oldest()); }
   // Succeeds if a read from this offset would not wait for the object store. Errors: those of
   // RemoteRecords::try_prefetch().
   Result<void> try_prefetch(Offset offset);

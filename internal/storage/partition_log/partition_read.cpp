@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "internal/core/model/attributes.h"
 #include "internal/storage/partition_log/errors.h"
 #include "internal/storage/partition_log/partition.h"
 #include "pkg/base/text.h"
@@ -84,7 +85,8 @@ Result<DiskRead> read_run(Offset from, Offset hwm, const Read& read) {
   ReadRun& run = *out.run;
   auto sink = [&run, hwm](Offset offset, UnixMillis time, const seglog::RecordView& record) {
     if (offset >= hwm) return;
-    run.records.push_back({offset, time, std::string(record.key), std::string(record.payload),
+    run.records.push_back({offset, first_commit_time(record.attributes, time),
+                           std::string(record.key), std::string(record.payload),
                            MessageId::from_bytes(record.id), std::string(record.attributes)});
     run.bytes += sizeof(StoredRecord) + record.bytes();
   };
@@ -183,6 +185,8 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
         if (record.commit_time > future && options_.clock != nullptr)
           co_await learn_last_commit(record.offset);
       }
+      if (!disk.run->lost.empty() && options_.on_unreadable)
+        co_await options_.on_unreadable(disk.run->lost.front().from);
       co_return keep_and_take(disk.run, limits);
     }
     if (closing_) co_return closed_error();

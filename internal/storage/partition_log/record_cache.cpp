@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/core/model/attributes.h"
 #include "pkg/base/assert.h"
 
 namespace narad {
@@ -156,8 +157,8 @@ ReadBatch RecordCache::from_tail(Offset from, const ReadLimits& limits) const {
   for (auto it = tail_.begin() + skip; it != tail_.end(); ++it) {
     const Message& m = *it->message;
     if (taker.full(m.bytes())) break;
-    taker.add(StoredRecord{it->offset, it->commit_time, m.key, std::string(m.payload), m.id,
-                           m.attributes});
+    taker.add(StoredRecord{it->offset, first_commit_time(m.attributes, it->commit_time), m.key,
+                           std::string(m.payload), m.id, m.attributes});
   }
   return out;
 }

@@ -48,6 +48,7 @@ struct Expiry::Ages {
 };
 
 Task<void> Expiry::run(RetentionOptions options) {
+  metadata_is_stale_ = options.metadata_is_stale;
   for (;;) {
     co_await sleep_for(env_, std::min(options.interval, kExpiryTick));
     if (options.metadata_is_stale() || !clock_.trusted()) continue;
@@ -97,7 +98,7 @@ std::vector<Expiry::Place> Expiry::find_due(bool closed_too) {
   view->topics.for_each([&](const metastore::TopicRowPtr& topic) {
     const std::int64_t retention_ms = started ? topic->topic.kept_ms() : 0;
     const std::int64_t shorter_ms =
-        topic->topic.retention_ms < retention_ms ? topic->topic.retention_ms : 0;
+        started && topic->topic.retention_ms != retention_ms ? topic->topic.retention_ms : 0;
     for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
       const Assignment& row = topic->assignments[p];
       if (!row.used || row.disk_on(self) == nullptr) continue;
@@ -120,11 +121,12 @@ std::vector<Expiry::Place> Expiry::find_due(bool closed_too) {
   return due;
 }
 
-Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now, Offset from) {
+Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now, Offset from,
+                                             std::shared_ptr<OpenPartition> open) {
   const datadir::DataDir& data = partitions_.data();
   const datadir::Disk* disk = data.disk(*place.row.disk_on(data.identity().node_id));
   if (disk == nullptr || !disk->missing.empty()) co_return Error(Errc::unavailable, "no disk");
-  const auto open = partitions_.find_replica(place.id);
+  if (!open) open = partitions_.find_replica(place.id);
   const std::optional<seglog::LogStats> stats =
       open ? std::optional(open->log->stats().log) : std::nullopt;
   auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, place.id), now, from, stats,
@@ -241,6 +243,30 @@ Task<Result<UnixMillis>> Expiry::end_deliveries(Place place) {
                             : next_after(ages);
 }
 
+// The first pass after a start comes too late for the first consumer.
+Task<void> Expiry::drop_expired(std::shared_ptr<OpenPartition> opening, Assignment row) {
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::TopicRowPtr topic = view->topics.get(opening->id.topic);
+  const std::int64_t retention_ms = topic ? topic->topic.retention_ms : 0;
+  const auto known = next_.find(opening->id);
+  if (retention_ms == 0 || view->expiry_since == UnixMillis(0) || !metadata_is_stale_ ||
+      metadata_is_stale_() || opening->delivery->stats().backlog() == 0 ||
+      (known != next_.end() && known->second.due > env_.clock.wall_millis()))
+    co_return;
+  const std::optional<UnixMillis> now = clock_.expiry_time(retention_ms);
+  if (!now) co_return;
+  const Place place{opening->id, std::move(row), retention_ms};
+  const Result<Ages> ages =
+      co_await read_ages(place, *now, opening->delivery->stats().frontier, opening);
+  const metastore::TopicRowPtr current = metastore_.view()->topics.get(opening->id.topic);
+  if (!ages || !current || current->topic.retention_ms != retention_ms ||
+      clock_.expiry_time(retention_ms) < now)
+    co_return;
+  const bool all = ages.value().active_expired && !grace_of(*opening, retention_ms);
+  // Proof: these segments have expired by the trusted clock.
+  opening->delivery->expire_below(all ? opening->log->hwm() : ages.value().expired_below);
+}
+
 Task<Result<UnixMillis>> Expiry::expire_files(Place place) {
   const UnixMillis wall = env_.clock.wall_millis();
   const std::optional<UnixMillis> trusted_time = clock_.expiry_time(place.retention_ms);
@@ -348,9 +374,10 @@ void Expiry::warn_of_grace(const OpenPartition& partition, std::int64_t retentio
 bool Expiry::segment_is_old(const TopicPartition& id, UnixMillis active_since) {
   const metastore::ViewPtr view = metastore_.view();
   const metastore::TopicRow* topic = view->topics.find(id.topic);
-  const std::int64_t retention_ms = topic != nullptr ? topic->topic.kept_ms() : 0;
-  if (retention_ms == 0 || view->expiry_since == UnixMillis(0)) return false;
-  // Deliveries end segment by segment, even if a window keeps the files.
+  if (topic == nullptr || topic->topic.retention_ms == 0 || view->expiry_since == UnixMillis(0))
+    return false;
+  const std::int64_t retention_ms = std::max(topic->topic.kept_ms(), topic->topic.retention_ms);
+  // Deliveries end segment by segment, even if the files are kept for longer.
   constexpr std::int64_t kSpanInWindowMsMin = 5'000;
   const std::int64_t span_ms =
       std::min(segment_span_ms(retention_ms),

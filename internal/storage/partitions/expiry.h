@@ -3,7 +3,9 @@
 // remembers when each local log next has something that expires. It then seals the active segment
 // if necessary, and has retention delete what has expired. It also gives the present time to files
 // that a fast clock has dated in the future. Owned by the node; runs on its event loop.
+#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -26,6 +28,8 @@ class Expiry {
   void look_again() { stepped_ = true; }
   // See PartitionsOptions::segment_is_old.
   bool segment_is_old(const TopicPartition& id, UnixMillis active_since);
+  // See PartitionsOptions::drop_expired.
+  Task<void> drop_expired(std::shared_ptr<OpenPartition> opening, Assignment row);
 
  private:
   // No record of the log expires before `due`, while its row and its retention stay the same. A
@@ -53,10 +57,11 @@ class Expiry {
   // then, and must not wait for the next request.
   Task<Result<void>> commit_inherited(Place place);
   Task<Result<UnixMillis>> expire_files(Place place);
-  // Settles the records that have expired, and whose files a deduplication window keeps.
+  // Settles the records that have expired, and whose files are kept for a window or for replay.
   Task<Result<UnixMillis>> end_deliveries(Place place);
-  // Leaves out the sealed segments that end at or below `from`.
-  Task<Result<Ages>> read_ages(const Place& place, UnixMillis now, Offset from = Offset(0));
+  // Leaves out the sealed segments that end at or below `from`. Pass `open` while it is opening.
+  Task<Result<Ages>> read_ages(const Place& place, UnixMillis now, Offset from = Offset(0),
+                               std::shared_ptr<OpenPartition> open = nullptr);
   Task<Result<void>> redate(const Place& place, std::vector<std::string> paths);
   // Whether `now` is still a safe time for this place, after a suspension.
   bool may_expire_at(const Place& place, UnixMillis now);
@@ -70,6 +75,7 @@ class Expiry {
   Partitions& partitions_;
   metastore::Proposer& metastore_;
   ClockWatch& clock_;
+  std::function<bool()> metadata_is_stale_;  // empty until run()
   std::map<TopicPartition, Next> next_;
   bool started_ = false;  // the cluster lets active segments expire
   bool stepped_ = false;

@@ -512,6 +512,7 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   if (options_.segment_is_old)
     options.segment_is_old = std::bind_front(options_.segment_is_old, id);
   options.remote = remote_records(id);
+  options.on_unreadable = std::bind_front(&Partitions::mark_unreadable, this, id.topic, directory);
   auto log = co_await Partition::open(env_, std::move(options));
   if (!log) {
     const Error error = log.error();
@@ -571,6 +572,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   }
   opened->delivery = std::move(delivery.value());
   if (ordering.deduplicates()) add_deduplicator(*opened);
+  if (options_.drop_expired) co_await options_.drop_expired(opened, row);
   if (options_.opened) options_.opened(*opened);
   if (row.replicated() && host_ != nullptr) {
     opened->role = host_->start_role(opened);

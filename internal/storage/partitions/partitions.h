@@ -36,6 +36,7 @@ class Deduplicator;
 namespace narad::storage {
 
 class ConfirmedLeases;
+struct CarryState;
 
 // The work that the owner or a follower of a replicated partition does while it is open.
 class ReplicaRole {
@@ -82,6 +83,7 @@ struct OpenPartition {
   bool being_marked = false;
   // Null unless this node owns the partition, and its topic has a window.
   std::shared_ptr<deduplication::Deduplicator> deduplicator;
+  std::shared_ptr<CarryState> carry;  // null until it is first needed
 
   bool follower() const { return delivery == nullptr; }
 };
@@ -129,6 +131,9 @@ struct PartitionsOptions {
   std::function<bool()> awaits_time;
   // PartitionOptions::segment_is_old for that partition. May be empty.
   std::function<bool(const TopicPartition&, UnixMillis active_since)> segment_is_old;
+  // Drops what has expired while the partition was closed, before its owner serves it. May be
+  // empty.
+  std::function<Task<void>(std::shared_ptr<OpenPartition>, Assignment)> drop_expired;
   // Called when the files of a partition have been opened, before any commit. May be empty.
   std::function<void(const OpenPartition&)> opened;
   // Called once for each call of `opened`, when the partition has been closed. May be empty.
@@ -367,6 +372,8 @@ class Partitions {
   Task<Result<std::shared_ptr<Partition>>> open_log(TopicPartition id, Assignment row,
                                                     const datadir::Disk& disk);
   void add_deduplicator(OpenPartition& opened);
+  // Keeps the record from being freed, if its topic frees any.
+  Task<void> mark_unreadable(std::string topic, std::string directory, Offset offset);
   delivery::DeliveryConfig delivery_config(const OpenPartition& opened, const Assignment& row);
   // Whether the follower's log stays open because this node has become the owner.
   bool is_promoted(const OpenPartition& partition) const;

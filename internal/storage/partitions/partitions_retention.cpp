@@ -5,6 +5,7 @@
 #include "internal/core/model/feature_level.h"
 #include "internal/storage/partitions/partitions.h"
 #include "pkg/base/text.h"
+#include "pkg/seglog/names.h"
 
 namespace narad::storage {
 
@@ -14,7 +15,7 @@ Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
   std::optional<Error> trouble;
   std::vector<metastore::TopicRowPtr> topics;
   metastore_.view()->topics.for_each([&](const auto& row) {
-    if (row->topic.retention_ms > 0) topics.push_back(row);
+    if (row->topic.kept_ms() > 0) topics.push_back(row);
   });
   for (const auto& row : topics) {
     for (std::uint32_t p = 0; p < row->assignments.size() && !closing_; ++p) {
@@ -66,6 +67,7 @@ Task<Result<seglog::RetentionOutcome>> Partitions::retain(TopicPartition id, Ass
     auto partition = it->second;  // not pinned: retention does not count as use
     co_return co_await partition->log->apply_retention(rule);
   }
+  if (rule.settled_below > Offset(0)) co_return Error(Errc::unavailable, "the log has been closed");
   const datadir::Disk* disk = data_.disk(*row.disk_on(options_.node_id));
   if (disk == nullptr || !disk->missing.empty()) co_return seglog::RetentionOutcome{};
   auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, id),
@@ -89,6 +91,17 @@ Task<Result<void>> Partitions::remove_below(TopicPartition id, Assignment row, O
   outcome.value().uploaded = uploaded;
   if (options_.retained) options_.retained(id, outcome.value(), env_.clock.mono() - began);
   co_return ok();
+}
+
+Task<void> Partitions::mark_unreadable(std::string topic, std::string directory, Offset offset) {
+  const metastore::TopicRowPtr row = metastore_.view()->topics.get(topic);
+  if (!row || !row->topic.freed_after_ms()) co_return;
+  auto job = [&fs = env_.fs, directory = std::move(directory), offset]() -> Result<void> {
+    const std::string name = seglog::log_file_name(offset, seglog::kUnreadableSuffix);
+    NARAD_TRY(fs.open(join_path(directory, name), OpenMode::create));
+    return fs.sync_dir(directory);
+  };
+  (void)co_await blocking(env_, "mark an unreadable record", std::move(job));  // it may exist
 }
 
 Task<Result<std::string>> Partitions::in_directory(TopicPartition id, Assignment row, Work work) {

@@ -22,6 +22,7 @@ class PartitionSource final : public delivery::RecordSource {
   UnixMillis committed_at(const StoredRecord& record) const override {
     return log_->committed_at(record);
   }
+  Offset settled_below() const override { return log_->settled_below(); }
   bool clock_is_trusted() const override { return log_->clock_is_trusted(); }
   Event& committed() override { return log_->committed(); }
 

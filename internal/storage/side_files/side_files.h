@@ -10,6 +10,8 @@ namespace narad::storage {
 enum class SideFileKind : std::uint8_t {
   high_watermark,
   log_start,
+  settled_mark,
+  unreadable_mark,
   copied,
   consumer_snapshot,
   consumer_journal,

@@ -88,6 +88,34 @@ Context& Service::context() { return parts_->context; }
 
 void Service::files_changed(const TopicPartition& id) { parts_->context.logs.changed(id); }
 
+Task<Service::OldObjects> Service::old_objects(TopicPartition id, Offset floor, UnixMillis cutoff) {
+  OldObjects old;
+  const std::optional<Place> place = parts_->context.here(id);
+  if (!place || !place->remote().active()) co_return old;
+  const ChainPtr chain = co_await parts_->context.catalog.stored(*place);
+  for (const RemoteSegment& segment : chain->segments) {
+    if (segment.end > floor) break;
+    if (segment.given_up()) continue;
+    if (segment.written >= cutoff) {
+      old.next = segment.written;
+      break;
+    }
+    old.end = segment.end;
+  }
+  co_return old;
+}
+
+Task<Result<void>> Service::raise_start(TopicPartition id, Assignment row, Offset start) {
+  const std::optional<Place> place = parts_->context.here(id);
+  if (!place || !place->owned || place->row().incarnation != row.incarnation ||
+      metastore::ownership_of(place->row()) != metastore::ownership_of(row) ||
+      place->awaits_search())
+    co_return Error(Errc::conflict, cat("partition ", to_string(id), " has changed"));
+  if (start <= place->remote().start) co_return ok();
+  const ChainPtr chain = co_await parts_->context.catalog.stored(*place);
+  co_return co_await parts_->context.record(*place, starting_at(place->remote(), *chain, start));
+}
+
 Task<Result<std::string>> Service::check_copy(TopicPartition id, std::string directory, LogId log,
                                               Offset base, Offset end) {
   return tiering::check_copy(parts_->context, std::move(id), std::move(directory), log,

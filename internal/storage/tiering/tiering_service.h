@@ -2,10 +2,12 @@
 // Tiered storage on one node. Every node has a Service, also without a store, because the metadata
 // decides where a partition's log begins. Owned by the node; runs on its loop.
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "internal/core/model/names.h"
+#include "internal/core/model/topic.h"
 #include "internal/storage/partition_log/remote_records.h"
 #include "internal/storage/tiering/options.h"
 
@@ -37,6 +39,17 @@ class Service {
   std::vector<std::string> troubles() const;
   // For the operator's commands.
   Context& context();
+  // Returns the end of the oldest objects that hold only records below `floor`, and were last
+  // written before `cutoff`. `next` is when the object after them was written, if it is below
+  // `floor` too. Makes no request to the store.
+  struct OldObjects {
+    Offset end{0};
+    std::optional<UnixMillis> next = {};
+  };
+  Task<OldObjects> old_objects(TopicPartition id, Offset floor, UnixMillis cutoff);
+  // Makes an owned log begin at `start`, so that the objects below it are deleted.
+  // REQUIRES (proof): a segment begins there, and the records below it are not needed.
+  Task<Result<void>> raise_start(TopicPartition id, Assignment row, Offset start);
   // See copy_check.h.
   Task<Result<std::string>> check_copy(TopicPartition id, std::string directory, LogId log,
                                        Offset base, Offset end);

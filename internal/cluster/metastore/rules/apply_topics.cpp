@@ -35,6 +35,14 @@ std::string settings_problem(const State& state, const Topic& t) {
     return cat("local_retention_ms (", t.local_retention_ms, ") must not exceed retention_ms (",
                t.retention_ms, "), which is the total");
   }
+  if (t.keep_acked < kKeepAckedNone) return "keep_acked_ms must not be negative";
+  if (t.max_backlog_messages < 0) return "max_backlog_messages must not be negative";
+  if (t.max_size_bytes < 0) return "max_size_bytes must not be negative";
+  // The object store has one start for a log, so its records cannot expire and stay.
+  if (t.tiered() && t.retention_ms != 0 &&
+      (t.keep_acked > t.retention_ms || t.keep_acked == kKeepAckedForever)) {
+    return "keep_acked_ms of a tiered topic must not exceed retention_ms: raise the retention";
+  }
   if (t.tiered() && state.store_id == 0) return "the cluster has no object store yet";
   if (const auto valid = check_ordering(t.ordering, t.partitions); !valid)
     return valid.error().text();

@@ -7,6 +7,7 @@
 #include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "pkg/base/assert.h"
+#include "pkg/seglog/names.h"
 
 namespace narad::moves {
 namespace {
@@ -21,6 +22,8 @@ void add_consumer_state(const transfer::Staging& staging, UnixMillis now, Offset
   out.frontier_listed = listing.frontier;
   const delivery::SnapshotId id{staging.owner().incarnation.value(), 1};
   files.push_back({delivery::kSnapshotFileName, delivery::encode_snapshot(id, copied.positions)});
+  if (const Offset settled = std::min(listing.settled_below, hwm); settled > Offset(0))
+    files.push_back({seglog::log_file_name(settled, seglog::kSettledSuffix), {}});
   // Counts that do not verify are left out. Delays continue on this node's clock.
   delivery::DecodedHistory deliveries = delivery::decode_history(as_bytes(listing.deliveries));
   if (deliveries.readability == delivery::Readability::intact &&
@@ -106,7 +109,10 @@ Result<Finished> begin_finish(transfer::Staging& staging, const FinishPlan& plan
 // Cursors that the source no longer lists are removed. A link without a cursor restarts at its
 // attach offset, whereas a stale cursor might skip records.
 Result<void> end_finish(transfer::Staging& staging, const std::vector<Result<void>>& synced) {
-  return staging.end_finish(synced, fanout::is_cursor_file_name);
+  return staging.end_finish(synced, [](std::string_view name) {
+    return fanout::is_cursor_file_name(name) ||
+           seglog::parse_log_file_name(name, seglog::kSettledSuffix).has_value();
+  });
 }
 
 Result<Finished> finish(FileSystem& fs, transfer::Staging& staging, const FinishPlan& plan) {

@@ -89,6 +89,7 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   const delivery::ConsumerPositions positions = pin->delivery->positions();
   const seglog::LogViewPtr log = pin->log->view();
   listing.hwm = log->hwm;
+  listing.settled_below = pin->log->settled_below();
   listing.opening = std::max<std::uint64_t>(first_opening_ + pin->opening, 1);
   const Assignment* moving = now->assignment(move.partition.topic, move.partition.partition);
   const bool frozen = moving != nullptr && moving->freeze_armed;

@@ -101,7 +101,7 @@ SweepTerms Sweep::terms(const StaleCopy& copy) const {
   terms.clock_trusted = place_.clock_trusted();
   const auto view = metastore_.view();
   if (const auto* row = view->topics.find(copy.partition.topic)) {
-    terms.retention_ms = row->topic.retention_ms;
+    terms.retention_ms = row->topic.kept_ms();
     terms.replicated = row->topic.replicated();
     const Assignment* now = view->assignment(copy.partition.topic, copy.partition.partition);
     terms.cuts_matter = now == nullptr || now->promoted_epoch != RaftIndex(0);

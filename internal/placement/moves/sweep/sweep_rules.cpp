@@ -64,7 +64,8 @@ bool is_judged_by_bytes(const LocalCopy& copy, const Listing& owner, const Sweep
 
 // Returns why the owner's log cannot be shown to have come from this copy, or an empty string.
 std::string not_from_here(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
-  if (!owner_has_records(owner) && terms.remote.empty()) return "the owner holds no records";
+  if (!owner_has_records(owner) && terms.remote.empty() && owner.settled_below == Offset(0))
+    return "the owner holds no records";
   if (terms.replicated) {
     if (terms.cuts_matter && copy.has_cut_files)
       return "its .cut files hold records that the owner's log lacks";
@@ -90,6 +91,17 @@ bool is_uploaded(const LocalCopy& copy, std::size_t i, const Listing& owner,
   return end_of(copy, i) <= terms.remote.end && listed(owner, copy.segments[i].base) == nullptr;
 }
 
+// Whether the owner has freed the segment's records as settled. They cannot be compared any more,
+// so it must be certain that the owner had the same records at those offsets.
+bool is_freed(const LocalCopy& copy, std::size_t i, const Listing& owner, Offset vouched,
+              const SweepTerms& terms) {
+  const bool same_records =
+      terms.replicated
+          ? !terms.cuts_matter && copy.committed && end_of(copy, i) <= copy.committed->offset
+          : !is_judged_by_bytes(copy, owner, terms) || copy.copied_from == terms.owner;
+  return same_records && end_of(copy, i) <= std::min(owner.settled_below, vouched);
+}
+
 // Describes a segment below `vouched` that is missing or shorter at the owner, if there is one.
 std::string missing_there(const LocalCopy& copy, const Listing& owner, Offset vouched,
                           const SweepTerms& terms) {
@@ -97,7 +109,7 @@ std::string missing_there(const LocalCopy& copy, const Listing& owner, Offset vo
     const LocalSegment& s = copy.segments[i];
     if (s.base >= vouched || !has_records(copy, i) || expired(copy, i, terms, kNearExpiryMs))
       continue;
-    if (is_uploaded(copy, i, owner, terms)) continue;
+    if (is_uploaded(copy, i, owner, terms) || is_freed(copy, i, owner, vouched, terms)) continue;
     const ListedSegment* there = listed(owner, s.base);
     if (there == nullptr) return cat("the owner lacks the segment at offset ", s.base);
     if ((s.sealed || there->sealed) && there->bytes < s.bytes) {

@@ -1,0 +1,24 @@
+#pragma once
+// What keeps a partition from freeing its settled messages. Pure.
+#include <cstdint>
+#include <string>
+
+#include "pkg/base/ids.h"
+
+namespace narad {
+
+struct HeldSpace {
+  enum class By : std::uint8_t {
+    nothing,
+    message,     // an unsettled one
+    child,       // that has not copied the record at `offset`
+    unreadable,  // a damaged record, which a repair may still restore
+  };
+  By by = By::nothing;
+  Offset offset{0};
+  std::string child = {};
+  std::uint64_t bytes = 0;  // an estimate of the settled messages that would go without it
+  friend bool operator==(const HeldSpace&, const HeldSpace&) = default;
+};
+
+}  // namespace narad

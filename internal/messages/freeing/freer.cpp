@@ -1,0 +1,341 @@
+#include "internal/messages/freeing/freer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/messages/broker/local_broker.h"
+#include "internal/storage/fanout_cursors/cursor_rules.h"
+#include "internal/storage/tiering/tiering_service.h"
+
+namespace narad::freeing {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Nanos kFreeingTick = 1s;
+constexpr Nanos kFreeingRetry = 5s;
+// The wall clock can jump, and files can be changed from outside.
+constexpr Nanos kRevisitMax = 10min;
+constexpr std::chrono::milliseconds kSealInterval = 30s;
+constexpr Nanos kBarrierWait = 2s;
+constexpr Nanos kRequestWait = 3s;
+constexpr Nanos kFindingsLast = 1min;  // of a partition that is visited only on request
+constexpr std::size_t kVisitsMax = 16;
+constexpr int kStepsOfVisitMax = 16;
+constexpr Offset kNoFollower{UINT64_MAX};
+
+// A topic whose settled messages stay as long as its others has work only if space is short.
+bool needs_visits(const Topic& topic) {
+  const std::optional<std::int64_t> kept_ms = topic.freed_after_ms();
+  return topic.fanout_only ||
+         (kept_ms && (topic.keep_acked != kKeepAckedAsRetention || topic.max_size_bytes > 0));
+}
+
+bool has_same_children(const metastore::State& a, const metastore::State& b,
+                       const std::string& topic) {
+  return fanout::links_of(a, topic) == fanout::links_of(b, topic);
+}
+
+}  // namespace
+
+struct Freer::Visit {
+  TopicPartition id;
+  metastore::ViewPtr view;
+  const Topic& topic;  // in `view`
+  const Assignment& row;
+  Survey found;
+  Plan plan;
+
+  bool frees() const {
+    return plan.free_below > (row.remote.active() ? row.remote.start : found.log.oldest());
+  }
+  bool has_work() const {
+    return frees() || plan.seal || plan.copied > Offset(0) || plan.carry_below > Offset(0);
+  }
+};
+
+Freer::Freer(Env& env, Uses uses)
+    : env_(env),
+      uses_(std::move(uses)),
+      selected_([self = uses_.partitions.data().identity().node_id](const Topic& topic,
+                                                                    const Assignment& row) {
+        return row.used && row.owner_node == self && needs_visits(topic);
+      }),
+      visit_ended_(env),
+      tasks_(env) {}
+
+// ---- scheduling --------------------------------------------------------------------------------
+
+Task<void> Freer::run() {
+  for (;;) {
+    follow_metadata();
+    if (entries_.empty()) {
+      co_await uses_.metastore.changed().wait();
+      continue;
+    }
+    if (uses_.metastore.caught_up()) start_due_visits();
+    co_await sleep_for(env_, kFreeingTick);
+  }
+}
+
+void Freer::follow_metadata() {
+  const metastore::ViewPtr view = uses_.metastore.view();
+  const std::pair versions(view->versions.topics, view->versions.assignments);
+  if (std::exchange(versions_, versions) == versions) return;
+  for (const auto& [id, entry] : entries_) entry->selected = false;
+  selected_.for_each(*view, [&](const metastore::TopicRow& topic, PartitionId p, const auto& row) {
+    EntryPtr& entry = entries_[{topic.topic.name, p}];
+    if (!entry || entry->incarnation != row.incarnation)
+      entry = std::make_shared<Entry>(Entry{row.incarnation});
+    entry->selected = true;
+    if (std::exchange(entry->topic_changed_at, topic.changed_at) != topic.changed_at)
+      entry->due = earliest_ = Nanos(0);
+  });
+  std::erase_if(entries_, [this](const auto& item) {
+    return !item.second->busy && find_recent(item.first) == nullptr;
+  });
+}
+
+void Freer::start_due_visits() {
+  const Nanos now = env_.clock.mono();
+  for (const auto& open : uses_.partitions.open_now()) {
+    const auto at = entries_.find(open->id);
+    if (at == entries_.end() || !at->second->selected) continue;
+    const Progress progress{open->opening, open->delivery->changes(), open->log->oldest(),
+                            open->log->hwm()};
+    if (std::exchange(at->second->seen, progress) != progress) {
+      at->second->due = now;
+      start_visit(open->id, at->second);
+    }
+  }
+  if (now < earliest_) return;
+  earliest_ = Nanos::max();
+  for (const auto& [id, entry] : entries_) {
+    if (!entry->selected) continue;
+    if (entry->due <= now) start_visit(id, entry);
+    if (!entry->busy) earliest_ = std::min(earliest_, entry->due);
+  }
+}
+
+void Freer::start_visit(const TopicPartition& id, const EntryPtr& entry) {
+  if (tasks_.stopping() || std::exchange(entry->busy, true)) return;
+  // Whoever waits for space goes first.
+  waiting_.emplace(entry->wanted > Offset(0) ? waiting_.begin() : waiting_.end(), id, entry);
+  if (workers_ == kVisitsMax) return;
+  ++workers_;
+  tasks_.spawn("freeing: visits", work());
+}
+
+Task<void> Freer::free_now(std::vector<wire::FreeRequest> requests) {
+  const metastore::ViewPtr view = uses_.metastore.view();
+  std::vector<EntryPtr> asked;
+  for (const wire::FreeRequest& request : requests) {
+    const Assignment* row = view->assignment(request.partition.topic, request.partition.partition);
+    if (row == nullptr || row->incarnation != request.incarnation ||
+        row->owner_node != uses_.partitions.data().identity().node_id)
+      continue;
+    EntryPtr& entry = entries_[request.partition];
+    if (!entry || entry->incarnation != row->incarnation)
+      entry = std::make_shared<Entry>(Entry{row->incarnation});
+    entry->wanted = std::max(entry->wanted, request.below);
+    entry->lagging = std::min(entry->lagging, request.oldest);
+    start_visit(request.partition, asked.emplace_back(entry));
+  }
+  const Deadline until = Deadline::after(env_, kRequestWait);
+  while (std::ranges::any_of(asked, &Entry::busy) && !until.passed(env_))
+    (void)co_await visit_ended_.wait_for(until.left(env_));
+}
+
+// Takes the waiting visits one after another. Several of these run at once.
+Task<void> Freer::work() {
+  while (!waiting_.empty()) {
+    auto [id, entry] = std::move(waiting_.front());
+    waiting_.pop_front();
+    co_await visit(std::move(id), std::move(entry));
+  }
+  --workers_;
+}
+
+Task<void> Freer::visit(TopicPartition id, EntryPtr entry) {
+  Result<bool> more = true;
+  Offset wanted{0};
+  for (int step = 0; more && (more.value() || entry->wanted > wanted) && step < kStepsOfVisitMax;
+       ++step) {
+    wanted = std::max(wanted, entry->wanted);
+    entry->due = Nanos::max();
+    more = co_await take_step(id, *entry, wanted);
+  }
+  const Nanos now = env_.clock.mono();
+  if (!more || more.value()) entry->due = std::min(entry->due, more ? now : now + kFreeingRetry);
+  if (!more && more.error().os_errno() != 0 && more.error().code() != Errc::not_found &&
+      entry->warned_at + kRevisitMax < now) {
+    entry->warned_at = now;
+    // Operator: They stay on the disk, and the node tries again. Check the disk.
+    NARAD_LOG_WARN(env_.log, "settled messages cannot be freed", {"partition", to_string(id)},
+                   {"error", more.error()});
+  }
+  entry->wanted = Offset(0);
+  entry->busy = false;
+  entry->visited_at = now;
+  earliest_ = std::min(earliest_, entry->due);
+  visit_ended_.notify_all();
+}
+
+const Freer::Entry* Freer::find_recent(const TopicPartition& id) const {
+  const auto at = entries_.find(id);
+  if (at == entries_.end()) return nullptr;
+  const Entry& entry = *at->second;
+  const bool recent = entry.topic_changed_at == RaftIndex(0) &&
+                      env_.clock.mono() < entry.visited_at + kFindingsLast;
+  return entry.selected || recent ? &entry : nullptr;
+}
+
+HeldSpace Freer::held(const TopicPartition& id) const {
+  const Entry* entry = find_recent(id);
+  return entry != nullptr ? entry->held : HeldSpace();
+}
+
+std::uint64_t Freer::kept_bytes(const TopicPartition& id) const {
+  const Entry* entry = find_recent(id);
+  return entry != nullptr ? entry->kept_bytes : 0;
+}
+
+// ---- one step ----------------------------------------------------------------------------------
+
+Terms Freer::terms_for(const Topic& topic, const Entry& entry, Offset wanted) const {
+  if (!topic.freed_after_ms()) wanted = Offset(0);
+  Terms terms = terms_of(topic, uses_.clock,
+                         wanted > Offset(0) ? uses_.gain_min_if_short() : uses_.gain_min());
+  terms.sealed_until = env_.clock.wall_millis().plus(-kSealInterval.count());
+  terms.wanted = wanted;
+  terms.carried_bytes = entry.carried_bytes;
+  return terms;
+}
+
+Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& entry, Offset wanted) {
+  metastore::ViewPtr view = uses_.metastore.view();
+  const Assignment* row = view->assignment(id.topic, id.partition);
+  if (row == nullptr || row->incarnation != entry.incarnation || !row->used ||
+      row->owner_node != uses_.partitions.data().identity().node_id)
+    co_return Error(Errc::not_owner, "the partition has another owner");
+  const Topic& topic = view->topics.find(id.topic)->topic;
+  const Terms terms = terms_for(topic, entry, wanted);
+  NARAD_CO_TRY(Survey found, co_await survey(env_, uses_.partitions, view, id, terms));
+  LogFacts& log = found.log;
+  const Nanos now = env_.clock.mono();
+  if (entry.obstacle && (*entry.obstacle < log.acks.frontier || now >= entry.obstacle_until))
+    entry.obstacle.reset();
+  if (entry.obstacle) log.uncarried = std::min(*entry.obstacle, log.uncarried.value_or(log.end()));
+
+  Plan plan = plan_freeing(log, terms);
+  const UnixMillis cutoff = std::min(terms.kept_after, terms.window_after);
+  if (row->remote.active() && plan.free_below == log.oldest()) {
+    // The records before the first local segment are in the object store, and have their own ages.
+    const auto old = co_await uses_.tiering.old_objects(id, plan.floor, cutoff);
+    plan.free_below = old.end;
+    if (old.next) plan.waits_for = old.next;
+  }
+  // The destination of a move expects no new segment after the freeze.
+  if (!row->target_node.empty()) {
+    plan.seal = false;
+    plan.carry_below = Offset(0);
+  }
+  if (plan.waits_for && topic.freed_after_ms()) {
+    // Without a trusted clock, nothing comes of age.
+    const UnixMillis ripe = std::min(cutoff, terms.sealed_until);
+    const std::int64_t wait_ms = ripe == kNoTime ? 0 : plan.waits_for->value() - ripe.value();
+    entry.due =
+        now + std::chrono::milliseconds(std::clamp<std::int64_t>(
+                  wait_ms, (wait_ms > 0 ? kFreeingTick : kFreeingRetry) / 1ms, kRevisitMax / 1ms));
+  }
+  if (plan.held.by != HeldSpace::By::nothing) entry.due = std::min(entry.due, now + kRevisitMax);
+  entry.held = plan.held;
+  entry.kept_bytes = plan.kept_bytes;
+  co_return Visit{id, std::move(view), topic, *row, std::move(found), std::move(plan)};
+}
+
+Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offset wanted) {
+  NARAD_CO_TRY(const Visit visit, co_await make_plan(id, entry, wanted));
+  const bool follower_lags = entry.lagging < visit.found.log.settled_below;
+  if (!visit.has_work() && !follower_lags) co_return false;
+  NARAD_CO_TRY(const storage::Pin pin,
+               co_await uses_.partitions.open(id, entry.incarnation, storage::OpenFor::read));
+  // Only the open partition knows enough to act on.
+  if (pin.shared() != visit.found.owned) co_return true;
+  entry.lagging = kNoFollower;
+  if (follower_lags && pin->role) pin->role->call_followers();
+  const Plan& plan = visit.plan;
+  if (visit.frees() || plan.copied > Offset(0)) {
+    NARAD_CO_TRY(co_await free_segments(visit));
+  }
+  if (plan.seal) {
+    NARAD_CO_TRY(co_await seal(visit));
+  }
+  if (plan.carry_below > Offset(0)) {
+    NARAD_CO_TRY(co_await carry(visit, entry));
+  }
+  // A busy partition always has more to free, which can wait for the next tick.
+  co_return plan.seal || plan.carry_below > Offset(0);
+}
+
+Task<Result<void>> Freer::free_segments(const Visit& visit) {
+  const auto& [id, view, topic, row, found, plan] = visit;
+  // This node must know of every child and every change of the settings that anybody knows of.
+  const auto confirm = [&]() -> Result<void> {
+    const metastore::ViewPtr now = uses_.metastore.view();
+    const metastore::TopicRow* current = now->topics.find(id.topic);
+    if (current != nullptr && current->topic == topic && has_same_children(*view, *now, id.topic) &&
+        uses_.partitions.find_open(id) == found.owned)
+      return ok();
+    return Error(Errc::conflict, "the topic or the partition has changed");
+  };
+  NARAD_CO_TRY(co_await uses_.metastore.barrier(kBarrierWait));
+  NARAD_CO_TRY(confirm());
+  // Proof for settling: the topic is for its children only, and all of them have the records.
+  NARAD_CO_TRY(const Offset stored,
+               co_await uses_.local.store_position(id, row.incarnation, plan.copied));
+  if (!visit.frees()) co_return ok();
+  NARAD_CO_TRY(confirm());
+  if (stored < plan.free_below) co_return Error(Errc::conflict, "the consumer position has fallen");
+  if (uses_.on_freeing) uses_.on_freeing(id, plan.free_below);
+  if (row.remote.active()) {
+    NARAD_CO_TRY(co_await uses_.tiering.raise_start(id, row, plan.free_below));
+  }
+  // Proof: every in-sync replica has stored that these records are settled. Each child has them,
+  // they have left the window, none is known to be damaged, and the topic's settings let them go.
+  const seglog::RetentionRule rule{.keep_cuts_from = Offset(0), .settled_below = plan.free_below};
+  NARAD_CO_TRY(const seglog::RetentionOutcome removed,
+               co_await uses_.partitions.retain_one(id, row, rule));
+  if (const auto role = found.owned->role) role->call_followers();
+  NARAD_LOG_DEBUG(env_.log, "freed settled messages", {"partition", to_string(id)},
+                  {"bytes", removed.bytes}, {"oldest", plan.free_below});
+  co_return ok();
+}
+
+Task<Result<void>> Freer::seal(const Visit& visit) {
+  const storage::OpenPartition& owned = *visit.found.owned;
+  const Assignment* row = uses_.metastore.view()->assignment(visit.id.topic, visit.id.partition);
+  if (row == nullptr || !row->target_node.empty() || !owned.log->accepts_commits())
+    co_return Error(Errc::unavailable, "the partition is moving, or takes no commits");
+  if (owned.log->view()->active.base != visit.found.log.segments.back().base) co_return ok();
+  NARAD_CO_TRY(co_await owned.log->seal());
+  if (const auto role = owned.role) role->call_followers();
+  co_return ok();
+}
+
+Task<Result<void>> Freer::carry(const Visit& visit, Entry& entry) {
+  NARAD_CO_TRY(const broker::LocalBroker::Carried carried,
+               co_await uses_.local.carry(visit.id, entry.incarnation, visit.plan.carry_below));
+  if (carried.records > 0) {
+    entry.carried_bytes = carried.bytes / carried.records;
+    // A crash before this would leave the originals beside their copies.
+    NARAD_CO_TRY(co_await uses_.local.store_position(visit.id, entry.incarnation, Offset(0)));
+  }
+  if (carried.obstacle || carried.records == 0) {
+    entry.obstacle = carried.obstacle.value_or(visit.found.log.acks.frontier);
+    entry.obstacle_until = env_.clock.mono() + kRevisitMax;
+  }
+  co_return ok();
+}
+
+}  // namespace narad::freeing

@@ -1,0 +1,87 @@
+#pragma once
+// Freer deletes the settled messages of the partitions that this node owns, once they are old
+// enough or somebody needs their space. It visits an open partition when that has changed, and a
+// closed one when its next segment comes of age. It stores nothing but the logs' marks. Owned by
+// the node; runs on its loop. See docs/internals/freeing.md.
+#include <deque>
+#include <map>
+#include <memory>
+
+#include "internal/cluster/metastore/selection.h"
+#include "internal/core/wire/freeing_messages.h"
+#include "internal/messages/freeing/survey.h"
+#include "internal/messages/freeing/uses.h"
+#include "pkg/async/task_group.h"
+
+namespace narad::freeing {
+
+class Freer {
+ public:
+  Freer(Env& env, Uses uses);
+
+  Task<void> run();  // until it is cancelled
+  Task<void> stop() { return tasks_.stop(); }
+
+  // Frees what it may below each offset, whatever its age. Returns when that has been tried, or
+  // after a few seconds. Ignores the partitions that this node does not own.
+  Task<void> free_now(std::vector<wire::FreeRequest> requests);
+
+  // Return the findings of the last visit to an owned partition (Plan).
+  HeldSpace held(const TopicPartition& id) const;
+  std::uint64_t kept_bytes(const TopicPartition& id) const;
+
+ private:
+  // What a visit depends on, apart from the time and the settings.
+  struct Progress {
+    std::uint64_t opening = 0;
+    delivery::StateChanges changes;
+    Offset oldest{0}, end{0};
+    friend bool operator==(const Progress&, const Progress&) = default;
+  };
+  struct Entry {
+    Incarnation incarnation{0};
+    RaftIndex topic_changed_at{0};
+    bool selected = false;  // otherwise it is visited only on request
+    bool busy = false;
+    Nanos due{0};  // by the monotonic clock
+    Progress seen = {};
+    Offset wanted{0};            // Terms::wanted, for the next visit
+    Offset lagging{UINT64_MAX};  // the oldest offset of a follower that has asked for space
+    std::optional<Offset> obstacle = {};  // of the last carry
+    Nanos obstacle_until{0};
+    std::uint64_t carried_bytes = 0;
+    HeldSpace held = {};
+    std::uint64_t kept_bytes = 0;
+    Nanos visited_at{0};
+    Nanos warned_at = Nanos::min();
+  };
+  using EntryPtr = std::shared_ptr<Entry>;
+  struct Visit;
+
+  void follow_metadata();
+  void start_due_visits();
+  void start_visit(const TopicPartition& id, const EntryPtr& entry);
+  Task<void> work();
+  Task<void> visit(TopicPartition id, EntryPtr entry);
+  // Surveys the partition, and does what the plan says. Returns whether more may be left to do.
+  Task<Result<bool>> take_step(const TopicPartition& id, Entry& entry, Offset wanted);
+  Task<Result<Visit>> make_plan(const TopicPartition& id, Entry& entry, Offset wanted);
+  Terms terms_for(const Topic& topic, const Entry& entry, Offset wanted) const;
+  Task<Result<void>> free_segments(const Visit& visit);
+  Task<Result<void>> seal(const Visit& visit);
+  Task<Result<void>> carry(const Visit& visit, Entry& entry);
+  const Entry* find_recent(const TopicPartition& id) const;
+
+  Env& env_;
+  const Uses uses_;
+  metastore::Selection selected_;
+  std::pair<RaftIndex, RaftIndex> versions_;  // of the topics and assignments in `entries_`
+  std::map<TopicPartition, EntryPtr> entries_;
+  Nanos earliest_{0};                                        // no entry is due before it
+  std::deque<std::pair<TopicPartition, EntryPtr>> waiting_;  // all of them are busy
+  std::size_t workers_ = 0;
+  Event visit_ended_;
+  TaskGroup tasks_;
+};
+
+}  // namespace narad::freeing

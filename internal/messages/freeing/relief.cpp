@@ -1,0 +1,318 @@
+#include "internal/messages/freeing/relief.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "internal/cluster/peer/peers.h"
+#include "internal/cluster/peer/server.h"
+#include "internal/core/model/feature_level.h"
+#include "internal/core/wire/broker_messages.h"
+#include "internal/messages/interface/backlogs.h"
+#include "internal/storage/datadir/disk_space.h"
+#include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/text.h"
+
+namespace narad::freeing {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr const char* kFreePath = "/peer/v1/free";
+constexpr Nanos kReliefTick = 1s;
+constexpr Nanos kFreeCallDeadline = 4s;
+// The owner's next call tells a follower what has been freed.
+constexpr Nanos kFollowerDelay = 100ms;
+constexpr Nanos kRestAfterRefusal = 5s;
+// A closed replica changes only by retention, or by the passing of its window.
+constexpr Nanos kClosedSurveyLasts = 30s;
+constexpr Nanos kVolumesListedFor = 1min;
+// The WAL goes on refusing for a moment after there is room.
+constexpr Nanos kWalLag = 2s;
+
+Task<http::Response> serve_free(Freer* freer, http::Request request) {
+  auto call = wire::decode_free_call(request.body);
+  if (!call) co_return http::json_response(400, wire::encode_error(call.error()));
+  co_await freer->free_now(std::move(call.value().requests));
+  co_return http::json_response(200, "{}");
+}
+
+}  // namespace
+
+Relief::Relief(Env& env, Uses uses, Freer& freer)
+    : env_(env),
+      uses_(std::move(uses)),
+      freer_(freer),
+      local_(
+          [self = uses_.partitions.data().identity().node_id](const Topic&, const Assignment& row) {
+            return row.used && row.disk_on(self) != nullptr;
+          }),
+      limited_([self = uses_.partitions.data().identity().node_id](const Topic& topic,
+                                                                   const Assignment& row) {
+        return row.used && row.owner_node == self && topic.max_size_bytes > 0 &&
+               topic.freed_after_ms();
+      }),
+      wake_(env),
+      round_ended_(env) {}
+
+void Relief::add_route(peer::Server& server) {
+  server.route(cat("POST ", kFreePath), peer::Lane::data,
+               [this](peer::Sender, http::Request r) { return serve_free(&freer_, std::move(r)); });
+}
+
+bool Relief::any_topic_frees() {
+  const metastore::ViewPtr view = uses_.metastore.view();
+  if (std::exchange(topics_version_, view->versions.topics) != view->versions.topics) {
+    any_topic_frees_ = false;
+    view->topics.for_each([&](const metastore::TopicRowPtr& row) {
+      any_topic_frees_ = any_topic_frees_ || row->topic.freed_after_ms();
+    });
+  }
+  return any_topic_frees_;
+}
+
+// ---- disks -------------------------------------------------------------------------------------
+
+Task<void> Relief::watch_disks() {
+  for (Nanos pause = kReliefTick;;) {
+    if (!urgent_) (void)co_await wake_.wait_for(pause);
+    const bool urgent = std::exchange(urgent_, false);
+    if (!urgent && !any_topic_frees()) continue;
+    const Nanos began = env_.clock.mono();
+    ++rounds_begun_;
+    co_await run_round(urgent);
+    rounds_ended_ = rounds_begun_;
+    round_ended_.notify_all();
+    // A survey of very many replicas must not take all of the disk's time.
+    pause = std::clamp<Nanos>(env_.clock.mono() - began, kReliefTick, kRestAfterRefusal);
+  }
+}
+
+Task<std::vector<Relief::Volume>> Relief::measure_volumes() {
+  const datadir::DataDir& data = uses_.partitions.data();
+  if (env_.clock.mono() >= other_volumes_due_) {
+    other_volumes_due_ = env_.clock.mono() + kVolumesListedFor;
+    auto list = [&fs = env_.fs, disks = data.disks()] { return datadir::other_volumes(fs, disks); };
+    const auto others = co_await blocking(env_, "freeing: volumes", std::move(list));
+    other_volumes_.clear();
+    for (const datadir::VolumeSpace& other : others) other_volumes_.push_back(other.path);
+  }
+  std::vector<std::string> paths = other_volumes_;
+  for (const datadir::Disk& disk : data.disks()) {
+    if (disk.missing.empty()) paths.push_back(join_path(disk.path, datadir::kTopicsName));
+  }
+  auto measure = [&fs = env_.fs, wal = data.ingress_path(), paths = std::move(paths)] {
+    const auto of_wal = fs.stat(wal);
+    std::vector<Volume> volumes;
+    for (const std::string& path : paths) {
+      const auto stat = fs.stat(path);
+      const auto space = fs.space(path);
+      if (!stat || !space || std::ranges::count(volumes, stat.value().volume, &Volume::id) > 0)
+        continue;
+      const std::uint64_t id = stat.value().volume;
+      volumes.push_back({id, space.value(), of_wal && of_wal.value().volume == id});
+    }
+    return volumes;
+  };
+  co_return co_await blocking(env_, "freeing: disk space", std::move(measure));
+}
+
+Task<void> Relief::run_round(bool urgent) {
+  std::vector<std::pair<Volume, std::uint64_t>> lacking;
+  for (const Volume& volume : co_await measure_volumes()) {
+    const auto [total, available] = std::pair(volume.space.total, volume.space.available);
+    std::uint64_t bytes = shortfall(total, available);
+    // One large write can be refused before the disk counts as short.
+    if (bytes == 0 && urgent && volume.has_wal && is_refusing(total, available))
+      bytes = shortfall(total, 0) / 2;
+    if (bytes > 0) lacking.emplace_back(volume, bytes);
+  }
+  finished_ = {};
+  if (lacking.empty()) {
+    replicas_.clear();
+    co_return;
+  }
+  const metastore::ViewPtr view = uses_.metastore.view();
+  co_await survey_replicas(view);
+  std::map<std::string, std::vector<wire::FreeRequest>> by_owner;
+  for (const auto& [volume, bytes] : lacking) choose_requests(*view, volume, bytes, by_owner);
+  ConcurrentTasks calls(env_);
+  for (auto& [owner, requests] : by_owner) calls.add(ask(owner, std::move(requests)));
+  co_await calls.run();
+  if (!by_owner.empty()) {
+    co_await sleep_for(env_, kFollowerDelay);
+    co_await survey_replicas(uses_.metastore.view());
+  }
+  const auto wal =
+      std::ranges::find_if(lacking, [](const auto& item) { return item.first.has_wal; });
+  if (wal == lacking.end()) co_return;
+  finished_ = finished_on(wal->first.id);
+  for (const auto& [id, replica] : replicas_) {
+    if (replica.volume == wal->first.id && replica.asked_at && replica.oldest > *replica.asked_at)
+      freed_for_wal_at_ = env_.clock.mono();
+  }
+}
+
+Task<void> Relief::survey_replicas(metastore::ViewPtr view) {
+  std::map<TopicPartition, Replica> known = std::exchange(replicas_, {});
+  local_.for_each(*view, [&](const metastore::TopicRow& topic, PartitionId p, const Assignment&) {
+    const TopicPartition id{topic.topic.name, p};
+    auto old = known.extract(id);
+    Replica& replica =
+        old ? replicas_.insert(replicas_.end(), std::move(old))->second : replicas_[id];
+    if (std::exchange(replica.topic_changed_at, topic.changed_at) != topic.changed_at)
+      replica.valid_until = replica.rests_until = Nanos(0);
+  });
+  for (auto& [id, replica] : replicas_) {
+    const bool open = uses_.partitions.find_replica(id) != nullptr;
+    if (!open && env_.clock.mono() < replica.valid_until) continue;
+    const Result<Survey> found = co_await survey(env_, uses_.partitions, view, id, std::nullopt);
+    replica.valid_until = env_.clock.mono() + (open ? Nanos(0) : kClosedSurveyLasts);
+    replica.offers.clear();
+    replica.finished_bytes = 0;
+    if (!found) continue;
+    const Topic& topic = view->topics.find(id.topic)->topic;
+    replica.volume = found.value().volume;
+    replica.oldest = found.value().log.oldest();
+    replica.frees = topic.freed_after_ms().has_value();
+    add_offers(found.value().log, terms_of(topic, uses_.clock, uses_.gain_min_if_short()), 0,
+               replica.offers);
+    for (const Offer& offer : replica.offers) replica.finished_bytes += offer.bytes;
+  }
+}
+
+void Relief::choose_requests(const metastore::State& view, const Volume& volume,
+                             std::uint64_t bytes,
+                             std::map<std::string, std::vector<wire::FreeRequest>>& by_owner) {
+  const Nanos now = env_.clock.mono();
+  std::vector<decltype(replicas_)::iterator> replicas;
+  std::vector<Offer> offers;
+  for (auto at = replicas_.begin(); at != replicas_.end(); ++at) {
+    auto& [id, replica] = *at;
+    if (replica.volume != volume.id || !replica.frees) continue;
+    // One that cannot give up its segments must not keep the others from being asked.
+    if (std::exchange(replica.asked_at, std::nullopt) == replica.oldest)
+      replica.rests_until =
+          now + (replica.offers.empty() || !replica.offers.front().certain ? kRestAfterRefusal
+                                                                           : kReliefTick);
+    // Freeing takes the objects of a tiered log too, and uploads make room without that.
+    const bool spared = view.assignment(id.topic, id.partition)->remote.active() &&
+                        !is_refusing(volume.space.total, volume.space.available);
+    if (now < replica.rests_until || spared) continue;
+    for (const Offer& offer : replica.offers) offers.emplace_back(offer).replica = replicas.size();
+    replicas.push_back(at);
+  }
+  std::map<std::size_t, Offset> wanted;
+  for (const Offer& offer : choose_offers(std::move(offers), bytes))
+    wanted[offer.replica] = std::max(wanted[offer.replica], offer.end);
+  for (const auto& [index, below] : wanted) {
+    auto& [id, replica] = *replicas[index];
+    const Assignment& row = *view.assignment(id.topic, id.partition);
+    by_owner[row.owner_node].push_back({id, row.incarnation, replica.oldest, below});
+    replica.asked_at = replica.oldest;
+    replica.valid_until = Nanos(0);
+  }
+}
+
+// Returns whether the owner has responded.
+Task<bool> Relief::ask(std::string owner, std::vector<wire::FreeRequest> requests) {
+  if (owner == uses_.partitions.data().identity().node_id) {
+    co_await freer_.free_now(std::move(requests));
+    co_return true;
+  }
+  while (!requests.empty() && uses_.peers != nullptr) {
+    wire::FreeCall body;
+    for (; !requests.empty() && body.requests.size() < wire::kFreeRequestsMax; requests.pop_back())
+      body.requests.push_back(std::move(requests.back()));
+    peer::Call call(http::Method::post, kFreePath, wire::encode(body));
+    if (!co_await uses_.peers->call(owner, peer::Lane::data, std::move(call), kFreeCallDeadline))
+      break;
+  }
+  co_return requests.empty();
+}
+
+Relief::Finished Relief::finished_on(std::uint64_t volume) const {
+  Finished finished;
+  std::map<std::string_view, std::uint64_t> kept;
+  std::uint64_t most = 0;
+  for (const auto& [id, replica] : replicas_) {
+    if (replica.volume != volume) continue;
+    (replica.frees ? finished.held : finished.kept) += replica.finished_bytes;
+    if (replica.frees || (kept[id.topic] += replica.finished_bytes) <= most) continue;
+    most = kept[id.topic];
+    finished.topic = id.topic;
+  }
+  return finished;
+}
+
+Task<Result<void>> Relief::make_room(std::string topic, Error refusal) {
+  if (uses_.metastore.view()->feature_level < kFreeingFeatureLevel) co_return refusal;
+  const auto has_freed = [this] { return env_.clock.mono() < freed_for_wal_at_ + kWalLag; };
+  if (env_.clock.mono() >= hopeless_until_) {
+    urgent_ = true;
+    wake_.notify_all();
+    for (const std::uint64_t round = rounds_begun_ + 1; rounds_ended_ < round;)
+      co_await round_ended_.wait();
+    if (!has_freed()) hopeless_until_ = env_.clock.mono() + kReliefTick;
+  }
+  if (has_freed()) co_return ok();
+  if (finished_.kept > 0 && finished_.kept >= finished_.held) {
+    // A producer may have no right to know of other topics.
+    const bool own = finished_.topic == topic;
+    co_return refusal.with_text(
+        cat(refusal.text(), "; acked messages that are kept for replay take ",
+            format_bytes(finished_.kept), " of it: free them with `narad topic edit ",
+            own ? topic : "TOPIC", " --keep-acked 1h`",
+            own ? "" : " for the topics that `narad cluster doctor` names"));
+  }
+  if (finished_.held == 0) co_return refusal;
+  co_return refusal.with_text(cat(refusal.text(), "; acked messages take ",
+                                  format_bytes(finished_.held),
+                                  " of it, and `narad cluster doctor` says what holds them"));
+}
+
+// ---- size limits -------------------------------------------------------------------------------
+
+Task<void> Relief::watch_limits() {
+  for (;;) {
+    std::map<std::string, std::vector<PartitionId>> owned;
+    const metastore::ViewPtr view = uses_.metastore.view();
+    limited_.for_each(*view, [&](const metastore::TopicRow& topic, PartitionId p, const auto&) {
+      owned[topic.topic.name].push_back(p);
+    });
+    for (auto& [topic, partitions] : owned)
+      co_await enforce_limit(view->topics.get(topic), std::move(partitions));
+    co_await (owned.empty() ? uses_.metastore.changed().wait() : sleep_for(env_, kReliefTick));
+  }
+}
+
+// Each owner frees its share of the excess.
+Task<void> Relief::enforce_limit(metastore::TopicRowPtr topic, std::vector<PartitionId> owned) {
+  const std::string& name = topic->topic.name;
+  std::vector<metastore::TopicRowPtr> topics{topic};
+  const messages::BacklogSummary summary = co_await uses_.backlogs.summarize(std::move(topics));
+  const messages::TopicBacklog& total = summary.topics.front();
+  const auto limit = static_cast<std::uint64_t>(topic->topic.max_size_bytes);
+  if (total.size_bytes <= limit || total.finished_bytes == 0) co_return;
+  const metastore::ViewPtr view = uses_.metastore.view();
+  const Terms terms = terms_of(topic->topic, uses_.clock, uses_.gain_min_if_short());
+  std::vector<Offer> offers;
+  for (const PartitionId p : owned) {
+    const TopicPartition id{name, p};
+    if (const auto found = co_await survey(env_, uses_.partitions, view, id, std::nullopt))
+      add_offers(found.value().log, terms, p.value(), offers);
+  }
+  std::uint64_t own = 0;
+  for (const Offer& offer : offers) own += offer.bytes;
+  const double share = static_cast<double>(own) / static_cast<double>(total.finished_bytes);
+  const auto bytes = static_cast<std::uint64_t>(std::min(share, 1.0) *
+                                                static_cast<double>(total.size_bytes - limit));
+  std::vector<wire::FreeRequest> requests;
+  for (const Offer& offer : choose_offers(std::move(offers), bytes + 1)) {
+    const TopicPartition id{name, PartitionId(static_cast<std::uint32_t>(offer.replica))};
+    requests.push_back({id, topic->topic.incarnation, Offset(UINT64_MAX), offer.end});
+  }
+  co_await freer_.free_now(std::move(requests));
+}
+
+}  // namespace narad::freeing

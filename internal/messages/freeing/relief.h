@@ -1,0 +1,85 @@
+#pragma once
+// Relief has settled messages freed before their time: when a disk of this node is about to refuse
+// messages, and when a topic has outgrown its max_size_bytes. It chooses the oldest segments, and
+// asks their partitions' owners, which decide. Owned by the node; runs on its loop.
+#include <map>
+#include <string>
+#include <vector>
+
+#include "internal/messages/freeing/freer.h"
+
+namespace narad::peer {
+class Server;
+}
+
+namespace narad::freeing {
+
+class Relief {
+ public:
+  // `freer` must outlive this object.
+  Relief(Env& env, Uses uses, Freer& freer);
+  // REQUIRES: `server` is not listening yet.
+  void add_route(peer::Server& server);
+
+  Task<void> watch_disks();   // until it is cancelled
+  Task<void> watch_limits();  // likewise
+  // See broker::Broker::Parts::make_room.
+  Task<Result<void>> make_room(std::string topic, Error refusal);
+
+ private:
+  struct Volume {
+    std::uint64_t id = 0;
+    DiskSpace space;
+    bool has_wal = false;
+  };
+  // The last survey of a local replica.
+  struct Replica {
+    RaftIndex topic_changed_at{0};
+    std::uint64_t volume = 0;
+    Offset oldest{0};
+    std::vector<Offer> offers;
+    std::uint64_t finished_bytes = 0;
+    bool frees = false;  // by its topic's settings
+    Nanos valid_until{0};
+    std::optional<Offset> asked_at = {};  // its oldest offset at the last request
+    Nanos rests_until{0};                 // after a request that brought nothing
+  };
+  // The settled messages on the WAL's volume.
+  struct Finished {
+    std::uint64_t kept = 0;  // by topics that never free any
+    std::uint64_t held = 0;  // in the other topics
+    std::string topic = {};  // that keeps the most
+  };
+
+  bool any_topic_frees();
+  Task<std::vector<Volume>> measure_volumes();
+  // Frees space on the volumes that lack it. `urgent`: a producer is waiting.
+  Task<void> run_round(bool urgent);
+  Task<void> survey_replicas(metastore::ViewPtr view);
+  // Returns the requests to each owner that would make up the volume's shortfall.
+  void choose_requests(const metastore::State& view, const Volume& volume, std::uint64_t bytes,
+                       std::map<std::string, std::vector<wire::FreeRequest>>& by_owner);
+  Task<bool> ask(std::string owner, std::vector<wire::FreeRequest> requests);
+  Finished finished_on(std::uint64_t volume) const;
+  Task<void> enforce_limit(metastore::TopicRowPtr topic, std::vector<PartitionId> owned);
+
+  Env& env_;
+  const Uses uses_;
+  Freer& freer_;
+  metastore::Selection local_, limited_;
+  RaftIndex topics_version_{0};
+  bool any_topic_frees_ = false;
+  std::vector<std::string> other_volumes_;  // a path on each, beside the disks' own
+  Nanos other_volumes_due_{0};
+  std::map<TopicPartition, Replica> replicas_;  // empty while no volume is short
+
+  // A producer waits for a round that begins after its refusal.
+  std::uint64_t rounds_begun_ = 0, rounds_ended_ = 0;
+  bool urgent_ = false;
+  Event wake_, round_ended_;
+  Nanos freed_for_wal_at_ = Nanos::min();
+  Nanos hopeless_until_ = Nanos::min();  // an urgent round has just freed nothing
+  Finished finished_;                    // zero unless the WAL's volume is full
+};
+
+}  // namespace narad::freeing

@@ -1,0 +1,202 @@
+#include "internal/messages/freeing/rules.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace narad::freeing {
+namespace {
+
+using seglog::SegmentInfo;
+
+// A carry must free this many times the bytes that it writes. That bounds both the space that
+// delayed messages hold, and how often they are written again.
+constexpr std::uint64_t kCarryGain = 4;
+constexpr std::uint64_t kCarryGainIfShort = 2;
+// WALs and mirrors leave a twentieth of a disk free. Freeing begins as much earlier, within this.
+constexpr std::uint64_t kLeadBytesMax = std::uint64_t{2} << 30;
+
+std::uint64_t records_of(const SegmentInfo& segment) { return segment.end.minus(segment.base); }
+
+std::uint64_t bytes_for(const SegmentInfo& segment, std::uint64_t records) {
+  if (records == 0) return 0;
+  return static_cast<std::uint64_t>(static_cast<double>(segment.bytes) *
+                                    static_cast<double>(records) /
+                                    static_cast<double>(records_of(segment)));
+}
+
+std::uint64_t records_below(const SegmentInfo& segment, Offset end) {
+  return std::clamp(end, segment.base, segment.end).minus(segment.base);
+}
+
+std::uint64_t settled_in(const SegmentInfo& segment, const LogFacts& log, Offset frontier) {
+  std::uint64_t settled = records_below(segment, frontier);
+  const auto& runs = log.acks.acked_ahead;
+  for (auto run = std::ranges::upper_bound(runs, segment.base, {}, &delivery::OffsetRun::end);
+       run != runs.end() && run->begin < segment.end; ++run) {
+    settled += records_below(segment, std::max(run->end, frontier)) -
+               records_below(segment, std::max(run->begin, frontier));
+  }
+  return settled;
+}
+
+Offset frontier_of(const LogFacts& log, const Terms& terms) {
+  const bool by_children = terms.fanout_only && log.slowest_child;
+  return std::min(std::max(log.acks.frontier, by_children ? log.slowest_child->next : Offset(0)),
+                  log.end());
+}
+
+// Returns the lowest offset that a child or a repair still needs.
+Offset needed_from(const LogFacts& log) {
+  const Offset uncopied = log.slowest_child ? log.slowest_child->next : log.end();
+  return std::min({uncopied, log.unreadable.value_or(log.end()), log.end()});
+}
+
+bool is_in_window(const SegmentInfo& segment, const LogFacts& log, const Terms& terms) {
+  return segment.mtime > terms.window_after ||
+         std::ranges::any_of(log.late_commits, [&](const LateCommit& late) {
+           return late.begin < segment.end && late.at > terms.window_after;
+         });
+}
+
+// The active segment is judged by its first commit, or a steady trickle would keep it for ever.
+bool is_ripe(const LogFacts& log, const Terms& terms) {
+  SegmentInfo first_part = log.segments.back();
+  first_part.mtime = log.active_since;
+  return is_old_enough(first_part, log, terms) &&
+         (first_part.base < terms.wanted || log.active_since <= terms.sealed_until);
+}
+
+// Whether nearly all of the segment lies below `end`. The rest is usually in flight.
+bool is_mostly_below(const SegmentInfo& segment, Offset end) {
+  return records_of(segment) > 0 && records_below(segment, end) * 4 >= records_of(segment) * 3;
+}
+
+void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan& plan) {
+  const Offset frontier = frontier_of(log, terms);
+  const Offset limit = std::min(needed_from(log), log.uncarried.value_or(log.end()));
+  std::uint64_t freed = 0, written = 0;
+  for (std::size_t i = first; i < log.segments.size() && frontier < limit; ++i) {
+    SegmentInfo segment = log.segments[i];
+    const bool active = i + 1 == log.segments.size();
+    if (active ? !is_ripe(log, terms) || !is_mostly_below(segment, limit)
+               : !is_old_enough(segment, log, terms) || segment.end > limit)
+      break;
+    segment.bytes = bytes_for(segment, records_below(segment, limit));
+    segment.end = std::min(segment.end, limit);
+    const std::uint64_t unsettled = records_of(segment) - settled_in(segment, log, frontier);
+    freed += segment.bytes;
+    written += std::max(bytes_for(segment, unsettled), unsettled * terms.carried_bytes);
+    const std::uint64_t gain = segment.base < terms.wanted ? kCarryGainIfShort : kCarryGain;
+    if (frontier >= segment.end || freed < written * gain || freed - written < terms.gain_min)
+      continue;
+    // A seal can wait while the sealed segments alone are worth a carry.
+    if (active && plan.carry_below > Offset(0)) break;
+    plan.carry_below = segment.end;
+    plan.seal = active;
+  }
+}
+
+HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, Offset floor) {
+  HeldSpace held{.offset = floor};
+  const Offset frontier = frontier_of(log, terms);
+  for (std::size_t i = first; i < log.segments.size() && floor < log.end(); ++i) {
+    if (!is_old_enough(log.segments[i], log, terms)) break;
+    // The active segment would stay without the obstacle too, while it is being written.
+    if (i + 1 == log.segments.size() && !is_ripe(log, terms)) break;
+    held.bytes += bytes_for(log.segments[i], settled_in(log.segments[i], log, frontier));
+  }
+  if (held.bytes == 0) return {};
+  if (log.unreadable == floor) {
+    held.by = HeldSpace::By::unreadable;
+  } else if (log.slowest_child && log.slowest_child->next == floor) {
+    held.by = HeldSpace::By::child;
+    held.child = log.slowest_child->child;
+  } else {
+    held.by = HeldSpace::By::message;
+  }
+  return held;
+}
+
+}  // namespace
+
+Offset floor_of(const LogFacts& log, const Terms& terms) {
+  return std::min(frontier_of(log, terms), needed_from(log));
+}
+
+bool is_old_enough(const SegmentInfo& segment, const LogFacts& log, const Terms& terms) {
+  return (segment.mtime <= terms.kept_after || segment.base < terms.wanted) &&
+         !is_in_window(segment, log, terms);
+}
+
+Plan plan_freeing(const LogFacts& log, const Terms& terms) {
+  const Offset frontier = frontier_of(log, terms);
+  Plan plan{.copied = frontier > log.acks.frontier ? frontier : Offset(0),
+            .floor = floor_of(log, terms),
+            .free_below = log.oldest()};
+  const SegmentInfo& active = log.segments.back();
+  std::size_t next = 0;  // the first segment that stays
+  for (; next + 1 < log.segments.size(); ++next) {
+    const SegmentInfo& segment = log.segments[next];
+    if (segment.end > plan.floor || !is_old_enough(segment, log, terms)) break;
+    plan.free_below = segment.end;
+  }
+  plan.seal =
+      active.bytes >= terms.gain_min && is_mostly_below(active, plan.floor) && is_ripe(log, terms);
+  if (!plan.seal && terms.may_carry) plan_carry(log, terms, next, plan);
+  if (plan.carry_below == Offset(0)) plan.held = find_held(log, terms, next, plan.floor);
+
+  for (std::size_t i = next; i < log.segments.size(); ++i) {
+    const SegmentInfo& segment = log.segments[i];
+    const Offset from = is_in_window(segment, log, terms) ? segment.base : plan.floor;
+    const std::uint64_t settled = records_below(segment, log.acks.frontier);
+    plan.kept_bytes +=
+        bytes_for(segment, settled - std::min(settled, records_below(segment, from)));
+    if (plan.waits_for || settled_in(segment, log, frontier) == 0) continue;
+    if (&segment != &active && !is_old_enough(segment, log, terms)) {
+      plan.waits_for = segment.mtime;
+    } else if (&segment == &active && active.bytes >= terms.gain_min && !is_ripe(log, terms)) {
+      plan.waits_for = log.active_since;
+    }
+  }
+  return plan;
+}
+
+void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vector<Offer>& offers) {
+  terms.wanted = log.end();
+  const Offset floor = floor_of(log, terms), frontier = frontier_of(log, terms);
+  UnixMillis written = kNoTime;
+  for (const SegmentInfo& segment : log.segments) {
+    if (is_in_window(segment, log, terms)) break;
+    const bool active = &segment == &log.segments.back();
+    const std::uint64_t bytes = bytes_for(segment, settled_in(segment, log, frontier));
+    written = std::max(written, segment.mtime);
+    if (bytes == 0 || (active && bytes < terms.gain_min)) continue;
+    const bool certain = active ? is_mostly_below(segment, floor) : segment.end <= floor;
+    offers.push_back({replica, segment.end, written, bytes, certain});
+  }
+}
+
+std::vector<Offer> choose_offers(std::vector<Offer> offers, std::uint64_t bytes) {
+  std::ranges::sort(offers, {}, [](const Offer& offer) {
+    return std::tuple(!offer.certain, offer.written, offer.replica, offer.end);
+  });
+  std::size_t count = 0;
+  // An uncertain offer may bring nothing, so it never makes up for another.
+  for (std::uint64_t sum = 0; count < offers.size() && sum < bytes; ++count)
+    sum += offers[count].certain ? offers[count].bytes : 0;
+  offers.resize(count);
+  return offers;
+}
+
+std::uint64_t shortfall(std::uint64_t total, std::uint64_t available) {
+  const std::uint64_t lead = std::min(total / 20, kLeadBytesMax);
+  // Freeing half a lead more leaves time until the next round.
+  return available < total / 20 + lead ? total / 20 + lead + lead / 2 - available : 0;
+}
+
+bool is_refusing(std::uint64_t total, std::uint64_t available) {
+  constexpr std::uint64_t kWriteBytesMax = 32U << 20U;
+  return available < total / 20 + std::min(kWriteBytesMax, total / 5);
+}
+
+}  // namespace narad::freeing

@@ -1,0 +1,88 @@
+#pragma once
+// Decides what a partition frees, seals and carries, and which segments a full disk gives up first.
+// See docs/internals/freeing.md. Pure.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/core/model/held_space.h"
+#include "internal/core/model/window_marks.h"
+#include "internal/storage/delivery/lease_types.h"
+#include "pkg/seglog/view.h"
+
+namespace narad::freeing {
+
+inline constexpr UnixMillis kAnyTime{INT64_MAX};
+inline constexpr UnixMillis kNoTime{INT64_MIN};
+
+struct ChildCursor {
+  std::string child;
+  Offset next{0};
+};
+
+// One replica of a partition.
+struct LogFacts {
+  // The last is the active one, which ends at the high watermark. Its `mtime` is that of its last
+  // commit. Never empty.
+  std::vector<seglog::SegmentInfo> segments;
+  UnixMillis active_since{0};  // its first commit, or a later time
+  Offset settled_below{0};     // the log's mark
+  delivery::ConsumerPositions acks;
+  std::optional<ChildCursor> slowest_child = {};
+  std::optional<Offset> unreadable = {};  // the first such record
+  // No unsettled record from here on is carried. Unset: each may be a delayed one.
+  std::optional<Offset> uncarried = {};
+  std::vector<LateCommit> late_commits = {};
+
+  Offset oldest() const { return segments.front().base; }
+  Offset end() const { return segments.back().end; }
+};
+
+// What the topic's settings, the clock and a lack of space allow.
+struct Terms {
+  UnixMillis kept_after = kNoTime;     // a segment that was written after it stays for replay
+  UnixMillis window_after = kAnyTime;  // the same for the deduplication window
+  UnixMillis sealed_until = kAnyTime;  // an active segment that began after it is not sealed yet
+  Offset wanted{0};                    // space is short: segments that begin below it go at any age
+  bool fanout_only = false;
+  bool may_carry = false;
+  std::uint64_t gain_min = 0;       // bytes that are worth a seal or a carry
+  std::uint64_t carried_bytes = 0;  // of each record of the last carry
+};
+
+struct Plan {
+  Offset copied{0};      // settle the records below it, because all children have them; or 0
+  Offset floor{0};       // no record below it is needed, apart from replay and the window
+  Offset free_below{0};  // the end of the segments that go; LogFacts::oldest() if none does
+  bool seal = false;
+  Offset carry_below{0};  // carry the unsettled records below it; or 0
+  HeldSpace held = {};
+  std::uint64_t kept_bytes = 0;  // below the consumer position, and yet not to be freed
+  // The plan may change without any event once a segment of this time is old enough.
+  std::optional<UnixMillis> waits_for = {};
+};
+
+Offset floor_of(const LogFacts& log, const Terms& terms);
+bool is_old_enough(const seglog::SegmentInfo& segment, const LogFacts& log, const Terms& terms);
+Plan plan_freeing(const LogFacts& log, const Terms& terms);
+
+// A segment that a replica could give up if space is short.
+struct Offer {
+  std::size_t replica = 0;  // chosen by the caller
+  Offset end{0};
+  UnixMillis written{0};
+  std::uint64_t bytes = 0;  // of its settled records
+  bool certain = false;     // it lies below the floor; any other needs a carry or an ack first
+};
+// Appends the log's offers, oldest first. `terms.wanted` does not count.
+void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vector<Offer>& offers);
+// Returns the oldest offers that make up `bytes`, and uncertain ones only if the others do not.
+std::vector<Offer> choose_offers(std::vector<Offer> offers, std::uint64_t bytes);
+
+// Returns how many bytes a disk should free. It is 0 until the disk is about to refuse messages.
+std::uint64_t shortfall(std::uint64_t total, std::uint64_t available);
+// Whether a WAL on that disk may be refusing messages for lack of space.
+bool is_refusing(std::uint64_t total, std::uint64_t available);
+
+}  // namespace narad::freeing

@@ -1,0 +1,124 @@
+#include "internal/messages/freeing/survey.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/storage/delivery/consumer_files.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
+#include "internal/storage/fanout_cursors/link_files.h"
+#include "pkg/seglog/closed_log.h"
+#include "pkg/seglog/names.h"
+
+namespace narad::freeing {
+namespace {
+
+// Returns the latest time of a file that is `age_ms` old by the trusted clock.
+UnixMillis time_before(storage::ClockWatch& clock, std::int64_t age_ms) {
+  if (age_ms == 0) return kAnyTime;
+  const std::optional<UnixMillis> now = clock.expiry_time(age_ms);
+  return now && now->value() > age_ms ? UnixMillis(now->value() - age_ms - 1) : kNoTime;
+}
+
+void take_view(LogFacts& log, const seglog::LogView& view, Offset committed) {
+  log.segments = *view.sealed;
+  log.segments.push_back(view.active);
+  // A new owner may not know yet that its sealed segments are committed. No ack is beyond them.
+  log.segments.back().end = std::max(committed, view.active.base);
+  log.settled_below = std::min(view.settled_below, view.oldest());
+}
+
+LogFacts facts_in_memory(storage::OpenPartition& owned) {
+  LogFacts log;
+  take_view(log, *owned.log->view(), owned.log->hwm());
+  log.segments.back().mtime = owned.log->stats().log.last_commit;
+  log.active_since = owned.log->active_since().value_or(log.segments.back().mtime);
+  log.acks = owned.delivery->positions();
+  log.uncarried = owned.delivery->first_due();
+  log.late_commits = owned.delivery->stored_leases().window_marks().late;
+  return log;
+}
+
+Result<LogFacts> facts_in_files(FileSystem& fs, const std::string& directory, Incarnation topic) {
+  NARAD_TRY(const seglog::ClosedLog closed, seglog::view_closed(fs, directory));
+  LogFacts log;
+  take_view(log, closed.view, closed.view.hwm);
+  log.active_since = closed.view.active.mtime;
+  delivery::ConsumerStateReport ignored;  // the next opening reports damaged files
+  NARAD_TRY(log.acks, delivery::stored_positions(fs, directory, topic.value(), ignored));
+  return log;
+}
+
+Result<void> add_obstacles(FileSystem& fs, const std::string& directory, Incarnation topic,
+                           const std::vector<fanout::PartitionLink>& links, LogFacts& log) {
+  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
+  for (const std::string& name : names) {
+    const auto offset = seglog::parse_log_file_name(name, seglog::kUnreadableSuffix);
+    if (offset && *offset >= log.oldest() && !log.unreadable) log.unreadable = offset;
+  }
+  if (links.empty()) return ok();
+  NARAD_TRY(const fanout::LinkFiles files, fanout::read_link_files(fs, directory, topic));
+  for (const fanout::PartitionLink& link : links) {
+    const Offset next = fanout::cursor_start(files.records, link, log.oldest(), log.end()).next;
+    if (!log.slowest_child || next < log.slowest_child->next)
+      log.slowest_child = {link.id.child, next};
+  }
+  return ok();
+}
+
+// A log remembers its files' times, which may have been changed or be wrong.
+Result<void> check_ages(FileSystem& fs, const std::string& directory, const Terms& terms,
+                        UnixMillis now, LogFacts& log) {
+  if (terms.kept_after == kAnyTime && terms.window_after == kAnyTime) return ok();
+  const Offset floor = floor_of(log, terms);
+  for (std::size_t i = 0; i + 1 < log.segments.size() && log.segments[i].end <= floor; ++i) {
+    seglog::SegmentInfo& segment = log.segments[i];
+    NARAD_TRY(const seglog::SegmentTimes times, seglog::times_of(fs, directory, segment));
+    segment.mtime = seglog::written_at(times, now);
+    if (!is_old_enough(segment, log, terms)) break;
+  }
+  return ok();
+}
+
+}  // namespace
+
+Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gain_min) {
+  Terms terms{.fanout_only = topic.fanout_only, .gain_min = gain_min};
+  if (const std::optional<std::int64_t> kept_ms = topic.freed_after_ms()) {
+    terms.kept_after = time_before(clock, *kept_ms);
+    terms.may_carry = !topic.ordering.deduplicates() && clock.trusted();
+  }
+  terms.window_after = time_before(clock, topic.ordering.window_ms);
+  return terms;
+}
+
+Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore::ViewPtr view,
+                            TopicPartition id, std::optional<Terms> deleting) {
+  const Assignment* row = view->assignment(id.topic, id.partition);
+  const std::string* disk_id = row ? row->disk_on(partitions.data().identity().node_id) : nullptr;
+  const datadir::Disk* disk = disk_id != nullptr ? partitions.data().disk(*disk_id) : nullptr;
+  if (disk == nullptr || !partitions.why_unusable(*disk).empty())
+    co_return Error(Errc::unavailable, "the replica's disk cannot be used");
+  std::shared_ptr<storage::OpenPartition> owned = partitions.find_open(id);
+  if (owned && (owned->incarnation != row->incarnation || owned->by_move != row->owned_by_move))
+    co_return Error(Errc::not_owner, "the partition has changed its owner");
+  auto job = [&fs = env.fs, directory = datadir::partition_path(*disk, id),
+              topic = row->incarnation, links = fanout::partition_links(*view, id),
+              known = owned ? std::optional(facts_in_memory(*owned)) : std::nullopt, deleting,
+              now = env.clock.wall_millis()]() -> Result<Survey> {
+    Survey found;
+    NARAD_TRY(found.log, known ? Result<LogFacts>(*known) : facts_in_files(fs, directory, topic));
+    found.log.acks.frontier = std::max(found.log.acks.frontier, found.log.settled_below);
+    NARAD_TRY(add_obstacles(fs, directory, topic, links, found.log));
+    if (deleting) {
+      NARAD_TRY(check_ages(fs, directory, *deleting, now, found.log));
+    }
+    NARAD_TRY(const FileStat stat, fs.stat(directory));
+    found.volume = stat.volume;
+    return found;
+  };
+  NARAD_CO_TRY(Survey found, co_await blocking(env, "freeing: survey", std::move(job)));
+  found.owned = std::move(owned);
+  co_return found;
+}
+
+}  // namespace narad::freeing

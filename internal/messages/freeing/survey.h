@@ -1,0 +1,29 @@
+#pragma once
+// Gathers the facts about a local replica for the rules of freeing. It opens no partition, and
+// changes nothing. Runs on the node's loop, with one blocking job for each replica.
+#include <memory>
+
+#include "internal/cluster/metastore/state.h"
+#include "internal/messages/freeing/rules.h"
+#include "internal/storage/partitions/clock_watch.h"
+#include "internal/storage/partitions/partitions.h"
+
+namespace narad::freeing {
+
+struct Survey {
+  LogFacts log;
+  // The partition that the facts come from, or null if they come from its files.
+  std::shared_ptr<storage::OpenPartition> owned;
+  std::uint64_t volume = 0;  // FileStat::volume
+};
+
+// Returns what the topic's settings allow at this moment. `gain_min` is the lowest of the node's
+// and the topic's.
+Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gain_min);
+
+// With `deleting`, the segments that these terms would free get their ages as retention finds them.
+// Errors: those of the file system, and unavailable if the disk cannot be used.
+Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore::ViewPtr view,
+                            TopicPartition id, std::optional<Terms> deleting);
+
+}  // namespace narad::freeing
