@@ -17,7 +17,7 @@ enum class FlagKind : std::uint8_t {
   integer,  // decimal, from min to max
   text,
   // Go syntax, such as "1h30m"; either 0 or at least 1ms. A value_name such as "DURATION|forever"
-  // also allows the word after the bar.
+  // also allows the words after the bars.
   duration,
   list,    // text that can be repeated
   choice,  // one of the alternatives in value_name, such as "text|json"

@@ -43,6 +43,26 @@ Result<PartitionStats> read_stats(json::Value value) {
   return s;
 }
 
+KeepAcked read_keep_acked(json::Fields& r) {
+  std::optional<std::int64_t> ms;
+  bool follows = false;
+  r.field("keep_acked_ms", ms).field("keep_acked_follows_retention", follows);
+  if (!ms) return {};
+  if (*ms < 0) return {KeepAcked::Mode::forever};
+  return {follows ? KeepAcked::Mode::retention : KeepAcked::Mode::time, *ms};
+}
+
+void write_keep_acked(json::Writer& w, const std::optional<KeepAcked>& keep) {
+  if (!keep) return;
+  if (keep->mode == KeepAcked::Mode::off) {
+    w.key("keep_acked_ms").raw("null");
+  } else if (keep->mode == KeepAcked::Mode::retention) {
+    w.member("keep_acked_ms", "retention");
+  } else {
+    w.member("keep_acked_ms", keep->mode == KeepAcked::Mode::time ? keep->ms : std::int64_t{-1});
+  }
+}
+
 Result<TopicInfo> read_topic(json::Value value) {
   TopicInfo t;
   json::Fields r(value, kResponse);
@@ -69,7 +89,14 @@ Result<TopicInfo> read_topic(json::Value value) {
   }
   r.field("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms).field("paused", t.paused);
   r.field("deduplication_window_ms", t.deduplication_window_ms).field("ordered", t.ordered);
-  r.field("deduplication_scope", t.deduplication_scope);
+  r.field("deduplication_scope", t.deduplication_scope).field("fanout_only", t.fanout_only);
+  t.keep_acked = read_keep_acked(r);
+  r.field("max_backlog_messages", t.max_backlog_messages).field("max_size_bytes", t.max_size_bytes);
+  if (const auto expiring = r.object("expiring")) {
+    Expiring& out = t.expiring.emplace();
+    json::Fields count(expiring, kResponse);
+    NARAD_TRY(count.field("messages", out.messages).field("complete", out.complete).finish());
+  }
   NARAD_TRY(t.stats, read_list(r, "partition_stats", read_stats));
   return t;
 }
@@ -255,6 +282,10 @@ std::string encode_new_topic(const NewTopic& topic) {
   if (!topic.deduplication_scope.empty())
     w.member("deduplication_scope", topic.deduplication_scope);
   if (topic.ordered) w.member("ordered", true);
+  write_keep_acked(w, topic.keep_acked);
+  if (topic.max_backlog_messages != 0) w.member("max_backlog_messages", topic.max_backlog_messages);
+  if (topic.max_size_bytes != 0) w.member("max_size_bytes", topic.max_size_bytes);
+  if (topic.fanout_only) w.member("fanout_only", true);
   w.end_object();
   return w.take();
 }
@@ -302,6 +333,10 @@ std::string encode_topic_change(const TopicChange& change) {
     w.member("deduplication_window_ms", change.deduplication_window_ms);
   if (!change.deduplication_scope.empty())
     w.member("deduplication_scope", change.deduplication_scope);
+  write_keep_acked(w, change.keep_acked);
+  if (change.max_backlog_messages) w.member("max_backlog_messages", *change.max_backlog_messages);
+  if (change.max_size_bytes) w.member("max_size_bytes", *change.max_size_bytes);
+  if (change.fanout_only) w.member("fanout_only", *change.fanout_only);
   w.end_object();
   return w.take();
 }

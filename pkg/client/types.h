@@ -62,6 +62,25 @@ struct PartitionStats {
   bool available() const { return owner_liveness.empty(); }
 };
 
+// How long a topic keeps its settled messages for replay, counted from their commit.
+struct KeepAcked {
+  enum class Mode : std::uint8_t {
+    off,  // only the retention deletes them
+    time,
+    retention,  // the time follows the topic's retention
+    forever,
+  };
+  Mode mode = Mode::off;
+  std::int64_t ms = 0;  // with `time`; in a TopicInfo, also with `retention`
+  friend bool operator==(const KeepAcked&, const KeepAcked&) = default;
+};
+
+// The unsettled messages that a shorter retention deletes.
+struct Expiring {
+  std::uint64_t messages = 0;
+  bool complete = true;  // false if some partitions were not counted
+};
+
 struct TopicInfo {
   std::string name;
   std::uint32_t partitions = 0;
@@ -96,6 +115,11 @@ struct TopicInfo {
   std::int64_t deduplication_window_ms = 0;    // 0 = none
   std::string deduplication_scope{};           // with a window: "key" or "topic"
   bool ordered = false;
+  KeepAcked keep_acked{};  // `off` also if it follows the retention and that has no effect
+  std::int64_t max_backlog_messages = 0;  // 0 = no limit
+  std::int64_t max_size_bytes = 0;        // 0 = no limit
+  bool fanout_only = false;
+  std::optional<Expiring> expiring{};  // only from a change that lowers the retention
 };
 
 struct SchemaVersion {
@@ -144,11 +168,16 @@ struct NewTopic {
   std::optional<std::int64_t> local_retention_ms{};
   double redelivery_backoff_multiplier = 0;  // 1 to 100, with at most two decimals
   std::int64_t redelivery_backoff_max_ms = 0;
-  // The rest needs feature level 12.
+  // These four need feature level 12.
   bool paused = false;
   std::int64_t deduplication_window_ms = 0;
   std::string deduplication_scope{};  // "key" or "topic"
   bool ordered = false;
+  // The rest needs feature level 13.
+  std::optional<KeepAcked> keep_acked{};
+  std::int64_t max_backlog_messages = 0;
+  std::int64_t max_size_bytes = 0;
+  bool fanout_only = false;
 };
 
 // 0 and empty mean "unchanged".
@@ -176,6 +205,11 @@ struct TopicChange {
   // Only for a topic that has a window.
   std::int64_t deduplication_window_ms = 0;
   std::string deduplication_scope{};
+  // The rest is unchanged if it is not set, and needs feature level 13. A limit of 0 is none.
+  std::optional<KeepAcked> keep_acked{};
+  std::optional<std::int64_t> max_backlog_messages{};
+  std::optional<std::int64_t> max_size_bytes{};
+  std::optional<bool> fanout_only{};
 };
 
 struct Received {

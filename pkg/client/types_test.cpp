@@ -171,6 +171,28 @@ TEST(Topic, RetrySettingsSchemasAndUnavailablePartitions_AreEncodedAndDecoded) {
   EXPECT_EQ(history.value().at(0).schema, "true");
 }
 
+TEST(Topic, KeepAckedAndLimits_AreWrittenAndRead) {
+  using enum KeepAcked::Mode;
+  for (const auto& [keep, sent] : {std::pair(KeepAcked{off}, "null"),
+                                   {KeepAcked{time, 0}, "0"},
+                                   {KeepAcked{retention}, R"("retention")"},
+                                   {KeepAcked{forever}, "-1"}}) {
+    EXPECT_EQ(encode_topic_change({.keep_acked = keep}),
+              std::string(R"({"keep_acked_ms":)") + sent + "}");
+  }
+  EXPECT_EQ(encode_topic_change({.max_size_bytes = 0, .fanout_only = false}),
+            R"({"max_size_bytes":0,"fanout_only":false})");
+  EXPECT_EQ(decode_topic("{}").value().keep_acked, KeepAcked{off});
+  EXPECT_EQ(decode_topic(R"({"keep_acked_ms":0})").value().keep_acked, KeepAcked{time});
+  EXPECT_EQ(decode_topic(R"({"keep_acked_ms":-1})").value().keep_acked, KeepAcked{forever});
+  const TopicInfo topic = decode_topic(R"({"keep_acked_ms":9,"keep_acked_follows_retention":true,
+      "max_backlog_messages":5,"expiring":{"messages":3,"complete":false}})").value();
+  EXPECT_EQ(topic.keep_acked, (KeepAcked{retention, 9}));
+  EXPECT_EQ(topic.max_backlog_messages, 5);
+  EXPECT_EQ(topic.expiring.value().messages, 3u);
+  EXPECT_FALSE(topic.expiring.value().complete);
+}
+
 TEST(Topic, TieredTopic_IsWrittenAndRead) {
   EXPECT_EQ(encode_new_topic({.name = "a", .local_retention_ms = 1000}),
             R"({"name":"a","local_retention_ms":1000})");

@@ -106,7 +106,11 @@ Result<std::string> checked_value(const FlagSpec& flag, std::string value) {
     return std::string(on ? "true" : "false");
   }
   // The HTTP API and its errors write "forever" as -1.
-  if (value == "-1" && flag.value_name.ends_with("|forever")) value = "forever";
+  const auto allows_word = [&flag](std::string_view word) {
+    return word.find('|') == word.npos &&
+           cat(flag.value_name, '|').find(cat('|', word, '|')) != std::string::npos;
+  };
+  if (value == "-1" && allows_word("forever")) value = "forever";
   if (flag.kind == FlagKind::integer) {
     if (!is_whole_number(value)) return refuse("not a whole number");
     auto n = parse_number<std::int64_t>(value);
@@ -115,7 +119,7 @@ Result<std::string> checked_value(const FlagSpec& flag, std::string value) {
       return refuse(cat("must be from ", flag.min, " to ", flag.max));
     }
   }
-  if (flag.kind == FlagKind::duration && !flag.value_name.ends_with(cat('|', value))) {
+  if (flag.kind == FlagKind::duration && !allows_word(value)) {
     auto d = parse_duration(value);
     if (!d) return refuse(d.error().text());
     if (d.value() < std::chrono::nanoseconds(0)) return refuse("must not be negative");

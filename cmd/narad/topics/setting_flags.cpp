@@ -34,28 +34,40 @@ FlagSpec setting_flag_spec(TopicCommand command, const TopicSetting& setting) {
   };
   if (setting.kind == SettingKind::count) return spec(FlagKind::integer, "0");
   if (setting.kind == SettingKind::duration) return spec(FlagKind::duration, "0");
+  if (setting.kind == SettingKind::replay) return spec(FlagKind::duration, "0");
   if (setting.kind == SettingKind::boolean) return spec(FlagKind::boolean, "false");
   if (setting.kind == SettingKind::scope) return spec(FlagKind::choice, "key");
   return spec(FlagKind::text, "");
 }
 
-// Returns a count or a duration as the API takes it. -1 keeps messages for ever under both
-// contracts.
+// Returns a count, a size or a duration as the API takes it. -1 keeps messages for ever under both
+// contracts. An invalid size is negative.
 std::int64_t setting_number(const Arguments& args, const TopicSetting& setting) {
   const std::string_view name = setting.flag.name;
   if (setting.kind == SettingKind::count) return args.integer(name);
+  if (setting.kind == SettingKind::size) {
+    const Result<std::uint64_t> bytes = parse_bytes(args.text(name));
+    return bytes && bytes.value() <= INT64_MAX ? static_cast<std::int64_t>(bytes.value()) : -1;
+  }
   if (args.text(name) == "forever") return -1;
   if (args.text(name) == "off") return 0;
   return std::chrono::duration_cast<std::chrono::milliseconds>(args.duration(name)).count();
 }
 
+// Returns whether the API takes the flag's value as a string.
+bool is_text(const Arguments& args, const TopicSetting& setting) {
+  if (setting.kind == SettingKind::replay) return args.text(setting.flag.name) == "retention";
+  return setting.kind != SettingKind::count && setting.kind != SettingKind::duration &&
+         setting.kind != SettingKind::size;
+}
+
 Result<void> check_setting_flag(const Arguments& args, const TopicSetting& setting) {
   const metastore::SettingFlag& flag = setting.flag;
   if (flag.rule.empty() || !args.given(flag.name)) return ok();
-  const bool valid =
-      setting.kind == SettingKind::multiplier
-          ? parse_backoff_multiplier(args.text(flag.name)).has_value()
-          : args.text(flag.name) == "forever" || setting.in_range(setting_number(args, setting));
+  const bool forever = setting.kind == SettingKind::duration && args.text(flag.name) == "forever";
+  const bool valid = setting.kind == SettingKind::multiplier
+                         ? parse_backoff_multiplier(args.text(flag.name)).has_value()
+                         : forever || setting.in_range(setting_number(args, setting));
   if (valid) return ok();
   return refuse(cat("--", flag.name, ' ', flag.rule));
 }
@@ -102,7 +114,9 @@ void write_setting_flags(json::Writer& w, const Arguments& args, TopicCommand co
       if (args.flag(flag) || command != TopicCommand::add) w.member(setting.name, args.flag(flag));
     } else if (setting.kind == SettingKind::multiplier) {
       w.member(setting.name, parse_backoff_multiplier(args.text(flag)).value_or(1));
-    } else if (setting.kind != SettingKind::count && setting.kind != SettingKind::duration) {
+    } else if (setting.kind == SettingKind::replay && args.text(flag) == "off") {
+      w.key(setting.name).raw("null");
+    } else if (is_text(args, setting)) {
       w.member(setting.name, args.text(flag));
     } else if (const std::int64_t number = setting_number(args, setting);
                number == 0 && flag == "retention" && command == TopicCommand::edit) {

@@ -66,6 +66,8 @@ class SettingField {
 enum class SettingKind : std::uint8_t {
   count,
   duration,  // in milliseconds
+  size,      // in bytes
+  replay,    // a duration or a word, kept as TopicSettings::keep_acked is
   boolean,
   multiplier,  // kept as a percentage, or as 0 if it is 1
   scope,       // "key" or "topic", kept as a boolean

@@ -20,6 +20,16 @@ Task<Result<Topic>> topic_after(Proposer& proposer, Command command) {
 
 }  // namespace
 
+std::int64_t default_keep_acked(const State& state, const TopicSpec& spec, const Topic* original) {
+  if (state.feature_level < kFreeingFeatureLevel) return 0;
+  const bool tiered = spec.local_retention_ms != 0;
+  if (original == nullptr) return spec.retention_ms == 0 || tiered ? 0 : kKeepAckedAsRetention;
+  // A tiered replica cannot keep messages beyond its own retention.
+  const bool too_long =
+      original->keep_acked == kKeepAckedForever || original->keep_acked > spec.retention_ms;
+  return tiered && spec.retention_ms != 0 && too_long ? 0 : original->keep_acked;
+}
+
 CreateTopic create_command(Env& env, TopicSpec spec) {
   spec.incarnation = draw_incarnation(env);
   spec.created_at_s = env.clock.wall_millis().value() / 1000;

@@ -43,6 +43,7 @@ metastore::ChildSpec replica_spec(const Topic& parent, std::string child,
   spec.topic.visibility_timeout_ms = parent.visibility_timeout_ms;
   spec.topic.max_in_flight_per_partition = parent.max_in_flight_per_partition;
   spec.topic.max_acked_ahead_per_partition = parent.max_acked_ahead_per_partition;
+  spec.topic.keep_acked = parent.keep_acked;
   spec.topic.owner = parent.owner;
   spec.link = {parent.name, parent.incarnation, 0, metastore::CopyFrom::earliest};
   spec.replica = true;

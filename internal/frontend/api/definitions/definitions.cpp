@@ -46,7 +46,8 @@ void write_annotations(json::Writer& w, const Annotations& annotations) {
   }
 }
 
-void write_topic_definition(json::Writer& w, const metastore::TopicRow& row,
+void write_topic_definition(json::Writer& w, const metastore::State& state,
+                            const metastore::TopicRow& row,
                             decltype(Options::check_queue_attribute) check) {
   Topic t = as_defined(row.topic);
   std::erase_if(t.annotations, [&](const Annotation& a) {
@@ -77,6 +78,9 @@ void write_topic_definition(json::Writer& w, const metastore::TopicRow& row,
   }
   // A pause is left out, or the file would pause the topic again at each import.
   write_last_settings(w, t);
+  // It is written even if it is unset, or an import would give a new topic the default.
+  if (state.feature_level >= kFreeingFeatureLevel)
+    write_settings(w, t, {&topic_setting("keep_acked_ms"), 1});
   write_annotations(w, t.annotations);
   w.end_object();
 }
@@ -168,7 +172,7 @@ Result<void> take_topic_member(json::Value entry, const json::Member& m, TopicDe
     fields.field(m.name, t.replica);
   } else if (setting == topic_settings().end()) {
     return bad_input("a topic has no such field");
-  } else if (m.value.is(json::Kind::null)) {
+  } else if (m.value.is(json::Kind::null) && setting->kind != metastore::SettingKind::replay) {
     return bad_input("expected a value; to keep the setting, leave it out");
   } else {
     NARAD_TRY(read_setting(fields, *setting, t.settings));
@@ -332,7 +336,7 @@ std::string encode_definitions(const metastore::State& state, bool with_secrets,
                                decltype(Options::check_queue_attribute) check) {
   json::Writer w;
   w.begin_object().member("version", kDefinitionsVersion).key("topics").begin_array();
-  state.topics.for_each([&](const auto& row) { write_topic_definition(w, *row, check); });
+  state.topics.for_each([&](const auto& row) { write_topic_definition(w, state, *row, check); });
   w.end_array().key("users").begin_array();
   state.users.for_each([&](const auto& user) { write_user_definition(w, *user, with_secrets); });
   return w.end_array().end_object().take() + '\n';

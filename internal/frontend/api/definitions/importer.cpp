@@ -255,6 +255,11 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
     NARAD_TRY(validate_username(spec.owner));
   }
   spec.check_letter_case = context_.options.contract_3;
+  if (!wanted.settings.keep_acked) {
+    const auto original = wanted.replica ? view()->topics.get(wanted.parent) : nullptr;
+    spec.keep_acked =
+        metastore::default_keep_acked(*view(), spec, original ? &original->topic : nullptr);
+  }
   return spec;
 }
 

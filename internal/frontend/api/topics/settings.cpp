@@ -33,6 +33,33 @@ std::string format_percent(std::int64_t percent) {
   return text;
 }
 
+// Unlike in any other setting, null is a value here: it unsets the setting.
+Result<void> read_replay(json::Fields& fields, const TopicSetting& setting,
+                         metastore::TopicPatch& out) {
+  std::optional<std::string> raw;
+  fields.raw(setting.name, raw);
+  if (!raw) return ok();
+  const std::optional<json::Value> given = fields.present(setting.name);
+  const std::optional<std::int64_t> ms = parse_number<std::int64_t>(*raw);
+  TopicValue value;
+  if (given && given->is(json::Kind::string) && given->as_string() == "retention") {
+    value.number = kKeepAckedAsRetention;
+  } else if (ms && *ms >= kKeepAckedForever) {
+    value.number = *ms == 0 ? kKeepAckedNone : *ms;
+  } else if (given) {
+    return bad_input(cat(setting.name, " must be a whole number of milliseconds, -1 for ever, ",
+                         R"("retention" to follow the retention, or null to turn it off)"));
+  }
+  setting.field.set(out, value);
+  return ok();
+}
+
+std::string replay_json(std::int64_t kept) {
+  if (kept == 0) return "null";
+  if (kept == kKeepAckedAsRetention) return R"("retention")";
+  return kept == kKeepAckedNone ? "0" : cat(kept);
+}
+
 }  // namespace
 
 Topic default_topic(const Options& options) {
@@ -48,10 +75,12 @@ Topic default_topic(const Options& options) {
 
 Result<void> read_setting(json::Fields& fields, const TopicSetting& setting,
                           metastore::TopicPatch& out) {
+  if (setting.kind == SettingKind::replay) return read_replay(fields, setting, out);
   const std::optional<json::Value> given = fields.present(setting.name);
   if (!given) return ok();
   TopicValue value;
-  if (setting.kind == SettingKind::count || setting.kind == SettingKind::duration) {
+  if (setting.kind == SettingKind::count || setting.kind == SettingKind::duration ||
+      setting.kind == SettingKind::size) {
     fields.field(setting.name, value.number);
   } else if (setting.kind == SettingKind::multiplier) {
     value.number = parse_multiplier(*given);
@@ -108,7 +137,10 @@ std::string setting_json(const TopicSetting& setting, const TopicValue& value) {
   switch (setting.kind) {
     case SettingKind::count:
     case SettingKind::duration:
+    case SettingKind::size:
       return cat(value.number);
+    case SettingKind::replay:
+      return replay_json(value.number);
     case SettingKind::boolean:
       return value.number != 0 ? "true" : "false";
     case SettingKind::multiplier:
@@ -136,7 +168,17 @@ void write_settings_in_use(json::Writer& w, const Topic& topic,
 void write_last_settings(json::Writer& w, const Topic& topic) {
   if (topic.ordering.deduplicates())
     write_settings(w, topic, topic_settings("deduplication_window_ms", "deduplication_scope"));
-  write_settings_in_use(w, topic, metastore::appended_settings());
+  for (const TopicSetting& setting : metastore::appended_settings()) {
+    if (setting.kind != SettingKind::replay) write_settings_in_use(w, topic, {&setting, 1});
+  }
+}
+
+void write_keep_acked_in_effect(json::Writer& w, const Topic& topic) {
+  const std::optional<std::int64_t> ms =
+      topic.keep_acked == kKeepAckedForever ? kKeepForEver : topic.freed_after_ms();
+  if (!ms) return;
+  w.member("keep_acked_ms", *ms);
+  if (topic.keep_acked == kKeepAckedAsRetention) w.member("keep_acked_follows_retention", true);
 }
 
 }  // namespace narad::api

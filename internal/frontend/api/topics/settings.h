@@ -39,7 +39,7 @@ inline constexpr Entrance kDefinitions{
 Topic default_topic(const Options& options);
 
 // Reads a setting into `out` without checking its range. `fields` keeps the errors of JSON types.
-// Returns invalid_argument for an unknown scope.
+// Returns invalid_argument for an unknown scope, and for any invalid keep_acked_ms.
 Result<void> read_setting(json::Fields& fields, const TopicSetting& setting,
                           metastore::TopicPatch& out);
 // Returns invalid_argument if `patch` has a value for the setting that the entrance does not take.
@@ -49,13 +49,16 @@ Result<void> check_setting(const TopicSetting& setting, const metastore::TopicPa
 Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& defaults,
                               const Entrance& entrance);
 
-// Returns the value as JSON.
+// Returns the value as JSON, in the form that read_setting() takes.
 std::string setting_json(const TopicSetting& setting, const metastore::TopicValue& value);
 // Add members to an open object. The second function leaves out the settings that are zero.
 void write_settings(json::Writer& w, const Topic& topic, std::span<const TopicSetting> settings);
 void write_settings_in_use(json::Writer& w, const Topic& topic,
                            std::span<const TopicSetting> settings);
-// Adds those with which a topic object ends: deduplication, and the appended settings.
+// Adds those with which a topic object ends: deduplication, and the appended settings. The caller
+// writes keep_acked_ms, which differs between a response and a file.
 void write_last_settings(json::Writer& w, const Topic& topic);
+// Adds keep_acked_ms as a response shows it: as a number, and only if it has an effect.
+void write_keep_acked_in_effect(json::Writer& w, const Topic& topic);
 
 }  // namespace narad::api

@@ -79,6 +79,7 @@ void write_fields(json::Writer& w, const Topic& t, std::string_view warning = {}
   if (t.replica) w.member("replica", true);
   if (t.paused) w.member("paused", true);
   write_last_settings(w, t);
+  write_keep_acked_in_effect(w, t);
 }
 
 const ChildLag* find_lag(const std::vector<ChildLag>& lags, const std::string& child) {
@@ -357,7 +358,8 @@ Result<TopicChange> parse_change(std::string body, const Options& options,
         "visibility_timeout_ms, "
         "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
         "max_deliveries, dead_letter_topic, replication_factor, min_in_sync, owner, paused, "
-        "deduplication_window_ms, deduplication_scope or schema");
+        "deduplication_window_ms, deduplication_scope, keep_acked_ms, max_backlog_messages, "
+        "max_size_bytes, fanout_only or schema");
   }
   return change;
 }

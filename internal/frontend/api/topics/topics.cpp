@@ -54,13 +54,16 @@ Task<std::optional<http::Response>> refuse_new_topic(Context& context, const Cal
 struct Inherited {
   bool retention = false;
   bool local_retention = false;
+  bool keep_acked = false;
 
-  void copy(const Topic& parent, metastore::TopicSpec& spec) const {
+  void copy(const metastore::State& state, const Topic& parent, metastore::TopicSpec& spec) const {
     if (retention) spec.retention_ms = parent.retention_ms;
-    if (!local_retention) return;
-    spec.local_retention_ms = spec.retention_ms == 0
-                                  ? parent.local_retention_ms
-                                  : std::min(parent.local_retention_ms, spec.retention_ms);
+    if (local_retention) {
+      spec.local_retention_ms = spec.retention_ms == 0
+                                    ? parent.local_retention_ms
+                                    : std::min(parent.local_retention_ms, spec.retention_ms);
+    }
+    if (keep_acked) spec.keep_acked = metastore::default_keep_acked(state, spec, &parent);
   }
 };
 
@@ -197,8 +200,11 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
     auto denied = check_manage(call.caller, *context.broker.view(), body.value().parent);
     if (denied) co_return std::move(*denied);
   }
-  const Inherited inherited{body.value().replica && !body.value().settings.retention_ms,
-                            body.value().replica && !body.value().settings.local_retention_ms};
+  const bool replica = body.value().replica;
+  const bool names_keep_acked = body.value().settings.keep_acked.has_value();
+  const Inherited inherited{replica && !body.value().settings.retention_ms,
+                            replica && !body.value().settings.local_retention_ms,
+                            replica && !names_keep_acked};
   auto spec = resolve_create(std::move(body.value()), context.options, entrance);
   if (!spec) co_return fail(context.env.log, "create topic", spec.error());
   metastore::TopicSpec& settings = spec.value().topic;
@@ -216,13 +222,15 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   if (auto refusal = co_await refuse_new_topic(context, call, settings, contract_3)) {
     co_return std::move(*refusal);
   }
-  if (inherited.retention || inherited.local_retention) {
+  if (inherited.retention || inherited.local_retention || inherited.keep_acked) {
     if (auto current = co_await context.broker.catch_up(); !current) {
       co_return fail_write(context, call, "create topic", current.error());
     }
     const auto parent = context.broker.view()->topics.get(spec.value().link.parent);
-    if (parent != nullptr) inherited.copy(parent->topic, settings);
+    if (parent != nullptr) inherited.copy(*context.broker.view(), parent->topic, settings);
   }
+  if (!replica && !names_keep_acked)
+    settings.keep_acked = metastore::default_keep_acked(*context.broker.view(), settings);
   if (!spec.value().link.parent.empty()) {
     co_return co_await create_child(context, call, std::move(spec.value()));
   }
