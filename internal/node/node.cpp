@@ -404,6 +404,8 @@ void Node::Impl::open_queues() {
   dead_letters = std::make_unique<deadletter::Service>(
       env, node_id, deadletter::Service::Uses{*metastore, *local, *broker, registry},
       options.wrap_dead_letter_target);
+  local->date_objects_with(
+      [this](TopicPartition id) { return tiering->dated_objects(std::move(id)); });
   const queue_admin::Service::Uses uses{*metastore,
                                         *broker,
                                         *local,

@@ -186,7 +186,8 @@ TEST(Topic, KeepAckedAndLimits_AreWrittenAndRead) {
   EXPECT_EQ(decode_topic(R"({"keep_acked_ms":0})").value().keep_acked, KeepAcked{time});
   EXPECT_EQ(decode_topic(R"({"keep_acked_ms":-1})").value().keep_acked, KeepAcked{forever});
   const TopicInfo topic = decode_topic(R"({"keep_acked_ms":9,"keep_acked_follows_retention":true,
-      "max_backlog_messages":5,"expiring":{"messages":3,"complete":false}})").value();
+      "max_backlog_messages":5,"expiring":{"messages":3,"complete":false}})")
+                              .value();
   EXPECT_EQ(topic.keep_acked, (KeepAcked{retention, 9}));
   EXPECT_EQ(topic.max_backlog_messages, 5);
   EXPECT_EQ(topic.expiring.value().messages, 3u);

@@ -38,25 +38,44 @@ void print_import(Session& s, const std::vector<std::string>& changes,
   print_json(s.terminal, w.end_object().take());
 }
 
+Task<Result<json::Document>> send_import(Session& s, const std::string& file, bool dry_run) {
+  std::string target = dry_run ? "/v1/cluster/import?dry_run=true" : "/v1/cluster/import";
+  auto answer = co_await s.client.call(client::kOk, http::Method::post, std::move(target), file,
+                                       "application/json");
+  if (!answer) co_return answer.error().with_context(s.args.operand(0));
+  const Error unreadable(Errc::data_loss, "the server's response is not the report of an import");
+  co_return read_object(std::move(answer.value().body), unreadable);
+}
+
+// Returns whether there are any.
+bool print_import_warnings(Session& s, const Fields& report) {
+  const std::vector<std::string> warnings = report.texts("warnings");
+  for (const std::string& warning : warnings)
+    print_err(s.terminal, cat("warning: ", warning, "\n"));
+  return !warnings.empty();
+}
+
 Task<Result<int>> import_definitions(Session& s) {
   const std::string& path = s.args.operand(0);
   const auto file = path == "-" ? s.terminal.read_all(kDefinitionsFileBytesMax)
                                 : read_whole(path, kDefinitionsFileBytesMax);
   if (!file) co_return refuse(file.error().text());
-  const std::string target =
-      s.args.flag("dry-run") ? "/v1/cluster/import?dry_run=true" : "/v1/cluster/import";
+  const bool dry_run = s.args.flag("dry-run");
+  if (!dry_run && !s.args.flag("yes") && s.terminal.is_interactive()) {
+    NARAD_CO_TRY(const json::Document preview, co_await send_import(s, file.value(), true));
+    if (print_import_warnings(s, Fields(preview.root())) &&
+        !confirmed(s, cat("import ", path, " on ", s.login.server, "?")))
+      co_return refuse("aborted");
+  }
   std::vector<std::string> changes, notes;
   for (bool complete = false; !complete;) {
-    auto answer = co_await s.client.call(client::kOk, http::Method::post, target, file.value(),
-                                         "application/json");
+    const Result<json::Document> answer = co_await send_import(s, file.value(), dry_run);
     if (!answer) {
       if (!changes.empty()) print_import(s, changes, notes);
-      co_return answer.error().with_context(path);
+      co_return answer.error();
     }
-    const Error unreadable(Errc::data_loss, "the server's response is not the report of an import");
-    NARAD_CO_TRY(const json::Document document,
-                 read_object(std::move(answer.value().body), unreadable));
-    const Fields report(document.root());
+    const Fields report(answer.value().root());
+    print_import_warnings(s, report);
     const std::vector<std::string> made = report.texts("changes");
     changes.insert(changes.end(), made.begin(), made.end());
     for (std::string& note : report.texts("notes")) notes.push_back(std::move(note));
@@ -103,9 +122,12 @@ CommandSpec import_command() {
               "The import creates and changes topics and users. It deletes nothing, and leaves "
               "every setting that the file does not name. "
               "The whole file is checked first, so a file that is refused changes nothing. It is "
-              "safe to repeat.",
+              "safe to repeat.\n\n"
+              "If a shorter retention deletes unsettled messages, a warning on standard error "
+              "counts them. If standard input and output are terminals, the command asks first.",
           .flags = {{"dry-run", 0, FlagKind::boolean, "false", "",
                      "list the changes without making them"},
+                    kYes,
                     kOutput},
           .connects = true,
           .exit_style = ExitCodeStyle::operators,

@@ -118,6 +118,81 @@ TEST_F(QueueControl, DistantSchedules_AreKeptAndWarnAboutAShorterRetention) {
               HasSubstr("warning: waiting messages may need a retention of"));
 }
 
+// Its messages are due in 100 days, so any short retention deletes them.
+class ShorterRetention : public QueueControl {
+ protected:
+  void SetUp() override {
+    ASSERT_NO_FATAL_FAILURE(start());
+    for (const char* payload : {"1", "2"}) admin_.does({"pub", "jobs", payload, "--delay", "100d"});
+    ASSERT_TRUE(soon([&] {
+      return admin_.does({"topic", "info", "jobs"}).find(R"("delayed": 2)") != std::string::npos;
+    }));
+    write_text(file_, R"({"topics":[{"name":"jobs","retention_ms":3600000}]})");
+  }
+  // Runs the command on a terminal, and returns what that shows.
+  std::string answering(std::string_view answer, std::string_view arguments) const {
+    const std::string line =
+        cat("echo ", answer, " | script -qec '", narad_binary(), ' ', arguments, "' /dev/null");
+    return run({"sh", "-c", line}, admin_.options()).out;
+  }
+  bool is_lowered() const {
+    return admin_.does({"topic", "info", "jobs"}).find(R"("retention_ms": 0)") == std::string::npos;
+  }
+  std::string server() const { return cat("http://127.0.0.1:", node_.port()); }
+
+  const std::string file_ = directory_ / "topics.json";
+};
+
+TEST_F(ShorterRetention, Script_IsWarnedOnStandardErrorAndNotAsked) {
+  EXPECT_THAT(admin_.attempt({"topic", "edit", "jobs", "--retention", "1h", "--dry-run"}).err,
+              HasSubstr("warning: 2 unsettled messages would expire"));
+  EXPECT_THAT(admin_.attempt({"cluster", "import", file_, "--dry-run"}).err,
+              HasSubstr("warning: topic jobs: 2 unsettled messages would expire"));
+  EXPECT_FALSE(is_lowered());
+  EXPECT_THAT(admin_.attempt({"topic", "edit", "jobs", "--retention", "0"}).err,
+              HasSubstr("warning: 2 unsettled messages will expire"));
+  EXPECT_TRUE(is_lowered());
+  EXPECT_THAT(admin_.attempt({"cluster", "import", file_}).err,
+              HasSubstr("warning: topic jobs: 2 unsettled messages will expire"));
+}
+
+TEST_F(ShorterRetention, Terminal_IsAskedOnlyIfMessagesExpireAndWithoutYes) {
+  const auto asks = HasSubstr(cat(" on ", server(), "? [y/N]"));
+  EXPECT_THAT(answering("n", "topic edit jobs --retention 1h"), asks);
+  EXPECT_THAT(answering("n", "cluster import " + file_), asks);
+  EXPECT_FALSE(is_lowered());
+  EXPECT_THAT(answering("n", "topic edit jobs --retention 200d"), ::testing::Not(asks));
+  EXPECT_TRUE(is_lowered());
+  EXPECT_THAT(answering("y", "topic edit jobs --retention 2d"), HasSubstr("172800000"));
+  EXPECT_THAT(answering("n", "topic edit jobs --retention 1d --yes"), HasSubstr("86400000"));
+  EXPECT_THAT(answering("n", "cluster import --yes " + file_), HasSubstr("1 change made"));
+}
+
+TEST_F(ShorterRetention, QuestionOfTopicRm_HasTheCountAndTheServer) {
+  EXPECT_THAT(answering("n", "topic rm jobs"),
+              HasSubstr(cat("delete topic jobs on ", server(),
+                            " and all its messages, including 2 unsettled messages? [y/N]")));
+}
+
+TEST_F(QueueControl, FlagsOfDiskSpace_ReachTheTopic) {
+  ASSERT_NO_FATAL_FAILURE(start());
+  EXPECT_THAT(admin_.does({"topic", "add", "t", "--keep-acked", "0", "--max-backlog", "5",
+                           "--max-size", "10GiB", "--fanout-only"}),
+              ::testing::AllOf(HasSubstr(R"("keep_acked_ms": 0)"), HasSubstr(R"(messages": 5)"),
+                               HasSubstr("10737418240"), HasSubstr(R"("fanout_only": true)")));
+  const auto keep = [&](const char* how) {
+    return admin_.does({"topic", "edit", "t", "--keep-acked", how});
+  };
+  EXPECT_THAT(keep("90m"), HasSubstr(R"("keep_acked_ms": 5400000)"));
+  EXPECT_THAT(keep("forever"), HasSubstr(R"("keep_acked_ms": -1)"));
+  EXPECT_THAT(keep("retention"), HasSubstr("keep_acked_follows_retention"));
+  EXPECT_THAT(keep("off"), ::testing::Not(HasSubstr("keep_acked")));
+  EXPECT_THAT(admin_.does({"topic", "edit", "t", "--max-size", "0", "--fanout-only=false"}),
+              ::testing::Not(ContainsRegex("max_size|fanout_only")));
+  for (const char* size : {"10G", "forever", "9000000TiB"})
+    EXPECT_THAT(admin_.fails({"topic", "edit", "t", "--max-size", size}), HasSubstr("10GiB"));
+}
+
 TEST_F(QueueControl, DelayOfMoreThan49Days_SurvivesASalvage) {
   ASSERT_NO_FATAL_FAILURE(start());
   admin_.does({"topic", "add", "saved", "--partitions", "1", "--retention", "forever"});

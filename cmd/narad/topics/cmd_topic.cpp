@@ -4,6 +4,7 @@
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
+#include "cmd/narad/topics/loss_questions.h"
 #include "cmd/narad/topics/queue_view.h"
 #include "cmd/narad/topics/replication_notes.h"
 #include "cmd/narad/topics/setting_flags.h"
@@ -255,6 +256,15 @@ Task<Result<int>> edit(Session& s) {
     NARAD_CO_TRY(strict, co_await has_strict_schema(s));
   }
   const std::string target = topic_path(s.args.operand(0), strict ? kStrictSchemaQuery : "");
+  if (s.args.flag("dry-run")) {
+    NARAD_CO_TRY(const client::Answer preview, co_await dry_run_edit(s, target, std::move(body)));
+    print_data(s, preview.body);
+    print_topic_warnings(s, preview.body);
+    co_return 0;
+  }
+  if (s.args.given("retention") && !s.args.flag("yes") && s.terminal.is_interactive()) {
+    if (!co_await confirm_retention(s, target, body)) co_return refuse("aborted");
+  }
   auto answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
   if (!answer && answer.error().has(reasons::kPredatesResetRetention)) {
     body = edit_body(s.args, schema, TopicCommand::edit_without_reset);
@@ -274,7 +284,7 @@ Task<Result<int>> remove_topic(Session& s) {
   s.terminal.err(co_await dependants_note(s.client, name));
   if (!s.args.flag("yes") && !s.args.flag("force")) {
     s.terminal.err(co_await children_note(s.client, name));
-    s.terminal.out(cat("delete topic ", name, " and all its messages? [y/N] "));
+    print_out(s.terminal, co_await deletion_question(s));
     std::string answer = s.terminal.read_line();
     if (answer != "y" && answer != "Y" && answer != "yes") co_return refuse("aborted");
   }
@@ -395,8 +405,10 @@ CommandSpec topic_edit_command() {
       .summary = "Change the settings of a topic",
       .details =
           "Changes only the settings that you give, and prints the topic as JSON. Give at "
-          "least one. Warnings go to standard error, such as that of a retention that is too short "
-          "for the messages that wait.\n\n"
+          "least one. Warnings go to standard error.\n\n"
+          "A shorter retention deletes messages, settled or not. A warning says how many unsettled "
+          "ones expire. If any do, and standard input and output are terminals, the command asks "
+          "first.\n\n"
           "--local-retention off stops the uploads of a tiered topic. The messages in the object "
           "store stay readable until they expire.\n\n"
           "After --replication-factor, the cluster adds or removes replicas in the background; "
@@ -411,6 +423,9 @@ CommandSpec topic_edit_command() {
            kStrictSchema,
            {"schema-base-version", 0, integer, "0", "N",
             "with --schema, fail unless the topic's current schema is version N"},
+           {"dry-run", 0, boolean, "false", "",
+            "print the topic as it would be, and the warnings, without changing it"},
+           kYes,
            kJsonOutput}),
       .connects = true,
       .run = topic_edit};
@@ -496,7 +511,8 @@ CommandSpec topic_group() {
        .operands_max = 1,
        .summary = "Delete a topic and all its messages",
        .details = "Before it asks, the command names the topic's children, the topic of which it "
-                  "is a replica, and the topics that send their dead letters to it.",
+                  "is a replica, and the topics that send their dead letters to it. The question "
+                  "names the server, and counts the unsettled messages.",
        .flags = {kYes, kForceAsYes},
        .connects = true,
        .run = topic_rm},

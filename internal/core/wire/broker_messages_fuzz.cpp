@@ -95,6 +95,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       round_trip(body, decode_search);
       round_trip(body, decode_change);
       round_trip(body, decode_wait_span);
+      round_trip(body, decode_expiring);
+      round_trip(body, decode_expiring_count);
       [[fallthrough]];
     default:
       round_trip_error(body);

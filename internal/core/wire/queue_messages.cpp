@@ -206,6 +206,37 @@ Result<WaitSpanCall> decode_wait_span(std::string_view body) {
   return call;
 }
 
+std::string encode(const ExpiringCall& call) {
+  binary::Out out = begin_partition_call(call);
+  out.number(static_cast<std::uint64_t>(call.retention_ms));
+  return out.take();
+}
+
+Result<ExpiringCall> decode_expiring(std::string_view body) {
+  binary::In in("expiring", body);
+  auto call = take_partition_call<ExpiringCall>(in);
+  call.retention_ms = static_cast<std::int64_t>(in.number());
+  if (call.retention_ms <= 0) in.fail();
+  NARAD_TRY(in.finish());
+  return call;
+}
+
+std::string encode(const ExpiringCount& count) {
+  binary::Out out;
+  out.number(count.overdue);
+  out.number(count.delayed);
+  return out.take();
+}
+
+Result<ExpiringCount> decode_expiring_count(std::string_view body) {
+  binary::In in("expiring count", body);
+  ExpiringCount count;
+  count.overdue = in.number();
+  count.delayed = in.number();
+  NARAD_TRY(in.finish());
+  return count;
+}
+
 std::string encode_count(std::uint64_t count) {
   binary::Out out;
   out.number(count);

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "internal/core/model/expiring.h"
 #include "internal/core/model/queue.h"
 #include "pkg/base/result.h"
 
@@ -76,6 +77,18 @@ struct WaitSpanCall {
 };
 std::string encode(const WaitSpanCall& call);
 Result<WaitSpanCall> decode_wait_span(std::string_view body);
+
+// The answer counts the unsettled records that the retention would delete. The receiver must
+// support feature level 13.
+struct ExpiringCall {
+  TopicPartition partition;
+  Incarnation incarnation{0};
+  std::int64_t retention_ms = 1;  // positive
+};
+std::string encode(const ExpiringCall& call);
+Result<ExpiringCall> decode_expiring(std::string_view body);
+std::string encode(const ExpiringCount& count);
+Result<ExpiringCount> decode_expiring_count(std::string_view body);
 
 std::string encode_count(std::uint64_t count);
 Result<std::uint64_t> decode_count(std::string_view body);

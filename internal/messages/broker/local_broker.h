@@ -96,6 +96,11 @@ class LocalBroker {
   // See wire::ChangeCall. The result is stored before this returns. Fails with conflict too.
   Task<Result<std::uint64_t>> change(wire::ChangeCall call);
   Task<Result<std::uint64_t>> wait_span(wire::WaitSpanCall call);
+  // See wire::ExpiringCall. It changes nothing.
+  Task<Result<ExpiringCount>> expiring(wire::ExpiringCall call);
+  // Tells expiring() where to find the segments of a partition that are in the object store.
+  using ObjectDates = std::function<Task<std::vector<DatedSegment>>(TopicPartition)>;
+  void date_objects_with(ObjectDates dates) { object_dates_ = std::move(dates); }
   // Returns null unless this node has the partition open as its owner.
   std::shared_ptr<delivery::Delivery> delivery_of(const TopicPartition& id,
                                                   Incarnation incarnation) const;
@@ -216,6 +221,7 @@ class LocalBroker {
   PerTopic<Rotation> rotations_;
   std::function<Nanos()> commit_delay_;  // may be empty
   StrandedListener on_stranded_;
+  ObjectDates object_dates_;  // may be empty
   RevokedCalls revoked_calls_;
   Turns search_turns_{env_};
   Event step_{env_};  // ends that delay for all batches at once

@@ -136,6 +136,13 @@ Task<http::Response> wait_span(LocalBroker* local, http::Request request) {
   co_return span ? answer(wire::encode_count(span.value())) : refuse(span.error());
 }
 
+Task<http::Response> expiring(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_expiring(request.body);
+  if (!call) co_return refuse(call.error());
+  const auto count = co_await local->expiring(std::move(call.value()));
+  co_return count ? answer(wire::encode(count.value())) : refuse(count.error());
+}
+
 Task<http::Response> interest(LongPollNotifier* notifier, peer::Sender sender,
                               http::Request request) {
   auto call = wire::decode_interest(request.body);
@@ -181,6 +188,7 @@ void add_broker_routes(peer::Server& server, LocalBroker& local, LongPollNotifie
   add("POST /peer/v1/search", search);
   add("POST /peer/v1/change", change, settlements);
   add("POST /peer/v1/wait-span", wait_span);
+  add("POST /peer/v1/expiring", expiring);
   // Neither waits for anything: no deadline to watch.
   peer::RouteOptions notes;
   notes.runs_to_its_end = true;

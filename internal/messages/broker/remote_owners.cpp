@@ -163,6 +163,12 @@ Task<Result<std::uint64_t>> RemoteOwners::wait_span(std::string node, wire::Wait
   co_return wire::decode_count(body);
 }
 
+Task<Result<ExpiringCount>> RemoteOwners::expiring(std::string node, wire::ExpiringCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/expiring",
+                                       wire::encode(call), kReadDeadline));
+  co_return wire::decode_expiring_count(body);
+}
+
 Task<Result<void>> RemoteOwners::interest(std::string node, wire::InterestCall call) {
   NARAD_CO_TRY(co_await ask(std::move(node), peer::Lane::control, "/peer/v1/interest",
                             wire::encode(call), kWakeDeadline));

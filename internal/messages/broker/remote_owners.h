@@ -39,6 +39,7 @@ class RemoteOwners {
   Task<Result<PeekPage>> search(std::string node, wire::SearchCall call);
   Task<Result<std::uint64_t>> change(std::string node, wire::ChangeCall call);
   Task<Result<std::uint64_t>> wait_span(std::string node, wire::WaitSpanCall call);
+  Task<Result<ExpiringCount>> expiring(std::string node, wire::ExpiringCall call);
   Task<Result<void>> interest(std::string node, wire::InterestCall call);
   Task<Result<void>> wake(std::string node, wire::WakeCall call);
 

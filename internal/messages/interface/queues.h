@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
+#include "internal/core/model/expiring.h"
 #include "internal/core/model/queue.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"
@@ -43,6 +44,11 @@ struct PurgeRequest {
 struct PurgeReport {
   std::uint64_t messages = 0;
   std::vector<std::string> obstacles;  // what keeps the purge from being complete
+};
+
+struct ExpiringReport {
+  ExpiringCount count;
+  std::vector<std::pair<PartitionId, std::string>> uncounted;  // with the reason
 };
 
 struct RedriveRequest {
@@ -90,6 +96,10 @@ class Queues {
   // Returns the retention under which all unsettled messages last until they are due, or a longer
   // one. Leaves out the partitions that do not respond.
   virtual Task<std::chrono::milliseconds> retention_needed(metastore::TopicRowPtr topic) = 0;
+  // Counts the unsettled messages that a positive retention would delete. Works at every feature
+  // level, and returns within a few seconds.
+  virtual Task<ExpiringReport> expiring(metastore::TopicRowPtr topic,
+                                        std::int64_t retention_ms) = 0;
 
   // Waits up to `timeout` until the messages that this node has accepted for the topic have reached
   // their partitions. Returns whether they have.

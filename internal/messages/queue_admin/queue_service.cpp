@@ -1,14 +1,17 @@
 #include "internal/messages/queue_admin/queue_service.h"
 
+#include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/words.h"
 
 namespace narad::queue_admin {
 namespace {
 
 constexpr Nanos kOwnerChangePause = std::chrono::milliseconds(50);
 constexpr Nanos kPeekRetryTimeout = std::chrono::seconds(2);
+constexpr Nanos kExpiringTimeout = std::chrono::seconds(3);
 constexpr std::chrono::milliseconds kRecentMessagesWait{500};
 
 Task<Result<Topic>> propose_for_redrive(metastore::Proposer& metastore,
@@ -134,6 +137,56 @@ Task<std::chrono::milliseconds> Service::retention_needed(metastore::TopicRowPtr
     if (span->value()) longest_ms = std::max(longest_ms, span->value().value());
   }
   co_return std::chrono::milliseconds(longest_ms);
+}
+
+Task<Result<ExpiringCount>> Service::expiring_at_owner(const Topic& topic,
+                                                       wire::ExpiringCall call) {
+  const PartitionId partition = call.partition.partition;
+  NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
+  if (!row.used && !row.remote.active()) co_return ExpiringCount();
+  NARAD_CO_TRY(check_reachable(row.owner_node));
+  if (row.owner_node == node_id_) co_return co_await uses_.local.expiring(std::move(call));
+  if (uses_.metastore.view()->members.find(row.owner_node)->feature_level >= kFreeingFeatureLevel)
+    co_return co_await uses_.remote->expiring(row.owner_node, std::move(call));
+  // An older owner reports only its backlog.
+  NARAD_CO_TRY(const auto stats, co_await uses_.broker.partition_stats(topic.name, partition));
+  std::string why = cat("node ", row.owner_node, " runs an older release");
+  if (!stats.empty() && stats.front().consumers) {
+    const std::uint64_t backlog = stats.front().consumers->backlog;
+    if (backlog == 0) co_return ExpiringCount();
+    why += cat(", and has ", counted(backlog, "unsettled message"), " there");
+  }
+  co_return Error(Errc::unavailable, std::move(why));
+}
+
+Task<Result<ExpiringCount>> Service::expiring_in(const Topic& topic, wire::ExpiringCall call) {
+  for (const Deadline until = Deadline::after(env_, kExpiringTimeout);;) {
+    auto asking = expiring_at_owner(topic, call);
+    auto count = co_await with_timeout(env_, until.left(env_), std::move(asking));
+    if (!count) co_return Error(Errc::unavailable, "its owner has not answered in time");
+    if (*count || !co_await may_retry(count->error(), until)) co_return std::move(*count);
+  }
+}
+
+Task<messages::ExpiringReport> Service::expiring(metastore::TopicRowPtr row,
+                                                 std::int64_t retention_ms) {
+  const Topic& topic = row->topic;
+  ConcurrentTasks calls(env_);
+  std::vector<ConcurrentTasks::Slot<Result<ExpiringCount>>> counts;
+  for (PartitionId p(0); p.value() < topic.partitions; p = p.next())
+    counts.push_back(
+        calls.add(expiring_in(topic, {{topic.name, p}, topic.incarnation, retention_ms})));
+  co_await calls.run();
+  messages::ExpiringReport report;
+  for (PartitionId p(0); p.value() < topic.partitions; p = p.next()) {
+    if (const Result<ExpiringCount>& count = counts[p.value()]->value()) {
+      report.count.overdue += count.value().overdue;
+      report.count.delayed += count.value().delayed;
+    } else {
+      report.uncounted.emplace_back(p, count.error().text());
+    }
+  }
+  co_return report;
 }
 
 Task<Result<void>> Service::cover_backlog(const Topic& topic, RedriveOrder& order) {

@@ -47,6 +47,8 @@ class Service final : public messages::Queues {
   Task<Result<void>> change(metastore::TopicRowPtr topic, messages::MessageName name,
                             std::optional<std::chrono::milliseconds> delay, bool force) override;
   Task<std::chrono::milliseconds> retention_needed(metastore::TopicRowPtr topic) override;
+  Task<messages::ExpiringReport> expiring(metastore::TopicRowPtr topic,
+                                          std::int64_t retention_ms) override;
   Task<bool> await_own_messages(metastore::TopicRowPtr topic,
                                 std::chrono::milliseconds timeout) override;
   Task<Result<void>> admit_delayed(metastore::TopicRowPtr topic, PartitionId partition) override {
@@ -65,6 +67,8 @@ class Service final : public messages::Queues {
   Task<Result<PeekPage>> peek_partition(const Topic& topic, PartitionId partition, PeekRange range);
 
   Task<Result<std::uint64_t>> wait_span_of(const Topic& topic, PartitionId partition);
+  Task<Result<ExpiringCount>> expiring_at_owner(const Topic& topic, wire::ExpiringCall call);
+  Task<Result<ExpiringCount>> expiring_in(const Topic& topic, wire::ExpiringCall call);
   // These fill in the order's total, ends and partitions that are left out.
   Task<Result<void>> cover_backlog(const Topic& topic, RedriveOrder& order);
   Task<Result<void>> cover_ids(const Topic& topic, std::vector<MessageId> ids, RedriveOrder& order);

@@ -105,6 +105,20 @@ Task<Service::OldObjects> Service::old_objects(TopicPartition id, Offset floor, 
   co_return old;
 }
 
+Task<std::vector<DatedSegment>> Service::dated_objects(TopicPartition id) {
+  std::vector<DatedSegment> dated;
+  const std::optional<Place> place = parts_->context.here(id);
+  if (!place || !place->remote().active()) co_return dated;
+  const ChainPtr chain = co_await parts_->context.catalog.stored(*place);
+  const UnixMillis latest = parts_->context.clock.latest_time();
+  for (const RemoteSegment& segment : chain->segments) {
+    // The others expire with the object that follows them.
+    if (!segment.given_up() && segment.written <= latest)
+      dated.push_back({segment.end, segment.written});
+  }
+  co_return dated;
+}
+
 Task<Result<void>> Service::raise_start(TopicPartition id, Assignment row, Offset start) {
   const std::optional<Place> place = parts_->context.here(id);
   if (!place || !place->owned || place->row().incarnation != row.incarnation ||

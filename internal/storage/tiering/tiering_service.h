@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/core/model/expiring.h"
 #include "internal/core/model/names.h"
 #include "internal/core/model/topic.h"
 #include "internal/storage/partition_log/remote_records.h"
@@ -47,6 +48,8 @@ class Service {
     std::optional<UnixMillis> next = {};
   };
   Task<OldObjects> old_objects(TopicPartition id, Offset floor, UnixMillis cutoff);
+  // Returns the objects that this node knows, oldest first. Makes no request to the store.
+  Task<std::vector<DatedSegment>> dated_objects(TopicPartition id);
   // Makes an owned log begin at `start`, so that the objects below it are deleted.
   // REQUIRES (proof): a segment begins there, and the records below it are not needed.
   Task<Result<void>> raise_start(TopicPartition id, Assignment row, Offset start);

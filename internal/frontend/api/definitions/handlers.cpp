@@ -24,16 +24,22 @@ http::Response import_response(const ImportReport& report, bool dry_run) {
     for (const std::string& text : *texts) w.value(text);
     w.end_array();
   }
+  if (!report.warnings.empty()) {
+    w.key("warnings").begin_array();
+    for (const std::string& text : report.warnings) w.value(text);
+    w.end_array();
+  }
   return http::json_response(200, w.end_object().take() + '\n');
 }
 
 Task<Result<ImportReport>> rehearse_import(Context& context, security::Caller caller,
-                                           const Definitions& wanted) {
+                                           const Definitions& wanted, bool dry_run) {
   auto start = std::make_shared<metastore::State>(*context.broker.view());
   // The first tiered topic registers the node's store.
   if (start->store_id == 0 && context.options.has_store) start->store_id = 1;
   Rehearsal rehearsal(context.env, std::move(start));
   Importer importer(context, std::move(caller), &rehearsal);
+  if (dry_run) importer.count_expiring(Deadline::after(context.env, kImportTimeMax));
   NARAD_CO_TRY(co_await importer.run(wanted, std::nullopt));
   co_return importer.report();
 }
@@ -77,11 +83,12 @@ Task<http::Response> import_definitions(Context& context, http::Request request)
     co_return fail(context.env.log, "import", current.error());
   co_await drop_unusable_attributes(context, wanted.value());
   const Result<ImportReport> rehearsed =
-      co_await rehearse_import(context, call.caller, wanted.value());
+      co_await rehearse_import(context, call.caller, wanted.value(), dry_run.value());
   if (!rehearsed) co_return refused(rehearsed.error());
   if (dry_run.value()) co_return import_response(rehearsed.value(), true);
 
   Importer importer(context, call.caller, nullptr);
+  importer.count_expiring(std::nullopt);
   const Result<void> done =
       co_await importer.run(wanted.value(), Deadline::after(context.env, kImportTimeMax));
   const std::string made = counted(importer.report().changes.size(), "change");

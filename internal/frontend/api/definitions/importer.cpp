@@ -7,6 +7,7 @@
 
 #include "internal/cluster/metastore/children.h"
 #include "internal/frontend/api/topics/schema_routes.h"
+#include "internal/frontend/api/topics/shorter_retention.h"
 #include "internal/frontend/api/topics/topic_json.h"
 #include "internal/security/password.h"
 #include "pkg/base/shorten.h"
@@ -314,6 +315,23 @@ Task<Result<void>> Importer::alter(std::string name, metastore::TopicPatch patch
   co_return ok();
 }
 
+Task<void> Importer::warn_of_retention(metastore::TopicRowPtr row,
+                                       std::optional<std::int64_t> retention_ms) {
+  const std::string& name = row->topic.name;
+  report_.notes.push_back(
+      cat("the retention of topic ", name, " is shorter, so older messages expire"));
+  if (!counts_expiring_) co_return;
+  if (count_until_ && count_until_->passed(context_.env)) {
+    report_.warnings.push_back(
+        cat("topic ", name, ": unsettled messages may expire; the time to count them has run out"));
+    co_return;
+  }
+  const ChangeReport found =
+      co_await report_retention(context_, row, retention_ms, rehearsal_ != nullptr);
+  for (const std::string& warning : found.warnings)
+    report_.warnings.push_back(cat("topic ", name, ": ", warning));
+}
+
 Task<Result<void>> Importer::match_settings(const TopicDefinition& wanted) {
   const metastore::TopicRowPtr row = view()->topics.get(wanted.name);
   if (!row) co_return ok();
@@ -330,9 +348,8 @@ Task<Result<void>> Importer::match_settings(const TopicDefinition& wanted) {
       patch.retries.redelivery_backoff_percent = given.redelivery_backoff_percent;
       patch.retries.redelivery_backoff_max_ms = given.redelivery_backoff_max_ms;
     }
-    if (patch.retention_ms > 0 && (t.retention_ms == 0 || patch.retention_ms < t.retention_ms))
-      report_.notes.push_back(
-          cat("the retention of topic ", t.name, " is shorter, so older messages expire"));
+    if (shortens_retention(t, patch.retention_ms))
+      co_await warn_of_retention(row, patch.retention_ms);
     NARAD_CO_TRY(co_await alter(t.name, std::move(patch), std::move(changes)));
   }
   // A replica grows with its parent.

@@ -9,8 +9,9 @@ namespace narad::api {
 
 struct ImportReport {
   std::vector<std::string> changes = {};
-  std::vector<std::string> notes = {};  // what the operator still has to do, or should know
-  bool complete = true;                 // false if the time ran out
+  std::vector<std::string> notes = {};     // what the operator still has to do, or should know
+  std::vector<std::string> warnings = {};  // of unsettled messages that expire, or may
+  bool complete = true;                    // false if the time ran out
 };
 
 // Takes the SQS attributes that would have no effect out of `wanted`, and leaves a note for each.
@@ -28,6 +29,12 @@ class Importer {
   // Stops at the first error, which names the entry's line, and begins no entry after `deadline`.
   // The order of the topics in `wanted` makes no difference.
   Task<Result<void>> run(const Definitions& wanted, std::optional<Deadline> deadline);
+  // Makes run() count the messages that each shorter retention deletes. Once `until` has passed, it
+  // only warns that it has not counted them.
+  void count_expiring(std::optional<Deadline> until) {
+    counts_expiring_ = true;
+    count_until_ = until;
+  }
   const ImportReport& report() const { return report_; }
 
  private:
@@ -49,6 +56,8 @@ class Importer {
   Task<Result<void>> match_parent(const TopicDefinition& wanted);
   Task<Result<void>> write_notes(const TopicDefinition& wanted);
 
+  Task<void> warn_of_retention(metastore::TopicRowPtr row,
+                               std::optional<std::int64_t> retention_ms);
   Result<metastore::TopicPatch> patch_of(const TopicDefinition& wanted) const;
   Result<metastore::TopicSpec> spec_of(const TopicDefinition& wanted) const;
   Task<Result<void>> alter(std::string name, metastore::TopicPatch patch, std::string description);
@@ -56,6 +65,8 @@ class Importer {
   Context& context_;
   const security::Caller caller_;
   metastore::Proposer* const rehearsal_;
+  bool counts_expiring_ = false;
+  std::optional<Deadline> count_until_;
   ImportReport report_;
 };
 

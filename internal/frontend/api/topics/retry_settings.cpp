@@ -50,7 +50,8 @@ Task<std::optional<http::Response>> refuse_retries(Context& context, const Call&
   co_return co_await refuse_below_level(context, level);
 }
 
-void write_retry_fields(json::Writer& w, const Topic& topic, std::string_view warning) {
+void write_retry_fields(json::Writer& w, const Topic& topic,
+                        std::span<const std::string> warnings) {
   if (topic.redelivery_backoff_ms != 0)
     w.member("redelivery_backoff_ms", topic.redelivery_backoff_ms);
   write_settings_in_use(
@@ -61,10 +62,10 @@ void write_retry_fields(json::Writer& w, const Topic& topic, std::string_view wa
         "a message that always fails is delivered again at once and holds back its key until "
         "retention ends: set max_deliveries with a dead_letter_topic, or redelivery_backoff_ms";
   }
-  if (!own.empty() || !warning.empty()) {
+  if (!own.empty() || !warnings.empty()) {
     w.key("warnings").begin_array();
     if (!own.empty()) w.value(own);
-    if (!warning.empty()) w.value(warning);
+    for (const std::string& warning : warnings) w.value(warning);
     w.end_array();
   }
   if (topic.max_deliveries == 0) return;

@@ -3,6 +3,7 @@
 // file checks who may set them, and writes them into a topic object. The rules that depend on other
 // topics are in metastore/retry_rules.h.
 #include <optional>
+#include <span>
 #include <string>
 
 #include "internal/cluster/metastore/command.h"
@@ -24,7 +25,7 @@ Task<std::optional<http::Response>> refuse_retries(Context& context, const Call&
 
 // Adds the settings that are turned on to an open topic object, and a warning if retention would
 // delete a message before its retries have ended.
-// A `warning` that is not empty is added to those about the backoff.
-void write_retry_fields(json::Writer& w, const Topic& topic, std::string_view warning = {});
+// `warnings` are added to those about the backoff.
+void write_retry_fields(json::Writer& w, const Topic& topic, std::span<const std::string> warnings);
 
 }  // namespace narad::api

@@ -46,7 +46,7 @@ Result<void> finish_with_settings(json::Decoder& d, metastore::TopicPatch& out) 
   return words;
 }
 
-void write_fields(json::Writer& w, const Topic& t, std::string_view warning = {}) {
+void write_fields(json::Writer& w, const Topic& t, std::span<const std::string> warnings = {}) {
   w.member("name", t.name)
       .member("id", to_hex16(t.incarnation.value()))
       .member("partitions", t.partitions)
@@ -56,7 +56,7 @@ void write_fields(json::Writer& w, const Topic& t, std::string_view warning = {}
       .member("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition)
       .member("created_at", t.created_at_s);
   if (t.tiered()) w.member("local_retention_ms", t.local_retention_ms);
-  write_retry_fields(w, t, warning);
+  write_retry_fields(w, t, warnings);
   if (t.replicated()) {
     w.member("replication_factor", t.replication_factor).member("min_in_sync", t.min_in_sync);
     if (t.pending_min_in_sync != 0) w.member("pending_min_in_sync", t.pending_min_in_sync);
@@ -189,10 +189,15 @@ std::vector<const metastore::TopicRow*> copies_of(const metastore::State& state,
   return copies;
 }
 
-std::string topic_body(const Topic& topic, std::string_view warning) {
+std::string topic_body(const Topic& topic, const ChangeReport& report) {
   json::Writer w;
   w.begin_object();
-  write_fields(w, topic, warning);
+  write_fields(w, topic, report.warnings);
+  if (report.expiring) {
+    w.key("expiring").begin_object().member("messages", report.expiring->messages);
+    w.member("complete", report.expiring->complete).end_object();
+  }
+  if (report.dry_run) w.member("dry_run", true);
   w.end_object();
   return take_line(w);
 }

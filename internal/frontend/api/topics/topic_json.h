@@ -12,8 +12,19 @@
 
 namespace narad::api {
 
+// What the response to a change adds to the topic.
+struct ChangeReport {
+  struct Expiring {
+    std::uint64_t messages = 0;
+    bool complete = true;  // every partition was counted
+  };
+  std::vector<std::string> warnings = {};
+  std::optional<Expiring> expiring = {};  // set if the retention is shorter
+  bool dry_run = false;
+};
+
 // Returns the topic object, `{"name":…}`.
-std::string topic_body(const Topic& topic, std::string_view warning = {});
+std::string topic_body(const Topic& topic, const ChangeReport& report = {});
 // Returns the topic object with its schema and `partition_stats` added, and with `partial` if an
 // owner did not report. If the topic has replicas or is one, each partition also lists its copies,
 // with their lag from `lags` where that is known.

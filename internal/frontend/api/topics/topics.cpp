@@ -9,8 +9,8 @@
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/api/topics/retry_settings.h"
 #include "internal/frontend/api/topics/schema_routes.h"
+#include "internal/frontend/api/topics/shorter_retention.h"
 #include "internal/frontend/api/topics/topic_json.h"
-#include "internal/messages/interface/queues.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -75,62 +75,60 @@ std::uint64_t level_without_retries(C command) {
   return metastore::level_of_settings(command);
 }
 
-// Returns a warning if the change lowers the retention below what the waiting messages need.
-Task<std::string> retention_warning(Context& context, metastore::TopicRowPtr old,
-                                    std::optional<std::int64_t> retention_ms) {
-  const std::chrono::milliseconds wanted(retention_ms.value_or(0));
-  const std::int64_t old_ms = old->topic.retention_ms;
-  if (wanted.count() == 0 || (old_ms != 0 && wanted.count() >= old_ms) ||
-      context.options.queues == nullptr ||
-      context.broker.view()->feature_level < kOneMessageFeatureLevel)
-    co_return std::string();
-  const std::chrono::milliseconds needed = co_await context.options.queues->retention_needed(old);
-  if (needed < wanted) co_return std::string();
-  co_return cat("waiting messages may need a retention of up to ",
-                format_duration(std::chrono::ceil<std::chrono::minutes>(needed)),
-                " to last until they are due, and are now deleted after ", format_duration(wanted),
-                ", undelivered: raise the retention again, or reschedule them");
-}
-
-// Applies the settings of a change, and returns a warning or an empty string.
-Task<Result<std::string>> change_settings(Context& context, const Call& call,
-                                          metastore::TopicRowPtr old, metastore::TopicPatch patch) {
+// Applies the settings of a change.
+Task<Result<ChangeReport>> change_settings(Context& context, const Call& call,
+                                           metastore::TopicRowPtr old,
+                                           metastore::TopicPatch patch) {
   const std::string& name = old->topic.name;
   const std::optional<bool> paused = patch.paused;
   if (paused) call.target = cat(name, *paused ? " (pause)" : " (resume)");
-  std::string warning = co_await retention_warning(context, old, patch.retention_ms);
+  ChangeReport report = co_await report_retention(context, old, patch.retention_ms, false);
   NARAD_CO_TRY(co_await context.broker.alter_topic(name, std::move(patch)));
   // After the response, no node that has confirmed the pause grants a lease.
-  if (!paused) co_return warning;
+  if (!paused) co_return report;
   const std::vector<std::string> unconfirmed = co_await context.admin.await_members();
-  if (unconfirmed.empty() || !*paused) co_return warning;
-  co_return cat(
-      warning, warning.empty() ? "" : "; ",
-      "these nodes have not confirmed the pause, and may grant leases until they learn of it: ",
-      joined(unconfirmed));
+  if (unconfirmed.empty() || !*paused) co_return report;
+  report.warnings.push_back(
+      cat("these nodes have not confirmed the pause, and may grant leases until they learn of it: ",
+          joined(unconfirmed)));
+  co_return report;
 }
 
-// Tries a change of several steps on a copy of the metadata, so that a refusal changes nothing. The
-// arguments outlive the task.
-Task<Result<void>> rehearse_change(Context& context, const std::string& name,
-                                   const TopicChange& change,
-                                   const std::optional<NewSchema>& schema) {
-  const bool grows = change.growth.partitions.has_value();
-  if (int{change.has_settings()} + int{grows} + int{schema.has_value()} < 2) co_return ok();
+// Tries a change on a copy of the metadata, and returns the topic after it. The arguments outlive
+// the task.
+Task<Result<Topic>> rehearse_change(Context& context, const std::string& name,
+                                    const TopicChange& change,
+                                    const std::optional<NewSchema>& schema) {
   NARAD_CO_TRY(co_await context.broker.catch_up());
   auto start = std::make_shared<metastore::State>(*context.broker.view());
-  if (start->store_id == 0 && change.settings.local_retention_ms > 0) {
-    // The first step registers the node's object store. Without one, it fails, and says why.
-    if (!context.options.has_store) co_return ok();
-    start->store_id = 1;
-  }
+  // The first tiered topic registers the node's object store.
+  if (start->store_id == 0 && context.options.has_store) start->store_id = 1;
   Rehearsal rehearsal(context.env, std::move(start));
   NARAD_CO_TRY(co_await metastore::alter_topic(rehearsal, name, change.settings));
-  NARAD_CO_TRY(co_await metastore::alter_topic(rehearsal, name, change.growth));
+  NARAD_CO_TRY(Topic changed, co_await metastore::alter_topic(rehearsal, name, change.growth));
   if (schema) {
     NARAD_CO_TRY(co_await check_next_schema(context, rehearsal.view()->topics.get(name), *schema));
   }
-  co_return ok();
+  co_return changed;
+}
+
+// A change of several steps is rehearsed, so that a refusal changes nothing.
+bool needs_rehearsal(const Context& context, const TopicChange& change) {
+  const int steps = int{change.has_settings()} + int{change.growth.partitions.has_value()} +
+                    int{change.schema.has_value()};
+  // Without an object store, the first step fails, and says why.
+  const bool lacks_store = change.settings.local_retention_ms > 0 && !context.options.has_store &&
+                           context.broker.view()->store_id == 0;
+  return steps > 1 && !lacks_store;
+}
+
+Task<http::Response> preview_change(Context& context, metastore::TopicRowPtr old,
+                                    TopicChange change, std::optional<NewSchema> schema) {
+  const Result<Topic> changed = co_await rehearse_change(context, old->topic.name, change, schema);
+  if (!changed) co_return fail(context.env.log, "alter topic", changed.error());
+  ChangeReport report = co_await report_retention(context, old, change.settings.retention_ms, true);
+  report.dry_run = true;
+  co_return http::json_response(200, topic_body(changed.value(), report));
 }
 
 // Applies the steps of a change in order. After the rehearsal, only another request or a failure
@@ -138,10 +136,9 @@ Task<Result<void>> rehearse_change(Context& context, const std::string& name,
 Task<http::Response> apply_change(Context& context, const Call& call, metastore::TopicRowPtr old,
                                   TopicChange change, std::optional<NewSchema> schema) {
   const std::string& name = old->topic.name;
-  Result<std::string> warning = std::string();
-  if (change.has_settings())
-    warning = co_await change_settings(context, call, old, change.settings);
-  if (!warning) co_return fail_write(context, call, "alter topic", warning.error());
+  Result<ChangeReport> report = ChangeReport();
+  if (change.has_settings()) report = co_await change_settings(context, call, old, change.settings);
+  if (!report) co_return fail_write(context, call, "alter topic", report.error());
   if (change.growth.partitions) {
     auto altered = co_await context.broker.alter_topic(name, change.growth);
     if (!altered) {
@@ -159,7 +156,7 @@ Task<http::Response> apply_change(Context& context, const Call& call, metastore:
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRow* row = view->topics.find(name);
   if (row == nullptr) co_return topic_not_found_response();
-  co_return http::json_response(200, topic_body(row->topic, warning.value()));
+  co_return http::json_response(200, topic_body(row->topic, report.value()));
 }
 
 // Returns a JSON body, where fail() would return plain text for an owner that is down.
@@ -295,6 +292,9 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   const Call& call = call_of(request);
   const std::string name(request.match.param("topic"));
   const Entrance& entrance = uses_contract_3(context, request) ? kContract3 : kContract2;
+  const Result<bool> dry_run = parse_switch(http::Query(request.query()), "dry_run");
+  if (!dry_run) co_return fail(context.env.log, "alter topic", dry_run.error());
+  if (dry_run.value()) call.target = cat(name, " (dry run)");
   auto parsed = parse_change(std::move(request.body), context.options, entrance);
   if (!parsed) co_return fail(context.env.log, "alter topic", parsed.error());
   TopicChange change = std::move(parsed.value());
@@ -337,8 +337,12 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
     auto refusal = co_await check_schema_preconditions(context, call, name, *schema);
     if (refusal) co_return std::move(*refusal);
   }
-  const Result<void> possible = co_await rehearse_change(context, name, change, schema);
-  if (!possible) co_return fail_write(context, call, "alter topic", possible.error());
+  if (dry_run.value())
+    co_return co_await preview_change(context, old, std::move(change), std::move(schema));
+  if (needs_rehearsal(context, change)) {
+    const Result<Topic> possible = co_await rehearse_change(context, name, change, schema);
+    if (!possible) co_return fail_write(context, call, "alter topic", possible.error());
+  }
   co_return co_await apply_change(context, call, old, std::move(change), std::move(schema));
 }
 
