@@ -6,6 +6,8 @@ import {muted} from './widgets.js';
 const DAY_MS = 86400000;
 /** @type {[string, number][]} */
 const UNITS = [['ms', 1], ['seconds', 1000], ['minutes', 60000], ['hours', 3600000], ['days', DAY_MS]];
+/** @type {[string, number][]} */
+const SIZE_UNITS = [['bytes', 1], ['KiB', 2 ** 10], ['MiB', 2 ** 20], ['GiB', 2 ** 30], ['TiB', 2 ** 40]];
 
 /** @param {string} problem */
 export function invalid(problem) {
@@ -28,25 +30,41 @@ export function textOf(form, name) {
 }
 
 /**
- * A number and a unit. `ms` is shown exactly, in the largest unit that divides it, so that confirming it unchanged keeps it.
+ * A number and a unit. `amount` is shown exactly, in the largest unit that divides it, so that confirming it unchanged keeps it.
+ * @param {string} name
+ * @param {string} title
+ * @param {[string, number][]} units
+ * @param {{amount?: number, unit: number, placeholder?: string}} about
+ */
+function amountInput(name, title, units, {amount, unit, placeholder}) {
+  const size = amount ? Math.max(...units.map(([, n]) => n).filter(n => amount % n === 0)) : unit;
+  const shown = amount === undefined ? null : amount / size;
+  return h('span', {class: 'duration'},
+    h('input', {type: 'number', name, min: 0, step: 'any', value: shown, placeholder, 'aria-label': title}),
+    h('select', {name: `${name}_unit`, 'aria-label': `Unit of the ${title.toLowerCase()}`},
+      units.map(([text, value]) => h('option', {value, selected: value === size}, text))));
+}
+
+/**
  * @param {string} name
  * @param {string} title
  * @param {{ms?: number, unit?: number, placeholder?: string}} about
  */
 export function durationInput(name, title, {ms, unit = 1000, placeholder}) {
-  const size = ms ? Math.max(...UNITS.map(([, n]) => n).filter(n => ms % n === 0)) : unit;
-  return h('span', {class: 'duration'},
-    h('input', {type: 'number', name, min: 0, step: 'any', value: ms ? ms / size : null, placeholder, 'aria-label': title}),
-    h('select', {name: `${name}_unit`, 'aria-label': `Unit of the ${title.toLowerCase()}`},
-      UNITS.map(([text, value]) => h('option', {value, selected: value === size}, text))));
+  return amountInput(name, title, UNITS, {amount: ms, unit, placeholder});
+}
+
+/** @param {string} name @param {string} title @param {{bytes?: number, placeholder?: string}} about */
+export function sizeInput(name, title, {bytes, placeholder}) {
+  return amountInput(name, title, SIZE_UNITS, {amount: bytes, unit: 2 ** 30, placeholder});
 }
 
 /**
- * Returns milliseconds, or undefined if the field is empty.
+ * Returns the milliseconds of a duration or the bytes of a size, or undefined if the field is empty.
  * @param {FormData} form
  * @param {string} name
  */
-export function durationOf(form, name) {
+export function amountOf(form, name) {
   const text = textOf(form, name);
   return text === '' ? undefined : Math.ceil(Number((Number(text) * Number(form.get(`${name}_unit`))).toFixed(3)));
 }
@@ -77,7 +95,7 @@ export function dueOf(form, daysMax) {
   const choice = form.get('due');
   if (choice !== 'delay' && choice !== 'time') return {delay_ms: 0};
   const at = new Date(textOf(form, 'time')).getTime();
-  const ms = choice === 'time' ? at - Date.now() : durationOf(form, 'delay');
+  const ms = choice === 'time' ? at - Date.now() : amountOf(form, 'delay');
   if (ms === undefined || Number.isNaN(ms)) throw invalid(`the ${choice} is missing`);
   if (ms > daysMax * DAY_MS) throw invalid(`a message can wait for at most ${daysMax} days`);
   return choice === 'time' ? {deliver_at: new Date(at).toISOString()} : {delay_ms: ms};

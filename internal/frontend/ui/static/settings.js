@@ -1,7 +1,7 @@
 // A topic's settings: one list that says how each is shown, asked for and sent.
 import {h} from './dom.js';
-import {durationInput, durationOf, field, textInput, textOf} from './form.js';
-import {count, millis} from './format.js';
+import {amountOf, durationInput, field, invalid, sizeInput, textInput, textOf} from './form.js';
+import {bytes, count, millis} from './format.js';
 import {LEVEL} from './rights.js';
 import {muted} from './widgets.js';
 
@@ -9,10 +9,10 @@ import {muted} from './widgets.js';
  * @typedef {object} Setting
  * @property {keyof Topic} name the field of the API
  * @property {string} title
- * @property {'count' | 'decimal' | 'duration' | 'text' | 'switch'} kind
+ * @property {'count' | 'decimal' | 'duration' | 'size' | 'replay' | 'text' | 'switch'} kind
  * @property {string} about
  * @property {string} empty what an empty field means, in words
- * @property {number | string} [reset] what is sent if a field is emptied
+ * @property {number | string | boolean | null} [reset] what is sent if a field is emptied
  * @property {number} [unit] that of an empty duration
  * @property {number} [level] the feature level that it needs
  * @property {boolean} [rare] whether the dialog for a new topic folds it away
@@ -21,6 +21,7 @@ import {muted} from './widgets.js';
 
 const HOUR_MS = 3600000;
 const FOREVER = -1;
+const AS_RETENTION = 'retention';
 
 /** @type {Setting[]} */
 const SETTINGS = [
@@ -86,6 +87,22 @@ const SETTINGS = [
     unit: HOUR_MS, about: 'Older messages are only in the object store.',
   },
   {
+    name: 'keep_acked_ms', title: 'Keep settled messages', kind: 'replay', empty: 'off', reset: null, level: LEVEL.freeing, rare: true,
+    unit: HOUR_MS, about: 'For replay. They go earlier if space is short, unless this is off or for ever.',
+  },
+  {
+    name: 'max_backlog_messages', title: 'Backlog limit', kind: 'count', empty: 'none', reset: 0, level: LEVEL.freeing, rare: true,
+    about: 'With more unsettled messages, producers are refused.',
+  },
+  {
+    name: 'max_size_bytes', title: 'Size limit', kind: 'size', empty: 'none', reset: 0, level: LEVEL.freeing, rare: true,
+    about: 'Above this size, producers are refused.',
+  },
+  {
+    name: 'fanout_only', title: 'Fan-out only', kind: 'switch', empty: 'no', reset: false, level: LEVEL.freeing, rare: true,
+    about: 'A message is settled as soon as all children have it, even if nobody has consumed it.',
+  },
+  {
     name: 'owner', title: 'Owner', kind: 'text', empty: 'none', reset: '', level: LEVEL.oneMessage,
     about: 'The user who may change, purge and delete the topic.',
   },
@@ -96,6 +113,7 @@ function valueOf(topic, {name}) {
   // The API leaves both out for a topic with one copy.
   if (name === 'replication_factor' || name === 'min_in_sync') return topic[name] || 1;
   if (name === 'retention_ms') return topic[name] || FOREVER;
+  if (name === 'keep_acked_ms' && topic.keep_acked_follows_retention) return AS_RETENTION;
   return /** @type {number | string | boolean | undefined} */ (topic[name]);
 }
 
@@ -104,9 +122,41 @@ function valueText(topic, setting) {
   const value = valueOf(topic, setting);
   if (value === undefined) return muted(setting.empty);
   if (value === FOREVER) return 'for ever';
+  if (setting.kind === 'replay' && value === AS_RETENTION) return 'as the retention';
   if (typeof value === 'string') return value;
   if (typeof value === 'boolean') return 'yes';
-  return setting.kind === 'duration' ? millis(value) : count(value);
+  if (setting.kind === 'size') return bytes(value);
+  return setting.kind === 'duration' || setting.kind === 'replay' ? millis(value) : count(value);
+}
+
+/**
+ * A choice of how long settled messages are kept, and a field for a time. Only a new topic has a default.
+ * @param {Setting} setting
+ * @param {unknown} value
+ * @param {boolean} isNew
+ */
+function replayInput({name, title, unit}, value, isNew) {
+  const ms = typeof value === 'number' && value !== FOREVER ? value : undefined;
+  const chosen = ms === undefined ? String(value || '') : 'time';
+  const choices = [
+    ...(isNew ? [['', 'Default'], ['off', 'Off']] : [['', 'Off']]),
+    [AS_RETENTION, 'As long as the retention'], ['time', 'For this time'], [String(FOREVER), 'For ever'],
+  ];
+  return [
+    h('select', {name: `${name}_mode`}, choices.map(([mode, text]) => h('option', {value: mode, selected: mode === chosen}, text))),
+    durationInput(name, `Time to ${title.toLowerCase()}`, {ms, unit}),
+  ];
+}
+
+/** @param {FormData} form @param {string} name */
+function replayOf(form, name) {
+  const mode = textOf(form, `${name}_mode`);
+  if (mode === '') return undefined;
+  if (mode === 'off') return null;
+  if (mode !== 'time') return mode === AS_RETENTION ? mode : FOREVER;
+  const ms = amountOf(form, name);
+  if (ms === undefined) throw invalid('the time to keep settled messages is missing');
+  return ms;
 }
 
 /** @param {Topic} topic */
@@ -129,12 +179,14 @@ export class SettingsForm {
   }
 
   /** @param {Setting} setting */
-  control({name, title, kind, unit, empty}) {
+  control(setting) {
+    const {name, title, kind, unit, empty} = setting;
     const value = this.before.get(name);
-    if (kind === 'switch') return h('input', {type: 'checkbox', name});
-    if (kind === 'duration') {
-      return durationInput(name, title, {ms: value === FOREVER ? undefined : Number(value), unit, placeholder: empty});
-    }
+    if (kind === 'switch') return h('input', {type: 'checkbox', name, checked: value === true});
+    if (kind === 'replay') return replayInput(setting, value, this.isNew);
+    const amount = typeof value === 'number' && value !== FOREVER ? value : undefined;
+    if (kind === 'duration') return durationInput(name, title, {ms: amount, unit, placeholder: empty});
+    if (kind === 'size') return sizeInput(name, title, {bytes: amount, placeholder: empty});
     if (kind === 'text') {
       const broken = name === 'dead_letter_topic' && this.linkIsBroken;
       return textInput(name, {value, placeholder: broken ? 'name it to restore the link' : empty});
@@ -147,10 +199,11 @@ export class SettingsForm {
 
   /** @param {Setting[]} settings */
   grid(settings) {
-    // Typing a retention ends "for ever".
+    // Typing a retention ends "for ever", and typing a time for settled messages chooses it.
     const oninput = (/** @type {Event} */ event) => {
       const {name, form} = /** @type {HTMLInputElement} */ (event.target);
       if (name === 'retention_ms') /** @type {any} */ (form).elements.forever.checked = false;
+      if (name === 'keep_acked_ms') /** @type {any} */ (form).elements.keep_acked_ms_mode.value = 'time';
     };
     return h('div', {class: 'fields', oninput}, settings.map(setting => h('div', null,
       field(setting.title, '', this.control(setting)),
@@ -177,8 +230,11 @@ export class SettingsForm {
     const body = {};
     for (const {name, kind, reset} of this.settings) {
       const text = textOf(form, name);
-      const values = {text, count: Number(text), decimal: Number(text), duration: durationOf(form, name), switch: true};
-      let value = text === '' ? undefined : values[kind];
+      const amount = amountOf(form, name);
+      const values = {text, count: Number(text), decimal: Number(text), duration: amount, size: amount, switch: true};
+      let value;
+      if (kind === 'replay') value = replayOf(form, name);
+      else if (text !== '') value = values[kind];
       if (name === 'retention_ms' && form.has('forever')) value = FOREVER;
       if (value === this.before.get(name)) continue;
       if (value === undefined && name === 'retention_ms') body.reset_retention = true;

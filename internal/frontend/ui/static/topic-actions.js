@@ -25,14 +25,43 @@ export function createTopic({user, sources}) {
   });
 }
 
+/**
+ * Returns the warnings of a change under which unsettled messages expire, or may. Otherwise it returns none.
+ * @param {string} name
+ * @param {Record<string, unknown>} changes
+ * @returns {Promise<string[]>}
+ */
+async function expiryWarnings(name, changes) {
+  if (!changes.reset_retention && !(Number(changes.retention_ms) > 0)) return [];
+  try {
+    const {expiring, warnings} = (await request('PATCH', `${topicPath(name)}?dry_run=true`, changes)).data;
+    return expiring && (expiring.messages > 0 || !expiring.complete) ? warnings : [];
+  } catch (error) {
+    const {status, reasons, message} = /** @type {import('./api.js').ApiError} */ (error);
+    // An older node refuses the dry run itself, with this reason. Any other refusal is that of the change.
+    if (status >= 400 && status < 500 && !(reasons || []).includes('nothing_changed')) throw error;
+    return [`unsettled messages may expire, and could not be counted: ${message}`];
+  }
+}
+
 /** @param {WhoAmI} user @param {Queue} queue @param {Report} report */
 export function editSettings(user, queue, report) {
   const {name} = queue.topic;
   const settings = new SettingsForm(user, queue);
   const fields = settings.fields();
-  confirm({title: `Settings of ${name}`, verb: 'Save', check: 'the settings', wide: true, body: () => fields}, async form => {
+  // A confirmation holds only for the retention that was counted.
+  const loss = {retention: '', warnings: /** @type {string[]} */ ([])};
+  const body = () => h('div', {class: 'stack'}, fields, loss.warnings.length > 0 && h('div', {key: loss.retention, class: 'stack'},
+    loss.warnings.map(warning => note('warn', `${warning[0].toUpperCase()}${warning.slice(1)}.`)),
+    h('label', {class: 'choice'}, h('input', {type: 'checkbox', name: 'expire'}), 'Let these messages expire')));
+  confirm({title: `Settings of ${name}`, verb: 'Save', check: 'the settings', wide: true, body}, async form => {
     const changes = settings.changes(form);
     if (Object.keys(changes).length === 0) return report('plain', 'No setting was changed.');
+    const retention = String(changes.reset_retention || changes.retention_ms);
+    if (!form.has('expire') || retention !== loss.retention) {
+      Object.assign(loss, {retention, warnings: await expiryWarnings(name, changes)});
+      if (loss.warnings.length > 0) throw invalid('confirm that unsettled messages may expire, or choose a longer retention');
+    }
     const {data} = await request('PATCH', topicPath(name), changes);
     report('good', 'Saved the settings.', data.warnings);
   });

@@ -45,7 +45,7 @@ function addConsoleSteps(helpers) {
 
   step('the address of a topic outlasts the login, and back and forward work', async () => {
     await cluster.start('n1', 'n2', 'n3');
-    await until('feature level 12', async () => (await cluster.call('GET', '/v1/whoami')).feature_level >= 12);
+    await until('feature level 13', async () => (await cluster.call('GET', '/v1/whoami')).feature_level >= 13);
     await cluster.call('POST', '/v1/topics', {name: 'mail-dead', partitions: 3, replication_factor: 3});
     await cluster.call('POST', '/v1/topics', {
       name: 'mail', partitions: 3, replication_factor: 3, retention_ms: -1, visibility_timeout_ms: 600000,
@@ -229,9 +229,13 @@ function addConsoleSteps(helpers) {
     await fill({dead_letter_topic: 'mail-dead', partitions: '4', redelivery_backoff_ms: '1.1'});
     await browser.click('dialog [name=retention_ms]');
     await browser.press('2');
+    await refused('Save', /^Nothing was changed: confirm that unsettled messages may expire/);
+    await browser.shows('dialog[open]', '2 unsettled messages would expire under the shorter retention');
+    assert.equal((await api('GET', 'mail')).retention_ms, 0);
+    await browser.click('dialog [name=expire]');
     await save('edit');
     await confirm('Save');
-    await browser.shows('#outcome', /Saved the settings\. waiting messages may need a retention of up to/);
+    await browser.shows('#outcome', /Saved the settings\. 2 unsettled messages will expire .* may need a retention of up to/);
     await browser.shows('#settings', /Partitions 4 .* Retention 2 d .* Delivery limit 9 .* Backoff 1\.1 s/);
     await save('settings');
     await browser.click('#settings button', 'Edit settings…');
@@ -242,6 +246,32 @@ function addConsoleSteps(helpers) {
     await confirm('Save');
     await browser.shows('#settings', /Retention 7 d .* Visibility timeout 10 min .* Backoff none/);
   }, /topics\/mail .* 400 /);
+
+  step('an emptied retention asks before messages expire', async () => {
+    await api('PATCH', 'mail', {retention_ms: 20 * DAY_MS});
+    await browser.shows('#settings', /Retention 20 d/);
+    await browser.click('#settings button', 'Edit settings…');
+    await fill({retention_ms: ''});
+    await refused('Save', /confirm that unsettled messages may expire/);
+    await browser.click('dialog [name=expire]');
+    await confirm('Save');
+    await browser.shows('#settings', /Retention 7 d/);
+  });
+
+  step('the time for settled messages and the limits are set and removed', async () => {
+    const edit = async (values, shown) => {
+      await browser.click('#settings button', 'Edit settings…');
+      await fill(values);
+      await browser.click('dialog [name=fanout_only]');
+      await confirm('Save');
+      await browser.shows('#settings', shown);
+    };
+    await edit({keep_acked_ms_mode: 'time', keep_acked_ms: '0', max_backlog_messages: '500', max_size_bytes: '1.5'},
+      /Keep settled messages 0 ms .* Backlog limit 500 .* Size limit 1\.5 GiB .* Fan-out only yes/);
+    await edit({max_backlog_messages: ''}, /Keep settled messages 0 ms .* Backlog limit none .* Size limit 1\.5 GiB .* Fan-out only no/);
+    await edit({keep_acked_ms_mode: 'retention', max_size_bytes: ''}, /Keep settled messages as the retention .* Size limit none/);
+    await edit({keep_acked_ms_mode: ''}, /Keep settled messages off .* Fan-out only no/);
+  });
 
   step('a paused topic is marked and among the findings, and is resumed', async () => {
     await act('Pause…');
