@@ -14,6 +14,7 @@ constexpr std::uint8_t kHasDelay = 1;
 constexpr std::uint8_t kReturned = 2;
 constexpr std::uint8_t kHasDeduplicationId = 4;
 constexpr std::uint8_t kCarried = 8;
+constexpr std::uint8_t kHasReceives = 16;
 
 bool is_header_name_character(char c) {
   const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
@@ -94,9 +95,12 @@ std::string encode_attributes(const MessageAttributes& attributes) {
   if (attributes == MessageAttributes()) return {};
   Bytes bytes;
   ByteWriter out(bytes);
+  const bool has_receives = std::ranges::any_of(
+      attributes.origins,
+      [](const DeadLetterOrigin& origin) { return origin.uncounted_receives > 0; });
   out.u8((attributes.delay ? kHasDelay : 0) | (attributes.returned ? kReturned : 0) |
          (attributes.deduplication_id.empty() ? 0 : kHasDeduplicationId) |
-         (attributes.carried ? kCarried : 0));
+         (attributes.carried ? kCarried : 0) | (has_receives ? kHasReceives : 0));
   if (attributes.delay) {
     out.u64(static_cast<std::uint64_t>(attributes.delay->due.value()));
     out.varint(static_cast<std::uint64_t>(attributes.delay->length.count()));
@@ -123,6 +127,9 @@ std::string encode_attributes(const MessageAttributes& attributes) {
     out.varint(attributes.carried->offset.value());
     out.u64(static_cast<std::uint64_t>(attributes.carried->commit_time.value()));
   }
+  if (has_receives) {
+    for (const DeadLetterOrigin& origin : attributes.origins) out.varint(origin.uncounted_receives);
+  }
   return to_text(bytes);
 }
 
@@ -142,6 +149,10 @@ MessageAttributes decode_attributes(std::string_view encoded) {
   if ((flags & kHasDeduplicationId) != 0) out.deduplication_id = take_attribute_text(in);
   if ((flags & kCarried) != 0)
     out.carried = {Offset(in.varint()), UnixMillis(static_cast<std::int64_t>(in.u64()))};
+  if ((flags & kHasReceives) != 0) {
+    for (DeadLetterOrigin& origin : out.origins)
+      origin.uncounted_receives = static_cast<std::uint32_t>(in.varint());
+  }
   return in.ok() ? out : MessageAttributes();
 }
 

@@ -4,13 +4,14 @@
 // form as opaque bytes, which are empty for a message without attributes. Needs feature level 10.
 // Pure.
 //
-//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id, 8 carried
+//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id, 8 carried, 16 has receives
 //   with a delay: i64 due time in Unix ms, varint delay in ms
 //   varint number of origins, each {string topic, u64 incarnation, varint partition, varint offset,
 //     u8 rejected, string detail, varint deliveries, i64 time first produced}
 //   varint number of headers, each {string name, u8 binary, string value}
 //   with a deduplication id: string id
 //   if carried: varint first offset, i64 first commit time in Unix ms
+//   with receives: a varint for each origin, its uncounted receives
 //
 // A string is a varint length and the bytes. Anything after these fields is ignored.
 #include <algorithm>
@@ -63,6 +64,7 @@ struct DeadLetterOrigin {
   std::string detail;     // the consumer's reason; may be empty
   std::uint32_t deliveries = 0;
   UnixMillis produced_at{0};
+  std::uint32_t uncounted_receives = 0;  // that were no deliveries; needs feature level 13
 
   std::string_view reason() const { return rejected ? "rejected" : "max_deliveries"; }
   friend bool operator==(const DeadLetterOrigin&, const DeadLetterOrigin&) = default;

@@ -10,7 +10,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const MessageAttributes attributes = decode_attributes(bytes);
   const std::string encoded = encode_attributes(attributes);
   NARAD_ASSERT(decode_attributes(encoded) == attributes);
-  NARAD_ASSERT(is_returned(encoded) == attributes.returned);
+  NARAD_ASSERT(is_returned(encoded) == (attributes.returned || attributes.carried));
+  NARAD_ASSERT(carried_from(encoded) == attributes.carried);
   NARAD_ASSERT(due_time(encoded, UnixMillis(0)).has_value() == attributes.delay.has_value());
   NARAD_ASSERT(due_time(bytes, UnixMillis(0)) <= UnixMillis(kMessageDelayMax.count()));
   const MessageId place = *parse_message_id("0190abcd-0000-7000-8000-000000000001");

@@ -75,6 +75,23 @@ TEST(Attributes, Encoding_IsFixedAndAnyTruncationGivesNone) {
   EXPECT_EQ(encode_attributes({}), "");
 }
 
+TEST(Attributes, CarryAndReceives_FollowTheEarlierFields) {
+  const MessageAttributes carried{
+      .headers = {},
+      .origins = {{.topic = "t", .detail = "", .uncounted_receives = 5}},
+      .carried = {{Offset(7), UnixMillis(9)}}};
+  const std::string encoded = encode_attributes(carried);
+  EXPECT_EQ(to_hex(as_bytes(encoded)),
+            "18"
+            "010174000000000000000000000000000000000000000000"
+            "00"
+            "070900000000000000"
+            "05");
+  EXPECT_EQ(decode_attributes(encoded), carried);
+  EXPECT_TRUE(is_returned(encoded));
+  EXPECT_EQ(first_commit_time(encoded, UnixMillis(100)), UnixMillis(9));
+}
+
 TEST(Attributes, DueTime_IsAtMostTheDelayAfterTheCommit) {
   const std::string encoded =
       encode_attributes({.headers = {}, .delay = {{UnixMillis(1000), 300ms}}});

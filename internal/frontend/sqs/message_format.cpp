@@ -209,7 +209,8 @@ void write_system_attributes(json::Writer& w, const Delivery& delivery,
   // As on AWS, a dead letter keeps its count of receives.
   std::uint64_t receives =
       std::uint64_t{delivery.leased.delivery_count} + delivery.leased.uncounted_receives;
-  for (const DeadLetterOrigin& origin : stored.origins) receives += origin.deliveries;
+  for (const DeadLetterOrigin& origin : stored.origins)
+    receives += std::uint64_t{origin.deliveries} + origin.uncounted_receives;
   const UnixMillis sent = stored.origins.empty() ? record.id.time().value_or(record.commit_time)
                                                  : stored.origins.front().produced_at;
   TextMap all{{"SenderId", std::string(kAccount)},

@@ -102,9 +102,10 @@ TEST(SqsMessage, DeadLetter_KeepsItsCountAndSendTime) {
   DeadLetterOrigin origin;
   origin.topic = "source";
   origin.deliveries = 3;
+  origin.uncounted_receives = 2;
   origin.produced_at = UnixMillis(1234);
   const std::string got = as_received("b", {.headers = {}, .origins = {origin}}, {{"All"}, {}});
-  EXPECT_THAT(got, HasSubstr(R"("ApproximateReceiveCount":"4")"));
+  EXPECT_THAT(got, HasSubstr(R"("ApproximateReceiveCount":"6")"));
   EXPECT_THAT(got, HasSubstr(R"("SentTimestamp":"1234")"));
   EXPECT_THAT(got, HasSubstr(R"("arn:aws:sqs:r:000000000000:source")"));
 }

@@ -196,7 +196,10 @@ Task<Result<bool>> Service::move_batch(Source source) {
                         .partition = from.id.partition,
                         .rejected = message.rejection.has_value(),
                         .detail = message.rejection.value_or(""),
-                        .deliveries = message.delivery_count},
+                        .deliveries = message.delivery_count,
+                        .uncounted_receives = local_.feature_level() >= kMachineFaultsFeatureLevel
+                                                  ? message.uncounted_receives
+                                                  : 0},
                        target.value().deduplicates);
     }
     records.push_back(std::move(message.record));

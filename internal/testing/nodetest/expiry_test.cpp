@@ -67,6 +67,20 @@ TEST_F(Expiring, PartitionThatNobodyOpensAfterACrash_LosesItsFiles) {
   EXPECT_THAT(take(parent), IsEmpty());
 }
 
+TEST_F(Expiring, MessagesThatExpireWhileTheNodeIsDown_AreNotDeliveredAtItsStart) {
+  begin_short(3, 60'000);
+  accept(parent, 2);
+  c.sim.run_for(5s);
+  c.machine(2).kill(sim::Machine::Kill::process_exit);
+  c.machine(2).boot_after(90s);
+  c.sim.run_for(89s);
+  for (const Nanos end = c.sim.now() + 10s; c.sim.now() < end; c.sim.run_for(50ms)) {
+    const auto got = consume_once(c, 1, parent);
+    ASSERT_TRUE(!got || got.value().empty());
+  }
+  EXPECT_TRUE(c.ready(2));
+}
+
 TEST_F(Expiring, SteadyTrickle_KeepsEachMessageForItsRetentionAndLittleLonger) {
   begin_short(1);
   for (int second = 0; second < 400; ++second) {

@@ -57,7 +57,6 @@ class LeaseWorld final : public LightWorld {
   };
 
   Task<void> serve(LightNode& at, sim::Machine& machine) override;
-  Task<void> stop(LightNode& at, sim::Machine& machine, Nanos down);
   Task<void> send(LightNode& at, bool ordered);
   Task<void> consume(LightNode& at, bool ordered);
   Task<void> consume_briefly(LightNode& at, bool ordered);
@@ -69,7 +68,6 @@ class LeaseWorld final : public LightWorld {
   LightNode* any_node();
   void start_requests();
   void apply(const sim::Fault& fault);
-  void apply_fault(const std::string& kind, sim::Machine& machine, Nanos length);
   void note_at_owner(const sim::Machine& machine, const char* event);
   bool watch_owners(LightNode& at);
   void watch();
@@ -93,7 +91,6 @@ class LeaseWorld final : public LightWorld {
   std::vector<std::size_t> accepted_;     // the messages that may still be in a WAL
   std::vector<Produced> unchanged_;       // accepted, and neither deleted nor rescheduled
   std::optional<std::string> unsettled_;  // the result of list_unsettled()
-  const Nanos disk_latency_ = machines_[0]->blocking().latency_min;
 };
 
 Task<void> LeaseWorld::serve(LightNode& at, sim::Machine& machine) {
@@ -304,17 +301,6 @@ void LeaseWorld::start_requests() {
 
 // ---- planned changes and faults ----------------------------------------------------------------
 
-Task<void> LeaseWorld::stop(LightNode& at, sim::Machine& machine, Nanos down) {
-  co_await at.clients.stop();
-  co_await at.node.stop();
-  note_at_owner(machine, "restart");
-  sim_.after(0s, sim::kWorld, "exit", [&machine, down](bool) {
-    if (!machine.up()) return;
-    machine.kill(sim::Machine::Kill::process_exit);
-    machine.boot_after(down);
-  });
-}
-
 // With three copies the destination is a follower, so this is a hand-over.
 Task<void> LeaseWorld::move(LightNode& at, int to, std::uint64_t dice) {
   const PartitionId partition(static_cast<std::uint32_t>(dice % kLeasePartitions));
@@ -338,51 +324,23 @@ void LeaseWorld::apply(const sim::Fault& fault) {
     auto& at = machine.component<LightNode>();
     at.started = false;
     stopping_.insert(machine.id());
-    at.tasks.spawn("stop", stop(at, machine, length));
+    at.tasks.spawn("stop", restart(at, machine, length,
+                                   [this, &machine] { note_at_owner(machine, "restart"); }));
   } else if (fault.kind == "wall_step") {
     machines_.back()->clock().step_wall(fault.number % 2 == 0 ? 60s : -60s);
   } else {
     // The last job of a stalled disk takes as long as the first.
     const Nanos effect = fault.kind == "stall_jobs" ? 2 * length : length;
     faulty_until_ = std::max(faulty_until_, sim_.now() + effect + kLeaseRecovery);
-    apply_fault(fault.kind, machine, length);
+    if (fault.kind != "kill9" && fault.kind != "power_cut") {
+      held_up_until_ = faulty_until_;
+    } else if (machine.up()) {
+      note_at_owner(machine, "crash");
+    }
+    inject(fault.kind, machine, length);
   }
   reach_.hit(cat("fault: ", fault.kind));
   watch();
-}
-
-void LeaseWorld::apply_fault(const std::string& kind, sim::Machine& machine, Nanos length) {
-  const int node = machine.id();
-  const int other = (node + 1 + static_cast<int>(length / 1ms % 2)) % 3;
-  const auto at_end = [&](auto undo) {
-    sim_.after(length, sim::kWorld, "fault ends", [undo](bool) { undo(); });
-  };
-  if (kind == "kill9" || kind == "power_cut") {
-    if (!machine.up()) return;
-    note_at_owner(machine, "crash");
-    machine.kill(kind == "kill9" ? sim::Machine::Kill::process_exit
-                                 : sim::Machine::Kill::power_cut);
-    return machine.boot_after(length);
-  }
-  held_up_until_ = faulty_until_;
-  if (kind == "pause") {
-    machine.pause();
-    at_end([&machine] { machine.resume(); });
-  } else if (kind == "stall_jobs") {
-    machine.blocking().latency_min = length;
-    at_end([this, &machine] { machine.blocking().latency_min = disk_latency_; });
-  } else if (kind == "resets") {
-    net_.reset_connections(node, other);
-  } else if (kind == "slow_link") {
-    net_.set_link(node, other, {.latency_min = length / 4});
-    at_end([this] { net_.clear_links(); });
-  } else {
-    NARAD_ASSERT(kind == "one_way" || kind == "link" || kind == "isolate", kind);
-    net_.block(node, other);
-    if (kind == "link") net_.block(other, node);
-    if (kind == "isolate") net_.partition({node});
-    at_end([this] { net_.heal(); });
-  }
 }
 
 // The machine's process ends. During a fault, even an orderly stop may be unable to store its

@@ -15,6 +15,7 @@ LightWorld::LightWorld(const sim::Plan& plan, const sim::RunRequest& request, bo
     machines_.back()->log().set_echo(echo_log);
   }
   epoch_ = machines_[0]->clock().wall() - sim_.now();
+  disk_latency_ = machines_[0]->blocking().latency_min;
 }
 
 void LightWorld::boot(sim::Machine& machine) {
@@ -30,10 +31,54 @@ void LightWorld::boot(sim::Machine& machine) {
   machine.boot([this, config, &machine](Env& env) {
     node::NodeOptions options;
     options.serve_http = false;
+    configure(options, machine);
     auto at = std::make_shared<LightNode>(env, config, options);
     at->tasks.spawn("clients", serve(*at, machine));
     return at;
   });
+}
+
+Task<void> LightWorld::restart(LightNode& at, sim::Machine& machine, Nanos down,
+                               std::function<void()> stopped) {
+  co_await at.clients.stop();
+  co_await at.node.stop();
+  if (stopped) stopped();
+  sim_.after(Nanos(0), sim::kWorld, "exit", [&machine, down](bool) {
+    if (!machine.up()) return;
+    machine.kill(sim::Machine::Kill::process_exit);
+    machine.boot_after(down);
+  });
+}
+
+void LightWorld::inject(const std::string& kind, sim::Machine& machine, Nanos length) {
+  const int node = machine.id();
+  const int other = (node + 1 + static_cast<int>(length / std::chrono::milliseconds(1) % 2)) % 3;
+  const auto at_end = [&](auto undo) {
+    sim_.after(length, sim::kWorld, "fault ends", [undo](bool) { undo(); });
+  };
+  if (kind == "kill9" || kind == "power_cut") {
+    if (!machine.up()) return;
+    machine.kill(kind == "kill9" ? sim::Machine::Kill::process_exit
+                                 : sim::Machine::Kill::power_cut);
+    machine.boot_after(length);
+  } else if (kind == "pause") {
+    machine.pause();
+    at_end([&machine] { machine.resume(); });
+  } else if (kind == "stall_jobs") {
+    machine.blocking().latency_min = length;
+    at_end([this, &machine] { machine.blocking().latency_min = disk_latency_; });
+  } else if (kind == "resets") {
+    net_.reset_connections(node, other);
+  } else if (kind == "slow_link") {
+    net_.set_link(node, other, {.latency_min = length / 4});
+    at_end([this] { net_.clear_links(); });
+  } else {
+    NARAD_ASSERT(kind == "one_way" || kind == "link" || kind == "isolate", kind);
+    net_.block(node, other);
+    if (kind == "link") net_.block(other, node);
+    if (kind == "isolate") net_.partition({node});
+    at_end([this] { net_.heal(); });
+  }
 }
 
 LightNode* LightWorld::serving(sim::Machine& machine) {

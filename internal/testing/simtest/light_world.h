@@ -1,6 +1,7 @@
 #pragma once
 // LightWorld is the base of the scenarios that need default timing, and therefore bring a light
 // workload of their own. It owns the machines, and survives their crashes.
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -33,6 +34,12 @@ class LightWorld {
   // Runs at each boot, and must start the node.
   virtual Task<void> serve(LightNode& at, sim::Machine& machine) = 0;
   void boot(sim::Machine& machine);
+  virtual void configure(node::NodeOptions& options, sim::Machine& machine) {}
+  // Stops the node in order, and boots it again after `down`. `stopped` may be empty.
+  Task<void> restart(LightNode& at, sim::Machine& machine, Nanos down,
+                     std::function<void()> stopped);
+  // Applies a fault of the machine or its links that ends after `length`.
+  void inject(const std::string& kind, sim::Machine& machine, Nanos length);
   // Returns the machine's node if it is ready, and otherwise null.
   static LightNode* serving(sim::Machine& machine);
   Nanos true_time() const { return epoch_ + sim_.now(); }
@@ -46,6 +53,9 @@ class LightWorld {
   sim::Reach reach_;
   Nanos epoch_{0};  // the right wall time when the run began
   std::vector<std::unique_ptr<sim::Machine>> machines_;
+
+ private:
+  Nanos disk_latency_{0};
 };
 
 }  // namespace narad::simtest

@@ -411,6 +411,7 @@ const std::vector<ScenarioInfo>& scenarios() {
       {kFairnessScenario, fairness_plan_of},
       {kClocksScenario, clocks_plan_of},
       {kLeasesScenario, leases_plan_of},
+      {kFreeingScenario, freeing_plan_of},
       {kCongestionScenario, congestion_plan_of},
       {kOrderedScenario, ordered_plan_of},
       {kTieringScenario, tiering_plan_of},
@@ -443,6 +444,7 @@ std::vector<std::string> required_marks(std::string_view scenario) {
   if (scenario == kFairnessScenario) return fairness_marks();
   if (scenario == kClocksScenario) return clocks_marks();
   if (scenario == kLeasesScenario) return leases_marks();
+  if (scenario == kFreeingScenario) return freeing_marks();
   if (scenario == kCongestionScenario) return congestion_marks();
   if (scenario == kOrderedScenario) return ordered_marks();
   if (scenario == kDisksScenario) return disk_marks();

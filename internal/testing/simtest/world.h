@@ -93,6 +93,11 @@ inline constexpr const char* kLeasesScenario = "leases";
 sim::Plan leases_plan_of(std::uint64_t seed);
 std::vector<std::string> leases_marks();
 
+// One node or three, whose topics free their settled messages under planned changes and faults.
+inline constexpr const char* kFreeingScenario = "freeing";
+sim::Plan freeing_plan_of(std::uint64_t seed);
+std::vector<std::string> freeing_marks();
+
 // A run of "replication" without faults, in which producers overload slow links.
 inline constexpr const char* kCongestionScenario = "congestion";
 sim::Plan congestion_plan_of(std::uint64_t seed);
@@ -207,5 +212,6 @@ std::vector<std::string> required_marks(std::string_view scenario);
 RunResult run_clocks(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_order_edges(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_leases(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
+RunResult run_freeing(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 
 }  // namespace narad::simtest

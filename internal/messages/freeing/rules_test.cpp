@@ -1,0 +1,151 @@
+#include "internal/messages/freeing/rules.h"
+
+#include <gmock/gmock.h>
+
+namespace narad::freeing {
+namespace {
+
+using ::testing::ElementsAre;
+
+// Three sealed segments of 100 records and 1,000 bytes, written at 10, 20 and 30, and an active one
+// from 35 to 40.
+LogFacts acked_below(std::uint64_t frontier) {
+  LogFacts log;
+  for (std::uint64_t i = 0; i < 4; ++i) {
+    log.segments.push_back({Offset(100 * i), Offset(100 * i + 100), 1000,
+                            UnixMillis(10 + 10 * static_cast<std::int64_t>(i))});
+  }
+  log.active_since = UnixMillis(35);
+  log.acks.frontier = Offset(frontier);
+  return log;
+}
+
+// The same with every record acked, except those of the run.
+LogFacts all_acked_but(std::uint64_t begin, std::uint64_t end) {
+  LogFacts log = acked_below(begin);
+  log.acks.acked_ahead = {{Offset(end), Offset(400)}};
+  return log;
+}
+
+constexpr Terms kAtOnce{.kept_after = kAnyTime, .gain_min = 500};
+constexpr Terms kWithCarries{.kept_after = kAnyTime, .may_carry = true, .gain_min = 500};
+
+TEST(FreeingRules, Frontier_FreesOnlyWholeSegmentsBelowIt) {
+  EXPECT_EQ(plan_freeing(acked_below(99), kAtOnce).free_below, Offset(0));
+  EXPECT_EQ(plan_freeing(acked_below(100), kAtOnce).free_below, Offset(100));
+  const Plan plan = plan_freeing(all_acked_but(299, 300), kAtOnce);
+  EXPECT_EQ(plan.free_below, Offset(200));
+  EXPECT_FALSE(plan.seal);
+  EXPECT_EQ(plan.held, (HeldSpace{HeldSpace::By::message, Offset(299), "", 1990}));
+}
+
+TEST(FreeingRules, SlowChild_HoldsWhatItLacks) {
+  LogFacts log = acked_below(400);
+  log.slowest_child = {"feed", Offset(150)};
+  const Plan plan = plan_freeing(log, kAtOnce);
+  EXPECT_EQ(plan.free_below, Offset(100));
+  EXPECT_EQ(plan.held, (HeldSpace{HeldSpace::By::child, Offset(150), "feed", 3000}));
+  EXPECT_EQ(plan.kept_bytes, 2500U);
+}
+
+TEST(FreeingRules, UnreadableRecord_HoldsItsSegment) {
+  LogFacts log = acked_below(400);
+  log.unreadable = Offset(100);
+  const Plan plan = plan_freeing(log, kAtOnce);
+  EXPECT_EQ(plan.free_below, Offset(100));
+  EXPECT_EQ(plan.held.by, HeldSpace::By::unreadable);
+}
+
+TEST(FreeingRules, Window_HoldsItsSegmentsEvenIfSpaceIsShort) {
+  LogFacts log = acked_below(400);
+  const Terms terms{.window_after = UnixMillis(25), .wanted = Offset(400)};
+  EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(200));
+  EXPECT_EQ(plan_freeing(log, terms).kept_bytes, 2000U);
+  log.late_commits = {{Offset(150), Offset(160), UnixMillis(26)}};
+  EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(100));
+}
+
+TEST(FreeingRules, YoungSegments_StayUnlessTheirSpaceIsWanted) {
+  Terms terms{.kept_after = UnixMillis(19)};
+  const Plan plan = plan_freeing(acked_below(400), terms);
+  EXPECT_EQ(plan.free_below, Offset(100));
+  EXPECT_EQ(plan.waits_for, UnixMillis(20));
+  EXPECT_EQ(plan.held, HeldSpace());
+  terms.wanted = Offset(200);
+  EXPECT_EQ(plan_freeing(acked_below(400), terms).free_below, Offset(200));
+  EXPECT_EQ(plan_freeing(acked_below(400), Terms()).free_below, Offset(0));
+}
+
+TEST(FreeingRules, ActiveSegment_IsSealedOnceItIsWorthIt) {
+  EXPECT_TRUE(plan_freeing(acked_below(375), kAtOnce).seal);
+  EXPECT_FALSE(plan_freeing(acked_below(374), kAtOnce).seal);
+  Terms terms = kAtOnce;
+  terms.gain_min = 1001;
+  EXPECT_FALSE(plan_freeing(acked_below(400), terms).seal);
+  terms = kAtOnce;
+  terms.sealed_until = UnixMillis(34);
+  EXPECT_FALSE(plan_freeing(acked_below(400), terms).seal);
+  EXPECT_EQ(plan_freeing(acked_below(400), terms).waits_for, UnixMillis(35));
+  terms.wanted = Offset(400);
+  EXPECT_TRUE(plan_freeing(acked_below(400), terms).seal);
+}
+
+TEST(FreeingRules, FanoutOnly_SettlesWhatEveryChildHasAndNothingWithoutOne) {
+  Terms terms = kAtOnce;
+  terms.fanout_only = true;
+  LogFacts log = acked_below(0);
+  EXPECT_EQ(plan_freeing(log, terms).copied, Offset(0));
+  EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(0));
+  log.slowest_child = {"feed", Offset(250)};
+  EXPECT_EQ(plan_freeing(log, terms).copied, Offset(250));
+  EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(200));
+}
+
+TEST(FreeingRules, Carry_MustFreeFourTimesWhatItWrites) {
+  const Plan few = plan_freeing(all_acked_but(10, 11), kWithCarries);
+  EXPECT_EQ(few.carry_below, Offset(300));
+  EXPECT_FALSE(few.seal);
+  const Plan many = plan_freeing(all_acked_but(0, 100), kWithCarries);
+  EXPECT_EQ(many.carry_below, Offset(400));
+  EXPECT_TRUE(many.seal);
+  EXPECT_EQ(plan_freeing(all_acked_but(0, 101), kWithCarries).carry_below, Offset(0));
+  Terms large = kWithCarries;
+  large.carried_bytes = 1001;
+  EXPECT_EQ(plan_freeing(all_acked_but(10, 11), large).carry_below, Offset(0));
+}
+
+TEST(FreeingRules, Carry_StopsBeforeWhatItCannotFree) {
+  LogFacts log = all_acked_but(10, 11);
+  log.slowest_child = {"feed", Offset(250)};
+  EXPECT_EQ(plan_freeing(log, kWithCarries).carry_below, Offset(200));
+  log.uncarried = Offset(10);
+  EXPECT_EQ(plan_freeing(log, kWithCarries).carry_below, Offset(0));
+}
+
+TEST(FreeingRules, FullDisk_TakesTheOldestCertainOffersFirst) {
+  std::vector<Offer> offers;
+  LogFacts younger = acked_below(400);
+  for (seglog::SegmentInfo& segment : younger.segments) segment.mtime = segment.mtime.plus(15);
+  add_offers(younger, Terms(), 0, offers);
+  add_offers(all_acked_but(200, 201), Terms(), 1, offers);
+  const auto chosen = [&](std::uint64_t bytes) {
+    std::vector<std::pair<std::size_t, std::uint64_t>> ends;
+    for (const Offer& offer : choose_offers(offers, bytes))
+      ends.emplace_back(offer.replica, offer.end.value());
+    return ends;
+  };
+  EXPECT_THAT(chosen(2001), ElementsAre(std::pair(1, 100), std::pair(1, 200), std::pair(0, 100)));
+  EXPECT_EQ(chosen(6000).size(), 6U);
+  EXPECT_EQ(chosen(6001).size(), 8U);
+}
+
+TEST(FreeingRules, Shortfall_BeginsBeforeTheWalRefuses) {
+  EXPECT_EQ(shortfall(1000, 100), 0U);
+  EXPECT_EQ(shortfall(1000, 99), 26U);
+  constexpr std::uint64_t kGiB = 1 << 30;
+  EXPECT_EQ(shortfall(1000 * kGiB, 52 * kGiB), 0U);
+  EXPECT_EQ(shortfall(1000 * kGiB, 51 * kGiB), 2 * kGiB);
+}
+
+}  // namespace
+}  // namespace narad::freeing

@@ -1,0 +1,423 @@
+// Settled messages give their space back.
+#include <gmock/gmock.h>
+
+#include "internal/testing/nodetest/queue_for_test.h"
+#include "internal/testing/nodetest/tiered_nodes_for_test.h"
+#include "pkg/seglog/closed_log.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+constexpr std::uint64_t kFreedSegmentBytes = 8 << 10;
+constexpr const char* kFreedDirectory = "/data/topics/orders/p00000";
+constexpr const char* kTakenForExpired = "retention deleted records that no consumer had acked";
+
+class Freeing : public QueueTest {
+ protected:
+  void begin_freeing(int nodes, std::int64_t keep_acked = kKeepAckedNone) {
+    options.log.segment_bytes = kFreedSegmentBytes;
+    padding = 500;
+    begin(nodes);
+    wait_until([&] { return c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
+    if (keep_acked != 0) set(parent, &metastore::TopicPatch::keep_acked, keep_acked);
+  }
+  void ack_all() {
+    for (auto jobs = take(parent); !jobs.empty(); jobs = take(parent)) {
+      for (const api::LeasedMessage& job : jobs) ASSERT_TRUE(settle(parent, job, SettleMode::ack));
+    }
+  }
+  // Fills about that many segments.
+  void fill(int segments) {
+    for (int i = 0; i < segments * 3; ++i) produce(5);
+  }
+  void finish_jobs(int segments) {
+    fill(segments);
+    ack_all();
+  }
+  seglog::LogView files(int node) {
+    return seglog::view_closed(c.machine(node).disk(), kFreedDirectory).value().view;
+  }
+  std::uint64_t bytes(int node) { return files(node).bytes_from(Offset(0)); }
+  messages::TopicBacklog backlog() {
+    c.sim.run_for(6s);
+    return c.on(1, c.running(1).node.backlogs().summarize({row_of(parent)})).topics.at(0);
+  }
+  Result<void> change(MessageId id, std::optional<Offset> offset,
+                      std::optional<std::chrono::milliseconds> delay) {
+    const messages::MessageName name{id, offset ? std::optional(PartitionId(0)) : std::nullopt,
+                                     offset};
+    return c.on(1, queues().change(row_of(parent), name, delay));
+  }
+  // Leaves room for about that many bytes before the WAL refuses messages.
+  void limit_disk(int node, std::uint64_t room) {
+    c.machine(node).disk().faults().capacity_bytes =
+        (c.machine(node).disk().used_bytes() + room) / 19 * 20;
+  }
+  Result<void> produce_large() {
+    return c.on(1, c.broker(1).produce(message_for(parent, PartitionId(0),
+                                                   cat(produced++, std::string(50'000, ' ')))));
+  }
+};
+
+TEST_F(Freeing, AckedMessages_LeaveEveryReplicaAndUnackedOnesStay) {
+  begin_freeing(3);
+  replicate();
+  finish_jobs(5);
+  const int first_unacked = produced;
+  fill(2);
+  c.sim.run_for(40s);
+  for (int node = 1; node <= 3; ++node) {
+    EXPECT_GT(files(node).oldest().value(), first_unacked - 20) << node;
+    EXPECT_EQ(files(node).settled_below, files(node).oldest()) << node;
+  }
+  lose_owner();
+  EXPECT_EQ(take(parent).size(), static_cast<std::size_t>(produced - first_unacked));
+}
+
+TEST_F(Freeing, TopicWithoutTheSetting_KeepsEverythingUntilItGetsOne) {
+  begin_freeing(1, 0);
+  finish_jobs(3);
+  c.sim.run_for(2h);
+  const messages::TopicBacklog before = backlog();
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+  EXPECT_EQ(before.finished_bytes, before.size_bytes);
+  EXPECT_EQ(before.freeable_bytes, 0U);
+  set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+  c.sim.run_for(5s);
+  EXPECT_EQ(files(1).oldest().value(), produced);
+}
+
+TEST_F(Freeing, ClosedPartition_IsFreedWhenItsMessagesComeOfAge) {
+  begin_freeing(1, 600'000);
+  finish_jobs(3);
+  restart(1, true);
+  c.sim.run_for(9min);
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+  EXPECT_EQ(c.running(1).node.partitions().open_count(), 0U);
+  c.sim.run_for(70s);
+  EXPECT_EQ(files(1).oldest().value(), produced);
+}
+
+TEST_F(Freeing, ClockThatJumpsAhead_EndsNoReplay) {
+  begin_freeing(3, 3'600'000);
+  finish_jobs(3);
+  c.machine(2).clock().step_wall(48h);
+  c.sim.run_for(10min);
+  EXPECT_EQ(files(2).oldest(), Offset(0));
+}
+
+TEST_F(Freeing, Purge_FreesTheSpace) {
+  begin_freeing(1);
+  fill(3);
+  ASSERT_TRUE(c.on(1, queues().purge(row_of(parent), {})));
+  c.sim.run_for(35s);
+  EXPECT_EQ(files(1).oldest().value(), produced);
+}
+
+TEST_F(Freeing, LongerThanTheRetention_KeepsTheFilesAndEndsTheDeliveries) {
+  begin_freeing(1, 600'000);
+  set(parent, &metastore::TopicPatch::retention_ms, 120'000);
+  fill(1);
+  c.sim.run_for(5min);
+  EXPECT_THAT(take(parent), IsEmpty());
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+  c.sim.run_for(6min);
+  EXPECT_EQ(files(1).oldest().value(), produced);
+}
+
+TEST_F(Freeing, FollowerThatCannotStoreTheAcks_StopsTheFreeing) {
+  begin_freeing(3);
+  replicate();
+  fill(3);
+  c.sim.run_for(3s);
+  c.machine(3).disk().fail_call(sim::FsCall::any, 1, true, EIO, "p00000/consumer.");
+  set(parent, &metastore::TopicPatch::min_in_sync, 3u);
+  ack_all();
+  c.sim.run_for(20s);
+  EXPECT_EQ(files(2).oldest(), Offset(0));
+  c.machine(3).disk().clear_failures();
+  c.sim.run_for(45s);
+  EXPECT_EQ(files(2).oldest().value(), produced);
+}
+
+TEST_F(Freeing, ChildThatLags_HoldsWhatItLacksAndIsNamed) {
+  begin_freeing(1);
+  const Topic child = create_child("feed");
+  script.refuse = [](const TopicPartition&) { return true; };
+  finish_jobs(3);
+  c.sim.run_for(40s);
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+  EXPECT_EQ(backlog().held.child, "feed");
+  EXPECT_EQ(backlog().freeable_bytes, 0U);
+  script.refuse = nullptr;
+  c.sim.run_for(40s);
+  EXPECT_EQ(first_copies(child), numbers(0, produced));
+  EXPECT_EQ(files(1).oldest().value(), produced);
+}
+
+TEST_F(Freeing, OwnerThatMayNotKnowOfAChild_FreesNothing) {
+  begin_freeing(3, 20'000);
+  finish_jobs(3);
+  cut_off(2);
+  c.sim.run_for(1min);
+  EXPECT_EQ(files(2).oldest(), Offset(0));
+  c.net.heal();
+  c.sim.run_for(30s);
+  EXPECT_GT(files(2).oldest(), Offset(0));
+}
+
+TEST_F(Freeing, FanoutOnlyParent_NeedsNoConsumer) {
+  begin_freeing(1);
+  set(parent, &metastore::TopicPatch::fanout_only, true);
+  const Topic child = create_child("feed");
+  fill(3);
+  c.sim.run_for(40s);
+  EXPECT_EQ(first_copies(child), numbers(0, produced));
+  EXPECT_EQ(files(1).oldest().value(), produced);
+}
+
+TEST_F(Freeing, Window_OutlastsTheAcksAndARestart) {
+  begin_freeing(1);
+  metastore::TopicSpec spec = topic_spec("fifo", 1);
+  spec.ordering = {.window_ms = 120'000, .ordered = true};
+  spec.keep_acked = kKeepAckedNone;
+  const Topic fifo = c.on(1, c.broker(1).create_topic(spec)).value();
+  MessageIdSource ids(3, 4);
+  std::vector<MessagePtr> sent;
+  for (int n = 0; n < 30; ++n) {
+    Message message = *message_for(fifo, PartitionId(0), std::string(1000, 'x'));
+    message.id = ids.next(UnixMillis(1));
+    sent.push_back(std::make_shared<const Message>(std::move(message)));
+    ASSERT_TRUE(c.on(1, c.broker(1).send({sent.back()})));
+  }
+  consume_all(c, 1, fifo);
+  c.sim.run_for(1min);
+  restart(1, true);
+  EXPECT_TRUE(c.on(1, c.broker(1).send({sent.front()})).value().at(0).duplicate);
+  c.sim.run_for(70s);
+  EXPECT_EQ(segments_in(c.machine(1), "/fifo/").size(), 1U);
+}
+
+TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentUntilItIsGivenUp) {
+  begin_freeing(1);
+  fill(3);
+  restart(1, true, [&] {
+    ASSERT_TRUE(c.machine(1).disk().corrupt(segments_in(c.machine(1), "/orders/").at(0), 1000,
+                                            std::byte{1}));
+  });
+  ack_all();
+  restart(1, true);
+  c.sim.run_for(1min);
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+  const HeldSpace held = backlog().held;
+  ASSERT_EQ(held.by, HeldSpace::By::unreadable);
+  ASSERT_TRUE(c.machine(1).disk().remove(
+      join_path(kFreedDirectory, seglog::log_file_name(held.offset, seglog::kUnreadableSuffix))));
+  c.sim.run_for(11min);
+  EXPECT_EQ(files(1).oldest().value(), produced);
+}
+
+TEST_F(Freeing, LostPositionAndCursor_BeginAtTheMarkAlsoAfterAMove) {
+  begin_freeing(3);
+  const Topic child = create_child("feed");
+  finish_jobs(3);
+  c.sim.run_for(40s);
+  ASSERT_TRUE(move_to(c, parent, 3));
+  c.sim.run_for(10s);
+  restart(3, true, [&] {
+    for (const char* name :
+         {"consumer.offset", "consumer.acks", "consumer.leases", "fanout-feed.offset"})
+      (void)c.machine(3).disk().remove(join_path(kFreedDirectory, name));  // not all exist
+  });
+  produce(1);
+  EXPECT_EQ(take(parent).size(), 1U);
+  c.sim.run_for(5s);
+  EXPECT_EQ(received(child), numbers(0, produced));
+  EXPECT_EQ(c.machine(3).log().count(kTakenForExpired), 0U);
+  EXPECT_EQ(counter(3, "narad_fanout_child_dropped_messages", child), 0);
+}
+
+TEST_F(Freeing, NewOwnerFreesBeforeTheSweep_LeavesNoQuarantine) {
+  begin_freeing(3);
+  fill(3);
+  ASSERT_TRUE(move_to(c, parent, 3));
+  restart(2, false, [&] {
+    ack_all();
+    c.sim.run_for(40s);
+    ASSERT_EQ(files(3).oldest().value(), produced);
+    ASSERT_THAT(segments_in(c.machine(2), "/orders/"), ::testing::Not(IsEmpty()));
+  });
+  c.sim.run_for(2min);
+  EXPECT_THAT(segments_in(c.machine(2), "orders"), IsEmpty());
+}
+
+TEST_F(Freeing, FollowerThatWasAway_TakesTheMarkAndQuarantinesNothing) {
+  begin_freeing(3);
+  replicate();
+  fill(1);
+  restart(3, false, [&] {
+    c.sim.run_for(10s);
+    finish_jobs(3);
+    c.sim.run_for(40s);
+  });
+  wait_until([&] { return row(parent).in_sync.size() == 3; });
+  c.sim.run_for(5s);
+  EXPECT_EQ(files(3).settled_below.value(), produced);
+  EXPECT_EQ(segments_in(c.machine(3), "orders").size(), 1U);
+}
+
+TEST_F(Freeing, Reminder_HoldsNoFinishedJobsAndKeepsItsIdAndTimes) {
+  begin_freeing(3);
+  replicate();
+  const Topic child = create_child("feed");
+  const MessagePtr reminder = accept(parent, 1, delayed_by(30min));
+  c.sim.run_for(1s);
+  const Nanos sent_at = c.sim.now() - 1s;
+  const UnixMillis committed = peek(parent).messages.at(0).second.record.commit_time;
+  for (int round = 0; round < 2; ++round) {
+    finish_jobs(4);
+    c.sim.run_for(40s);
+    for (int node = 1; node <= 3; ++node) EXPECT_LT(bytes(node), 1000U) << node;
+  }
+  EXPECT_EQ(received(child), numbers(0, produced));
+  lose_owner();
+  c.sim.run_for(sent_at + 30min - 2s - c.sim.now());
+  EXPECT_THAT(take(parent), IsEmpty());
+  c.sim.run_for(3s);
+  const auto due = take(parent);
+  ASSERT_EQ(due.size(), 1U);
+  EXPECT_EQ(due[0].record.id, reminder->id);
+  EXPECT_EQ(due[0].record.commit_time, committed);
+  EXPECT_EQ(due[0].delivery_count, 1U);
+}
+
+TEST_F(Freeing, CarriedReminder_IsFoundAtItsOldOffsetAndKeepsANewDueTime) {
+  begin_freeing(1);
+  const MessageId moved = accept(parent, 1, delayed_by(1h))->id;
+  const MessageId deleted = accept(parent, 1, delayed_by(1h))->id;
+  finish_jobs(2);
+  c.sim.run_for(40s);
+  ASSERT_GT(files(1).oldest(), Offset(1));
+  ASSERT_TRUE(change(moved, Offset(0), 2h));
+  ASSERT_TRUE(change(deleted, Offset(1), std::nullopt));
+  finish_jobs(2);
+  c.sim.run_for(40s);
+  restart(1, false);
+  const messages::PeekedMessages left = peek(parent);
+  ASSERT_EQ(left.messages.size(), 1U);
+  EXPECT_EQ(left.messages[0].second.record.id, moved);
+  EXPECT_GT(left.messages[0].second.wait_ms, 7'000'000U);
+}
+
+// The request begins at every moment of a carry that a slow disk draws out.
+TEST_F(Freeing, DeleteOrPurgeThatRacesWithACarry_Holds) {
+  begin_freeing(1);
+  for (int step = 0; step < 24; ++step) {
+    SCOPED_TRACE(step);
+    set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+    const MessageId id = accept(parent, 1, delayed_by(24h))->id;
+    finish_jobs(2);
+    c.machine(1).blocking().latency_min = 100ms;
+    metastore::TopicPatch patch;
+    patch.keep_acked = kKeepAckedNone;
+    ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
+    c.sim.run_for(step / 2 * 150ms);
+    if (step % 2 == 0) {
+      ASSERT_TRUE(change(id, std::nullopt, std::nullopt));
+    } else {
+      ASSERT_TRUE(c.on(1, queues().purge(row_of(parent), {})));
+    }
+    c.machine(1).blocking().latency_min = 0ms;
+    c.sim.run_for(5s);
+    ASSERT_THAT(peek(parent).messages, IsEmpty());
+  }
+}
+
+TEST_F(Freeing, MessageInABackoff_IsNotCarriedAndIsNamed) {
+  begin_freeing(1);
+  produce(1);
+  Settlement later(SettleMode::nack);
+  later.delay = 1h;
+  ASSERT_TRUE(settle(parent, take(parent).at(0), later));
+  finish_jobs(3);
+  c.sim.run_for(40s);
+  const messages::TopicBacklog total = backlog();
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+  EXPECT_EQ(total.held.by, HeldSpace::By::message);
+  EXPECT_GT(total.held.bytes, 2 * kFreedSegmentBytes);
+  EXPECT_GT(total.finished_bytes, 2 * kFreedSegmentBytes);
+}
+
+TEST_F(Freeing, FullDisk_GivesUpTheOldestFinishedWorkAndRefusesNothing) {
+  options.ingress.segment_bytes_max = options.ingress.preallocate_bytes = 64 << 10;
+  begin_freeing(1, 3'600'000);
+  limit_disk(1, 2'000'000);
+  for (int n = 0; n < 100; ++n) {
+    const Result<void> accepted = produce_large();
+    ASSERT_TRUE(accepted) << n << ": " << accepted.error().text();
+    ack_all();
+  }
+  EXPECT_GT(files(1).oldest(), Offset(0));
+  EXPECT_GT(bytes(1), 1'000'000U);
+}
+
+TEST_F(Freeing, DiskThatFillsAtOnce_RefusesOnlyWhileNothingMayBeFreed) {
+  options.ingress.segment_bytes_max = options.ingress.preallocate_bytes = 16 << 10;
+  begin_freeing(1, 0);
+  finish_jobs(30);
+  c.sim.run_for(1min);
+  limit_disk(1, 0);
+  const Result<void> refused = produce_large();
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().text(), HasSubstr("`narad topic edit orders --keep-acked 1h`"));
+  c.sim.run_for(2s);
+  metastore::TopicPatch patch;
+  patch.keep_acked = 3'600'000;
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
+  const Result<void> accepted = produce_large();
+  EXPECT_TRUE(accepted) << accepted.error().text();
+}
+
+TEST_F(Freeing, FollowerWithAFullDisk_AsksTheOwner) {
+  begin_freeing(3, 3'600'000);
+  replicate();
+  finish_jobs(10);
+  c.sim.run_for(5s);
+  limit_disk(3, 0);
+  c.sim.run_for(3s);
+  EXPECT_GT(files(3).oldest(), Offset(0));
+  EXPECT_EQ(files(3).oldest(), files(2).oldest());
+}
+
+TEST_F(Freeing, TopicAboveItsSizeLimit_GivesUpOnlyTheExcess) {
+  begin_freeing(3, 3'600'000);
+  finish_jobs(10);
+  set(parent, &metastore::TopicPatch::max_size_bytes, 5 * kFreedSegmentBytes);
+  c.sim.run_for(10s);
+  EXPECT_LE(bytes(2), 5 * kFreedSegmentBytes);
+  EXPECT_GT(bytes(2), 3 * kFreedSegmentBytes);
+}
+
+TEST_F(TieredNodes, AckedMessages_AreFreedInTheStoreAndOnEveryReplica) {
+  fill({"n2", "n3", "n4"});
+  upload();
+  metastore::TopicPatch patch;
+  patch.keep_acked = 300'000;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  sim.run_for(2min);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  sim.run_for(1min);
+  EXPECT_EQ(row().remote.start, Offset(0));
+  sim.run_for(5min);
+  EXPECT_EQ(row().remote.start.value(), sent.size());
+  EXPECT_TRUE(row().remote.empty());
+  sent = produce_some(*this, topic, 0, 1);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+}  // namespace
+}  // namespace narad::node

@@ -1,0 +1,488 @@
+// The scenario "freeing": topics free their settled messages beside children, dead letters, a
+// window, reminders and purges, through planned changes and faults.
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "internal/core/model/attributes.h"
+#include "internal/node/node.h"
+#include "internal/testing/simtest/freeing_oracle.h"
+#include "internal/testing/simtest/light_world.h"
+#include "internal/testing/simtest/passing.h"
+#include "pkg/seglog/closed_log.h"
+
+namespace narad::simtest {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::chrono::milliseconds kFreeingTraffic = 70s, kFreeingWindow = 30s;
+constexpr Nanos kFreeingStep = 200ms;
+constexpr std::uint64_t kFreeingSegmentBytes = 8 << 10, kFreeingSizeLimit = 24 << 10;
+// "jobs" has the delay child "later" and the dead-letter topic "dead". "relay" is only for "feed".
+constexpr std::array<const char*, 3> kFreeingProduced{"jobs", "fifo", "relay"};
+constexpr std::array<const char*, 4> kFreeingConsumed{"jobs", "fifo", "later", "feed"};
+constexpr std::array<const char*, 5> kFreeingTopics{"jobs", "fifo", "later", "feed", "relay"};
+
+std::size_t number_in(std::string_view payload) {
+  return parse_number<std::size_t>(payload.substr(0, payload.find(' '))).value_or(0);
+}
+
+// Tells the oracle of each copy that a child or a dead-letter topic has committed.
+class CopyWatch final : public PassingTarget {
+ public:
+  CopyWatch(dispatch::CommitTarget& inner, FreeingOracle& oracle, bool dead_letters)
+      : PassingTarget(inner), oracle_(oracle), dead_letters_(dead_letters) {}
+  Task<Result<CommitOutcome>> commit(TopicPartition to, CommitBatch batch) override {
+    const std::vector<CommitRecord> records = batch.records;
+    NARAD_CO_TRY(CommitOutcome outcome, co_await inner_.commit(to, std::move(batch)));
+    for (const CommitRecord& record : records)
+      oracle_.copied(to.topic, number_in(record.message->payload), dead_letters_);
+    co_return outcome;
+  }
+
+ private:
+  FreeingOracle& oracle_;
+  const bool dead_letters_;
+};
+
+class FreeingWorld final : public LightWorld {
+ public:
+  using LightWorld::LightWorld;
+  RunResult run();
+
+ private:
+  struct Reminder {
+    std::size_t number = 0;
+    MessageId id;
+    std::optional<Nanos> committed_at = {};
+  };
+
+  void configure(node::NodeOptions& options, sim::Machine& machine) override;
+  Task<void> serve(LightNode& at, sim::Machine& machine) override;
+  Task<void> create_topics(LightNode& at);
+  Task<void> send(LightNode& at, std::string topic);
+  Task<void> work(LightNode& at, std::string topic);
+  Task<void> change_reminder(LightNode& at);
+  Task<void> purge(LightNode& at);
+  Task<void> move(LightNode& at, TopicPartition id, int to);
+  Task<void> list_reminders(LightNode& at);
+  void apply(const sim::Fault& fault);
+  void check_freeing(sim::Machine& machine, const TopicPartition& id, Offset below);
+  void check_files(sim::Machine& machine);
+  std::string why_not_done();
+  void run_for(Nanos length);
+  LightNode* any_node();
+  FreeingOracle& oracle() {
+    oracle_.set_time(sim_.now());
+    return oracle_;
+  }
+  static metastore::TopicRowPtr row_at(LightNode& at, const std::string& topic) {
+    return at.node.broker().view()->topics.get(topic);
+  }
+
+  sim::Rng random_ = sim_.stream("freeing clients");
+  FreeingOracle oracle_;
+  const std::chrono::milliseconds kept_{plan_.option("keep_acked_ms", 0)};
+  // Then only the size limit frees anything, and at any age.
+  const bool limited_ = plan_.option("limited", 0) != 0;
+  bool created_ = false, sends_ = true;
+  Nanos short_of_space_until_{0};
+  std::vector<Reminder> reminders_;              // accepted, and neither deleted nor rescheduled
+  std::map<std::string, Offset> freed_;          // by topic
+  std::optional<std::set<std::size_t>> listed_;  // the result of list_reminders()
+};
+
+void FreeingWorld::configure(node::NodeOptions& options, sim::Machine& machine) {
+  options.log.segment_bytes = kFreeingSegmentBytes;
+  options.on_freeing = std::bind_front(&FreeingWorld::check_freeing, this, std::ref(machine));
+  options.fanout.target = [this](dispatch::CommitTarget& inner) {
+    return std::make_unique<CopyWatch>(inner, oracle_, false);
+  };
+  options.wrap_dead_letter_target = [this](dispatch::CommitTarget& inner) {
+    return std::make_unique<CopyWatch>(inner, oracle_, true);
+  };
+  options.fanout.dropped = [this](const TopicPartition&, const std::string& child, Offset from,
+                                  Offset) {
+    oracle().fail(cat(child, " has skipped records from ", from, " on"));
+  };
+}
+
+Task<void> FreeingWorld::serve(LightNode& at, sim::Machine& machine) {
+  if (const Result<void> started = co_await at.node.start(); !started)
+    co_return oracle().fail(started.error().text());
+  at.started = true;
+  for (; machine.id() == 0 && !created_; co_await sleep_for(at.env, 500ms)) {
+    if (at.node.broker().view()->feature_level == kSupportedFeatureLevel)
+      co_await create_topics(at);
+  }
+}
+
+// A topic may exist from an earlier attempt.
+Task<void> FreeingWorld::create_topics(LightNode& at) {
+  api::Broker& broker = at.node.broker();
+  const auto spec_of = [this](const std::string& name) {
+    metastore::TopicSpec spec;
+    spec.name = name;
+    spec.partitions = 1;
+    spec.visibility_timeout_ms = 5'000;
+    spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 10'000;
+    spec.replication_factor = static_cast<std::uint32_t>(plan_.option("factor", 1));
+    if (name != "dead") spec.keep_acked = kept_ == 0s ? kKeepAckedNone : kept_.count();
+    if (name != "dead" && limited_) spec.max_size_bytes = kFreeingSizeLimit;
+    if (name == "jobs") spec.retries = {.max_deliveries = 2, .dead_letter_topic = "dead"};
+    if (name == "fifo") spec.ordering = {.window_ms = kFreeingWindow.count(), .ordered = true};
+    spec.fanout_only = name == "relay";
+    return spec;
+  };
+  for (const char* name : {"dead", "jobs", "fifo", "relay"}) {
+    (void)co_await broker.create_topic(spec_of(name));
+    if (!row_at(at, name)) co_return;
+  }
+  for (const auto& [child, parent] : {std::pair("later", "jobs"), std::pair("feed", "relay")}) {
+    const std::int64_t delay_ms =
+        std::string_view(child) == "later" ? plan_.option("delay_ms", 0) : 0;
+    metastore::ChildSpec spec{spec_of(child),
+                              {parent, row_at(at, parent)->topic.incarnation, delay_ms}};
+    (void)co_await broker.create_child(std::move(spec));
+    if (!row_at(at, child)) co_return;
+  }
+  created_ = true;
+}
+
+// ---- clients -----------------------------------------------------------------------------------
+
+Task<void> FreeingWorld::send(LightNode& at, std::string topic) {
+  const UnixMillis now = at.node.clock().wall_millis();
+  std::vector<MessagePtr> messages;
+  std::vector<Reminder> sent;
+  for (std::uint64_t count = 1 + random_.below(topic == "jobs" ? 6 : 2); count > 0; --count) {
+    std::chrono::milliseconds delay{0};
+    if (topic == "jobs" && random_.below(30) == 0) delay = random_.below(2) == 0 ? 24h : 110s;
+    const std::size_t number = oracle().sending(topic, sim_.now() + delay);
+    MessageAttributes attributes;
+    if (delay > 0s) attributes.delay = {now.plus(delay.count()), delay};
+    sent.push_back({number, MessageIdSource(random_.next(), number).next(now)});
+    messages.push_back(std::make_shared<const Message>(Message{
+        row_at(at, topic)->topic.incarnation, topic, PartitionId(0), cat('k', number % 16), now,
+        cat(number, std::string(200, ' ')), sent.back().id, encode_attributes(attributes)}));
+  }
+  if (topic == "fifo") {
+    if (!co_await at.node.broker().send(messages)) co_return;
+  } else if (!co_await at.node.broker().produce_batch(messages)) {
+    co_return;
+  }
+  for (std::size_t i = 0; i < sent.size(); ++i) {
+    oracle().accepted(sent[i].number);
+    if (!messages[i]->attributes.empty()) reminders_.push_back(sent[i]);
+  }
+}
+
+// Most jobs are acked at once. Some are slow, and some always fail.
+Task<void> FreeingWorld::work(LightNode& at, std::string topic) {
+  api::Broker& broker = at.node.broker();
+  const Incarnation incarnation = row_at(at, topic)->topic.incarnation;
+  const Nanos asked = sim_.now();
+  api::ConsumeRequest request{topic, incarnation, {}, 100};
+  const auto got = co_await broker.consume(std::move(request));
+  if (!got || got.value().empty()) co_return;
+  std::vector<ReceiptHandle> acked, failed;
+  std::vector<std::size_t> numbers;
+  for (const api::LeasedMessage& job : got.value()) {
+    const std::size_t number = number_in(job.record.payload);
+    if (topic == "jobs") oracle().delivered(number, asked);
+    if (carried_from(job.record.attributes)) reach_.hit("freeing: carried message delivered");
+    const bool fails = topic == "jobs" && number % 50 == 0;
+    (fails ? failed : acked).push_back(job.handle);
+    if (!fails) numbers.push_back(number);
+  }
+  if (sends_ && random_.below(20) == 0) co_await sleep_for(at.env, 3s);
+  if (sends_ && random_.below(50) == 0) co_return;  // the worker dies
+  for (const std::size_t number : numbers) oracle().settling(topic, number);
+  // A job whose settlement fails comes again.
+  if (!acked.empty())
+    (void)co_await broker.settle_batch(topic, incarnation, acked, SettleMode::ack);
+  if (!failed.empty())
+    (void)co_await broker.settle_batch(topic, incarnation, failed, SettleMode::nack);
+}
+
+Task<void> FreeingWorld::change_reminder(LightNode& at) {
+  if (reminders_.empty()) co_return;
+  const auto chosen =
+      reminders_.begin() + static_cast<std::ptrdiff_t>(random_.below(reminders_.size()));
+  // A mirror may still repeat a younger one, which is another copy.
+  if (!chosen->committed_at || sim_.now() < *chosen->committed_at + 3s) co_return;
+  const Reminder reminder = *chosen;
+  reminders_.erase(chosen);
+  std::optional<std::chrono::milliseconds> delay;
+  if (random_.below(2) == 0) delay = random_.below(2) == 0 ? 100s : 48h;
+  const Nanos due = sim_.now() + delay.value_or(0s);
+  if (delay) oracle().rescheduling(reminder.number, due);
+  if (!delay) oracle().settling("jobs", reminder.number);
+  messages::MessageName name{reminder.id};
+  const auto changed = co_await at.node.queues().change(row_at(at, "jobs"), name, delay);
+  if (!changed && changed.error().code() == Errc::not_found && delay &&
+      std::ranges::count(oracle_.unsettled("jobs"), reminder.number) > 0)
+    oracle().fail(cat("reminder ", reminder.number, " was not found"));
+  if (!changed) co_return;
+  reach_.hit(delay ? "freeing: reminder rescheduled" : "freeing: reminder deleted");
+  if (delay) oracle().rescheduled(reminder.number, due);
+  if (!delay) oracle().removed(reminder.number);
+}
+
+Task<void> FreeingWorld::purge(LightNode& at) {
+  std::vector<std::size_t> covered;
+  for (const Reminder& reminder : std::exchange(reminders_, {})) {
+    if (reminder.committed_at && sim_.now() > *reminder.committed_at + 3s)
+      covered.push_back(reminder.number);
+  }
+  // The node may die before the response. A purge ends within seconds, and names fixed offsets.
+  oracle().purging("jobs", sim_.now() + 1min);
+  const auto purged = co_await at.node.queues().purge(row_at(at, "jobs"), {});
+  oracle().purging("jobs", sim_.now());
+  if (!purged) co_return;
+  reach_.hit("freeing: purged");
+  for (const std::size_t number : covered) oracle().removed(number);
+}
+
+Task<void> FreeingWorld::move(LightNode& at, TopicPartition id, int to) {
+  metastore::MoveRequest request{std::move(id), cat('n', to), {}};
+  (void)co_await at.node.admin().start_move(std::move(request));  // it may be there already
+}
+
+Task<void> FreeingWorld::list_reminders(LightNode& at) {
+  std::set<std::size_t> numbers;
+  for (messages::PeekRequest request;;) {
+    const auto page = co_await at.node.queues().peek(row_at(at, "jobs"), request);
+    if (!page || !page.value().unavailable.empty()) co_return;
+    for (const auto& [partition, found] : page.value().messages) {
+      numbers.insert(number_in(found.record.payload));
+      if (found.state != MessageState::delayed) continue;
+      // It must not come early when its time is simulated no more.
+      FreeingOracle later = oracle();
+      later.set_time(sim_.now() + std::chrono::milliseconds(found.wait_ms));
+      later.delivered(number_in(found.record.payload), sim_.now());
+      if (!later.violation().empty()) oracle_.fail(cat("it is foreseen that ", later.violation()));
+    }
+    if (!page.value().next) break;
+    request.from = *page.value().next;
+  }
+  listed_ = std::move(numbers);
+}
+
+LightNode* FreeingWorld::any_node() {
+  const std::uint64_t first = random_.below(machines_.size());
+  for (std::size_t i = 0; i < machines_.size(); ++i) {
+    sim::Machine& machine = *machines_[(first + i) % machines_.size()];
+    LightNode* at = machine.paused() ? nullptr : serving(machine);
+    if (at != nullptr && row_at(*at, "feed")) return at;
+  }
+  return nullptr;
+}
+
+// ---- planned changes and faults ----------------------------------------------------------------
+
+void FreeingWorld::apply(const sim::Fault& fault) {
+  sim::Machine& machine = *machines_[static_cast<std::size_t>(fault.node) % machines_.size()];
+  const Nanos length = std::chrono::milliseconds(fault.number);
+  reach_.hit(cat("fault: ", fault.kind));
+  if (fault.kind == "move" || fault.kind == "purge") {
+    LightNode* at = any_node();
+    if (at == nullptr) return;
+    const char* topic = kFreeingTopics.at(static_cast<std::size_t>(fault.number) % 8 % 5);
+    at->clients.spawn(
+        fault.kind == "move" ? "move" : "purge",
+        fault.kind == "move" ? move(*at, {topic, PartitionId(0)}, machine.id()) : purge(*at));
+  } else if (fault.kind == "clean_restart") {
+    if (!std::ranges::all_of(machines_, [](const auto& m) { return serving(*m) != nullptr; }))
+      return;
+    auto& at = machine.component<LightNode>();
+    at.started = false;
+    at.tasks.spawn("stop", restart(at, machine, length, {}));
+  } else if (fault.kind == "short_disk") {
+    sim::FsFaults& disk = machine.disk().faults();
+    disk.capacity_bytes = machine.disk().used_bytes() / 12 * 13;
+    // An owner may be asked for seconds after that, also if it is slow.
+    short_of_space_until_ = sim_.now() + length + 20s;
+    sim_.after(length, sim::kWorld, "fault ends",
+               [&disk](bool) { disk.capacity_bytes = sim::FsFaults().capacity_bytes; });
+  } else {
+    inject(fault.kind, machine, length);
+  }
+}
+
+// ---- observing ---------------------------------------------------------------------------------
+
+void FreeingWorld::check_freeing(sim::Machine& machine, const TopicPartition& id, Offset below) {
+  const auto open = machine.component<LightNode>().node.partitions().find_open(id);
+  const std::unique_ptr<sim::SimFs> disk = machine.disk().clone();
+  const UnixMillis now(true_time() / 1ms);
+  std::vector<FreeingOracle::Record> records;
+  const auto sink = [&](Offset offset, UnixMillis time, const seglog::RecordView& record) {
+    const bool carried = carried_from(record.attributes).has_value();
+    if (offset >= open->log->hwm()) return;
+    records.push_back({offset, number_in(record.payload),
+                       std::chrono::milliseconds(now.value() - time.value()), carried});
+    if (carried && offset >= below) reach_.hit("freeing: message carried");
+  };
+  const seglog::LogViewPtr view = open->log->view();
+  for (seglog::ReadRequest request{.from = view->oldest(), .position = {}, .index = {}};
+       request.from < view->hwm;) {
+    const auto read = seglog::read_records(*disk, open->directory, *view, request, sink);
+    if (!read) return oracle().fail(read.error().text());
+    request.from = read.value().next;
+  }
+  const bool early = limited_ || sim_.now() < short_of_space_until_;
+  FreeingOracle::Rules rules{.kept = early ? 0s : kept_, .fanout_only = id.topic == "relay"};
+  if (id.topic == "fifo") rules.kept = std::max<Nanos>(rules.kept, kFreeingWindow);
+  rules.children = row_at(machine.component<LightNode>(), id.topic)->topic.children;
+  oracle().freeing(id.topic, rules, records, below);
+  freed_[id.topic] = std::max(freed_[id.topic], below);
+  reach_.hit(cat("freeing: freed in ", id.topic));
+  if (early && !limited_ && !records.empty() && records.front().age < kept_)
+    reach_.hit("freeing: freed early for a disk");
+}
+
+// No replica may give up more than an owner has freed.
+void FreeingWorld::check_files(sim::Machine& machine) {
+  for (const std::string& path : machine.disk().all_paths()) {
+    if (path.find("/.quarantine/") != std::string::npos && !path.ends_with('/') &&
+        plan_.option("faults", 0) == 0)
+      oracle().fail(cat(machine.host(), " has quarantined ", path));
+  }
+  if (machine.log().count("retention deleted records that no consumer had acked") > 0)
+    oracle().fail(cat(machine.host(), " takes freed records for expired ones"));
+  LightNode* at = serving(machine);
+  for (const char* topic : kFreeingTopics) {
+    const auto open = at ? at->node.partitions().find_replica({topic, PartitionId(0)}) : nullptr;
+    if (open && open->log->local_oldest() > freed_[topic])
+      oracle().fail(cat(machine.host(), " lacks records of ", topic, " that no owner has freed"));
+  }
+}
+
+void FreeingWorld::run_for(Nanos length) {
+  for (; length > 0s && oracle_.violation().empty(); length -= kFreeingStep) {
+    for (const char* topic : kFreeingProduced) {
+      if (LightNode* at = sends_ ? any_node() : nullptr)
+        at->clients.spawn("send", send(*at, topic));
+    }
+    for (const char* topic : kFreeingConsumed) {
+      LightNode* at = sends_ || length % 1s == 0s ? any_node() : nullptr;
+      if (at != nullptr) at->clients.spawn("work", work(*at, topic));
+    }
+    if (LightNode* at = sends_ && random_.below(12) == 0 ? any_node() : nullptr)
+      at->clients.spawn("change", change_reminder(*at));
+    sim_.run_for(kFreeingStep);
+    bool dispatched = true;
+    for (const auto& machine : machines_) {
+      if (length % 1s == 0s) check_files(*machine);
+      LightNode* at = serving(*machine);
+      dispatched = dispatched && at != nullptr && at->node.undispatched() == 0U;
+    }
+    for (Reminder& reminder : reminders_) {
+      if (dispatched && !reminder.committed_at) reminder.committed_at = sim_.now();
+    }
+  }
+}
+
+// In the end only far reminders are left, and every replica has given the rest back.
+std::string FreeingWorld::why_not_done() {
+  if (!listed_) return "the reminders cannot be listed";
+  for (const char* topic : kFreeingConsumed) {
+    for (const std::size_t number : oracle_.unsettled(topic)) {
+      if (oracle_.due_of(number) < sim_.now() + 1h && topic != std::string_view("jobs"))
+        return cat("message ", number, " of ", topic, " was not delivered");
+      if (topic == std::string_view("jobs") && !listed_->contains(number))
+        return cat("message ", number, " is neither settled nor stored");
+    }
+  }
+  for (const std::size_t number : *listed_) {
+    if (oracle_.due_of(number) < sim_.now() + 1h && sim_.now() < oracle_.due_of(number) + 10s)
+      return cat("reminder ", number, " is not due yet");
+  }
+  for (const auto& machine : machines_) {
+    for (const char* topic : kFreeingTopics) {
+      const auto log =
+          seglog::view_closed(*machine->disk().clone(), cat("/data/topics/", topic, "/p00000"));
+      // A reminder may hold four times its size. The child has as many as its parent ever had.
+      const bool has_reminders =
+          topic == std::string_view("jobs") || topic == std::string_view("later");
+      const std::uint64_t reminders =
+          !has_reminders ? 0 : std::max(listed_->size(), oracle_.unsettled(topic).size());
+      const std::uint64_t most =
+          (limited_ ? kFreeingSizeLimit + kFreeingSegmentBytes : 2'000) + 4 * 400 * reminders;
+      if (const std::uint64_t bytes = log ? log.value().view.bytes_from(Offset(0)) : 0;
+          bytes > most)
+        return cat(topic, " takes ", bytes, " bytes on ", machine->host(), ", with ", reminders,
+                   " reminders");
+    }
+  }
+  return {};
+}
+
+RunResult FreeingWorld::run() {
+  for (const auto& machine : machines_) boot(*machine);
+  if (!sim_.run_until([this] { return created_; }, 2min)) oracle().fail("there are no topics");
+  for (const sim::Fault& fault : plan_.faults) {
+    sim_.after(std::chrono::milliseconds(fault.at_ms), sim::kWorld, "fault",
+               [this, fault](bool) { apply(fault); });
+  }
+  run_for(kFreeingTraffic);
+  sends_ = false;
+  for (const Nanos end = sim_.now() + 5min; oracle_.violation().empty();) {
+    run_for(9s);
+    listed_.reset();
+    if (LightNode* at = any_node()) at->clients.spawn("list", list_reminders(*at));
+    run_for(1s);
+    const std::string why = why_not_done();
+    if (why.empty()) break;
+    if (sim_.now() > end) oracle().fail(why);
+  }
+  return finish(oracle_.violation());
+}
+
+}  // namespace
+
+RunResult run_freeing(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log) {
+  return FreeingWorld(plan, request, echo_log).run();
+}
+
+// Odd seeds have only planned changes.
+sim::Plan freeing_plan_of(std::uint64_t seed) {
+  sim::Rng random(sim::derive(seed, "freeing"));
+  const auto below = [&random](std::uint64_t end) {
+    return static_cast<std::int64_t>(random.below(end));
+  };
+  const bool alone = seed % 5 == 0, faults = seed % 2 == 0, limited = seed % 7 == 0;
+  sim::Plan plan{kFreeingScenario, seed, {{"nodes", alone ? 1 : 3}}, {}};
+  plan.options["factor"] = seed % 5 < 2 ? 1 : 3;
+  plan.options["faults"] = faults ? 1 : 0;
+  plan.options["limited"] = limited ? 1 : 0;
+  plan.options["keep_acked_ms"] = limited ? 3'600'000 : seed % 3 == 0 ? 20'000 : 0;
+  plan.options["delay_ms"] = 1'000 + below(8'000);
+  std::vector<const char*> kinds = {"clean_restart", "short_disk"};
+  if (below(3) == 0) kinds.push_back("purge");
+  if (!alone) kinds.insert(kinds.end(), {"move", "move", "move"});
+  if (faults) kinds.insert(kinds.end(), {"kill9", "power_cut", "power_cut", "pause", "stall_jobs"});
+  if (faults && !alone)
+    kinds.insert(kinds.end(), {"link", "one_way", "isolate", "resets", "slow_link"});
+  for (std::int64_t at_ms = 3'000 + below(6'000); at_ms < kFreeingTraffic.count();
+       at_ms += 100 + below(14'000)) {
+    plan.faults.push_back({at_ms, kinds[random.below(kinds.size())], static_cast<int>(below(3)),
+                           200 + below(1'000U << below(4))});
+  }
+  return plan;
+}
+
+std::vector<std::string> freeing_marks() {
+  std::vector<std::string> marks = {
+      "freeing: message carried",  "freeing: carried message delivered",
+      "freeing: purged",           "freeing: reminder rescheduled",
+      "freeing: reminder deleted", "freeing: freed early for a disk"};
+  for (const char* topic : kFreeingTopics) marks.push_back(cat("freeing: freed in ", topic));
+  return marks;
+}
+
+}  // namespace narad::simtest
