@@ -240,6 +240,7 @@ TEST(RealBlocking, MoreHungJobsThanThreads_DoNotBlockTheNextJob) {
   static constexpr int kJobs = 7;
   auto options = quiet();
   options.blocking_threads = 2;
+  std::atomic<int> started = 0;  // the jobs use it until the runtime has joined their threads
   Runtime runtime(options);
   TaskGroup group(runtime.env());
   static constexpr auto kMeet = [](Env& env, std::atomic<int>& count) -> Task<void> {
@@ -257,7 +258,6 @@ TEST(RealBlocking, MoreHungJobsThanThreads_DoNotBlockTheNextJob) {
     co_await others.stop();
     co_return count.load();
   };
-  std::atomic<int> started = 0;
   EXPECT_EQ(runtime.run(main(runtime.env(), group, started)), kJobs);
 }
 
