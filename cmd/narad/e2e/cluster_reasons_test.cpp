@@ -76,20 +76,24 @@ TEST(ClusterReasons, MemberIsDown_TheOthersListItAndGoOn) {
   const auto leader = cluster.leader();
   ASSERT_TRUE(leader);
   const std::size_t down = (*leader + 1) % 3;
-  Ran ran = members(cluster.node(*leader).port());
-  EXPECT_EQ(ran.exit.code, 0) << ran.err;
-  EXPECT_THAT(ran.out, ContainsRegex(cat(Cluster::id(*leader), " .*alive +leader")));
-  EXPECT_THAT(ran.out, ContainsRegex(cat(Cluster::id(down), " .*alive +voter")));
+  Ran ran;
+  const auto lists = [&](std::size_t node, const char* state) {
+    return ::testing::Value(ran.out, ContainsRegex(cat(Cluster::id(node), " [^\n]*", state)));
+  };
+  ASSERT_TRUE(soon([&] {
+    ran = members(cluster.node(*leader).port());
+    return lists(*leader, "alive +leader") && lists(down, "alive +voter");
+  })) << ran.out
+      << ran.err;
   cluster.node(down).kill9();
   // A while of silence, and it is dead.
   EXPECT_TRUE(soon(
       [&] {
         ran = members(cluster.node(*leader).port());
-        return ran.out.find(" dead ") != std::string::npos;
+        return lists(down, "dead +voter");
       },
       20s))
       << ran.out;
-  EXPECT_THAT(ran.out, ContainsRegex(cat(Cluster::id(down), " .*dead +voter")));
   // Topics are made, and produce goes on.
   cluster.node(*leader).create_topic("orders", 3);
   EXPECT_EQ(Http(cluster.node(*leader).port()).post("/v1/topics/orders/produce?key=k", "x")->status,
@@ -97,7 +101,7 @@ TEST(ClusterReasons, MemberIsDown_TheOthersListItAndGoOn) {
   ASSERT_TRUE(cluster.node(down).start()) << cluster.node(down).why();
   EXPECT_TRUE(soon([&] {
     ran = members(cluster.node(*leader).port());
-    return ran.out.find(" dead ") == std::string::npos;
+    return lists(down, "alive");
   })) << ran.out;
 }
 
@@ -185,7 +189,7 @@ TEST(ClusterReasons, EmptiedDisk_TheNodeComesBackUnderItsOldName) {
   // It votes again once it has caught up.
   EXPECT_TRUE(soon([&] {
     const Ran ran = members(cluster.node(0).port());
-    return ran.out.find("non-voter") == std::string::npos;
+    return ran.exit.code == 0 && ran.out.find("non-voter") == std::string::npos;
   }));
 }
 

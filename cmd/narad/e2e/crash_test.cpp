@@ -1,13 +1,16 @@
 // Kills the real binary under load. No message that got a 202 may be lost or stored twice.
 #include <gtest/gtest.h>
 #include <signal.h>
+#include <sys/socket.h>
 
 #include <atomic>
 #include <cstdlib>
+#include <iterator>
 #include <map>
 #include <mutex>
 #include <random>
 #include <set>
+#include <string_view>
 #include <thread>
 
 #include "cmd/narad/e2e/cluster.h"
@@ -197,47 +200,54 @@ TEST(Sigterm, UnderLoad_ExitsCleanlyWithinTheGraceAndKeepsEverything) {
   for (const auto& payload : ledger.accepted) EXPECT_TRUE(stored.contains(payload)) << payload;
 }
 
+// Makes the limits on requests and on a graceful stop longer than any wait of a test.
+void lift_time_limits(Broker& broker) {
+  for (const char* name : {"MAX_CONSUME_WAIT", "READ_TIMEOUT", "SHUTDOWN_GRACE"})
+    broker.env()[cat("NARAD_HTTP_", name)] = "100s";
+  broker.env()["NARAD_HTTP_WRITE_TIMEOUT"] = "200s";
+}
+
 TEST(Sigterm, WithAWaitingConsumer_AnswersItAndStopsSoon) {
   TempDir dir;
   Broker broker(dir / "data");
+  lift_time_limits(broker);
   ASSERT_TRUE(broker.start()) << broker.why();
   broker.create_topic("t", 1);
-  std::optional<Answer> polled;
-  std::thread poller([&] { polled = Http(broker.port()).get("/v1/topics/t/consume?wait=10s"); });
-  // The poll waits once its connection shows up beside ours.
-  Http http(broker.port());
-  const auto until = Clock::now() + std::chrono::seconds(5);
-  while (Clock::now() < until) {
-    auto metrics = http.get("/metrics");
-    ASSERT_TRUE(metrics);
-    if (metrics->body.find("narad_http_requests_in_flight 2") != std::string::npos) break;
-  }
-  auto exit = broker.terminate(std::chrono::seconds(4));
-  poller.join();
+  Http http(broker.port()), poller(broker.port());
+  ASSERT_TRUE(poller.ask("GET", "/v1/topics/t/consume?wait=100s"));
+  // The other request is the one for the metrics.
+  ASSERT_TRUE(soon([&] {
+    return http.get("/metrics").value().body.find("narad_http_requests_in_flight 2\n") !=
+           std::string::npos;
+  }));
+  const auto exit = broker.terminate(std::chrono::seconds(30));
   ASSERT_TRUE(exit) << "a waiting consumer held the stop up";
   EXPECT_EQ(exit->code, 0);
-  ASSERT_TRUE(polled);
-  EXPECT_EQ(polled->status, 204);
+  EXPECT_EQ(poller.answer().value_or(Answer{}).status, 204);
 }
 
 TEST(Sigterm, Second_EndsTheProcessAtOnce) {
   TempDir dir;
   Broker broker(dir / "data");
+  lift_time_limits(broker);
   ASSERT_TRUE(broker.start()) << broker.why();
   broker.create_topic("t", 1);
-  // A request whose body does not come holds the graceful stop open.
-  std::thread slow([port = broker.port()] {
-    Http(port).raw(
-        "POST /v1/topics/t/produce HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n12345", 10'000);
-  });
-  ASSERT_EQ(Http(broker.port()).get("/readyz")->status, 200);
+  // A request whose body does not come holds the graceful stop open. The interim response shows
+  // that the node has begun to serve it.
+  Http slow(broker.port());
+  const std::string_view head =
+      "POST /v1/topics/t/produce HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n"
+      "Expect: 100-continue\r\n\r\n";
+  ASSERT_TRUE(slow.connect());
+  ASSERT_EQ(::send(slow.socket(), head.data(), head.size(), MSG_NOSIGNAL), std::ssize(head));
+  ASSERT_EQ(slow.answer().value_or(Answer{}).status, 100);
   broker.child().signal(SIGTERM);
-  // Two signals at once may become one: the second comes when the first was seen.
-  ASSERT_TRUE(broker.child().line_with("node stopping", std::chrono::seconds(5)));
+  // Two pending signals would merge, so the second follows once the first was seen.
+  ASSERT_TRUE(broker.child().line_with("node stopping", std::chrono::seconds(30)));
   broker.child().signal(SIGTERM);
-  auto exit = broker.child().wait(std::chrono::seconds(5));
-  slow.join();
-  ASSERT_TRUE(exit) << "still running 5 s after the second signal";
+  const auto exit = broker.child().wait(std::chrono::seconds(30));
+  ASSERT_TRUE(exit) << "still running after the second signal";
+  EXPECT_EQ(exit->code, 1) << "a graceful stop exits with 0";
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "cmd/narad/e2e/broker.h"
+#include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/consumers_for_test.h"
 #include "pkg/base/text.h"
 
@@ -70,14 +71,17 @@ TEST_F(Honest, SegmentsOfAUsedPartitionGone_AnswersDataMissingAndStillAccepts) {
 
 TEST_F(Honest, LastRecordDamagedAfterItWasAcked_IsALossAndItsOffsetStaysTaken) {
   Broker broker(dir / "data");
+  // The stored high watermark stays at 0, so only the acks prove that the record existed.
+  broker.env()["NARAD_TIMING_HWM_SYNC"] = "1h";
   make(broker, 3);
-  for (std::int64_t n = 0; n < 3; ++n) EXPECT_EQ(consume_one(broker.port()), n);
-  // The ack is in its file, and the watermark in its own is still that of the beginning.
-  const auto until = Clock::now() + std::chrono::seconds(4);
-  while (!fs::exists(partition() + "/consumer.offset") && Clock::now() < until) {
-    Http(broker.port()).get("/healthz");
+  const auto stored_acks = [this] {
+    return read_text(partition() + "/consumer.offset") + read_text(partition() + "/consumer.acks");
+  };
+  for (std::int64_t n = 0; n < 3; ++n) {
+    const std::string before = stored_acks();
+    EXPECT_EQ(consume_one(broker.port()), n);
+    ASSERT_TRUE(soon([&] { return stored_acks() != before; }));
   }
-  Http(broker.port()).get("/v1/topics/t/consume?wait=300ms");  // two ticks of the journal
   broker.kill9();
   std::string bytes = read_text(segment());
   bytes[bytes.size() - 2] = static_cast<char>(bytes[bytes.size() - 2] ^ 1);

@@ -108,7 +108,7 @@ TEST(ReplicationCommands, RollingRestart_EachNodeHandsOverAndNothingIsLost) {
         run({narad_binary(), "cluster", "safe-to-stop", Cluster::id(i), "--wait=50s", "--hold=5m"},
             std::move(options), 60s);
     ASSERT_EQ(check.exit.code, 0) << check.out << check.err;
-    ASSERT_TRUE(cluster.node(i).terminate());
+    ASSERT_TRUE(cluster.node(i).terminate(60s));
     EXPECT_THAT(cluster.node(i).log(), ::testing::HasSubstr("partitions handed over"));
     producers.stop();
     accepted.merge(producers.accepted_payloads());
