@@ -135,6 +135,7 @@ def test_invalid_request_for_a_task_is_refused(sqs, queue, source):
 def test_task_that_leaves_a_message_in_flight_has_failed(sqs, queue):
     source = Queue(sqs, RedrivePolicy=queue.redrive_policy(1))
     queue.send_message_batch(Entries=entries("held", "moved"))
+    queue.wait_for_counts(visible=2)
     queue.take_one()
     sqs.start_message_move_task(SourceArn=queue.arn, DestinationArn=source.arn)
     wait_until("it has ended", lambda: sqs.list_message_move_tasks(SourceArn=queue.arn)["Results"][0]["Status"] != "RUNNING")

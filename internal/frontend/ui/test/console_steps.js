@@ -45,7 +45,7 @@ function addConsoleSteps(helpers) {
 
   step('the address of a topic outlasts the login, and back and forward work', async () => {
     await cluster.start('n1', 'n2', 'n3');
-    await until('feature level 12', async () => (await cluster.call('GET', '/v1/whoami')).feature_level >= 12);
+    await until('feature level 13', async () => (await cluster.call('GET', '/v1/whoami')).feature_level >= 13);
     await cluster.call('POST', '/v1/topics', {name: 'mail-dead', partitions: 3, replication_factor: 3});
     await cluster.call('POST', '/v1/topics', {
       name: 'mail', partitions: 3, replication_factor: 3, retention_ms: -1, visibility_timeout_ms: 600000,
@@ -181,6 +181,7 @@ function addConsoleSteps(helpers) {
 
   step('chosen dead letters are redriven, and one that is gone is named', async () => {
     await browser.goTo('topics/mail-dead/messages');
+    await browser.shows('#heading', 'mail-dead');  // the previous view also lists three messages
     await listed(3);
     await browser.click('#message-actions [name=all]');
     await browser.shows('#message-actions', '3 chosen');
