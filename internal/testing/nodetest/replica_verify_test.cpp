@@ -1,6 +1,8 @@
 // Compares the three replicas of a partition on whole nodes, as `narad cluster verify` does.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
 #include <map>
 #include <optional>
 
@@ -43,6 +45,15 @@ class VerifiedReplicas : public ::testing::Test, public Cluster {
     ASSERT_TRUE(on(owner, append(30)));
   }
 
+  using Files = std::map<std::string, std::optional<Bytes>>;
+  Files files_of(int node) {
+    Files files;
+    for (const std::string& path : machine(node).disk().all_paths()) {
+      if (path.find("/orders/") != std::string::npos)
+        files[path] = machine(node).disk().seen_bytes(path);
+    }
+    return files;
+  }
   Task<bool> append(int count) {
     return append_records(running(owner).node.partitions(), topic, appended, count);
   }
@@ -92,15 +103,6 @@ TEST_F(VerifiedReplicas, ByteFlippedBelowAFollowersCache_IsReportedAndRepaired) 
 
 // The temporary files stand for writes that are in progress.
 TEST_F(VerifiedReplicas, ComparisonAndScrub_ChangeNoFileOfAReplica) {
-  using Files = std::map<std::string, std::optional<Bytes>>;
-  const auto files_of = [this](int node) {
-    Files files;
-    for (const std::string& path : machine(node).disk().all_paths()) {
-      if (path.find("/orders/") != std::string::npos)
-        files[path] = machine(node).disk().seen_bytes(path);
-    }
-    return files;
-  };
   sim.run_for(30s);
   std::map<int, Files> before;
   for (const int node : {owner, follower, other}) {
@@ -115,7 +117,7 @@ TEST_F(VerifiedReplicas, ComparisonAndScrub_ChangeNoFileOfAReplica) {
   for (const auto& [node, files] : before) EXPECT_TRUE(files_of(node) == files) << "scrubbed";
 }
 
-TEST_F(VerifiedReplicas, ReplicasThatWereClosedAsIdle_AreComparedAndStayClosed) {
+TEST_F(VerifiedReplicas, ReplicasThatWereClosedAsIdle_AreComparedAndStayUnchanged) {
   const std::uint64_t bytes = compare().bytes;
   const auto all_closed = [this] {
     return std::ranges::none_of(std::array{1, 2, 3}, [this](int node) {
@@ -124,10 +126,12 @@ TEST_F(VerifiedReplicas, ReplicasThatWereClosedAsIdle_AreComparedAndStayClosed) 
   };
   ASSERT_TRUE(sim.run_until(all_closed, 2h));
   sim.run_for(5s);
+  const std::array before{files_of(1), files_of(2), files_of(3)};
   const wire::ReplicaComparison found = compare();
   EXPECT_TRUE(found.differences.empty() && found.unchecked.empty());
   EXPECT_EQ(found.bytes, bytes);
   EXPECT_TRUE(all_closed());
+  EXPECT_TRUE(before == (std::array{files_of(1), files_of(2), files_of(3)}));
 }
 
 TEST_F(VerifiedReplicas, DeadFollower_IsReportedButIsNoDifference) {
