@@ -3,6 +3,7 @@
 #include "internal/core/wire/backlog_messages.h"
 #include "internal/core/wire/disk_messages.h"
 #include "internal/core/wire/fanout_messages.h"
+#include "internal/core/wire/freeing_messages.h"
 #include "internal/core/wire/progress_messages.h"
 #include "internal/core/wire/promote_messages.h"
 #include "pkg/base/assert.h"
@@ -33,5 +34,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check(&narad::wire::decode_backlog_query, body);
   check(&narad::wire::decode_backlog_report, body);
   check(&narad::wire::decode_consumer_report, body);
+  check(&narad::wire::decode_free_call, body);
   return 0;
 }

@@ -181,6 +181,7 @@ function addConsoleSteps(helpers) {
 
   step('chosen dead letters are redriven, and one that is gone is named', async () => {
     await browser.goTo('topics/mail-dead/messages');
+    await browser.shows('#heading', 'mail-dead');  // the previous view also lists three messages
     await listed(3);
     await browser.click('#message-actions [name=all]');
     await browser.shows('#message-actions', '3 chosen');
