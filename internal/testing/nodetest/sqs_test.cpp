@@ -143,6 +143,7 @@ TEST(SqsNodes, AnyNodeServesANewQueue_AndBothApisSeeItsMessages) {
   EXPECT_EQ(consumed["id"], sent["MessageId"]);
   EXPECT_EQ(consumed["a"], "v");
   EXPECT_EQ(c.broker(1).view()->topics.get("q")->topic.replication_factor, 3u);
+  EXPECT_EQ(c.broker(1).view()->topics.get("q")->topic.keep_acked, kKeepAckedAsRetention);
 
   ASSERT_EQ(c.native(1, http::Method::post, "/v1/topics/q/produce", "native").status, 202);
   EXPECT_EQ(c.sqs(2, "ReceiveMessage", R"("WaitTimeSeconds":5)")["Body"], "native");

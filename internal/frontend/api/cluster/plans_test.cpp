@@ -245,6 +245,16 @@ TEST(ExecutePlan, ReplicaChanges_CreateAChildInPlaceAndDetachItWithoutDeletingIt
   EXPECT_EQ(f.broker.view()->topics.find("copy")->topic.parent, "");
 }
 
+TEST(ExecutePlan, NewReplica_KeepsSettledMessagesAsItsParentDoes) {
+  Planning f;
+  f.apply(metastore::RaiseFeatureLevel{kFreeingFeatureLevel, f.broker.view()->versions.members});
+  ASSERT_EQ(f.patch("/v1/topics/orders", R"({"keep_acked_ms":5})").status, 200);
+  PlanRequest more{{}, {{"orders", "copy"}}};
+  for (std::uint32_t p = 0; p < 4; ++p) more.entries.push_back(to(p, "n3", "copy"));
+  f.start(more);
+  EXPECT_EQ(f.broker.view()->topics.find("copy")->topic.keep_acked, 5);
+}
+
 TEST(VerifyPlan, PartOfARunningPlan_IsOnItsWayWhileMovingOrQueued) {
   Planning f;
   f.start({{to(0, "n2"), to(1, "n2")}});
