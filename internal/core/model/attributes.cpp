@@ -13,6 +13,7 @@ namespace {
 constexpr std::uint8_t kHasDelay = 1;
 constexpr std::uint8_t kReturned = 2;
 constexpr std::uint8_t kHasDeduplicationId = 4;
+constexpr std::uint8_t kIsCopy = 8;
 
 bool is_header_name_character(char c) {
   const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
@@ -143,10 +144,8 @@ std::string attributes_of_copy(std::string_view encoded, const MessageId& place)
   return encode_attributes(attributes);
 }
 
-bool is_id_of_copy(std::string_view deduplication_id) {
-  constexpr std::size_t kVersionAt = 14;
-  return deduplication_id.size() > kVersionAt && deduplication_id[kVersionAt] == '8' &&
-         parse_message_id(deduplication_id);
+void mark_as_copy(std::string& encoded) {
+  encoded.front() = static_cast<char>(static_cast<std::uint8_t>(encoded.front()) | kIsCopy);
 }
 
 std::string id_of_dead_letter(const MessageId& place) { return "dead-" + to_string(place); }
@@ -168,6 +167,10 @@ std::optional<UnixMillis> due_time(std::string_view encoded, UnixMillis committe
 
 bool is_returned(std::string_view encoded) {
   return (ByteReader(as_bytes(encoded)).u8() & kReturned) != 0;
+}
+
+bool is_marked_as_copy(std::string_view encoded) {
+  return (ByteReader(as_bytes(encoded)).u8() & kIsCopy) != 0;
 }
 
 }  // namespace narad

@@ -4,14 +4,15 @@
 // form as opaque bytes, which are empty for a message without attributes. Needs feature level 10.
 // Pure.
 //
-//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id
+//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id, 8 is a copy (level 13)
 //   with a delay: i64 due time in Unix ms, varint delay in ms
 //   varint number of origins, each {string topic, u64 incarnation, varint partition, varint offset,
 //     u8 rejected, string detail, varint deliveries, i64 time first produced}
 //   varint number of headers, each {string name, u8 binary, string value}
 //   with a deduplication id: string id
 //
-// A string is a varint length and the bytes. Anything after these fields is ignored.
+// A string is a varint length and the bytes. Other flags, and anything after these fields, are
+// ignored.
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -98,8 +99,10 @@ MessageAttributes decode_attributes(std::string_view encoded);
 // derived_id() of the record's place. The producer's own id would not do: two messages that were
 // sent with one id, a window apart, may be copied together.
 std::string attributes_of_copy(std::string_view encoded, const MessageId& place);
-// Whether it has the form that attributes_of_copy() gives it.
-bool is_id_of_copy(std::string_view deduplication_id);
+// Marks the copy that fan-out makes for a child with a window. Its id cannot show that, because a
+// producer may choose any id. Decoding drops the mark, so a dead letter or a redriven message has
+// none. REQUIRES: `encoded` comes from attributes_of_copy().
+void mark_as_copy(std::string& encoded);
 // One topic may get a record as a copy, as a dead letter and by a redrive, so each way has its own
 // deduplication ids.
 std::string id_of_dead_letter(const MessageId& place);
@@ -113,5 +116,6 @@ std::string deduplication_id_of(std::string_view encoded, const MessageId& id);
 // commit, even if the accepting node's clock was far ahead.
 std::optional<UnixMillis> due_time(std::string_view encoded, UnixMillis committed);
 bool is_returned(std::string_view encoded);
+bool is_marked_as_copy(std::string_view encoded);
 
 }  // namespace narad

@@ -75,6 +75,18 @@ TEST(Attributes, Encoding_IsFixedAndAnyTruncationGivesNone) {
   EXPECT_EQ(encode_attributes({}), "");
 }
 
+TEST(Attributes, MarkOfACopy_IsOneFlagThatDecodingIgnores) {
+  const MessageId place = derived_id(Incarnation(1), PartitionId(2), Offset(3), UnixMillis(4));
+  const std::string plain = attributes_of_copy("", place);
+  std::string marked = plain;
+  mark_as_copy(marked);
+  EXPECT_EQ(marked, cat('\x0c', plain.substr(1)));
+  EXPECT_TRUE(is_marked_as_copy(marked));
+  EXPECT_FALSE(is_marked_as_copy(plain));
+  EXPECT_FALSE(is_marked_as_copy(""));
+  EXPECT_EQ(encode_attributes(decode_attributes(marked)), plain);
+}
+
 TEST(Attributes, DueTime_IsAtMostTheDelayAfterTheCommit) {
   const std::string encoded =
       encode_attributes({.headers = {}, .delay = {{UnixMillis(1000), 300ms}}});

@@ -456,7 +456,7 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   deduplication::WindowRules rules;
   if (pin->deduplicator) {
     NARAD_CO_TRY(const auto topic, row(id.topic, batch.incarnation));
-    rules = {topic->topic.ordering, topic->topic.kept_ms(), !topic->topic.parent.empty()};
+    rules = {topic->topic.ordering, topic->topic.kept_ms()};
   }
   auto committing = pin->deduplicator ? pin->deduplicator->commit(std::move(batch), rules)
                                       : pin->log->commit(std::move(batch));

@@ -1,5 +1,5 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/seglog pkg/metrics internal/core/model internal/core/wire
-    internal/cluster/metastore internal/cluster/peer internal/cluster/membership
+  DEPS pkg/base pkg/env pkg/async pkg/seglog pkg/metrics pkg/reasons internal/core/model
+    internal/core/wire internal/cluster/metastore internal/cluster/peer internal/cluster/membership
     internal/storage/fanout_cursors internal/storage/partitions internal/messages/dispatch
   TEST_DEPS pkg/sim)

@@ -56,12 +56,15 @@ bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limit
   message->accepted_at = now;
   message->payload = std::move(record.payload);
   const PartitionId from = cursor.parent.id.partition;
-  message->id = stores_ids_ ? record.id_at(cursor.parent.ownership.incarnation, from) : record.id;
+  const bool stores_ids = feature_level_ >= kQueueFeatureLevel;
+  message->id = stores_ids ? record.id_at(cursor.parent.ownership.incarnation, from) : record.id;
   message->attributes =
       cursor.deduplicated
           ? attributes_of_copy(record.attributes,
                                record.place_id(cursor.parent.ownership.incarnation, from))
           : std::move(record.attributes);
+  if (cursor.deduplicated && feature_level_ >= kWindowMarksFeatureLevel)
+    mark_as_copy(message->attributes);
   messages_.push_back(std::move(message));
   bytes_ += size;
   end_ = end_.next();

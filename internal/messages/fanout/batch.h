@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "internal/core/model/feature_level.h"
 #include "internal/core/model/message.h"
 #include "internal/messages/fanout/links.h"
 
@@ -58,9 +59,10 @@ struct Part {
 // records to copy, or all records that cannot be read.
 class Batch {
  public:
-  // With `stores_ids`, the copy of a record that was stored without an id gets the derived one.
-  explicit Batch(Offset from, bool stores_ids = false)
-      : from_(from), end_(from), stores_ids_(stores_ids) {}
+  // The copies have only what the cluster's feature level allows: the derived id of a record that
+  // was stored without one, and the mark of a copy.
+  explicit Batch(Offset from, std::uint64_t feature_level = kBaseFeatureLevel)
+      : from_(from), end_(from), feature_level_(feature_level) {}
 
   // Adds the record and returns true, unless the batch is full, the record is not due at `now`, or
   // unreadable records precede it. After false, no more records may be added. A delay counts from
@@ -92,7 +94,7 @@ class Batch {
  private:
   Offset from_;
   Offset end_;
-  bool stores_ids_;
+  std::uint64_t feature_level_;
   std::vector<MessagePtr> messages_;
   std::size_t bytes_ = 0;
   std::optional<UnixMillis> first_due_, last_due_;

@@ -7,6 +7,7 @@
 #include "internal/messages/fanout/files.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::fanout {
 namespace {
@@ -50,7 +51,8 @@ Cursor::Cursor(Shared& shared, CursorSpec spec, std::shared_ptr<ParentLog> paren
       env_(shared.env),
       spec_(std::move(spec)),
       parent_(std::move(parent)),
-      wake_(shared.env) {}
+      wake_(shared.env),
+      limits_(shared.options.batch) {}
 
 void Cursor::stop() {
   if (std::exchange(stopped_, true)) return;
@@ -80,7 +82,7 @@ Task<void> Cursor::run() {
     if (over()) break;
     if (done) {
       recovered();
-    } else {
+    } else if (!shorten_batch(done.error())) {
       keep_for_retry();
       co_await back_off(done.error());
     }
@@ -177,9 +179,8 @@ Task<void> Cursor::wait_for_records() {
     (void)co_await wake_.wait_for(std::min(left + kDueLinger, kSleepMax));
   }
   // Records that arrived while the last batch was being committed have already waited that long.
-  const BatchLimits& limits = shared_.options.batch;
-  while (!over() && tail_at_ && *lag() < limits.records &&
-         parent_->committed_bytes() - tail_bytes_ < limits.bytes) {
+  while (!over() && tail_at_ && *lag() < limits_.records &&
+         parent_->committed_bytes() - tail_bytes_ < limits_.bytes) {
     const Nanos left = *tail_at_ + shared_.options.linger - env_.clock.mono();
     if (left <= 0ns) co_return;
     (void)co_await parent_->changed().wait_for(left);
@@ -201,11 +202,10 @@ Task<Result<void>> Cursor::read_batch() {
   const auto fetched =
       co_await pin->log->prefetch(progress_->next(), Deadline::after(shared_.env, kStoreWaitMax));
   if (!fetched) co_return is_store_fetching(fetched.error()) ? ok() : fetched;
-  const BatchLimits& limits = shared_.options.batch;
   Budget::Share memory =
-      co_await shared_.sending.take(limits.bytes + limits.records * kRecordOverheadBytes);
+      co_await shared_.sending.take(limits_.bytes + limits_.records * kRecordOverheadBytes);
   if (over()) co_return ended();
-  Batch batch(progress_->next(), shared_.metastore.view()->feature_level >= kQueueFeatureLevel);
+  Batch batch(progress_->next(), shared_.metastore.view()->feature_level);
   const Offset hwm = pin->log->hwm();
   const Nanos began = env_.clock.mono();
   tail_bytes_ = parent_->committed_bytes();
@@ -226,7 +226,7 @@ Task<Result<void>> Cursor::fill(std::shared_ptr<Partition> log, Batch& batch) {
     batch.skip_to(log->oldest());
     co_return ok();
   }
-  const BatchLimits& limits = shared_.options.batch;
+  const BatchLimits limits = limits_;
   const Offset hwm = log->hwm();
   std::size_t wanted = spec_.delay_ms > 0 ? kFirstDelayedRead : limits.records;
   while (batch.end() < hwm && batch.records() < limits.records && batch.bytes() < limits.bytes) {
@@ -314,6 +314,7 @@ void Cursor::finish_batch() {
   const Batch batch = std::move(*batch_);
   batch_.reset();
   memory_.shrink_to(0);
+  limits_.records = std::min(2 * limits_.records, shared_.options.batch.records);
   head_due_ = tail_at_ ? std::nullopt : batch.last_due();
   if (batch.records() > 0) shared_.metrics.finished(batch);
   const std::uint64_t dropped = progress_->advance(batch.end());
@@ -373,6 +374,16 @@ Task<Result<void>> Cursor::store(Offset next) {
 }
 
 // ---- failures ----------------------------------------------------------------------------------
+
+// An owner stores all new ids of a commit or none. It must not store a prefix: the cursor would
+// repeat that with the rest until its ids had expired, and the child would get it twice.
+bool Cursor::shorten_batch(const Error& refusal) {
+  if (!refusal.has(reasons::kDeduplicationFull) || !batch_ || batch_->records() <= 1) return false;
+  limits_.records = batch_->records() / 2;
+  batch_.reset();
+  memory_.shrink_to(0);
+  return true;
+}
 
 // Keeps the batch in memory if the budget for retries has room. Otherwise it is read again.
 void Cursor::keep_for_retry() {

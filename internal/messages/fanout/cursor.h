@@ -79,6 +79,8 @@ class Cursor {
   // Fails unless a file that was opened before the call is certain to be this cursor's own.
   Result<void> check_file_is_ours() const;
   void finish_batch();
+  // Returns true if the child may have room for a shorter batch, which is then read next.
+  bool shorten_batch(const Error& refusal);
   void keep_for_retry();
   Task<void> back_off(Error why);
   void recovered();
@@ -97,6 +99,7 @@ class Cursor {
   std::optional<Offset> start_;       // empty until it is known
   std::optional<Progress> progress_;  // empty until the start is stored
 
+  BatchLimits limits_;  // of the next batch; lower than the options while the child lacks room
   std::optional<Batch> batch_;
   Budget::Share memory_;                   // of batch_
   bool retrying_ = false;                  // memory_ comes from Shared::retrying

@@ -2,6 +2,7 @@
 // whole nodes and are in internal/node.
 #include <gtest/gtest.h>
 
+#include "internal/core/model/attributes.h"
 #include "internal/core/wire/fanout_messages.h"
 #include "internal/messages/fanout/batch.h"
 #include "internal/messages/fanout/budget.h"
@@ -143,6 +144,17 @@ TEST(Batch, DelayedRecord_IsNotTakenBeforeItIsDue) {
   Batch plain(Offset(0));
   EXPECT_TRUE(plain.add(record(0, "k", 9000), a_cursor(), {}, UnixMillis(1500)))
       << "a child without a delay does not wait for a clock that is behind";
+}
+
+TEST(Batch, ChildHasAWindow_CopiesAreMarkedFromFeatureLevel13) {
+  CursorSpec cursor = a_cursor();
+  cursor.deduplicated = true;
+  for (const std::uint64_t level : {12, 13}) {
+    Batch batch(Offset(0), level);
+    ASSERT_TRUE(batch.add(record(0), cursor, {}, UnixMillis(0)));
+    const std::vector<Part> parts = batch.parts(Progress(Offset(0)), cursor, {3, 3});
+    EXPECT_EQ(is_marked_as_copy(parts.at(0).commit.records.at(0).message->attributes), level == 13);
+  }
 }
 
 TEST(Batch, Retry_HoldsTheUncopiedRecordsInOrderForThePresentPartitions) {

@@ -86,18 +86,19 @@ Task<Result<CommitOutcome>> Deduplicator::commit_new(CommitBatch batch,
   std::vector<CommitRecord> records = std::exchange(batch.records, {});
   std::map<Digest, std::size_t> firsts;  // of each new id, its first record
   std::vector<std::size_t> fresh;        // those records, in their order
+  std::vector<bool> is_copy;             // of each of them
   for (std::size_t i = 0; i < records.size(); ++i) {
     if (const auto original = window_.find(digests[i])) {
       outcome.places[i] = *original;
     } else if (firsts.emplace(digests[i], i).second) {
       outcome.places[i].id = records[i].message->id;
       fresh.push_back(i);
+      is_copy.push_back(is_marked_as_copy(records[i].message->attributes));
       batch.records.push_back(std::move(records[i]));
     }
   }
   if (!fresh.empty()) {
-    const auto copies = static_cast<std::size_t>(
-        std::ranges::count_if(fresh, [&](std::size_t i) { return is_of_copy(digests[i]); }));
+    const auto copies = static_cast<std::size_t>(std::ranges::count(is_copy, true));
     NARAD_CO_TRY(check_room(fresh.size(), copies));
     claimed_copies_ += copies;
     for (const std::size_t i : fresh) claimed_.insert(digests[i]);
@@ -122,7 +123,7 @@ Task<Result<CommitOutcome>> Deduplicator::commit_new(CommitBatch batch,
       place.duplicate = n < known;
       if (place.duplicate) continue;
       place.offset = outcome.first.plus(n - known);
-      window_.add(digests[fresh[n]], place.offset, place.id, env_.clock.mono());
+      window_.add(digests[fresh[n]], place.offset, place.id, env_.clock.mono(), is_copy[n]);
     }
     expire();
   }
@@ -138,9 +139,7 @@ Task<Result<CommitOutcome>> Deduplicator::commit_new(CommitBatch batch,
 }
 
 Result<void> Deduplicator::check_room(std::size_t ids, std::size_t copies) const {
-  // A batch that is larger than the copies' whole share must not wait forever.
-  if (rules_.is_child && copies * IdWindow::kBytesPerId > copy_memory_.left() &&
-      !copy_memory_.is_unused()) {
+  if (copies * IdWindow::kBytesPerId > copy_memory_.left()) {
     return Error(
                Errc::unavailable,
                cat("copies to children would exceed half of the deduplication ids at the owner of ",
@@ -246,7 +245,7 @@ Task<Result<void>> Deduplicator::read_from(Offset from) {
       const Nanos age = age_of(record, wall, rules_.window_ms);
       if (age >= length()) continue;
       window_.add(digest(record.key, record.attributes, record.id), record.offset, record.id,
-                  now - age);
+                  now - age, is_marked_as_copy(record.attributes));
     }
     next = read.value().next;
   }
@@ -258,8 +257,7 @@ Task<Result<void>> Deduplicator::read_from(Offset from) {
 void Deduplicator::expire() {
   window_.forget_below(marks_->forgotten_below);
   window_.expire(env_.clock.mono() - length());
-  const std::size_t copies = rules_.is_child ? window_.copies() + claimed_copies_ : 0;
-  copy_memory_.set(copies * IdWindow::kBytesPerId);
+  copy_memory_.set((window_.copies() + claimed_copies_) * IdWindow::kBytesPerId);
   memory_.set((window_.size() + claimed_.size()) * IdWindow::kBytesPerId);
   if (window_.size() > 0 && !std::exchange(expiring_, true))
     tasks_.spawn("deduplicate: expire", expire_later());

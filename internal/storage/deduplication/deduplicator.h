@@ -16,7 +16,7 @@
 
 namespace narad::deduplication {
 
-// The memory of a node's ids. Those of fan-out copies count in both.
+// The memory of a node's ids. Those of records that are marked as copies count in both.
 struct IdBudgets {
   std::shared_ptr<MemoryBudget> all, copies;
 };
@@ -24,7 +24,6 @@ struct IdBudgets {
 // The topic's settings.
 struct WindowRules : Ordering {
   std::int64_t kept_ms = 0;  // Topic::kept_ms()
-  bool is_child = false;
 };
 
 class Deduplicator {

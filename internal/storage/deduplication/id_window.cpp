@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "internal/core/model/attributes.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/checksum.h"
 
@@ -12,7 +11,7 @@ Digest digest_of(const Digest& seeds, std::string_view key, std::string_view ded
   const auto half = [&](std::uint64_t seed) {
     return xxh3(as_bytes(deduplication_id), xxh3(as_bytes(key), seed));
   };
-  return {half(seeds[0]), half(seeds[1]) << 1U | (is_id_of_copy(deduplication_id) ? 1U : 0U)};
+  return {half(seeds[0]), half(seeds[1])};
 }
 
 Nanos age_of(const StoredRecord& record, UnixMillis now, std::int64_t window_ms) {
@@ -25,28 +24,29 @@ Nanos age_of(const StoredRecord& record, UnixMillis now, std::int64_t window_ms)
 
 std::optional<Placement> IdWindow::find(const Digest& digest) const {
   const auto found = index_.find(digest);
-  if (found == index_.end() || (*found)->offset < forgotten_below_) return std::nullopt;
-  return Placement{(*found)->offset, (*found)->id, true};
+  if (found == index_.end() || (*found)->offset() < forgotten_below_) return std::nullopt;
+  return Placement{(*found)->offset(), (*found)->id, true};
 }
 
-void IdWindow::add(const Digest& digest, Offset offset, const MessageId& id, Nanos at) {
+void IdWindow::add(const Digest& digest, Offset offset, const MessageId& id, Nanos at,
+                   bool is_copy) {
   if (const auto known = index_.find(digest); known != index_.end()) {
-    if ((*known)->offset >= offset) return;
+    if ((*known)->offset() >= offset) return;
     index_.erase(known);
   }
   if (!entries_.empty()) at = std::max(at, entries_.back().at);
-  copies_ += is_of_copy(digest) ? 1 : 0;
-  index_.insert(&entries_.emplace_back(Entry{digest, offset, id, at}));
+  copies_ += is_copy ? 1 : 0;
+  index_.insert(&entries_.emplace_back(Entry{digest, offset.value(), is_copy, id, at}));
 }
 
 void IdWindow::expire(Nanos at) {
   const auto first_has_ended = [&] {
     return !entries_.empty() &&
-           (entries_.front().at <= at || entries_.front().offset < forgotten_below_);
+           (entries_.front().at <= at || entries_.front().offset() < forgotten_below_);
   };
   if (!first_has_ended()) return;
   for (; first_has_ended(); entries_.pop_front()) {
-    copies_ -= is_of_copy(entries_.front().digest) ? 1 : 0;
+    copies_ -= entries_.front().is_copy;
     const auto found = index_.find(entries_.front().digest);
     if (found != index_.end() && *found == &entries_.front()) index_.erase(found);
   }

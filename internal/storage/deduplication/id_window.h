@@ -12,12 +12,10 @@
 
 namespace narad::deduplication {
 
-// 127 bits, so that no two ids of a window share one by chance. The last bit is is_id_of_copy().
+// 128 bits, so that no two ids of a window share one by chance.
 using Digest = std::array<std::uint64_t, 2>;
 // `key` is empty for the scope `topic`. `seeds` are random, and the same for a whole window.
 Digest digest_of(const Digest& seeds, std::string_view key, std::string_view deduplication_id);
-
-inline bool is_of_copy(const Digest& digest) { return (digest[1] & 1U) != 0; }
 
 // Returns how long ago a record was stored, by this node's wall clock.
 Nanos age_of(const StoredRecord& record, UnixMillis now, std::int64_t window_ms);
@@ -28,7 +26,9 @@ class IdWindow {
 
   std::optional<Placement> find(const Digest& digest) const;
   // A later record with the same digest replaces an earlier one. `at` is a monotonic time.
-  void add(const Digest& digest, Offset offset, const MessageId& id, Nanos at);
+  // `is_copy` only decides whether copies() counts the record.
+  void add(const Digest& digest, Offset offset, const MessageId& id, Nanos at,
+           bool is_copy = false);
   // Forgets the ids that were stored at or before `at`.
   void expire(Nanos at);
   // Forgets the ids of the records below `end`. The next expire() frees their memory.
@@ -41,9 +41,11 @@ class IdWindow {
  private:
   struct Entry {
     Digest digest;
-    Offset offset;
+    std::uint64_t offset_value : 63;
+    std::uint64_t is_copy : 1;
     MessageId id;
     Nanos at;
+    Offset offset() const { return Offset(offset_value); }
   };
   // Hashes and compares entries by their digests.
   struct ByDigest {

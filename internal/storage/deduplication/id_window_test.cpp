@@ -23,6 +23,15 @@ TEST(IdWindow, IdIsStoredAgain_TheLaterRecordOutlivesTheEarlier) {
   EXPECT_EQ(window.size(), 0u);
 }
 
+TEST(IdWindow, Copies_AreCountedUntilTheyExpire) {
+  IdWindow window;
+  window.add({1, 2}, Offset(0), {}, 1s, true);
+  window.add({1, 3}, Offset(1), {}, 2s, false);
+  EXPECT_EQ(window.copies(), 1u);
+  window.expire(1s);
+  EXPECT_EQ(window.copies(), 0u);
+}
+
 TEST(IdWindow, Digest_KeepsKeyAndIdApart) {
   const Digest seeds{5, 6};
   EXPECT_EQ(digest_of(seeds, "ab", "c"), digest_of(seeds, "ab", "c"));

@@ -58,6 +58,12 @@ class OrderedTest : public QueueTest {
     spec.visibility_timeout_ms = 600'000;
     return spec;
   }
+  // Gives an ordinary `parent` an ordered child, on nodes with room for 12,288 ids.
+  Topic begin_with_little_memory(int nodes = 1) {
+    configure = [](Config& config) { config.storage.ordering_memory_bytes = 1U << 20U; };
+    begin_with(nodes, {});
+    return c.on(1, c.broker(1).create_child({spec_of("audit", kOrdered), link()})).value();
+  }
   Topic create(std::string name, Ordering ordering, std::int64_t retention_ms = 0) {
     metastore::TopicSpec spec = spec_of(std::move(name), ordering);
     spec.retention_ms = retention_ms;
@@ -251,10 +257,7 @@ TEST_F(Window, RetentionIsShorter_ItEndsDeliveriesUnderSteadyTrafficAndKeepsTheI
 }
 
 TEST_F(Window, CopiesHaveHalfOfTheIds_TheyWaitAndProducesGetTheRest) {
-  configure = [](Config& config) { config.storage.ordering_memory_bytes = 1U << 20U; };
-  begin_with(1, {});
-  const Topic child =
-      c.on(1, c.broker(1).create_child({spec_of("audit", kOrdered), link()})).value();
+  const Topic child = begin_with_little_memory();
   for (int n = 0; n < 9; ++n) accept(parent, 1000);
   c.sim.run_for(20s);
   restart(1, true);
@@ -264,6 +267,49 @@ TEST_F(Window, CopiesHaveHalfOfTheIds_TheyWaitAndProducesGetTheRest) {
   EXPECT_TRUE(attempt(numbered('a', 6'144)));
   c.sim.run_for(11min);
   EXPECT_EQ(progress(child).backlog, 9'000u);
+}
+
+TEST_F(Window, BatchOfCopiesExceedsTheRoom_TheCopiesFillItAndNoneIsStoredTwice) {
+  const Topic child = begin_with_little_memory();
+  script.refuse = [](const TopicPartition&) { return true; };
+  for (int n = 0; n < 14; ++n) accept(parent, 1000);
+  script.refuse = nullptr;
+  for (const std::uint64_t copied : {6'144, 12'288, 14'000}) {
+    c.sim.run_for(20s);
+    EXPECT_EQ(progress(child).backlog, copied);
+    restart(1, false);
+    c.sim.run_for(290s);
+  }
+}
+
+TEST_F(Window, ProducesLeaveLittleRoomOnAnotherNode_TheCopiesFillIt) {
+  const Topic child = begin_with_little_memory(3);
+  const Topic source = std::exchange(parent, child);
+  place(child, 3);
+  ASSERT_TRUE(attempt(numbered('a', 9'000)));
+  accept(source, 4'000);
+  c.sim.run_for(20s);
+  ASSERT_NE(owner_of(c, child), owner_of(c, source));
+  EXPECT_EQ(progress(child).backlog, 12'288u);
+}
+
+TEST_F(Window, ProducersIdHasTheFormOfACopys_ItDoesNotUseTheShareOfCopies) {
+  const Topic child = begin_with_little_memory();
+  accept(parent, 10);
+  c.sim.run_for(2s);
+  parent = child;
+  Texts uuids;
+  for (std::uint64_t n = 0; n < 7'000; ++n)
+    uuids.push_back(
+        to_string(derived_id(Incarnation(1), PartitionId(0), Offset(n), UnixMillis(0))));
+  const auto copied_ids = [&] {
+    return c.running(1).node.partitions().copied_id_memory().used / 64;
+  };
+  EXPECT_TRUE(attempt(uuids));
+  EXPECT_EQ(copied_ids(), 10u);
+  restart(1, true);
+  EXPECT_TRUE(put(uuids[0]).duplicate);
+  EXPECT_EQ(copied_ids(), 10u);
 }
 
 TEST_F(Window, ChildAlsoGetsDeadLettersAndARedrive_NoneIsTakenForItsCopy) {
