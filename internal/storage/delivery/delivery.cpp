@@ -294,10 +294,9 @@ Task<Result<bool>> Delivery::read_keys(Offset end, KeyReader reader, Deadline de
 
 std::uint64_t Delivery::behind_keys() {
   if (!state_->config.ordered || !state_->stored_leases->is_extended()) return 0;
-  const DeliveryStats now = stats();
+  state_->table.expire(state_->now());
   state_->follow_changes();
-  const std::uint64_t others = now.in_flight + now.delayed + now.exhausted;
-  return state_->selector->behind_keys(now.backlog() - std::min(now.backlog(), others));
+  return state_->selector->behind_keys();
 }
 
 std::optional<Lease> Delivery::hold(const StoredRecord& record, Nanos time,

@@ -45,7 +45,7 @@ class Selector {
   virtual bool may_hold(const StoredRecord& record, const MayPass& may_pass) const { return true; }
   virtual void note_held(const StoredRecord& record) {}
   virtual bool is_behind_key(const StoredRecord& ready_record) const { return false; }
-  virtual std::uint64_t behind_keys(std::uint64_t ready_records) const { return 0; }
+  virtual std::uint64_t behind_keys() { return 0; }
   // Forgets what it has read from the log, because other records will get some of those offsets.
   virtual void forget_log() {}
 };

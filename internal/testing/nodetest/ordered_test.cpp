@@ -470,6 +470,18 @@ TEST_F(InOrder, KeyWithALargeBacklog_BlocksNoOther) {
   }
 }
 
+TEST_F(InOrder, LargeBacklogAndDelaysOfAnotherKey_AllMessagesBehindAKeyAreCounted) {
+  begin_with(1, kOrdered);
+  ASSERT_TRUE(attempt(numbered('a', 20'001)));
+  put("b");
+  ASSERT_TRUE(c.on(1, c.broker(1).send(make(numbered('b', 500), 1h))));
+  ASSERT_EQ(take(parent, 1).size(), 1u);
+  const auto open = c.running(1).node.partitions().find_open({parent.name, PartitionId(0)});
+  ASSERT_TRUE(c.on(1, open->delivery->read_keys(open->log->hwm(), delivery::KeyReader::observer,
+                                                Deadline::after(c.machine(1).env(), 1min))));
+  EXPECT_EQ(open->delivery->behind_keys(), 20'000u);
+}
+
 TEST_F(InOrder, MemoryForKeysIsUsedUp_TheLimitIsNamedAndDeliveryGoesOn) {
   configure = [](Config& config) { config.storage.ordering_memory_bytes = 1U << 20U; };
   begin_with(1, {.window_ms = 30'000, .ordered = true});

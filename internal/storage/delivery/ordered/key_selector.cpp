@@ -16,8 +16,6 @@ constexpr Nanos kScanTime = std::chrono::seconds(1);
 constexpr Nanos kLookAheadTime = std::chrono::milliseconds(500);
 constexpr std::uint64_t kLookAheadRecords = 4096;
 constexpr std::uint64_t kUncutResponseBytes = 4U << 20U;
-// Up to this many queued records, those behind their keys are counted one by one.
-constexpr std::uint64_t kExactCountRecords = 20'000;
 // A partition may queue this many records even if the node's memory for keys is used up.
 constexpr std::uint64_t kQueuedRecordsMin = 4096;
 // This keeps the journal small enough for one call to a follower.
@@ -53,13 +51,6 @@ std::uint64_t KeySelector::ready() {
   const std::uint64_t unscanned =
       scan_is_full() ? 0 : hwm.minus(std::min(hwm, keys_.scan_position()));
   return std::min(allowed, keys_.ready_keys() + unscanned);
-}
-
-std::uint64_t KeySelector::behind_keys(std::uint64_t ready_records) const {
-  if (keys_.queued() <= kExactCountRecords) return keys_.count_held_back();
-  const Offset hwm = state_.source->bounds().hwm;
-  const std::uint64_t unscanned = hwm.minus(std::min(hwm, keys_.scan_position()));
-  return ready_records - std::min(ready_records, keys_.deliverable() + unscanned);
 }
 
 Task<Result<bool>> KeySelector::read_keys(Offset end, KeyReader reader, Deadline deadline) {

@@ -28,7 +28,7 @@ class KeySelector final : public Selector {
   bool is_behind_key(const StoredRecord& ready_record) const override {
     return keys_.is_held_back(key_hash(ready_record));
   }
-  std::uint64_t behind_keys(std::uint64_t ready_records) const override;
+  std::uint64_t behind_keys() override { return keys_.count_held_back(); }
   void forget_log() override { keys_.scan_again(); }
 
  private:

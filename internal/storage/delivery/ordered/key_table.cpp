@@ -23,11 +23,17 @@ void KeyTable::unlock(Offset offset) {
          later != followers_.end() && later->first == hash; later = followers_.erase(later))
       table_.excuse(later->second);
   }
+  classify(hash, offset);
+  just_unlocked_ = offset;
   refresh(hash);
 }
 
 void KeyTable::follow(const TableChange& change) {
   if (change.kind == TableChange::Kind::lease_ended) return unlock(change.records.begin);
+  // The end of a lease is followed by the record's new state, which unlock() has seen already.
+  const std::optional<Offset> unlocked = std::exchange(just_unlocked_, std::nullopt);
+  if (unlocked != change.records.begin || change.records.count() > 1)
+    classify_changed(change.records);
   for (Offset from = change.records.begin;;) {
     const auto head = heads_.lower_bound(from);
     if (head == heads_.end() || head->first >= change.records.end) return;
@@ -49,6 +55,7 @@ void KeyTable::add(Offset offset, std::uint64_t hash) {
     ++key.deliverable;
     ++deliverable_;
   }
+  classify(hash, offset);
   if (was_empty) refresh(hash);
 }
 
@@ -58,14 +65,17 @@ void KeyTable::scan_again() {
   heads_.clear();
   fresh_.clear();
   returned_.clear();
+  unready_.clear();
+  unclassified_.reset();
   scanned_ = Offset(0);
-  queued_ = deliverable_ = 0;
+  queued_ = deliverable_ = held_back_ = 0;
 }
 
 void KeyTable::lock(Offset offset, std::uint64_t hash) {
   locks_.emplace(offset, hash);
   if (offset >= scanned_) unscanned_.emplace(hash, offset);
   if (++keys_[hash].locks > 1) followers_.emplace(hash, offset);
+  classify(hash, offset);
   refresh(hash);
 }
 
@@ -99,16 +109,48 @@ bool KeyTable::is_held_back(std::uint64_t hash) const {
   return found != keys_.end() && found->second.deliverable == 0;
 }
 
-std::uint64_t KeyTable::count_held_back() const {
-  std::uint64_t count = 0;
-  if (queued_ == deliverable_) return count;
+std::uint64_t KeyTable::count_held_back() {
+  const std::optional<OffsetRun> range = std::exchange(unclassified_, std::nullopt);
+  if (!range) return held_back_;
   for (const auto& [hash, key] : keys_) {
-    for (std::size_t i = key.first; key.deliverable == 0 && i < key.queue.size(); ++i) {
-      const Offset at = key.queue[i];
-      count += locks_.contains(at) || table_.is_settled(at) || table_.is_waiting(at) ? 0 : 1;
-    }
+    auto at = std::lower_bound(key.queue.begin() + key.first, key.queue.end(), range->begin);
+    for (; at != key.queue.end() && *at < range->end; ++at) classify(hash, *at);
   }
-  return count;
+  return held_back_;
+}
+
+void KeyTable::classify(std::uint64_t hash, Offset offset) {
+  Key& key = keys_.at(hash);
+  if (!std::binary_search(key.queue.begin() + key.first, key.queue.end(), offset)) return;
+  if (locks_.contains(offset) || table_.is_settled(offset) || table_.is_waiting(offset)) {
+    if (unready_.emplace(offset, hash).second) ++key.unready;
+  } else if (unready_.erase(offset) > 0) {
+    --key.unready;
+  }
+  update_held_back(key);
+}
+
+void KeyTable::classify_changed(OffsetRun records) {
+  // The records below the frontier are about to leave their queues.
+  records = {std::max(records.begin, table_.frontier()), std::min(records.end, scanned_)};
+  if (records.begin >= records.end) return;
+  for (const auto* known : {&unready_, &heads_}) {
+    const auto found = records.count() == 1 ? known->find(records.begin) : known->end();
+    if (found != known->end()) return classify(found->second, records.begin);
+  }
+  const OffsetRun earlier = unclassified_.value_or(records);
+  unclassified_ = {std::min(earlier.begin, records.begin), std::max(earlier.end, records.end)};
+}
+
+void KeyTable::dequeue(Key& key, Offset offset) {
+  --queued_;
+  if (unready_.erase(offset) > 0) --key.unready;
+}
+
+void KeyTable::update_held_back(Key& key) {
+  const auto length = static_cast<std::uint32_t>(key.queue.size()) - key.first;
+  held_back_ -= std::exchange(key.held_back, key.deliverable > 0 ? 0 : length - key.unready);
+  held_back_ += key.held_back;
 }
 
 std::size_t KeyTable::next_queue_length() const {
@@ -124,7 +166,9 @@ void KeyTable::refresh(std::uint64_t hash) {
     fresh_.erase(key.queue[key.first]);
     returned_.erase(std::exchange(key.turn, 0));
   }
-  for (; !key.empty() && table_.is_settled(key.queue[key.first]); ++key.first) --queued_;
+  for (; !key.empty() && table_.is_settled(key.queue[key.first]); ++key.first)
+    dequeue(key, key.queue[key.first]);
+  update_held_back(key);
   if (key.first > key.queue.size() / 2) {
     key.queue = std::vector(key.queue.begin() + key.first, key.queue.end());
     key.first = 0;
@@ -138,6 +182,7 @@ void KeyTable::refresh(std::uint64_t hash) {
   if (key.locks > 0 || table_.is_waiting(head)) return;
   key.deliverable = static_cast<std::uint32_t>(key.queue.size()) - key.first;
   deliverable_ += key.deliverable;
+  update_held_back(key);
   if (table_.came_back(head)) {
     key.turn = ++turns_;
     returned_.emplace(key.turn, head);
@@ -178,17 +223,20 @@ void KeyTable::reserve_of(std::uint64_t hash, Nanos expiry, std::size_t count,
   std::size_t end = key.first;
   for (; end < key.queue.size() && out.size() - before < count; ++end) {
     const Offset offset = key.queue[end];
-    if (table_.is_settled(offset)) continue;
+    if (table_.is_settled(offset)) {
+      dequeue(key, offset);
+      continue;
+    }
     if (table_.is_waiting(offset)) break;
     table_.lease_chosen(offset, expiry, out);
     locks_.emplace(offset, hash);
     if (++key.locks > 1) followers_.emplace(hash, offset);
+    classify(hash, offset);
   }
   // The records that were settled behind the first leave the queue, so that no batch passes them
   // again.
   const std::size_t first = end - (out.size() - before);
   for (std::size_t i = first; i < end; ++i) key.queue[i] = out[before + i - first].offset;
-  queued_ -= first - key.first;
   key.first = static_cast<std::uint32_t>(first);
   refresh(hash);
 }

@@ -57,8 +57,9 @@ class KeyTable {
 
   // Whether a record of the key is leased, or its first one waits.
   bool is_held_back(std::uint64_t key) const;
-  // Counts the ready records of such keys. It visits every key.
-  std::uint64_t count_held_back() const;
+  // Returns how many ready records such keys have. It visits the keys only after a record inside a
+  // queue has changed without a lease, as when a user deletes it.
+  std::uint64_t count_held_back();
   // Return the lengths of the queue from which reserve() would begin, and of all ready keys'
   // queues.
   std::size_t next_queue_length() const;
@@ -77,6 +78,8 @@ class KeyTable {
     std::uint64_t turn = 0;  // its place in `returned_`, or 0
 
     std::uint32_t deliverable = 0;  // its part of `deliverable_`; 0 unless it is ready
+    std::uint32_t unready = 0;      // its records in `unready_`
+    std::uint32_t held_back = 0;    // its part of `held_back_`; 0 if it is ready
     bool redriven = false;          // its locks, if any, are those of a redrive
     bool empty() const { return first == queue.size(); }
   };
@@ -84,6 +87,13 @@ class KeyTable {
   // Drops the settled records at the front of the key's queue, and decides whether it is ready.
   void refresh(std::uint64_t hash);
   void unlock(Offset offset);
+  // Updates `unready_` for a record, if it is in the key's queue.
+  void classify(std::uint64_t hash, Offset offset);
+  // The same for records whose keys the caller does not know.
+  void classify_changed(OffsetRun records);
+  // Takes a record that leaves the key's queue out of the totals.
+  void dequeue(Key& key, Offset offset);
+  void update_held_back(Key& key);
   // Whether an earlier record of a leased one's key is known to be unsettled.
   bool is_behind(Offset offset) const;
   bool returned_is_next() const { return !returned_.empty() && (fresh_.empty() || returned_turn_); }
@@ -98,6 +108,12 @@ class KeyTable {
   absl::btree_set<std::pair<std::uint64_t, Offset>> unscanned_;  // were locked before their scan
   // The leases that may follow another of their key, and are not excused.
   absl::btree_set<std::pair<std::uint64_t, Offset>> followers_;
+  // The keys of the queued records that are leased, waiting or settled.
+  absl::btree_map<Offset, std::uint64_t> unready_;
+  // Covers the records for which that may be outdated, because their keys were not known.
+  std::optional<OffsetRun> unclassified_;
+  std::optional<Offset> just_unlocked_;  // by the last change
+  std::uint64_t held_back_ = 0;
   std::uint64_t deliverable_ = 0;
   std::uint64_t turns_ = 0;
   bool returned_turn_ = false;

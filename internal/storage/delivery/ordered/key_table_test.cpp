@@ -118,5 +118,60 @@ TEST(KeyTable, RandomSettlements_NeverPassAnEarlierRecordAndLeaveNoKeyIdle) {
   }
 }
 
+// Makes one change of any kind to the records below `end`.
+void change_at_random(KeyBench& b, sim::Rng& random, std::uint64_t end) {
+  const Offset offset(random.below(end));
+  const Nanos wait = std::chrono::seconds(random.below(3) * 10);
+  const std::optional<LeaseTable::HeldLease> held = b.table.held(offset);
+  const std::uint64_t dice = random.below(12);
+  std::vector<Lease> dead;
+  if (dice < 2) {
+    b.lease(random.range(1, 6));
+  } else if (dice < 7 && held) {
+    (void)(dice < 5 ? b.table.ack(b.now, held->lease) : b.table.nack(b.now, held->lease, wait));
+  } else if (dice == 2) {
+    (void)b.table.discard(b.now, offset);
+  } else if (dice == 3) {
+    b.table.mark_lost({offset, offset.plus(3)}, b.bounds.hwm);
+  } else if (dice == 4) {
+    b.table.purge(b.table.frontier().next());
+  } else if (dice == 5) {
+    (void)b.table.reserve_exhausted(b.now, b.bounds, kVisibility, 2, dead);
+    for (const Lease& lease : dead) b.ack(lease);
+  } else if (dice == 7 || dice == 8) {
+    (void)b.table.reschedule(b.now, offset, b.now + wait);
+  } else if (dice == 9) {
+    b.table.delay(offset, b.now + 10s);
+  } else {
+    b.now += 3s;
+  }
+}
+
+TEST(KeyTable, RandomChanges_TheCountOfRecordsBehindTheirKeysStaysExact) {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    sim::Rng random(seed);
+    KeyBench b("");
+    b.table.set_rules({.deliveries_max = 2});
+    for (int step = 0; step < 200; ++step) {
+      b.follow();
+      b.log += static_cast<char>('a' + random.below(5));
+      b.bounds.hwm = Offset(b.log.size());
+      if (random.below(100) == 0) b.keys.scan_again();
+      for (std::size_t i = 0; i < b.log.size(); ++i) b.keys.add(Offset(i), b.hash_at(i));
+      for (auto n = random.below(4); n > 0 && b.table.frontier() < b.bounds.hwm; --n)
+        change_at_random(b, random, b.log.size());
+      if (random.below(3) == 0) continue;
+      b.follow();
+      std::uint64_t behind = 0;
+      for (Offset at(0); at < b.bounds.hwm; at = at.next()) {
+        if (!b.table.is_settled(at) && !b.table.is_waiting(at) && !b.table.held(at) &&
+            b.keys.is_held_back(b.hash_at(at.value())))
+          ++behind;
+      }
+      ASSERT_EQ(b.keys.count_held_back(), behind) << "seed " << seed << ", step " << step;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace narad::delivery
