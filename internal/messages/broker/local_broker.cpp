@@ -162,8 +162,8 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   co_return std::optional(std::move(pin));
 }
 
-Task<Result<LocalBroker::Queue>> LocalBroker::open_queue(TopicPartition id,
-                                                         Incarnation incarnation) {
+Task<Result<LocalBroker::Queue>> LocalBroker::open_queue(TopicPartition id, Incarnation incarnation,
+                                                         Watermark watermark) {
   NARAD_CO_TRY(auto topic, row(id, incarnation));
   const std::string& owner = topic->assignments[id.partition.value()].owner_node;
   if (owner != node_id_)
@@ -172,6 +172,9 @@ Task<Result<LocalBroker::Queue>> LocalBroker::open_queue(TopicPartition id,
   if (const auto role = pin ? (*pin)->role : nullptr; role && role->doubts_consumers())
     co_await role->gather_consumers();
   if (pin) (*pin)->delivery->set_retry_rules(retry_rules_of(topic->topic));
+  if (const auto role = pin ? (*pin)->role : nullptr; role && watermark == Watermark::current) {
+    NARAD_CO_TRY(co_await role->wait_until_shared());
+  }
   co_return Queue{std::move(topic), std::move(pin)};
 }
 

@@ -153,8 +153,11 @@ class LocalBroker {
     metastore::TopicRowPtr row;
     std::optional<storage::Pin> pin;
   };
-  // Opens a partition that this node owns for inspection, with its best known consumer state.
-  Task<Result<Queue>> open_queue(TopicPartition id, Incarnation incarnation);
+  // Until its epoch has begun, a new owner's high watermark may be below committed records.
+  enum class Watermark : std::uint8_t { may_lag, current };
+  // Opens a partition that this node owns for inspection, with its best known consumer state. For
+  // a current watermark, it waits for the epoch, and fails if the partition takes no commits.
+  Task<Result<Queue>> open_queue(TopicPartition id, Incarnation incarnation, Watermark watermark);
   Task<Result<std::vector<LeasedMessage>>> consume_from(TopicPartition id,
                                                         metastore::TopicRowPtr row,
                                                         delivery::ConsumeOptions options,

@@ -44,25 +44,19 @@ Task<Result<void>> store_changes_of(Env& env, const storage::Pin& pin) {
 
 Task<Result<PeekPage>> LocalBroker::peek(TopicPartition id, Incarnation incarnation,
                                          PeekRange range, bool to_settle) {
-  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation));
+  // A redrive would take a lagging high watermark for the end of its work.
+  const Watermark watermark = to_settle ? Watermark::current : Watermark::may_lag;
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation, watermark));
   const auto& [topic, pin] = queue;
   if (!pin) co_return PeekPage();
-  // A redrive would take a new owner's lower high watermark for the end of its work.
-  if (const auto role = (*pin)->role; role && to_settle) {
-    NARAD_CO_TRY(co_await role->wait_until_shared());
-  }
   NARAD_CO_TRY(check(to_settle ? Purpose::change : Purpose::inspect, *topic, *pin));
   co_return co_await (*pin)->delivery->peek(range);
 }
 
 Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
   const TopicPartition& id = call.partition;
-  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation, Watermark::current));
   const auto& [topic, pin] = queue;
-  // Until its epoch has begun, a new owner's high watermark may be below committed records.
-  if (pin && (*pin)->role) {
-    NARAD_CO_TRY(co_await (*pin)->role->wait_until_shared());
-  }
   if (!pin || (*pin)->by_move != call.ownership) co_return storage::changing_owner();
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   if (!call.end) co_return (*pin)->log->hwm().value();
@@ -82,12 +76,9 @@ Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
 
 Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle) {
   const TopicPartition& id = call.partition;
-  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation, Watermark::current));
   const auto& [topic, pin] = queue;
   if (!pin) co_return PeekPage();
-  if (const auto role = (*pin)->role) {
-    NARAD_CO_TRY(co_await role->wait_until_shared());
-  }
   NARAD_CO_TRY(check(to_settle ? Purpose::change : Purpose::inspect, *topic, *pin));
   auto page = co_await (*pin)->delivery->search(std::move(call.search), search_turns_);
   if (!page && !check(Purpose::settle, *topic, *pin)) co_return storage::changing_owner();
@@ -100,12 +91,9 @@ Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle
 
 Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
   const TopicPartition& id = call.partition;
-  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation, Watermark::current));
   const auto& [topic, pin] = queue;
   if (!pin) co_return storage::changing_owner();
-  if (const auto role = (*pin)->role) {
-    NARAD_CO_TRY(co_await role->wait_until_shared());
-  }
   // A follower's journal could otherwise replace the change.
   if (delivery::LeaseJournal& journal = (*pin)->delivery->stored_leases().journal();
       !journal.has_begun()) {
@@ -130,7 +118,8 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
 }
 
 Task<Result<std::uint64_t>> LocalBroker::wait_span(wire::WaitSpanCall call) {
-  NARAD_CO_TRY(const Queue queue, co_await open_queue(call.partition, call.incarnation));
+  NARAD_CO_TRY(const Queue queue,
+               co_await open_queue(call.partition, call.incarnation, Watermark::may_lag));
   const auto& [topic, pin] = queue;
   if (!pin) co_return std::uint64_t{0};
   NARAD_CO_TRY(const PeekPage oldest, co_await (*pin)->delivery->peek(PeekRange()));
@@ -151,7 +140,7 @@ std::shared_ptr<delivery::Delivery> LocalBroker::delivery_of(const TopicPartitio
 }
 
 Task<Result<void>> LocalBroker::store_acks(TopicPartition id, Incarnation incarnation) {
-  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation, Watermark::may_lag));
   const auto& [topic, pin] = queue;
   if (!pin) co_return ok();
   co_return co_await store_acks_of(*pin);
