@@ -173,6 +173,9 @@ function addConsoleSteps(helpers) {
   step('a leased message is rescheduled with force', async () => {
     await choose(ids[6]);
     await actOnChosen('Reschedule…');
+    await browser.shows('dialog[open]',
+      '1 is leased. Ending a lease does not stop its consumer, so the job may run twice. Force: end the leases');
+    assert.equal(await browser.count('dialog[open] [name=force]:required'), 1);
     await browser.click('dialog[open] [name=force]');
     await confirm('Reschedule');
     await browser.shows('#outcome', 'Rescheduled 1 message.');

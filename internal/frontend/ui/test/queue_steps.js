@@ -213,6 +213,24 @@ function addQueueSteps(helpers) {
     });
   });
 
+  step('messages that wait behind their key are counted and marked', async () => {
+    await until('feature level 13', async () => (await call(node, 'GET', '/v1/whoami')).feature_level >= 13);
+    await call(node, 'POST', '/v1/topics', {name: 'accounts', partitions: 1, ordered: true, visibility_timeout_ms: 3600000});
+    // The ids make it safe to repeat a request that a slow node has not confirmed in time.
+    const send = (...events) => until('the messages to be stored', () =>
+      api('POST', 'accounts/produce/batch', {messages: events.map(id => ({key: id.split('-')[0], payload: id, deduplication_id: id}))}));
+    await send('ann-1', 'ann-2', 'bob-1');
+    await until('a lease', async () => (await peek('accounts'))[0].state === 'leased' || api('GET', 'accounts/consume'));
+    await browser.click('.top a', 'Queues');
+    await browser.shows(row('topics', 'accounts'), '1 ready message waits behind another of the same key.');
+
+    await send('ann-3');
+    await open('accounts');
+    await browser.shows('main', '2 ready messages wait behind another of the same key.');
+    await browse();
+    await browser.shows('#messages tbody .state', /^leased behind its key ready behind its key$/);
+  });
+
   step('a user is offered only what its grants allow', async () => {
     await switchUser(WORKER.username, WORKER.password);
     for (const [topic, offered] of [
