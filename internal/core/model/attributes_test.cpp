@@ -82,7 +82,7 @@ TEST(Attributes, CarryAndReceives_FollowTheEarlierFields) {
       .carried = {{Offset(7), UnixMillis(9)}}};
   const std::string encoded = encode_attributes(carried);
   EXPECT_EQ(to_hex(as_bytes(encoded)),
-            "18"
+            "30"
             "010174000000000000000000000000000000000000000000"
             "00"
             "070900000000000000"
@@ -90,6 +90,18 @@ TEST(Attributes, CarryAndReceives_FollowTheEarlierFields) {
   EXPECT_EQ(decode_attributes(encoded), carried);
   EXPECT_TRUE(is_returned(encoded));
   EXPECT_EQ(first_commit_time(encoded, UnixMillis(100)), UnixMillis(9));
+}
+
+TEST(Attributes, MarkOfACopy_IsOneFlagThatDecodingIgnores) {
+  const MessageId place = derived_id(Incarnation(1), PartitionId(2), Offset(3), UnixMillis(4));
+  const std::string plain = attributes_of_copy("", place);
+  std::string marked = plain;
+  mark_as_copy(marked);
+  EXPECT_EQ(marked, cat('\x0c', plain.substr(1)));
+  EXPECT_TRUE(is_marked_as_copy(marked));
+  EXPECT_FALSE(is_marked_as_copy(plain));
+  EXPECT_FALSE(is_marked_as_copy(""));
+  EXPECT_EQ(encode_attributes(decode_attributes(marked)), plain);
 }
 
 TEST(Attributes, DueTime_IsAtMostTheDelayAfterTheCommit) {
