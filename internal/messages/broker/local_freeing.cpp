@@ -78,7 +78,7 @@ Task<Result<void>> resolve_carry(std::shared_ptr<storage::OpenPartition> partiti
 
 Task<Result<Offset>> LocalBroker::store_position(TopicPartition id, Incarnation incarnation,
                                                  Offset copied) {
-  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation, Watermark::may_lag));
   const auto& [topic, pin] = queue;
   if (!pin) co_return Offset(0);
   NARAD_CO_TRY(check(storage::Purpose::change, *topic, *pin));
@@ -105,7 +105,7 @@ Task<Result<Mutex::Guard>> LocalBroker::hold_offsets(const Topic& topic, const s
 
 Task<Result<LocalBroker::Carried>> LocalBroker::carry(TopicPartition id, Incarnation incarnation,
                                                       Offset end) {
-  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation));
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation, Watermark::may_lag));
   const auto& [topic, pin] = queue;
   if (!pin) co_return Carried();
   NARAD_CO_TRY(const Mutex::Guard guard, co_await hold_offsets(topic->topic, *pin));
