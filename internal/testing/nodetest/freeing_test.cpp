@@ -1,6 +1,7 @@
 // Settled messages give their space back.
 #include <gmock/gmock.h>
 
+#include "internal/messages/interface/backlogs.h"
 #include "internal/testing/nodetest/queue_for_test.h"
 #include "internal/testing/nodetest/tiered_nodes_for_test.h"
 #include "pkg/seglog/closed_log.h"
@@ -54,7 +55,7 @@ class Freeing : public QueueTest {
   }
   // Leaves room for about that many bytes before the WAL refuses messages.
   void limit_disk(int node, std::uint64_t room) {
-    c.machine(node).disk().faults().capacity_bytes =
+    c.machine(node).disk().faults.capacity_bytes =
         (c.machine(node).disk().used_bytes() + room) / 19 * 20;
   }
   Result<void> produce_large() {

@@ -302,7 +302,7 @@ void FreeingWorld::apply(const sim::Fault& fault) {
     at.started = false;
     at.tasks.spawn("stop", restart(at, machine, length, {}));
   } else if (fault.kind == "short_disk") {
-    sim::FsFaults& disk = machine.disk().faults();
+    sim::FsFaults& disk = machine.disk().faults;
     disk.capacity_bytes = machine.disk().used_bytes() / 12 * 13;
     // An owner may be asked for seconds after that, also if it is slow.
     short_of_space_until_ = sim_.now() + length + 20s;
