@@ -51,6 +51,8 @@ peer::PeersOptions peers_options(const Config& config, monitor::CallMetrics& cal
 peer::ServerOptions server_options(const Config& config, std::size_t body_bytes_max) {
   peer::ServerOptions options;
   options.buffered_bytes_max = body_bytes_max;
+  // A batch that a slow link cannot carry within this time would be sent again for ever.
+  options.read_timeout = options.deadline_max;
   options.secret = config.cluster.secret;
   options.previous_secret = config.cluster.previous_secret;
   options.insecure = !config.security.enabled;

@@ -411,12 +411,17 @@ Task<Result<CommitOutcome>> Broker::commit(TopicPartition partition, CommitBatch
   NARAD_CO_TRY(std::string owner, owner_of(*topic, partition.partition));
   PossibleDuplicates duplicates(on_duplicates_, topic->topic, batch);
   // A replicated partition that cannot commit says so or fails over, so a late answer means load.
-  const std::chrono::seconds deadline(topic->topic.replication_factor > 1 ? 60 : 10);
-  auto committing =
-      owner == node_id_
-          ? local_.commit(partition, std::move(batch))
-          : failovers_.while_owner(remote_->commit(owner, {partition, std::move(batch)}, deadline),
-                                   owner, partition.topic, partition.partition, Errc::unreachable);
+  const Nanos usual_deadline = topic->topic.replication_factor > 1 ? 60s : 10s;
+  const auto send = [&] {
+    // A batch that the partition would store twice waits for as long as the owner works.
+    const bool waits = PossibleDuplicates::is_stored_again(topic->topic, batch);
+    auto call =
+        failovers_.while_owner(remote_->commit(owner, {partition, std::move(batch)},
+                                               waits ? OwnerWatch::kDeadline : usual_deadline),
+                               owner, partition.topic, partition.partition, Errc::unreachable);
+    return waits ? owners_.while_working(std::move(call), owner) : std::move(call);
+  };
+  auto committing = owner == node_id_ ? local_.commit(partition, std::move(batch)) : send();
   Result<CommitOutcome> outcome = co_await std::move(committing);
   duplicates.on_outcome(outcome);
   co_return outcome;

@@ -19,6 +19,7 @@
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/long_poll_notifier.h"
 #include "internal/messages/broker/owner_turns.h"
+#include "internal/messages/broker/owner_watch.h"
 #include "internal/messages/broker/possible_duplicates.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/broker/revoker.h"
@@ -239,6 +240,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   PossibleDuplicates::Observer on_duplicates_;
   cluster::ReadIndexBatcher barriers_;  // of catch_up()
   FailoverWatch failovers_;
+  OwnerWatch owners_{env_, metastore_, remote_};
   Revoker revoker_{env_, node_id_, metastore_, local_, remote_};
   Lessors lessors_;
   std::set<std::string> slow_owners_;  // whose next consume call gets the long deadline

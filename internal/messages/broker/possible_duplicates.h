@@ -23,6 +23,11 @@ class PossibleDuplicates {
     if (observer_ && !cause_.empty() && records_ != 0) observer_(cause_, records_);
   }
 
+  // Whether the partition would store the batch again if the same commit were repeated.
+  static bool is_stored_again(const Topic& topic, const CommitBatch& batch) {
+    return batch.origin == OriginId(0) && !topic.ordering.deduplicates();
+  }
+
   void on_outcome(const Result<CommitOutcome>& outcome) {
     if (outcome) {
       records_ = cause_ == kRetry ? 0 : outcome.value().appended;
@@ -38,8 +43,7 @@ class PossibleDuplicates {
   static std::string_view cause_of(const Topic& topic, const CommitBatch& batch) {
     if (batch.rerouted) return kReroute;
     if (batch.keeps_mark) return kMirror;
-    return batch.origin == OriginId(0) && !topic.ordering.deduplicates() ? kRetry
-                                                                         : std::string_view();
+    return is_stored_again(topic, batch) ? kRetry : std::string_view();
   }
 
   const Observer& observer_;

@@ -175,4 +175,11 @@ Task<Result<void>> RemoteOwners::wake(std::string node, wire::WakeCall call) {
   co_return ok();
 }
 
+Task<bool> RemoteOwners::ping(std::string node, Nanos deadline) {
+  peer::Call call(http::Method::get, "/peer/v1/who");
+  const auto answer =
+      co_await caller_.call(std::move(node), peer::Lane::control, std::move(call), deadline);
+  co_return answer.has_value();
+}
+
 }  // namespace narad::broker

@@ -41,6 +41,8 @@ class RemoteOwners {
   Task<Result<std::uint64_t>> wait_span(std::string node, wire::WaitSpanCall call);
   Task<Result<void>> interest(std::string node, wire::InterestCall call);
   Task<Result<void>> wake(std::string node, wire::WakeCall call);
+  // Returns whether the node responds at all. The call does not wait behind commits.
+  Task<bool> ping(std::string node, Nanos deadline);
 
  private:
   Task<Result<std::string>> ask(std::string node, peer::Lane lane, std::string target,

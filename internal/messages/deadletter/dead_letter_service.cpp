@@ -15,8 +15,9 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::uint32_t kBatchRecordsMax = 1000;
-// The lease on a batch outlasts its commits, so that a slow commit can still be acked.
-constexpr Nanos kHold = 3 * dispatch::kDirectCommitTimeout;
+// The lease on a batch. A commit that outlasts it is acked late. No other attempt takes its records
+// meanwhile, because a partition has one attempt at a time.
+constexpr Nanos kHold = 30s;
 constexpr Nanos kPassInterval = 1s;  // also how soon a change of the metadata is noticed
 constexpr Nanos kPassPause = 10ms;   // after a pass, so that a burst of nacks costs few passes
 constexpr Nanos kStopGrace = 1s;
@@ -228,8 +229,9 @@ Task<void> Service::move_part(Part part, std::shared_ptr<Commits> commits) {
   for (const Offset offset : part.offsets) handles.push_back(commits->handles.at(offset));
   // Proof for the ack, after which no consumer gets these messages from the source: the dead-letter
   // topic has committed them. If the ack fails, they are offered again and become duplicates.
-  const SettleMode mode = committed ? SettleMode::ack : SettleMode::release;
-  (void)co_await local_.settle(source.id.topic, source.incarnation, std::move(handles), mode);
+  Settlement how(committed ? SettleMode::ack : SettleMode::release);
+  how.late = committed.has_value();
+  (void)co_await local_.settle(source.id.topic, source.incarnation, std::move(handles), how);
   if (--commits->left == 0) commits->finished.notify_all();
 }
 

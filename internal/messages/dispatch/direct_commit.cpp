@@ -13,13 +13,12 @@ Task<Result<void>> commit_directly(Env& env, CommitTarget& target, TopicPartitio
   const auto failed = [&to](const Error& error) {
     return error.with_context(cat("committing to ", to_string(to)));
   };
-  const Route route = target.route(to, incarnation);
-  const Nanos timeout = route.replicated ? kReplicatedCommitTimeout : kDirectCommitTimeout;
-  batch.assignment_index = route.assignment_index;
+  batch.assignment_index = target.route(to, incarnation).assignment_index;
   auto sending = target.commit(to, std::move(batch));
-  const auto outcome = co_await with_timeout(env, timeout, std::move(sending));
+  const auto outcome = co_await with_timeout(env, kDirectCommitTimeout, std::move(sending));
   if (!outcome) {
-    co_return failed(Error(Errc::unavailable, cat("no answer within ", format_duration(timeout))));
+    co_return failed(
+        Error(Errc::unavailable, cat("no answer within ", format_duration(kDirectCommitTimeout))));
   }
   if (!*outcome) co_return failed(outcome->error());
   if (!target.route(to, incarnation).topic_known) {

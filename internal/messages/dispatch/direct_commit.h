@@ -8,9 +8,9 @@
 
 namespace narad::dispatch {
 
-inline constexpr Nanos kDirectCommitTimeout = std::chrono::seconds(10);
-// A repeated commit is stored twice, and a replicated partition that is late is only overloaded.
-inline constexpr Nanos kReplicatedCommitTimeout = std::chrono::seconds(25);
+// A repeated commit is stored twice, so this is only a last resort. The CommitTarget ends a commit
+// much sooner if the owner fails.
+inline constexpr Nanos kDirectCommitTimeout = std::chrono::minutes(10);
 
 // Sends `batch` to the current owner of `to`. Succeeds only if the records are durable in a topic
 // that still exists. After an error, they may have been committed all the same.
