@@ -237,8 +237,11 @@ Task<void> Node::Impl::start_clock() {
     return storage::ClockWatch::LeaderTime{last->sent_boot, last->wall, last->latest,
                                            last->received_boot};
   };
-  clock =
-      std::make_unique<storage::ClockWatch>(env, clock_of_machine, data->root(), alone_now, heard);
+  const auto saves_jumps = [this] {
+    return metastore->view()->feature_level >= kMachineFaultsFeatureLevel;
+  };
+  clock = std::make_unique<storage::ClockWatch>(env, clock_of_machine, data->root(), alone_now,
+                                                heard, saves_jumps);
   co_await clock->start(cleanup->found_any());
   envs.clock().recall(clock->reference_time());
   if (plane) {

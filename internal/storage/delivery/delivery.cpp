@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "internal/core/model/clock_setback.h"
 #include "internal/storage/delivery/delivery_state.h"
 #include "internal/storage/delivery/journal/aged_leases.h"
 #include "internal/storage/delivery/journal/due_times.h"
@@ -62,12 +63,35 @@ struct LoadedFiles {
   DecodedLeases leases;
 };
 
+// Converts the dates from before the setback, and shortens the history's waits accordingly. Returns
+// whether a wait had such a date.
+bool convert_dates(LoadedHistory& loaded, LeaseState& leases, const ClockSetback& setback,
+                   UnixMillis now) {
+  const UnixMillis written = setback.convert(loaded.written_at, now);
+  // Reading the file has subtracted the time since its own date.
+  const UnixMillis subtracted_from = std::max(std::min(loaded.written_at, now), written);
+  const auto passed_ms = static_cast<std::uint64_t>(subtracted_from.minus(written));
+  for (DeliveryCount& count : loaded.history.counts)
+    count.wait_ms -= std::min(count.wait_ms, passed_ms);
+  bool converted = std::exchange(loaded.written_at, written) != written;
+  for (StoredDue& due : leases.dues) {
+    const UnixMillis since = setback.convert(due.since, now);
+    converted = std::exchange(due.since, since) != since || converted;
+  }
+  for (StoredLease& lease : leases.leases) lease.since = setback.convert(lease.since, now);
+  return converted;
+}
+
 Result<LoadedFiles> load_files(FileSystem& fs, const std::string& directory, std::uint64_t identity,
-                               Offset hwm, UnixMillis now) {
+                               Offset hwm, UnixMillis now, const ClockSetback& setback) {
   NARAD_TRY(auto acks, ConsumerFiles::open(fs, directory, identity, hwm));
   NARAD_TRY(auto history, load_history(fs, directory, identity, hwm, now));
   NARAD_TRY(auto leases, load_leases(fs, directory, identity, hwm));
+  const bool converted = convert_dates(history, leases.state, setback, now);
   add_due_times(history.history, history.written_at, leases.state.dues, now);
+  // The waits now count from the present by the earlier clock too. If the clock returns to that
+  // time, ClockSteps must not subtract the step.
+  if (converted) history.written_at = std::max(history.written_at, now.plus(setback.by_ms));
   return LoadedFiles{std::move(acks), std::move(history), std::move(leases)};
 }
 
@@ -98,8 +122,9 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
   const Offset hwm = source->bounds().hwm;
   const UnixMillis now = env.clock.wall_millis();
   const ClockSteps::Reading read{env.clock.mono(), std::chrono::milliseconds(now.value())};
-  auto job = [fs, directory = config.directory, identity = config.identity, hwm, now] {
-    return load_files(*fs, directory, identity, hwm, now);
+  auto job = [fs, directory = config.directory, identity = config.identity, hwm, now,
+              setback = setback_of(source.get())] {
+    return load_files(*fs, directory, identity, hwm, now, setback);
   };
   auto result = co_await blocking(env, "open consumer state", std::move(job));
   if (!result) co_return result.error().with_context(to_string(config.partition));

@@ -1,6 +1,7 @@
 // The members of Partition that deal with misleading commit times. See docs/internals/clocks.md.
 #include <algorithm>
 
+#include "internal/core/model/clock_setback.h"
 #include "internal/storage/partition_log/partition.h"
 #include "pkg/seglog/segment_age.h"
 
@@ -58,6 +59,9 @@ UnixMillis Partition::committed_at(const StoredRecord& record) const {
   };
   if (!ages_.has_seen(record.offset)) {
     const bool in_future = contradicts(latest);
+    // A commit after the correction may have kept the fast clock's last time. Its id shows that.
+    const std::optional<UnixMillis> accepted = record.id.time();
+    const bool id_is_plausible = accepted && *accepted <= latest.plus(seglog::kClockToleranceMs);
     if (const auto written = last_write_of(record.offset)) {
       // The same fast clock has dated the segment's last write, which came before the opening.
       // Once the file has been given the present time, only its last commit shows that.
@@ -65,12 +69,17 @@ UnixMillis Partition::committed_at(const StoredRecord& record) const {
       if (const auto known = last_commits_.upper_bound(record.offset);
           known != last_commits_.end() && known->first <= segment_with(record.offset).end)
         last = std::max(last, known->second);
-      if (in_future && last > stored && clock_is_trusted())
+      if (in_future && !id_is_plausible && last > stored && clock_is_trusted())
         latest = std::min(latest, *written).plus(-last.minus(stored));
       latest = std::min(latest, in_future ? *written : seglog::written_at({*written, stored}, now));
     }
     // The node that accepted the message may have had the right time.
-    if (in_future) latest = std::min(latest, record.id.time().value_or(latest));
+    if (in_future) latest = std::min(latest, accepted.value_or(latest));
+    if (accepted) {
+      const ClockSetback setback = setback_of(options_.clock);
+      latest = std::min(
+          latest, std::max(setback.convert(stored, latest), setback.convert(*accepted, latest)));
+    }
   }
   return contradicts(latest) ? latest : stored;
 }

@@ -14,18 +14,22 @@ namespace narad::storage {
 namespace {
 
 constexpr std::string_view kFilePrefix = "clock";
-constexpr std::uint64_t kBytesMax = 256;
+constexpr std::uint64_t kBytesMax = 1024;
 constexpr std::int64_t kMillisMax = 9'000'000'000'000;  // fits in Nanos
 constexpr Nanos kWriteEvery = std::chrono::seconds(55);
 constexpr Nanos kWriteRetry = std::chrono::seconds(5);
 constexpr Nanos kClockTick = std::chrono::seconds(1);
+constexpr const char* kConfirmationName = "clock.confirmed";
+constexpr Nanos kConfirmationAgeMax = std::chrono::minutes(1);
+static_assert(std::chrono::milliseconds(ClockJumps::kUnsavedMaxMs) >= 2 * kWriteEvery);
 
 using Memory = TrustedClock::Memory;
 
 std::int64_t millis(Nanos t) { return t.count() / 1'000'000; }
 std::string date(Nanos wall) { return format_rfc3339(UnixMillis(millis(wall))); }
 
-// clock RIGHT SEEN DOUBTED MISDATED_UNTIL MISDATED_BY, in milliseconds
+// The file's first line: clock RIGHT SEEN DOUBTED MISDATED_UNTIL MISDATED_BY, in milliseconds. From
+// feature level 13 on, the lines of ClockJumps may follow.
 std::string to_text(const Memory& m) {
   return cat(kFilePrefix, ' ', millis(m.right), ' ', millis(m.seen), ' ', millis(m.doubted), ' ',
              millis(m.misdated.until), ' ', millis(m.misdated.by), '\n');
@@ -52,19 +56,26 @@ std::optional<Memory> parse(std::string_view text) {
 }  // namespace
 
 ClockWatch::ClockWatch(Env& env, const Clock& machine, const std::string& data_dir,
-                       std::function<bool()> alone, std::function<Answer()> heard)
+                       std::function<bool()> alone, std::function<Answer()> heard,
+                       std::function<bool()> saves_jumps)
     : env_(env),
       machine_(machine),
       path_(join_path(data_dir, datadir::kClockName)),
+      confirmation_path_(join_path(data_dir, kConfirmationName)),
       alone_(std::move(alone)),
-      heard_(std::move(heard)) {}
+      heard_(std::move(heard)),
+      saves_jumps_(std::move(saves_jumps)) {}
 
 Task<void> ClockWatch::start(bool has_topics) {
   auto read = co_await blocking(
       env_, "clock file", [&fs = env_.fs, path = path_] { return read_file(fs, path, kBytesMax); });
-  const std::optional<Memory> memory = read ? parse(as_chars(read.value())) : std::nullopt;
-  if (memory) {
-    clock_.recall(now(), *memory);
+  const std::string_view text = read ? as_chars(read.value()) : std::string_view();
+  const std::string_view first_line = text.substr(0, text.find('\n') + 1);
+  if (const std::optional<Memory> memory = parse(first_line)) {
+    checked_ = now();
+    clock_.recall(checked_, *memory);
+    jumps_ = written_jumps_ = ClockJumps::parse(text.substr(first_line.size()));
+    jumps_.restarted({UnixMillis(millis(memory->seen)), UnixMillis(millis(checked_.wall))});
     written_misdated_ = memory->misdated;
   } else if (!has_topics) {
     clock_.believe(now());
@@ -91,10 +102,52 @@ TrustedClock::Reading ClockWatch::now() const {
 Task<void> ClockWatch::run(std::function<void()> stepped) {
   for (;;) {
     co_await sleep_for(env_, kClockTick);
-    (void)trusted();
+    if (!trusted() && alone_()) co_await take_confirmation();
     if (std::exchange(stepped_, false)) stepped();
     co_await remember();
   }
+}
+
+Task<void> ClockWatch::take_confirmation() {
+  const auto created = co_await blocking(
+      env_, "clock confirmation", [&fs = env_.fs, path = confirmation_path_]() -> Result<Nanos> {
+        NARAD_TRY(const FileStat file, fs.stat(path));
+        // Proof: only the file's time matters, and it counts once.
+        NARAD_TRY(fs.remove(path));
+        return Nanos(
+            std::chrono::milliseconds(std::clamp<std::int64_t>(file.mtime.value(), 0, kMillisMax)));
+      });
+  // A file from before a step of the clock confirms another time.
+  if (!created || trusted() || !alone_() ||
+      std::chrono::abs(checked_.wall - created.value()) > kConfirmationAgeMax)
+    co_return;
+  // The confirmation stands for the day of doubt, and has the same effect on the ages of files.
+  constexpr Nanos kDay = TrustedClock::kDoubtMax;
+  (void)clock_.check({checked_.steady + kDay, checked_.wall + kDay, checked_.correction}, true);
+  (void)trusted();
+  stepped_ = true;
+  write_due_ = Nanos::min();
+}
+
+// Members date records by the cluster's time, which does not jump.
+void ClockWatch::follow_jumps(TrustedClock::Reading last, bool alone) {
+  if (!alone && last_heard_) {
+    jumps_ = {};
+    return;
+  }
+  const Nanos expected = last.wall + last.correction + (checked_.steady - last.steady);
+  jumps_.stepped(
+      {UnixMillis(millis(expected)), UnixMillis(millis(checked_.wall + checked_.correction))});
+}
+
+ClockSetback ClockWatch::setback() {
+  (void)trusted();
+  return alone_() ? jumps_.setback() : ClockSetback();
+}
+
+// A file that has jumps proves the feature level, even before the metastore is up to date.
+bool ClockWatch::has_unsaved_jumps() const {
+  return jumps_ != written_jumps_ && (written_jumps_ != ClockJumps() || saves_jumps_());
 }
 
 bool ClockWatch::trusted() {
@@ -111,6 +164,7 @@ bool ClockWatch::trusted() {
   if (std::max(std::chrono::abs(step), std::chrono::abs(reading.correction - last.correction)) >
       TrustedClock::kNegligible)
     stepped_ = true;
+  follow_jumps(last, alone);
   const std::optional<Nanos> right = clock_.right(reading.steady);
   const bool trusted = clock_.check(reading, alone);
   if (trusted && warned_) {
@@ -157,7 +211,7 @@ bool ClockWatch::must_remember() {
   // A disk that cannot take the file must not stop the partitions of other disks.
   if (!trouble_.empty() && checked_.steady < write_due_) return false;
   const TrustedClock::Misdated misdated = clock_.memory(checked_).misdated;
-  return misdated.until > written_misdated_.until ||
+  return has_unsaved_jumps() || misdated.until > written_misdated_.until ||
          misdated.by > written_misdated_.by + TrustedClock::kNegligible;
 }
 
@@ -169,14 +223,16 @@ Task<void> ClockWatch::remember() {
   // An error that lasts also affects the files that are written before the next call.
   if (memory.misdated.by > Nanos(0) && memory.misdated.until >= checked_.wall)
     memory.misdated.until += 2 * kWriteEvery;
-  auto written =
-      co_await blocking(env_, "clock file", [&fs = env_.fs, path = path_, text = to_text(memory)] {
-        return replace_file(fs, path, as_bytes(text));
-      });
+  const ClockJumps jumps = has_unsaved_jumps() ? jumps_ : written_jumps_;
+  auto job = [&fs = env_.fs, path = path_, text = to_text(memory) + jumps.to_text()] {
+    return replace_file(fs, path, as_bytes(text));
+  };
+  auto written = co_await blocking(env_, "clock file", std::move(job));
   const std::string trouble = written ? std::string() : std::string(written.error().text());
   write_due_ = steady + (written ? kWriteEvery : kWriteRetry);
   if (written) {
     written_misdated_ = memory.misdated;
+    written_jumps_ = jumps;
   } else if (trouble != trouble_) {
     // Operator: Check the disk.
     NARAD_LOG_WARN(

@@ -1,12 +1,15 @@
 #pragma once
 // Connects TrustedClock to this node. It feeds in the leader's time and the state that the previous
 // process saved in the `clock` file, saves that state again, and logs when the wall clock loses or
-// regains trust. Owned by the node; runs on its event loop.
+// regains trust. On a single node, it does the same for ClockJumps, and takes an operator's
+// confirmation of the clock. Owned by the node; runs on its event loop.
 #include <functional>
 #include <optional>
 #include <string>
 
+#include "internal/core/model/clock_setback.h"
 #include "internal/storage/partition_log/clock_guard.h"
+#include "internal/storage/partitions/clock_jumps.h"
 #include "internal/storage/partitions/trusted_clock.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task.h"
@@ -14,7 +17,7 @@
 
 namespace narad::storage {
 
-class ClockWatch final : public ClockGuard {
+class ClockWatch final : public ClockGuard, public SetbackSource {
  public:
   // The cluster's time, from the leader's response to a heartbeat.
   struct LeaderTime {
@@ -25,9 +28,11 @@ class ClockWatch final : public ClockGuard {
   };
   using Answer = std::optional<LeaderTime>;
   // `alone` returns true if this node is the only member. `heard` returns the latest leader time.
-  // `machine` is the clock that dates files, which the one in `env` may correct.
+  // `machine` is the clock that dates files, which the one in `env` may correct. `saves_jumps`
+  // returns true if the feature level lets the file hold ClockJumps.
   ClockWatch(Env& env, const Clock& machine, const std::string& data_dir,
-             std::function<bool()> alone, std::function<Answer()> heard);
+             std::function<bool()> alone, std::function<Answer()> heard,
+             std::function<bool()> saves_jumps);
 
   // Loads the `clock` file. `has_topics` is true if the disks hold data that could expire.
   Task<void> start(bool has_topics);
@@ -42,6 +47,7 @@ class ClockWatch final : public ClockGuard {
   UnixMillis latest_write(UnixMillis modified) const override {
     return misdated().latest(modified);
   }
+  ClockSetback setback() override;
   bool must_remember() override;
   // Saves the state for the next process, if must_remember() or about a minute has passed.
   Task<void> remember() override;
@@ -63,13 +69,21 @@ class ClockWatch final : public ClockGuard {
 
  private:
   TrustedClock::Reading now() const;
+  void follow_jumps(TrustedClock::Reading last, bool alone);
+  // Whether the file lacks a change of `jumps_` that it may hold.
+  bool has_unsaved_jumps() const;
+  // Ends a single node's doubt if an operator has just created the file that confirms its clock.
+  Task<void> take_confirmation();
 
   Env& env_;
   const Clock& machine_;
   const std::string path_;
+  const std::string confirmation_path_;
   const std::function<bool()> alone_;
   const std::function<Answer()> heard_;
+  const std::function<bool()> saves_jumps_;
   TrustedClock clock_;
+  ClockJumps jumps_, written_jumps_;
   std::optional<Nanos> last_heard_;
   TrustedClock::Reading checked_ = now();  // by the last call of trusted()
   bool stepped_ = false;                   // since run() last reported a step

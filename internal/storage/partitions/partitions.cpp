@@ -562,7 +562,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   delivery::DeliveryConfig config = delivery_config(*opened, row);
   config.topic_waiters = slot->waiters;
   config.ordered = ordering.ordered;
-  auto source = std::make_shared<PartitionSource>(opened->log);
+  auto source = std::make_shared<PartitionSource>(opened->log, options_.clock);
   auto delivery = co_await delivery::Delivery::open(env_, std::move(config), std::move(source));
   if (!delivery) {
     const Error error = delivery.error();

@@ -2,14 +2,17 @@
 // Adapts a partition log to delivery::RecordSource, the interface that delivery reads from.
 #include <memory>
 
+#include "internal/core/model/clock_setback.h"
 #include "internal/storage/delivery/record_source.h"
 #include "internal/storage/partition_log/partition.h"
 
 namespace narad::storage {
 
-class PartitionSource final : public delivery::RecordSource {
+class PartitionSource final : public delivery::RecordSource, public SetbackSource {
  public:
-  explicit PartitionSource(std::shared_ptr<Partition> log) : log_(std::move(log)) {}
+  // `clock` may be null, and otherwise outlives this.
+  PartitionSource(std::shared_ptr<Partition> log, ClockGuard* clock)
+      : log_(std::move(log)), clock_(clock) {}
   delivery::LogBounds bounds() const override {
     return {log_->oldest(), log_->hwm(), log_->local_oldest()};
   }
@@ -23,10 +26,12 @@ class PartitionSource final : public delivery::RecordSource {
     return log_->committed_at(record);
   }
   bool clock_is_trusted() const override { return log_->clock_is_trusted(); }
+  ClockSetback setback() override { return setback_of(clock_); }
   Event& committed() override { return log_->committed(); }
 
  private:
   std::shared_ptr<Partition> log_;
+  ClockGuard* clock_;
 };
 
 }  // namespace narad::storage

@@ -32,7 +32,10 @@ void TrustedClock::believe(Reading now) {
 }
 
 bool TrustedClock::agrees(Nanos ahead, bool alone) const {
-  if (!right_ || ahead < *right_ - kApartMax || ahead > *right_ + kApartMax + pause_) return false;
+  // A single node may have taken a fast clock for its downtime, and then sees the correction as a
+  // step back. If the step is an error instead, misdated() protects the files that it dates.
+  const Nanos behind_max = alone ? kApartMax + kPauseMax : kApartMax;
+  if (!right_ || ahead < *right_ - behind_max || ahead > *right_ + kApartMax + pause_) return false;
   return alone || (reported_ && ahead <= *reported_ + kApartMax);
 }
 

@@ -63,7 +63,8 @@ TEST(TrustedClock, Alone_IsHeldAgainstWhatWasKnown) {
        {Row{"a restart", 10s, true, true, true}, Row{"a slow reboot", 14min, true, true, true},
         Row{"off for hours, or a wrong time zone", 2h, false, false, true},
         Row{"a year ahead", 365 * kDay, false, false, true},
-        Row{"behind what was written here", -10min, false, false, true}}) {
+        Row{"behind by what an earlier start may have added", -10min, true, true, true},
+        Row{"further behind", -21min, false, false, true}}) {
     NodeClock d;
     d.clock.recall(d.at(0s), {kNow, kNow, 0s, {}});
     EXPECT_EQ(d.runs(0s, row.off), row.at_once) << row.what;

@@ -27,15 +27,6 @@ void ClockOracle::postponed(std::size_t message, Nanos now, Nanos delay) {
   messages_.at(message).postponed_until = now + delay;
 }
 
-// The node stores its backoffs again within seconds of a correction. Until then they have a wrong
-// date, and no clock shows how old they are.
-void ClockOracle::only_node_stops(Nanos now, Nanos downtime) {
-  if (wrong_at_ < now - std::chrono::seconds(5)) return;
-  for (Tracked& m : messages_) {
-    if (m.postponed_until > now) m.postponed_until += std::chrono::minutes(1) + downtime;
-  }
-}
-
 void ClockOracle::expired(std::size_t message, Nanos now, Nanos retention) {
   if (now + kEarlyMax < messages_.at(message).sent_at + retention)
     fail(describe(message, now) + "expired early");

@@ -24,7 +24,6 @@ class ClockOracle {
   void delivered(std::size_t message, Nanos now);
   // A worker has given it back with a delay.
   void postponed(std::size_t message, Nanos now, Nanos delay);
-  void only_node_stops(Nanos now, Nanos downtime);
   // A copy of the message has been deleted.
   void expired(std::size_t message, Nanos now, Nanos retention);
 

@@ -42,7 +42,8 @@ class ClockWorld final : public LightWorld {
   sim::Rng random_ = sim_.stream("clock clients");
   ClockOracle oracle_;
   // A single node has taken a fast clock for its downtime, so the correction looks like an error.
-  bool misled_ = false;
+  // Files are then dated late by this much, and count as younger by as much again.
+  Nanos misled_by_{0};
   std::optional<Nanos> began_;          // when the topics existed
   std::map<Offset, std::size_t> kept_;  // the messages of the topic that nobody consumes
   std::vector<std::size_t> accepted_;   // the messages that may still be in a WAL
@@ -53,7 +54,7 @@ Task<void> ClockWorld::serve(LightNode& at, sim::Machine& machine) {
   const Nanos error = error_of(machine.clock());
   if (machines_.size() == 1 && error > ClockOracle::kEarlyMax &&
       error <= storage::TrustedClock::kApartMax + storage::TrustedClock::kPauseMax)
-    misled_ = misled_ || machine.clock().wall() > true_time();
+    misled_by_ = std::max(misled_by_, machine.clock().wall() - true_time());
   if (const Result<void> started = co_await at.node.start(); !started) {
     oracle_.fail(started.error().text());
     co_return;
@@ -154,8 +155,6 @@ void ClockWorld::apply(const sim::Fault& fault) {
     machine.kill(fault.kind == "power_cut" ? sim::Machine::Kill::power_cut
                                            : sim::Machine::Kill::process_exit);
     machine.boot_after(std::chrono::milliseconds(fault.number));
-    if (machines_.size() == 1)
-      oracle_.only_node_stops(sim_.now(), std::chrono::milliseconds(fault.number));
   }
   watch();
 }
@@ -224,9 +223,8 @@ RunResult ClockWorld::run() {
     sim_.run_for(250ms);
     watch();
     // A follower may wait for the pass of retention, which comes once a minute.
-    if (sim_.now() <= calm + kClockRetention + 2min) continue;
-    if (misled_) break;
-    oracle_.fail("retention has stopped");
+    if (sim_.now() > calm + kClockRetention + 2min + 2 * misled_by_)
+      oracle_.fail("retention has stopped");
   }
   if (!accepted_.empty()) oracle_.fail("accepted messages were not dispatched");
   return finish(oracle_.violation());
