@@ -11,6 +11,8 @@ inline constexpr const char* kIngressName = "ingress";
 inline constexpr const char* kMirrorName = "mirror";
 inline constexpr const char* kMetastoreName = "metastore";
 inline constexpr const char* kClockName = "clock";
+// An operator creates it to end a single node's doubt about its clock.
+inline constexpr const char* kClockConfirmedName = "clock.confirmed";
 inline constexpr const char* kDrainingName = "draining";
 inline constexpr const char* kAuditName = "audit";
 inline constexpr const char* kAdminPasswordName = "admin-password";
@@ -40,10 +42,10 @@ inline constexpr const char* kIncarnationName = "topic.incarnation";
 // Returns true if `name` is expected at the top of a disk.
 inline bool is_top_level_name(std::string_view name) {
   static constexpr std::string_view kNames[] = {
-      kLockName,           kIdentityName,      kIngressName, kMetastoreName, kClockName,
-      kDrainingName,       kAuditName,         kDiskIdName,  kTopicsName,    kStagingName,
-      kQuarantineName,     kDeletedName,       kReserveName, kRepairingName, kUndoName,
-      kBeforeRecoveryName, kAdminPasswordName, kMirrorName,  "lost+found"};
+      kLockName,           kIdentityName,      kIngressName, kMetastoreName,      kClockName,
+      kDrainingName,       kAuditName,         kDiskIdName,  kTopicsName,         kStagingName,
+      kQuarantineName,     kDeletedName,       kReserveName, kRepairingName,      kUndoName,
+      kBeforeRecoveryName, kAdminPasswordName, kMirrorName,  kClockConfirmedName, "lost+found"};
   return std::ranges::find(kNames, name) != std::end(kNames);
 }
 
