@@ -88,15 +88,37 @@ class Browser {
     });
   }
 
-  /** Clicks the element that matches `selector` and, if it is given, has the text `text`. */
+  /**
+   * Clicks the element that matches `selector` and, if it is given, has the text `text`. The driver clicks at a
+   * position, and a redraw can move the element meanwhile. Such a click is kept from the page, and is repeated.
+   */
   click(selector, text = '') {
     return until(`a click on ${selector} ${text}`, async () => {
       const element = await this.run((s, t) => {
         const found = Array.from(document.querySelectorAll(s)).find(e => !t || e.textContent === t);
+        if (!found) throw new Error('there is no such element');
         found.scrollIntoView({block: 'center'});
+        if (!('clickTarget' in window)) {
+          window.addEventListener('click', event => {
+            if (!window.clickTarget || !event.isTrusted) return;
+            if (window.clickTarget.contains(event.target)) {
+              window.clickTarget = null;
+            } else {
+              event.preventDefault();
+              event.stopImmediatePropagation();
+            }
+          }, {capture: true});
+        }
+        window.clickTarget = found;
         return found;
       }, selector, text);
-      await this.send('POST', `/element/${Object.values(element)[0]}/click`, {});
+      const failure = await this.send('POST', `/element/${Object.values(element)[0]}/click`, {}).then(() => null, error => error);
+      const missed = await this.run(failed => {
+        const target = window.clickTarget;  // a link may have loaded another page, which has none
+        if (target) window.clickTarget = null;
+        return Boolean(target) && (failed || !target.matches('option'));  // the driver chooses an option without a click
+      }, Boolean(failure));
+      if (missed) throw failure || new Error('the element has moved');
       return true;
     });
   }

@@ -42,10 +42,13 @@ function launch(program, args, env) {
 // The ports are below the range that the kernel gives to outgoing connections, and below those of
 // .ci/cluster-setup and the end-to-end tests, which run at the same time.
 let nextPort = 5000 + Math.floor(Math.random() * 2000);
+// fetch() and Chromium refuse to connect to these, which the Fetch standard lists as bad ports.
+const BLOCKED_PORTS = new Set([5060, 5061, 6000, 6566, 6665, 6666, 6667, 6668, 6669, 6679, 6697]);
 
 async function freePort() {
   for (;;) {
     const port = nextPort++;
+    if (BLOCKED_PORTS.has(port)) continue;
     const free = await new Promise(resolve => {
       const server = net.createServer().once('error', () => resolve(false));
       server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
