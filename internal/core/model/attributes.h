@@ -4,7 +4,8 @@
 // form as opaque bytes, which are empty for a message without attributes. Needs feature level 10.
 // Pure.
 //
-//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id, 8 carried, 16 has receives
+//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id; from feature level 13 also
+//     8 is a copy, 16 has receives, 32 carried
 //   with a delay: i64 due time in Unix ms, varint delay in ms
 //   varint number of origins, each {string topic, u64 incarnation, varint partition, varint offset,
 //     u8 rejected, string detail, varint deliveries, i64 time first produced}
@@ -13,7 +14,8 @@
 //   if carried: varint first offset, i64 first commit time in Unix ms
 //   with receives: a varint for each origin, its uncounted receives
 //
-// A string is a varint length and the bytes. Anything after these fields is ignored.
+// A string is a varint length and the bytes. Other flags, and anything after these fields, are
+// ignored.
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -111,8 +113,10 @@ MessageAttributes decode_attributes(std::string_view encoded);
 // derived_id() of the record's place. The producer's own id would not do: two messages that were
 // sent with one id, a window apart, may be copied together.
 std::string attributes_of_copy(std::string_view encoded, const MessageId& place);
-// Whether it has the form that attributes_of_copy() gives it.
-bool is_id_of_copy(std::string_view deduplication_id);
+// Marks the copy that fan-out makes for a child with a window. Its id cannot show that, because a
+// producer may choose any id. Decoding drops the mark, so a dead letter or a redriven message has
+// none. REQUIRES: `encoded` comes from attributes_of_copy().
+void mark_as_copy(std::string& encoded);
 // One topic may get a record as a copy, as a dead letter and by a redrive, so each way has its own
 // deduplication ids.
 std::string id_of_dead_letter(const MessageId& place);
@@ -134,5 +138,6 @@ inline UnixMillis first_commit_time(std::string_view encoded, UnixMillis committ
   if (encoded.empty()) return committed;
   return carried_from(encoded).value_or(CarriedFrom{Offset(0), committed}).commit_time;
 }
+bool is_marked_as_copy(std::string_view encoded);
 
 }  // namespace narad

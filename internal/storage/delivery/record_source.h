@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "internal/core/model/clock_setback.h"
 #include "internal/core/model/message.h"
 #include "internal/storage/delivery/lease_types.h"
 #include "pkg/async/task.h"
@@ -47,6 +48,7 @@ class RecordSource {
   // Returns the record's commit time, or an earlier one if that is too late by this node's clock.
   virtual UnixMillis committed_at(const StoredRecord& record) const { return record.commit_time; }
   virtual bool clock_is_trusted() const { return true; }
+  virtual ClockSetback setback() { return {}; }
 
   // Notified whenever the HWM rises. Lives as long as the source.
   virtual Event& committed() = 0;

@@ -13,7 +13,8 @@
 //   all members follow a time server that steps a year ahead, or a whole site starts with such a
 //   time, no member vouches for it.
 // - Only this node's last trusted time: within 5 minutes of that. At start-up the wall clock may
-//   be up to 15 minutes later still, because the machine may have been off.
+//   be up to 15 minutes later still, because the machine may have been off. A single node may have
+//   taken a fast clock for that downtime, so it also accepts a clock that is 20 minutes earlier.
 // - No source: the wall clock is not trusted yet.
 //
 // A single node cannot tell a longer downtime from a wrong clock, nor can a cluster in which most
