@@ -51,13 +51,10 @@ Task<Result<std::vector<DatedSegment>>> date_files(Env& env, storage::OpenPartit
 }  // namespace
 
 Task<Result<ExpiringCount>> LocalBroker::expiring(wire::ExpiringCall call) {
-  NARAD_CO_TRY(const Queue queue, co_await open_queue(call.partition, call.incarnation));
+  NARAD_CO_TRY(const Queue queue,
+               co_await open_queue(call.partition, call.incarnation, Watermark::current));
   const auto& [topic, pin] = queue;
   if (!pin) co_return ExpiringCount();
-  // Until its epoch has begun, a new owner's high watermark may be below committed records.
-  if (const auto role = (*pin)->role; role && (*pin)->log->hwm() < (*pin)->log->view()->hwm) {
-    NARAD_CO_TRY(co_await role->wait_until_shared());
-  }
   std::vector<DatedSegment> segments;
   if (object_dates_) segments = co_await object_dates_(call.partition);
   NARAD_CO_TRY(check(storage::Purpose::inspect, *topic, *pin));
