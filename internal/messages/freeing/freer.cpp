@@ -304,11 +304,8 @@ Task<Result<void>> Freer::free_segments(const Visit& visit) {
   // Proof: every in-sync replica has stored that these records are settled. Each child has them,
   // they have left the window, none is known to be damaged, and the topic's settings let them go.
   const seglog::RetentionRule rule{.keep_cuts_from = Offset(0), .settled_below = plan.free_below};
-  NARAD_CO_TRY(const seglog::RetentionOutcome removed,
-               co_await uses_.partitions.retain_one(id, row, rule));
+  NARAD_CO_TRY(co_await uses_.partitions.retain_one(id, row, rule));
   if (const auto role = found.owned->role) role->call_followers();
-  NARAD_LOG_DEBUG(env_.log, "freed settled messages", {"partition", to_string(id)},
-                  {"bytes", removed.bytes}, {"oldest", plan.free_below});
   co_return ok();
 }
 

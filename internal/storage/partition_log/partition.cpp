@@ -611,7 +611,10 @@ Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(seglog::Retent
   const auto retained = co_await with_log("partition.retention", std::move(retain));
   if (!retained) co_return as_unavailable(retained.error());
   const seglog::RetentionOutcome outcome = *removed;
-  if (outcome.segments > 0 && outcome.oldest <= oldest()) {
+  if (outcome.segments > 0 && outcome.freed) {
+    NARAD_LOG_DEBUG(env_.log, "settled segments freed", {"partition", to_string(name())},
+                    {"bytes", outcome.bytes}, {"oldest", outcome.oldest});
+  } else if (outcome.segments > 0 && outcome.oldest <= oldest()) {
     NARAD_LOG_INFO(env_.log, "expired segments removed", {"partition", to_string(name())},
                    {"segments", outcome.segments}, {"bytes", outcome.bytes},
                    {"oldest", outcome.oldest});

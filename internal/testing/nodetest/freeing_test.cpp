@@ -214,6 +214,7 @@ TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentUntilItIsGivenUp) {
   restart(1, true);
   c.sim.run_for(1min);
   EXPECT_EQ(files(1).oldest(), Offset(0));
+  EXPECT_THAT(take(parent), IsEmpty());
   const HeldSpace held = backlog().held;
   ASSERT_EQ(held.by, HeldSpace::By::unreadable);
   ASSERT_TRUE(c.machine(1).disk().remove(
@@ -371,6 +372,8 @@ TEST_F(Freeing, DiskThatFillsAtOnce_RefusesOnlyWhileNothingMayBeFreed) {
   begin_freeing(1, 0);
   finish_jobs(30);
   c.sim.run_for(1min);
+  // The last 5 % of the disk must have room for the metastore.
+  ASSERT_TRUE(replace_file(c.machine(1).disk(), "/other", Bytes(4 << 20)));
   limit_disk(1, 0);
   const Result<void> refused = produce_large();
   ASSERT_FALSE(refused);

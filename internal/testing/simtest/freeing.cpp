@@ -90,9 +90,9 @@ class FreeingWorld final : public LightWorld {
   const bool limited_ = plan_.option("limited", 0) != 0;
   bool created_ = false, sends_ = true;
   Nanos short_of_space_until_{0};
-  std::vector<Reminder> reminders_;              // accepted, and neither deleted nor rescheduled
-  std::map<std::string, Offset> freed_;          // by topic
-  std::optional<std::set<std::size_t>> listed_;  // the result of list_reminders()
+  std::vector<Reminder> reminders_;      // accepted, and neither deleted nor rescheduled
+  std::map<std::string, Offset> freed_;  // by topic
+  std::optional<std::map<std::size_t, Nanos>> listed_;  // the waits that list_reminders() found
 };
 
 void FreeingWorld::configure(node::NodeOptions& options, sim::Machine& machine) {
@@ -253,23 +253,20 @@ Task<void> FreeingWorld::move(LightNode& at, TopicPartition id, int to) {
 }
 
 Task<void> FreeingWorld::list_reminders(LightNode& at) {
-  std::set<std::size_t> numbers;
+  std::map<std::size_t, Nanos> waits;
   for (messages::PeekRequest request;;) {
+    const Nanos asked = sim_.now();
     const auto page = co_await at.node.queues().peek(row_at(at, "jobs"), request);
     if (!page || !page.value().unavailable.empty()) co_return;
     for (const auto& [partition, found] : page.value().messages) {
-      numbers.insert(number_in(found.record.payload));
-      if (found.state != MessageState::delayed) continue;
-      // It must not come early when its time is simulated no more.
-      FreeingOracle later = oracle();
-      later.set_time(sim_.now() + std::chrono::milliseconds(found.wait_ms));
-      later.delivered(number_in(found.record.payload), sim_.now());
-      if (!later.violation().empty()) oracle_.fail(cat("it is foreseen that ", later.violation()));
+      const std::size_t number = number_in(found.record.payload);
+      waits[number] = std::chrono::milliseconds(found.wait_ms);
+      if (found.state == MessageState::delayed) oracle().waits(number, asked, waits[number]);
     }
     if (!page.value().next) break;
     request.from = *page.value().next;
   }
-  listed_ = std::move(numbers);
+  listed_ = std::move(waits);
 }
 
 LightNode* FreeingWorld::any_node() {
@@ -392,15 +389,14 @@ std::string FreeingWorld::why_not_done() {
   if (!listed_) return "the reminders cannot be listed";
   for (const char* topic : kFreeingConsumed) {
     for (const std::size_t number : oracle_.unsettled(topic)) {
-      if (oracle_.due_of(number) < sim_.now() + 1h && topic != std::string_view("jobs"))
+      if (oracle_.first_due_of(number) < sim_.now() + 1h && topic != std::string_view("jobs"))
         return cat("message ", number, " of ", topic, " was not delivered");
       if (topic == std::string_view("jobs") && !listed_->contains(number))
         return cat("message ", number, " is neither settled nor stored");
     }
   }
-  for (const std::size_t number : *listed_) {
-    if (oracle_.due_of(number) < sim_.now() + 1h && sim_.now() < oracle_.due_of(number) + 10s)
-      return cat("reminder ", number, " is not due yet");
+  for (const auto& [number, wait] : *listed_) {
+    if (wait < 1h) return cat("message ", number, " of jobs is still there");
   }
   for (const auto& machine : machines_) {
     for (const char* topic : kFreeingTopics) {

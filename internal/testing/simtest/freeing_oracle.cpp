@@ -14,7 +14,7 @@ constexpr Nanos kFreeingTimeError = std::chrono::milliseconds(1'100);
 }  // namespace
 
 std::size_t FreeingOracle::sending(std::string topic, Nanos due) {
-  messages_.push_back({std::move(topic), now_, due});
+  messages_.push_back({std::move(topic), now_, due, due});
   return messages_.size() - 1;
 }
 
@@ -37,12 +37,11 @@ void FreeingOracle::copied(const std::string& topic, std::size_t number, bool de
   }
 }
 
-void FreeingOracle::delivered(std::size_t number, Nanos asked) {
+void FreeingOracle::waits(std::size_t number, Nanos asked, Nanos wait) {
   const Message& message = messages_.at(number);
-  if (message.removed_at < asked)
-    fail(cat("message ", number, " was delivered after its deletion"));
-  if (now_ + kFreeingTimeError < message.due)
-    fail(cat("message ", number, " was delivered ", format_duration(message.due - now_), " early"));
+  if (message.removed_at < asked) fail(cat("message ", number, " is there after its deletion"));
+  if (now_ + wait + kFreeingTimeError < message.due)
+    fail(cat("message ", number, " is due ", format_duration(message.due - now_ - wait), " early"));
 }
 
 bool FreeingOracle::may_be_settled(const std::string& topic, const Message& message) const {

@@ -40,13 +40,16 @@ class FreeingOracle {
   void copied(const std::string& topic, std::size_t number, bool dead_letter);
 
   // Call for a response to a consume of the message's own topic that was sent at `asked`.
-  void delivered(std::size_t number, Nanos asked);
+  void delivered(std::size_t number, Nanos asked) { waits(number, asked, Nanos(0)); }
+  // The same for a peek that shows it as delayed for that long.
+  void waits(std::size_t number, Nanos asked, Nanos wait);
   // `log` has all of the partition's committed records. Those below `below` are about to go.
   void freeing(const std::string& topic, const Rules& rules, const std::vector<Record>& log,
                Offset below);
   // Returns the accepted messages of the topic that nobody has settled, or may have.
   std::vector<std::size_t> unsettled(const std::string& topic) const;
-  Nanos due_of(std::size_t number) const { return messages_.at(number).due; }
+  // A reschedule does not apply to the copies in children.
+  Nanos first_due_of(std::size_t number) const { return messages_.at(number).first_due; }
 
   void set_time(Nanos now) { now_ = now; }
   void fail(const std::string& why);
@@ -57,6 +60,7 @@ class FreeingOracle {
     std::string topic;
     Nanos sent_at{0};
     Nanos due{0};  // the earliest time at which it may be delivered
+    Nanos first_due{0};
     bool accepted = false;
     Nanos removed_at = Nanos::max();
     std::set<std::string> settled_in = {};
