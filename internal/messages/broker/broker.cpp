@@ -202,14 +202,16 @@ Task<Result<void>> Broker::produce_batch(std::vector<MessagePtr> messages) {
 
 Task<Result<void>> Broker::produce_again(std::vector<MessagePtr> messages, Error refusal) {
   const Deadline until = Deadline::after(env_, 5s);
-  while (make_room_ && refusal.code() == Errc::unavailable && !until.passed(env_)) {
+  const auto is_refusing = [this] { return ingress_.stats().state == ingress::State::refusing; };
+  while (make_room_ && refusal.code() == Errc::unavailable && is_refusing() &&
+         !until.passed(env_)) {
     auto making = make_room_(messages.front()->topic, refusal);
     const auto made = co_await with_timeout(env_, until.left(env_), std::move(making));
     if (!made) break;
     NARAD_CO_TRY(*made);
     // The WAL tries its disk again about once a second.
     for (const Deadline probed = Deadline::after(env_, 1500ms);
-         ingress_.stats().state == ingress::State::refusing && !probed.passed(env_);)
+         is_refusing() && !probed.passed(env_);)
       co_await sleep_for(env_, 20ms);
     const auto first = co_await ingress_.accept_batch(messages);
     if (first) co_return ok();

@@ -186,8 +186,9 @@ class LocalBroker {
   // Keeps the messages at their offsets while the result exists. It holds nothing if the topic's
   // messages are never carried.
   Task<Result<Mutex::Guard>> hold_offsets(const Topic& topic, const storage::Pin& pin);
-  // Returns the unsettled records that are carried copies of the one that was at `offset`.
-  Task<Result<PeekPage>> find_carried(const storage::Pin& pin, MessageId id, Offset offset);
+  // Returns the unsettled records that are carried copies of those that were at the offsets.
+  Task<Result<PeekPage>> find_carried(const storage::Pin& pin, MessageId id,
+                                      std::vector<Offset> offsets);
   // Settles the carried copies, from `end` on, of records below `end`. Returns their number.
   Task<Result<std::uint64_t>> purge_carried(const storage::Pin& pin, Offset end);
 

@@ -150,22 +150,25 @@ Task<Result<LocalBroker::Carried>> LocalBroker::carry(TopicPartition id, Incarna
 }
 
 Task<Result<PeekPage>> LocalBroker::find_carried(const storage::Pin& pin, MessageId id,
-                                                 Offset offset) {
+                                                 std::vector<Offset> offsets) {
   const Deadline until = Deadline::after(env_, kFindCarriedTimeMax);
-  PeekPage copies;
-  for (std::optional<Offset> next = offset.next(); next;) {
+  // A copy names only its first original, so one that was carried twice may stand for any offset
+  // in between.
+  PeekPage certain, possible;
+  for (std::optional<Offset> next = std::ranges::min(offsets).next(); next;) {
     if (until.passed(env_))
       co_return Error(Errc::unavailable, "the search for the message has not ended yet; try again");
     IdSearch search{.ids = {id}, .from = *next, .with_content = true};
     NARAD_CO_TRY(PeekPage page, co_await pin->delivery->search(std::move(search), search_turns_));
     for (PeekedRecord& found : page.records) {
-      if (const auto carried = carried_from(found.record.attributes);
-          carried && carried->offset <= offset)
-        copies.records.push_back(std::move(found));
+      const auto carried = carried_from(found.record.attributes);
+      if (!carried || carried->offset > std::ranges::max(offsets)) continue;
+      if (std::ranges::count(offsets, carried->offset) > 0) certain.records.push_back(found);
+      possible.records.push_back(std::move(found));
     }
     next = page.next;
   }
-  co_return copies;
+  co_return certain.records.size() >= offsets.size() ? std::move(certain) : std::move(possible);
 }
 
 Task<Result<std::uint64_t>> LocalBroker::purge_carried(const storage::Pin& pin, Offset end) {

@@ -19,10 +19,10 @@ Task<Result<void>> store_acks_of(const storage::Pin& pin) {
   co_return co_await role->share_consumers(kShareTimeout);
 }
 
-// Whether the record that was at `offset` may now be at another one.
-bool may_be_carried(const Topic& topic, const storage::Pin& pin, Offset offset) {
-  return topic.keep_acked != 0 && !topic.ordering.deduplicates() &&
-         (offset < pin->log->settled_below() || pin->delivery->was_acked(offset));
+// Whether messages may have been carried, also under earlier settings.
+bool may_have_carried(const Topic& topic, const storage::Pin& pin) {
+  return !topic.ordering.deduplicates() &&
+         (topic.freed_after_ms() || pin->log->settled_below() > Offset(0));
 }
 
 Task<Result<void>> store_all_of(const storage::Pin& pin) {
@@ -100,9 +100,10 @@ Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle
   const IdSearch& search = call.search;
   auto page = co_await (*pin)->delivery->search(search, search_turns_);
   if (page && page.value().records.empty() && search.ids.size() == 1 &&
-      search.end == search.from.next() && may_be_carried(topic->topic, *pin, search.from)) {
+      search.end == search.from.next() && may_have_carried(topic->topic, *pin)) {
     NARAD_CO_TRY(const Mutex::Guard offsets_held, co_await hold_offsets(topic->topic, *pin));
-    page = co_await find_carried(*pin, search.ids.front(), search.from);
+    std::vector<Offset> named{search.from};
+    page = co_await find_carried(*pin, search.ids.front(), std::move(named));
   } else if (page && !page.value().next && carries() != carries_before && hwm < search.end) {
     page.value().next = hwm;  // a message may have moved from ahead of the search to beyond its end
   }
@@ -125,12 +126,10 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
     NARAD_CO_TRY(co_await journal.ready(Deadline::after(env_, kShareTimeout)));
   }
   NARAD_CO_TRY(Mutex::Guard offsets_held, co_await hold_offsets(topic->topic, *pin));
-  std::optional<Offset>
-      left;  // the highest of the offsets that a message may have been carried from
+  const std::vector<Offset> named = std::exchange(call.change.offsets, {});
   // Proof for settling a message that no consumer has had: a user has named its id, and the record
   // at that offset has it.
-  for (const Offset offset : std::exchange(call.change.offsets, {})) {
-    if (may_be_carried(topic->topic, *pin, offset)) left = std::max(offset, left.value_or(offset));
+  for (const Offset offset : named) {
     const auto read = co_await (*pin)->log->read(offset, 1, 0);
     if (!read && read.error().code() == Errc::gone) continue;
     if (!read)
@@ -140,15 +139,18 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
         records.front().id_at(call.incarnation, id.partition) == call.change.id)
       call.change.offsets.push_back(offset);
   }
-  if (left) {
-    NARAD_CO_TRY(const PeekPage copies, co_await find_carried(*pin, call.change.id, *left));
-    for (const PeekedRecord& copy : copies.records) {
-      if (std::ranges::count(call.change.offsets, copy.record.offset) == 0)
-        call.change.offsets.push_back(copy.record.offset);
-    }
-  }
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
-  NARAD_CO_TRY(const std::uint64_t changed, (*pin)->delivery->change(call.change));
+  NARAD_CO_TRY(std::uint64_t changed, (*pin)->delivery->change(call.change));
+  // A record that is settled or gone may have been carried since the caller has found it.
+  if (changed < named.size() && may_have_carried(topic->topic, *pin)) {
+    NARAD_CO_TRY(const PeekPage copies, co_await find_carried(*pin, call.change.id, named));
+    call.change.offsets.clear();
+    for (const PeekedRecord& copy : copies.records)
+      call.change.offsets.push_back(copy.record.offset);
+    NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
+    NARAD_CO_TRY(const std::uint64_t carried, (*pin)->delivery->change(call.change));
+    changed += carried;
+  }
   offsets_held.release();
   NARAD_CO_TRY(co_await store_changes_of(env_, *pin));
   co_return changed;

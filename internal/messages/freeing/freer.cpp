@@ -185,9 +185,7 @@ const Freer::Entry* Freer::find_recent(const TopicPartition& id) const {
   const auto at = entries_.find(id);
   if (at == entries_.end()) return nullptr;
   const Entry& entry = *at->second;
-  const bool recent = entry.topic_changed_at == RaftIndex(0) &&
-                      env_.clock.mono() < entry.visited_at + kFindingsLast;
-  return entry.selected || recent ? &entry : nullptr;
+  return entry.selected || env_.clock.mono() < entry.visited_at + kFindingsLast ? &entry : nullptr;
 }
 
 HeldSpace Freer::held(const TopicPartition& id) const {
@@ -223,6 +221,10 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   NARAD_CO_TRY(Survey found, co_await survey(env_, uses_.partitions, view, id, terms));
   LogFacts& log = found.log;
   const Nanos now = env_.clock.mono();
+  // The files do not tell which records are delayed, and that does not change while they are
+  // closed.
+  if (found.owned) entry.first_due = log.uncarried;
+  if (!found.owned && entry.first_due >= log.acks.frontier) log.uncarried = entry.first_due;
   if (entry.obstacle && (*entry.obstacle < log.acks.frontier || now >= entry.obstacle_until))
     entry.obstacle.reset();
   if (entry.obstacle) log.uncarried = std::min(*entry.obstacle, log.uncarried.value_or(log.end()));

@@ -49,6 +49,7 @@ class Freer {
     Offset lagging{UINT64_MAX};  // the oldest offset of a follower that has asked for space
     std::optional<Offset> obstacle = {};  // of the last carry
     Nanos obstacle_until{0};
+    std::optional<Offset> first_due = {};  // when the partition was last open
     std::uint64_t carried_bytes = 0;
     HeldSpace held = {};
     std::uint64_t kept_bytes = 0;

@@ -16,8 +16,10 @@ Offset Partition::oldest() const {
 }
 
 Error Partition::expired(Offset offset) const {
-  return Error(Errc::gone, cat("offset ", offset, " of partition ", to_string(name()),
-                               " has expired; the oldest is ", oldest()));
+  return Error(Errc::gone,
+               cat("offset ", offset, " of partition ", to_string(name()),
+                   offset < settled_below() ? " was settled and has been freed" : " has expired",
+                   "; the oldest is ", oldest()));
 }
 
 Result<void> Partition::try_prefetch(Offset offset) {

@@ -130,6 +130,18 @@ TEST_F(Freeing, LongerThanTheRetention_KeepsTheFilesAndEndsTheDeliveries) {
   EXPECT_EQ(files(1).oldest().value(), produced);
 }
 
+TEST_F(Freeing, Forever_KeepsTheFilesEvenOnAFullDisk) {
+  begin_freeing(1, kKeepAckedForever);
+  set(parent, &metastore::TopicPatch::retention_ms, 120'000);
+  finish_jobs(2);
+  fill(1);
+  c.sim.run_for(5min);
+  EXPECT_THAT(take(parent), IsEmpty());
+  limit_disk(1, 0);
+  c.sim.run_for(5min);
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+}
+
 TEST_F(Freeing, FollowerThatCannotStoreTheAcks_StopsTheFreeing) {
   begin_freeing(3);
   replicate();
@@ -313,6 +325,22 @@ TEST_F(Freeing, CarriedReminder_IsFoundAtItsOldOffsetAndKeepsANewDueTime) {
   ASSERT_EQ(left.messages.size(), 1U);
   EXPECT_EQ(left.messages[0].second.record.id, moved);
   EXPECT_GT(left.messages[0].second.wait_ms, 7'000'000U);
+}
+
+TEST_F(Freeing, ReminderThatIsCarriedAndNotYetFreed_IsFoundAtItsOldOffset) {
+  begin_freeing(1);
+  const MessageId id = accept(parent, 1, delayed_by(1h))->id;
+  set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+  finish_jobs(2);
+  c.machine(1).blocking().latency_min = 100ms;
+  metastore::TopicPatch patch;
+  patch.keep_acked = kKeepAckedNone;
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
+  const auto open = c.running(1).node.partitions().find_open({"orders", PartitionId(0)});
+  wait_until([&] { return open->delivery->stats().frontier > Offset(0); });
+  ASSERT_EQ(open->log->oldest(), Offset(0));
+  EXPECT_TRUE(change(id, Offset(0), std::nullopt));
+  EXPECT_THAT(peek(parent).messages, IsEmpty());
 }
 
 // The request begins at every moment of a carry that a slow disk draws out.

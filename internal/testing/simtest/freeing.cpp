@@ -111,6 +111,8 @@ void FreeingWorld::configure(node::NodeOptions& options, sim::Machine& machine) 
 }
 
 Task<void> FreeingWorld::serve(LightNode& at, sim::Machine& machine) {
+  // These nodes have no reserve, so they cannot start on a full disk.
+  machine.disk().faults.capacity_bytes = sim::FsFaults().capacity_bytes;
   if (const Result<void> started = co_await at.node.start(); !started)
     co_return oracle().fail(started.error().text());
   at.started = true;
