@@ -173,8 +173,11 @@ TEST_F(Freeing, ChildThatLags_HoldsWhatItLacksAndIsNamed) {
 }
 
 TEST_F(Freeing, OwnerThatMayNotKnowOfAChild_FreesNothing) {
-  begin_freeing(3, 20'000);
-  finish_jobs(3);
+  begin_freeing(3);
+  fill(3);
+  const api::LeasedMessage first = take(parent, 1).at(0);
+  ack_all();
+  ASSERT_TRUE(settle(parent, first, SettleMode::ack));
   cut_off(2);
   c.sim.run_for(1min);
   EXPECT_EQ(files(2).oldest(), Offset(0));

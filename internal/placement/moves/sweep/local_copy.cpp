@@ -118,7 +118,10 @@ Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory) 
   NARAD_TRY(const bool copied, exists(fs, join_path(directory, seglog::kCopiedName)));
   NARAD_TRY(find_ends(fs, directory, has_marker || copied, copy));
   NARAD_TRY(const auto installed, read_marker(fs, directory));
-  if (installed) copy.copied_from = installed->source;
+  if (installed) {
+    copy.copied_from = installed->source;
+    copy.copied_by = installed->move_id;
+  }
   return copy;
 }
 

@@ -95,11 +95,13 @@ bool is_uploaded(const LocalCopy& copy, std::size_t i, const Listing& owner,
 // so it must be certain that the owner had the same records at those offsets.
 bool is_freed(const LocalCopy& copy, std::size_t i, const Listing& owner, Offset vouched,
               const SweepTerms& terms) {
-  const bool same_records =
-      terms.replicated
-          ? !terms.cuts_matter && copy.committed && end_of(copy, i) <= copy.committed->offset
-          : !is_judged_by_bytes(copy, owner, terms) || copy.copied_from == terms.owner;
-  return same_records && end_of(copy, i) <= std::min(owner.settled_below, vouched);
+  if (end_of(copy, i) > std::min(owner.settled_below, vouched)) return false;
+  if (terms.replicated)
+    return !terms.cuts_matter && copy.committed && end_of(copy, i) <= copy.committed->offset;
+  // Either the owner got its log from this copy, or the copy is of a move that never flipped.
+  return !is_judged_by_bytes(copy, owner, terms) ||
+         (copy.copied_from == terms.owner &&
+          (!owner.marker || owner.marker->move_id < copy.copied_by));
 }
 
 // Describes a segment below `vouched` that is missing or shorter at the owner, if there is one.

@@ -36,6 +36,7 @@ struct LocalCopy {
   // be committed.
   std::optional<seglog::Position> committed = {};
   std::string copied_from;  // the source of the move that installed it, if one did
+  RaftIndex copied_by{0};   // the id of that move
   bool has_cut_files = false;
   bool empty_directory = false;  // apart from the temporary files of a replica that was never begun
 };

@@ -113,6 +113,29 @@ TEST(SweepRules, SWP_6d_a_missing_or_shorter_segment_is_quarantined) {
   EXPECT_EQ(verdict(copy(), active_shorter), SweepVerdict::quarantine);
 }
 
+TEST(SweepRules, SegmentsThatTheOwnerHasFreed_AreReclaimedOnlyIfTheyWereTheSame) {
+  Listing freed = owner();
+  freed.opening = 1;
+  freed.segments = {{Offset(50), 100, false, std::nullopt}};
+  EXPECT_EQ(verdict(copy(), freed), SweepVerdict::quarantine);
+  freed.settled_below = Offset(50);
+  EXPECT_EQ(verdict(copy(), freed), SweepVerdict::reclaim);
+  freed.marker->promoted_hwm = Offset(25);
+  EXPECT_EQ(verdict(copy(), freed), SweepVerdict::quarantine);
+
+  // The owner got its log elsewhere, by the move 10.
+  freed.marker->source = "other";
+  freed.marker->move_id = RaftIndex(10);
+  EXPECT_EQ(verdict(copy(), freed), SweepVerdict::quarantine);
+  SweepTerms known = terms();
+  LocalCopy installed = copy();
+  installed.copied_from = known.owner = "new";
+  installed.copied_by = RaftIndex(9);
+  EXPECT_EQ(classify_stale_copy(installed, freed, known).verdict, SweepVerdict::quarantine);
+  installed.copied_by = RaftIndex(11);
+  EXPECT_EQ(classify_stale_copy(installed, freed, known).verdict, SweepVerdict::reclaim);
+}
+
 TEST(SweepRules, SWP_9_a_leftover_install_is_judged_like_any_copy) {
   // This node was a destination once: the owner never got its records from it.
   Listing never_moved = owner();
