@@ -14,8 +14,9 @@ constexpr std::uint64_t kBatchBytesMax = 16u << 20;
 constexpr std::uint64_t kMemoryBytesMin = 8u << 20;
 
 fanout::Options engine_options(const Config& config, fanout::Hooks hooks,
-                               std::uint64_t memory_bytes) {
+                               std::uint64_t memory_bytes, messages::Backlogs& backlogs) {
   fanout::Options options;
+  options.backlogs = &backlogs;
   options.batch.records = std::min<std::uint64_t>(config.fanout.max_batch_records, wire::kItemsMax);
   options.batch.bytes = std::min(config.fanout.max_batch_bytes, kBatchBytesMax);
   if (config.fanout.linger_ms > 0) {
@@ -33,7 +34,7 @@ FanoutParts::FanoutParts(Env& env, const Config& config, Uses uses, fanout::Hook
     : hooks_(std::move(hooks)),
       wrapped_metastore_(hooks_.metastore ? hooks_.metastore(uses.metastore) : nullptr),
       engine_(env, uses.partitions.data().identity().node_id,
-              engine_options(config, hooks_, memory_bytes),
+              engine_options(config, hooks_, memory_bytes, uses.backlogs),
               wrapped_metastore_ ? *wrapped_metastore_ : uses.metastore, uses.partitions,
               uses.registry),
       queries_(env, uses.partitions.data().identity().node_id, uses.metastore, uses.partitions,

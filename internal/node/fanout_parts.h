@@ -25,6 +25,7 @@ class FanoutParts final : public api::Fanout {
     storage::Partitions& partitions;
     metrics::Registry& registry;
     ClusterPlane* plane;
+    messages::Backlogs& backlogs;
   };
   FanoutParts(Env& env, const Config& config, Uses uses, fanout::Hooks hooks,
               std::uint64_t memory_bytes);

@@ -348,7 +348,8 @@ Task<Result<void>> Node::Impl::open_parts() {
       env, *data, *metastore, moves->source(), peers(),
       std::bind_front(&tiering::Service::records_of, tiering.get()));
   fanout = std::make_unique<FanoutParts>(
-      env, config, FanoutParts::Uses{*metastore, *partitions, registry, plane.get()},
+      env, config,
+      FanoutParts::Uses{*metastore, *partitions, registry, plane.get(), monitor->backlogs()},
       options.fanout, options.read_ahead_bytes);
   open_plans();
   local = std::make_unique<broker::LocalBroker>(env, node_id, *metastore, *partitions,

@@ -165,6 +165,20 @@ groups:
             The messages are kept. The log of the partition's owner gives the cause.
           # See: [When the dead-letter topic cannot take a message](retries.md#when-the-dead-letter-topic-cannot-take-a-message)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naraddeadlettersblocked
+      - alert: NaradTopicFull
+        expr: |
+          sum by (job, topic) (increase(narad_produce_rejections_total{reason="topic_full"}[10m]) > 0
+          or (narad_produce_rejections_total{reason="topic_full"} > 0 unless narad_produce_rejections_total offset 10m)
+          or (narad_produce_rejections_total{reason="topic_full"} > 0 and on (job, instance) changes(process_start_time_seconds[10m]) > 0))
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.topic }} is full, and has refused producers."
+          description: >-
+            It has reached max_backlog_messages or max_size_bytes. Add consumers, or raise the limit. The alert ends
+            ten minutes after the last refusal.
+          # See: [A full topic](work-queue.md#a-full-topic)
+          runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradtopicfull
       - alert: NaradDeduplicationIdsFilling
         expr: >-
           narad_ordering_memory_bytes{use="ids"} > ignoring (use) 0.8 * narad_ordering_memory_limit_bytes{use="ids"}

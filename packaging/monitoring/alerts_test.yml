@@ -161,6 +161,22 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradDeadLettersBlocked",alertstate="firing",severity="warning",job="narad",instance="n1",topic="orders"}', value: 1}
+  - name: NaradTopicFull from the first refusal, and for no other reason
+    interval: 1m
+    input_series:
+      - {series: 'narad_produce_rejections_total{job="narad",instance="n1",topic="orders",reason="topic_full"}', values: _x20 1x20}
+      - {series: 'narad_produce_rejections_total{job="narad",instance="n2",topic="orders",reason="topic_full"}', values: 3x20 9x20}
+      - {series: 'narad_produce_rejections_total{job="narad",instance="n1",topic="mail",reason="topic_full"}', values: _x20 1x20}
+      - {series: 'narad_produce_rejections_total{job="narad",instance="n1",topic="logs",reason="schema"}', values: 0+5x40}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 22m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradTopicFull",alertstate="firing",severity="warning",job="narad",topic="orders"}', value: 1}
+          - {labels: 'ALERTS{alertname="NaradTopicFull",alertstate="firing",severity="warning",job="narad",topic="mail"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 35m
+        exp_samples: []
   - name: NaradDeduplicationIdsFilling
     interval: 1m
     input_series:

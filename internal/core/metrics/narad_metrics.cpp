@@ -42,7 +42,7 @@ std::vector<Family> narad_families() {
   add("narad_bytes_consumed_total", counter, "Payload bytes returned to consumers.", tp);
   add("narad_produce_rejections_total", counter,
       "Produce requests that a rule of the topic rejected. The reason is schema, "
-      "delayed_child, waiting_limit or deduplication_full.",
+      "delayed_child, waiting_limit, topic_full or deduplication_full.",
       {"topic", "reason"});
   add("narad_messages_deduplicated_total", counter,
       "Messages that were not stored because their deduplication id was known.", {"topic"});
@@ -83,6 +83,10 @@ std::vector<Family> narad_families() {
   add("narad_disks_missing", gauge,
       "Disks of this node that were missing when it started, or have vanished since.");
   add("narad_topic_bytes", gauge, "Total size of the topic's partitions on this node.", {"topic"});
+  add("narad_topic_finished_bytes", gauge,
+      "An estimate of the part of narad_topic_bytes that settled messages take. The rest is "
+      "unfinished work.",
+      {"topic"});
   add("narad_partition_size_bytes", gauge, "Size of the partition's segments.", tp);
   add("narad_segments", gauge, "Segment files of the partition.", tp);
   add("narad_consumer_lag_messages", gauge,
@@ -143,9 +147,13 @@ std::vector<Family> narad_families() {
   add("narad_storage_high_watermark_persist_duration_seconds", histogram,
       "Time to store the high watermark. The outcome is ok or error.",
       {"topic", "partition", "outcome"}, kDiskSeconds);
-  add("narad_storage_retention_bytes_deleted_total", counter, "Bytes deleted by retention.",
+  add("narad_storage_retention_bytes_deleted_total", counter,
+      "Bytes of the segments deleted from the disk. The reason is age (retention), acked (freed "
+      "after their messages were settled) or uploaded (now only in the object store).",
       {"topic", "partition", "reason"});
-  add("narad_storage_retention_messages_deleted_total", counter, "Records deleted by retention.",
+  add("narad_storage_retention_messages_deleted_total", counter,
+      "Records deleted from the disk. The reason is age (retention), acked (freed after they were "
+      "settled) or uploaded (now only in the object store).",
       {"topic", "partition", "reason"});
   add("narad_storage_retention_run_duration_seconds", histogram,
       "Duration of one retention pass over a partition.", tp, kRequestSeconds);

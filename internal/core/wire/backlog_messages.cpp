@@ -1,5 +1,7 @@
 #include "internal/core/wire/backlog_messages.h"
 
+#include <algorithm>
+
 #include "internal/core/model/move_fields.h"
 #include "internal/core/model/topic.h"
 #include "internal/core/wire/shared_fields.h"
@@ -7,6 +9,7 @@
 namespace narad::wire {
 namespace {
 
+constexpr std::size_t kGrowthFiguresMax = 16;  // a later release may have more scales
 constexpr std::size_t kBacklogQueryBytesMax = 4096;
 constexpr std::size_t kBacklogReportBytesMax = 16u << 20;
 constexpr std::uint64_t kIdleMillisMax = UINT32_MAX;
@@ -32,6 +35,13 @@ void describe(PartitionBacklog& m, json::Table& t) {
   t.optional("behind_key", m.behind_key);
   t.optional("finished_bytes", m.finished_bytes);
   t.optional("freeable_bytes", m.freeable_bytes);
+  if (t.has("growth", m.growth != Growth{})) {
+    std::vector<std::uint64_t> growth(m.growth.begin(), m.growth.end());
+    if (t.reading()) growth.clear();
+    t.list("growth", growth, kGrowthFiguresMax);
+    if (t.reading())
+      std::copy_n(growth.begin(), std::min(growth.size(), m.growth.size()), m.growth.begin());
+  }
   if (!t.has("held_by", m.held.by != HeldSpace::By::nothing)) return;
   auto by = static_cast<std::uint64_t>(m.held.by);
   t("held_by", by);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "internal/core/model/consumer.h"
+#include "internal/core/model/disk_share.h"
 #include "internal/core/model/held_space.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
@@ -42,6 +43,7 @@ struct PartitionBacklog {
   std::uint64_t finished_bytes = 0;  // the part of `size_bytes` that settled messages take
   std::uint64_t freeable_bytes = 0;  // the part of that which does not count against a size limit
   HeldSpace held = {};
+  Growth growth = {};
   friend bool operator==(const PartitionBacklog&, const PartitionBacklog&) = default;
 };
 

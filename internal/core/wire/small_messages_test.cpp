@@ -17,6 +17,16 @@ void expect_same_bytes(Result<T> (*decode)(std::string_view), std::string_view t
   EXPECT_EQ(encode(read.value()), text);
 }
 
+TEST(SmallMessages, GrowthOfAPartition_MayHaveMoreScalesThanThisReleaseKnows) {
+  const auto report = [](const std::string& growth) {
+    return R"({"topics":[{"topic":"a","incarnation":"0000000000000001","partitions":[)"
+           R"({"partition":2,"messages":3,"in_flight":4,"bytes":5,"age_ms":6,"growth":[)" +
+           growth + "]}]}]}";
+  };
+  expect_same_bytes(decode_backlog_report, report("7,0,8,9"));
+  EXPECT_EQ(encode(decode_backlog_report(report("7,0,8,9,10")).value()), report("7,0,8,9"));
+}
+
 TEST(SmallMessages, BytesOfReleasedVersions_AreReadAndWrittenAgain) {
   expect_same_bytes(decode_backlog_query, R"({"first":"a","last":"b"})");
   expect_same_bytes(decode_backlog_report,

@@ -17,6 +17,7 @@ struct EmptyBacklogs final : messages::Backlogs {
   Task<messages::BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override {
     co_return messages::BacklogSummary{std::vector<messages::TopicBacklog>(topics.size()), {}};
   }
+  Task<Result<void>> admit(metastore::TopicRowPtr, Nanos) override { co_return ok(); }
 };
 
 struct Secured : SecuredFixture {

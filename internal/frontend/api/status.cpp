@@ -17,7 +17,7 @@ http::Response fail(LogSink& log, std::string_view op, const Error& error) {
     const bool routing = code == Errc::owner_down || code == Errc::unreachable;  // plain text
     http::Response response = routing ? http::text_response(status, error.text())
                                       : http::error_response(status, error.text());
-    if (code == Errc::owner_down || code == Errc::unavailable) {
+    if (code == Errc::owner_down || code == Errc::unavailable || error.has(reasons::kTopicFull)) {
       response.headers.add("Retry-After", "1");
     }
     return with_reasons(std::move(response), error);

@@ -1,6 +1,7 @@
 #include "internal/messages/backlog/backlog_queries.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <utility>
 
@@ -49,6 +50,18 @@ const wire::PartitionBacklog* find_reported(const Reports& reports, const metast
   return found == topic->partitions.end() ? nullptr : &*found;
 }
 
+void add_to_disks(const Assignment& row, const wire::PartitionBacklog& reported,
+                  std::vector<DiskShare>& shares) {
+  const auto add = [&](const std::string& node, const std::string& disk) {
+    auto at = std::ranges::find_if(
+        shares, [&](const DiskShare& share) { return share.node == node && share.disk == disk; });
+    if (at == shares.end()) at = shares.insert(at, {node, disk});
+    at->add({{}, {}, reported.finished_bytes, reported.freeable_bytes, reported.growth});
+  };
+  if (!row.replicated()) add(row.owner_node, row.owner_disk);
+  for (const PartitionReplica& replica : row.replicas) add(replica.node, replica.disk);
+}
+
 messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row) {
   messages::TopicBacklog total;
   for (std::uint32_t p = 0; p < row.assignments.size(); ++p) {
@@ -66,6 +79,7 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.size_bytes += reported->size_bytes;
     total.finished_bytes += reported->finished_bytes;
     total.freeable_bytes += reported->freeable_bytes;
+    add_to_disks(row.assignments[p], *reported, total.on_disks);
     if (reported->held.bytes > total.held.bytes) {
       total.held = reported->held;
       total.held_in = PartitionId(p);
@@ -98,7 +112,13 @@ BacklogQueries::BacklogQueries(Env& env, std::string node_id, const metastore::P
       tracker_(tracker),
       consumers_(consumers),
       peers_(peers),
+      limits_(env, std::bind_front(&BacklogQueries::call, this)),
       tasks_(env) {}
+
+Task<void> BacklogQueries::stop() {
+  co_await limits_.stop();
+  co_await tasks_.stop();
+}
 
 // ---- asking ------------------------------------------------------------------------------------
 
@@ -141,6 +161,11 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
       summary.topics.back().consumers = count_consumers(round->reports, topic->topic);
   }
   co_return summary;
+}
+
+Task<Result<void>> BacklogQueries::admit(metastore::TopicRowPtr topic, Nanos interval) {
+  limits_.forget_deleted(*metastore_.view());
+  return limits_.admit(std::move(topic), interval);
 }
 
 Task<void> BacklogQueries::ask(std::string node, std::shared_ptr<Round> round) {
@@ -203,7 +228,8 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
           {PartitionId(p), figures.backlog, figures.in_flight, figures.size_bytes,
            found->oldest_age_ms, figures.delayed, figures.exhausted, found->stored_for_ms, at_limit,
            found->per_ks.produced, found->per_ks.settled, found->ready_age_ms, figures.behind_key,
-           figures.finished_bytes, figures.size_bytes - found->counted_bytes, found->held});
+           figures.finished_bytes, figures.size_bytes - found->counted_bytes, found->held,
+           found->growth});
     }
     for (const ConsumerTable::Key key : consumers_.keys_of(env_.clock.mono(), own.incarnation))
       own.consumers.push_back(static_cast<std::uint32_t>(key >> 32));

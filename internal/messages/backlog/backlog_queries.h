@@ -10,6 +10,7 @@
 #include "internal/core/wire/backlog_messages.h"
 #include "internal/messages/backlog/backlog_tracker.h"
 #include "internal/messages/backlog/consumer_table.h"
+#include "internal/messages/backlog/topic_limits.h"
 #include "internal/messages/interface/backlogs.h"
 #include "pkg/async/task_group.h"
 
@@ -24,8 +25,9 @@ class BacklogQueries final : public messages::Backlogs {
 
   void add_route(peer::Server& server);
   Task<messages::BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override;
+  Task<Result<void>> admit(metastore::TopicRowPtr topic, Nanos interval) override;
   // Cancels the calls to other nodes that are in flight.
-  Task<void> stop() { return tasks_.stop(); }
+  Task<void> stop();
 
  private:
   struct Round;
@@ -40,6 +42,7 @@ class BacklogQueries final : public messages::Backlogs {
   const BacklogTracker& tracker_;
   const ConsumerTable& consumers_;
   peer::Caller* const peers_;
+  TopicLimits limits_;
   TaskGroup tasks_;
 };
 

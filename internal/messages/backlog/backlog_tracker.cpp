@@ -120,12 +120,14 @@ std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
     return std::nullopt;
   }
   found.counted_bytes = found.figures.size_bytes;
-  if (const metastore::TopicRow* topic = metastore_.view()->topics.find(id.topic);
-      freeing_ && topic != nullptr && topic->topic.freed_after_ms()) {
-    Freeing freeing = freeing_(id);
-    found.counted_bytes =
-        std::min(found.counted_bytes, found.figures.frontier_bytes + freeing.kept_bytes);
-    found.held = std::move(freeing.held);
+  const metastore::ViewPtr view = metastore_.view();
+  if (const metastore::TopicRow* topic = view->topics.find(id.topic)) {
+    count_bytes(id, topic->topic, found);
+    if (entry != nullptr && entry->history) {
+      found.growth = entry->history->project(
+          env_.clock.mono(), topic->topic,
+          {found.counted_bytes, found.figures.backlog, env_.clock.wall_millis()});
+    }
   }
   if (found.figures.backlog > found.figures.delayed && entry != nullptr && entry->oldest) {
     const auto since = [now = env_.clock.wall_millis()](UnixMillis then) {
@@ -140,6 +142,29 @@ std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
       found.ready_age_ms = since(std::max(ready.committed, ready.delayed_until));
   }
   return found;
+}
+
+// Takes what can be freed off `counted_bytes`, and notes what holds back the rest.
+void BacklogTracker::count_bytes(const TopicPartition& id, const Topic& topic,
+                                 PartitionBacklog& found) const {
+  if (!freeing_ || !topic.freed_after_ms()) return;
+  Freeing freeing = freeing_(id);
+  found.counted_bytes =
+      std::min(found.counted_bytes, found.figures.frontier_bytes + freeing.kept_bytes);
+  found.held = std::move(freeing.held);
+}
+
+// REQUIRES: the entry has the current figures of `open`.
+void BacklogTracker::sample_growth(const storage::OpenPartition& open, Entry& entry) const {
+  const std::uint64_t written = open.log->stats().log.frame_bytes;
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::TopicRow* topic = view->topics.find(open.id.topic);
+  if (topic == nullptr || (written == 0 && !entry.history)) return;
+  PartitionBacklog found{.figures = *entry.figures, .counted_bytes = entry.figures->size_bytes};
+  count_bytes(open.id, topic->topic, found);
+  const GrowthHistory::Sizes sizes{written, found.counted_bytes};
+  if (!entry.history) entry.history = std::make_unique<GrowthHistory>(env_.clock.mono(), sizes);
+  entry.history->sample(env_.clock.mono(), sizes);
 }
 
 void BacklogTracker::opened(const storage::OpenPartition& partition) {
@@ -312,6 +337,7 @@ Task<void> BacklogTracker::read_open() {
       entry.rates.sample(env_.clock.mono(), counts_of(*open));
       entry.figures = figures_of(*open);
       entry.figures->first_due = open->delivery->first_due();
+      sample_growth(*open, entry);
       log = open->log;
       directory = open->directory;
     }

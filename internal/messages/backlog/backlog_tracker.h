@@ -15,6 +15,7 @@
 #include "internal/cluster/metastore/selection.h"
 #include "internal/core/model/held_space.h"
 #include "internal/messages/backlog/flow_rates.h"
+#include "internal/messages/backlog/growth_history.h"
 #include "internal/messages/backlog/stored_backlog.h"
 #include "internal/storage/partitions/partitions.h"
 
@@ -31,6 +32,7 @@ struct PartitionBacklog {
   FlowRates::Counts per_ks = {};
   std::uint64_t counted_bytes = 0;  // against max_size_bytes: the size less what can be freed
   HeldSpace held = {};
+  Growth growth = {};
 
   std::uint64_t ready() const {
     const std::uint64_t others = figures.in_flight + figures.delayed + figures.exhausted;
@@ -89,7 +91,8 @@ class BacklogTracker {
     std::weak_ptr<delivery::Delivery> opening;
     // Set while the partition is open and its oldest due message is not ready, but another is.
     std::optional<OldestUnacked> oldest_ready;
-    FlowRates rates;  // of that opening
+    FlowRates rates;                         // of that opening
+    std::unique_ptr<GrowthHistory> history;  // null until the partition is written to
 
     bool age_needs_scan() const { return oldest && !oldest->exact && !oldest->remote; }
   };
@@ -97,6 +100,8 @@ class BacklogTracker {
 
   std::shared_ptr<storage::OpenPartition> find_open(const TopicPartition& id,
                                                     const Assignment& row) const;
+  void sample_growth(const storage::OpenPartition& open, Entry& entry) const;
+  void count_bytes(const TopicPartition& id, const Topic& topic, PartitionBacklog& found) const;
   void follow_assignments();
   void follow_log_starts();
   void follow_clock();

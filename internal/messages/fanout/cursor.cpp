@@ -5,6 +5,7 @@
 
 #include "internal/core/model/store_errors.h"
 #include "internal/messages/fanout/files.h"
+#include "internal/messages/interface/backlogs.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "pkg/base/text.h"
 #include "pkg/reasons/reasons.h"
@@ -27,6 +28,8 @@ constexpr std::chrono::milliseconds kSleepMax = 5s;
 constexpr std::size_t kFirstDelayedRead = 16;
 constexpr std::size_t kCommitsMax = 16;  // in flight for one batch
 constexpr std::uint64_t kFileJobsMax = 4;
+// A cursor that catches up is faster than a producer, so it needs newer figures of a limited child.
+constexpr Nanos kChildFiguresInterval = 100ms;
 
 Error ended() { return Error(Errc::gone, "the cursor has ended"); }
 
@@ -194,6 +197,11 @@ Task<Result<void>> Cursor::read_batch() {
     if (shared_.target->route(id, spec_.child_incarnation).owner != dispatch::OwnerState::alive) {
       co_return Error(Errc::unavailable, cat("partition ", to_string(id), " has no live owner"));
     }
+  }
+  if (const metastore::TopicRowPtr child = shared_.metastore.view()->topics.get(spec_.child);
+      child && messages::has_limits(child->topic) && shared_.options.backlogs != nullptr) {
+    NARAD_CO_TRY(co_await shared_.options.backlogs->admit(child, kChildFiguresInterval));
+    if (over()) co_return ended();
   }
   NARAD_CO_TRY(const storage::Pin pin,
                co_await shared_.partitions.open(spec_.parent.id, spec_.parent.ownership.incarnation,
@@ -404,10 +412,10 @@ Task<void> Cursor::back_off(Error why) {
   const Nanos now = env_.clock.mono();
   if (!failing_since_) failing_since_ = now;
   if (now - *failing_since_ >= kWarnAfter && !std::exchange(warned_, true)) {
-    // Operator: Nothing has been copied for 10 seconds, usually because a child's owner is down or
-    // a disk is full. Fix `error` before the parent's retention passes. If `fanout-<child>.offset`
-    // is unreadable, remove it; the child then gets duplicates. `fan-out has resumed` marks the
-    // end.
+    // Operator: Nothing has been copied for 10 seconds, usually because a child's owner is down, or
+    // the child or a disk is full. Fix `error` before the parent's retention passes. If
+    // `fanout-<child>.offset` is unreadable, remove it; the child then gets duplicates. `fan-out
+    // has resumed` marks the end.
     NARAD_LOG_WARN(env_.log, "fan-out is stalled; retrying",
                    {"partition", to_string(spec_.parent.id)}, {"child", spec_.child},
                    {"error", why});

@@ -16,6 +16,10 @@
 #include "internal/messages/fanout/parent_log.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
 
+namespace narad::messages {
+class Backlogs;
+}
+
 namespace narad::fanout {
 
 struct Options {
@@ -23,6 +27,7 @@ struct Options {
   Nanos linger = std::chrono::milliseconds(25);  // how long a batch waits for more records
   std::uint64_t memory_bytes = 64u << 20;        // for the batches of all cursors together
   Hooks hooks;
+  messages::Backlogs* backlogs = nullptr;  // outlives the cursors; null: no child is ever full
 };
 
 // What the cursors of a node share. It outlives them.

@@ -1,17 +1,19 @@
 #pragma once
-// Backlogs is the interface through which the HTTP handlers learn how many messages wait in each
-// topic. internal/messages/backlog implements it. All calls are made on the node's event loop, on
-// any node.
+// Backlogs is the interface through which the HTTP handlers and fan-out learn how many messages
+// wait in each topic, and whether it is full. internal/messages/backlog implements it. All calls
+// are made on the node's event loop, on any node.
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include <optional>
 #include "internal/cluster/metastore/state.h"
+#include "internal/core/model/disk_share.h"
 #include "internal/core/model/held_space.h"
 #include "pkg/async/task.h"
+#include "pkg/base/result.h"
 
 namespace narad::messages {
 
@@ -38,11 +40,36 @@ struct TopicBacklog {
   // before their retention ends, and for all that free any while the owner's disk is filling up.
   HeldSpace held = {};
   PartitionId held_in{0};
+  std::vector<DiskShare> on_disks = {};
 
   std::uint64_t ready() const {
     return messages - std::min(messages, in_flight + delayed + exhausted);
   }
 };
+
+// What counts against a topic's limits.
+struct TopicLoad {
+  std::uint64_t messages = 0;
+  std::uint64_t bytes = 0;
+};
+// `backlog` is that of a topic or of one partition.
+TopicLoad load_of(const auto& backlog) {
+  return {backlog.messages,
+          backlog.size_bytes - std::min(backlog.size_bytes, backlog.freeable_bytes)};
+}
+
+enum class TopicLimit : std::uint8_t { messages, bytes };
+inline bool has_limits(const Topic& topic) {
+  return topic.max_backlog_messages > 0 || topic.max_size_bytes > 0;
+}
+inline std::optional<TopicLimit> limit_reached(const Topic& topic, TopicLoad load) {
+  const auto reached = [](std::uint64_t value, std::int64_t limit) {
+    return limit > 0 && value >= static_cast<std::uint64_t>(limit);
+  };
+  if (reached(load.messages, topic.max_backlog_messages)) return TopicLimit::messages;
+  if (reached(load.bytes, topic.max_size_bytes)) return TopicLimit::bytes;
+  return std::nullopt;
+}
 
 struct BacklogSummary {
   std::vector<TopicBacklog> topics;
@@ -56,6 +83,10 @@ class Backlogs {
   // Returns one entry for each of `topics`, in the same order. Makes at most one call to each node,
   // opens no log, needs no leader, and returns within 2 s. REQUIRES: `topics` is sorted by name.
   virtual Task<BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) = 0;
+  // Call before adding messages to a topic that has_limits(). Fails with busy and
+  // reasons::kTopicFull while the topic is known to be full. Asks the owners again if `interval`
+  // has passed, and waits at most a quarter of a second for them.
+  virtual Task<Result<void>> admit(metastore::TopicRowPtr topic, Nanos interval) = 0;
 };
 
 }  // namespace narad::messages

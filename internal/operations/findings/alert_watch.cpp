@@ -126,6 +126,14 @@ Readings read_forced_promotions(const Registry& registry, UnixMillis now) {
   return {{"", sum("narad_moves_total", "outcome")(registry, now)["force_promoted"]}};
 }
 
+Readings read_full_topics(const Registry& registry, UnixMillis) {
+  Readings out;
+  registry.for_each("narad_produce_rejections_total", [&](const Sample& s) {
+    if (s.label("reason") == "topic_full") out[std::string(s.label("topic"))].value += s.value;
+  });
+  return out;
+}
+
 // A delay child is behind on purpose.
 Readings read_fanout_lag(const Registry& registry, UnixMillis now) {
   Readings out = sum("narad_fanout_lag_messages", "child")(registry, now);
@@ -207,6 +215,15 @@ const std::vector<AlertRule> kAlertRules = {
      {Severity::warning, "dead_letters_stuck", "Messages cannot reach their dead-letter topic.",
       "The node's log gives the cause. Repair that topic, or name another with narad topic edit "
       "TOPIC --dead-letter-topic NAME."}},
+    {"NaradTopicFull",
+     read_full_topics,
+     Test::rose,
+     0,
+     0s,
+     {Severity::warning, "topic_full",
+      "Full topics have refused producers within the last ten minutes.",
+      "Add consumers, or raise the limit with narad topic edit TOPIC --max-backlog or "
+      "--max-size."}},
     {"NaradDeduplicationIdsFilling",
      read_id_use,
      Test::above,
@@ -322,7 +339,7 @@ const std::vector<AlertRule> kAlertRules = {
      1min,
      {Severity::warning, "fanout_behind",
       "Children are more than 10,000 records behind their parents.",
-      "Check the owners of the children with narad topic info CHILD."}},
+      "Check whether the children are full, and their owners with narad topic info CHILD."}},
     {"NaradDelayedMessagesLate",
      highest("narad_fanout_due_lag_seconds", "child"),
      Test::above,

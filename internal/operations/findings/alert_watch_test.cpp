@@ -76,6 +76,13 @@ TEST_F(WatchedAlerts, SharesAndStalls_CountOnlyWhileTheyLast) {
   EXPECT_THAT(run(0, 0.1), ElementsAre());
 }
 
+TEST_F(WatchedAlerts, RejectedProduce_CountsOnlyIfTheTopicWasFull) {
+  registry.counter("narad_produce_rejections_total", {"jobs", "topic_full"}).add();
+  registry.counter("narad_produce_rejections_total", {"logs", "schema"}).add();
+  EXPECT_THAT(after(2s), ElementsAre("NaradTopicFull: jobs"));
+  EXPECT_THAT(after(11min), ElementsAre());
+}
+
 TEST_F(WatchedAlerts, LagOfADelayChild_IsNoProblem) {
   for (const char* child : {"copy", "later"})
     registry.gauge("narad_fanout_lag_messages", {"orders", child, "0"}).set(20'000);

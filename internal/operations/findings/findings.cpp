@@ -8,6 +8,7 @@
 
 #include "internal/core/model/disk_fault.h"
 #include "internal/operations/findings/node_findings.h"
+#include "internal/operations/findings/space_findings.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/json/writer.h"
@@ -20,8 +21,6 @@ using enum Severity;
 constexpr std::int64_t kDaySeconds = 86'400;
 constexpr std::int64_t kExpiryWarningSeconds = 30 * kDaySeconds;
 constexpr std::int64_t kExpiryCriticalSeconds = 7 * kDaySeconds;
-constexpr double kDiskWarningShare = 0.8;
-constexpr double kDiskCriticalShare = 0.9;
 constexpr std::int64_t kSkewWarningMs = 2'000;
 constexpr std::int64_t kSkewCriticalMs = 300'000;  // a node no longer trusts its clock
 
@@ -159,33 +158,10 @@ void check_membership(const Facts& facts, Collector& out) {
 }
 
 void check_disk(const DiskFacts& d, Collector& out) {
-  const std::string name = cat(d.node, ": ", d.path);
-  if (disk_fault::refuses(d.fault) && d.fault != disk_fault::kFull) {
-    out.add({critical, "disk_fault", "Disks do not work.",
-             "Repair or mount them, or move their partitions away with narad cluster disks drain."},
-            cat(name, ' ', disk_fault::describe(d.fault)));
-    return;
-  }
-  double used = d.total_bytes == 0 ? 0
-                                   : 1 - static_cast<double>(d.available_bytes) /
-                                             static_cast<double>(d.total_bytes);
-  if (d.fault == disk_fault::kFull && d.total_bytes != 0 && used < kDiskCriticalShare) {
-    out.add({critical, "disk_filling",
-             "Disks have free space, but have run out of inodes or reached a quota.",
-             "Check with df -i. Remove files of other programs, delete unused topics, or enlarge "
-             "the file system or the quota."},
-            cat(name, " refuses writes with ", format_bytes(d.available_bytes), " free"));
-    return;
-  }
-  if (d.fault == disk_fault::kFull) used = 1;
-  if (used < kDiskWarningShare) return;
-  const bool urgent = used >= kDiskCriticalShare;
-  out.add({urgent ? critical : warning, "disk_filling",
-           urgent ? "Disks are at least 90 % full. A full disk takes no messages."
-                  : "Disks are at least 80 % full.",
-           "Add a disk or a node, or shorten the retention of large topics with narad topic edit."},
-          cat(name, " has ", format_bytes(d.available_bytes), " of ", format_bytes(d.total_bytes),
-              " free"));
+  if (!disk_fault::refuses(d.fault) || d.fault == disk_fault::kFull) return;
+  out.add({critical, "disk_fault", "Disks do not work.",
+           "Repair or mount them, or move their partitions away with narad cluster disks drain."},
+          cat(d.node, ": ", d.path, ' ', disk_fault::describe(d.fault)));
 }
 
 // The members by id, and the number of zones that can hold a replica.
@@ -423,6 +399,7 @@ std::vector<Finding> diagnose(const Facts& facts) {
   }
   check_settings(facts.members, out);
   for (const DiskFacts& disk : facts.disks) check_disk(disk, out);
+  check_space(facts, out);
   check_topics(facts, out);
   for (const QueueFacts& queue : facts.queues) check_queue(queue, out);
   std::vector<Finding> all = std::move(out).take();

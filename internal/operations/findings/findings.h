@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "internal/core/model/disk_share.h"
+#include "internal/core/model/held_space.h"
 #include "internal/placement/plans/messages.h"
 
 namespace narad::findings {
@@ -41,11 +43,12 @@ struct DiskFacts {
   std::string fault = {};
   std::uint64_t total_bytes = 0;  // 0: unknown
   std::uint64_t available_bytes = 0;
+  std::string id = {};
 };
 
 // One entry of GET /v1/backlog.
 struct QueueFacts {
-  std::string topic;
+  std::string topic;  // empty if the caller may not know it; only its space is then given
   std::uint64_t partitions_at_ack_limit = 0;
   std::string dead_letter_link = {};
   std::int64_t expires_s = 0;  // 0: no unacked message is close to it
@@ -54,6 +57,12 @@ struct QueueFacts {
   bool paused = false;
   bool unattended = false;  // messages have been ready for minutes, and no consumer has polled
   std::string ineffective_attributes = {};  // those of an SQS queue that promise a protection
+  std::string full = {};                    // the setting whose limit is reached
+  bool keeps_finished = false;              // only retention deletes its settled messages
+  std::vector<DiskShare> on_disks = {};
+  HeldSpace held = {};  // in the partition `held_in`, whose owner is `held_on`
+  PartitionId held_in{0};
+  std::string held_on = {};
 };
 
 // The limits on copying that are in the metadata, in bytes per second.
@@ -89,6 +98,10 @@ inline constexpr std::string_view kChecks[] = {"data_lost",
                                                "ingress_fault",
                                                "certificate_expiring",
                                                "disk_filling",
+                                               "disk_growth",
+                                               "finished_kept",
+                                               "finished_held",
+                                               "topic_full",
                                                "node_silent",
                                                "node_trouble",
                                                "broken_link",

@@ -213,6 +213,7 @@ void NodeMetrics::publish_used(const metastore::State& state, const std::string&
     std::optional<TopicSums>& known = sums.back().second;
     TopicSums& sum = known ? *known : known.emplace(TopicSums{});
     sum.bytes += found->figures.size_bytes;
+    sum.finished_bytes += found->figures.finished_bytes;
     sum.ready += found->ready();
     sum.leased += found->figures.in_flight;
     sum.delayed += found->figures.delayed;
@@ -230,6 +231,7 @@ void NodeMetrics::publish_sums(const metastore::TopicRow& topic, const std::stri
   const auto retention_ms = static_cast<double>(topic.topic.retention_ms);
   using Series = std::pair<std::string_view, double>;
   const Series gauges[] = {Series{"narad_topic_bytes", d(sums.bytes)},
+                           Series{"narad_topic_finished_bytes", d(sums.finished_bytes)},
                            Series{"narad_ready_messages", d(sums.ready)},
                            Series{"narad_leased_messages", d(sums.leased)},
                            Series{"narad_delayed_messages", d(sums.delayed)},

@@ -54,7 +54,7 @@ class NodeMetrics {
     metrics::Counter* empty = nullptr;
   };
   struct TopicSums {  // over the topic's partitions on this node
-    std::uint64_t bytes = 0, ready = 0, leased = 0, delayed = 0;
+    std::uint64_t bytes = 0, finished_bytes = 0, ready = 0, leased = 0, delayed = 0;
     std::uint64_t stored_for_ms = 0;  // the maximum
   };
   using Gauges = std::array<double, 7>;          // a partition's values, one per family

@@ -132,6 +132,65 @@ class SqsCluster : public Cluster {
   sim::Machine client_{sim, net, 3, "client"};
 };
 
+TEST(SqsNodes, FullTopic_RefusesEveryWayToProduceUntilThereIsRoom) {
+  SqsCluster c;
+  const auto post = [&](std::string_view path, std::string body) {
+    return c.native(2, http::Method::post, cat("/v1/topics", path), std::move(body));
+  };
+  ASSERT_EQ(post("", R"({"name":"q"})").status, 201);
+  ASSERT_EQ(post("", R"({"name":"once","deduplication_window_ms":60000})").status, 201);
+  ASSERT_EQ(post("", R"({"name":"other"})").status, 201);
+  for (const char* name : {"q", "once"}) {
+    metastore::TopicPatch patch;
+    patch.max_backlog_messages = 1;
+    ASSERT_TRUE(c.on(2, c.broker(2).alter_topic(name, patch)));
+    ASSERT_EQ(post(cat('/', name, "/produce"), "1").status, 202);
+    c.sim.run_for(2s);
+    for (const SqsAnswer& refused :
+         {post(cat('/', name, "/produce"), "2"),
+          post(cat('/', name, "/produce/batch"), R"({"messages":[{"payload":2}]})")}) {
+      EXPECT_EQ(refused.status, 429) << refused.body;
+      EXPECT_EQ(refused.headers.get("X-Narad-Reason"), "topic_full");
+      EXPECT_EQ(refused.headers.get("Retry-After"), "1");
+      EXPECT_THAT(refused["error"], HasSubstr("has reached max_backlog_messages (1)"));
+    }
+  }
+  EXPECT_EQ(c.sqs(3, "SendMessage", R"("MessageBody":"2")").code(), "RequestThrottled");
+  EXPECT_EQ(c.sqs(3, "SendMessageBatch", R"("Entries":[{"Id":"a","MessageBody":"2"}])").code(),
+            "RequestThrottled");
+  EXPECT_EQ(post("/other/produce", "1").status, 202);
+  c.sim.run_for(3s);
+  EXPECT_THAT(c.native(1, http::Method::get, "/v1/backlog").body,
+              HasSubstr(R"("finished_bytes":0,"full":"max_backlog_messages"})"));
+  EXPECT_THAT(c.native(1, http::Method::get, "/v1/cluster/findings").body,
+              testing::AllOf(HasSubstr("q: max_backlog_messages is reached"),
+                             HasSubstr("n3: NaradTopicFull: q")));
+
+  ASSERT_EQ(c.settle(1, c.sqs(1, "ReceiveMessage", R"("WaitTimeSeconds":5)")).code(), "ok");
+  c.sim.run_for(1s);
+  EXPECT_EQ(c.sqs(3, "SendMessage", R"("MessageBody":"2")").code(), "ok");
+}
+
+TEST(SqsNodes, DeletedMessagesThatFillEveryDisk_AreNamedWithTheCommandThatFreesThem) {
+  SqsCluster c;
+  ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");
+  metastore::TopicPatch patch;
+  patch.keep_acked = kKeepAckedForever;
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("q", patch)));
+  ASSERT_EQ(
+      c.sqs(1, "SendMessage", cat(R"("MessageBody":")", std::string(500'000, 'x'), '"')).code(),
+      "ok");
+  ASSERT_EQ(c.settle(1, c.sqs(1, "ReceiveMessage", R"("WaitTimeSeconds":5)")).code(), "ok");
+  c.sim.run_for(2min);  // the WALs and their mirrors shrink
+  for (int node = 1; node <= 3; ++node)
+    c.machine(node).disk().faults.capacity_bytes = c.machine(node).disk().used_bytes() / 7 * 8;
+  c.sim.run_for(3s);
+  const std::string findings = c.native(1, http::Method::get, "/v1/cluster/findings").body;
+  EXPECT_THAT(findings, testing::ContainsRegex("n3: [^\"]* KiB is finished work"));
+  EXPECT_THAT(findings, testing::ContainsRegex("q: [^\"]* on n1, [^\"]* on n2, [^\"]* on n3"));
+  EXPECT_THAT(findings, HasSubstr("narad topic edit q --keep-acked 1h"));
+}
+
 TEST(SqsNodes, AnyNodeServesANewQueue_AndBothApisSeeItsMessages) {
   SqsCluster c;
   EXPECT_EQ(c.sqs(2, "CreateQueue")["QueueUrl"], "http://queues.example/000000000000/q");

@@ -69,6 +69,7 @@ std::string_view path_of(const Member& member, const DiskRow& row) {
 findings::DiskFacts facts_of(const Member& member, const DiskRow& row) {
   findings::DiskFacts disk{member.id, std::string(path_of(member, row)),
                            std::string(fault_of(member, row))};
+  disk.id = row.id;
   if (disk.path.empty()) disk.path = row.id;
   if (disk.fault.empty() && state_of(member, row) == "unavailable")
     disk.fault = disk_fault::kUnavailable;

@@ -5,12 +5,15 @@
 #include <set>
 
 #include "internal/frontend/api/messages/new_messages.h"
+#include "internal/messages/interface/backlogs.h"
 #include "internal/messages/interface/queues.h"
 #include "pkg/base/text.h"
 #include "pkg/reasons/reasons.h"
 
 namespace narad::api {
 namespace {
+
+constexpr Nanos kLimitFiguresInterval = std::chrono::milliseconds(500);
 
 // Generates a key for a message without one: "key-1", "key-2", … "key-a", from a per-process
 // counter in base 36.
@@ -53,6 +56,22 @@ Task<Result<void>> send_once(Context& context, const Topic& topic, std::span<Bat
     record.offset = place.offset;
   }
   co_return ok();
+}
+
+Task<Result<void>> store_records(Context& context, const Destination& to,
+                                 std::span<BatchRecord> records, UnixMillis now) {
+  const Topic& topic = to.row->topic;
+  if (to.ordering().deduplicates()) return send_once(context, topic, records, now);
+  if (records.size() == 1) return context.broker.produce(make_message(topic, records.front(), now));
+  return context.broker.produce_batch(make_messages(topic, records, now));
+}
+
+Task<Result<void>> store_unless_full(Context& context, const Destination& to,
+                                     std::span<BatchRecord> records, UnixMillis now) {
+  const auto admitted = co_await context.options.backlogs->admit(to.row, kLimitFiguresInterval);
+  if (admitted) co_return co_await store_records(context, to, records, now);
+  context.http_metrics.rejected(to.row->topic.name, "topic_full");
+  co_return admitted;
 }
 
 }  // namespace
@@ -160,13 +179,12 @@ Task<Result<void>> admit_delayed(Context& context, const Destination& to,
   co_return ok();
 }
 
-// Not a coroutine, which saves a frame on the path of every message.
+// Neither this nor store_records() is a coroutine, which saves frames on the path of every message.
 Task<Result<void>> accept(Context& context, const Destination& to, std::span<BatchRecord> records,
                           UnixMillis now) {
-  const Topic& topic = to.row->topic;
-  if (to.ordering().deduplicates()) return send_once(context, topic, records, now);
-  if (records.size() == 1) return context.broker.produce(make_message(topic, records.front(), now));
-  return context.broker.produce_batch(make_messages(topic, records, now));
+  if (messages::has_limits(to.row->topic) && context.options.backlogs != nullptr)
+    return store_unless_full(context, to, records, now);
+  return store_records(context, to, records, now);
 }
 
 }  // namespace narad::api

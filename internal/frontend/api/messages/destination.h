@@ -46,7 +46,7 @@ Task<Result<void>> admit_delayed(Context& context, const Destination& to,
 // Makes the records durable, and takes their keys and values. They go to this node's ingress WAL,
 // unless the topic has a window. Then they go straight to their partitions, and each record gets
 // its `offset` and `duplicate`. A duplicate also gets its original's id.
-// Errors: those of Broker::produce() or Broker::send().
+// Errors: busy with reasons::kTopicFull, and those of Broker::produce() or Broker::send().
 // REQUIRES: there is at least one record, and all have been placed.
 Task<Result<void>> accept(Context& context, const Destination& to, std::span<BatchRecord> records,
                           UnixMillis now);

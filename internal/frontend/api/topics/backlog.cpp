@@ -4,6 +4,7 @@
 #include <set>
 #include "internal/core/model/consumer.h"
 #include "internal/core/model/expiry.h"
+#include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/cluster/findings.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
@@ -29,6 +30,8 @@ findings::QueueFacts risks_of(const metastore::State& state, const Topic& topic,
                               const messages::TopicBacklog& backlog, UnixMillis now) {
   findings::QueueFacts risks{topic.name, backlog.partitions_at_ack_limit};
   risks.paused = topic.paused;
+  if (const auto limit = messages::limit_reached(topic, messages::load_of(backlog)))
+    risks.full = limit == messages::TopicLimit::bytes ? "max_size_bytes" : "max_backlog_messages";
   const security::LinkStanding link = security::link_standing(state, topic);
   if (link != security::LinkStanding::good)
     risks.dead_letter_link = link == security::LinkStanding::revoked ? "revoked" : "doubtful";
@@ -71,6 +74,7 @@ void write_risks(json::Writer& w, const findings::QueueFacts& risks) {
   if (!risks.dead_letter_link.empty()) w.member("dead_letter_link", risks.dead_letter_link);
   if (!risks.parent_link.empty()) w.member("parent_link", risks.parent_link);
   if (risks.paused) w.member("paused", true);
+  if (!risks.full.empty()) w.member("full", risks.full);
   if (risks.overdue) w.member("overdue", true);
   if (risks.expires_s != 0) w.member("expires_at", risks.expires_s);
 }
@@ -104,6 +108,9 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
       w.key("settled_per_second").raw(format_rate(backlog.settled_per_ks));
       w.member("consumers", *backlog.consumers);
     }
+    // Earlier releases report none.
+    if (state.feature_level >= kFreeingFeatureLevel)
+      w.member("finished_bytes", backlog.finished_bytes);
     write_risks(w, risks_of(state, rows[i]->topic, backlog, now));
     w.end_object();
   }
@@ -126,15 +133,23 @@ Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context,
     const metastore::ViewPtr view = context.broker.view();
     const auto rows = view->topics.after(after, kPageTopics);
     if (rows.empty()) break;
-    const messages::BacklogSummary summary = co_await context.options.backlogs->summarize(rows);
+    messages::BacklogSummary summary = co_await context.options.backlogs->summarize(rows);
     for (std::size_t i = 0; i < rows.size(); ++i) {
       const Topic& topic = rows[i]->topic;
-      if (!may_read(context.options, caller, topic)) continue;
-      all.push_back(risks_of(*view, topic, summary.topics[i], context.env.clock.wall_millis()));
-      all.back().ineffective_attributes = ineffective_attributes_of(topic);
-      all.back().unattended = summary.has_all_consumers &&
-                              is_unattended(topic, summary.topics[i]) &&
-                              !dead_letters.contains(topic.incarnation);
+      messages::TopicBacklog& backlog = summary.topics[i];
+      findings::QueueFacts& facts = all.emplace_back();
+      if (may_read(context.options, caller, topic)) {
+        facts = risks_of(*view, topic, backlog, context.env.clock.wall_millis());
+        facts.ineffective_attributes = ineffective_attributes_of(topic);
+        facts.unattended = summary.has_all_consumers && is_unattended(topic, backlog) &&
+                           !dead_letters.contains(topic.incarnation);
+        facts.held = backlog.held;
+        facts.held_in = backlog.held_in;
+        if (backlog.held.by != HeldSpace::By::nothing)
+          facts.held_on = rows[i]->assignments[backlog.held_in.value()].owner_node;
+      }
+      facts.keeps_finished = !topic.freed_after_ms();
+      facts.on_disks = std::move(backlog.on_disks);
     }
     after = rows.back()->topic.name;
   }

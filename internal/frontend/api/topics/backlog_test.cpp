@@ -23,6 +23,7 @@ struct FakeBacklogs final : messages::Backlogs {
     summary.unavailable_nodes["n3"] = "the node is dead";
     co_return summary;
   }
+  Task<Result<void>> admit(metastore::TopicRowPtr, Nanos) override { co_return ok(); }
   Options options() {
     Options how;
     how.backlogs = this;
