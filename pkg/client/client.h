@@ -172,6 +172,9 @@ class Client {
   // deduplication window, it then repeats a request whose outcome is unknown, and each record is
   // stored once. In any other topic, the first failure is returned.
   //
+  // A full topic fails any produce with busy and reasons::kTopicFull. That call has stored nothing;
+  // repeat it after retry_after().
+  //
   // To go on after an error, or in another process, set the ids or the deduplication ids yourself.
   Task<Result<client::Sent>> send(std::string topic, std::vector<client::BatchRecord> records,
                                   client::SendOptions options = {});

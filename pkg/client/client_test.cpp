@@ -8,6 +8,7 @@
 
 #include "pkg/base/text.h"
 #include "pkg/http/server.h"
+#include "pkg/reasons/reasons.h"
 #include "pkg/sim/solo.h"
 
 namespace narad {
@@ -83,6 +84,23 @@ TEST(Client, Produce_SendsKeyPartitionAndBytes) {
 Task<Result<client::Sent>> send_one(Client& client) {
   std::vector<client::BatchRecord> records{{"k", "v"}};
   co_return co_await client.send("t", std::move(records));
+}
+
+TEST(Client, SendToAFullTopic_FailsAtOnceButDoesNotHideAnEarlierDoubt) {
+  run([](Client& client, Script& script) -> Task<void> {
+    script.answer = json_answer(429, R"({"error":"topic t is full"})");
+    script.answer.headers.add("X-Narad-Reason", "topic_full");
+    script.answer.headers.add("Retry-After", "1");
+    const Error error = (co_await send_one(client)).error();
+    EXPECT_EQ(error.code(), Errc::busy);
+    EXPECT_TRUE(error.has(reasons::kTopicFull));
+    EXPECT_FALSE(client::may_have_taken_effect(error));
+    EXPECT_EQ(client.retry_after(), seconds(1));
+    EXPECT_EQ(script.seen.size(), 1u);
+
+    script.first = {json_answer(503, R"({"error":"maybe","code":"unknown_outcome"})")};
+    EXPECT_TRUE(client::may_have_taken_effect((co_await send_one(client)).error()));
+  });
 }
 
 TEST(Client, SendWithAnUnknownOutcome_IsRepeatedWithTheSameDeduplicationId) {

@@ -27,6 +27,8 @@ Result<Backlog> read_backlog(json::Value value) {
   b.produced_per_second = read_rate(r, "produced_per_second");
   b.settled_per_second = read_rate(r, "settled_per_second");
   r.field("consumers", b.consumers).field("paused", b.paused).field("behind_key", b.behind_key);
+  r.field("size_bytes", b.size_bytes).field("finished_bytes", b.finished_bytes);
+  r.field("full", b.full);
   NARAD_TRY(r.finish());
   count_ready(b);
   return b;

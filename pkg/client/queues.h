@@ -31,6 +31,10 @@ struct Backlog {
   // The part of `ready` that waits for its key. Only for an ordered topic, and not from
   // backlog_of().
   std::optional<std::uint64_t> behind_key{};
+  // These three are not set by backlog_of(). The sizes are those of one copy.
+  std::uint64_t size_bytes = 0;
+  std::optional<std::uint64_t> finished_bytes{};  // the part that settled messages take, if known
+  std::string full{};  // the setting whose limit the topic has reached, or empty
 
   bool complete() const { return partitions_unavailable == 0; }
 };

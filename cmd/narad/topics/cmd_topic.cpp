@@ -1,3 +1,5 @@
+#include <map>
+
 #include "cmd/narad/common/file.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
@@ -164,8 +166,23 @@ bool lists_as_json(const Arguments& args) {
 
 Task<Result<int>> list_backlogs(Session& s) {
   NARAD_CO_TRY(const auto backlogs, co_await s.client.backlogs());
-  print_out(s.terminal, lists_as_json(s.args) ? backlogs_json(backlogs) : backlog_table(backlogs));
+  print_out(s.terminal, lists_as_json(s.args)
+                            ? backlogs_json(backlogs)
+                            : backlog_table(backlogs, s.terminal.out_is_terminal()));
   co_return 0;
+}
+
+// Returns the backlogs by topic, or none if the server cannot divide their sizes. Scripts rely on
+// the columns of the list, so only a terminal gets any.
+Task<std::map<std::string, client::Backlog>> sizes_for_terminal(Session& s) {
+  std::map<std::string, client::Backlog> sizes;
+  if (!s.terminal.out_is_terminal()) co_return sizes;
+  const auto backlogs = co_await s.client.backlogs();
+  if (!backlogs) co_return sizes;
+  for (const client::Backlog& backlog : backlogs.value()) {
+    if (backlog.finished_bytes) sizes[backlog.topic] = backlog;
+  }
+  co_return sizes;
 }
 
 Task<Result<int>> list_topics(Session& s) {
@@ -180,15 +197,23 @@ Task<Result<int>> list_topics(Session& s) {
     s.terminal.out("no topics\n");
     co_return 0;
   }
-  std::string header = topic_row("NAME", "PARTITIONS", "RETENTION", "ROLE");
+  std::map<std::string, client::Backlog> sizes = co_await sizes_for_terminal(s);
+  const auto size_cells = [shown = !sizes.empty()](std::string_view unfinished,
+                                                   std::string_view finished) {
+    return shown ? cat(right(unfinished, 11), ' ', right(finished, 11), "  ") : std::string();
+  };
+  std::string header =
+      topic_row("NAME", "PARTITIONS", "RETENTION", size_cells("UNFINISHED", "FINISHED") + "ROLE");
   s.terminal.out(cat(s.terminal.faint(header), "\n"));
   std::string out;
   for (const client::TopicInfo& t : topics) {
-    out += cat(topic_row(t.name, cat(t.partitions), retention_text(t.retention_ms), role_text(t)),
+    const client::Backlog& size = sizes[t.name];
+    const std::string rest = size_cells(unfinished_text(size), finished_text(size)) + role_text(t);
+    out += cat(topic_row(t.name, cat(t.partitions), retention_text(t.retention_ms), rest),
                t.ordered                        ? " (ordered)"
                : t.deduplication_window_ms != 0 ? " (deduplicated)"
                                                 : "",
-               t.paused ? " (paused)" : "", "\n");
+               t.paused ? " (paused)" : "", size.full.empty() ? "" : " (full)", "\n");
   }
   print_out(s.terminal, out);
   co_return 0;
@@ -420,6 +445,9 @@ CommandSpec topic_ls_command() {
   using enum FlagKind;
   return {.name = "ls",
           .summary = "List topics",
+          .details =
+              "In a terminal, the list divides the size of one copy of each topic into unfinished "
+              "and finished work. For a script, use --backlog --output json.",
           .flags =
               {{"backlog", 0, boolean, "false", "",
                 "show how many messages are ready, leased and delayed, the rates and the number of "

@@ -34,6 +34,10 @@ std::string per_second_text(std::optional<double> rate) {
 
 std::string cell_of(std::string_view text) { return text.empty() ? "-" : printable(text, false); }
 
+std::string size_cell(const client::Backlog& backlog, std::uint64_t bytes) {
+  return cat(backlog.complete() ? "" : ">=", format_bytes(bytes));
+}
+
 }  // namespace
 
 std::optional<double> parse_backoff_multiplier(std::string_view text) {
@@ -66,7 +70,16 @@ std::string backlog_note(const client::TopicInfo& topic) {
   return cat("note: backlog: ", backlog_text(backlog), "\n");
 }
 
-std::string backlog_table(const std::vector<client::Backlog>& backlogs) {
+std::string unfinished_text(const client::Backlog& b) {
+  if (!b.finished_bytes) return "-";
+  return size_cell(b, b.size_bytes - std::min(b.size_bytes, *b.finished_bytes));
+}
+
+std::string finished_text(const client::Backlog& b) {
+  return b.finished_bytes ? size_cell(b, *b.finished_bytes) : "-";
+}
+
+std::string backlog_table(const std::vector<client::Backlog>& backlogs, bool with_sizes) {
   if (backlogs.empty()) return "no topics\n";
   const bool has_keys =
       std::ranges::any_of(backlogs, [](const auto& b) { return b.behind_key.has_value(); });
@@ -79,6 +92,9 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs) {
                     per_second_text(b.produced_per_second), per_second_text(b.settled_per_second),
                     b.consumers ? cat(*b.consumers) : "-", b.paused ? "yes" : "no"});
     if (has_keys) rows.back().push_back(b.behind_key ? cat(*b.behind_key) : "-");
+    if (!with_sizes) continue;
+    rows.back().insert(rows.back().end(), {unfinished_text(b), finished_text(b)});
+    if (!b.full.empty()) rows.back().front() += " (full)";
   }
   std::vector<Column> columns{{"NAME"},
                               {"BACKLOG", true},
@@ -92,6 +108,7 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs) {
                               {"CONSUMERS", true},
                               {"PAUSED"}};
   if (has_keys) columns.push_back({"BEHIND KEY", true});
+  if (with_sizes) columns.insert(columns.end(), {{"UNFINISHED", true}, {"FINISHED", true}});
   return together(align(columns, rows));
 }
 
@@ -108,7 +125,11 @@ std::string backlogs_json(const std::vector<client::Backlog>& backlogs) {
     if (b.settled_per_second) w.member("settled_per_second", *b.settled_per_second);
     if (b.behind_key) w.member("behind_key", *b.behind_key);
     if (b.consumers) w.member("consumers", *b.consumers);
-    w.member("paused", b.paused).end_object();
+    w.member("paused", b.paused);
+    if (b.finished_bytes)
+      w.member("size_bytes", b.size_bytes).member("finished_bytes", *b.finished_bytes);
+    if (!b.full.empty()) w.member("full", b.full);
+    w.end_object();
   }
   return w.end_array().take() + '\n';
 }

@@ -19,7 +19,11 @@ std::string paused_note(const client::TopicInfo& topic);
 
 // Returns nothing if the topic is known to be empty.
 std::string backlog_note(const client::TopicInfo& topic);
-std::string backlog_table(const std::vector<client::Backlog>& backlogs);
+// Return the unfinished and the finished part of the topic's size, or "-" if that is unknown.
+std::string unfinished_text(const client::Backlog& backlog);
+std::string finished_text(const client::Backlog& backlog);
+// Scripts rely on the columns, so only a terminal gets those of `with_sizes`.
+std::string backlog_table(const std::vector<client::Backlog>& backlogs, bool with_sizes = false);
 std::string backlogs_json(const std::vector<client::Backlog>& backlogs);
 
 // Returns the line that `sub` prints, followed by indented lines for the state, the headers and the

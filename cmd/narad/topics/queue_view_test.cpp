@@ -63,6 +63,21 @@ TEST(BacklogView, RatesConsumersAndPause_AreShownIfKnown) {
   EXPECT_THAT(backlogs_json({known}), ::testing::HasSubstr(R"("consumers":2,"paused":true})"));
 }
 
+TEST(BacklogView, PartsOfTheSize_AreInJsonAndOnATerminalOnly) {
+  const auto backlogs =
+      client::decode_backlog_page(R"({"topics":[{"name":"a","size_bytes":30,"finished_bytes":20,)"
+                                  R"("full":"max_size_bytes"},{"name":"b","size_bytes":5}]})")
+          .value()
+          .topics;
+  EXPECT_THAT(
+      backlog_table(backlogs, true),
+      ::testing::ContainsRegex("UNFINISHED +FINISHED\na .full. .* 10 B +20 B\nb .* - +-\n"));
+  EXPECT_EQ(backlog_table(backlogs), backlog_table({{.topic = "a"}, {.topic = "b"}}));
+  EXPECT_THAT(
+      backlogs_json(backlogs),
+      ::testing::HasSubstr(R"("size_bytes":30,"finished_bytes":20,"full":"max_size_bytes"})"));
+}
+
 TEST(ConsumerView, NameOfAClient_StaysOnItsLine) {
   client::ConsumerList list;
   list.consumers.push_back({"", "w\n\x1b[2J", "10.0.0.7", "native", 1000, 4, 9});
