@@ -180,6 +180,7 @@ interface TopicBacklog {
   name: string; id: string; partitions: number; partitions_unavailable: number;
   backlog: number; in_flight: number; size_bytes: number; oldest_age_seconds: number; oldest_ready_age_seconds?: number;
   ready: number; behind_key?: number; delayed: number; exhausted: number; produced_per_second: number; settled_per_second: number;
+  finished_bytes?: number; full?: string;
   consumers?: number; paused?: boolean; expires_at?: number; dead_letter_link?: string;
 }
 interface Consumers { topic: string; consumers: Consumer[]; truncated: boolean; unavailable_nodes: Unanswered[] }

@@ -1,6 +1,6 @@
 // A topic's figures, for the table of queues and for the tiles.
 import {h} from './dom.js';
-import {bytes, count, rounded, seconds} from './format.js';
+import {bytes, count, rounded, seconds, sum} from './format.js';
 import {hasQueueControl} from './rights.js';
 import {muted, unknown} from './widgets.js';
 
@@ -46,11 +46,23 @@ export function figureOf({user, sources}, {of, text, recent, fromAllNodes}, topi
   return total === 0 ? muted(text(0)) : text(total);
 }
 
+/**
+ * Divides the size of the topics into unfinished and finished work. Returns nothing if none is known to be finished.
+ * @param {TopicBacklog[] | undefined} topics
+ */
+export function partsOfSize(topics = []) {
+  const finished = sum(topics, s => s.finished_bytes || 0);
+  if (finished === 0) return undefined;
+  return {unfinished: `${bytes(sum(topics, s => s.size_bytes) - finished)} unfinished`, finished: `${bytes(finished)} finished`};
+}
+
 /** @param {Page} page @param {string[]} names of figures @param {TopicBacklog[] | undefined} topics */
 export function figureTiles(page, names, topics) {
   const {data, error} = page.sources.backlog;
+  const parts = partsOfSize(topics);
   return h('dl', {key: 'figures', id: 'figures', class: error ? 'tiles stale' : 'tiles'}, names.map(name =>
     h('div', {key: name, class: 'plain'},
       h('dt', null, FIGURES[name].title),
-      h('dd', {class: 'value'}, data || error ? figureOf(page, FIGURES[name], topics) : muted('–')))));
+      h('dd', {class: 'value'}, data || error ? figureOf(page, FIGURES[name], topics) : muted('–')),
+      name === 'size' && parts && [h('dd', {class: 'part'}, parts.unfinished), h('dd', {class: 'part'}, parts.finished)])));
 }

@@ -46,6 +46,7 @@ export function tags(queue) {
   const {topic, stats, deadLettersOf} = queue;
   return [
     isPaused(queue) && tag('warn', 'paused'),
+    stats && stats.full && tag('bad', 'full'),
     deadLettersOf.length > 0 && tag(stats && stats.backlog > 0 ? 'bad' : 'plain', 'dead letters'),
     isUnattended(queue) && tag('warn', 'no consumers'),
     topic.deduplication_window_ms !== undefined && tag('plain', topic.ordered ? 'ordered' : 'deduplicated'),
@@ -84,6 +85,7 @@ export function problems({topic, stats}) {
   return [
     missing > 0 &&
       note('warn', `${count(missing)} of ${counted(topic.partitions, 'partition')} did not report, so the backlog is incomplete.`),
+    stats && stats.full && note('warn', `The topic has reached its ${stats.full}, so it refuses new messages.`),
     exhausted > 0 && note('warn', `${counted(exhausted, 'message waits', 'messages wait')} for the dead-letter topic.`),
     behind > 0 && note('plain', `${counted(behind, 'ready message waits', 'ready messages wait')} behind another of the same key.`),
     expiresAt > 0 && note('warn', `Retention deletes the oldest unsettled message at ${time(expiresAt * 1000)}.`),

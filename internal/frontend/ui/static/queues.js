@@ -1,7 +1,7 @@
 // The first view: the table of all topics, with a filter and an order that are part of the address.
 import {sparkline} from './charts.js';
 import {h, memoized} from './dom.js';
-import {FIGURES, figureOf, figureTiles} from './figures.js';
+import {FIGURES, figureOf, figureTiles, partsOfSize} from './figures.js';
 import {findings} from './findings.js';
 import {count} from './format.js';
 import {isPaused, isUnattended, problems, queuesOf, relations, tags} from './marks.js';
@@ -65,12 +65,17 @@ function columnsOf(page) {
     cell: (/** @type {Queue} */ {stats}) => figureOf(page, FIGURES[name], stats && [stats]),
   });
   const backlog = figure('backlog');
+  const size = figure('size');
+  const sizeCell = (/** @type {Queue} */ queue) => {
+    const parts = partsOfSize(queue.stats && [queue.stats]);
+    return [size.cell(queue), parts && h('p', {class: 'part', title: parts.unfinished}, parts.finished)];
+  };
   return [
     {name: 'name', title: 'Topic', class: 'topic', cell: queue => [topicLink(queue.topic.name), tags(queue), relations(queue, String)]},
     ...['produced', 'settled', 'ready', 'leased', 'delayed', 'oldest'].map(figure),
     ...(hasQueueControl(page.user) ? [figure('consumers')] : []),
     {name: 'copies', title: 'Copies', class: 'number', cell: queue => count(copiesOf(queue))},
-    {...figure('size'), class: 'number optional'},
+    {...size, class: 'number optional', cell: sizeCell},
     {...backlog, class: 'number optional trend', cell: queue => [backlog.cell(queue), sparkline(page.trends.of(queue.topic).backlog)]},
   ];
 }

@@ -407,6 +407,19 @@ step('a partition that was never used is empty everywhere, even if its owner is 
   await browser.shows('[aria-label="partitions of orders"]', 'n1 not responding unknown unknown');
 });
 
+step('a size is divided into unfinished and finished work, and a full topic is marked', async () => {
+  const {topics} = small.bodies['/v1/backlog'];
+  const [, before] = topics;
+  topics[1] = {...before, size_bytes: 900, finished_bytes: 700, full: 'max_size_bytes'};
+  await browser.goTo('queues');
+  await browser.shows(row('topics', 'unused'), /^unused full .* 900 B 700 B finished/);
+  await browser.goTo('topics/unused');
+  await browser.shows('#figures', 'Size 900 B 200 B unfinished 700 B finished');
+  await browser.shows('main', 'The topic has reached its max_size_bytes');
+  topics[1] = before;
+  await browser.goTo('cluster');
+});
+
 step('a tiered topic shows its local and remote bytes, and its upload lag', async () => {
   const untiered = small.bodies['/v1/topics/unused'];
   const stats = {owner_node: 'n1', backlog: 0, in_flight: 0, oldest_offset: 0, high_watermark: 9, size_bytes: 100};
