@@ -277,8 +277,8 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.segment_is_old = [this](const TopicPartition& id, UnixMillis since) {
     return expiry->segment_is_old(id, since);
   };
-  partition_options.drop_expired = [this](auto opening, Assignment row) {
-    return expiry->drop_expired(std::move(opening), std::move(row));
+  partition_options.expired_below = [this](auto opening, Assignment row) {
+    return expiry->expired_below(std::move(opening), std::move(row));
   };
   partition_options.opened = [this](const storage::OpenPartition& partition) {
     if (restore) restore->on_opened(partition);

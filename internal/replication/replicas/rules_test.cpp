@@ -241,6 +241,16 @@ TEST(ReplicaMessages, Append_SurvivesEncodingAndNoPrefixDecodes) {
     EXPECT_FALSE(decode_append(body.substr(0, size))) << size;
 }
 
+TEST(ReplicaMessages, MarkOfFreedRecords_ArrivesAndIsNeverAboveTheOldestRecord) {
+  AppendCall call;
+  call.to = {{"orders", PartitionId(2)}, Incarnation(3), "disk", RaftIndex(4)};
+  call.log = LogId(5);
+  call.oldest = call.settled_below = Offset(6);
+  EXPECT_EQ(decode_append(encode(call)).value().settled_below, Offset(6));
+  call.settled_below = Offset(7);
+  EXPECT_FALSE(decode_append(encode(call)));
+}
+
 TEST(Takeover, OwnerThatCannotProveItsLog_PassesADeadMemberOnlyWithMinInSyncAnswers) {
   const MemberAnswer dead{members("b")[0], std::nullopt, true};
   const MemberAnswer answering{members("c")[0], log_with(1, 5)};

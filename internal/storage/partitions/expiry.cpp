@@ -244,7 +244,7 @@ Task<Result<UnixMillis>> Expiry::end_deliveries(Place place) {
 }
 
 // The first pass after a start comes too late for the first consumer.
-Task<void> Expiry::drop_expired(std::shared_ptr<OpenPartition> opening, Assignment row) {
+Task<Offset> Expiry::expired_below(std::shared_ptr<OpenPartition> opening, Assignment row) {
   const metastore::ViewPtr view = metastore_.view();
   const metastore::TopicRowPtr topic = view->topics.get(opening->id.topic);
   const std::int64_t retention_ms = topic ? topic->topic.retention_ms : 0;
@@ -252,19 +252,19 @@ Task<void> Expiry::drop_expired(std::shared_ptr<OpenPartition> opening, Assignme
   if (retention_ms == 0 || view->expiry_since == UnixMillis(0) || !metadata_is_stale_ ||
       metadata_is_stale_() || opening->delivery->stats().backlog() == 0 ||
       (known != next_.end() && known->second.due > env_.clock.wall_millis()))
-    co_return;
+    co_return Offset(0);
   const std::optional<UnixMillis> now = clock_.expiry_time(retention_ms);
-  if (!now) co_return;
+  if (!now) co_return Offset(0);
   const Place place{opening->id, std::move(row), retention_ms};
   const Result<Ages> ages =
       co_await read_ages(place, *now, opening->delivery->stats().frontier, opening);
   const metastore::TopicRowPtr current = metastore_.view()->topics.get(opening->id.topic);
   if (!ages || !current || current->topic.retention_ms != retention_ms ||
       clock_.expiry_time(retention_ms) < now)
-    co_return;
+    co_return Offset(0);
   const bool all = ages.value().active_expired && !grace_of(*opening, retention_ms);
   // Proof: these segments have expired by the trusted clock.
-  opening->delivery->expire_below(all ? opening->log->hwm() : ages.value().expired_below);
+  co_return std::min(opening->log->hwm(), all ? Offset(UINT64_MAX) : ages.value().expired_below);
 }
 
 Task<Result<UnixMillis>> Expiry::expire_files(Place place) {

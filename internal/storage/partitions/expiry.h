@@ -28,8 +28,8 @@ class Expiry {
   void look_again() { stepped_ = true; }
   // See PartitionsOptions::segment_is_old.
   bool segment_is_old(const TopicPartition& id, UnixMillis active_since);
-  // See PartitionsOptions::drop_expired.
-  Task<void> drop_expired(std::shared_ptr<OpenPartition> opening, Assignment row);
+  // See PartitionsOptions::expired_below.
+  Task<Offset> expired_below(std::shared_ptr<OpenPartition> opening, Assignment row);
 
  private:
   // No record of the log expires before `due`, while its row and its retention stay the same. A

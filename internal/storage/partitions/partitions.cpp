@@ -564,7 +564,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   config.topic_waiters = slot->waiters;
   config.ordered = ordering.ordered;
   auto source = std::make_shared<PartitionSource>(opened->log, options_.clock);
-  auto delivery = co_await delivery::Delivery::open(env_, std::move(config), std::move(source));
+  auto delivery = co_await delivery::Delivery::open(env_, std::move(config), source);
   if (!delivery) {
     const Error error = delivery.error();
     co_await opened->log->close();
@@ -572,7 +572,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   }
   opened->delivery = std::move(delivery.value());
   if (ordering.deduplicates()) add_deduplicator(*opened);
-  if (options_.drop_expired) co_await options_.drop_expired(opened, row);
+  if (options_.expired_below) source->hide_below(co_await options_.expired_below(opened, row));
   if (options_.opened) options_.opened(*opened);
   if (row.replicated() && host_ != nullptr) {
     opened->role = host_->start_role(opened);

@@ -131,9 +131,9 @@ struct PartitionsOptions {
   std::function<bool()> awaits_time;
   // PartitionOptions::segment_is_old for that partition. May be empty.
   std::function<bool(const TopicPartition&, UnixMillis active_since)> segment_is_old;
-  // Drops what has expired while the partition was closed, before its owner serves it. May be
-  // empty.
-  std::function<Task<void>(std::shared_ptr<OpenPartition>, Assignment)> drop_expired;
+  // Returns the end of the records that have expired while the partition was closed. Called before
+  // its owner serves it. May be empty.
+  std::function<Task<Offset>(std::shared_ptr<OpenPartition>, Assignment)> expired_below;
   // Called when the files of a partition have been opened, before any commit. May be empty.
   std::function<void(const OpenPartition&)> opened;
   // Called once for each call of `opened`, when the partition has been closed. May be empty.

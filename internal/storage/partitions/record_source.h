@@ -1,5 +1,6 @@
 #pragma once
 // Adapts a partition log to delivery::RecordSource, the interface that delivery reads from.
+#include <algorithm>
 #include <memory>
 
 #include "internal/core/model/clock_setback.h"
@@ -14,8 +15,11 @@ class PartitionSource final : public delivery::RecordSource {
   PartitionSource(std::shared_ptr<Partition> log, ClockGuard* clock)
       : log_(std::move(log)), clock_(clock) {}
   delivery::LogBounds bounds() const override {
-    return {log_->oldest(), log_->hwm(), log_->local_oldest()};
+    return {std::max(log_->oldest(), hidden_below_), log_->hwm(),
+            std::max(log_->local_oldest(), hidden_below_)};
   }
+  // Makes records count as deleted before they are. REQUIRES (proof): they have expired.
+  void hide_below(Offset end) { hidden_below_ = end; }
   Result<void> try_prefetch(Offset offset) override { return log_->try_prefetch(offset); }
   Task<Result<void>> prefetch(Offset offset, Deadline deadline) override {
     return log_->prefetch(offset, deadline);
@@ -33,6 +37,7 @@ class PartitionSource final : public delivery::RecordSource {
  private:
   std::shared_ptr<Partition> log_;
   ClockGuard* clock_;
+  Offset hidden_below_{0};
 };
 
 }  // namespace narad::storage
