@@ -101,8 +101,8 @@ void Freer::start_due_visits() {
   for (const auto& open : uses_.partitions.open_now()) {
     const auto at = entries_.find(open->id);
     if (at == entries_.end() || !at->second->selected) continue;
-    const Progress progress{open->opening, open->delivery->changes(), open->log->oldest(),
-                            open->log->hwm()};
+    const Progress progress{open->opening, open->delivery->changes(),
+                            open->delivery->changes_made(), open->log->oldest(), open->log->hwm()};
     if (std::exchange(at->second->seen, progress) != progress) {
       at->second->due = now;
       start_visit(open->id, at->second);
@@ -225,8 +225,11 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   // closed.
   if (found.owned) entry.first_due = log.uncarried;
   if (!found.owned && entry.first_due >= log.acks.frontier) log.uncarried = entry.first_due;
-  if (entry.obstacle && (*entry.obstacle < log.acks.frontier || now >= entry.obstacle_until))
-    entry.obstacle.reset();
+  // An obstacle that has been rescheduled may be carried now.
+  const bool changed =
+      found.owned && std::exchange(entry.changes_made, found.owned->delivery->changes_made()) !=
+                         found.owned->delivery->changes_made();
+  if (changed || entry.obstacle < log.acks.frontier) entry.obstacle.reset();
   if (entry.obstacle) log.uncarried = std::min(*entry.obstacle, log.uncarried.value_or(log.end()));
 
   Plan plan = plan_freeing(log, terms);
@@ -330,10 +333,9 @@ Task<Result<void>> Freer::carry(const Visit& visit, Entry& entry) {
     // A crash before this would leave the originals beside their copies.
     NARAD_CO_TRY(co_await uses_.local.store_position(visit.id, entry.incarnation, Offset(0)));
   }
-  if (carried.obstacle || carried.records == 0) {
-    entry.obstacle = carried.obstacle.value_or(visit.found.log.acks.frontier);
-    entry.obstacle_until = env_.clock.mono() + kRevisitMax;
-  }
+  entry.obstacle = carried.obstacle;
+  if (carried.records == 0 && !carried.obstacle)
+    co_return Error(Errc::unavailable, "the records to carry are settled or cannot be read");
   co_return ok();
 }
 

@@ -35,6 +35,7 @@ class Freer {
   struct Progress {
     std::uint64_t opening = 0;
     delivery::StateChanges changes;
+    std::uint64_t changes_made = 0;
     Offset oldest{0}, end{0};
     friend bool operator==(const Progress&, const Progress&) = default;
   };
@@ -47,8 +48,8 @@ class Freer {
     Progress seen = {};
     Offset wanted{0};            // Terms::wanted, for the next visit
     Offset lagging{UINT64_MAX};  // the oldest offset of a follower that has asked for space
-    std::optional<Offset> obstacle = {};  // of the last carry
-    Nanos obstacle_until{0};
+    std::optional<Offset> obstacle = {};   // of the last carry
+    std::uint64_t changes_made = 0;        // Delivery::changes_made() at the last visit
     std::optional<Offset> first_due = {};  // when the partition was last open
     std::uint64_t carried_bytes = 0;
     HeldSpace held = {};

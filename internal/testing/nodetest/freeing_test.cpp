@@ -370,6 +370,17 @@ TEST_F(Freeing, DeleteOrPurgeThatRacesWithACarry_Holds) {
   }
 }
 
+TEST_F(Freeing, ReminderThatWasDueSoon_IsCarriedOnceItIsRescheduled) {
+  begin_freeing(1);
+  const MessageId id = accept(parent, 1, delayed_by(50s))->id;
+  finish_jobs(3);
+  c.sim.run_for(5s);
+  ASSERT_EQ(files(1).oldest(), Offset(0));
+  ASSERT_TRUE(change(id, std::nullopt, 24h));
+  c.sim.run_for(5s);
+  EXPECT_GT(files(1).oldest(), Offset(0));
+}
+
 TEST_F(Freeing, MessageInABackoff_IsNotCarriedAndIsNamed) {
   begin_freeing(1);
   produce(1);
