@@ -130,6 +130,18 @@ TEST_F(Freeing, LongerThanTheRetention_KeepsTheFilesAndEndsTheDeliveries) {
   EXPECT_EQ(files(1).oldest().value(), produced);
 }
 
+TEST_F(Freeing, Forever_KeepsTheFilesEvenOnAFullDisk) {
+  begin_freeing(1, kKeepAckedForever);
+  set(parent, &metastore::TopicPatch::retention_ms, 120'000);
+  finish_jobs(2);
+  fill(1);
+  c.sim.run_for(5min);
+  EXPECT_THAT(take(parent), IsEmpty());
+  limit_disk(1, 0);
+  c.sim.run_for(5min);
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+}
+
 TEST_F(Freeing, FollowerThatCannotStoreTheAcks_StopsTheFreeing) {
   begin_freeing(3);
   replicate();
@@ -161,8 +173,11 @@ TEST_F(Freeing, ChildThatLags_HoldsWhatItLacksAndIsNamed) {
 }
 
 TEST_F(Freeing, OwnerThatMayNotKnowOfAChild_FreesNothing) {
-  begin_freeing(3, 20'000);
-  finish_jobs(3);
+  begin_freeing(3);
+  fill(3);
+  const api::LeasedMessage first = take(parent, 1).at(0);
+  ack_all();
+  ASSERT_TRUE(settle(parent, first, SettleMode::ack));
   cut_off(2);
   c.sim.run_for(1min);
   EXPECT_EQ(files(2).oldest(), Offset(0));
@@ -214,6 +229,7 @@ TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentUntilItIsGivenUp) {
   restart(1, true);
   c.sim.run_for(1min);
   EXPECT_EQ(files(1).oldest(), Offset(0));
+  EXPECT_THAT(take(parent), IsEmpty());
   const HeldSpace held = backlog().held;
   ASSERT_EQ(held.by, HeldSpace::By::unreadable);
   ASSERT_TRUE(c.machine(1).disk().remove(
@@ -314,6 +330,22 @@ TEST_F(Freeing, CarriedReminder_IsFoundAtItsOldOffsetAndKeepsANewDueTime) {
   EXPECT_GT(left.messages[0].second.wait_ms, 7'000'000U);
 }
 
+TEST_F(Freeing, ReminderThatIsCarriedAndNotYetFreed_IsFoundAtItsOldOffset) {
+  begin_freeing(1);
+  const MessageId id = accept(parent, 1, delayed_by(1h))->id;
+  set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+  finish_jobs(2);
+  c.machine(1).blocking().latency_min = 100ms;
+  metastore::TopicPatch patch;
+  patch.keep_acked = kKeepAckedNone;
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
+  const auto open = c.running(1).node.partitions().find_open({"orders", PartitionId(0)});
+  wait_until([&] { return open->delivery->stats().frontier > Offset(0); });
+  ASSERT_EQ(open->log->oldest(), Offset(0));
+  EXPECT_TRUE(change(id, Offset(0), std::nullopt));
+  EXPECT_THAT(peek(parent).messages, IsEmpty());
+}
+
 // The request begins at every moment of a carry that a slow disk draws out.
 TEST_F(Freeing, DeleteOrPurgeThatRacesWithACarry_Holds) {
   begin_freeing(1);
@@ -336,6 +368,17 @@ TEST_F(Freeing, DeleteOrPurgeThatRacesWithACarry_Holds) {
     c.sim.run_for(5s);
     ASSERT_THAT(peek(parent).messages, IsEmpty());
   }
+}
+
+TEST_F(Freeing, ReminderThatWasDueSoon_IsCarriedOnceItIsRescheduled) {
+  begin_freeing(1);
+  const MessageId id = accept(parent, 1, delayed_by(50s))->id;
+  finish_jobs(3);
+  c.sim.run_for(5s);
+  ASSERT_EQ(files(1).oldest(), Offset(0));
+  ASSERT_TRUE(change(id, std::nullopt, 24h));
+  c.sim.run_for(5s);
+  EXPECT_GT(files(1).oldest(), Offset(0));
 }
 
 TEST_F(Freeing, MessageInABackoff_IsNotCarriedAndIsNamed) {
@@ -371,6 +414,8 @@ TEST_F(Freeing, DiskThatFillsAtOnce_RefusesOnlyWhileNothingMayBeFreed) {
   begin_freeing(1, 0);
   finish_jobs(30);
   c.sim.run_for(1min);
+  // The last 5 % of the disk must have room for the metastore.
+  ASSERT_TRUE(replace_file(c.machine(1).disk(), "/other", Bytes(4 << 20)));
   limit_disk(1, 0);
   const Result<void> refused = produce_large();
   ASSERT_FALSE(refused);
