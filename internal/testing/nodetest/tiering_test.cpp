@@ -212,8 +212,14 @@ TEST_F(Tiering, MissingObjectOfUnknownName_LeavesTheEarlierOnesReadable) {
   bucket.objects.erase(objects()[1]);
   ASSERT_TRUE(move_to(*this, topic, 3));
   sim.run_for(5s);
-  EXPECT_THAT(consume_once(*this, 1, topic).value(), SizeIs(lost.base.value()));
-  EXPECT_THAT(consume_once(*this, 1, topic).error().text(), HasSubstr("an object is missing"));
+  // A batch ends where the fetched part of an object does.
+  std::size_t delivered = 0;
+  auto batch = consume_once(*this, 1, topic);
+  for (; batch && !batch.value().empty(); batch = consume_once(*this, 1, topic))
+    delivered += batch.value().size();
+  EXPECT_EQ(delivered, lost.base.value());
+  ASSERT_FALSE(batch);
+  EXPECT_THAT(batch.error().text(), HasSubstr("an object is missing"));
   EXPECT_GT(
       running(3).node.metrics().counter("narad_tiering_request_errors_total", {"get"}).value(), 0);
 }
