@@ -35,6 +35,16 @@ Unsettled unsettled_in(const Result<client::TopicInfo>& topic) {
   return all;
 }
 
+// Returns the words for the messages that a child has still to get from its parent, if any.
+Task<std::string> uncopied_text(Session& s, client::TopicInfo child) {
+  if (child.parent.empty()) co_return "";
+  const auto children = co_await s.client.children(child.parent);
+  if (!children) co_return ", and any that its parent has not copied to it yet";
+  const auto found = std::ranges::find(children.value(), child.name, &client::ChildInfo::name);
+  if (found == children.value().end() || found->lag_messages == 0) co_return "";
+  co_return cat(", and ", found->lag_messages, " that its parent has not copied to it yet");
+}
+
 // Returns a warning if the retention may be shorter and the topic may have unsettled messages.
 Task<std::string> uncounted_retention_warning(Session& s, Error why) {
   const auto topic = co_await s.client.topic(s.args.operand(0));
@@ -84,8 +94,10 @@ Task<std::string> deletion_question(Session& s) {
   const std::string& name = s.args.operand(0);
   const auto topic = co_await s.client.topic(name);
   const bool missing = !topic && topic.error().code() == Errc::not_found;
+  const std::string uncopied = topic ? co_await uncopied_text(s, topic.value()) : "";
   co_return cat("delete topic ", name, " on ", s.login.server, " and all its messages",
-                missing ? "" : cat(", including ", unsettled_in(topic).text()), "? [y/N] ");
+                missing ? "" : cat(", including ", unsettled_in(topic).text()), uncopied,
+                "? [y/N] ");
 }
 
 }  // namespace narad::cli

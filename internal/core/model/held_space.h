@@ -13,6 +13,7 @@ struct HeldSpace {
     message,     // an unsettled one
     child,       // that has not copied the record at `offset`
     unreadable,  // a damaged record, which a repair may still restore
+    delayed,     // messages that could not be carried
   };
   By by = By::nothing;
   Offset offset{0};

@@ -83,6 +83,9 @@ struct Listing {
   // Older segments did not fit in this response and must be requested separately.
   bool older_left_out = false;
   Offset settled_below{0};  // seglog::LogView::settled_below
+  // The offsets of the first kUnreadableMarksMax files with seglog::kUnreadableSuffix.
+  std::vector<std::uint64_t> unreadable = {};
+  static constexpr std::size_t kUnreadableMarksMax = 100;
   friend bool operator==(const Listing&, const Listing&) = default;
 };
 // The JSON fields of a listing. REQUIRES: a reader has a move_format().

@@ -46,7 +46,7 @@ void describe(PartitionBacklog& m, json::Table& t) {
   auto by = static_cast<std::uint64_t>(m.held.by);
   t("held_by", by);
   // A later release may know more obstacles.
-  if (by > static_cast<std::uint64_t>(HeldSpace::By::unreadable) || by == 0) return;
+  if (by > static_cast<std::uint64_t>(HeldSpace::By::delayed) || by == 0) return;
   m.held.by = static_cast<HeldSpace::By>(by);
   t("held_offset", m.held.offset);
   t.optional("held_child", m.held.child);

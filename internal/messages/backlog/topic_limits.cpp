@@ -14,6 +14,15 @@ namespace {
 // Counted from the query, so that an owner that hangs delays few requests.
 constexpr Nanos kFiguresWait = std::chrono::milliseconds(250);
 
+std::string_view advice_for_size(const Topic& topic) {
+  if (!topic.freed_after_ms())
+    return ", which includes the acked messages that it keeps; set keep_acked_ms to free them";
+  return topic.ordering.deduplicates()
+             ? "; send again when its oldest messages are settled and have left the deduplication "
+               "window"
+             : "; send again when consumers have settled its oldest messages";
+}
+
 Error topic_full(const Topic& topic, messages::TopicLimit limit) {
   const std::string text =
       limit == messages::TopicLimit::messages
@@ -21,10 +30,7 @@ Error topic_full(const Topic& topic, messages::TopicLimit limit) {
                 "); send again when consumers have settled some messages")
           : cat("it has reached max_size_bytes (",
                 format_bytes(static_cast<std::uint64_t>(topic.max_size_bytes)), ")",
-                topic.freed_after_ms()
-                    ? "; send again when consumers have settled its oldest messages"
-                    : ", which includes the acked messages that it keeps; set keep_acked_ms to "
-                      "free them");
+                advice_for_size(topic));
   return Error(Errc::busy, cat("topic ", topic.name, " is full: ", text, ", or raise the limit"))
       .with_reason(reasons::kTopicFull);
 }

@@ -203,8 +203,11 @@ Task<Result<void>> Broker::produce_batch(std::vector<MessagePtr> messages) {
 Task<Result<void>> Broker::produce_again(std::vector<MessagePtr> messages, Error refusal) {
   const Deadline until = Deadline::after(env_, 5s);
   const auto is_refusing = [this] { return ingress_.stats().state == ingress::State::refusing; };
-  while (make_room_ && refusal.code() == Errc::unavailable && is_refusing() &&
-         !until.passed(env_)) {
+  const auto lacks_space = [](const Error& error) {
+    return error.code() == Errc::unavailable ||
+           (error.code() == Errc::unknown_outcome && error.os_errno() == ENOSPC);
+  };
+  while (make_room_ && lacks_space(refusal) && is_refusing() && !until.passed(env_)) {
     auto making = make_room_(messages.front()->topic, refusal);
     const auto made = co_await with_timeout(env_, until.left(env_), std::move(making));
     if (!made) break;
@@ -215,7 +218,8 @@ Task<Result<void>> Broker::produce_again(std::vector<MessagePtr> messages, Error
       co_await sleep_for(env_, 20ms);
     const auto first = co_await ingress_.accept_batch(messages);
     if (first) co_return ok();
-    refusal = first.error();
+    // A mirror may still have the messages of an earlier attempt.
+    if (refusal.code() != Errc::unknown_outcome) refusal = first.error();
   }
   co_return refusal;
 }

@@ -109,9 +109,16 @@ class LocalBroker {
 
   // ---- Freeing settled messages (local_freeing.cpp). Errors are as above.
 
-  // Settles the records below `copied`, makes the consumer state durable on every in-sync replica,
-  // and returns the position that it has at least. REQUIRES (proof): nobody needs those records.
-  Task<Result<Offset>> store_position(TopicPartition id, Incarnation incarnation, Offset copied);
+  // Makes the consumer state durable on every in-sync replica, and returns the position that it has
+  // at least.
+  Task<Result<Offset>> store_position(TopicPartition id, Incarnation incarnation);
+  struct Copied {
+    Offset attached{0};  // the lowest attach offset of the children
+    Offset from{0}, end{0};
+  };
+  // Settles the records of the range that a child has got, and returns how far it has come within
+  // a second. REQUIRES (proof): all cursors have passed the range, and no consumer needs it.
+  Task<Result<Offset>> settle_copied(TopicPartition id, Incarnation incarnation, Copied copied);
   struct Carried {
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;

@@ -1,5 +1,6 @@
-// The part of LocalBroker that prepares a partition for freeing: it stores the consumer position,
-// and carries delayed messages out of old segments. See docs/internals/freeing.md.
+// The part of LocalBroker that prepares a partition for freeing: it settles what the children have,
+// stores the consumer position, and carries delayed messages out of old segments. See
+// docs/internals/freeing.md.
 #include "internal/core/model/attributes.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/partitions/carry_state.h"
@@ -14,6 +15,24 @@ constexpr std::uint32_t kCarriedRecordsMax = 1000;
 constexpr std::int64_t kSameDueTimeMs = 1'000;
 constexpr Nanos kFindCarriedTimeMax = std::chrono::seconds(3);
 constexpr std::size_t kCarriedScanBytes = 1U << 20U;
+constexpr Nanos kSettleCopiedTimeMax = std::chrono::seconds(1);
+
+// Returns the range without the records that no child has got. Fan-out skips a redriven message,
+// and the copy that a carry has made, whose original may be from before the first child.
+std::vector<delivery::OffsetRun> runs_copied(delivery::OffsetRun range, const ReadBatch& batch,
+                                             Offset attached) {
+  std::vector<delivery::OffsetRun> runs;
+  for (const StoredRecord& record : batch.records) {
+    if (record.offset >= range.end || !is_returned(record.attributes)) continue;
+    const MessageAttributes attributes = decode_attributes(record.attributes);
+    if (!attributes.returned && attributes.carried && attributes.carried->offset >= attached)
+      continue;
+    if (range.begin < record.offset) runs.push_back({range.begin, record.offset});
+    range.begin = record.offset.next();
+  }
+  if (range.begin < range.end) runs.push_back(range);
+  return runs;
+}
 
 bool can_be_carried(const PeekedRecord& found) {
   return found.state == MessageState::delayed && found.deliveries == 0 &&
@@ -76,18 +95,41 @@ Task<Result<void>> resolve_carry(std::shared_ptr<storage::OpenPartition> partiti
 
 }  // namespace
 
-Task<Result<Offset>> LocalBroker::store_position(TopicPartition id, Incarnation incarnation,
-                                                 Offset copied) {
+Task<Result<Offset>> LocalBroker::store_position(TopicPartition id, Incarnation incarnation) {
   NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation, Watermark::may_lag));
   const auto& [topic, pin] = queue;
   if (!pin) co_return Offset(0);
   NARAD_CO_TRY(check(storage::Purpose::change, *topic, *pin));
-  if (copied > Offset(0)) {
-    NARAD_CO_TRY((*pin)->delivery->purge(copied));
-  }
   const Offset frontier = (*pin)->delivery->stats().frontier;
   NARAD_CO_TRY(co_await store_acks(std::move(id), incarnation));
   co_return frontier;
+}
+
+Task<Result<Offset>> LocalBroker::settle_copied(TopicPartition id, Incarnation incarnation,
+                                                Copied copied) {
+  NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation, Watermark::may_lag));
+  const auto& [topic, pin] = queue;
+  if (!pin) co_return copied.from;
+  delivery::Delivery& delivery = *(*pin)->delivery;
+  Offset at =
+      std::max({copied.from, copied.attached, delivery.stats().frontier, (*pin)->log->oldest()});
+  for (const Deadline until = Deadline::after(env_, kSettleCopiedTimeMax);
+       at < copied.end && !until.passed(env_); co_await yield(env_)) {
+    const auto count = std::min<std::uint64_t>(copied.end.minus(at), kCarriedRecordsMax);
+    NARAD_CO_TRY(
+        const ReadBatch batch,
+        co_await (*pin)->log->read(at, static_cast<std::uint32_t>(count), kCarriedScanBytes));
+    NARAD_CO_TRY(check(storage::Purpose::change, *topic, *pin));
+    const Offset next = std::min(batch.next, copied.end);
+    const std::vector<delivery::OffsetRun> runs = runs_copied({at, next}, batch, copied.attached);
+    // Unlike the others, these count in the metrics, which show that the topic makes progress.
+    if (!runs.empty() && runs.front().begin <= delivery.stats().frontier) {
+      NARAD_CO_TRY(delivery.purge(runs.front().end));
+    }
+    (void)delivery.adopt({Offset(0), runs}, {});
+    at = next;
+  }
+  co_return std::min(at, copied.end);
 }
 
 Task<Result<Mutex::Guard>> LocalBroker::hold_offsets(const Topic& topic, const storage::Pin& pin) {

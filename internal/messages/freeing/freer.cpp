@@ -217,10 +217,10 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
       row->owner_node != uses_.partitions.data().identity().node_id)
     co_return Error(Errc::not_owner, "the partition has another owner");
   const Topic& topic = view->topics.find(id.topic)->topic;
-  const Terms terms = terms_for(topic, entry, wanted);
+  Terms terms = terms_for(topic, entry, wanted);
   NARAD_CO_TRY(Survey found, co_await survey(env_, uses_.partitions, view, id, terms));
+  terms.room = found.available / 2;
   LogFacts& log = found.log;
-  const Nanos now = env_.clock.mono();
   // The files do not tell which records are delayed, and that does not change while they are
   // closed.
   if (found.owned) entry.first_due = log.uncarried;
@@ -232,31 +232,70 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   if (changed || entry.obstacle < log.acks.frontier) entry.obstacle.reset();
   if (entry.obstacle) log.uncarried = std::min(*entry.obstacle, log.uncarried.value_or(log.end()));
 
-  Plan plan = plan_freeing(log, terms);
-  const UnixMillis cutoff = std::min(terms.kept_after, terms.window_after);
-  if (row->remote.active() && plan.free_below == log.oldest()) {
-    // The records before the first local segment are in the object store, and have their own ages.
-    const auto old = co_await uses_.tiering.old_objects(id, plan.floor, cutoff);
-    plan.free_below = old.end;
-    if (old.next) plan.waits_for = old.next;
+  const std::pair examined_with(row->changed_at, log.copied_from);
+  if (std::exchange(entry.examined_with, examined_with) != examined_with)
+    entry.examined = Offset(0);
+
+  Plan planned = plan_freeing(log, terms);
+  Visit visit{id, std::move(view), topic, *row, std::move(found), std::move(planned)};
+  Plan& plan = visit.plan;
+  if (row->remote.active()) co_await plan_for_objects(visit, terms);
+  // An object stays until the store has the copies of its messages, which a restore would lack.
+  if (const LogFacts& facts = visit.found.log;
+      topic.tiered() && row->remote.active() && wanted == Offset(0) &&
+      row->remote.end < std::min(entry.copies_end, facts.end())) {
+    plan.free_below = plan.carry_below = Offset(0);
+    plan.seal = facts.segments.back().base < entry.copies_end;
+    entry.due = env_.clock.mono() + kFreeingRetry;
   }
+  if (plan.copied <= entry.examined) plan.copied = Offset(0);
   // The destination of a move expects no new segment after the freeze.
   if (!row->target_node.empty()) {
     plan.seal = false;
     plan.carry_below = Offset(0);
   }
-  if (plan.waits_for && topic.freed_after_ms()) {
-    // Without a trusted clock, nothing comes of age.
-    const UnixMillis ripe = std::min(cutoff, terms.sealed_until);
-    const std::int64_t wait_ms = ripe == kNoTime ? 0 : plan.waits_for->value() - ripe.value();
-    entry.due =
-        now + std::chrono::milliseconds(std::clamp<std::int64_t>(
-                  wait_ms, (wait_ms > 0 ? kFreeingTick : kFreeingRetry) / 1ms, kRevisitMax / 1ms));
-  }
-  if (plan.held.by != HeldSpace::By::nothing) entry.due = std::min(entry.due, now + kRevisitMax);
+  schedule_next_visit(visit, terms, entry);
   entry.held = plan.held;
   entry.kept_bytes = plan.kept_bytes;
-  co_return Visit{id, std::move(view), topic, *row, std::move(found), std::move(plan)};
+  co_return visit;
+}
+
+// The records before the first local segment are in the object store, and have their own ages.
+Task<void> Freer::plan_for_objects(Visit& visit, Terms terms) {
+  const LogFacts& log = visit.found.log;
+  Plan& plan = visit.plan;
+  if (plan.free_below > log.oldest()) co_return;
+  const auto old = co_await uses_.tiering.old_objects(
+      visit.id, plan.floor, std::min(terms.kept_after, terms.window_after));
+  plan.free_below = old.end;
+  if (old.next) plan.waits_for = old.next;
+  if (plan.floor >= log.oldest()) co_return;
+  LogFacts whole = log;
+  whole.segments = co_await uses_.tiering.remote_segments(visit.id, log.oldest());
+  whole.segments.insert(whole.segments.end(), log.segments.begin(), log.segments.end());
+  Plan of_whole = plan_freeing(whole, terms);
+  plan.seal = of_whole.seal;
+  plan.carry_below = of_whole.carry_below;
+  plan.held = std::move(of_whole.held);
+  if (!old.next) plan.waits_for = of_whole.waits_for;
+}
+
+void Freer::schedule_next_visit(const Visit& visit, const Terms& terms, Entry& entry) const {
+  const Nanos now = env_.clock.mono();
+  const auto visit_when = [&](UnixMillis written, UnixMillis ripe) {
+    // Without a trusted clock, nothing comes of age.
+    const std::int64_t wait_ms = ripe == kNoTime ? 0 : written.value() - ripe.value();
+    const Nanos least = wait_ms > 0 ? kFreeingTick : kFreeingRetry;
+    const std::chrono::milliseconds wait(
+        std::clamp<std::int64_t>(wait_ms, least / 1ms, kRevisitMax / 1ms));
+    entry.due = std::min(entry.due, now + wait);
+  };
+  const Plan& plan = visit.plan;
+  if (plan.waits_for && visit.topic.freed_after_ms())
+    visit_when(*plan.waits_for,
+               std::min({terms.kept_after, terms.window_after, terms.sealed_until}));
+  if (plan.in_window) visit_when(*plan.in_window, terms.window_after);
+  if (plan.held.by != HeldSpace::By::nothing) entry.due = std::min(entry.due, now + kRevisitMax);
 }
 
 Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offset wanted) {
@@ -271,7 +310,7 @@ Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offs
   if (follower_lags && pin->role) pin->role->call_followers();
   const Plan& plan = visit.plan;
   if (visit.frees() || plan.copied > Offset(0)) {
-    NARAD_CO_TRY(co_await free_segments(visit));
+    NARAD_CO_TRY(co_await free_segments(visit, entry));
   }
   if (plan.seal) {
     NARAD_CO_TRY(co_await seal(visit));
@@ -283,7 +322,7 @@ Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offs
   co_return plan.seal || plan.carry_below > Offset(0);
 }
 
-Task<Result<void>> Freer::free_segments(const Visit& visit) {
+Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {
   const auto& [id, view, topic, row, found, plan] = visit;
   // This node must know of every child and every change of the settings that anybody knows of.
   const auto confirm = [&]() -> Result<void> {
@@ -296,9 +335,15 @@ Task<Result<void>> Freer::free_segments(const Visit& visit) {
   };
   NARAD_CO_TRY(co_await uses_.metastore.barrier(kBarrierWait));
   NARAD_CO_TRY(confirm());
-  // Proof for settling: the topic is for its children only, and all of them have the records.
-  NARAD_CO_TRY(const Offset stored,
-               co_await uses_.local.store_position(id, row.incarnation, plan.copied));
+  Offset examined = entry.examined;
+  if (plan.copied > examined) {
+    // Proof: the topic is for its children only, and their cursors have passed the records.
+    const broker::LocalBroker::Copied copied{found.log.copied_from, examined, plan.copied};
+    NARAD_CO_TRY(examined, co_await uses_.local.settle_copied(id, row.incarnation, copied));
+    if (examined < plan.copied) entry.due = Nanos(0);
+  }
+  NARAD_CO_TRY(const Offset stored, co_await uses_.local.store_position(id, row.incarnation));
+  entry.examined = examined;
   if (!visit.frees()) co_return ok();
   NARAD_CO_TRY(confirm());
   if (stored < plan.free_below) co_return Error(Errc::conflict, "the consumer position has fallen");
@@ -330,8 +375,9 @@ Task<Result<void>> Freer::carry(const Visit& visit, Entry& entry) {
                co_await uses_.local.carry(visit.id, entry.incarnation, visit.plan.carry_below));
   if (carried.records > 0) {
     entry.carried_bytes = carried.bytes / carried.records;
+    entry.copies_end = visit.found.owned->log->hwm();
     // A crash before this would leave the originals beside their copies.
-    NARAD_CO_TRY(co_await uses_.local.store_position(visit.id, entry.incarnation, Offset(0)));
+    NARAD_CO_TRY(co_await uses_.local.store_position(visit.id, entry.incarnation));
   }
   entry.obstacle = carried.obstacle;
   if (carried.records == 0 && !carried.obstacle)

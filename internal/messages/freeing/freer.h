@@ -52,6 +52,11 @@ class Freer {
     std::uint64_t changes_made = 0;        // Delivery::changes_made() at the last visit
     std::optional<Offset> first_due = {};  // when the partition was last open
     std::uint64_t carried_bytes = 0;
+    Offset copies_end{0};  // of the last carry
+    // The unsettled records below `examined` are those that no child gets. That holds for one
+    // version of the assignment and one LogFacts::copied_from.
+    Offset examined{0};
+    std::pair<RaftIndex, Offset> examined_with = {};
     HeldSpace held = {};
     std::uint64_t kept_bytes = 0;
     Nanos visited_at{0};
@@ -69,7 +74,9 @@ class Freer {
   Task<Result<bool>> take_step(const TopicPartition& id, Entry& entry, Offset wanted);
   Task<Result<Visit>> make_plan(const TopicPartition& id, Entry& entry, Offset wanted);
   Terms terms_for(const Topic& topic, const Entry& entry, Offset wanted) const;
-  Task<Result<void>> free_segments(const Visit& visit);
+  Task<void> plan_for_objects(Visit& visit, Terms terms);
+  void schedule_next_visit(const Visit& visit, const Terms& terms, Entry& entry) const;
+  Task<Result<void>> free_segments(const Visit& visit, Entry& entry);
   Task<Result<void>> seal(const Visit& visit);
   Task<Result<void>> carry(const Visit& visit, Entry& entry);
   const Entry* find_recent(const TopicPartition& id) const;

@@ -30,6 +30,10 @@ constexpr Nanos kVolumesListedFor = 1min;
 // The WAL goes on refusing for a moment after there is room.
 constexpr Nanos kWalLag = 2s;
 
+bool is_behind(const Assignment& row, std::string_view node) {
+  return row.is_follower(node) && !row.is_in_sync(*row.replica_on(node));
+}
+
 Task<http::Response> serve_free(Freer* freer, http::Request request) {
   auto call = wire::decode_free_call(request.body);
   if (!call) co_return http::json_response(400, wire::encode_error(call.error()));
@@ -178,6 +182,11 @@ Task<void> Relief::survey_replicas(metastore::ViewPtr view) {
     add_offers(found.value().log, terms_of(topic, uses_.clock, uses_.gain_min_if_short()), 0,
                replica.offers);
     for (const Offer& offer : replica.offers) replica.finished_bytes += offer.bytes;
+    // A follower that is behind gets no acks, so only its owner knows what is settled.
+    const Assignment& row = *view->assignment(id.topic, id.partition);
+    const LogFacts& log = found.value().log;
+    if (is_behind(row, uses_.partitions.data().identity().node_id) && log.oldest() < log.end())
+      replica.offers.push_back({.end = log.end(), .written = kAnyTime});
   }
 }
 

@@ -8,10 +8,10 @@ namespace {
 
 using seglog::SegmentInfo;
 
-// A carry must free this many times the bytes that it writes. That bounds both the space that
+// A carry must free this share of the bytes that it writes. That bounds both the space that
 // delayed messages hold, and how often they are written again.
-constexpr std::uint64_t kCarryGain = 4;
-constexpr std::uint64_t kCarryGainIfShort = 2;
+constexpr std::uint64_t kCarryGainPercent = 400;
+constexpr std::uint64_t kCarryGainPercentIfShort = 125;
 // WALs and mirrors leave a twentieth of a disk free. Freeing begins as much earlier, within this.
 constexpr std::uint64_t kLeadBytesMax = std::uint64_t{2} << 30;
 
@@ -39,11 +39,7 @@ std::uint64_t settled_in(const SegmentInfo& segment, const LogFacts& log, Offset
   return settled;
 }
 
-Offset frontier_of(const LogFacts& log, const Terms& terms) {
-  const bool by_children = terms.fanout_only && log.slowest_child;
-  return std::min(std::max(log.acks.frontier, by_children ? log.slowest_child->next : Offset(0)),
-                  log.end());
-}
+Offset frontier_of(const LogFacts& log) { return std::min(log.acks.frontier, log.end()); }
 
 // Returns the lowest offset that a child or a repair still needs.
 Offset needed_from(const LogFacts& log) {
@@ -72,7 +68,7 @@ bool is_mostly_below(const SegmentInfo& segment, Offset end) {
 }
 
 void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan& plan) {
-  const Offset frontier = frontier_of(log, terms);
+  const Offset frontier = frontier_of(log);
   const Offset limit = std::min(needed_from(log), log.uncarried.value_or(log.end()));
   std::uint64_t freed = 0, written = 0;
   for (std::size_t i = first; i < log.segments.size() && frontier < limit; ++i) {
@@ -84,10 +80,12 @@ void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan
     segment.bytes = bytes_for(segment, records_below(segment, limit));
     segment.end = std::min(segment.end, limit);
     const std::uint64_t unsettled = records_of(segment) - settled_in(segment, log, frontier);
-    freed += segment.bytes;
     written += std::max(bytes_for(segment, unsettled), unsettled * terms.carried_bytes);
-    const std::uint64_t gain = segment.base < terms.wanted ? kCarryGainIfShort : kCarryGain;
-    if (frontier >= segment.end || freed < written * gain || freed - written < terms.gain_min)
+    // A segment goes only after all of its copies are written.
+    if (written - std::min(written, freed) > terms.room) break;
+    freed += segment.bytes;
+    const auto gain = segment.base < terms.wanted ? kCarryGainPercentIfShort : kCarryGainPercent;
+    if (frontier >= segment.end || freed * 100 < written * gain || freed - written < terms.gain_min)
       continue;
     // A seal can wait while the sealed segments alone are worth a carry.
     if (active && plan.carry_below > Offset(0)) break;
@@ -98,7 +96,7 @@ void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan
 
 HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, Offset floor) {
   HeldSpace held{.offset = floor};
-  const Offset frontier = frontier_of(log, terms);
+  const Offset frontier = frontier_of(log);
   for (std::size_t i = first; i < log.segments.size() && floor < log.end(); ++i) {
     if (!is_old_enough(log.segments[i], log, terms)) break;
     // The active segment would stay without the obstacle too, while it is being written.
@@ -112,16 +110,14 @@ HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, 
     held.by = HeldSpace::By::child;
     held.child = log.slowest_child->child;
   } else {
-    held.by = HeldSpace::By::message;
+    held.by = floor < log.uncarried ? HeldSpace::By::delayed : HeldSpace::By::message;
   }
   return held;
 }
 
 }  // namespace
 
-Offset floor_of(const LogFacts& log, const Terms& terms) {
-  return std::min(frontier_of(log, terms), needed_from(log));
-}
+Offset floor_of(const LogFacts& log) { return std::min(frontier_of(log), needed_from(log)); }
 
 bool is_old_enough(const SegmentInfo& segment, const LogFacts& log, const Terms& terms) {
   return (segment.mtime <= terms.kept_after || segment.base < terms.wanted) &&
@@ -129,10 +125,11 @@ bool is_old_enough(const SegmentInfo& segment, const LogFacts& log, const Terms&
 }
 
 Plan plan_freeing(const LogFacts& log, const Terms& terms) {
-  const Offset frontier = frontier_of(log, terms);
-  Plan plan{.copied = frontier > log.acks.frontier ? frontier : Offset(0),
-            .floor = floor_of(log, terms),
-            .free_below = log.oldest()};
+  const Offset frontier = frontier_of(log);
+  Plan plan{.floor = floor_of(log), .free_below = log.oldest()};
+  if (terms.fanout_only && log.slowest_child &&
+      log.slowest_child->next > std::max(frontier, log.copied_from))
+    plan.copied = log.slowest_child->next;
   const SegmentInfo& active = log.segments.back();
   std::size_t next = 0;  // the first segment that stays
   for (; next + 1 < log.segments.size(); ++next) {
@@ -147,8 +144,10 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
 
   for (std::size_t i = next; i < log.segments.size(); ++i) {
     const SegmentInfo& segment = log.segments[i];
-    const Offset from = is_in_window(segment, log, terms) ? segment.base : plan.floor;
+    const bool in_window = is_in_window(segment, log, terms);
+    const Offset from = in_window ? segment.base : plan.floor;
     const std::uint64_t settled = records_below(segment, log.acks.frontier);
+    if (in_window && settled > 0 && !plan.in_window) plan.in_window = segment.mtime;
     plan.kept_bytes +=
         bytes_for(segment, settled - std::min(settled, records_below(segment, from)));
     if (plan.waits_for || settled_in(segment, log, frontier) == 0) continue;
@@ -163,7 +162,7 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
 
 void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vector<Offer>& offers) {
   terms.wanted = log.end();
-  const Offset floor = floor_of(log, terms), frontier = frontier_of(log, terms);
+  const Offset floor = floor_of(log), frontier = frontier_of(log);
   UnixMillis written = kNoTime;
   for (const SegmentInfo& segment : log.segments) {
     if (is_in_window(segment, log, terms)) break;

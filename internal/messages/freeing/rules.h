@@ -30,6 +30,7 @@ struct LogFacts {
   Offset settled_below{0};     // the log's mark
   delivery::ConsumerPositions acks;
   std::optional<ChildCursor> slowest_child = {};
+  Offset copied_from{UINT64_MAX};         // no child has the records below it
   std::optional<Offset> unreadable = {};  // the first such record
   // No unsettled record from here on is carried. Unset: each may be a delayed one.
   std::optional<Offset> uncarried = {};
@@ -49,10 +50,11 @@ struct Terms {
   bool may_carry = false;
   std::uint64_t gain_min = 0;       // bytes that are worth a seal or a carry
   std::uint64_t carried_bytes = 0;  // of each record of the last carry
+  std::uint64_t room = UINT64_MAX;  // by how many bytes a carry may fill the disk for a moment
 };
 
 struct Plan {
-  Offset copied{0};      // settle the records below it, because all children have them; or 0
+  Offset copied{0};      // settle the records below it that the children have got; or 0
   Offset floor{0};       // no record below it is needed, apart from replay and the window
   Offset free_below{0};  // the end of the segments that go; LogFacts::oldest() if none does
   bool seal = false;
@@ -61,9 +63,11 @@ struct Plan {
   std::uint64_t kept_bytes = 0;  // below the consumer position, and yet not to be freed
   // The plan may change without any event once a segment of this time is old enough.
   std::optional<UnixMillis> waits_for = {};
+  // `kept_bytes` falls once a segment of this time has left the deduplication window.
+  std::optional<UnixMillis> in_window = {};
 };
 
-Offset floor_of(const LogFacts& log, const Terms& terms);
+Offset floor_of(const LogFacts& log);
 bool is_old_enough(const seglog::SegmentInfo& segment, const LogFacts& log, const Terms& terms);
 Plan plan_freeing(const LogFacts& log, const Terms& terms);
 

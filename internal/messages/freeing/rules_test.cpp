@@ -97,8 +97,11 @@ TEST(FreeingRules, FanoutOnly_SettlesWhatEveryChildHasAndNothingWithoutOne) {
   EXPECT_EQ(plan_freeing(log, terms).copied, Offset(0));
   EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(0));
   log.slowest_child = {"feed", Offset(250)};
+  log.copied_from = Offset(250);
+  EXPECT_EQ(plan_freeing(log, terms).copied, Offset(0));
+  log.copied_from = Offset(100);
   EXPECT_EQ(plan_freeing(log, terms).copied, Offset(250));
-  EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(200));
+  EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(0));
 }
 
 TEST(FreeingRules, Carry_MustFreeFourTimesWhatItWrites) {
@@ -112,6 +115,18 @@ TEST(FreeingRules, Carry_MustFreeFourTimesWhatItWrites) {
   Terms large = kWithCarries;
   large.carried_bytes = 1001;
   EXPECT_EQ(plan_freeing(all_acked_but(10, 11), large).carry_below, Offset(0));
+}
+
+TEST(FreeingRules, CarryOnAFullDisk_TakesASmallGainButNeedsRoomForItsCopies) {
+  LogFacts log = all_acked_but(0, 300);
+  log.uncarried = Offset(400);
+  Terms terms = kWithCarries;
+  EXPECT_EQ(plan_freeing(log, terms).held.by, HeldSpace::By::delayed);
+  terms.wanted = Offset(400);
+  terms.room = 1000;
+  EXPECT_EQ(plan_freeing(log, terms).carry_below, Offset(400));
+  terms.room = 999;
+  EXPECT_EQ(plan_freeing(log, terms).carry_below, Offset(0));
 }
 
 TEST(FreeingRules, Carry_StopsBeforeWhatItCannotFree) {

@@ -61,6 +61,7 @@ Result<void> add_obstacles(FileSystem& fs, const std::string& directory, Incarna
     const Offset next = fanout::cursor_start(files.records, link, log.oldest(), log.end()).next;
     if (!log.slowest_child || next < log.slowest_child->next)
       log.slowest_child = {link.id.child, next};
+    log.copied_from = std::min(log.copied_from, link.attach_offset.value_or(log.copied_from));
   }
   return ok();
 }
@@ -69,7 +70,7 @@ Result<void> add_obstacles(FileSystem& fs, const std::string& directory, Incarna
 Result<void> check_ages(FileSystem& fs, const std::string& directory, const Terms& terms,
                         UnixMillis now, LogFacts& log) {
   if (terms.kept_after == kAnyTime && terms.window_after == kAnyTime) return ok();
-  const Offset floor = floor_of(log, terms);
+  const Offset floor = floor_of(log);
   for (std::size_t i = 0; i + 1 < log.segments.size() && log.segments[i].end <= floor; ++i) {
     seglog::SegmentInfo& segment = log.segments[i];
     NARAD_TRY(const seglog::SegmentTimes times, seglog::times_of(fs, directory, segment));
@@ -82,6 +83,9 @@ Result<void> check_ages(FileSystem& fs, const std::string& directory, const Term
 }  // namespace
 
 Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gain_min) {
+  // What the partitions keep for being small must not add up to the topic's limit.
+  if (const auto limit = static_cast<std::uint64_t>(topic.max_size_bytes); limit > 0)
+    gain_min = std::min(gain_min, limit / 4 / topic.partitions + 1);
   Terms terms{.fanout_only = topic.fanout_only, .gain_min = gain_min};
   if (const std::optional<std::int64_t> kept_ms = topic.freed_after_ms()) {
     terms.kept_after = time_before(clock, *kept_ms);
@@ -114,6 +118,7 @@ Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore
     }
     NARAD_TRY(const FileStat stat, fs.stat(directory));
     found.volume = stat.volume;
+    if (const auto space = fs.space(directory)) found.available = space.value().available;
     return found;
   };
   NARAD_CO_TRY(Survey found, co_await blocking(env, "freeing: survey", std::move(job)));

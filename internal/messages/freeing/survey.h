@@ -14,7 +14,8 @@ struct Survey {
   LogFacts log;
   // The partition that the facts come from, or null if they come from its files.
   std::shared_ptr<storage::OpenPartition> owned;
-  std::uint64_t volume = 0;  // FileStat::volume
+  std::uint64_t volume = 0;     // FileStat::volume
+  std::uint64_t available = 0;  // bytes on it
 };
 
 // Returns what the topic's settings allow at this moment. `gain_min` is the lowest of the node's

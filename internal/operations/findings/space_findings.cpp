@@ -163,6 +163,13 @@ void check_held(const QueueFacts& q, Collector& out) {
           "with narad topic delete-message.",
           cat("the message at offset ", offset));
       break;
+    case HeldSpace::By::delayed:
+      add("Delayed messages keep the finished work between them from being freed.",
+          "They move aside unless they take much of that space, the disk has no room for their "
+          "copies, the topic has a deduplication window, or the clock is not trusted. Add space, "
+          "or send long delays to a topic of their own.",
+          cat("a run of delayed messages from offset ", offset));
+      break;
     case HeldSpace::By::child:
       add("Children have not copied finished work, so their parents cannot free it.",
           "See why each is behind with narad topic children PARENT. A delay child holds all that "
@@ -212,7 +219,8 @@ void check_space(const Facts& facts, Collector& out) {
                          : "Topics are full, so they refuse producers and copies from a parent.",
              by_finished ? "Run narad topic edit TOPIC --keep-acked 1h, or raise --max-size."
                          : "Add consumers, or raise the limit with narad topic edit TOPIC "
-                           "--max-backlog or --max-size."},
+                           "--max-backlog or --max-size. The size includes acked messages that "
+                           "lie behind an unsettled one, or within the deduplication window."},
             cat(q.topic, ": ", q.full, " is reached"));
   }
 }

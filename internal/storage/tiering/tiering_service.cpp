@@ -105,6 +105,18 @@ Task<Service::OldObjects> Service::old_objects(TopicPartition id, Offset floor, 
   co_return old;
 }
 
+Task<std::vector<seglog::SegmentInfo>> Service::remote_segments(TopicPartition id, Offset end) {
+  std::vector<seglog::SegmentInfo> segments;
+  const std::optional<Place> place = parts_->context.here(id);
+  if (!place || !place->remote().active()) co_return segments;
+  const ChainPtr chain = co_await parts_->context.catalog.stored(*place);
+  for (const RemoteSegment& segment : chain->segments) {
+    if (!segment.given_up() && segment.end > place->remote().start && segment.end <= end)
+      segments.push_back({segment.base, segment.end, segment.segment_bytes, segment.written});
+  }
+  co_return segments;
+}
+
 Task<std::vector<DatedSegment>> Service::dated_objects(TopicPartition id) {
   std::vector<DatedSegment> dated;
   const std::optional<Place> place = parts_->context.here(id);

@@ -11,6 +11,7 @@
 #include "internal/core/model/topic.h"
 #include "internal/storage/partition_log/remote_records.h"
 #include "internal/storage/tiering/options.h"
+#include "pkg/seglog/view.h"
 
 namespace narad::objstore {
 class Store;
@@ -48,6 +49,8 @@ class Service {
     std::optional<UnixMillis> next = {};
   };
   Task<OldObjects> old_objects(TopicPartition id, Offset floor, UnixMillis cutoff);
+  // Returns the objects below `end` as segments, oldest first. Makes no request to the store.
+  Task<std::vector<seglog::SegmentInfo>> remote_segments(TopicPartition id, Offset end);
   // Returns the objects that this node knows, oldest first. Makes no request to the store.
   Task<std::vector<DatedSegment>> dated_objects(TopicPartition id);
   // Makes an owned log begin at `start`, so that the objects below it are deleted.

@@ -196,6 +196,60 @@ TEST_F(Freeing, FanoutOnlyParent_NeedsNoConsumer) {
   EXPECT_EQ(files(1).oldest().value(), produced);
 }
 
+TEST_F(Freeing, FanoutOnlyParent_KeepsWhatNoChildGets) {
+  begin_freeing(1);
+  const MessagePtr carried = accept(parent, 1, delayed_by(30min));
+  finish_jobs(4);
+  c.sim.run_for(40s);
+  create_child("feed");
+  // This carries the reminder to an offset that the child's cursor passes.
+  const Offset attached = files(1).hwm;
+  finish_jobs(4);
+  c.sim.run_for(40s);
+  ASSERT_GT(peek(parent).messages.at(0).second.record.offset, attached);
+  set(parent, &metastore::TopicPatch::fanout_only, true);
+  const MessagePtr redriven = accept(parent, 1, {.headers = {}, .returned = true});
+  fill(1);
+  c.sim.run_for(10s);
+  restart(1, true);
+  fill(1);
+  c.sim.run_for(10s);
+  std::vector<MessageId> left;
+  for (const auto& [partition, found] : peek(parent).messages) left.push_back(found.record.id);
+  EXPECT_THAT(left, ::testing::UnorderedElementsAre(carried->id, redriven->id));
+}
+
+TEST_F(Freeing, FanoutOnlyParent_KeepsItsBacklogFromBeforeTheFirstChild) {
+  begin_freeing(1);
+  set(parent, &metastore::TopicPatch::fanout_only, true);
+  fill(2);
+  const int before = produced;
+  const Topic child = create_child("feed");
+  fill(2);
+  c.sim.run_for(1min);
+  EXPECT_EQ(first_copies(child), numbers(before, produced));
+  EXPECT_EQ(peek(parent).messages.size(), static_cast<std::size_t>(before));
+  ack_all();
+  c.sim.run_for(40s);
+  EXPECT_EQ(files(1).oldest().value(), produced);
+}
+
+TEST_F(Freeing, SmallTopicWithAWindow_IsNotFullOnceTheWindowHasPassed) {
+  begin_freeing(1);
+  metastore::TopicSpec spec = topic_spec("fifo", 1);
+  spec.ordering = {.window_ms = 30'000, .ordered = true};
+  spec.keep_acked = kKeepAckedNone;
+  spec.max_size_bytes = 500;
+  const Topic fifo = c.on(1, c.broker(1).create_topic(spec)).value();
+  Message message = *message_for(fifo, PartitionId(0), std::string(600, 'x'));
+  message.id = MessageIdSource(3, 4).next(UnixMillis(1));
+  ASSERT_TRUE(c.on(1, c.broker(1).send({std::make_shared<const Message>(std::move(message))})));
+  consume_all(c, 1, fifo);
+  c.sim.run_for(45s);
+  const auto summary = c.on(1, c.running(1).node.backlogs().summarize({row_of(fifo)}));
+  EXPECT_LT(summary.topics.at(0).size_bytes, 500U);
+}
+
 TEST_F(Freeing, Window_OutlastsTheAcksAndARestart) {
   begin_freeing(1);
   metastore::TopicSpec spec = topic_spec("fifo", 1);
@@ -236,6 +290,21 @@ TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentUntilItIsGivenUp) {
       join_path(kFreedDirectory, seglog::log_file_name(held.offset, seglog::kUnreadableSuffix))));
   c.sim.run_for(11min);
   EXPECT_EQ(files(1).oldest().value(), produced);
+}
+
+TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentAfterAMove) {
+  begin_freeing(3);
+  fill(3);
+  const int owner = owner_of(c, parent), other = owner % 3 + 1;
+  restart(owner, true, [&] {
+    ASSERT_TRUE(c.machine(owner).disk().corrupt(segments_in(c.machine(owner), "/orders/").at(0),
+                                                1000, std::byte{1}));
+  });
+  ack_all();
+  ASSERT_TRUE(move_to(c, parent, other));
+  c.sim.run_for(1min);
+  EXPECT_EQ(files(other).oldest(), Offset(0));
+  EXPECT_EQ(backlog().held.by, HeldSpace::By::unreadable);
 }
 
 TEST_F(Freeing, LostPositionAndCursor_BeginAtTheMarkAlsoAfterAMove) {
@@ -439,6 +508,19 @@ TEST_F(Freeing, FollowerWithAFullDisk_AsksTheOwner) {
   EXPECT_EQ(files(3).oldest(), files(2).oldest());
 }
 
+TEST_F(Freeing, FollowerThatFillsItsDiskWhileCatchingUp_AsksTheOwner) {
+  begin_freeing(3, 3'600'000);
+  replicate();
+  restart(3, false, [&] {
+    c.sim.run_for(10s);
+    finish_jobs(100);
+    limit_disk(3, 400'000);
+  });
+  c.sim.run_for(2min);
+  EXPECT_EQ(row(parent).in_sync.size(), 3U);
+  EXPECT_GT(files(3).oldest(), Offset(0));
+}
+
 TEST_F(Freeing, TopicAboveItsSizeLimit_GivesUpOnlyTheExcess) {
   begin_freeing(3, 3'600'000);
   finish_jobs(10);
@@ -463,6 +545,41 @@ TEST_F(TieredNodes, AckedMessages_AreFreedInTheStoreAndOnEveryReplica) {
   EXPECT_TRUE(row().remote.empty());
   sent = produce_some(*this, topic, 0, 1);
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
+TEST_F(TieredNodes, ReminderInTheStore_HoldsNoFinishedJobs) {
+  create({"n2", "n3", "n4"});
+  Message reminder = *message_for(topic, id.partition, "reminder");
+  const UnixMillis due = machine(1).clock().wall_millis().plus(5min / 1ms);
+  reminder.id = MessageIdSource(3, 4).next(machine(1).clock().wall_millis());
+  reminder.attributes = encode_attributes({.headers = {}, .delay = {{due, 5min}}});
+  ASSERT_TRUE(on(1, broker(1).produce(std::make_shared<const Message>(std::move(reminder)))));
+  for (int i = 0; i < 90; ++i) {
+    ASSERT_TRUE(
+        on(1, broker(1).produce(message_for(topic, id.partition, cat(i, std::string(200, 'x'))))));
+  }
+  upload();
+  const Offset uploaded = row().remote.end;
+  metastore::TopicPatch patch;
+  patch.keep_acked = kKeepAckedNone;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  // The jobs in the local segment stay unsettled, so that only the objects call for a carry.
+  std::uint64_t acked = 0;
+  for (int round = 0; round < 20; ++round, sim.run_for(1s)) {
+    const auto jobs = consume_once(*this, 1, topic);
+    ASSERT_TRUE(jobs);
+    for (const api::LeasedMessage& job : jobs.value()) {
+      if (job.record.offset >= uploaded) continue;
+      ASSERT_TRUE(on(1, broker(1).settle("t", topic.incarnation, job.handle, SettleMode::ack)));
+      ++acked;
+    }
+  }
+  ASSERT_EQ(acked, uploaded.value() - 1);
+  sim.run_for(1min);
+  EXPECT_GE(row().remote.start, uploaded);
+  EXPECT_EQ(row().remote.end.value(), sent.size() + 92) << "the copy is uploaded";
+  sim.run_for(4min);
+  EXPECT_TRUE(consume_all(*this, 1, topic).contains("reminder"));
 }
 
 }  // namespace

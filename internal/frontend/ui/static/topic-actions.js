@@ -88,6 +88,7 @@ export function deleteTopic({sources}, queue) {
   const fields = h('div', {class: 'stack'},
     h('p', null, 'This deletes the topic and all its messages', unsettled, '. It cannot be undone.'),
     relations(queue, String),
+    Boolean(queue.topic.parent) && note('warn', 'The messages that its parent has not copied to it yet are given up too.'),
     deadLettersOf.length > 0 && note('warn', 'New dead letters will wait in their topics until those name another dead-letter topic.'),
     field('Type the name of the topic to confirm', '', textInput('name', {required: true, autofocus: true})));
   confirm({title: `Delete ${name}?`, verb: 'Delete topic', dangerous: true, check: 'the queues', body: () => fields}, async form => {
