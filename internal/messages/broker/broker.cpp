@@ -203,11 +203,11 @@ Task<Result<void>> Broker::produce_batch(std::vector<MessagePtr> messages) {
 Task<Result<void>> Broker::produce_again(std::vector<MessagePtr> messages, Error refusal) {
   const Deadline until = Deadline::after(env_, 5s);
   const auto is_refusing = [this] { return ingress_.stats().state == ingress::State::refusing; };
-  const auto lacks_space = [](const Error& error) {
-    return error.code() == Errc::unavailable ||
-           (error.code() == Errc::unknown_outcome && error.os_errno() == ENOSPC);
+  // After an unknown outcome, the producer would send the messages again too.
+  const auto may_repeat = [](const Error& error) {
+    return error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome;
   };
-  while (make_room_ && lacks_space(refusal) && is_refusing() && !until.passed(env_)) {
+  while (make_room_ && may_repeat(refusal) && is_refusing() && !until.passed(env_)) {
     auto making = make_room_(messages.front()->topic, refusal);
     const auto made = co_await with_timeout(env_, until.left(env_), std::move(making));
     if (!made) break;

@@ -33,7 +33,7 @@ LogFacts facts_in_memory(storage::OpenPartition& owned) {
   log.segments.back().mtime = owned.log->stats().log.last_commit;
   log.active_since = owned.log->active_since().value_or(log.segments.back().mtime);
   log.acks = owned.delivery->positions();
-  log.uncarried = owned.delivery->first_due();
+  log.uncarried = owned.delivery->first_due().value_or(log.end());
   log.late_commits = owned.delivery->stored_leases().window_marks().late;
   return log;
 }

@@ -497,6 +497,27 @@ TEST_F(Freeing, DiskThatFillsAtOnce_RefusesOnlyWhileNothingMayBeFreed) {
   EXPECT_TRUE(accepted) << accepted.error().text();
 }
 
+TEST_F(Freeing, RefusalOfAMirroredMessage_NamesTheFinishedWork) {
+  begin_freeing(3, 0);
+  replicate();
+  finish_jobs(10);
+  c.sim.run_for(5s);
+  limit_disk(1, 200'000);
+  Result<void> accepted = ok();
+  for (int i = 0; accepted && i < 1000; ++i) accepted = produce_large();
+  ASSERT_FALSE(accepted);
+  EXPECT_THAT(accepted.error().text(), HasSubstr("--keep-acked"));
+}
+
+TEST_F(Freeing, ManyReminders_StayAndAreNamed) {
+  begin_freeing(1);
+  accept(parent, 300, delayed_by(30min));
+  c.sim.run_for(1s);
+  finish_jobs(1);
+  c.sim.run_for(40s);
+  EXPECT_EQ(backlog().held.by, HeldSpace::By::delayed);
+}
+
 TEST_F(Freeing, FollowerWithAFullDisk_AsksTheOwner) {
   begin_freeing(3, 3'600'000);
   replicate();
