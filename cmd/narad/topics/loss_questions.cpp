@@ -1,5 +1,6 @@
 #include "cmd/narad/topics/loss_questions.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include "cmd/narad/common/operator.h"
