@@ -254,6 +254,7 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   storage::PartitionsOptions partition_options;
   partition_options.node_id = node_id();
   partition_options.log = options.log;
+  partition_options.log.padding.total_bytes = config.storage.padding_bytes;
   partition_options.clock = clock.get();
   partition_options.awaits_time = [this] { return awaits_time(); };
   if (config.storage.codec == "zstd") {
@@ -626,6 +627,7 @@ void Node::Impl::start_loops() {
       env, data->identity().node_id,
       queue_admin::Redriver::Uses{*metastore, *broker, *local, *broker, rates, registry});
   tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
+  tasks.spawn("padding", partitions->enable_padding());
   tasks.spawn("storage watch", upkeep->run());
   stalls->start();
   tasks.spawn("disk drains", disks->run());

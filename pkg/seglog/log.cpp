@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/fresh_copy.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/segment_age.h"
 #include "pkg/seglog/sums.h"
 
 namespace narad::seglog {
@@ -23,6 +25,11 @@ std::size_t usual_bytes(const std::vector<AppendBatch>& batches) {
     for (const AppendRecord& r : batch.records) bytes += record_bytes(r.record);
   }
   return bytes;
+}
+
+Nanos mono_of(const Clock* clock) { return clock != nullptr ? clock->mono() : Nanos(0); }
+UnixMillis wall_of(const Clock* clock) {
+  return clock != nullptr ? clock->wall_millis() : UnixMillis(0);
 }
 
 void shrink(Bytes& buffer) {
@@ -57,7 +64,8 @@ SegmentedLog::SegmentedLog(FileSystem& fs, OpenOptions options)
       directory_(std::move(options.directory)),
       knobs_(options.knobs),
       replicated_(options.replicated),
-      sealed_(std::make_shared<const std::vector<SegmentInfo>>()) {}
+      sealed_(std::make_shared<const std::vector<SegmentInfo>>()),
+      padding_(fs, directory_, std::move(options.padding)) {}
 
 SegmentedLog::~SegmentedLog() = default;
 
@@ -70,6 +78,14 @@ std::string SegmentedLog::path(Offset base, std::string_view suffix) const {
 Result<std::vector<AppendOutcome>> SegmentedLog::stage(const std::vector<AppendBatch>& batches,
                                                        UnixMillis now, bool new_segment,
                                                        bool time_falls) {
+  NARAD_TRY(std::vector<AppendOutcome> outcomes,
+            write_stage(batches, now, new_segment, time_falls));
+  NARAD_TRY(sync_stage());
+  return outcomes;
+}
+
+Result<std::vector<AppendOutcome>> SegmentedLog::write_stage(
+    const std::vector<AppendBatch>& batches, UnixMillis now, bool new_segment, bool time_falls) {
   NARAD_ASSERT(!staged_);
   if (closed_) return Error(Errc::unavailable, "the log is closed");
   if (latched_) return *latched_;
@@ -80,13 +96,30 @@ Result<std::vector<AppendOutcome>> SegmentedLog::stage(const std::vector<AppendB
   staged_->commit_time = time_falls ? now : std::max(now, last_commit_);
   std::vector<AppendOutcome> outcomes = encode(batches);
   auto written = buffer_.empty() ? Result<void>(ok()) : write_staged(new_segment || time_falls);
-  if (!written) {
-    ++stats_.failed_commits;
-    staged_.reset();
-    shrink(buffer_);
-    return written.error();
-  }
+  if (!written) return fail_stage(written.error());
   return outcomes;
+}
+
+Result<void> SegmentedLog::sync_stage() {
+  NARAD_ASSERT(staged_.has_value());
+  if (buffer_.empty()) return ok();
+  if (auto synced = sync_frames(buffer_); !synced) return fail_stage(synced.error());
+  if (digester_) {
+    staged_->digest_mark = digester_->mark();
+    digester_->update(buffer_);
+  }
+  return ok();
+}
+
+Error SegmentedLog::fail_stage(Error why) {
+  ++stats_.failed_commits;
+  staged_.reset();
+  shrink(buffer_);
+  return why;
+}
+
+Chunk SegmentedLog::unsynced_frames() const {
+  return {view_->end(), hwm_.plus(staged_frames().records), false, buffer_};
 }
 
 // Encodes the records that are not duplicates as frames in buffer_.
@@ -162,32 +195,38 @@ Result<void> SegmentedLog::write_staged(bool new_segment) {
   if (rolling_ || (full && hwm_ > active_.base)) {
     NARAD_TRY(roll(hwm_));
   }
-  NARAD_TRY(write_frames(buffer_));
-  if (digester_) {
-    staged_->digest_mark = digester_->mark();
-    digester_->update(buffer_);
-  }
-  return ok();
+  return write_frames(buffer_);
 }
 
-// Appends to the active segment's file with one write, one sync and a read-back.
+// Appends to the active segment's file with one write. sync_frames() must follow.
 Result<void> SegmentedLog::write_frames(ByteView frames) {
-  const auto now = [this] { return clock_ != nullptr ? clock_->mono() : Nanos(0); };
-  const Nanos began = now();
+  const Nanos began = mono_of(clock_);
+  const UnixMillis earliest = wall_of(clock_);
   if (auto r = write_all(*file_, frames, active_.bytes); !r) {
     roll_back(false);
     return r.error();
   }
-  const Nanos written = now();
-  if (auto r = file_->datasync(); !r) {
+  // A sync stores the file's time if the file has grown. Otherwise that time may lag a little, as
+  // long as zeros remain to tell recovery so.
+  const std::uint64_t end = active_.bytes + frames.size();
+  const bool grew = end > padding_.end();
+  must_store_time_ = !grew && (end == padding_.end() ||
+                               std::abs(wall_of(clock_).minus(stored_time_)) >= kPaddedTimeLagMs);
+  if (grew || must_store_time_) stored_time_ = earliest;
+  padding_.follow(*file_, {active_.bytes, frames.size()}, knobs_.segment_bytes);
+  if (staged_) staged_->write_took = mono_of(clock_) - began;
+  return ok();
+}
+
+// Syncs the frames that write_frames() has written, and reads them back.
+Result<void> SegmentedLog::sync_frames(ByteView frames) {
+  const Nanos began = mono_of(clock_);
+  if (auto r = must_store_time_ ? file_->sync() : file_->datasync(); !r) {
     latch(r.error(), "a sync failed");
     roll_back(false);
     return r.error();
   }
-  if (staged_) {
-    staged_->write_took = written - began;
-    staged_->sync_took = now() - written;
-  }
+  if (staged_) staged_->sync_took = mono_of(clock_) - began;
   if (auto r = verify_written(frames); !r) {
     roll_back(true);
     return r.error();
@@ -262,6 +301,7 @@ UnixMillis SegmentedLog::staged_commit_time() const {
 void SegmentedLog::roll_back(bool durably) {
   ++stats_.truncations;
   truncated_ = true;
+  padding_.forget();
   auto cut = file_->truncate(active_.bytes);
   if (cut && durably && !latched_) {
     cut = file_->datasync();
@@ -282,11 +322,22 @@ void SegmentedLog::latch(const Error& why, std::string_view what) {
 
 // ---- segments ----------------------------------------------------------------------------------
 
+// Syncs the active segment, after removing its zeros. Retention still counts from its last write.
+Result<void> SegmentedLog::sync_without_padding() {
+  if (padding_.end() == 0) return file_->datasync();
+  const std::string name = path(active_.base, kSegmentSuffix);
+  const Result<FileStat> before = fs_.stat(name);
+  padding_.forget();
+  NARAD_TRY(file_->truncate(active_.bytes));                    // Proof: only zeros follow.
+  if (before) (void)fs_.set_mtime(name, before.value().mtime);  // or it only expires later
+  return file_->sync();
+}
+
 // Seals the active segment, and begins the next as begin_segment() does.
 Result<void> SegmentedLog::roll(Offset base, ByteView content) {
   rolling_ = true;
   // The old segment, any truncation included, is durable before the new one's first byte.
-  if (auto r = file_->datasync(); !r) {
+  if (auto r = sync_without_padding(); !r) {
     latch(r.error(), "a sync failed");
     return r.error();
   }
@@ -390,6 +441,7 @@ Result<void> SegmentedLog::repair() {
   // A segment that is about to be sealed may be damaged, which digests of the copy would hide.
   if (!rolling_) digester_ = std::move(digester);
   active_.generation = ++generations_;
+  padding_.forget();
   truncated_ = false;
   latched_.reset();
   ++stats_.fresh_copies;
@@ -480,7 +532,7 @@ Result<void> SegmentedLog::close() {
     return Error(Errc::unavailable,
                  cat(directory_, ": closed in the middle of a roll that failed"));
   }
-  NARAD_TRY(file_->datasync());
+  NARAD_TRY(sync_without_padding());
   return write_hwm(true);
 }
 

@@ -7,6 +7,9 @@
 // the block digests of a sealed segment; and `<base>.cut`, bytes that recovery truncated (see
 // names.h). Other files are left alone.
 //
+// While the log is open, a busy active segment ends in zeros (pkg/env/padding.h). They are not part
+// of any view. Sealing, closing and recovery remove them.
+//
 // After a crash, every record of a published commit is intact at its offset. The records of a
 // failed commit are gone, unless the machine stopped before their truncation was durable: then a
 // prefix of whole frames may remain, and the origin table includes them. recovery.h describes how
@@ -28,6 +31,7 @@
 #include <utility>
 #include "pkg/env/clock.h"
 #include "pkg/env/fs.h"
+#include "pkg/env/padding.h"
 #include "pkg/seglog/digest.h"
 #include "pkg/seglog/frame.h"
 #include "pkg/seglog/hwm.h"
@@ -47,6 +51,9 @@ struct Knobs {
   std::size_t frame_raw_bytes = 64u << 10;
   std::size_t index_bytes_max = 1u << 20;  // sparse indexes of one partition
   Compression compression;
+  PaddingRules padding;
+  // While syncs take at least this long, an owner sends its frames to the followers during them.
+  Nanos slow_sync = std::chrono::microseconds(500);
 };
 
 struct AppendRecord {
@@ -134,6 +141,7 @@ class SegmentedLog {
     Offset durable_below{0};
     const Clock* clock = nullptr;  // times commits; outlives the log. May be null.
     bool replicated = false;
+    std::shared_ptr<PaddingBudget> padding;  // null: no padding. Requires `clock`.
   };
   // Opens the log, recovering it if necessary. On a read-only file system it opens latched
   // (OpenReport::read_only). Errors:
@@ -158,6 +166,13 @@ class SegmentedLog {
   // REQUIRES: nothing staged.
   Result<std::vector<AppendOutcome>> stage(const std::vector<AppendBatch>& batches, UnixMillis now,
                                            bool new_segment = false, bool time_falls = false);
+  // The two halves of stage(): the write, and then its sync and read-back. After an error of
+  // either, nothing is staged. Only unsynced_frames() may be called in between.
+  Result<std::vector<AppendOutcome>> write_stage(const std::vector<AppendBatch>& batches,
+                                                 UnixMillis now, bool new_segment, bool time_falls);
+  Result<void> sync_stage();
+  // Returns a copy of the frames that write_stage() has written. Does not block.
+  Chunk unsynced_frames() const;
   // Makes the staged frames part of the log: the high watermark and the origin table advance
   // together. Does not block. The records may be acknowledged once it returns.
   void publish();
@@ -240,7 +255,10 @@ class SegmentedLog {
   SegmentedLog(FileSystem& fs, OpenOptions options);
   std::vector<AppendOutcome> encode(const std::vector<AppendBatch>& batches);
   Result<void> write_staged(bool new_segment);
+  Error fail_stage(Error why);
   Result<void> write_frames(ByteView frames);
+  Result<void> sync_frames(ByteView frames);
+  Result<void> sync_without_padding();
   Result<void> verify_written(ByteView frames);
   Result<void> check_writable() const;
   Result<void> restore_sealed(const Chunk& frames);
@@ -269,8 +287,13 @@ class SegmentedLog {
   SegmentInfo active_;
   std::uint32_t generations_ = 0;
   std::unique_ptr<File> file_;  // of the active segment
-  bool truncated_ = false;      // a truncation that no sync has covered yet
-  bool rolling_ = false;        // a roll began: the old segment takes no more frames
+  Padding padding_;             // of that file
+  // The time of a write whose sync has stored the file's time, and whether the next sync must do
+  // so.
+  UnixMillis stored_time_{0};
+  bool must_store_time_ = false;
+  bool truncated_ = false;  // a truncation that no sync has covered yet
+  bool rolling_ = false;    // a roll began: the old segment takes no more frames
   bool closed_ = false;
   Offset hwm_{0};
   UnixMillis last_commit_{0};

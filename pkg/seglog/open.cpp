@@ -350,8 +350,9 @@ class SegmentedLog::Opener {
     if (!hwm_ || !hwm_->clean) return false;
     if (options_.replicated && log_->committed_ != persisted_) return false;
     NARAD_TRY(RecoveryPlan plan, scan_active(*log_->file_, persisted_));
-    if (plan.damaged || plan.cut_at || plan.hwm != persisted_ || plan.keep_bytes == 0) return false;
-    NARAD_ASSERT(plan.keep_bytes == segments_.back().bytes);
+    if (plan.damaged || plan.hwm != persisted_ || plan.keep_bytes == 0 ||
+        plan.keep_bytes != segments_.back().bytes)
+      return false;
     end_ = plan.end;
     adopt(plan);
     activate(segments_.back(), plan);
@@ -381,6 +382,17 @@ class SegmentedLog::Opener {
     return recover();
   }
 
+  // Returns the time from which retention is to count for a segment that was not closed cleanly.
+  UnixMillis last_write_of(const SegmentInfo& active, const RecoveryPlan& plan) const {
+    if (options_.clock == nullptr) return active.mtime;
+    const UnixMillis now = options_.clock->wall_millis();
+    // A torn write may have covered the padding.
+    const bool maybe_padded = plan.keep_bytes < active.bytes || plan.damaged;
+    const UnixMillis written = maybe_padded ? latest_padded_write(active.mtime, now) : active.mtime;
+    // The clock may have stepped back during the last write, too late for anyone to record that.
+    return plan.last_commit <= now ? std::max(written, plan.last_commit) : written;
+  }
+
   Result<void> recover_unclean() {
     SegmentInfo active = segments_.back();
     NARAD_TRY(RecoveryPlan plan, scan_active(*log_->file_, Offset(0)));
@@ -389,6 +401,7 @@ class SegmentedLog::Opener {
     adopt(plan);
     OpenReport& report = log_->open_report_;
     report.lost = plan.holes;
+    active.mtime = last_write_of(active, plan);
     if (read_only_) {
       active.bytes = plan.keep_bytes;
       activate(active, plan);
@@ -397,11 +410,12 @@ class SegmentedLog::Opener {
     const std::string fresh = path_of(active.base, kFreshSuffix);
     if (plan.cut_at) {
       report.cut_at = *plan.cut_at;
-      report.cut_bytes = active.bytes - *plan.cut_at;
+      report.cut_bytes = plan.cut_end - *plan.cut_at;
       report.cut_from = plan.hwm;
       report.cut_origins = plan.cut_origins;
       // A last commit that was synced and later corrupted looks the same as a torn one.
-      NARAD_TRY(keep_cut(fs_, log_->directory_, active.base, *plan.cut_at, options_.replicated));
+      NARAD_TRY(keep_cut(fs_, log_->directory_, active.base, *plan.cut_at, options_.replicated,
+                         plan.cut_end));
     }
     if (plan.hwm == active.base && !options_.replicated) {
       // No record survives here, and none was lost: begin the segment again.
@@ -412,10 +426,6 @@ class SegmentedLog::Opener {
       return log_->write_hwm(false);
     }
     active.bytes = plan.keep_bytes;
-    // The clock may have stepped back during the last write, too late for anyone to record that.
-    if (active.mtime.plus(kClockToleranceMs) < plan.last_commit && options_.clock != nullptr &&
-        plan.last_commit <= options_.clock->wall_millis())
-      active.mtime = plan.last_commit;
     auto copied = copy_fresh(fs_, *log_->file_, 0, active.bytes, fresh, path_of(active.base),
                              active.mtime, log_->id_);
     if (!copied && is_disk_full(copied.error())) return open_latched(active, plan, copied.error());
@@ -438,6 +448,7 @@ class SegmentedLog::Opener {
   // until repair() has made the copy, so senders keep their records.
   Result<void> open_latched(const SegmentInfo& active, const RecoveryPlan& plan, const Error& why) {
     NARAD_TRY(log_->file_->datasync());
+    (void)fs_.set_mtime(path_of(active.base), active.mtime);  // which repair() keeps
     activate(active, plan);
     log_->rolling_ = plan.seal;
     log_->latch(why, "not enough disk space to recover it after an unclean shutdown");

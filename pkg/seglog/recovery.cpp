@@ -16,6 +16,9 @@ Recovery::Recovery(Offset base, Offset persisted, OriginTable table, UnixMillis 
 }
 
 Result<void> Recovery::feed(const ScanItem& item, LogId log) {
+  zeros_ = item.zeros;
+  padded_ = is_padding(item);
+  if (padded_) return ok();
   if (item.kind == ScanItem::Kind::damage) {
     const bool was_durable = item.from < persisted_ && (!replicated_ || item.to <= persisted_);
     if (replicated_ && !before_ && !intact_) intact_ = now_;
@@ -85,9 +88,10 @@ RecoveryPlan Recovery::finish(std::uint64_t file_bytes) {
     now_ = std::move(*before_);
     before_.reset();
     plan.cut_at = cut_at_;
+    plan.cut_end = file_bytes - zeros_;
     plan.cut_origins = std::move(doubtful_);
   }
-  plan.keep_bytes = plan.cut_at ? *plan.cut_at : file_bytes;
+  plan.keep_bytes = plan.cut_at.value_or(padded_ ? file_bytes - zeros_ : file_bytes);
   plan.end = now_.end;
   if (replicated_) persisted_ = std::min(persisted_, now_.end);
   plan.hwm = std::max(persisted_, now_.end);

@@ -6,6 +6,8 @@
 //
 // Scan with verify_from set to the persisted high watermark (or 0 to verify every frame), feed()
 // each item, then call finish(). The rules:
+//   - Zeros from the end of a frame to the end of the file are padding (pkg/env/padding.h), unless
+//     they are below the persisted high watermark. They are removed without a report.
 //   - Damage was once durable if it is below the persisted high watermark (or
 //     OpenOptions::durable_below), or if an intact sync-head frame follows it. It stays in the
 //     file, and its offsets are reported as lost (a "hole").
@@ -42,6 +44,7 @@ struct OriginMark {
 struct RecoveryPlan {
   std::uint64_t keep_bytes = 0;         // size of the segment after recovery
   std::optional<std::uint64_t> cut_at;  // bytes from here on move to the .cut file
+  std::uint64_t cut_end = 0;            // of those bytes; only zeros follow
   Offset end{0};                        // of the last intact frame kept
   Offset hwm{0};
   std::vector<LostRange> holes;   // ascending; may be empty although damage was kept
@@ -68,6 +71,9 @@ class Recovery {
   // Fails with data_loss if a verified control frame is malformed.
   Result<void> feed(const ScanItem& item, LogId log);
   RecoveryPlan finish(std::uint64_t file_bytes);
+  bool is_padding(const ScanItem& item) const {
+    return item.at > 0 && item.zeros > 0 && item.zeros == item.bytes && item.from >= persisted_;
+  }
 
  private:
   struct State {
@@ -90,6 +96,8 @@ class Recovery {
   // The state before the first damage that may prove to be an incomplete sync, if there is any.
   std::optional<State> before_;
   std::uint64_t cut_at_ = 0;
+  std::uint64_t zeros_ = 0;  // at the end of the file, and not in a frame
+  bool padded_ = false;
   std::optional<State> intact_;  // replicated: the state before damage that no frame follows yet
   std::vector<OriginMark> doubtful_;  // origins of the frames since that damage
 };

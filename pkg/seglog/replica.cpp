@@ -126,16 +126,17 @@ bool is_unfinished_replica(const std::vector<std::string>& names) {
 }
 
 Result<void> keep_cut(FileSystem& fs, const std::string& directory, Offset segment,
-                      std::uint64_t from, bool replicated) {
+                      std::uint64_t from, bool replicated, std::uint64_t until) {
   const std::string path = file_of(directory, segment, replicated ? kReplicaCutSuffix : kCutSuffix);
   auto earlier = read_file(fs, path, kCutBytesMax);
   if (!earlier && earlier.error().code() != Errc::not_found) return earlier.error();
   Bytes all = earlier ? std::move(earlier.value()) : Bytes();
   const std::string source = file_of(directory, segment, kSegmentSuffix);
   NARAD_TRY(const FileStat stat, fs.stat(source));
-  if (stat.size <= from) return ok();
+  const std::uint64_t end = std::min(stat.size, until);
+  if (end <= from) return ok();
   NARAD_TRY(auto file, fs.open(source, OpenMode::read));
-  Bytes cut(static_cast<std::size_t>(stat.size - from));
+  Bytes cut(static_cast<std::size_t>(end - from));
   NARAD_TRY(read_exact(*file, cut, from));
   // An earlier attempt that failed at a later step may have appended them already.
   if (!as_chars(all).ends_with(as_chars(cut))) all.insert(all.end(), cut.begin(), cut.end());
@@ -227,10 +228,12 @@ Result<void> SegmentedLog::append_chunk(const Chunk& chunk) {
     NARAD_TRY(roll(from.segment, chunk.bytes));
   } else {
     NARAD_TRY(write_frames(chunk.bytes));
+    NARAD_TRY(sync_frames(chunk.bytes));
     active_.bytes += chunk.bytes.size();
     if (digester_) digester_->update(chunk.bytes);
   }
   backdate(fs_, path(active_.base, kSegmentSuffix), modified);
+  if (modified != UnixMillis(0)) stored_time_ = UnixMillis(0);
   for (const ScanItem& frame : frames) {
     if (!active_since_ && !frame.header.is_control()) active_since_ = frame.header.commit_time;
     last_commit_ = frame.header.commit_time;

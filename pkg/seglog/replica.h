@@ -30,9 +30,10 @@ bool is_unfinished_replica(const std::vector<std::string>& names);
 // After a crash, the log ends at `at` or later. REQUIRES: at.byte > 0.
 Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at);
 
-// Appends the bytes of a segment from `from` on to its `.cut` or `.replica.cut` file.
+// Appends the bytes of a segment from `from` on to its `.cut` or `.replica.cut` file, up to the end
+// of the file or to `until`.
 Result<void> keep_cut(FileSystem& fs, const std::string& directory, Offset segment,
-                      std::uint64_t from, bool replicated);
+                      std::uint64_t from, bool replicated, std::uint64_t until = UINT64_MAX);
 
 // Verifies that the chunk consists of whole frames of the log, and passes each intact one to
 // `each`, which may be empty. Fails with invalid_argument.

@@ -30,9 +30,7 @@ SegmentScanner::SegmentScanner(ByteSource& source, ScanOptions options)
 Result<bool> SegmentScanner::next() {
   if (done_) return false;
   if (expected_ >= options_.end || at_ == options_.bytes) return finish();
-  if (options_.bytes - at_ < kHeaderBytes) {
-    return damage(options_.bytes, expected_, true);
-  }
+  if (options_.bytes - at_ < kHeaderBytes) return damage_to_end();
   NARAD_TRY(ByteView view, source_.at(at_, kHeaderBytes, expected_ >= options_.verify_from));
   if (view.size() < kHeaderBytes) return damage(options_.bytes, expected_, true);
   const HeaderCheck check = decode_header(view, options_.log);
@@ -40,6 +38,7 @@ Result<bool> SegmentScanner::next() {
   if (check.status == HeaderStatus::good && check.header.base == expected_) {
     return frame_at(check.header);
   }
+  if (check.status == HeaderStatus::good) note_header(at_, check.header);
   return resynchronise();
 }
 
@@ -117,6 +116,7 @@ Result<bool> SegmentScanner::resynchronise() {
     const HeaderCheck check = decode_header(view.subspan(i), options_.log);
     if (check.status == HeaderStatus::unsupported) return unsupported(q);
     const FrameHeader& h = check.header;
+    if (check.status == HeaderStatus::good) note_header(q, h);
     const bool possible = check.status == HeaderStatus::good && h.base >= expected_ &&
                           h.base.minus(expected_) <= records_max_in(q - at_) &&
                           h.frame_bytes() <= options_.bytes - q;
@@ -130,7 +130,29 @@ Result<bool> SegmentScanner::resynchronise() {
     }
     ++q;
   }
-  return damage(options_.bytes, expected_, true);
+  return damage_to_end();
+}
+
+// A frame that does not continue the log may still be salvaged, with the zeros in which it ends.
+void SegmentScanner::note_header(std::uint64_t at, const FrameHeader& header) {
+  framed_end_ = std::max(framed_end_, std::min(at + header.frame_bytes(), options_.bytes));
+}
+
+// Reports the rest of the segment, in which no frame begins.
+Result<bool> SegmentScanner::damage_to_end() {
+  std::uint64_t zeros_from = options_.bytes;
+  while (options_.end == kNoOffset && zeros_from > at_) {
+    const auto size =
+        static_cast<std::size_t>(std::min<std::uint64_t>(kSearchBytes, zeros_from - at_));
+    NARAD_TRY(const ByteView view, source_.at(zeros_from - size, size, false));
+    if (view.size() < size) break;
+    const std::size_t last = as_chars(view.first(size)).find_last_not_of('\0');
+    zeros_from -= last == std::string_view::npos ? size : size - last - 1;
+    if (last != std::string_view::npos) break;
+  }
+  NARAD_TRY(damage(options_.bytes, expected_, true));
+  item_.zeros = options_.bytes - std::max(zeros_from, framed_end_);
+  return true;
 }
 
 // The end; offsets that no byte accounts for are missing.

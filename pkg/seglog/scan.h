@@ -59,6 +59,9 @@ struct ScanItem {
   // True for damage that reaches the end of the segment while ScanOptions::end is unknown. The
   // number of lost offsets is then unknown, and `to` is a lower bound.
   bool open_ended = false;
+  // The number of zero bytes in which such damage ends, outside any frame. Recovery decides
+  // whether they are padding.
+  std::uint64_t zeros = 0;
   // Valid if `has_header`: for every frame, and for damage where only the payload fails to verify.
   FrameHeader header;
   bool has_header = false;
@@ -84,6 +87,8 @@ class SegmentScanner {
   Result<bool> damage(std::uint64_t to_at, Offset to, bool open_ended,
                       const FrameHeader* header = nullptr);
   Result<bool> resynchronise();
+  void note_header(std::uint64_t at, const FrameHeader& header);
+  Result<bool> damage_to_end();
   Result<bool> finish();
   Error unsupported(std::uint64_t at) const;
 
@@ -92,6 +97,7 @@ class SegmentScanner {
   std::uint64_t at_;
   Offset expected_;
   ScanItem item_;
+  std::uint64_t framed_end_ = 0;  // of the frames whose headers verify within damage
   bool done_ = false;
 };
 

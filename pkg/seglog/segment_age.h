@@ -13,11 +13,20 @@ namespace narad::seglog {
 // Times that differ by no more than this may both come from correct clocks.
 inline constexpr std::int64_t kClockToleranceMs = 5'000;
 inline constexpr std::int64_t kFileTimeToleranceMs = std::int64_t{24} * 3600 * 1000;
+// After a power failure, the time of a padded segment may be this much earlier than its last write,
+// because fdatasync does not store the time of an overwrite.
+inline constexpr std::int64_t kPaddedTimeLagMs = 10'000;
 
 struct SegmentTimes {
   UnixMillis modified{0};
   UnixMillis last_commit{0};  // 0: unknown
 };
+
+// Returns the latest time at which a segment that was left with padding may have been written.
+constexpr UnixMillis latest_padded_write(UnixMillis modified, UnixMillis now) {
+  const UnixMillis latest = modified.plus(kPaddedTimeLagMs);
+  return modified <= now && now < latest ? now : latest;
+}
 
 // Returns the file time, or the last commit time if the file time is more than a day earlier. A
 // commit time more than a day in the future came from a wrong clock and is ignored. Trusting it

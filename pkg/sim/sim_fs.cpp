@@ -160,6 +160,7 @@ class SimFile final : public File {
       ++fs_.stats.short_writes;
     }
     bytes.resize(static_cast<std::size_t>(n));
+    if (fs_.write_watch_) fs_.write_watch_(path_, offset, bytes);
     if (fs_.write_filter_) fs_.write_filter_(path_, bytes);
     if (offset + n > inode.seen.size()) fs_.image_->resize_seen(inode, offset + n);
     inode.seen.write(offset, bytes);
@@ -499,7 +500,10 @@ Result<void> SimFs::sync_file(FsInode& inode, const std::string& path, const cha
     return ok();
   }
   // Writing a new size writes the whole inode, including the mtime.
-  if (!data_only || inode.durable.size() != inode.seen.size()) inode.durable_mtime = inode.mtime;
+  if (!data_only || inode.durable.size() != inode.seen.size()) {
+    inode.durable_mtime = inode.mtime;
+    latency_ += faults.journal_latency;
+  }
   for (const auto& write : inode.dirty) inode.land(write);
   inode.dirty.clear();
   if (faults.sync_covers_names) image_->sync_all_names();

@@ -55,7 +55,8 @@ struct FsFaults {
   // The virtual time that calls take. The code that runs the job collects it with take_latency().
   Nanos call_latency{0};
   Nanos sync_latency{0};
-  Ppm slow = 0;  // such a call takes up to slow_max longer
+  Nanos journal_latency{0};  // in addition, for a sync that stores a file's size or time
+  Ppm slow = 0;              // such a call takes up to slow_max longer
   Nanos slow_max{0};
 };
 
@@ -108,6 +109,9 @@ class SimFs final : public FileSystem {
   void set_trace(std::function<void(std::uint64_t)> mix);
   // Called for each mutating call, after ops() has counted it.
   void set_watch(std::function<void(FsCall, const std::string& path)> watch);
+  // Called for each write that is stored, with its position.
+  using WriteWatch = std::function<void(const std::string& path, std::uint64_t at, ByteView bytes)>;
+  void set_write_watch(WriteWatch watch) { write_watch_ = std::move(watch); }
   // Called with the bytes of each write that is stored, and may damage them. The write succeeds.
   using WriteFilter = std::function<void(const std::string& path, std::span<std::byte> bytes)>;
   void set_write_filter(WriteFilter filter) { write_filter_ = std::move(filter); }
@@ -240,6 +244,7 @@ class SimFs final : public FileSystem {
   std::function<UnixMillis()> wall_;
   std::function<void(std::uint64_t)> trace_;
   std::function<void(FsCall, const std::string&)> watch_;
+  WriteWatch write_watch_;
   WriteFilter write_filter_;
 };
 

@@ -113,6 +113,7 @@ class Schema {
     text("storage.compression_level", "", c.storage.compression_level);
     number("storage.idle_log_eviction_ms", "", c.storage.idle_log_eviction_ms);
     number("storage.reserve_bytes", "NARAD_STORAGE_RESERVE_BYTES", c.storage.reserve_bytes);
+    number("storage.padding_bytes", "NARAD_STORAGE_PADDING_BYTES", c.storage.padding_bytes);
     number("storage.ordering_memory_bytes", "NARAD_STORAGE_ORDERING_MEMORY_BYTES",
            c.storage.ordering_memory_bytes);
     number("storage.consumer_offset_commit_interval_ms", "",

@@ -94,6 +94,7 @@ constexpr Row kRows[] = {
     {"storage.consumer_offset_commit_interval_ms", "", "1000"},
     {"storage.cold_retention_walk_ms", "", "300000"},
     {"storage.ingress_wal_prealloc", "", "false"},
+    {"storage.padding_bytes", "NARAD_STORAGE_PADDING_BYTES", "268435456"},
     {"storage.ordering_memory_bytes", "NARAD_STORAGE_ORDERING_MEMORY_BYTES", "536870912"},
     {"tiering.store", "NARAD_TIERING_STORE", ""},
     {"tiering.endpoint", "NARAD_TIERING_ENDPOINT", ""},

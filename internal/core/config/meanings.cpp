@@ -102,6 +102,10 @@ constexpr Meaning kMeanings[] = {
     {"storage.reserve_bytes",
      "Space reserved on each volume so that acks and deletions still work when it is full. At most "
      "1/32 of the volume is used. 0 disables the reserve."},
+    {"storage.padding_bytes",
+     "The most disk space that this node fills with zeros ahead of busy partitions' files, which "
+     "makes their syncs faster. Set it to 0 on a copy-on-write file system such as btrfs or ZFS, "
+     "which gains nothing from them."},
     {"storage.ordering_memory_bytes",
      "Memory for the partitions that this node owns: three quarters for deduplication ids, at 64 "
      "bytes each, and one quarter for the waiting messages of ordered topics. At most a quarter of "

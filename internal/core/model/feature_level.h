@@ -49,6 +49,7 @@ inline constexpr std::uint64_t kMachineFaultsFeatureLevel = 13;
 inline constexpr std::uint64_t kLargeHeadersFeatureLevel = 13;
 inline constexpr std::uint64_t kWindowMarksFeatureLevel = 13;
 inline constexpr std::uint64_t kFreeingFeatureLevel = 13;
+inline constexpr std::uint64_t kPaddingFeatureLevel = 13;
 inline constexpr std::uint64_t kSupportedFeatureLevel = 13;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;

@@ -78,13 +78,17 @@ Result<void> scan(FileSystem& fs, const Segment& segment, Offset verify_from,
 }
 
 // Returns the end of the intact frames that follow the stored high watermark without a gap.
-Result<Offset> scan_tail(FileSystem& fs, const Segment& active, Offset stored) {
+// Deducts the padding from the segment's size.
+Result<Offset> scan_tail(FileSystem& fs, Segment& active, Offset stored) {
   Offset end = stored;
+  std::uint64_t padding = 0;
   NARAD_TRY(scan(fs, active, stored, [&](const seglog::ScanItem& item) {
+    padding = item.zeros;
     if (item.kind == seglog::ScanItem::Kind::damage) return item.from < stored;
     end = std::max(end, item.to);
     return true;
   }));
+  active.stat.size -= padding;
   return end;
 }
 
@@ -164,7 +168,7 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
                                           const Assignment& row, std::optional<Offset> start,
                                           Tail tail, UnixMillis now) {
   Offset settled_below{0};
-  NARAD_TRY(const std::vector<Segment> segments, list_segments(fs, directory, &settled_below));
+  NARAD_TRY(std::vector<Segment> segments, list_segments(fs, directory, &settled_below));
   NARAD_TRY(const auto hwm, read_hwm(fs, directory));
   if (hwm && row.log != LogId(0) && hwm->log != row.log) {
     return Error(Errc::data_loss, cat(directory, " holds another log than the metadata names"));

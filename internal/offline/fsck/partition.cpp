@@ -372,7 +372,7 @@ class PartitionCheck {
     std::vector<Damage> found;
     auto outcome = reader.read(segment, std::move(options), [&](const seglog::ScanItem& item) {
       const Span bytes{item.at, item.at + item.bytes};
-      if (item.kind == seglog::ScanItem::Kind::damage) {
+      if (item.kind == seglog::ScanItem::Kind::damage && !recovery.is_padding(item)) {
         found.push_back({bytes, {item.from.value(), item.to.value()}, item.open_ended});
       }
       if (const auto fed = recovery.feed(item, log_); !fed) {
@@ -434,13 +434,13 @@ class PartitionCheck {
         f.offsets = Span{damage.offsets.from, end.value()};
       }
     }
-    if (plan.cut_at) copy_.cut_bytes += segment.bytes() - *plan.cut_at;
+    if (plan.cut_at) copy_.cut_bytes += plan.cut_end - *plan.cut_at;
     if (!torn) return;
     in_.report
         .note(Code::torn_tail, segment.path,
               "ends with a write that never completed (normal after a power cut); nothing in it "
               "was acknowledged, and the next start moves it to a .cut file")
-        .bytes = Span{*plan.cut_at, segment.bytes()};
+        .bytes = Span{*plan.cut_at, plan.cut_end};
   }
 
   Context& in_;

@@ -55,6 +55,21 @@ TEST(CheckPartition, SoundOne_IsClean) {
   EXPECT_THAT(check(*fs, true).findings(), IsEmpty());
 }
 
+TEST(CheckPartition, ZerosAfterTheLastFrame_ArePaddingUnlessRecordsAreMissing) {
+  for (const bool loses_records : {false, true}) {
+    auto fs = partition(loses_records);
+    const std::string path = segment(bases(*fs).back());
+    const auto file = fs->open(path, OpenMode::read_write).value();
+    if (loses_records) testing::must(file->truncate(seglog::kHeaderBytes + 12));
+    testing::must(file->truncate(20'000));
+    const Report report = check(*fs, true);
+    EXPECT_EQ(report.result() == kProblems, loses_records) << report.text();
+    EXPECT_EQ(report.findings().size() > check(*partition(false), true).findings().size(),
+              loses_records)
+        << report.text();
+  }
+}
+
 TEST(CheckPartition, AnyByteOfASealedSegment_IsFoundWithItsPlaceAndOffsets) {
   auto sound = partition();
   const std::string path = segment(bases(*sound)[1]);

@@ -316,16 +316,20 @@ class Describer {
     if (copy_.log == LogId(0)) return;
     seglog::Recovery recovery(last.base, copy_.end, seglog::OriginTable(), UnixMillis(0),
                               copy_.replicated);
-    const auto refused = [&](const ScanItem& item) { return !recovery.feed(item, copy_.log); };
+    const auto refused = [&](ScanItem item) {
+      if (read_failed_) item.zeros = 0;  // unreadable blocks read as zeros, and are no padding
+      return !recovery.feed(item, copy_.log);
+    };
     const bool whole = !scan(last, copy_.log, Offset(0), refused).value_or(true);
     const seglog::RecoveryPlan plan = recovery.finish(last.bytes);
     copy_.end = std::max(copy_.end, plan.hwm);
     copy_.markers = plan.markers;
     copy_.end_known = whole && !read_failed_;
-    if (!whole || !plan.cut_at) return;
+    if (!whole) return;
+    last.bytes = plan.keep_bytes;
+    if (!plan.cut_at) return;
     copy_.detached.insert(copy_.detached.begin(), {Detached::Kind::tail, last.path,
-                                                   Range{*plan.cut_at, last.bytes}, copy_.log});
-    last.bytes = *plan.cut_at;
+                                                   Range{*plan.cut_at, plan.cut_end}, copy_.log});
   }
 
   void find_missing_segments() {

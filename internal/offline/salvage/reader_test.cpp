@@ -122,6 +122,20 @@ TEST_F(CopyReader, ShortLastFrame_IsTornAboveTheWatermarkAndDamageBelowIt) {
   }
 }
 
+TEST_F(CopyReader, Padding_IsNoGapUnlessItCannotBeRead) {
+  fill_copy(fs, {.clean = false});
+  put(fs, segment(40), get(fs, segment(40)) + std::string(10'000, '\0'));
+  EXPECT_EQ(runs(read().records), "0-59");
+  EXPECT_EQ(texts(read().gaps), Texts{});
+  const Copy sound = copy();
+  // The first reads are those of the control frame.
+  fs.fail_call(sim::FsCall::pread, 2, true, 5, segment(40));
+  const Copy unreadable = copy();
+  EXPECT_FALSE(unreadable.end_known);
+  ASSERT_EQ(unreadable.detached.size(), 1u);
+  EXPECT_EQ(unreadable.detached[0].bytes.to, sound.segments.back().bytes + 10'000);
+}
+
 TEST_F(CopyReader, AnyDamagedByteOfTheOnlyControlFrame_CostsNoRecord) {
   fill_copy(fs, {.end = 20});
   must(fs.remove(kCopy + "/hwm"));

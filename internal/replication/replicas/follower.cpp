@@ -6,6 +6,8 @@
 #include "internal/core/model/data_missing.h"
 #include "internal/replication/replicas/follower_expiry.h"
 #include "internal/replication/replicas/replica_files.h"
+#include "internal/storage/delivery/journal/lease_journal.h"
+#include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -19,12 +21,25 @@ std::shared_ptr<FollowerRole> role_of(const storage::Pin& followed) {
   return std::dynamic_pointer_cast<FollowerRole>(followed->role);
 }
 
+bool continues(const seglog::Chunk& chunk, seglog::Position end) {
+  return chunk.from == end || (chunk.from.byte == 0 && chunk.from > end &&
+                               (chunk.damaged || chunk.from.offset == end.offset));
+}
+
+// Lease entries name only committed records. A log that has those already needs none of the call's
+// records first. The journal's epoch must not be ahead of the log's.
+bool may_store_leases_with_records(const ReplicaState& log, const AppendCall& call) {
+  return call.leases && !call.leases->bytes.empty() && log.last_epoch == call.to.epoch &&
+         log.end.offset >= call.committed;
+}
+
 }  // namespace
 
 FollowerRole::FollowerRole(Env& env, const storage::OpenPartition& opened,
-                           storage::ConfirmedLeases& confirmed)
+                           storage::Partitions& partitions)
     : env_(env),
-      confirmed_(confirmed),
+      confirmed_(partitions.confirmed_leases()),
+      padding_(partitions.padding()),
       reset_(opened.by_move),
       incarnation_(opened.incarnation),
       log_(opened.log),
@@ -114,8 +129,8 @@ Task<Result<HeldLeases>> FollowerRole::take_leases(AppendCall& call, bool log_is
   const auto turn = co_await storing_leases_.lock();
   if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
   if (!leases_)
-    leases_ =
-        std::make_shared<delivery::LeaseFile>(env_.fs, log_->directory(), incarnation_.value());
+    leases_ = std::make_shared<delivery::LeaseFile>(env_.fs, log_->directory(),
+                                                    incarnation_.value(), padding_);
   const auto file = leases_;
   HeldLeases held;
   if (log_is_level && !update.bytes.empty()) {
@@ -140,8 +155,9 @@ Task<void> FollowerRole::stop() {
   (void)co_await store();
   co_await tasks_.stop();
   writer_.reset();
-  (void)co_await storing_leases_
-      .lock();  // an entry that is confirmed must be there for the next owner
+  // An entry that is confirmed must be there for the next owner.
+  const auto turn = co_await storing_leases_.lock();
+  co_await delivery::remove_padding(env_, std::exchange(leases_, nullptr));
   // An append that was admitted in the last epoch ends before this node acts as the owner.
   (void)co_await log_->quiesced_view();
 }
@@ -350,30 +366,15 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
     NARAD_CO_TRY(check(caller, call.to));
   }
 
-  const seglog::Position end = log->view()->end();
-  if (call.chunk && (call.chunk->from == end ||
-                     (call.chunk->from.byte == 0 && call.chunk->from > end &&
-                      (call.chunk->damaged || call.chunk->from.offset == end.offset)))) {
-    const auto must_reopen = std::make_shared<bool>(false);
-    Partition::LogJob append = [chunk =
-                                    std::make_shared<const seglog::Chunk>(std::move(*call.chunk)),
-                                must_reopen](seglog::SegmentedLog& files) {
-      *must_reopen = files.must_reopen();
-      return files.append_chunk(*chunk);
-    };
-    if (const auto appended = co_await log->with_log("follower append", std::move(append));
-        !appended) {
-      if (!log->closed()) context_.note_write_failure(call.to.id);
-      if (*must_reopen) co_await context_.partitions.close_vanished(pin.shared());
-      co_return appended.error();
-    }
-  }
+  NARAD_CO_TRY(std::optional<HeldLeases> leases,
+               co_await take_records_and_leases(caller, call, pin));
 
   ReplicaState state = state_now(*pin.shared());
   state.matched = true;
+  state.leases = std::move(leases);
   if (state.last_epoch == call.to.epoch && state.end.offset >= call.committed)
     context_.note_complete(call.to.id, state);
-  NARAD_CO_TRY(co_await take_consumers(caller, call, pin, state));
+  NARAD_CO_TRY(co_await take_consumers(call, pin, state));
   if (state.consumers) state.consumers->own = std::move(offered);
   if (lags_in_freeing(*log, call.settled_below)) co_await follow_freeing(log, call.settled_below);
   if (const auto& sealed = *log->view()->sealed;
@@ -384,19 +385,60 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
   co_return state;
 }
 
-Task<Result<void>> Followers::take_consumers(const std::string& caller, AppendCall& call,
-                                             const storage::Pin& pin, ReplicaState& state) {
+Task<Result<void>> Followers::take_records(const std::string& caller, AppendCall& call,
+                                           const storage::Pin& pin) {
+  NARAD_CO_TRY(check(caller, call.to));
+  const auto must_reopen = std::make_shared<bool>(false);
+  Partition::LogJob append = [chunk = std::make_shared<const seglog::Chunk>(
+                                  std::move(call.chunk).value_or(seglog::Chunk{})),
+                              must_reopen](seglog::SegmentedLog& files) {
+    *must_reopen = files.must_reopen();
+    return files.append_chunk(*chunk);
+  };
+  const Result<void> appended = co_await pin->log->with_log("follower append", std::move(append));
+  if (appended) co_return ok();
+  if (!pin->log->closed()) context_.note_write_failure(call.to.id);
+  if (*must_reopen) co_await context_.partitions.close_vanished(pin.shared());
+  co_return appended;
+}
+
+Task<Result<HeldLeases>> Followers::take_leases(const std::string& caller, AppendCall& call,
+                                                const storage::Pin& pin) {
+  const auto role = role_of(pin);
+  if (!role) co_return Error(Errc::unavailable, "the partition is closing");
+  NARAD_CO_TRY(check(caller, call.to));
+  co_return co_await role->take_leases(call, pin->log->view()->hwm >= call.committed);
+}
+
+Task<Result<std::optional<HeldLeases>>> Followers::take_records_and_leases(
+    const std::string& caller, AppendCall& call, const storage::Pin& pin) {
+  const ReplicaState before = state_of(*pin->log->view(), Offset(0));
+  const bool appends = call.chunk && continues(*call.chunk, before.end);
+  if (appends && may_store_leases_with_records(before, call)) {
+    ConcurrentTasks both(context_.env);
+    const auto records = both.add(take_records(caller, call, pin));
+    const auto leases = both.add(take_leases(caller, call, pin));
+    co_await both.run();
+    NARAD_CO_TRY(records->value());
+    NARAD_CO_TRY(HeldLeases held, std::move(leases->value()));
+    co_return std::optional(std::move(held));
+  }
+  if (appends) {
+    NARAD_CO_TRY(co_await take_records(caller, call, pin));
+  }
+  if (!call.leases) co_return std::optional<HeldLeases>();
+  NARAD_CO_TRY(HeldLeases held, co_await take_leases(caller, call, pin));
+  co_return std::optional(std::move(held));
+}
+
+Task<Result<void>> Followers::take_consumers(AppendCall& call, const storage::Pin& pin,
+                                             ReplicaState& state) {
   const auto role = role_of(pin);
   if (!role) co_return Error(Errc::unavailable, "the partition is closing");
   // The consumer state refers to records up to the caller's high watermark.
   if (!call.consumers.empty() && state.end.offset >= call.committed) {
     role->keep(std::move(call.consumers));
     state.took_consumers = true;
-  }
-  if (call.leases) {
-    NARAD_CO_TRY(check(caller, call.to));
-    NARAD_CO_TRY(state.leases,
-                 co_await role->take_leases(call, state.end.offset >= call.committed));
   }
   if (call.stores_consumers) {
     // A new owner discards the acks above its stored high watermark.

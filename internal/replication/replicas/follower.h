@@ -18,7 +18,7 @@ namespace narad::replication {
 // the latest when the partition closes or this node becomes its owner.
 class FollowerRole final : public storage::ReplicaRole {
  public:
-  FollowerRole(Env& env, const storage::OpenPartition& opened, storage::ConfirmedLeases& confirmed);
+  FollowerRole(Env& env, const storage::OpenPartition& opened, storage::Partitions& partitions);
 
   void keep(std::string consumers);
   // Writes the copy that is waiting, if there is one.
@@ -48,6 +48,7 @@ class FollowerRole final : public storage::ReplicaRole {
 
   Env& env_;
   storage::ConfirmedLeases& confirmed_;
+  const std::shared_ptr<PaddingBudget> padding_;
   const RaftIndex reset_;  // Assignment::reset_id
   const Incarnation incarnation_;
   const std::shared_ptr<Partition> log_;
@@ -90,9 +91,18 @@ class Followers {
                                                   const AppendCall& call);
   Task<Result<void>> cut(const std::string& caller, const ReplicaRef& ref, seglog::Position at);
   Task<Result<void>> replace(const std::string& caller, const AppendCall& call, OldFiles old);
-  // Handles the consumer state and the leases of a call whose records have been appended.
-  Task<Result<void>> take_consumers(const std::string& caller, AppendCall& call,
-                                    const storage::Pin& pin, ReplicaState& state);
+  // Appends the call's chunk, which continues the log.
+  Task<Result<void>> take_records(const std::string& caller, AppendCall& call,
+                                  const storage::Pin& pin);
+  Task<Result<HeldLeases>> take_leases(const std::string& caller, AppendCall& call,
+                                       const storage::Pin& pin);
+  // Stores the records and the leases of a call. Returns what it holds of the leases, if the call
+  // mentions them.
+  Task<Result<std::optional<HeldLeases>>> take_records_and_leases(const std::string& caller,
+                                                                  AppendCall& call,
+                                                                  const storage::Pin& pin);
+  // Handles the consumer state of a call whose records have been appended.
+  Task<Result<void>> take_consumers(AppendCall& call, const storage::Pin& pin, ReplicaState& state);
   Task<Result<ReplicaState>> apply(const std::string& caller, AppendCall& call, storage::Pin pin);
 
   Context& context_;

@@ -56,7 +56,10 @@ Task<void> Owner::stop() {
   log_->observe_writes(nullptr);
   leases_.observe(nullptr);
   if (has_led_) context_.note_complete(id_, own_state());
-  if (const Row row = current(); row && core_.may_resume(*row) && !log_->writing_since()) {
+  // Followers may have a write that this node has not synced. If that fails, its numbers must not
+  // be used again in this epoch.
+  const bool all_synced = !log_->writing_since() && !leases_.unsynced_entry();
+  if (const Row row = current(); row && core_.may_resume(*row) && all_synced) {
     context_.suspend_writing(id_, own_state());
   }
   core_.end_epoch(context_.env.clock.mono());
@@ -70,8 +73,11 @@ Row Owner::current() const {
 
 OwnLog Owner::own_log() const {
   OwnLog own{log_->view()->end(), log_->hwm(), log_->accepts_commits()};
-  if (leases_.is_awaited())
+  if (!recent_.empty() && recent_.back().from == own.end) own.syncing_end = recent_.back().to();
+  if (leases_.is_awaited()) {
     own.leases = leases_.written_in(core_.epoch().value_or(RaftIndex(0)).value());
+    if (own.leases != 0U) own.syncing_leases = leases_.unsynced_entry();
+  }
   return own;
 }
 
@@ -275,13 +281,18 @@ Task<void> Owner::recover_from(Error failure) {
 
 void Owner::batch_queued() { activity_.notify_all(); }
 
-void Owner::written(seglog::Chunk frames) {
+void Owner::syncing(seglog::Chunk frames) {
   recent_.push_back(std::move(frames));
   news_.notify_all();
+}
+
+void Owner::written(seglog::Chunk frames) {
+  if (recent_.empty() || recent_.back().from != frames.from) syncing(std::move(frames));
   update();
 }
 
 void Owner::write_failed(const Error& why) {
+  recent_.clear();
   context_.note_write_failure(id_);
   core_.on_write_failed(why);
   refuse(why.text());

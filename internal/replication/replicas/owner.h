@@ -62,10 +62,11 @@ class Owner final : public storage::ReplicaRole,
 
  private:
   void batch_queued() override;
+  void syncing(seglog::Chunk frames) override;
   void written(seglog::Chunk frames) override;
   void wrote_nothing() override { progress_.notify_all(); }
   void write_failed(const Error& why) override;
-  void leases_writing() override { activity_.notify_all(); }
+  void leases_writing() override;
   void leases_written() override;
   void leases_failed(const Error& why) override { write_failed(why); }
 
@@ -159,7 +160,8 @@ class Owner final : public storage::ReplicaRole,
   bool changing_disks_ = false;
   std::unique_ptr<MoveProgress> move_;  // null until the partition first moves
   bool stopped_ = false;
-  std::deque<seglog::Chunk> recent_;  // the writes that are not committed yet
+  std::deque<seglog::Chunk>
+      recent_;  // the writes that are not committed yet; the last may be unsynced
 
   ConsumerCapture capture_;
   int awaiting_capture_ = 0;         // calls of capture_now()

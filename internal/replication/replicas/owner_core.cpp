@@ -123,8 +123,8 @@ std::optional<std::vector<PartitionReplica>> OwnerCore::next_proposal(const Assi
 
 OwnerCore::News OwnerCore::news_for(std::size_t i, const OwnLog& log) const {
   const Link& link = current().links[i];
-  if (link.call_due || link.end != log.end || !link.has_offered || lacks_consumers(link) ||
-      owes_storage(link) || follower(i).leases < log.leases)
+  if (link.call_due || link.end != log.sent_end() || !link.has_offered || lacks_consumers(link) ||
+      owes_storage(link) || follower(i).leases < log.sent_leases())
     return News::urgent;
   if (link.committed == log.committed)
     return link.stored < link.consumers ? News::storage : News::none;
@@ -143,7 +143,7 @@ void OwnerCore::call_all() {
 bool OwnerCore::begin_call(std::size_t i, const OwnLog& log) {
   Link& link = current().links[i];
   link.call_due = false;
-  return link.needs_new_log || (link.end && *link.end != log.end);
+  return link.needs_new_log || (link.end && *link.end != log.sent_end());
 }
 
 bool OwnerCore::catches_up(std::size_t i, const Assignment& row) const {
@@ -162,13 +162,13 @@ void OwnerCore::describe_log(AppendCall& call, const seglog::LogView& view,
   call.oldest = view.oldest();
   call.settled_below = std::min(view.settled_below, call.oldest);
   call.committed = log.committed;
-  call.end = log.end.offset;
+  call.end = log.sent_end().offset;
 }
 
 bool OwnerCore::sends_leases(std::size_t i, const std::optional<seglog::Chunk>& chunk,
                              const OwnLog& log) const {
   const Offset reaches = chunk ? chunk->end : end_of(i).value_or(seglog::Position{}).offset;
-  return follower(i).leases < log.leases && reaches >= log.committed;
+  return follower(i).leases < log.sent_leases() && reaches >= log.committed;
 }
 
 void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::LogView& view,
@@ -215,7 +215,7 @@ Result<void> OwnerCore::on_answer(std::size_t i, const ReplicaState& state, cons
   if (sent.all_leases && progress.leases == 0 && state.matched &&
       state.end.offset >= sent.committed)
     return Error(Errc::unavailable, "the follower did not take the journal of leases");
-  if (state.matched && state.end > log.end) {
+  if (state.matched && state.end > log.sent_end()) {
     return Error(Errc::data_loss, "a follower has bytes of this epoch that the owner's log lacks");
   }
   if (state.matched) link.committed = sent.committed;
@@ -228,7 +228,7 @@ Result<void> OwnerCore::on_answer(std::size_t i, const ReplicaState& state, cons
   progress.has_marker = state.matched && state.last_epoch == current().number;
   progress.confirmed = state.matched ? state.end.offset : Offset(0);
   // A follower whose writes fail still answers, so it must show that it can write again.
-  progress.failing = state.failing && !wrote && state.end != sent.own_end;
+  progress.failing = state.failing && !wrote && state.end < sent.own_end;
   // With every committed record it is admitted, so its next call must not be a throttled one:
   // commits would wait for that, and see no progress.
   const bool caught_up = progress.has_marker && (progress.joining || state.end >= sent.own_end ||
@@ -344,7 +344,7 @@ bool OwnerCore::busy(const OwnLog& log) const {
   if (handing_ != Handing::no) return true;
   if (!refusal_.empty()) return false;
   for (std::size_t i = 0; i < followers(); ++i) {
-    if (!follower(i).failing && end_of(i) != log.end) return true;
+    if (!follower(i).failing && end_of(i) != log.sent_end()) return true;
     if (!follower(i).failing && follower(i).leases < log.leases) return true;
     if (!follower(i).failing && current().links[i].stored < consumers_version_) return true;
   }

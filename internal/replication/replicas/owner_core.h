@@ -24,6 +24,14 @@ struct OwnLog {
   // Only with a journal of leases: its last entry that is durable. It is 0
   // until the journal has been written in this epoch.
   std::optional<std::uint64_t> leases = {};
+  // The same two, if the last write is being synced. Followers are sent it, but it commits nothing.
+  std::optional<seglog::Position> syncing_end = {};
+  std::optional<std::uint64_t> syncing_leases = {};
+
+  seglog::Position sent_end() const { return syncing_end.value_or(end); }
+  std::optional<std::uint64_t> sent_leases() const {
+    return syncing_leases ? syncing_leases : leases;
+  }
 };
 
 // The steps of a planned change of the owner, or of its disk.

@@ -111,6 +111,35 @@ TEST_F(SteppedOwner, Write_IsCommittedByTheSlowestMemberAndThenAnnounced) {
   EXPECT_EQ(core.news_for(kB, log), OwnerCore::News::none);
 }
 
+TEST_F(SteppedOwner, WriteThatIsBeingSynced_IsSentAndConfirmedButNotCommitted) {
+  confirm_all(2);
+  log.syncing_end = at(5);
+  EXPECT_EQ(core.news_for(kB, log), OwnerCore::News::urgent);
+  EXPECT_TRUE(call(kB).chunk);
+  EXPECT_TRUE(answer(kB, holding(5)));
+  confirm(kC, 5);
+  EXPECT_EQ(log.committed, Offset(2));
+  EXPECT_EQ(core.news_for(kB, log), OwnerCore::News::none);
+  log.syncing_end.reset();
+  write_up_to(5);
+  EXPECT_EQ(log.committed, Offset(5));
+}
+
+TEST_F(SteppedOwner, LeaseEntryThatIsBeingSynced_IsSentButNotCommitted) {
+  log.leases = 3;
+  log.syncing_leases = 4;
+  ReplicaState state = holding(0);
+  for (const std::uint64_t held : {3, 4}) {
+    state.leases = HeldLeases{.sequence = held};
+    for (const std::size_t i : {kB, kC}) {
+      EXPECT_TRUE(core.sends_leases(i, std::nullopt, log));
+      call(i);
+      ASSERT_TRUE(answer(i, state));
+    }
+  }
+  EXPECT_EQ(core.update(row, 2, log, now).leases, 3U);
+}
+
 TEST_F(SteppedOwner, SilentFollower_HoldsCommitsUntilItsRemovalIsApplied) {
   confirm_all(2);
   write_up_to(5);

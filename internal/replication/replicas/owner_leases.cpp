@@ -53,6 +53,11 @@ Task<void> Owner::begin_leases() {
     stored_leases_.forget_changes(store);
 }
 
+void Owner::leases_writing() {
+  activity_.notify_all();
+  news_.notify_all();
+}
+
 void Owner::leases_written() {
   news_.notify_all();
   update();

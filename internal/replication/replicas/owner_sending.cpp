@@ -134,7 +134,7 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
 }
 
 Task<Result<void>> Owner::add_chunk(AppendCall& call, seglog::Position from, bool moves) {
-  call.chunk = call.throttled ? std::nullopt : recent_from(from);
+  call.chunk = call.throttled && from < log_->view()->end() ? std::nullopt : recent_from(from);
   if (!call.chunk) {
     const std::uint64_t bytes_max = moves ? move_->throttle.at_once(kChunkBytes) : kChunkBytes;
     NARAD_CO_TRY(call.chunk,
@@ -188,6 +188,8 @@ Task<Result<seglog::Chunk>> Owner::read_older(seglog::Position from, std::uint64
   for (;;) {
     const seglog::LogViewPtr view = log_->view();
     if (from < view->start()) co_return Error(Errc::gone, "retention has removed the segment");
+    if (from >= view->end())
+      co_return Error(Errc::unavailable, "the owner's last write has failed");
     auto job = [&fs = context_.env.fs, directory = log_->directory(), view, from, bytes_max] {
       return seglog::read_chunk(fs, directory, *view, from, bytes_max);
     };

@@ -157,8 +157,7 @@ std::vector<wire::MoveReport> Service::move_reports() const {
 std::shared_ptr<storage::ReplicaRole> Service::start_role(
     const std::shared_ptr<storage::OpenPartition>& opened) {
   if (opened->follower())
-    return std::make_shared<FollowerRole>(context_.env, *opened,
-                                          context_.partitions.confirmed_leases());
+    return std::make_shared<FollowerRole>(context_.env, *opened, context_.partitions);
   auto reopen = [this, weak = std::weak_ptr(opened)] {
     if (auto partition = weak.lock())
       tasks_.spawn("replication: close", context_.partitions.close_vanished(std::move(partition)));

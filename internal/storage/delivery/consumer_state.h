@@ -95,8 +95,8 @@ struct DecodedJournal {
   std::uint64_t end = 0;              // where the last good entry ends
 };
 DecodedJournal decode_journal(ByteView file);
-// Returns the position of the first valid entry at or after byte `from`. Used to distinguish damage
-// in the middle of the journal from a torn last entry.
+// Returns the position of the first valid entry without flags at or after byte `from`. Used to
+// distinguish damage in the middle of the journal from a torn last entry.
 std::optional<std::uint64_t> find_journal_entry(ByteView file, std::uint64_t from,
                                                 std::uint64_t identity);
 

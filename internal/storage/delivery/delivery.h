@@ -35,6 +35,10 @@
 #include "pkg/async/task_group.h"
 #include "pkg/async/turns.h"
 
+namespace narad {
+class PaddingBudget;
+}
+
 namespace narad::delivery {
 
 class StoredLeases;
@@ -69,6 +73,7 @@ struct DeliveryConfig {
   bool replicated = false;  // see LeaseJournal::Options
   // Returns whether the formats of feature level 13 may be written. Empty: they may not.
   std::function<bool()> stores_all_leases;
+  std::shared_ptr<PaddingBudget> padding;  // for the journal of leases; may be null
   // These two count only if it is ordered.
   Nanos visibility = std::chrono::seconds(30);  // the topic's
   std::shared_ptr<MemoryBudget> key_memory;     // null: no limit

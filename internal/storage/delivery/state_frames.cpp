@@ -9,6 +9,7 @@ namespace narad::delivery {
 namespace {
 
 constexpr std::size_t kHeaderChecksumAt = 24;
+constexpr std::size_t kEntryFlagsAt = 4;
 constexpr std::size_t kEntryChecksumAt = 8;
 constexpr std::size_t kEntrySequenceAt = 16;
 
@@ -66,11 +67,18 @@ void seal_entry(Bytes& out, SnapshotId id) {
   store_le(out.data() + kEntryChecksumAt, entry_checksum(out, id.identity));
 }
 
-std::optional<std::size_t> verified_entry(ByteView bytes, std::uint64_t identity) {
+void flag_entry(std::span<std::byte> entry, std::uint64_t identity, std::uint32_t flags) {
+  store_le(entry.data() + kEntryFlagsAt, flags);
+  store_le(entry.data() + kEntryChecksumAt, entry_checksum(entry, identity));
+}
+
+std::optional<std::size_t> verified_entry(ByteView bytes, std::uint64_t identity,
+                                          std::uint32_t allowed) {
   if (bytes.size() < kJournalEntryHeaderBytes) return std::nullopt;
   ByteReader fields(bytes);
   const std::uint32_t length = fields.u32();
-  if (fields.u32() != 0 || length > bytes.size() - kJournalEntryHeaderBytes) return std::nullopt;
+  if ((fields.u32() & ~allowed) != 0 || length > bytes.size() - kJournalEntryHeaderBytes)
+    return std::nullopt;
   const ByteView entry = bytes.first(kJournalEntryHeaderBytes + length);
   if (fields.u64() != entry_checksum(entry, identity)) return std::nullopt;
   return entry.size();

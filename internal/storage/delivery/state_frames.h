@@ -23,8 +23,14 @@ Header take_header(ByteView file, std::uint32_t magic,
 
 // Fills in the first kJournalEntryHeaderBytes of an entry whose body is complete.
 void seal_entry(Bytes& out, SnapshotId id);
-// Returns the size of the entry at the start of `bytes` if its checksum is right.
-std::optional<std::size_t> verified_entry(ByteView bytes, std::uint64_t identity);
+// In a journal of leases: the entry was written together with the one before it.
+inline constexpr std::uint32_t kEntryJoinsWrite = 1;
+// Sets the reserved word of a sealed entry.
+void flag_entry(std::span<std::byte> entry, std::uint64_t identity, std::uint32_t flags);
+// Returns the size of the entry at the start of `bytes` if its checksum is right, and it has no
+// flags other than `allowed`.
+std::optional<std::size_t> verified_entry(ByteView bytes, std::uint64_t identity,
+                                          std::uint32_t allowed = 0);
 // REQUIRES: the entry is verified.
 std::uint64_t sequence_of_entry(ByteView entry);
 

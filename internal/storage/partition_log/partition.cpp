@@ -143,6 +143,7 @@ Task<Result<std::shared_ptr<Partition>>> Partition::open(Env& env, PartitionOpti
   log_options.durable_below = options.durable_below;
   log_options.clock = &env.clock;
   log_options.replicated = options.replicated;
+  log_options.padding = options.padding;
   const std::uint64_t drawn = env.random.next();
   log_options.fresh_id = options.fresh_id;
   if (log_options.fresh_id == LogId(0)) log_options.fresh_id = LogId(drawn == 0 ? 1 : drawn);
@@ -337,10 +338,19 @@ Task<void> Partition::commit_group() {
   const Nanos steady = env_.clock.boot();
   const std::optional<UnixMillis> since = active_since();
   const bool rolls = since && options_.segment_is_old && options_.segment_is_old(*since);
+  // A second job costs more than it saves if the sync is fast.
+  const bool sends_early = observer_ != nullptr && usual_sync_ >= options_.knobs.slow_sync;
   auto job = [log = log_, batches = std::move(batches), owners = std::move(owners), now, rolls,
-              falls = time_must_fall(now)] { return log->stage(batches, now, rolls, falls); };
+              falls = time_must_fall(now), sends_early] {
+    return sends_early ? log->write_stage(batches, now, rolls, falls)
+                       : log->stage(batches, now, rolls, falls);
+  };
   writing_since_ = env_.clock.mono();
   auto staged = co_await blocking(env_, "partition.commit", std::move(job));
+  const bool maybe_sent = sends_early && staged;
+  if (maybe_sent) {
+    if (auto synced = co_await send_and_sync(); !synced) staged = synced.error();
+  }
   writing_since_.reset();
   in_flight_records_ = 0;
   std::optional<Error> failed;
@@ -361,7 +371,9 @@ Task<void> Partition::commit_group() {
   }
   if (failed) {
     take_log_state();
-    for (const auto& request : group) finish(*request, *failed);
+    // A follower that has the frames may become the owner, and commit them.
+    const Error result = maybe_sent ? failed->with_code(Errc::unknown_outcome) : *failed;
+    for (const auto& request : group) finish(*request, result);
     if (observer_ != nullptr) observer_->write_failed(*failed);
     co_return;
   }
@@ -369,11 +381,22 @@ Task<void> Partition::commit_group() {
   publish_group({std::move(group), std::move(staged).value(), log_->staged_commit_time()});
 }
 
+Task<Result<void>> Partition::send_and_sync() {
+  if (log_->staged_frames().bytes == 0) co_return log_->sync_stage();  // which then does no I/O
+  // The first frame of a new segment has not been offered, and must be sent before these.
+  if (observer_ != nullptr && log_->view()->end() == view_->end())
+    observer_->syncing(log_->unsynced_frames());
+  auto job = [log = log_] { return log->sync_stage(); };
+  co_return co_await blocking(env_, "partition.sync", std::move(job));
+}
+
 void Partition::publish_group(WrittenGroup group) {
   NARAD_ASSERT(group.requests.size() == group.outcomes.size());
   const Offset before = hwm();
   const std::uint64_t bytes_before = log_stats_.record_bytes;
-  if (const auto& staged = log_->staged_frames(); options_.timed && staged.bytes > 0) {
+  const seglog::StagedFrames& staged = log_->staged_frames();
+  if (staged.bytes > 0) usual_sync_ += (staged.sync_took - usual_sync_) / 4;
+  if (options_.timed && staged.bytes > 0) {
     options_.timed(name(), DiskWork::write, staged.write_took);
     options_.timed(name(), DiskWork::sync, staged.sync_took);
   }

@@ -8,7 +8,8 @@
 // advances at the same moment. After a crash every such record is still at its offset.
 //
 // A replicated partition also has this interface on its followers. On its owner, a batch is written
-// and synced as usual, and then waits until commit_up_to() says that the followers have it too.
+// and synced as usual, and then waits until commit_up_to() says that the followers have it too. If
+// syncs are slow, the observer gets its frames before the sync, so that all replicas sync at once.
 //
 // The caller of open() owns the shared_ptr, and must call close() and wait for it before releasing
 // the pointer. Callers of coroutine members hold a shared_ptr until the call returns. All members
@@ -59,6 +60,9 @@ class WriteObserver {
   virtual ~WriteObserver() = default;
   // A batch has arrived. Called for every batch, so it must be cheap.
   virtual void batch_queued() = 0;
+  // The frames continue view(), and are being synced. written() or write_failed() follows. After a
+  // failure their offsets are used again, so the epoch must end. Not called for every write.
+  virtual void syncing(seglog::Chunk frames) = 0;
   // The frames are durable on this node, and part of view().
   virtual void written(seglog::Chunk frames) = 0;
   // A write has ended without frames, because all its records were duplicates.
@@ -87,9 +91,10 @@ struct PartitionOptions {
   // recovery truncates such a record, it logs possible data loss instead of an ordinary torn write.
   // May be empty.
   std::function<bool(OriginId, Sequence)> dispatched;
-  std::shared_ptr<CommitGate> gate;       // null: always open
-  std::shared_ptr<CacheBudget> cache;     // null: a private budget of tail_bytes_max
-  std::size_t tail_bytes_max = 4u << 20;  // recent records kept in memory
+  std::shared_ptr<CommitGate> gate;        // null: always open
+  std::shared_ptr<PaddingBudget> padding;  // null: the active segment is not padded
+  std::shared_ptr<CacheBudget> cache;      // null: a private budget of tail_bytes_max
+  std::size_t tail_bytes_max = 4u << 20;   // recent records kept in memory
   std::size_t tail_records_max = 65'536;
   std::size_t group_bytes_max = 16u << 20;  // of records written with one sync
   std::size_t queue_bytes_max = 64u << 20;  // of queued records; beyond it commit() returns busy
@@ -135,7 +140,7 @@ class Partition {
   // queued batch proceeds even if the caller is cancelled. On an error nothing of the batch is
   // committed. Errors: conflict (different incarnation), the gate's error, busy (queue full),
   // too_large, invalid_argument, unavailable (latched, disk full or failing, closed). In a
-  // replicated partition, unknown_outcome means that the batch was written, and may yet be
+  // replicated partition, unknown_outcome means that the batch was written or sent, and may yet be
   // committed.
   Task<Result<CommitOutcome>> commit(CommitBatch batch);
 
@@ -273,6 +278,8 @@ class Partition {
   Task<void> close_log();
   std::vector<std::shared_ptr<Request>> next_group();
   Task<void> commit_group();
+  // Offers the written frames to the observer, and syncs them.
+  Task<Result<void>> send_and_sync();
   // Whether a fast clock has dated the last commit, so that the next one gets an earlier time.
   bool time_must_fall(UnixMillis now) const;
   // Returns a time by which the record had been written, according to the files.
@@ -324,6 +331,7 @@ class Partition {
   std::optional<Error> refusal_;
   WriteObserver* observer_ = nullptr;
   std::optional<Nanos> writing_since_;
+  Nanos usual_sync_{0};  // a moving average
   std::size_t queued_bytes_ = 0;
   std::uint64_t in_flight_records_ = 0;
   std::size_t readers_ = 0;  // disk reads under way

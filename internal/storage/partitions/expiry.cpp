@@ -131,7 +131,8 @@ Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now,
       open ? std::optional(open->log->stats().log) : std::nullopt;
   auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, place.id), now, from, stats,
               retention_ms = place.retention_ms, latest = clock_.latest_time(),
-              tiered = place.row.remote.active()]() -> Result<Ages> {
+              tiered = place.row.remote.active(),
+              recovered = open && !open->log->stats().open.read_only]() -> Result<Ages> {
     NARAD_TRY(const seglog::ClosedLog log, seglog::view_closed(fs, directory));
     Ages ages;
     ages.was_closed_cleanly = log.clean;
@@ -151,8 +152,9 @@ Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now,
     }
     const seglog::SegmentInfo& active = log.view.active;
     const bool empty = stats ? !stats->active_since : log.clean && active.end == active.base;
-    if (!empty && !has_expired({active.mtime, stats ? stats->last_commit : UnixMillis(0)}))
-      return ages;
+    const UnixMillis modified =
+        log.clean || recovered ? active.mtime : active.mtime.plus(seglog::kPaddedTimeLagMs);
+    if (!empty && !has_expired({modified, stats ? stats->last_commit : UnixMillis(0)})) return ages;
     ages.active_expired = !empty;
     ages.next_written = now;
     return ages;

@@ -132,6 +132,12 @@ Partitions::Partitions(Env& env, PartitionsOptions options, const datadir::DataD
 
 Partitions::~Partitions() = default;
 
+Task<void> Partitions::enable_padding() {
+  while (metastore_.view()->feature_level < kPaddingFeatureLevel)
+    co_await metastore_.changed().wait();
+  padding_->enable();
+}
+
 std::shared_ptr<Partitions::TopicSlot> Partitions::topic_slot(const std::string& topic) {
   if (const auto at = topics_.find(topic); at != topics_.end()) return at->second;
   forget_topics();
@@ -504,6 +510,7 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   if (options_.gate && !row.replicated()) options.gate = options_.gate(id, row);
   options.knobs = options_.log;
   options.cache = cache_;
+  options.padding = padding_;
   options.timed = options_.timed;
   options.clock = options_.clock;
   options.times_may_fall = [this] {
@@ -604,6 +611,7 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
   config.journal_tick = options_.ack_sync_interval;
   config.replicated = row.replicated();
   config.key_memory = key_memory_;
+  config.padding = padding_;
   config.may_store_history = [this] {
     return metastore_.view()->feature_level >= kClientsFeatureLevel;
   };

@@ -202,6 +202,9 @@ class Partitions {
   void replicate_with(ReplicaHost* host) { host_ = host; }
   const datadir::DataDir& data() const { return data_; }
   ConfirmedLeases& confirmed_leases() { return *confirmed_leases_; }
+  const std::shared_ptr<PaddingBudget>& padding() const { return padding_; }
+  // Waits until the cluster's feature level allows files to be padded, and lets them.
+  Task<void> enable_padding();
   DiskHealth& health() { return health_; }
   const DiskHealth& health() const { return health_; }
   const MemoryBudget& id_memory() const { return *id_memory_; }
@@ -397,6 +400,8 @@ class Partitions {
   ReplicaHost* host_ = nullptr;
   std::shared_ptr<delivery::ReadAheadBudget> read_ahead_;
   std::shared_ptr<CacheBudget> cache_;
+  const std::shared_ptr<PaddingBudget> padding_ =
+      std::make_shared<PaddingBudget>(env_.clock, options_.log.padding);
   const std::shared_ptr<MemoryBudget> id_memory_ =
       std::make_shared<MemoryBudget>(MemoryBudget{options_.ordering_bytes / 4 * 3});
   const std::shared_ptr<MemoryBudget> copied_id_memory_ =

@@ -2,7 +2,9 @@
 // with the settings of its node's clocks.
 #include <algorithm>
 
+#include "internal/testing/simtest/padding.h"
 #include "internal/testing/simtest/parts.h"
+#include "pkg/seglog/names.h"
 
 namespace narad::simtest {
 
@@ -24,6 +26,20 @@ std::string topic_of_segment(std::string_view path) {
   if (at == path.npos || !path.ends_with(".log")) return {};
   path.remove_prefix(at + kTopicsIn.size());
   return std::string(path.substr(0, path.find('/')));
+}
+
+// Returns the headers of the consecutive frames with records that `bytes` begins with.
+std::vector<std::string_view> record_headers(ByteView bytes) {
+  constexpr std::size_t kRecordsAt = 16;
+  constexpr std::size_t kStoredBytesAt = 20;
+  std::vector<std::string_view> headers;
+  for (std::size_t at = 0; at + seglog::kHeaderBytes <= bytes.size();) {
+    const ByteView header = bytes.subspan(at, seglog::kHeaderBytes);
+    if (load_le<std::uint32_t>(header.data()) != seglog::kFrameMagic) break;
+    if (load_le<std::uint32_t>(header.data() + kRecordsAt) > 0) headers.push_back(as_chars(header));
+    at += seglog::kHeaderBytes + load_le<std::uint32_t>(header.data() + kStoredBytesAt);
+  }
+  return headers;
 }
 
 }  // namespace
@@ -48,23 +64,52 @@ void World::step_clock(std::size_t node, Nanos by) {
 }
 
 void World::watch_expiry(std::size_t node) {
-  machines_[node]->disk().set_watch([this, node](sim::FsCall call, const std::string& path) {
-    using enum sim::FsCall;
-    if (call != pwrite && call != remove && call != set_mtime) return;
-    const std::string topic = topic_of_segment(path);
-    if (topic.empty() || !expires_after_.contains(topic)) return;
-    if (call == pwrite) {
-      auto& writes = written_[{node, path}];
-      const std::uint64_t size = machines_[node]->disk().seen_size(path);
-      writes.erase(writes.upper_bound(size), writes.end());
-      writes[size] = {sim_.now(), clock_error(node)};
-    } else if (call == set_mtime) {
-      // The last write was a marker, or a copy of older bytes.
-      auto& writes = written_[{node, path}];
-      if (!writes.empty()) writes.erase(std::prev(writes.end()));
-    } else {
-      check_expiry(node, path, expires_after_.at(topic));
-    }
+  sim::SimFs& disk = machines_[node]->disk();
+  disk.set_write_watch([this, node](const std::string& path, std::uint64_t at, ByteView bytes) {
+    const bool is_padding = as_chars(bytes).find_first_not_of('\0') == std::string_view::npos;
+    if (is_padding || !expires_after_.contains(topic_of_segment(path))) return;
+    auto& writes = written_[{node, path}];
+    writes.erase(writes.upper_bound(at), writes.end());
+    writes[at] = {sim_.now(), clock_error(node)};
+  });
+  disk.set_watch(
+      [this, node, last = sim::FsCall::any](sim::FsCall call, const std::string& path) mutable {
+        using enum sim::FsCall;
+        const bool follows_write = std::exchange(last, call) != truncate;
+        if (call != remove && call != set_mtime) return;
+        const auto after = expires_after_.find(topic_of_segment(path));
+        if (after == expires_after_.end()) return;
+        if (call == remove) return check_expiry(node, path, after->second);
+        // The last write was a marker, or a copy of older bytes.
+        auto& writes = written_[{node, path}];
+        if (follows_write && !writes.empty()) writes.erase(std::prev(writes.end()));
+      });
+}
+
+// A follower that catches up writes a segment long after its owner did, so a record's age counts
+// from its first write on any node. The scenarios with replicas step no clock.
+void World::watch_replica_expiry(sim::Machine& machine) {
+  sim::SimFs& disk = machine.disk();
+  disk.set_write_watch([this](const std::string& path, std::uint64_t, ByteView bytes) {
+    if (!expires_after_.contains(topic_of_segment(path))) return;
+    for (const std::string_view header : record_headers(bytes))
+      frames_written_.emplace(header, sim_.now());
+  });
+  disk.set_watch([this, &machine, &disk](sim::FsCall call, const std::string& path) {
+    if (call != sim::FsCall::remove) return;
+    const auto after = expires_after_.find(topic_of_segment(path));
+    if (after == expires_after_.end()) return;
+    const std::string stem = path.substr(0, path.size() - seglog::kSegmentSuffix.size());
+    if (disk.seen_bytes(cat(stem, seglog::kReplicaCutSuffix))) return;  // it may have been cut off
+    const Bytes file = disk.seen_bytes(path).value_or(Bytes());
+    const std::vector<std::string_view> headers = record_headers(file);
+    const auto written =
+        headers.empty() ? frames_written_.end() : frames_written_.find(headers.back());
+    if (written == frames_written_.end()) return;
+    reach_.hit("age of an expired replica judged");
+    const Nanos age = sim_.now() - written->second;
+    if (age * kRateMax / 1000 + kLeeway < after->second)
+      oracle_.violation(cat(machine.host(), ": ", path, " expired after ", format_duration(age)));
   });
 }
 
@@ -75,7 +120,7 @@ void World::check_expiry(std::size_t node, const std::string& path, Nanos after)
   const std::string who = cat(host_of(static_cast<int>(node)), ": ", path, " expired");
   // A write that failed, or was cut off again, has left nothing that could go too early.
   auto& writes = written_[{node, path}];
-  writes.erase(writes.lower_bound(machines_[node]->disk().seen_size(path)), writes.end());
+  writes.erase(writes.lower_bound(unpadded_size(machines_[node]->disk(), path)), writes.end());
   if (const auto at = writes.rbegin(); at != writes.rend()) {
     reach_.hit("age of an expired segment judged");
     const Nanos age = (sim_.now() - at->second.at) * kRateMax / 1000 + kLeeway;

@@ -3,6 +3,7 @@
 
 #include "internal/testing/simtest/disks.h"
 #include "internal/testing/simtest/fanout_watch.h"
+#include "internal/testing/simtest/padding.h"
 #include "internal/testing/simtest/parts.h"
 #include "internal/testing/simtest/replica_watch.h"
 #include "internal/testing/simtest/retry_oracle.h"
@@ -32,6 +33,8 @@ void World::went_down(int node) {
   sim::Machine& machine = *machines_[at];
   if (fanout_) fanout_->went_down(machine);
   if (replicas_) replicas_->check_all();
+  if (std::string why = check_padding(machine.disk(), reach_); !why.empty())
+    oracle_.violation(cat(machine.host(), ": ", why));
   if (stopped_cleanly_.erase(node) == 0 && retries_) retries_->crashed();
   if (const auto& exit = machine.last_exit(); exit && exit->code == kExitSyncFailed) {
     reach_.hit("exit after a failed sync");

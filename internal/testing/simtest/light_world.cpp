@@ -1,5 +1,6 @@
 #include "internal/testing/simtest/light_world.h"
 
+#include "internal/testing/simtest/padding.h"
 #include "pkg/sqlite/database.h"
 
 namespace narad::simtest {
@@ -13,6 +14,7 @@ LightWorld::LightWorld(const sim::Plan& plan, const sim::RunRequest& request, bo
   for (int i = 0; i < plan.option("nodes", 3); ++i) {
     machines_.push_back(std::make_unique<sim::Machine>(sim_, net_, i, cat('n', i)));
     machines_.back()->log().set_echo(echo_log);
+    machines_.back()->disk().faults.journal_latency = draw_journal_latency(sim_);
   }
   epoch_ = machines_[0]->clock().wall() - sim_.now();
   disk_latency_ = machines_[0]->blocking().latency_min;
@@ -28,8 +30,11 @@ void LightWorld::boot(sim::Machine& machine) {
     if (machines_.size() > 1)
       config.cluster.peers.push_back({peer->host(), peer->host() + ":7943"});
   }
-  machine.boot([this, config, &machine](Env& env) {
+  seglog::Knobs log;
+  draw_commit_knobs(sim_, log, config);
+  machine.boot([this, config, log, &machine](Env& env) {
     node::NodeOptions options;
+    options.log = log;
     options.serve_http = false;
     configure(options, machine);
     auto at = std::make_shared<LightNode>(env, config, options);

@@ -268,6 +268,7 @@ class World {
   Nanos clock_error(std::size_t node) const;
   void watch_expiry(std::size_t node);
   void check_expiry(std::size_t node, const std::string& path, Nanos after);
+  void watch_replica_expiry(sim::Machine& machine);
 
   // ---- one moving partition under load (move_faults.cpp)
   MoveFault draw_move_fault(std::uint64_t number) const;
@@ -443,8 +444,10 @@ class World {
     Nanos at{0};
     Nanos clock_error{0};  // at the time of the write
   };
-  // For segments that may expire: the last attempted write at each file size.
+  // For segments that may expire: the last write at each position.
   std::map<std::pair<std::size_t, std::string>, std::map<std::uint64_t, Written>> written_;
+  // For replicas of such segments: when each frame with records was first written, by its header.
+  std::map<std::string, Nanos, std::less<>> frames_written_;
   std::map<std::string, Nanos> expires_after_;  // the shortest retention each topic has had
   std::vector<Nanos> stepped_at_;               // when each node's clock was last stepped
   Nanos clocks_begin_{0};

@@ -177,6 +177,8 @@ std::vector<std::string> replication_marks() {
                                  "topic deleted",
                                  "fault: one_way",
                                  "fault: pause",
+                                 "crash with padding",
+                                 "age of an expired replica judged",
                                  "log: cut a replica's log where it differs from the owner's",
                                  "log: handing a partition over to another replica"};
   for (const char* mark : {"new epoch",
@@ -185,6 +187,7 @@ std::vector<std::string> replication_marks() {
                            "admitted",
                            "lost disk replaced",
                            "reply lost",
+                           "follower ahead after a failed sync",
                            "disk emptied",
                            "undispatched records lost",
                            "log removed",

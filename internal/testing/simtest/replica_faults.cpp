@@ -111,7 +111,8 @@ bool cut_between_entries(sim::SimFs& disk, const std::string& path, std::uint64_
   const std::uint64_t identity = delivery::decode_leases(file, 0).identity;
   std::vector<std::size_t> ends;
   for (std::size_t at = delivery::kConsumerHeaderBytes; at < file.size(); ends.push_back(at)) {
-    const auto size = delivery::verified_entry(ByteView(file).subspan(at), identity);
+    const auto size =
+        delivery::verified_entry(ByteView(file).subspan(at), identity, delivery::kEntryJoinsWrite);
     if (!size) break;
     at += *size;
   }

@@ -6,6 +6,7 @@
 #include "internal/storage/datadir/data_dir.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/simtest/disks.h"
+#include "internal/testing/simtest/padding.h"
 #include "pkg/seglog/frame.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
@@ -44,7 +45,7 @@ bool holds_frame(ByteView file, std::uint64_t at, ByteView frame) {
          as_chars(file.subspan(at, frame.size())) == as_chars(frame);
 }
 
-// Returns the name and size of the replica's last segment.
+// Returns the name of the replica's last segment, and the size of its frames.
 std::pair<std::string, std::uint64_t> end_of_replica(const sim::SimFs& disk, const char* root,
                                                      const LogName& log) {
   const std::string directory = replica_directory(root, log);
@@ -53,7 +54,7 @@ std::pair<std::string, std::uint64_t> end_of_replica(const sim::SimFs& disk, con
     if (path.ends_with(seglog::kSegmentSuffix) && parent_path(path) == directory) last = path;
   }
   if (last.empty()) return {};
-  return {within_disk(last), disk.seen_size(last)};
+  return {within_disk(last), unpadded_size(disk, last)};
 }
 
 }  // namespace
@@ -125,12 +126,27 @@ void ReplicaWatch::stepped(sim::Machine& machine, storage::Partitions& partition
   for (const auto& replicas : {partitions.open_now(), partitions.followed_now()}) {
     for (const auto& open : replicas) {
       const LogName log{open->id, open->incarnation};
+      note_end(*open);
       const Offset before = std::exchange(watermarks_[{machine.id(), log}], open->log->hwm());
       if (open->log->hwm() <= before) continue;
       if (const auto first = take_frames(machine, *open, before); first && sees_all)
         check_members(log, *first);
     }
   }
+}
+
+void ReplicaWatch::note_end(const storage::OpenPartition& open) {
+  const seglog::LogViewPtr view = open.log->view();
+  if (view->markers->empty()) return;
+  const LogName log{open.id, open.incarnation};
+  const std::pair end(view->markers->back().epoch, view->hwm);
+  if (!open.follower() && open.log->latched()) failed_at_[log] = end;
+  const auto failed = failed_at_.find(log);
+  if (failed == failed_at_.end() || !open.follower() || end.first != failed->second.first ||
+      end <= failed->second)
+    return;
+  reach_.hit("replicas: follower ahead after a failed sync");
+  failed_at_.erase(failed);
 }
 
 // An owner whose write has failed begins a new epoch, and may reopen the partition for it. That

@@ -97,6 +97,7 @@ class ReplicaWatch {
   // Returns null unless the newest state has the log, with replicas.
   const Assignment* row_of(const LogName& log) const;
   void note_opening(sim::Machine& machine, const std::shared_ptr<storage::OpenPartition>& open);
+  void note_end(const storage::OpenPartition& open);
   sim::Machine& machine_of(const PartitionReplica& replica) const;
   // Records the frames up to the high watermark. Returns the first segment with a new one.
   std::optional<Offset> take_frames(sim::Machine& machine, const storage::OpenPartition& open,
@@ -116,6 +117,8 @@ class ReplicaWatch {
   // The high watermark that each node's replica of a log showed last.
   std::map<std::pair<int, LogName>, Offset> watermarks_;
   std::map<std::pair<int, LogName>, Opening> openings_;
+  // The epoch and the end of an owner's log when its sync last failed.
+  std::map<LogName, std::pair<RaftIndex, Offset>> failed_at_;
   std::set<int> excused_;
   std::set<std::pair<std::string, std::uint64_t>> rotted_;  // frames, by path and position
   std::set<std::pair<std::string, std::uint64_t>> lasting_rot_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/testing/simtest/padding.h"
 #include "internal/testing/simtest/parts.h"
 #include "internal/testing/simtest/replica_watch.h"
 #include "internal/testing/simtest/retry_oracle.h"
@@ -76,6 +77,7 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
   sim_.set_tracing(request.trace_lines);
   sim_.set_recording(request.record);
   if (plan.option("tiering", 0) != 0) start_store();
+  draw_commit_knobs(sim_, knobs_.log, knobs_.config);
   for (int i = 0; i < knobs_.nodes; ++i) {
     machines_.push_back(
         std::make_unique<sim::Machine>(sim_, net_, static_cast<sim::NodeId>(i), host_of(i)));
@@ -86,15 +88,19 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
       machines_.back()->clock().set_rate(
           static_cast<sim::Ppm>(random.range(kSlowestClock, kFastestClock)));
     }
+    machines_.back()->disk().faults.journal_latency = draw_journal_latency(sim_);
     if (knobs_.slow_disk_max > Nanos(0)) {
       machines_.back()->disk().faults.slow = 100'000;
       machines_.back()->disk().faults.slow_max = knobs_.slow_disk_max;
     }
     machines_.back()->set_on_down([this, i](sim::Machine::Kill) { went_down(i); });
-    // A follower that catches up writes a segment long after its records were committed. A tiered
-    // partition removes segments before they expire.
-    if (!walk_.on && knobs_.replication_factor == 1 && !store_)
+    // A tiered partition removes segments before they expire.
+    if (walk_.on || store_) continue;
+    if (knobs_.replication_factor == 1) {
       watch_expiry(static_cast<std::size_t>(i));
+    } else {
+      watch_replica_expiry(*machines_.back());
+    }
   }
   clocks_begin_ = machines_[0]->clock().wall() - sim_.now();
   expires_after_["short"] = short_retention();

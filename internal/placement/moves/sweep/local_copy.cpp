@@ -11,6 +11,7 @@
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/replica.h"
+#include "pkg/seglog/segment_age.h"
 
 namespace narad::moves {
 namespace {
@@ -64,9 +65,10 @@ Result<bool> read_controls(FileSystem& fs, const std::string& directory, LocalCo
   return has_marker;
 }
 
-Result<void> for_each_frame(FileSystem& fs, const std::string& directory, LogId log,
-                            const LocalSegment& segment,
-                            const std::function<void(const seglog::ScanItem&)>& visit) {
+// Returns the number of zero bytes at the end of the file that belong to no frame.
+Result<std::uint64_t> for_each_frame(FileSystem& fs, const std::string& directory, LogId log,
+                                     const LocalSegment& segment,
+                                     const std::function<void(const seglog::ScanItem&)>& visit) {
   const std::string path = join_path(directory, seglog::segment_name(segment.base));
   NARAD_TRY(auto file, fs.open(path, OpenMode::read));
   seglog::ScanOptions options;
@@ -76,10 +78,12 @@ Result<void> for_each_frame(FileSystem& fs, const std::string& directory, LogId 
   options.name = path;
   seglog::FileSource source(*file, kScanWindow, segment.bytes);
   seglog::SegmentScanner scanner(source, options);
-  while (true) {
+  for (std::uint64_t zeros = 0;;) {
     NARAD_TRY(bool more, scanner.next());
-    if (!more) return ok();
-    if (scanner.item().kind == seglog::ScanItem::Kind::frame) visit(scanner.item());
+    if (!more) return zeros;
+    const seglog::ScanItem& item = scanner.item();
+    if (item.kind == seglog::ScanItem::Kind::frame) visit(item);
+    zeros = item.zeros;
   }
 }
 
@@ -90,11 +94,17 @@ Result<void> find_ends(FileSystem& fs, const std::string& directory, bool is_rep
   LocalSegment& last = copy.segments.back();
   copy.end = std::max(copy.end, last.base);
   if (!copy.log) return ok();
-  NARAD_TRY(for_each_frame(fs, directory, *copy.log, last, [&](const seglog::ScanItem& item) {
+  std::uint64_t frames_end = 0;
+  const auto take = [&](const seglog::ScanItem& item) {
     copy.end = std::max(copy.end, item.to);
     last.last_commit = item.header.commit_time;
+    frames_end = item.at + item.bytes;
     is_replica = is_replica || (item.at > 0 && item.header.is_control());
-  }));
+  };
+  NARAD_TRY(const std::uint64_t padding, for_each_frame(fs, directory, *copy.log, last, take));
+  // A torn write may have covered the padding.
+  if (frames_end < last.bytes) last.mtime = last.mtime.plus(seglog::kPaddedTimeLagMs);
+  last.bytes -= padding;
   if (!is_replica) return ok();
   // A segment that begins at the high watermark may belong to an epoch that never committed.
   const auto after = std::ranges::lower_bound(copy.segments, stored_hwm, {}, &LocalSegment::base);

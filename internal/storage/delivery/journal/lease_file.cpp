@@ -45,15 +45,29 @@ Result<void> LeaseFile::write(const LeaseUpdate& update) {
   written_ = {};
   if (update.after == 0) {
     bytes_ = 0;
+    padding_.forget();
     NARAD_TRY(replace_file(fs_, path, as_bytes(update.bytes)));
   } else {
     NARAD_TRY(const auto file, fs_.open(path, OpenMode::read_write));
-    NARAD_TRY(write_all(*file, as_bytes(update.bytes), bytes_));
+    // The sectors of an overwrite may reach the disk in any order.
+    const Bytes entries =
+        is_padded() ? as_one_write(as_bytes(update.bytes), identity_) : to_bytes(update.bytes);
+    NARAD_TRY(write_all(*file, entries, bytes_));
+    padding_.follow(*file, {bytes_, entries.size()});
     NARAD_TRY(file->datasync());
   }
   bytes_ += update.bytes.size();
   written_ = update.version;
   return ok();
+}
+
+void LeaseFile::remove_padding() {
+  if (!is_padded()) return;
+  padding_.forget();
+  // After a failure, the file may hold an entry that followers have too.
+  if (written_ == LeaseVersion()) return;
+  const auto file = fs_.open(join_path(directory_, kLeasesFileName), OpenMode::read_write);
+  if (file) (void)file.value()->truncate(bytes_);  // Proof: only zeros follow.
 }
 
 Result<void> LeaseFile::follow(const LeaseUpdate& update) {

@@ -8,6 +8,7 @@
 #include "internal/storage/delivery/journal/lease_format.h"
 #include "pkg/base/result.h"
 #include "pkg/env/fs.h"
+#include "pkg/env/padding.h"
 
 namespace narad::delivery {
 
@@ -23,8 +24,13 @@ Result<DecodedLeases> load_leases(FileSystem& fs, const std::string& directory,
 // another writer that are not on the disk.
 class LeaseFile {
  public:
-  LeaseFile(FileSystem& fs, std::string directory, std::uint64_t identity)
-      : fs_(fs), directory_(std::move(directory)), identity_(identity) {}
+  // Without a budget, the file is not padded.
+  LeaseFile(FileSystem& fs, std::string directory, std::uint64_t identity,
+            std::shared_ptr<PaddingBudget> padding = nullptr)
+      : fs_(fs),
+        directory_(std::move(directory)),
+        identity_(identity),
+        padding_(fs, directory_, std::move(padding)) {}
 
   // Copies the file to kUnreadableLeasesFileName, unless it cannot be read at all.
   Result<void> keep_copy();
@@ -36,11 +42,15 @@ class LeaseFile {
   // Returns the version that this object has made durable. It is empty at first, and after a
   // failure.
   LeaseVersion written() const { return written_; }
+  bool is_padded() const { return padding_.end() > 0; }
+  // Frees the zeros after the last entry. They do no harm, so a failure is ignored.
+  void remove_padding();
 
  private:
   FileSystem& fs_;
   const std::string directory_;
   const std::uint64_t identity_;
+  Padding padding_;
   LeaseVersion written_;
   std::uint64_t bytes_ = 0;
   bool is_copied_ = false;

@@ -111,6 +111,55 @@ TEST_F(LeaseFiles, LogIsShorterThanTheLeases_ItsOffsetsAreRemovedFromTheFile) {
   EXPECT_EQ(read_leases(fs, "/p", kLeasesIdentity).value().state, loaded);
 }
 
+class PaddedLeaseFile : public LeaseFiles {
+ protected:
+  PaddedLeaseFile() {
+    budget->enable();
+    EXPECT_TRUE(file.write(whole({3, 10})));
+    append(1);
+  }
+  // Writes that many entries at once.
+  void append(std::uint64_t entries) {
+    LeaseUpdate update{file.written(), file.written().sequence};
+    while (update.version.sequence < update.after + entries)
+      update.bytes += to_text(second_entry(++update.version.sequence));
+    EXPECT_TRUE(file.follow(update));
+  }
+  Bytes bytes() { return read_file(fs, "/p/consumer.leases", UINT32_MAX).value(); }
+  // Decodes the file as if that entry had not reached the disk.
+  DecodedLeases without_entry(std::uint64_t sequence) {
+    Bytes torn = bytes();
+    const std::size_t size = second_entry(1).size();
+    std::ranges::fill(
+        std::span(torn).subspan(whole({3, 10}).bytes.size() + (sequence - 11) * size, size),
+        std::byte{0});
+    return decode_leases(torn, kLeasesIdentity);
+  }
+
+  std::shared_ptr<PaddingBudget> budget =
+      std::make_shared<PaddingBudget>(solo.env().clock, PaddingRules{.busy_writes = 1});
+  LeaseFile file{fs, "/p", kLeasesIdentity, budget};
+};
+
+TEST_F(PaddedLeaseFile, Zeros_AreIgnoredAndCanBeRemoved) {
+  const std::size_t padded = bytes().size();
+  append(3);
+  EXPECT_EQ(bytes().size(), padded);
+  EXPECT_FALSE(read_leases(fs, "/p", kLeasesIdentity).value().is_suspect({3, 14}));
+  file.remove_padding();
+  EXPECT_EQ(bytes().size(), whole({3, 10}).bytes.size() + 4 * second_entry(1).size());
+  EXPECT_EQ(budget->used(), 0U);
+}
+
+TEST_F(PaddedLeaseFile, GapInAWrite_IsDamageOnlyIfAnotherWriteFollows) {
+  append(3);
+  EXPECT_EQ(without_entry(12).readability, Readability::intact);
+  EXPECT_EQ(without_entry(12).version, (LeaseVersion{3, 11}));
+  EXPECT_EQ(without_entry(11).readability, Readability::damaged);
+  append(1);
+  EXPECT_EQ(without_entry(13).readability, Readability::damaged);
+}
+
 TEST(WindowMarksInJournal, AreStoredAndClampedWithTheLog) {
   LeaseState state{.positions = {}, .extended = true};
   state.window = {Offset(3),

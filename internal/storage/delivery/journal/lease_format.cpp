@@ -260,6 +260,15 @@ Bytes encode_again(std::uint64_t identity, const DecodedLeases& decoded) {
   return file;
 }
 
+Bytes as_one_write(ByteView entries, std::uint64_t identity) {
+  Bytes out(entries.begin(), entries.end());
+  for (std::size_t at = 0; const auto size = verified_entry(entries.subspan(at), identity);
+       at += *size) {
+    if (at > 0) flag_entry(std::span(out).subspan(at, *size), identity, kEntryJoinsWrite);
+  }
+  return out;
+}
+
 DecodedLeases decode_leases(ByteView file, std::uint64_t identity) {
   Header header = take_header(file, kLeasesMagic, kExtendedLeasesVersion);
   DecodedLeases out{header.readability, std::move(header.problem), header.id.identity, {}, {}};
@@ -271,7 +280,7 @@ DecodedLeases decode_leases(ByteView file, std::uint64_t identity) {
   }
   Replay replay(header.version == kExtendedLeasesVersion);
   std::uint64_t at = kConsumerHeaderBytes;
-  while (const auto size = verified_entry(file.subspan(at), out.identity)) {
+  while (const auto size = verified_entry(file.subspan(at), out.identity, kEntryJoinsWrite)) {
     const ByteView entry = file.subspan(at, *size);
     const std::uint64_t sequence = sequence_of_entry(entry);
     const bool follows = out.version.sequence == 0 || sequence == out.version.sequence + 1;
@@ -280,7 +289,8 @@ DecodedLeases decode_leases(ByteView file, std::uint64_t identity) {
     at += *size;
   }
   out.state = replay.state();
-  // The first entry is written together with the header, so no crash can tear it.
+  // The first entry is written together with the header, so no crash can tear it. An entry that
+  // began a write proves that those before it were synced.
   if (out.version.sequence == 0 || find_journal_entry(file, at, out.identity)) {
     out.readability = Readability::damaged;
     out.problem = cat("has an entry at byte ", at, " that does not verify");

@@ -4,6 +4,9 @@
 // owner's epoch, and the entries are numbered consecutively. The first describes the whole state.
 // Pure.
 //
+// From feature level 13 on, zeros may follow the last entry, and the reserved word of an entry is 1
+// if the entry was written together with the one before it.
+//
 // An entry is a list of operations. Each is a u8 kind and an offset, which is the zigzag varint
 // distance from the offset of the operation before it in the entry:
 //   1 held:    u64 hash of the key, u32 nonce, varint deliveries, varint length of the lease in ms
@@ -111,8 +114,11 @@ class LeaseEntry {
 // Returns a whole file with one entry. REQUIRES: the version's sequence is not 0.
 Bytes encode_leases(std::uint64_t identity, LeaseVersion version, const LeaseState& state);
 
+// Returns consecutive entries, of which all but the first are marked as written with it.
+Bytes as_one_write(ByteView entries, std::uint64_t identity);
+
 struct DecodedLeases {
-  // A file is intact if only its last entry is incomplete, which is normal after a crash.
+  // A file is intact if only its last write is incomplete, which is normal after a crash.
   Readability readability = Readability::damaged;
   std::string problem;
   std::uint64_t identity = 0;  // if the header verifies

@@ -13,10 +13,20 @@ constexpr Nanos kLeaseWriteRetry = std::chrono::seconds(1);
 
 }  // namespace
 
+Task<void> remove_padding(Env& env, std::shared_ptr<LeaseFile> file) {
+  if (!file || !file->is_padded()) co_return;
+  auto job = [file = std::move(file)] {
+    file->remove_padding();
+    return ok();
+  };
+  (void)co_await blocking(env, "trim leases", std::move(job));
+}
+
 LeaseJournal::LeaseJournal(Env& env, Options options)
     : env_(env),
       options_(std::move(options)),
-      file_(std::make_shared<LeaseFile>(env.fs, options_.directory, options_.identity)),
+      file_(std::make_shared<LeaseFile>(env.fs, options_.directory, options_.identity,
+                                        options_.padding)),
       version_(options_.stored),
       epoch_(version_.epoch),
       last_begun_(version_.sequence),
@@ -103,6 +113,7 @@ Task<void> LeaseJournal::run() {
                              ends_.back() - ends_[ends_.size() - 2] > kJournalEntryHeaderBytes;
     if (needs_guard && !dirty_ && !closing_ && !co_await work_.wait_for(kLeaseGuardDelay)) entry();
   }
+  co_await remove_padding(env_, file_);
   ended_ = true;
   progress_.notify_all();
 }
@@ -115,7 +126,12 @@ Task<void> LeaseJournal::write() {
   if (whole)
     update->bytes = to_text(encode_leases(options_.identity, version, options_.describe()));
   const Bytes operations = entry_.take({options_.identity, version.sequence});
-  if (!whole) update->bytes = to_text(operations);
+  if (!whole) {
+    update->bytes = to_text(operations);
+    bytes_ += update->bytes;
+    ends_.push_back(bytes_.size());
+    unsynced_ = version.sequence;
+  }
   dirty_ = false;
   last_begun_ = version.sequence;
 
@@ -135,11 +151,10 @@ Task<void> LeaseJournal::write() {
                    {"partition", to_string(options_.partition)});
   }
   if (whole) {
-    bytes_ = std::string();
-    ends_.clear();
+    bytes_ = std::string(update->bytes);
+    ends_ = {bytes_.size()};
   }
-  bytes_ += update->bytes;
-  ends_.push_back(bytes_.size());
+  unsynced_.reset();
   version_ = version;
   if (observer_ != nullptr) observer_->leases_written();
 }
@@ -202,9 +217,10 @@ std::uint64_t LeaseJournal::written_in(std::uint64_t epoch) const {
 }
 
 LeaseUpdate LeaseJournal::since(std::uint64_t sequence) const {
-  const std::uint64_t lacking = version_.sequence - sequence;
-  if (lacking >= ends_.size()) return {version_, 0, bytes_};
-  return {version_, sequence, bytes_.substr(ends_[ends_.size() - lacking - 1])};
+  const LeaseVersion sent{version_.epoch, unsynced_.value_or(version_.sequence)};
+  const std::uint64_t lacking = sent.sequence - sequence;
+  if (lacking >= ends_.size()) return {sent, 0, bytes_};
+  return {sent, sequence, bytes_.substr(ends_[ends_.size() - lacking - 1])};
 }
 
 bool LeaseJournal::confirm(std::uint64_t sequence) {

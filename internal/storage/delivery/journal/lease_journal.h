@@ -18,6 +18,9 @@ namespace narad::delivery {
 // How long a request waits for the journal. That is enough to drop a silent follower.
 inline constexpr Nanos kLeaseCommitTimeout = std::chrono::seconds(3);
 
+// Runs LeaseFile::remove_padding() in a job, if that is needed. `file` may be null.
+Task<void> remove_padding(Env& env, std::shared_ptr<LeaseFile> file);
+
 class LeaseObserver {
  public:
   virtual ~LeaseObserver() = default;
@@ -39,6 +42,7 @@ class LeaseJournal {
     std::function<LeaseState()> describe;
     bool ordered = false;
     std::function<void()> on_readiness = [] {};  // is_ready() may have changed
+    std::shared_ptr<PaddingBudget> padding = nullptr;
   };
   LeaseJournal(Env& env, Options options);
   // Tries once to write what is left, and fails the waiting calls.
@@ -77,8 +81,11 @@ class LeaseJournal {
   LeaseVersion version() const { return version_; }
   // Returns the last durable entry, if this object has written it in that epoch, or else 0.
   std::uint64_t written_in(std::uint64_t epoch) const;
+  // Returns the entry after that one while it is being synced, and after a failure until the file
+  // has been rewritten. Followers may be sent it. A rewrite is sent only once it is durable.
+  std::optional<std::uint64_t> unsynced_entry() const { return unsynced_; }
   // Returns what a follower lacks that has the entries up to `sequence`. REQUIRES: that is below
-  // written_in() its epoch.
+  // written_in() its epoch, or below unsynced_entry().
   LeaseUpdate since(std::uint64_t sequence) const;
   // Returns whether that is news.
   bool confirm(std::uint64_t sequence);
@@ -102,7 +109,8 @@ class LeaseJournal {
   std::uint64_t epoch_;       // of the next entry
   std::uint64_t last_begun_;  // the last entry that was given to a job
   std::uint64_t confirmed_;
-  std::string bytes_;              // of the file as written
+  std::optional<std::uint64_t> unsynced_;
+  std::string bytes_;              // of the file as written, with an unsynced entry
   std::vector<std::size_t> ends_;  // of its entries
   bool dirty_ = false;
   bool must_rewrite_ = true;

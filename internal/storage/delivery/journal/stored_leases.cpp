@@ -18,9 +18,10 @@ std::uint64_t whole_millis(Nanos time) {
 StoredLeases::StoredLeases(DeliveryState& state, LeaseVersion stored)
     : state_(state),
       table_(state.table),
-      journal_(state.env, {state.config.partition, state.config.directory, state.config.identity,
-                           stored, state.config.replicated, [this] { return describe(); },
-                           state.config.ordered, [this] { update_expiry(); }}) {}
+      journal_(state.env,
+               {state.config.partition, state.config.directory, state.config.identity, stored,
+                state.config.replicated, [this] { return describe(); }, state.config.ordered,
+                [this] { update_expiry(); }, state.config.padding}) {}
 
 bool StoredLeases::is_ordered() const { return state_.config.ordered; }
 

@@ -1,0 +1,298 @@
+// Commits that wait for the disk once: padded files, and writes that all replicas sync at the same
+// time. All times are simulated.
+#include "internal/messages/backlog/stored_backlog.h"
+#include "internal/placement/moves/sweep/local_copy.h"
+#include "internal/storage/partitions/partitions.h"
+#include "internal/testing/nodetest/queue_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr const char* kOrdersDirectory = "/data/topics/orders/p00000";
+constexpr Nanos kSlowSync = 100ms;
+
+// ---- padding -----------------------------------------------------------------------------------
+
+class PaddedFiles : public QueueTest {
+ protected:
+  void commit_singly(int count, Nanos apart = 100ms) {
+    for (int n = 0; n < count; ++n) {
+      c.sim.run_for(apart);
+      accept(parent, 1);
+    }
+    c.sim.run_for(100ms);
+  }
+  sim::SimFs& disk(int node = 1) { return c.machine(node).disk(); }
+  std::uint64_t frame_bytes(int node = 1) {
+    return c.running(node)
+        .node.partitions()
+        .find_replica({"orders", PartitionId(0)})
+        ->log->view()
+        ->active.bytes;
+  }
+  bool is_padded(int node = 1) { return disk(node).seen_size(segment) > frame_bytes(node); }
+
+  const std::string segment = join_path(kOrdersDirectory, seglog::segment_name(Offset(0)));
+};
+
+TEST_F(PaddedFiles, EveryReplicaPadsItsOwnFileAndAStopRemovesTheZeros) {
+  begin(3);
+  replicate();
+  commit_singly(12);
+  for (const int node : {1, 2, 3}) EXPECT_TRUE(is_padded(node)) << node;
+  const std::uint64_t bytes = frame_bytes(3);
+  restart(3, true);
+  EXPECT_EQ(disk(3).seen_size(segment), bytes);
+}
+
+TEST_F(PaddedFiles, SettingIsZero_NothingIsPadded) {
+  configure = [](Config& config) { config.storage.padding_bytes = 0; };
+  begin(1);
+  commit_singly(12);
+  EXPECT_FALSE(is_padded());
+}
+
+TEST_F(PaddedFiles, OpenPartition_IsPaddedOnlyOnceTheClusterHasTheLevel) {
+  options.release = {"0.13.0", kPaddingFeatureLevel - 1};
+  begin(3);
+  options.release = Running::options().release;
+  for (const int node : {2, 3}) restart(node, true);
+  commit_singly(12);
+  EXPECT_FALSE(is_padded(2));
+  restart(1, true);
+  wait_until([&] { return c.broker(2).view()->feature_level >= kPaddingFeatureLevel; });
+  commit_singly(12);
+  EXPECT_TRUE(is_padded(2));
+}
+
+TEST_F(PaddedFiles, LogThatACrashHasLeft_IsMeasuredAndCheckedWithoutItsZeros) {
+  begin(1);
+  commit_singly(10);
+  commit_singly(3, 2s);
+  const UnixMillis written = c.machine(1).clock().wall_millis().plus(-100);
+  const std::uint64_t bytes = frame_bytes();
+  const Assignment assignment = row(parent);
+  c.machine(1).kill(sim::Machine::Kill::power_cut);
+  ASSERT_GT(disk().seen_size(segment), bytes);
+  ASSERT_LT(disk().stat(segment).value().mtime.plus(5'000), written);
+
+  const moves::LocalCopy swept = moves::read_local_copy(disk(), kOrdersDirectory).value();
+  EXPECT_EQ(swept.segments.back().bytes, bytes);
+  EXPECT_GE(swept.segments.back().mtime, written);
+  const auto stored =
+      backlog::read_stored_backlog(disk(), kOrdersDirectory, assignment, {}, backlog::Tail::scan);
+  EXPECT_EQ(stored.value().figures.size_bytes, bytes);
+  EXPECT_EQ(stored.value().figures.backlog, 13U);
+}
+
+TEST_F(PaddedFiles, Scrub_TakesTheZerosOfAnUnopenedLogForNoDamage) {
+  begin(1);
+  commit_singly(12);
+  restart(1, false);
+  c.sim.run_for(5min);
+  EXPECT_EQ(c.running(1).node.partitions().open_count(), 0U) << "a suspicion would have opened it";
+}
+
+TEST_F(PaddedFiles, PowerCutLosesTheFilesTime_NoMessageExpiresEarly) {
+  begin(1);
+  set(parent, &metastore::TopicPatch::retention_ms, 600'000);
+  commit_singly(10);
+  commit_singly(1, 9s);
+  const Nanos written = c.sim.now();
+  restart(1, false);
+  c.sim.run_for(written + 598s - c.sim.now());
+  EXPECT_EQ(take(parent, 1000, 1s).size(), 11U);
+  c.sim.run_for(30s);
+  EXPECT_THAT(take(parent), ::testing::IsEmpty());
+}
+
+// ---- sending during the owner's sync -----------------------------------------------------------
+
+Task<Result<CommitOutcome>> commit_directly(storage::Partitions& partitions, Topic topic,
+                                            std::string payload) {
+  NARAD_CO_TRY(const storage::Pin pin,
+               co_await partitions.open({topic.name, PartitionId(0)}, topic.incarnation,
+                                        storage::OpenFor::commit));
+  CommitBatch batch{topic.incarnation, RaftIndex(0), OriginId(0), false, {}};
+  batch.records.push_back({Sequence(0), message_for(topic, PartitionId(0), std::move(payload))});
+  co_return co_await pin->log->commit(std::move(batch));
+}
+
+// Node 2 owns a partition with three copies.
+class EarlySend : public QueueTest {
+ protected:
+  EarlySend() { options.log.slow_sync = Nanos(0); }
+
+  void begin_replicated(bool ordered = false) {
+    begin(3);
+    if (ordered) {
+      metastore::TopicSpec spec = topic_spec("payments", 1);
+      spec.ordering = {.window_ms = 300'000, .ordered = true};
+      parent = c.on(1, c.broker(1).create_topic(spec)).value();
+      place(parent, 2);
+    }
+    replicate();
+    ASSERT_TRUE(commit("first"));
+    c.sim.run_for(10s);
+  }
+  storage::Partitions& partitions(int node) { return c.running(node).node.partitions(); }
+  Partition& log_of(int node) {
+    return *partitions(node).find_replica({parent.name, PartitionId(0)})->log;
+  }
+  Result<CommitOutcome> commit(std::string payload) {
+    const int owner = owner_of(c, parent);
+    return c.on(owner, commit_directly(partitions(owner), parent, std::move(payload)));
+  }
+  auto begin_commit(std::string payload) {
+    auto outcome = std::make_shared<std::optional<Result<CommitOutcome>>>();
+    c.running(2).tasks.spawn(
+        "commit", keep(commit_directly(partitions(2), parent, std::move(payload)), outcome));
+    return outcome;
+  }
+  void slow_down(std::initializer_list<int> nodes, Nanos sync = kSlowSync) {
+    for (const int node : nodes) c.machine(node).disk().faults.sync_latency = sync;
+  }
+  // Returns how many slow syncs in a row the call takes.
+  std::int64_t waits_of(const std::function<void()>& call) {
+    const Nanos began = c.sim.now();
+    call();
+    return (c.sim.now() - began) / kSlowSync;
+  }
+  // Waits until all replicas are in sync and end alike. Returns the owner's payloads.
+  std::vector<std::string> healed_payloads() {
+    c.sim.run_for(10s);
+    EXPECT_TRUE(commit("last"));
+    wait_until([&] { return row(parent).in_sync.size() == 3; });
+    const auto frames_of = [&](int node) {
+      const seglog::LogViewPtr view = log_of(node).view();
+      return seglog::read_chunk(c.machine(node).disk(), log_of(node).directory(), *view,
+                                view->start(), UINT32_MAX)
+          .value()
+          .bytes;
+    };
+    for (const int node : {2, 3}) EXPECT_EQ(frames_of(node), frames_of(1)) << node;
+    std::vector<std::string> payloads;
+    for (const StoredRecord& record : records(parent)) payloads.push_back(record.payload);
+    return payloads;
+  }
+};
+
+TEST_F(EarlySend, Commit_WaitsForOneSync) {
+  begin_replicated();
+  slow_down({1, 2, 3});
+  EXPECT_EQ(waits_of([&] { EXPECT_TRUE(commit("next")); }), 1);
+}
+
+TEST_F(EarlySend, SyncsAreKnownToBeFast_TheOwnerSyncsFirst) {
+  options.log.slow_sync = 1s;
+  begin_replicated();
+  slow_down({1, 2, 3});
+  EXPECT_EQ(waits_of([&] { EXPECT_TRUE(commit("next")); }), 2);
+}
+
+TEST_F(EarlySend, FollowersAreFaster_NothingIsCommittedBeforeTheOwnersSync) {
+  begin_replicated();
+  const RaftIndex epoch = row(parent).owner_epoch;
+  slow_down({2}, 1s);
+  const auto outcome = begin_commit("next");
+  c.sim.run_for(900ms);
+  EXPECT_EQ(log_of(3).view()->hwm, Offset(2));
+  EXPECT_EQ(log_of(3).known_committed(), Offset(1));
+  EXPECT_EQ(log_of(2).known_committed(), Offset(1));
+  EXPECT_FALSE(*outcome);
+  c.sim.run_for(200ms);
+  EXPECT_TRUE(outcome->value_or(Error(Errc::busy, "no outcome")));
+  EXPECT_EQ(row(parent).owner_epoch, epoch);
+}
+
+TEST_F(EarlySend, OwnersSyncFails_TheOutcomeIsUnknownAndASuccessorCommitsTheBatch) {
+  begin_replicated();
+  slow_down({2});
+  c.machine(2).disk().fail_call(sim::FsCall::sync, 1, false, EIO, ".log");
+  EXPECT_EQ(commit("doubtful").error().code(), Errc::unknown_outcome);
+  slow_down({2}, 0s);
+  EXPECT_THAT(healed_payloads(), ::testing::ElementsAre("first", "doubtful", "last"));
+}
+
+TEST_F(EarlySend, ReadBackFails_TheOwnerReusesNoOffsetInThatEpoch) {
+  begin_replicated();
+  const RaftIndex epoch = row(parent).owner_epoch;
+  slow_down({2});
+  c.machine(2).disk().fail_call(sim::FsCall::pread, 1, false, EIO, ".log");
+  EXPECT_EQ(commit("doubtful").error().code(), Errc::unknown_outcome);
+  EXPECT_FALSE(c.on(2, commit_directly(partitions(2), parent, "too soon")));
+  slow_down({2}, 0s);
+  EXPECT_THAT(healed_payloads(), ::testing::ElementsAre("first", "doubtful", "last"));
+  EXPECT_GT(row(parent).owner_epoch, epoch);
+}
+
+TEST_F(EarlySend, OwnersWriteFails_TheBatchIsRefusedAndNeverSent) {
+  begin_replicated();
+  c.machine(2).disk().fail_call(sim::FsCall::pwrite, 1, false, ENOSPC, ".log");
+  EXPECT_EQ(commit("refused").error().code(), Errc::unavailable);
+  EXPECT_THAT(healed_payloads(), ::testing::ElementsAre("first", "last"));
+}
+
+TEST_F(EarlySend, OwnerClosesDuringASyncThatFails_ItDoesNotResumeItsEpoch) {
+  begin_replicated();
+  const RaftIndex epoch = row(parent).owner_epoch;
+  slow_down({2});
+  c.machine(2).disk().fail_call(sim::FsCall::pread, 1, false, EIO, ".log");
+  begin_commit("doubtful");
+  c.sim.run_for(kSlowSync / 2);
+  c.running(2).tasks.spawn("close", partitions(2).close_vanished(
+                                        partitions(2).find_open({parent.name, PartitionId(0)})));
+  c.sim.run_for(2s);
+  slow_down({2}, 0s);
+  EXPECT_FALSE(commit("too soon")) << "a follower is ahead, and takes over";
+  EXPECT_THAT(healed_payloads(), ::testing::ElementsAre("first", "doubtful", "last"));
+  EXPECT_GT(row(parent).owner_epoch, epoch);
+}
+
+TEST_F(EarlySend, PowerCutLosesTheOwnersUnsyncedWrite_TheReplicasAgreeAgain) {
+  begin_replicated();
+  sim::SimFs& disk = c.machine(2).disk();
+  const auto before = disk.seen_bytes(join_path(kOrdersDirectory, seglog::segment_name(Offset(0))));
+  slow_down({2}, 1s);
+  begin_commit("doubtful");
+  c.sim.run_for(500ms);
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  slow_down({2}, 0s);
+  // A simulated sync takes effect when it begins.
+  ASSERT_TRUE(replace_file(disk, join_path(kOrdersDirectory, seglog::segment_name(Offset(0))),
+                           before.value_or(Bytes())));
+  c.machine(2).boot();
+  EXPECT_THAT(healed_payloads(), ::testing::ElementsAre("first", "doubtful", "last"));
+}
+
+TEST_F(EarlySend, CallWithRecordsAndLeases_TheFollowerSyncsBothAtOnce) {
+  begin_replicated(true);
+  ASSERT_TRUE(settle(parent, take(parent).at(0), SettleMode::ack));
+  ASSERT_TRUE(commit("second"));
+  c.sim.run_for(10s);
+  slow_down({1, 3});
+  // While this call is running, a record and a lease gather for the next one.
+  begin_commit("third");
+  c.sim.run_for(kSlowSync / 2);
+  begin_commit("fourth");
+  api::ConsumeRequest request;
+  request.topic = parent.name;
+  request.incarnation = parent.incarnation;
+  EXPECT_EQ(waits_of([&] { EXPECT_FALSE(c.on(2, c.broker(2).consume(request)).value().empty()); }),
+            1)
+      << "the rest of the running call, and then both files together";
+}
+
+TEST_F(EarlySend, OrderedAck_WaitsForOneSyncAndNotForLessThanTheOwners) {
+  begin_replicated(true);
+  const api::LeasedMessage leased = take(parent).at(0);
+  c.sim.run_for(3s);
+  slow_down({1, 3});
+  slow_down({2}, 2 * kSlowSync);
+  EXPECT_EQ(waits_of([&] { EXPECT_TRUE(settle(parent, leased, SettleMode::ack)); }), 2);
+}
+
+}  // namespace
+}  // namespace narad::node
