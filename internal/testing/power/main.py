@@ -39,7 +39,8 @@ def pause() -> None:
     time.sleep(2 * random.random() ** 2)
 
 
-def run_round(victims: list[Node]) -> None:
+def run_round(victims: list[Node]) -> int:
+    """Returns the number of padded files that the cut has left."""
     pause()
     when = random.choice(["under load", "under load", "after a kill", "in a restart"])
     if when == "after a kill":  # the next process reads data that was never synced
@@ -54,7 +55,9 @@ def run_round(victims: list[Node]) -> None:
     cut(victims, when)
     for node in victims:
         node.check_files()
+    padded = sum(node.padded_files() for node in victims)
     start(victims)
+    return padded
 
 
 def run_cluster(binary: Path, kind: str, directory: Path, deadline: float) -> None:
@@ -80,16 +83,20 @@ def run_cluster(binary: Path, kind: str, directory: Path, deadline: float) -> No
         await_nodes()
         workload.start()
         workload.await_progress()
+        padded = 0
         for number in range(ROUNDS_PER_CLUSTER):
-            run_round(nodes if number % 2 == 0 else random.sample(nodes, random.randint(1, 2)))
+            padded += run_round(nodes if number % 2 == 0 else random.sample(nodes, random.randint(1, 2)))
             await_nodes()
             workload.await_progress()
             if time.monotonic() > deadline:
                 break
+        else:
+            if padded == 0:
+                raise RuntimeError("no cut has hit a padded file")
         messages = workload.finish()
         wait_for("a comparison of all replicas", nodes[0].verify_replicas)
     print(
-        f"{kind}: all {messages} confirmed messages were delivered; {workload.moves} moves, {len(workload.statuses)} other topics",
+        f"{kind}: all {messages} confirmed messages were delivered; {workload.moves} moves, {len(workload.statuses)} other topics, {padded} padded files",
         flush=True,
     )
     for disk in disks:

@@ -111,6 +111,11 @@ class Node:
         if damage := [finding for finding in report["findings"] if finding["kind"] != "note"]:
             raise RuntimeError(f"fsck found damage on {self.name}: {damage}")
 
+    def padded_files(self) -> int:
+        """Counts the segments and lease journals that end in zeros. Requires that the node is down."""
+        paths = [*self.data.glob("topics/*/*/*.log"), *self.data.glob("topics/*/*/consumer.leases")]
+        return sum(path.read_bytes().endswith(bytes(64)) for path in paths)
+
     def verify_replicas(self) -> bool:
         """Returns False if some replicas cannot be compared yet."""
         result = self.command("-s", f"http://{HOST}:{self.http_port}", "-u", "admin", "cluster", "verify")
