@@ -213,9 +213,7 @@ Task<Result<void>> Broker::produce_again(std::vector<MessagePtr> messages, Error
     if (!made) break;
     NARAD_CO_TRY(*made);
     // The WAL tries its disk again about once a second.
-    for (const Deadline probed = Deadline::after(env_, 1500ms);
-         is_refusing() && !probed.passed(env_);)
-      co_await sleep_for(env_, 20ms);
+    co_await ingress_.wait_while_refusing(1500ms);
     const auto first = co_await ingress_.accept_batch(messages);
     if (first) co_return ok();
     // A mirror may still have the messages of an earlier attempt.

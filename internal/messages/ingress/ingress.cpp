@@ -11,6 +11,7 @@
 #include "internal/messages/ingress/frame_buffer.h"
 #include "internal/messages/ingress/wal.h"
 #include "pkg/async/task_group.h"
+#include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -128,6 +129,7 @@ struct Ingress::Impl {
         stopping(e),
         loop_ended(e),
         group_space(e),
+        relieved(e),
         changed(e),
         tasks(e) {
     stats.reason = "not started";
@@ -246,6 +248,7 @@ struct Ingress::Impl {
   Event stopping;
   Event loop_ended;
   Event group_space;
+  Event relieved;  // a refusal may have ended
   Event changed;
   int loops = 0;
   Stats stats;
@@ -594,6 +597,7 @@ Task<void> Ingress::Impl::probe() {
   state = State::open;
   stats.reason.clear();
   maintenance.notify_all();
+  relieved.notify_all();
   NARAD_LOG_INFO(env.log, "ingress accepts messages again", {"directory", o.directory});
 }
 
@@ -741,6 +745,7 @@ Task<void> Ingress::Impl::store_checkpoint() {
       sealed.pop_front();
     }
     superseded.clear();
+    relieved.notify_all();
   } else {
     ++stats.checkpoint_failures;
     const Error& error = done.stored ? done.removed.error() : done.stored.error();
@@ -812,6 +817,7 @@ Task<Sequence> Ingress::Impl::compact_run(std::vector<SegmentInfo> run) {
     sealed_bytes += at->bytes;
     sealed.erase(at + 1, at + std::ssize(run));
     ++stats.compactions;
+    relieved.notify_all();
   }
   co_return run.back().end;
 }
@@ -875,6 +881,7 @@ Task<Result<void>> Ingress::close() {
     self->maintenance.notify_all();
     self->stopping.notify_all();
     self->group_space.notify_all();
+    self->relieved.notify_all();
   }
   while (self->loops > 0) co_await self->loop_ended.wait();
   co_await self->tasks.stop();
@@ -897,6 +904,14 @@ Task<Result<void>> Ingress::close() {
 }
 
 bool Ingress::is_open() const { return impl_->was_opened; }
+
+Task<void> Ingress::wait_while_refusing(Nanos limit) {
+  auto self = impl_;
+  const Deadline until = Deadline::after(self->env, limit);
+  while (stats().state == State::refusing && !until.passed(self->env))
+    (void)co_await self->relieved.wait_for(until.left(self->env));
+}
+
 DispatchedRecords Ingress::dispatched() const {
   DispatchedRecords out;
   out.origins = impl_->origins;

@@ -126,6 +126,8 @@ class Ingress {
 
   Stats stats() const;
   bool is_open() const;  // the WAL was opened (it may be refusing right now)
+  // Returns once stats() no longer reports State::refusing, or after `limit`.
+  Task<void> wait_while_refusing(Nanos limit);
 
   // Returns the records that this node knows to be dispatched.
   DispatchedRecords dispatched() const;

@@ -335,9 +335,12 @@ Task<void> check_backlog(Env& env, Ingress& ingress) {
     EXPECT_THAT(r.error().text(), HasSubstr("of at most 512.0 KiB"));
   }
   EXPECT_LE(ingress.stats().backlog_bytes, 512u << 10);
+  co_await ingress.wait_while_refusing(1min);
   EXPECT_EQ(ingress.stats().state, State::refusing);
   ingress.advance_checkpoint(ingress.durable_end());
-  co_await sleep_for(env, 5s);
+  const Nanos handed_over = env.clock.mono();
+  co_await ingress.wait_while_refusing(1min);
+  EXPECT_LT(env.clock.mono() - handed_over, 5s);
   EXPECT_EQ(ingress.stats().state, State::open);
   EXPECT_TRUE(co_await ingress.accept(message("again")));
 }
