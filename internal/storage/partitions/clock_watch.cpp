@@ -123,7 +123,7 @@ Task<void> ClockWatch::take_confirmation() {
   // The confirmation stands for the day of doubt, and has the same effect on the ages of files.
   constexpr Nanos kDay = TrustedClock::kDoubtMax;
   (void)clock_.check({checked_.steady + kDay, checked_.wall + kDay, checked_.correction}, true);
-  (void)trusted();
+  check_clocks();
   stepped_ = true;
   write_due_ = Nanos::min();
 }
@@ -140,7 +140,7 @@ void ClockWatch::follow_jumps(TrustedClock::Reading last, bool alone) {
 }
 
 ClockSetback ClockWatch::setback() {
-  (void)trusted();
+  check_clocks();
   return alone_() ? jumps_.setback() : ClockSetback();
 }
 
@@ -150,6 +150,11 @@ bool ClockWatch::has_unsaved_jumps() const {
 }
 
 bool ClockWatch::trusted() {
+  check_clocks();
+  return trusted_;
+}
+
+void ClockWatch::check_clocks() {
   const bool alone = alone_();
   const Answer answer = heard_();
   if (answer && answer->latest.value() > 0 && answer->latest.value() <= kMillisMax)
@@ -165,13 +170,13 @@ bool ClockWatch::trusted() {
     stepped_ = true;
   follow_jumps(last, alone);
   const std::optional<Nanos> right = clock_.right(reading.steady);
-  const bool trusted = clock_.check(reading, alone);
-  if (trusted && warned_) {
+  trusted_ = clock_.check(reading, alone);
+  if (trusted_ && warned_) {
     warned_ = false;
     // Operator: If the node waited for a day, check that `clock` is the correct time.
     NARAD_LOG_WARN(env_.log, "the wall clock is trusted again: expiry resumes",
                    {"clock", date(reading.wall)});
-  } else if (!trusted && right && !warned_ && (alone || last_heard_ || !clock_.vouches(reading))) {
+  } else if (!trusted_ && right && !warned_ && (alone || last_heard_ || !clock_.vouches(reading))) {
     // The condition avoids a warning at every start, before the leader has responded.
     warned_ = true;
     // Operator: `by` is the source of `expected`. See [Clocks](operate/troubleshooting.md#clocks).
@@ -183,11 +188,10 @@ bool ClockWatch::trusted() {
         {"by", alone ? "this node's last known time; after a day the node accepts the wall clock"
                      : "the clocks of most members"});
   }
-  return trusted;
 }
 
 UnixMillis ClockWatch::reported_time() {
-  (void)trusted();
+  check_clocks();
   return UnixMillis(clock_.vouches(checked_) ? millis(checked_.wall) : 0);
 }
 
@@ -206,7 +210,7 @@ void ClockWatch::forget(Nanos longest) {
 }
 
 bool ClockWatch::must_remember() {
-  (void)trusted();
+  check_clocks();
   // A disk that cannot take the file must not stop the partitions of other disks.
   if (!trouble_.empty() && checked_.steady < write_due_) return false;
   const TrustedClock::Misdated misdated = clock_.memory(checked_).misdated;

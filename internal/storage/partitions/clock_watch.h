@@ -69,6 +69,9 @@ class ClockWatch final : public ClockGuard {
 
  private:
   TrustedClock::Reading now() const;
+  // Takes a new reading, passes it and the leader's time to `clock_` and `jumps_`, and logs a
+  // change of trust.
+  void check_clocks();
   void follow_jumps(TrustedClock::Reading last, bool alone);
   // Whether the file lacks a change of `jumps_` that it may hold.
   bool has_unsaved_jumps() const;
@@ -85,7 +88,8 @@ class ClockWatch final : public ClockGuard {
   TrustedClock clock_;
   ClockJumps jumps_, written_jumps_;
   std::optional<Nanos> last_heard_;
-  TrustedClock::Reading checked_ = now();  // by the last call of trusted()
+  TrustedClock::Reading checked_ = now();  // by the last call of check_clocks()
+  bool trusted_ = false;                   // whether that reading is trusted
   bool stepped_ = false;                   // since run() last reported a step
   Mutex writing_{env_};
   Nanos write_due_ = Nanos::min();  // by the steady clock
