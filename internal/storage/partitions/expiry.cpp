@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/core/model/expiry.h"
+#include "internal/storage/partitions/inherited_records.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/closed_log.h"
@@ -42,7 +43,6 @@ std::vector<std::string> postdated_files(const std::string& directory, const seg
 struct Expiry::Ages {
   Offset expired_below{0};  // the end of the consecutive segments that have expired
   bool active_expired = false;
-  bool was_closed_cleanly = false;
   UnixMillis next_written{0};          // of the first segment that has not expired, or the present
   std::vector<std::string> postdated;  // the paths of the segments that are dated in the future
 };
@@ -134,7 +134,6 @@ Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now,
               tiered = place.row.remote.active()]() -> Result<Ages> {
     NARAD_TRY(const seglog::ClosedLog log, seglog::view_closed(fs, directory));
     Ages ages;
-    ages.was_closed_cleanly = log.clean;
     ages.postdated = postdated_files(directory, log.view, latest);
     if (retention_ms == 0) return ages;
     const auto has_expired = [&](seglog::SegmentTimes times) {
@@ -184,28 +183,13 @@ Task<Result<void>> Expiry::redate(const Place& place, std::vector<std::string> p
 Task<Result<UnixMillis>> Expiry::visit(Place place) {
   Result<UnixMillis> files = co_await expire_files(place);
   if (place.owns_window) {
-    if (const auto committed = co_await commit_inherited(place); !committed)
-      files = committed.error();
+    // The window of a record begins with its commit, which must not wait for the next request.
+    const auto committed = co_await commit_inherited(env_, partitions_, place.id, place.row);
+    if (!committed) files = committed.error();
   }
   if (place.delivered_ms == 0) co_return files;
   NARAD_CO_TRY(const UnixMillis deliveries, co_await end_deliveries(std::move(place)));
   co_return files ? Result<UnixMillis>(std::min(files.value(), deliveries)) : files;
-}
-
-Task<Result<void>> Expiry::commit_inherited(Place place) {
-  if (const auto open = partitions_.find_replica(place.id)) {
-    if (open->log->hwm() == open->log->view()->hwm || open->log->accepts_commits()) co_return ok();
-  } else {
-    place.retention_ms = 0;
-    NARAD_CO_TRY(const Ages ages, co_await read_ages(place, UnixMillis(0)));
-    if (ages.was_closed_cleanly) co_return ok();
-  }
-  NARAD_CO_TRY(const Pin pin,
-               co_await partitions_.open(place.id, place.row.incarnation, OpenFor::read));
-  const auto role = pin->role;
-  if (!role || pin->log->hwm() == pin->log->view()->hwm) co_return ok();
-  const auto shared = co_await with_timeout(env_, kEpochWait, role->wait_until_shared());
-  co_return shared.value_or(Error(Errc::unavailable, "the partition takes no commits yet"));
 }
 
 Task<Result<UnixMillis>> Expiry::end_deliveries(Place place) {

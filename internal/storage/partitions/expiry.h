@@ -53,9 +53,6 @@ class Expiry {
   std::vector<Place> find_due(bool closed_too);
   // Returns when to look at the log again.
   Task<Result<UnixMillis>> visit(Place place);
-  // Commits what an earlier owner may have left uncommitted. The window of those records begins
-  // then, and must not wait for the next request.
-  Task<Result<void>> commit_inherited(Place place);
   Task<Result<UnixMillis>> expire_files(Place place);
   // Settles the records that have expired, and whose files are kept for a window or for replay.
   Task<Result<UnixMillis>> end_deliveries(Place place);
