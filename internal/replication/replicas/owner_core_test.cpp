@@ -72,6 +72,16 @@ class SteppedOwner : public ::testing::Test {
     write_up_to(end);
     for (const std::size_t i : {kB, kC}) confirm(i, end);
   }
+  // C confirms the next records, while the call to B is still arriving and becomes overdue.
+  void let_b_fall_behind_on_a_slow_link() {
+    confirm_all(2);
+    write_up_to(5);
+    call(kB);
+    confirm(kC, 5);
+    now += 2s;
+    core.on_call_progress(kB, now);
+    EXPECT_TRUE(core.fail_overdue_calls(now, 0s));
+  }
   void apply_in_sync(std::vector<PartitionReplica> members) {
     row.in_sync = std::move(members);
     row.changed_at = row.changed_at.next();
@@ -265,25 +275,13 @@ TEST_F(SteppedOwner, FollowerHasEveryCommittedRecord_ItsNextCallIsNotThrottled) 
 
 TEST_F(SteppedOwner, SlowFollowerOfAnUnusedPartition_StaysInSync) {
   row.used = false;
-  confirm_all(2);
-  write_up_to(5);
-  call(kB);
-  confirm(kC, 5);
-  now += 2s;
-  core.on_call_progress(kB, now);
-  EXPECT_TRUE(core.fail_overdue_calls(now, 0s));
+  let_b_fall_behind_on_a_slow_link();
   EXPECT_EQ(core.next_proposal(row, log.committed), std::nullopt);
 }
 
 TEST_F(SteppedOwner, OneFollowerHasASlowLink_ItIsDroppedUnlessCommitsNeedIt) {
   row.used = true;
-  confirm_all(2);
-  write_up_to(5);
-  call(kB);
-  confirm(kC, 5);
-  now += 2s;
-  core.on_call_progress(kB, now);
-  EXPECT_TRUE(core.fail_overdue_calls(now, 0s));
+  let_b_fall_behind_on_a_slow_link();
   EXPECT_EQ(core.next_proposal(row, log.committed), (std::vector{on("a"), on("c")}));
   core.on_call_failed(kC);
   update();
