@@ -559,6 +559,15 @@ TEST(SqsNodes, FifoQueueIsPurged_TheSameMessagesArriveAgain) {
   EXPECT_TRUE(arrives());
 }
 
+TEST(SqsNodes, PartialPurgeForgetsTheIds_TheAuditLogSaysBoth) {
+  SqsCluster c;
+  create_fifo(c);
+  const std::string target = "/v1/topics/q/purge?forget_ids=true&partial=true";
+  EXPECT_EQ(c.native(2, http::Method::post, target).status, 200);
+  EXPECT_THAT(to_text(read_file(c.machine(2).env().fs, "/audit.jsonl", 1 << 20).value()),
+              HasSubstr("q (with its deduplication ids) (partial)"));
+}
+
 TEST(SqsNodes, DeadLetterQueueOfAFifoQueueIsGone_ReceivesGoOnThroughEveryNode) {
   SqsCluster c;
   create_fifo(c);

@@ -16,13 +16,12 @@ Task<http::Response> purge(Context& context, http::Request request) {
   const std::string& name = row.value()->topic.name;
   const messages::PurgeRequest wanted{query.value().dry_run, query.value().partial,
                                       query.value().forget_ids};
+  call_of(request).target = cat(name, wanted.forgets_ids ? " (with its deduplication ids)" : "");
+  if (wanted.dry_run || wanted.partial)
+    call_of(request).target += wanted.dry_run ? " (dry run)" : " (partial)";
   if (wanted.forgets_ids) {
-    call_of(request).target = cat(name, " (with its deduplication ids)");
     if (auto refusal = co_await refuse_below_level(context, kWindowMarksFeatureLevel))
       co_return std::move(*refusal);
-  }
-  if (wanted.dry_run || wanted.partial) {
-    call_of(request).target = cat(name, wanted.dry_run ? " (dry run)" : " (partial)");
   }
 
   const auto report = co_await context.options.queues->purge(row.value(), wanted);
