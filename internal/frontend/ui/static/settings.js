@@ -92,11 +92,11 @@ const SETTINGS = [
   },
   {
     name: 'max_backlog_messages', title: 'Backlog limit', kind: 'count', empty: 'none', reset: 0, level: LEVEL.freeing, rare: true,
-    about: 'With more unsettled messages, producers are refused.',
+    about: 'With this many unsettled messages, producers are refused.',
   },
   {
     name: 'max_size_bytes', title: 'Size limit', kind: 'size', empty: 'none', reset: 0, level: LEVEL.freeing, rare: true,
-    about: 'Above this size, producers are refused.',
+    about: 'At this size, producers are refused.',
   },
   {
     name: 'fanout_only', title: 'Fan-out only', kind: 'switch', empty: 'no', reset: false, level: LEVEL.freeing, rare: true,
