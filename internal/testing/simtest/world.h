@@ -208,7 +208,7 @@ RunResult run(const sim::Plan& plan, const sim::RunRequest& request = {},
 // Returns the coverage marks that a CI run must reach at least once across its seeds.
 std::vector<std::string> required_marks(std::string_view scenario);
 
-// What run() does for the scenarios "clocks" and "leases".
+// What run() does for the plans that have a world of their own.
 RunResult run_clocks(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_order_edges(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_leases(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
