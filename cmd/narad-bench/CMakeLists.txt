@@ -1,1 +1,2 @@
-narad_directory(DEPS pkg/base cmd/flags cmd/narad/e2e EXT json)
+narad_directory(DEPS pkg/base cmd/flags cmd/narad/e2e EXT json
+  TEST_DEPS internal/core/model internal/storage/delivery)

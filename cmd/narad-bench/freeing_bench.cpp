@@ -1,7 +1,5 @@
 // Benchmarks the freeing of finished work on three nodes with three copies. README.md has the
 // method.
-#include <unistd.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <functional>
@@ -11,7 +9,6 @@
 #include "cmd/narad-bench/figures.h"
 #include "cmd/narad-bench/move_steps.h"
 #include "cmd/narad-bench/peers_measure.h"
-#include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -24,13 +21,9 @@ constexpr double kSegmentMiB = 64;
 constexpr std::uint64_t kFreedJobs = 1'000'000, kJobsForEachReminder = 10'000;
 
 void start_freeing(Cluster& cluster, std::string_view keep_acked_ms) {
-  ::sync();  // the files of the previous run
-  if (!cluster.start()) fail("the cluster does not start: " + cluster.why());
-  const auto created = create_with_copies(
-      cluster, "t", 3,
+  start_replicated_queue(
+      cluster,
       cat(R"("partitions":1,"max_in_flight_per_partition":20000,"keep_acked_ms":)", keep_acked_ms));
-  if (!created) fail(created.error().text());
-  if (!soon([&] { return can_lose_a_node(cluster, "t"); }, 60s, 50ms)) fail("copies are missing");
 }
 
 // Returns the size of the partition's largest replica.
@@ -51,15 +44,13 @@ double replica_mib(const Cluster& cluster) {
 
 // Produces, consumes and acks the jobs, and calls `between` after each kJobsForEachReminder.
 peers::Sample run_jobs(Cluster& cluster, const std::function<void()>& between) {
-  std::vector<pid_t> servers(cluster.size());
-  for (std::size_t i = 0; i < cluster.size(); ++i) servers[i] = cluster.node(i).child().pid();
   peers::Traffic traffic;
   traffic.ahead_max = 20'000;
   traffic.sent_max = kFreedJobs;
   peers::Generator generator(ports_of(cluster));
   for (int i = 0; i < 6; ++i) generator.add(peers::narad_producer(traffic, {}, 100));
   for (int i = 0; i < 6; ++i) generator.add(peers::narad_consumer(traffic, {}, 100));
-  const peers::Meter meter(servers);
+  const peers::Meter meter(pids_of(cluster));
   for (std::uint64_t end = 0; end < kFreedJobs; between()) {
     end += kJobsForEachReminder;
     generator.run_until([&] { return traffic.accepted >= end; });

@@ -1,15 +1,18 @@
 // Benchmarks what stored leases cost on three nodes with three copies. README.md has the method.
-#include <unistd.h>
-
 #include <algorithm>
+#include <boost/json.hpp>
 #include <cstdio>
+#include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <thread>
 
 #include "cmd/narad-bench/figures.h"
 #include "cmd/narad-bench/move_steps.h"
 #include "cmd/narad-bench/peers_measure.h"
-#include "cmd/narad/e2e/replicas.h"
+#include "internal/core/model/feature_level.h"
+#include "internal/storage/delivery/journal/lease_format.h"
+#include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -20,14 +23,32 @@ using namespace std::chrono_literals;
 using Handles = std::vector<std::string>;
 
 void start_queue(Cluster& cluster, int partitions) {
-  ::sync();  // the files of the previous run
-  if (!cluster.start()) fail("the cluster does not start: " + cluster.why());
-  const auto created = create_with_copies(
-      cluster, "t", 3,
+  start_replicated_queue(
+      cluster,
       cat(R"("partitions":)", partitions, R"(,"visibility_timeout_ms":900000,)",
           R"("max_in_flight_per_partition":200000,"max_acked_ahead_per_partition":200000)"));
-  if (!created) fail(created.error().text());
-  if (!soon([&] { return can_lose_a_node(cluster, "t"); }, 60s, 50ms)) fail("copies are missing");
+}
+
+// An older baseline keeps these leases only in memory.
+bool stores_leases(Http& http) {
+  const std::string body = must(http.get("/v1/cluster/features"), 200, "features").body;
+  return boost::json::parse(body).at("feature_level").to_number<std::uint64_t>() >=
+         kMachineFaultsFeatureLevel;
+}
+
+// Returns the number of leases in the journals of all replicas together.
+std::size_t leases_in_journals(const Cluster& cluster) {
+  namespace fs = std::filesystem;
+  std::size_t count = 0;
+  std::error_code gone;  // a file may be replaced at any moment
+  for (fs::recursive_directory_iterator at(cluster.directory(), gone), end; at != end;
+       at.increment(gone)) {
+    if (at->path().filename() != delivery::kLeasesFileName) continue;
+    std::ostringstream journal;
+    journal << std::ifstream(at->path()).rdbuf();
+    count += delivery::decode_leases(as_bytes(journal.view()), 0).state.leases.size();
+  }
+  return count;
 }
 
 // Produces and leases that many jobs, waits until the leases are stored, and returns the handles of
@@ -51,7 +72,8 @@ std::vector<Handles> hold_jobs(Cluster& cluster, std::size_t jobs, int batch) {
       handles.push_back(body.substr(at, body.find('"', at) - at));
     }
   }
-  std::this_thread::sleep_for(2s);
+  const auto all_are_stored = [&] { return leases_in_journals(cluster) >= jobs * cluster.size(); };
+  if (stores_leases(http) && !soon(all_are_stored, 60s, 100ms)) fail("the leases are not stored");
   drain_output(cluster);
   return batches;
 }
@@ -87,8 +109,7 @@ double bytes_written(const std::vector<pid_t>& servers) {
 
 // Returns the CPU time and the bytes written for each message.
 std::vector<double> quick_jobs(Cluster& cluster) {
-  std::vector<pid_t> servers(cluster.size());
-  for (std::size_t i = 0; i < cluster.size(); ++i) servers[i] = cluster.node(i).child().pid();
+  const std::vector<pid_t> servers = pids_of(cluster);
   peers::Traffic traffic;
   peers::Generator generator(ports_of(cluster));
   for (int i = 0; i < 12; ++i) generator.add(peers::narad_producer(traffic, {}, 10));

@@ -1,9 +1,12 @@
 #include "cmd/narad-bench/move_steps.h"
 
+#include <unistd.h>
+
 #include <boost/json.hpp>
 #include <random>
 #include <stdexcept>
 
+#include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
 
@@ -41,6 +44,14 @@ Answer must(std::optional<Answer> answer, int status, const std::string& what) {
   return std::move(*answer);
 }
 
+void start_replicated_queue(Cluster& cluster, const std::string& fields) {
+  ::sync();  // the files of the previous run
+  if (!cluster.start()) fail("the cluster does not start: " + cluster.why());
+  if (const auto created = create_with_copies(cluster, "t", 3, fields); !created)
+    fail(created.error().text());
+  if (!soon([&] { return can_lose_a_node(cluster, "t"); }, 60s, 50ms)) fail("copies are missing");
+}
+
 void drain_output(Cluster& cluster) {
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     cluster.node(i).child().out();
@@ -52,6 +63,12 @@ std::vector<std::uint16_t> ports_of(Cluster& cluster) {
   std::vector<std::uint16_t> ports(cluster.size());
   for (std::size_t i = 0; i < ports.size(); ++i) ports[i] = cluster.node(i).port();
   return ports;
+}
+
+std::vector<pid_t> pids_of(Cluster& cluster) {
+  std::vector<pid_t> pids(cluster.size());
+  for (std::size_t i = 0; i < pids.size(); ++i) pids[i] = cluster.node(i).child().pid();
+  return pids;
 }
 
 std::size_t index_of(const Cluster& cluster, std::string_view id) {

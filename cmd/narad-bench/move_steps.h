@@ -11,10 +11,15 @@ namespace narad::e2e {
 [[noreturn]] void fail(const std::string& what);
 Answer must(std::optional<Answer> answer, int status, const std::string& what);
 
+// Starts the cluster, and creates the topic "t" with three copies that are in sync. `fields` are as
+// for create_with_copies().
+void start_replicated_queue(Cluster& cluster, const std::string& fields);
+
 // Reads what the nodes print, so that none of them blocks on its output.
 void drain_output(Cluster& cluster);
 
 std::vector<std::uint16_t> ports_of(Cluster& cluster);
+std::vector<pid_t> pids_of(Cluster& cluster);
 std::size_t index_of(const Cluster& cluster, std::string_view id);
 // Returns the owner of each partition, as node `asked` knows it.
 std::vector<std::size_t> owners(Cluster& cluster, const std::string& topic, std::size_t asked = 0);

@@ -331,8 +331,7 @@ Sample run_cluster(const NaradServer& server, const std::string& directory,
     settings.binary = with_slow_syncs(server.binary, directory, workload.sync_delay_ms);
   Cluster cluster(settings);
   if (!cluster.start()) throw std::runtime_error("the cluster did not start: " + cluster.why());
-  std::vector<pid_t> pids(cluster.size());
-  for (std::size_t i = 0; i < pids.size(); ++i) pids[i] = cluster.node(i).child().pid();
+  const std::vector<pid_t> pids = pids_of(cluster);
   Sample sample;
   try {
     create_replicated_topics(cluster, workload);
