@@ -42,7 +42,7 @@ double sync_baseline(const std::string& directory) {
   const int fd = ::open(path.c_str(), O_CREAT | O_WRONLY | O_TRUNC, 0600);
   char block[400] = {};
   std::vector<double> took;
-  for (int i = 0; i < 1000; ++i) {
+  for (int i = 0; i < 200; ++i) {
     if (::write(fd, block, sizeof block) != sizeof block) std::abort();
     const auto start = Clock::now();
     if (::fdatasync(fd) != 0) std::abort();

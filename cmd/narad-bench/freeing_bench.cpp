@@ -59,7 +59,7 @@ peers::Sample run_jobs(Cluster& cluster, const std::function<void()>& between) {
   peers::Generator generator(ports_of(cluster));
   for (int i = 0; i < 6; ++i) generator.add(peers::narad_producer(traffic, {}, 100));
   for (int i = 0; i < 6; ++i) generator.add(peers::narad_consumer(traffic, {}, 100));
-  const peers::Meter meter(servers);
+  const peers::Meter meter({.pids = servers});
   for (std::uint64_t end = 0; end < kFreedJobs; between()) {
     end += kJobsForEachReminder;
     generator.run_until([&] { return traffic.accepted >= end; });

@@ -103,7 +103,7 @@ std::vector<double> quick_jobs(Cluster& cluster) {
   traffic.ahead_max = 5'000;
   const std::uint64_t warm_up = work_until(5'000);
   const double before = bytes_written(servers);
-  const peers::Meter meter(servers);
+  const peers::Meter meter({.pids = servers});
   const std::uint64_t messages = work_until(105'000) - warm_up;
   return {meter.sample(messages).server_us,
           (bytes_written(servers) - before) / static_cast<double>(messages)};

@@ -172,8 +172,11 @@ class Witnesses {
 }  // namespace
 
 Result<Outage> measure_outage(const OutageOptions& options) {
-  Cluster cluster(ClusterOptions{
-      .testing = false, .binary = options.binary, .through_relay = options.fault == Fault::cut});
+  Cluster cluster(ClusterOptions{.env = options.env,
+                                 .testing = false,
+                                 .binary = options.binary,
+                                 .through_relay = options.fault == Fault::cut,
+                                 .directories = options.directories});
   if (!cluster.start()) {
     return Error(Errc::unavailable, cat("the cluster does not start: ", cluster.why()));
   }

@@ -1,6 +1,7 @@
 #pragma once
 // Measures what the clients of the surviving nodes notice when one of three nodes fails.
 #include <cstddef>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,8 @@ struct OutageOptions {
   std::size_t idle_partitions = 0;
   std::string binary{};         // empty: the binary of this build
   bool count_messages = false;  // fail if the topic ends with fewer messages than were accepted
+  std::map<std::string, std::string> env{};  // see ClusterOptions
+  std::vector<std::string> directories{};    // likewise
 };
 
 struct Outage {

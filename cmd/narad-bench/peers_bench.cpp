@@ -1,15 +1,9 @@
 // Compares this build with Redis, NATS and another Narad binary, in interleaved runs.
 // docs/benchmarks.md describes the method.
-#include <fcntl.h>
-#include <linux/magic.h>
-#include <sys/vfs.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <deque>
 #include <filesystem>
 #include <stdexcept>
 #include <thread>
@@ -19,6 +13,7 @@
 #include "cmd/narad-bench/peers_report.h"
 #include "cmd/narad-bench/peers_rows.h"
 #include "cmd/narad-bench/peers_runs.h"
+#include "cmd/narad-bench/peers_storage.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e::peers {
@@ -29,36 +24,44 @@ namespace fs = std::filesystem;
 constexpr const char* kPage = "docs/benchmarks.md";
 constexpr const char* kChart = "docs/benchmarks.svg";
 
-// Set by SIGINT and SIGTERM. The benchmark then stops with an exception, which deletes its data.
+// Set by SIGINT and SIGTERM. The benchmark then stops with an exception, which releases its
+// storage.
 volatile std::sig_atomic_t interrupted = 0;
 
 struct Options {
-  std::vector<Case> cases = all_cases();
-  std::string binary = narad_binary();
-  std::string baseline;
+  std::vector<Case> cases;
+  std::vector<std::string> only;
+  Disks disks = Disks::local;
+  NaradServer narad{narad_binary(), {}};
+  NaradServer baseline;
   std::uint64_t pairs = 5;
   RunOptions run;
   bool redis = true, nats = true, verbose = false, write = false;
-};
 
-std::string names_of(const std::vector<Case>& cases) {
-  std::string names;
-  for (const Case& row : cases) names += cat(names.empty() ? "" : ",", row.name);
-  return names;
-}
+  std::string_view section() const {
+    return disks == Disks::cloud ? kCloudSectionBegin : kSectionBegin;
+  }
+};
 
 // Returns the exit status if the program must end.
 std::optional<int> parse_options(int argc, char** argv, Options& options) {
-  std::vector<std::string> known, only;
-  known.reserve(options.cases.size());
-  for (const Case& row : options.cases) known.push_back(row.name);
-  bool no_redis = false, no_nats = false, no_verify = false;
-  if (const char* baseline = std::getenv("NARAD_BASELINE")) options.baseline = baseline;
+  std::vector<std::string>& only = options.only;
+  std::string env, baseline_env;
+  bool cloud_disks = false, no_redis = false, no_nats = false, no_verify = false;
+  if (const char* baseline = std::getenv("NARAD_BASELINE")) options.baseline.binary = baseline;
   Flags flags("./dev bench peers",
               "Compares this build with Redis, NATS and another Narad binary.");
-  flags.program("--baseline", options.baseline, "the other binary; by default, $NARAD_BASELINE");
-  flags.program("--binary", options.binary, "the narad binary to measure; by default, this build");
-  flags.choices("--only", only, "the rows to run; by default, all", known);
+  flags.program("--baseline", options.baseline.binary,
+                "the other binary; by default, $NARAD_BASELINE");
+  flags.program("--binary", options.narad.binary,
+                "the narad binary to measure; by default, this build");
+  flags.text("--env", env, "settings for its nodes, as 'NARAD_A=1 NARAD_B=2'");
+  flags.text("--baseline-env", baseline_env, "the same for the nodes of the baseline");
+  flags.flag("--cloud-disks", cloud_disks,
+             "give each server a volume like a cloud's default one; needs root");
+  flags.choices("--only", only,
+                "the rows to run; by default, all, or those that have a target for cloud disks",
+                default_rows(Disks::local));
   flags.number("--pairs", options.pairs, "runs of each server for each row", 1, 100);
   flags.fraction("--seconds", options.run.seconds, "length of each measurement", 0.1, 10);
   flags.flag("--no-redis", no_redis, "do not run Redis");
@@ -67,7 +70,14 @@ std::optional<int> parse_options(int argc, char** argv, Options& options) {
   flags.flag("--verbose", options.verbose, "print every run, with its CPU time for each message");
   flags.flag("--write", options.write, "update the tables and the chart of docs/benchmarks.md");
   if (const auto status = flags.parse(argc, argv)) return status;
-  std::erase_if(options.cases, [&](const Case& row) { return !Rows{only}.selects(row.name); });
+  if (cloud_disks) options.disks = Disks::cloud;
+  options.cases = all_cases(options.disks);
+  const Rows selected{only.empty() ? default_rows(options.disks) : only};
+  std::erase_if(options.cases, [&](const Case& row) { return !selected.names(row.name); });
+  options.narad.env = parse_variables(env);
+  options.baseline.env = parse_variables(baseline_env);
+  if (!baseline_env.empty() && options.baseline.binary.empty())
+    throw std::runtime_error("--baseline-env needs --baseline");
   options.redis = !no_redis;
   options.nats = !no_nats;
   options.run.verify = !no_verify;
@@ -75,45 +85,12 @@ std::optional<int> parse_options(int argc, char** argv, Options& options) {
     throw std::runtime_error(
         "--write needs a full run: give no --only, --no-redis, --no-nats or --no-verify");
   }
-  if (options.write && !replace_section(read_text(kPage), "")) {
+  if (options.write && !replace_section(read_text(kPage), options.section(), "")) {
     throw std::runtime_error(
         cat(kPage, " is missing or has no generated section; run from the repository's root"));
   }
   return std::nullopt;
 }
-
-// Provides the runs with empty directories, and keeps each run's disk work out of the next run.
-// Deleting large files slows a disk that is mounted with `discard` for some seconds, so
-// directories are deleted in groups, with a pause afterwards.
-class Scratch {
- public:
-  std::string next_directory() {
-    if (bytes_ > kKeptBytesMax) {
-      directories_.clear();
-      bytes_ = 0;
-      ::sync();
-      std::this_thread::sleep_for(std::chrono::seconds(5));
-    }
-    return directories_.emplace_back().path();
-  }
-
-  // Writes out the last run's files, and drops them from the page cache.
-  void finish_run() {
-    ::sync();
-    for (const auto& entry : fs::recursive_directory_iterator(directories_.back().path())) {
-      if (!entry.is_regular_file()) continue;
-      bytes_ += entry.file_size();
-      const int fd = ::open(entry.path().c_str(), O_RDONLY | O_CLOEXEC);
-      ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-      ::close(fd);
-    }
-  }
-
- private:
-  static constexpr std::uintmax_t kKeptBytesMax = std::uintmax_t{4} << 30;
-  std::deque<TempDir> directories_;
-  std::uintmax_t bytes_ = 0;
-};
 
 // Returns the path of a program on $PATH, or an empty string.
 std::string find_program(const std::string& name) {
@@ -161,42 +138,42 @@ std::string version_of(const std::string& narad) {
   return text_after(run({narad, "version"}).out, "narad ", " \n");
 }
 
-double value_of(const Sample& sample, Unit unit) {
-  switch (unit) {
-    case Unit::messages_per_second:
-      return sample.messages_per_second;
-    case Unit::p50_ms:
-      return sample.p50_ms;
-    case Unit::p99_ms:
-      return sample.p99_ms;
-    case Unit::elapsed_ms:
-      return sample.elapsed_ms;
-    case Unit::main_thread_us:
-      return sample.main_thread_us;
-  }
-  return 0;
+// Returns the option that gives these variables, or nothing if there are none.
+std::string variables_option(const char* flag,
+                             const std::map<std::string, std::string>& variables) {
+  std::string words;
+  for (const auto& [name, value] : variables)
+    words += cat(words.empty() ? "" : " ", name, "=", value);
+  return words.empty() ? "" : cat(" ", flag, " '", words, "'");
+}
+
+// Returns a command that repeats the run.
+std::string command_of(const Options& options) {
+  char seconds[32];
+  std::snprintf(seconds, sizeof seconds, "%g", options.run.seconds);
+  std::string only;
+  for (const std::string& name : options.only) only += cat(only.empty() ? " --only " : ",", name);
+  return cat("./dev bench peers", options.disks == Disks::cloud ? " --cloud-disks" : "",
+             variables_option("--env", options.narad.env),
+             options.baseline.binary.empty() ? "" : " --baseline PATH",
+             variables_option("--baseline-env", options.baseline.env), " --pairs ", options.pairs,
+             " --seconds ", seconds, only, options.redis ? "" : " --no-redis",
+             options.nats ? "" : " --no-nats", options.run.verify ? "" : " --no-verify");
 }
 
 class Benchmark {
  public:
-  explicit Benchmark(Options options) : options_(std::move(options)) {
-    struct statfs disk{};
-    if (::statfs(own_.path().c_str(), &disk) == 0 && disk.f_type == TMPFS_MAGIC) {
-      throw std::runtime_error(
-          "the temporary directory is in memory, where a sync does nothing. Set TMPDIR to a "
-          "directory on a disk.");
-    }
+  explicit Benchmark(Options options) : options_(std::move(options)), scratch_(options_.disks) {
     const auto needs = [&](Side side) {
-      return std::ranges::any_of(options_.cases,
-                                 [&](const Case& row) { return row.comparison.reference == side; });
+      return std::ranges::any_of(options_.cases, [&](const Case& row) {
+        return row.comparisons.front().reference == side;
+      });
     };
     if (options_.redis && needs(kRedis)) redis_ = find_redis(own_);
     if (options_.nats && needs(kNats)) nats_ = find_nats();
-    const auto slows_syncs = [](const Case& row) { return row.workload.sync_delay_ms > 0; };
-    if (std::ranges::any_of(options_.cases, slows_syncs) && find_program("strace").empty())
-      throw std::runtime_error("the row with slow syncs needs strace. Install that package.");
     rivals_ = {.redis = !redis_.empty(), .nats = !nats_.empty()};
-    if (!options_.baseline.empty()) rivals_.baseline_version = version_of(options_.baseline);
+    if (!options_.baseline.binary.empty())
+      rivals_.baseline_version = version_of(options_.baseline.binary);
   }
 
   int run_all() {
@@ -211,9 +188,12 @@ class Benchmark {
     bool missed = false;
     try {
       for (const Case& row : options_.cases) {
-        const auto ratio = ratio_of(results.emplace_back(compare(row)));
-        missed = missed || (ratio && !ratio->met);
-        by_nodes[row.workload.nodes].push_back(results.back());
+        for (const Comparison& line : compare(row)) {
+          const auto ratio = ratio_of(line);
+          missed = missed || (ratio && !ratio->met);
+          results.push_back(line);
+          by_nodes[row.workload.nodes].push_back(line);
+        }
       }
     } catch (const std::runtime_error&) {
       std::printf("\n%s", tables().c_str());  // the rows that have finished
@@ -221,15 +201,15 @@ class Benchmark {
     }
     const std::string text = tables() + setup;
     std::printf("\n%s", text.c_str());
-    if (options_.write) write_page(text, render_chart(results));
+    if (options_.write) write_page(text, results);
     return missed ? 1 : 0;
   }
 
  private:
-  Sample run_side(const Case& row, Side side, const std::string& directory) const {
-    if (side == kRedis) return run_redis(redis_, directory, row.workload, options_.run);
-    if (side == kNats) return run_nats(nats_, directory, row.workload, options_.run);
-    NaradServer narad{side == kBaseline ? options_.baseline : options_.binary, {}};
+  Sample run_side(const Case& row, Side side, const Storage& storage) const {
+    if (side == kRedis) return run_redis(redis_, storage, row.workload, options_.run);
+    if (side == kNats) return run_nats(nats_, storage, row.workload, options_.run);
+    NaradServer narad = side == kBaseline ? options_.baseline : options_.narad;
     const char* io_threads = side == kNoIoThreads ? "0" : row.io_threads;
     if (io_threads != nullptr) narad.env["NARAD_HTTP_IO_THREADS"] = io_threads;
     Workload workload = row.workload;
@@ -238,40 +218,33 @@ class Benchmark {
     RunOptions run = options_.run;
     // Earlier releases reroute some first messages, and so store them twice.
     if (side == kBaseline && workload.kind == Workload::Kind::first_messages) run.verify = false;
-    return run_narad(narad, directory, workload, run);
+    return run_narad(narad, storage, workload, run);
   }
 
   Sample measure(const Case& row, Side side) {
     if (interrupted != 0) throw std::runtime_error("interrupted");
     try {
-      const Sample sample = run_side(row, side, scratch_.next_directory());
-      scratch_.finish_run();
+      Sample sample;
+      scratch_.with_storage(row.workload.nodes,
+                            [&](const Storage& storage) { sample = run_side(row, side, storage); });
       return sample;
     } catch (const std::runtime_error& error) {
       throw std::runtime_error(cat("row ", row.name, ", ", kSideNames[side], ": ", error.what()));
     }
   }
 
-  Comparison compare(const Case& row) {
-    Comparison result = row.comparison;
-    std::printf("%s: %s\n", row.name.c_str(), result.label.c_str());
+  std::vector<Comparison> compare(const Case& row) {
+    std::printf("%s: %s\n", row.name.c_str(), row.comparisons.front().label.c_str());
     std::vector<Side> sides = sides_of(row, rivals_);
+    Samples samples;
     for (std::uint64_t pair = 0; pair < std::min(options_.pairs, row.pairs_max); ++pair) {
       for (const Side side : sides) {
-        const Sample sample = measure(row, side);
-        const double value = value_of(sample, result.unit);
-        if (value <= 0)
-          throw std::runtime_error("this kernel does not provide /proc/PID/schedstat");
-        result.runs[side].push_back(value);
-        if (side == kThisBuild && result.reference == kProduce) {
-          result.runs[kProduce].push_back(result.unit == Unit::p50_ms ? sample.produce_p50_ms
-                                                                      : sample.produce_p99_ms);
-        }
-        if (options_.verbose) print_run(side, sample);
+        samples[side].push_back(measure(row, side));
+        if (options_.verbose) print_run(side, samples[side].back());
       }
       std::rotate(sides.begin(), sides.begin() + 1, sides.end());
     }
-    return result;
+    return results_of(row, samples);
   }
 
   static void print_run(Side side, const Sample& sample) {
@@ -286,6 +259,7 @@ class Benchmark {
     // The main thread of a Go program has no special role.
     if (side != kNats) std::printf(", broker's thread %.2f", sample.main_thread_us);
     std::printf(", generator %.2f", sample.generator_us);
+    if (sample.disk_writes) std::printf("  disk writes/message: %.3f", *sample.disk_writes);
     if (sample.p50_ms > 0) std::printf("  p50 %.3f ms", sample.p50_ms);
     if (sample.p99_ms > 0) {
       std::printf(", p99 %.3f ms; a produce %.3f and %.3f ms", sample.p99_ms, sample.produce_p50_ms,
@@ -294,37 +268,36 @@ class Benchmark {
     std::printf("\n");
   }
 
-  std::string describe_setup() const {
-    std::string text = "- Versions: Narad " + version_of(options_.binary);
+  std::string describe_setup() {
+    std::string text = "- Versions: Narad " + version_of(options_.narad.binary);
     if (rivals_.baseline_version) text += ", baseline " + *rivals_.baseline_version;
     if (!redis_.empty()) text += ", Redis " + text_after(run({redis_, "--version"}).out, "v=", " ");
     if (!nats_.empty()) text += ", NATS " + text_after(run({nats_, "--version"}).out, ": v", "\n");
-    const std::string file_system = run({"df", "--output=fstype", own_.path()}).out;
-    char seconds[32];
-    std::snprintf(seconds, sizeof seconds, "%g", options_.run.seconds);
-    return cat(
-        text, ".\n- Machine: ", std::thread::hardware_concurrency(), " cores of ",
-        text_after(read_text("/proc/cpuinfo"), "model name\t: ", "\n"), ", ",
-        text_after(file_system, "\n", "\n"),
-        " (`fdatasync`: ", format_value(sync_baseline(own_.path()) / 1000, Unit::p50_ms),
-        ").\n- Command: `./dev bench peers", options_.baseline.empty() ? "" : " --baseline PATH",
-        " --pairs ", options_.pairs, " --seconds ", seconds,
-        options_.cases.size() == all_cases().size() ? "" : " --only " + names_of(options_.cases),
-        options_.redis ? "" : " --no-redis", options_.nats ? "" : " --no-nats",
-        options_.run.verify ? "" : " --no-verify", "`.\n");
+    text += cat(".\n- Machine: ", std::thread::hardware_concurrency(), " cores of ",
+                text_after(read_text("/proc/cpuinfo"), "model name\t: ", "\n"), ", ");
+    scratch_.with_storage(1, [&](const Storage& storage) {
+      const std::string& directory = storage.directories.front();
+      text +=
+          cat(text_after(run({"df", "--output=fstype", directory}).out, "\n", "\n"),
+              options_.disks == Disks::cloud ? " on simulated cloud volumes" : "",
+              " (`fdatasync`: ", format_value(sync_baseline(directory) / 1000, Unit::p50_ms), ")");
+    });
+    return cat(text, ".\n- Command: `", command_of(options_), "`.\n");
   }
 
-  static void write_page(const std::string& text, const std::string& chart) {
-    const std::string page =
-        replace_section(read_text(kPage), cat("![A bar chart of the tables below](",
-                                              fs::path(kChart).filename().string(), ")\n\n", text))
-            .value();
-    write_text(kPage, page);
-    write_text(kChart, chart);
-    if (read_text(kPage) != page || read_text(kChart) != chart) {
-      throw std::runtime_error(cat("cannot write ", kPage, " and ", kChart));
+  // Only the results on the local disk have a chart.
+  void write_page(std::string text, const std::vector<Comparison>& results) const {
+    const auto write = [](const char* path, const std::string& content) {
+      write_text(path, content);
+      if (read_text(path) != content) throw std::runtime_error(cat("cannot write ", path));
+      std::printf("Wrote %s.\n", path);
+    };
+    if (options_.disks == Disks::local) {
+      write(kChart, render_chart(results));
+      text = cat("![A bar chart of the tables below](", fs::path(kChart).filename().string(),
+                 ")\n\n", text);
     }
-    std::printf("\nWrote %s and %s.\n", kPage, kChart);
+    write(kPage, replace_section(read_text(kPage), options_.section(), text).value());
   }
 
   const Options options_;

@@ -14,7 +14,7 @@ namespace narad::e2e::peers {
 namespace {
 
 constexpr std::uint64_t kFlowAheadMax = 5000;
-constexpr double kDeliveriesPerSecond = 500;
+constexpr double kDeliveriesPerSecond = 450;
 
 double seconds_on(clockid_t clock) {
   timespec time{};
@@ -29,30 +29,33 @@ void run_for(Generator& generator, double seconds) {
 
 }  // namespace
 
-Meter::Meter(std::vector<pid_t> servers) : servers_(std::move(servers)), start_(read()) {}
+Meter::Meter(Servers servers) : servers_(std::move(servers)), start_(read()) {}
 
 Sample Meter::sample(std::uint64_t messages) const {
-  const Times end = read();
+  const Reading end = read();
   if (messages == 0) throw std::runtime_error("no message was completed; raise --seconds");
   const auto count = static_cast<double>(messages);
-  return {.messages_per_second = count / (end.elapsed - start_.elapsed),
-          .server_us = (end.server - start_.server) / count * 1e6,
-          .main_thread_us = (end.main_thread - start_.main_thread) / count * 1e6,
-          .generator_us = (end.generator - start_.generator) / count * 1e6};
+  Sample sample{.messages_per_second = count / (end.elapsed - start_.elapsed),
+                .server_us = (end.server - start_.server) / count * 1e6,
+                .main_thread_us = (end.main_thread - start_.main_thread) / count * 1e6,
+                .generator_us = (end.generator - start_.generator) / count * 1e6};
+  if (servers_.writes) sample.disk_writes = static_cast<double>(end.writes - start_.writes) / count;
+  return sample;
 }
 
-Meter::Times Meter::read() const {
-  Times times;
-  for (const pid_t server : servers_) {
+Meter::Reading Meter::read() const {
+  Reading reading;
+  for (const pid_t server : servers_.pids) {
     clockid_t clock{};
     if (::clock_getcpuclockid(server, &clock) != 0) throw std::runtime_error("a server has exited");
-    times.server += seconds_on(clock);
+    reading.server += seconds_on(clock);
     const std::string schedstat = read_text(cat("/proc/", server, "/task/", server, "/schedstat"));
-    times.main_thread += std::atof(schedstat.c_str()) / 1e9;
+    reading.main_thread += std::atof(schedstat.c_str()) / 1e9;
   }
-  times.elapsed = seconds_on(CLOCK_MONOTONIC);
-  times.generator = seconds_on(CLOCK_THREAD_CPUTIME_ID);
-  return times;
+  if (servers_.writes) reading.writes = servers_.writes();
+  reading.elapsed = seconds_on(CLOCK_MONOTONIC);
+  reading.generator = seconds_on(CLOCK_THREAD_CPUTIME_ID);
+  return reading;
 }
 
 void stop_producers(Generator& generator, Traffic& traffic) {
@@ -60,7 +63,7 @@ void stop_producers(Generator& generator, Traffic& traffic) {
   generator.run_until([&] { return traffic.accepted == traffic.ledger.issued(); });
 }
 
-Sample measure_producers(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
+Sample measure_producers(Generator& generator, Traffic& traffic, const Servers& servers,
                          const Workload& workload, double seconds,
                          const std::function<void()>& await_visible) {
   const auto produce_for = [&](double time) {
@@ -81,7 +84,7 @@ Sample measure_producers(Generator& generator, Traffic& traffic, const std::vect
   return sample;
 }
 
-Sample measure_flow(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
+Sample measure_flow(Generator& generator, Traffic& traffic, const Servers& servers,
                     double seconds) {
   traffic.ahead_max = kFlowAheadMax;
   run_for(generator, kWarmUpSeconds);
@@ -92,10 +95,9 @@ Sample measure_flow(Generator& generator, Traffic& traffic, const std::vector<pi
   return meter.sample(std::min(traffic.accepted - accepted, traffic.acked - acked));
 }
 
-Sample measure_delivery(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
-                        double seconds) {
+Sample measure_delivery(Generator& generator, Traffic& traffic, const Servers& servers,
+                        const Workload& workload, double seconds) {
   const std::uint64_t first = traffic.ledger.issued();
-  const auto count = static_cast<std::uint64_t>(seconds * kDeliveriesPerSecond);
   std::vector<Clock::time_point> sent_at;
   std::vector<double> produces_ms, deliveries_ms;
   traffic.sent_at = &sent_at;
@@ -107,11 +109,16 @@ Sample measure_delivery(Generator& generator, Traffic& traffic, const std::vecto
   generator.run_until([&, start = Clock::now()] {
     const double elapsed = seconds_since(start);
     if (elapsed > seconds + kStallSecondsMax) throw std::runtime_error("a message did not arrive");
-    const auto due = static_cast<std::uint64_t>(elapsed * kDeliveriesPerSecond);
-    traffic.sent_max = first + std::min(count, 1 + due);
-    return deliveries_ms.size() == count && produces_ms.size() == count;
+    const std::uint64_t finished = std::min(deliveries_ms.size(), produces_ms.size());
+    const auto due = static_cast<std::uint64_t>(std::min(elapsed, seconds) * kDeliveriesPerSecond);
+    if (workload.kind == Workload::Kind::delivery) {
+      traffic.sent_max = first + 1 + due;
+    } else if (elapsed < seconds) {
+      traffic.sent_max = first + 1 + finished;
+    }
+    return elapsed >= seconds && first + finished == traffic.sent_max;
   });
-  Sample sample = meter.sample(count);
+  Sample sample = meter.sample(deliveries_ms.size());
   traffic.sent_at = nullptr;
   traffic.latencies_ms = nullptr;
   traffic.ledger.on_receive = nullptr;

@@ -5,6 +5,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "cmd/narad-bench/load.h"
@@ -23,9 +25,10 @@ struct Workload {
     flow,      // produces, consumes and acks at the same time; not for Redis
     failover,  // kills a node of a cluster under a light load
     // The others are for Narad only.
-    delivery,        // times each message of a light load, from its send to its delivery
-    first_messages,  // times the messages that make new partitions create their files
-    owner_lost,      // kills the owner of a topic's only partition, which has 100,000 messages
+    delivery,         // times each message of a light load, from its send to its delivery
+    single_delivery,  // likewise, but sends a message only when the previous one has arrived
+    first_messages,   // times the messages that make new partitions create their files
+    owner_lost,       // kills the owner of a topic's only partition, which has 100,000 messages
   };
   // What the topic of a cluster promises. NATS has only the first two.
   enum class Promise { none, deduplication, order };
@@ -37,9 +40,25 @@ struct Workload {
   int partitions = 3;          // of each of Narad's topics
   std::size_t topics = 1;      // each of several has one consumer; only for a cluster
   bool new_topic = false;      // a delivery is timed from the topic's first message on
-  int sync_delay_ms = 0;       // added to every sync of a cluster
   Promise promise = Promise::none;
   std::uint64_t keys = 65'536;  // at most that many
+};
+
+enum class Disks { local, cloud };
+
+// Returns the number of writes to the disks of all servers so far. Empty if they are not counted.
+using WriteCount = std::function<std::uint64_t()>;
+
+// Where the servers of one run keep their data.
+struct Storage {
+  std::vector<std::string> directories;  // an empty one for each server
+  WriteCount writes;
+};
+
+// The servers that a Meter observes.
+struct Servers {
+  std::vector<pid_t> pids{};
+  WriteCount writes{};
 };
 
 struct RunOptions {
@@ -49,49 +68,50 @@ struct RunOptions {
 
 struct Sample {
   double messages_per_second = 0;
-  double p50_ms = 0;                              // for Kind::latency and Kind::delivery
-  double p99_ms = 0;                              // for Kind::delivery
+  double p50_ms = 0;                              // for Kind::latency and deliveries
+  double p99_ms = 0;                              // for deliveries
   double produce_p50_ms = 0, produce_p99_ms = 0;  // likewise
-  double elapsed_ms = 0;  // for the kinds that time one event, and set nothing else
+  double elapsed_ms = 0;                          // for the kinds that time one event
   // CPU time for each message. The nodes of a cluster are added up.
   double server_us = 0;
   double main_thread_us = 0;
   double generator_us = 0;
+  std::optional<double> disk_writes{};  // likewise, if they are counted
 };
 
-// Measures elapsed time and CPU time from its construction.
+// Measures elapsed time, CPU time and disk writes from its construction.
 class Meter {
  public:
-  explicit Meter(std::vector<pid_t> servers);
+  explicit Meter(Servers servers);
   Sample sample(std::uint64_t messages) const;
 
  private:
-  struct Times {
+  struct Reading {
     double elapsed = 0, server = 0, main_thread = 0, generator = 0;
+    std::uint64_t writes = 0;
   };
-  Times read() const;
+  Reading read() const;
 
-  std::vector<pid_t> servers_;
-  Times start_;
+  Servers servers_;
+  Reading start_;
 };
 
 // Pauses the producers, and waits for the responses to their requests.
 void stop_producers(Generator& generator, Traffic& traffic);
 
-// Times the generator's producers. The clock starts and stops with no request in progress, after
+// Reading the generator's producers. The clock starts and stops with no request in progress, after
 // `await_visible` has returned.
-Sample measure_producers(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
+Sample measure_producers(Generator& generator, Traffic& traffic, const Servers& servers,
                          const Workload& workload, double seconds,
                          const std::function<void()>& await_visible);
 
-// Times the generator's producers and consumers together. The slower of the two counts.
-Sample measure_flow(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
-                    double seconds);
+// Reading the generator's producers and consumers together. The slower of the two counts.
+Sample measure_flow(Generator& generator, Traffic& traffic, const Servers& servers, double seconds);
 
-// Lets the generator's producers send at a steady, low rate, and times each message until a
-// consumer has it.
-Sample measure_delivery(Generator& generator, Traffic& traffic, const std::vector<pid_t>& servers,
-                        double seconds);
+// Lets the generator's producers send at a steady, low rate or one message at a time, and times
+// each message until a consumer has it.
+Sample measure_delivery(Generator& generator, Traffic& traffic, const Servers& servers,
+                        const Workload& workload, double seconds);
 
 // Stops the producers and lets the consumers finish. Throws unless they have received every
 // accepted message exactly once, and acked it.

@@ -43,11 +43,23 @@ std::size_t width_of(const std::string& text) {
       std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xc0) != 0x80; }));
 }
 
+// Returns the median of this build, followed by those of the other sides with their names.
+std::string format_disk_writes(const Comparison& comparison) {
+  std::string text;
+  for (std::size_t side = 0; side < kSides; ++side) {
+    if (comparison.disk_writes[side].empty()) continue;
+    if (side != kThisBuild) text += cat("; ", kReferenceNames[side], ": ");
+    text += format_ratio(median(comparison.disk_writes[side]));
+  }
+  return text;
+}
+
 std::vector<std::string> cells_of(const Comparison& comparison) {
   std::vector<std::string> cells{comparison.label};
   for (const auto& runs : comparison.runs) {
     cells.push_back(runs.empty() ? "" : format_value(median(runs), comparison.unit));
   }
+  cells.push_back(format_disk_writes(comparison));
   const auto ratio = ratio_of(comparison);
   cells.push_back(!ratio ? ""
                          : cat(format_ratio(ratio->median), " (", format_ratio(ratio->lowest),
@@ -91,7 +103,7 @@ std::string format_value(double value, Unit unit) {
 std::string render_table(const std::vector<Comparison>& comparisons) {
   std::vector<std::vector<std::string>> lines{{"Measurement"}};
   lines[0].insert(lines[0].end(), kSideNames.begin(), kSideNames.end());
-  lines[0].insert(lines[0].end(), {"Ratio (range)", "Target", "Result"});
+  lines[0].insert(lines[0].end(), {"Disk writes per message", "Ratio (range)", "Target", "Result"});
   for (const Comparison& comparison : comparisons) lines.push_back(cells_of(comparison));
 
   std::vector<std::string> text(lines.size(), "|");
@@ -160,11 +172,12 @@ std::string end_of_log(std::string_view server, std::string_view log) {
   return cat("\nThe end of the log of ", server, ":\n", log.substr(start));
 }
 
-std::optional<std::string> replace_section(const std::string& page, std::string_view text) {
-  const std::size_t begin = page.find(kSectionBegin);
+std::optional<std::string> replace_section(const std::string& page, std::string_view opening,
+                                           std::string_view text) {
+  const std::size_t begin = page.find(opening);
   const std::size_t end = page.find(kSectionEnd, begin);
   if (end == std::string::npos) return std::nullopt;
-  return cat(page.substr(0, begin), kSectionBegin, "\n", text, "\n", page.substr(end));
+  return cat(page.substr(0, begin), opening, "\n", text, "\n", page.substr(end));
 }
 
 }  // namespace narad::e2e::peers

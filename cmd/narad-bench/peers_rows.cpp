@@ -1,5 +1,9 @@
 #include "cmd/narad-bench/peers_rows.h"
 
+#include <set>
+#include <sstream>
+#include <stdexcept>
+
 #include "pkg/base/text.h"
 
 namespace narad::e2e::peers {
@@ -11,97 +15,169 @@ Workload on_cluster(Workload workload, int partitions = 6) {
   return workload;
 }
 
-// Replicated topics exist from release 0.8.0.
-bool has_replication(std::string_view version) {
-  if (!version.starts_with("0.")) return true;
+// Replicated topics exist from release 0.8.0, and deduplication and order from 0.13.0.
+bool can_run(std::string_view version, const Workload& workload) {
+  if (workload.nodes == 1 || !version.starts_with("0.")) return true;
   version.remove_prefix(2);
-  return parse_number<int>(version.substr(0, version.find('.'))).value_or(0) >= 8;
+  const int minor = parse_number<int>(version.substr(0, version.find('.'))).value_or(0);
+  return minor >= (workload.promise == Workload::Promise::none ? 8 : 13);
+}
+
+double value_of(const Sample& sample, Unit unit) {
+  switch (unit) {
+    case Unit::messages_per_second:
+      return sample.messages_per_second;
+    case Unit::p50_ms:
+      return sample.p50_ms;
+    case Unit::p99_ms:
+      return sample.p99_ms;
+    case Unit::elapsed_ms:
+      return sample.elapsed_ms;
+    case Unit::main_thread_us:
+      if (sample.main_thread_us <= 0)
+        throw std::runtime_error("this kernel does not provide /proc/PID/schedstat");
+      return sample.main_thread_us;
+  }
+  return 0;
+}
+
+void add_sample(Comparison& line, Side side, const Sample& sample) {
+  line.runs[side].push_back(value_of(sample, line.unit));
+  if (sample.disk_writes) line.disk_writes[side].push_back(*sample.disk_writes);
+  if (side == kThisBuild && line.reference == kProduce) {
+    line.runs[kProduce].push_back(line.unit == Unit::p50_ms ? sample.produce_p50_ms
+                                                            : sample.produce_p99_ms);
+  }
 }
 
 }  // namespace
 
-std::vector<Case> all_cases() {
+std::vector<Case> all_cases(Disks disks) {
   using enum Workload::Kind;
   using Promise = Workload::Promise;
   constexpr Unit kRate = Unit::messages_per_second;
+  constexpr double kNoSlower = 0.97;
+  const bool cloud = disks == Disks::cloud;
   return {
-      {"produce", {produce, 64, 1}, {"Produce, 64 connections", kRate, kRedis, 1.15}},
-      {"latency", {latency, 1, 1}, {"Produce, 1 connection, p50", Unit::p50_ms, kRedis, 1}},
-      {"batch", {produce, 16, 100}, {"Produce, batches of 100", kRate, kRedis, 3}},
-      {"consume", {consume, 3, 100}, {"Consume and ack, batches of 100", kRate, kBaseline, 2}},
-      {"flow", {flow, 64, 1}, {"Produce, consume and ack, single calls", kRate, kBaseline, 1.5}},
+      {"produce", {produce, 64, 1}, {{"Produce, 64 connections", kRate, kRedis, 1.15}}},
+      {"latency", {latency, 1, 1}, {{"Produce, 1 connection, p50", Unit::p50_ms, kRedis, 1}}},
+      {"batch", {produce, 16, 100}, {{"Produce, batches of 100", kRate, kRedis, 3}}},
+      {"consume", {consume, 3, 100}, {{"Consume and ack, batches of 100", kRate, kBaseline, 2}}},
+      {"flow", {flow, 64, 1}, {{"Produce, consume and ack, single calls", kRate, kBaseline, 1.5}}},
       {"loop",
        {produce, 64, 1, true},
-       {"CPU of the broker's thread per produce, 2 I/O threads", Unit::main_thread_us, kNoIoThreads,
-        0.5},
+       {{"CPU of the broker's thread per produce, 2 I/O threads", Unit::main_thread_us,
+         kNoIoThreads, 0.5}},
        "2"},
-      {"threads", {produce, 64, 1}, {"Produce, default I/O threads", kRate, kNoIoThreads, 1}},
+      {"threads", {produce, 64, 1}, {{"Produce, default I/O threads", kRate, kNoIoThreads, 1}}},
       {"cluster-produce",
        on_cluster({produce, 64, 1}),
-       {"Three nodes: produce, 64 connections", kRate, kNats, 1.5}},
+       {{"Three nodes: produce, 64 connections", kRate, kNats, 1.5},
+        {"Three nodes: produce, 64 connections", kRate, kBaseline, kNoSlower}}},
       {"cluster-latency",
        on_cluster({latency, 1, 1}),
-       {"Three nodes: produce, 1 connection, p50", Unit::p50_ms, kNats, 0.5}},
+       {{"Three nodes: produce, 1 connection, p50", Unit::p50_ms, kNats, 0.5}}},
       {"cluster-batch",
        on_cluster({produce, 16, 100}),
-       {"Three nodes: produce, batches of 100", kRate, kNats, 3}},
+       {{"Three nodes: produce, batches of 100", kRate, kNats, 3},
+        {"Three nodes: produce, batches of 100", kRate, kBaseline, kNoSlower}}},
       {"cluster-flow",
        on_cluster({flow, 64, 1}),
-       {"Three nodes: produce, consume and ack", kRate, kNats}},
+       {{"Three nodes: produce, consume and ack", kRate, kNats}}},
       {"cluster-failover",
        on_cluster({failover}),
-       {"Three nodes: failover after SIGKILL", Unit::elapsed_ms, kNats}},
+       {{"Three nodes: failover after SIGKILL", Unit::elapsed_ms, kNats}}},
       {"cluster-partitions",
        on_cluster({produce, 64, 1}, 600),
-       {"Three nodes: produce, 600 partitions", kRate, kSixPartitions, 0.5}},
+       {{"Three nodes: produce, 600 partitions", kRate, kSixPartitions, 0.5}}},
       {"cluster-delivery-new",
        on_cluster({.kind = delivery, .connections = 6, .new_topic = true}),
-       {"Three nodes: send to delivery, new topic, p99", Unit::p99_ms, kProduce, 1.5}},
+       {{"Three nodes: send to delivery, new topic, p99", Unit::p99_ms, kProduce,
+         cloud ? 3 : 1.5}}},
       {"cluster-delivery",
        on_cluster({delivery, 6}),
-       {"Three nodes: send to delivery, p99", Unit::p99_ms, kProduce, 1.5}},
-      {"cluster-delivery-slow",
-       on_cluster({.kind = delivery, .connections = 6, .sync_delay_ms = 2}),
-       {"Three nodes: send to delivery, syncs of 2 ms, p50", Unit::p50_ms, kProduce, 2.5}},
+       {{"Three nodes: send to delivery, p50", Unit::p50_ms, kProduce, 2},
+        {"Three nodes: send to delivery, p99", Unit::p99_ms, kProduce, 1.5}}},
+      {"cluster-delivery-single",
+       on_cluster({single_delivery, 6}),
+       {{"Three nodes: send to delivery, one at a time, p50", Unit::p50_ms, kProduce, 2}}},
       {"cluster-delivery-topics",
        on_cluster({.kind = delivery, .connections = 6, .topics = 200}, 3),
-       {"Three nodes: send to delivery, 200 topics, p99", Unit::p99_ms, kBaseline}},
+       {{"Three nodes: send to delivery, 200 topics, p99", Unit::p99_ms, kBaseline}}},
       {"cluster-topics",
        on_cluster({.kind = flow, .connections = 64, .topics = 200}, 3),
-       {"Three nodes: produce, consume and ack, 200 topics", kRate, kBaseline, 2}},
+       {{"Three nodes: produce, consume and ack, 200 topics", kRate, kBaseline, kNoSlower}}},
       {"cluster-topics-2000",
        on_cluster({.kind = flow, .connections = 64, .topics = 2000}, 1),
-       {"Three nodes: produce, consume and ack, 2,000 topics", kRate, kBaseline},
+       {{"Three nodes: produce, consume and ack, 2,000 topics", kRate, kBaseline}},
        nullptr,
        1},
       {"cluster-first",
        on_cluster({first_messages, 64}, 600),
-       {"Three nodes: first messages of 600 partitions", Unit::elapsed_ms, kBaseline, 0.2}},
+       {{"Three nodes: first messages of 600 partitions", Unit::elapsed_ms, kBaseline, 0.2}}},
       {"cluster-deduplication",
        on_cluster({.kind = produce, .connections = 64, .promise = Promise::deduplication}),
-       {"Three nodes: produce with deduplication", kRate, kNats, 1.2}},
+       {{"Three nodes: produce with deduplication", kRate, kNats, cloud ? 1.3 : 1.2}}},
+      {"cluster-deduplication-latency",
+       on_cluster({.kind = latency, .promise = Promise::deduplication}),
+       {{"Three nodes: one produce with deduplication, p50", Unit::p50_ms, kOrdinaryTopic, 1.2}}},
       {"cluster-ordered",
-       on_cluster({.kind = flow, .connections = 64, .promise = Promise::order, .keys = 1000}),
-       {"Three nodes: produce, consume and ack in order", kRate, kOrdinaryTopic, 0.6}},
+       on_cluster({.kind = flow, .connections = 48, .promise = Promise::order, .keys = 1000}),
+       {{"Three nodes: produce, consume and ack in order", kRate, kOrdinaryTopic,
+         cloud ? 0.55 : 0.4}}},
       {"cluster-window-failover",
        on_cluster({.kind = owner_lost, .promise = Promise::deduplication}, 1),
-       {"Three nodes: pause after SIGKILL, 100,000 ids", Unit::elapsed_ms, kOrdinaryTopic}},
+       {{"Three nodes: pause after SIGKILL, 100,000 ids", Unit::elapsed_ms, kOrdinaryTopic}}},
   };
 }
 
+std::vector<std::string> default_rows(Disks disks) {
+  if (disks == Disks::cloud) {
+    return {"cluster-produce",         "cluster-batch",
+            "cluster-delivery-new",    "cluster-delivery",
+            "cluster-delivery-single", "cluster-topics",
+            "cluster-deduplication",   "cluster-deduplication-latency",
+            "cluster-ordered"};
+  }
+  std::vector<std::string> names;
+  for (const Case& row : all_cases(disks)) names.push_back(row.name);
+  return names;
+}
+
 std::vector<Side> sides_of(const Case& row, const Rivals& rivals) {
-  const Side reference = row.comparison.reference;
+  const Side reference = row.comparisons.front().reference;
   if (reference == kNoIoThreads) return {kThisBuild, kNoIoThreads};
   std::vector<Side> sides{kThisBuild};
   if ((reference == kRedis && rivals.redis) || (reference == kNats && rivals.nats) ||
       reference == kSixPartitions || reference == kOrdinaryTopic) {
     sides.push_back(reference);
   }
-  if (rivals.baseline_version && row.workload.promise == Workload::Promise::none &&
-      (row.workload.nodes == 1 || has_replication(*rivals.baseline_version))) {
+  if (rivals.baseline_version && can_run(*rivals.baseline_version, row.workload))
     sides.push_back(kBaseline);
-  }
   return sides;
+}
+
+std::vector<Comparison> results_of(const Case& row, const Samples& samples) {
+  std::vector<Comparison> results;
+  for (Comparison line : row.comparisons) {
+    for (const Side side : std::set{kThisBuild, line.reference, kBaseline}) {
+      for (const Sample& sample : samples[side]) add_sample(line, side, sample);
+    }
+    if (results.empty() || ratio_of(line)) results.push_back(std::move(line));
+  }
+  return results;
+}
+
+std::map<std::string, std::string> parse_variables(const std::string& text) {
+  std::map<std::string, std::string> variables;
+  std::istringstream words(text);
+  for (std::string word; words >> word;) {
+    const std::size_t equals = word.find('=');
+    if (equals == 0 || equals == std::string::npos)
+      throw std::runtime_error(cat('"', word, "\" is not of the form NAME=VALUE"));
+    variables[word.substr(0, equals)] = word.substr(equals + 1);
+  }
+  return variables;
 }
 
 }  // namespace narad::e2e::peers

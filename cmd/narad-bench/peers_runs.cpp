@@ -36,11 +36,11 @@ std::string basic_authorization() {
 // Runs a workload on nodes that already have the topic.
 class NaradRun {
  public:
-  NaradRun(const std::vector<std::uint16_t>& ports, std::vector<pid_t> pids,
-           const Workload& workload, const RunOptions& options)
+  NaradRun(const std::vector<std::uint16_t>& ports, Servers servers, const Workload& workload,
+           const RunOptions& options)
       : workload_(workload),
         options_(options),
-        pids_(std::move(pids)),
+        servers_(std::move(servers)),
         http_(ports.front()),
         generator_(ports) {
     if (workload.authenticated) {
@@ -68,6 +68,7 @@ class NaradRun {
       case Workload::Kind::flow:
         return flow();
       case Workload::Kind::delivery:
+      case Workload::Kind::single_delivery:
         return delivery();
       case Workload::Kind::first_messages:
         return first_messages();
@@ -143,7 +144,7 @@ class NaradRun {
          count += kFirstMessagesAtOnce)
       fill(count);
     fill(kFirstMessagesPerPartition * workload_.partitions);
-    const Sample sample = measure_producers(generator_, traffic_, pids_, workload_,
+    const Sample sample = measure_producers(generator_, traffic_, servers_, workload_,
                                             options_.seconds, [this] { await_visible(); });
     if (options_.verify) add_consumers({.connections = kBulkConsumers, .batch = kBulkBatch});
     return sample;
@@ -163,7 +164,7 @@ class NaradRun {
     };
     consume_for(kWarmUpSeconds, backlog / 10);
     const std::uint64_t before = traffic_.acked;
-    const Meter meter(pids_);
+    const Meter meter(servers_);
     // Stops before the backlog ends, because the last consumes wait for messages.
     consume_for(options_.seconds, backlog - backlog / 20);
     return meter.sample(traffic_.acked - before);
@@ -174,7 +175,7 @@ class NaradRun {
     // The producers' head start takes seconds to reach the consumers of many topics.
     const double least_s = static_cast<double>(workload_.topics) / kTopicsSettledPerSecond;
     return measure_flow(
-        generator_, traffic_, pids_,
+        generator_, traffic_, servers_,
         workload_.topics == 1 ? options_.seconds : std::max(options_.seconds, least_s));
   }
 
@@ -208,15 +209,17 @@ class NaradRun {
   Sample delivery() {
     add_clients();
     if (!workload_.new_topic)
-      measure_delivery(generator_, traffic_, pids_, workload_.topics > 1 ? 3 : 1);
-    return measure_delivery(generator_, traffic_, pids_, options_.seconds);
+      measure_delivery(generator_, traffic_, servers_, workload_, workload_.topics > 1 ? 3 : 1);
+    return measure_delivery(generator_, traffic_, servers_, workload_, options_.seconds);
   }
 
   Sample first_messages() {
     add_producers(workload_);
     const auto start = Clock::now();
+    const Meter meter(servers_);
     fill(kFirstMessagesPerPartition * workload_.partitions);
-    const Sample sample{.elapsed_ms = seconds_since(start) * 1e3};
+    Sample sample = meter.sample(traffic_.accepted);
+    sample.elapsed_ms = seconds_since(start) * 1e3;
     if (options_.verify) add_consumers({.connections = kBulkConsumers, .batch = kBulkBatch});
     return sample;
   }
@@ -232,14 +235,14 @@ class NaradRun {
 
   const Workload workload_;
   const RunOptions options_;
-  const std::vector<pid_t> pids_;
+  const Servers servers_;
   Http http_;
   NaradCalls calls_;
   Traffic traffic_;
   Generator generator_;
 };
 
-Sample run_node(const NaradServer& server, const std::string& directory, const Workload& workload,
+Sample run_node(const NaradServer& server, const Storage& storage, const Workload& workload,
                 const RunOptions& options) {
   BrokerOptions settings;
   settings.binary = server.binary;
@@ -249,7 +252,7 @@ Sample run_node(const NaradServer& server, const std::string& directory, const W
     settings.env["NARAD_SECURITY_ENABLED"] = "true";
     settings.env["NARAD_ADMIN_PASSWORD"] = kPassword;
   }
-  Broker broker(directory + "/data", settings);
+  Broker broker(storage.directories.front(), settings);
   if (!broker.start()) throw std::runtime_error("Narad did not start: " + broker.why());
   try {
     Http http(broker.port());
@@ -259,7 +262,8 @@ Sample run_node(const NaradServer& server, const std::string& directory, const W
     if (!created || created->status != 201) {
       throw std::runtime_error("cannot create the topic: " + (created ? created->body : ""));
     }
-    return NaradRun({broker.port()}, {broker.child().pid()}, workload, options).run();
+    return NaradRun({broker.port()}, {{broker.child().pid()}, storage.writes}, workload, options)
+        .run();
   } catch (const std::runtime_error& error) {
     throw std::runtime_error(error.what() + end_of_log("the node", broker.log()));
   }
@@ -281,17 +285,6 @@ void create_replicated_topics(Cluster& cluster, const Workload& workload) {
             Duration(50))) {
     throw std::runtime_error("the copies of the topic are not in sync");
   }
-}
-
-// Returns a script that runs `binary` in its own process, and lets strace delay its syncs.
-std::string with_slow_syncs(const std::string& binary, const std::string& directory, int delay_ms) {
-  const std::string link = directory + "/narad", script = link + "-slow";
-  std::filesystem::create_symlink(std::filesystem::absolute(binary), link);
-  write_text(script, cat("#!/bin/sh\nexec strace -D -f --seccomp-bpf -qq -o /dev/null "
-                         "-e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_exit=",
-                         delay_ms, "ms \"${0%-slow}\" \"$@\"\n"));
-  std::filesystem::permissions(script, std::filesystem::perms::owner_all);
-  return script;
 }
 
 // Returns the time from the kill until the partition has a message that was sent after it.
@@ -322,23 +315,24 @@ Sample lose_owner(Cluster& cluster) {
   return sample;
 }
 
-Sample run_cluster(const NaradServer& server, const std::string& directory,
-                   const Workload& workload, const RunOptions& options) {
-  ClusterOptions settings{
-      .nodes = workload.nodes, .env = server.env, .testing = false, .binary = server.binary};
+Sample run_cluster(const NaradServer& server, const Storage& storage, const Workload& workload,
+                   const RunOptions& options) {
+  ClusterOptions settings{.nodes = workload.nodes,
+                          .env = server.env,
+                          .testing = false,
+                          .binary = server.binary,
+                          .directories = storage.directories};
   settings.env["NARAD_TOPIC_MAX_PARTITIONS"] = cat(std::max(workload.partitions, 100));
-  if (workload.sync_delay_ms > 0)
-    settings.binary = with_slow_syncs(server.binary, directory, workload.sync_delay_ms);
   Cluster cluster(settings);
   if (!cluster.start()) throw std::runtime_error("the cluster did not start: " + cluster.why());
-  std::vector<pid_t> pids(cluster.size());
-  for (std::size_t i = 0; i < pids.size(); ++i) pids[i] = cluster.node(i).child().pid();
-  Sample sample;
+  Servers servers{.writes = storage.writes};
+  for (std::size_t i = 0; i < cluster.size(); ++i)
+    servers.pids.push_back(cluster.node(i).child().pid());
   try {
     create_replicated_topics(cluster, workload);
-    sample = workload.kind == Workload::Kind::owner_lost
-                 ? lose_owner(cluster)
-                 : NaradRun(ports_of(cluster), pids, workload, options).run();
+    return workload.kind == Workload::Kind::owner_lost
+               ? lose_owner(cluster)
+               : NaradRun(ports_of(cluster), servers, workload, options).run();
   } catch (const std::runtime_error& error) {
     std::string text = error.what();
     for (std::size_t i = 0; i < cluster.size(); ++i) {
@@ -346,17 +340,16 @@ Sample run_cluster(const NaradServer& server, const std::string& directory,
     }
     throw std::runtime_error(text);
   }
-  // The caller deletes the files later, when that cannot slow another run.
-  for (std::size_t i = 0; i < cluster.size(); ++i) cluster.node(i).kill9();
-  std::filesystem::rename(cluster.directory(), directory + "/data");
-  return sample;
 }
 
-Sample run_narad_failover(const NaradServer& server, const RunOptions& options) {
+Sample run_narad_failover(const NaradServer& server, const Storage& storage,
+                          const RunOptions& options) {
   const Result<Outage> outage = measure_outage({.fault = Fault::kill,
                                                 .of_leader = true,
                                                 .binary = server.binary,
-                                                .count_messages = options.verify});
+                                                .count_messages = options.verify,
+                                                .env = server.env,
+                                                .directories = storage.directories});
   if (!outage) throw std::runtime_error(outage.error().text());
   return {.elapsed_ms =
               1e3 * std::max(outage.value().accepts_again_s, outage.value().delivers_again_s)};
@@ -364,19 +357,20 @@ Sample run_narad_failover(const NaradServer& server, const RunOptions& options) 
 
 }  // namespace
 
-Sample run_narad(const NaradServer& server, const std::string& directory, const Workload& workload,
+Sample run_narad(const NaradServer& server, const Storage& storage, const Workload& workload,
                  const RunOptions& options) {
-  if (workload.kind == Workload::Kind::failover) return run_narad_failover(server, options);
-  return workload.nodes == 1 ? run_node(server, directory, workload, options)
-                             : run_cluster(server, directory, workload, options);
+  if (workload.kind == Workload::Kind::failover)
+    return run_narad_failover(server, storage, options);
+  return workload.nodes == 1 ? run_node(server, storage, workload, options)
+                             : run_cluster(server, storage, workload, options);
 }
 
-Sample run_redis(const std::string& binary, const std::string& directory, const Workload& workload,
+Sample run_redis(const std::string& binary, const Storage& storage, const Workload& workload,
                  const RunOptions& options) {
   const std::uint16_t port = free_ports(1).front();
-  Child redis({binary, "--bind", "127.0.0.1", "--port", cat(port), "--dir", directory,
-               "--appendonly", "yes", "--appendfsync", "always", "--save", "",
-               "--auto-aof-rewrite-percentage", "0"});
+  Child redis({binary, "--bind", "127.0.0.1", "--port", cat(port), "--dir",
+               storage.directories.front(), "--appendonly", "yes", "--appendfsync", "always",
+               "--save", "", "--auto-aof-rewrite-percentage", "0"});
   // Redis exits if the port is taken, so this line proves that the port belongs to this child.
   if (!redis.line_with("Ready to accept connections", std::chrono::seconds(30))) {
     throw std::runtime_error("Redis did not start: " + redis.out() + redis.err());
@@ -388,8 +382,8 @@ Sample run_redis(const std::string& binary, const std::string& directory, const 
     generator.add(redis_producer(traffic, workload.batch));
   }
   // An entry is readable as soon as XADD has replied, so there is nothing to wait for.
-  const Sample sample =
-      measure_producers(generator, traffic, {redis.pid()}, workload, options.seconds, [] {});
+  const Sample sample = measure_producers(generator, traffic, {{redis.pid()}, storage.writes},
+                                          workload, options.seconds, [] {});
   if (options.verify) {
     generator.add(redis_reader(traffic.ledger, finished));
     generator.run_until([&] { return finished; });

@@ -1,5 +1,5 @@
 #pragma once
-// One run of the peers benchmark: start Narad or Redis on an empty directory, warm it up, measure
+// One run of the peers benchmark: start Narad or Redis on empty storage, warm it up, measure
 // one workload, and check that every accepted message is there. All calls block, and throw
 // std::runtime_error on any failure.
 #include <map>
@@ -15,9 +15,9 @@ struct NaradServer {
 };
 
 // Runs one node or a cluster, as `workload` says.
-Sample run_narad(const NaradServer& server, const std::string& directory, const Workload& workload,
+Sample run_narad(const NaradServer& server, const Storage& storage, const Workload& workload,
                  const RunOptions& options);
-Sample run_redis(const std::string& binary, const std::string& directory, const Workload& workload,
+Sample run_redis(const std::string& binary, const Storage& storage, const Workload& workload,
                  const RunOptions& options);
 
 }  // namespace narad::e2e::peers

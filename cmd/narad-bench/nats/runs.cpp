@@ -17,7 +17,8 @@ std::runtime_error wrong_count(std::uint64_t accepted, std::uint64_t stored) {
   return std::runtime_error(cat(accepted, " messages were accepted, but the stream has ", stored));
 }
 
-Sample run_nats_load(NatsServers& servers, const Workload& workload, const RunOptions& options) {
+Sample run_nats_load(NatsServers& servers, const Storage& storage, const Workload& workload,
+                     const RunOptions& options) {
   Traffic traffic;
   traffic.deduplicated = workload.promise != Workload::Promise::none;
   Generator generator(servers.ports());
@@ -29,14 +30,14 @@ Sample run_nats_load(NatsServers& servers, const Workload& workload, const RunOp
   for (int i = 0; i < workload.connections; ++i) {
     generator.add(nats_producer(traffic, new_nats_inbox(), workload.batch));
   }
+  const Servers metered{servers.pids(), storage.writes};
   Sample sample;
   if (workload.kind == Workload::Kind::flow) {
     add_consumers(workload.connections, workload.batch, NatsAcks::each);
-    sample = measure_flow(generator, traffic, servers.pids(), options.seconds);
+    sample = measure_flow(generator, traffic, metered, options.seconds);
   } else {
     // A message is readable as soon as it is confirmed, so there is nothing to wait for.
-    sample =
-        measure_producers(generator, traffic, servers.pids(), workload, options.seconds, [] {});
+    sample = measure_producers(generator, traffic, metered, workload, options.seconds, [] {});
     if (options.verify) add_consumers(1, kBulkBatch, NatsAcks::none);
   }
   if (!options.verify) return sample;
@@ -93,13 +94,14 @@ Sample run_nats_failover(NatsServers& servers, const RunOptions& options) {
 
 }  // namespace
 
-Sample run_nats(const std::string& binary, const std::string& directory, const Workload& workload,
+Sample run_nats(const std::string& binary, const Storage& storage, const Workload& workload,
                 const RunOptions& options) {
-  NatsServers servers(binary, directory, workload.nodes);
+  NatsServers servers(binary, storage.directories);
   try {
     servers.create_stream();
-    return workload.kind == Workload::Kind::failover ? run_nats_failover(servers, options)
-                                                     : run_nats_load(servers, workload, options);
+    return workload.kind == Workload::Kind::failover
+               ? run_nats_failover(servers, options)
+               : run_nats_load(servers, storage, workload, options);
   } catch (const std::runtime_error& error) {
     throw std::runtime_error(error.what() + servers.logs());
   }

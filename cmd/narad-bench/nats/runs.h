@@ -7,8 +7,8 @@
 
 namespace narad::e2e::peers {
 
-// Runs any workload except Kind::consume, on `workload.nodes` servers.
-Sample run_nats(const std::string& binary, const std::string& directory, const Workload& workload,
+// Runs any workload that is not only for Narad, with a server in each directory of `storage`.
+Sample run_nats(const std::string& binary, const Storage& storage, const Workload& workload,
                 const RunOptions& options);
 
 }  // namespace narad::e2e::peers

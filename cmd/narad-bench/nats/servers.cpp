@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <stdexcept>
-#include <utility>
 
 #include "cmd/narad-bench/nats/connection.h"
 #include "cmd/narad-bench/peers_report.h"
@@ -12,18 +11,18 @@
 
 namespace narad::e2e::peers {
 
-NatsServers::NatsServers(const std::string& binary, std::string directory, std::size_t count)
-    : directory_(std::move(directory)) {
+NatsServers::NatsServers(const std::string& binary, const std::vector<std::string>& directories) {
+  const std::size_t count = directories.size();
   const std::vector<std::uint16_t> ports = free_ports(2 * count);  // for clients, then for routes
   std::string routes;
   for (std::size_t i = 0; i < count; ++i)
     routes += cat("\"nats://127.0.0.1:", ports[count + i], "\"\n");
   for (std::size_t i = 0; i < count; ++i) {
     const std::string name = cat("n", i);
-    const std::string path = cat(directory_, "/", name);
+    const std::string path = directory_ / name;
     std::string config = cat("server_name: ", name, "\nlisten: \"127.0.0.1:", ports[i], "\"\n");
     config += cat("log_file: \"", path, ".log\"\n");
-    config += cat("jetstream {\nstore_dir: \"", path, "\"\nsync_interval: always\n}\n");
+    config += cat("jetstream {\nstore_dir: \"", directories[i], "\"\nsync_interval: always\n}\n");
     config += cat("cluster {\nname: peers\nlisten: \"127.0.0.1:", ports[count + i], "\"\n");
     config += cat("routes: [\n", routes, "]\n}\n");
     write_text(path + ".conf", config);
@@ -36,7 +35,7 @@ NatsServers::NatsServers(const std::string& binary, std::string directory, std::
 void NatsServers::create_stream() {
   // A server exits if its port is taken, so this line proves that the port belongs to this child.
   for (const Server& server : servers_) {
-    const std::string log = cat(directory_, "/", server.name, ".log");
+    const std::string log = directory_ / (server.name + ".log");
     const auto ready = [&] { return read_text(log).find("Server is ready") != std::string::npos; };
     if (!soon([&] { return ready() || !server.process->running(); }) || !ready()) {
       throw std::runtime_error(cat("the NATS server ", server.name, " did not start"));
@@ -91,8 +90,8 @@ void NatsServers::kill_leader() {
 std::string NatsServers::logs() {
   std::string text;
   for (const Server& server : servers_) {
-    text += end_of_log(
-        server.name, server.process->err() + read_text(cat(directory_, "/", server.name, ".log")));
+    text += end_of_log(server.name,
+                       server.process->err() + read_text(directory_ / (server.name + ".log")));
   }
   return text;
 }

@@ -15,7 +15,8 @@ namespace narad::e2e::peers {
 
 class NatsServers {
  public:
-  NatsServers(const std::string& binary, std::string directory, std::size_t count);
+  // Starts a server for each data directory.
+  NatsServers(const std::string& binary, const std::vector<std::string>& directories);
 
   // Creates the stream with a replica on each server, and waits until they are all current.
   void create_stream();
@@ -46,7 +47,7 @@ class NatsServers {
   // Returns the response of an INFO call, once it names a leader whose followers are all current.
   std::string await_replicas(const std::string& api) const;
 
-  const std::string directory_;
+  const TempDir directory_;  // for the configurations and the logs
   std::deque<Server> servers_;
 };
 

@@ -119,7 +119,8 @@ void Cluster::make_node(std::size_t i, std::uint16_t http_port, const std::strin
   }
   broker.testing = options_.testing;
   broker.binary = options_.binary;
-  nodes_.push_back(std::make_unique<Broker>(dir_ / id(i), std::move(broker)));
+  const std::string data = i < options_.directories.size() ? options_.directories[i] : dir_ / id(i);
+  nodes_.push_back(std::make_unique<Broker>(data, std::move(broker)));
 }
 
 bool Cluster::add() {

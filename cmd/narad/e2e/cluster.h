@@ -32,6 +32,8 @@ struct ClusterOptions {
   // The nodes reach each other only through a Relay. On loopback that is Cluster::relay(), and no
   // node can be added. In a Network, the test runs the relay.
   bool through_relay = false;
+  // The data directories of the first nodes. The others are in Cluster::directory().
+  std::vector<std::string> directories{};
 };
 
 // Nodes are named "n0", "n1", … and keep their ports across restarts. In a test, n0 has two I/O
