@@ -58,6 +58,9 @@ std::vector<Case> all_cases(Disks disks) {
   constexpr Unit kRate = Unit::messages_per_second;
   constexpr double kNoSlower = 0.97;
   const bool cloud = disks == Disks::cloud;
+  const auto local_only = [cloud](double target) {
+    return cloud ? std::nullopt : std::optional(target);
+  };
   return {
       {"produce", {produce, 64, 1}, {{"Produce, 64 connections", kRate, kRedis, 1.15}}},
       {"latency", {latency, 1, 1}, {{"Produce, 1 connection, p50", Unit::p50_ms, kRedis, 1}}},
@@ -72,14 +75,14 @@ std::vector<Case> all_cases(Disks disks) {
       {"threads", {produce, 64, 1}, {{"Produce, default I/O threads", kRate, kNoIoThreads, 1}}},
       {"cluster-produce",
        on_cluster({produce, 64, 1}),
-       {{"Three nodes: produce, 64 connections", kRate, kNats, 1.5},
+       {{"Three nodes: produce, 64 connections", kRate, kNats, local_only(1.5)},
         {"Three nodes: produce, 64 connections", kRate, kBaseline, kNoSlower}}},
       {"cluster-latency",
        on_cluster({latency, 1, 1}),
        {{"Three nodes: produce, 1 connection, p50", Unit::p50_ms, kNats, 0.5}}},
       {"cluster-batch",
        on_cluster({produce, 16, 100}),
-       {{"Three nodes: produce, batches of 100", kRate, kNats, 3},
+       {{"Three nodes: produce, batches of 100", kRate, kNats, local_only(3)},
         {"Three nodes: produce, batches of 100", kRate, kBaseline, kNoSlower}}},
       {"cluster-flow",
        on_cluster({flow, 64, 1}),

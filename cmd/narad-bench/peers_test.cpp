@@ -1,10 +1,11 @@
 // The parts of the peers benchmark that do no I/O: the checker, the parsers, the NATS clients, the
-// rows and the report.
+// rows, the report and the timing of a cloud volume.
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <stdexcept>
 
+#include "cmd/narad-bench/disks/schedule.h"
 #include "cmd/narad-bench/nats/clients.h"
 #include "cmd/narad-bench/nats/wire.h"
 #include "cmd/narad-bench/peers_report.h"
@@ -250,9 +251,13 @@ TEST(PeersNatsClients, PullBeforeTheServerKnowsTheConsumer_IsRepeated) {
 
 using Sides = std::vector<Side>;
 
+Case row_named(std::string_view name, Disks disks = Disks::local) {
+  const std::vector<Case> cases = all_cases(disks);
+  return cases.at(std::ranges::find(cases, name, &Case::name) - cases.begin());
+}
+
 Sides sides_in(std::string_view row, const Rivals& rivals) {
-  const std::vector<Case> cases = all_cases();
-  return sides_of(cases.at(std::ranges::find(cases, row, &Case::name) - cases.begin()), rivals);
+  return sides_of(row_named(row), rivals);
 }
 
 TEST(PeersRows, Row_RunsItsReferenceAndTheBaseline) {
@@ -278,6 +283,83 @@ TEST(PeersRows, BaselineWithoutReplication_RunsOnlyOnOneNode) {
               (Sides{kThisBuild, kBaseline}))
         << version;
   }
+}
+
+TEST(PeersRows, BaselineWithDeduplication_RunsOnSuchTopics) {
+  EXPECT_EQ(sides_in("cluster-ordered", {.baseline_version = "0.13.0"}),
+            (Sides{kThisBuild, kOrdinaryTopic, kBaseline}));
+}
+
+TEST(PeersRows, DefaultRowsOnCloudDisks_HaveThreeNodesAndATarget) {
+  for (const std::string& name : default_rows(Disks::cloud)) {
+    const Case row = row_named(name, Disks::cloud);
+    EXPECT_EQ(row.workload.nodes, 3U) << name;
+    EXPECT_TRUE(row.comparisons.back().target) << name;
+  }
+  EXPECT_EQ(default_rows(Disks::local).size(), all_cases(Disks::local).size());
+}
+
+using Values = std::vector<double>;
+
+TEST(PeersRows, Delivery_DividesEachPercentileByThatOfItsProduces) {
+  Samples samples;
+  samples[kThisBuild] = {{.p50_ms = 6, .p99_ms = 20, .produce_p50_ms = 2, .produce_p99_ms = 4}};
+  const auto results = results_of(row_named("cluster-delivery"), samples);
+  ASSERT_EQ(results.size(), 2U);
+  EXPECT_EQ(ratio_of(results[0]).value().median, 3);
+  EXPECT_EQ(ratio_of(results[1]).value().median, 5);
+  EXPECT_EQ(results[0].disk_writes[kThisBuild], Values{});
+}
+
+TEST(PeersRows, RatioToTheBaseline_AppearsOnlyIfTheBaselineRan) {
+  Samples samples;
+  samples[kThisBuild] = {{.messages_per_second = 600, .disk_writes = 0.5}};
+  EXPECT_EQ(results_of(row_named("cluster-produce"), samples).size(), 1U);
+  samples[kNats] = {{.messages_per_second = 200, .disk_writes = 1}};
+  samples[kBaseline] = {{.messages_per_second = 800, .disk_writes = 2}};
+  const auto results = results_of(row_named("cluster-produce"), samples);
+  ASSERT_EQ(results.size(), 2U);
+  EXPECT_EQ(ratio_of(results[0]).value().median, 3);
+  EXPECT_EQ(ratio_of(results[1]).value().median, 0.75);
+  EXPECT_FALSE(ratio_of(results[1]).value().met);
+  EXPECT_EQ(results[1].disk_writes[kBaseline], Values{2});
+  EXPECT_EQ(results[1].runs[kNats], Values{});
+}
+
+TEST(PeersRows, Variables_AreSplitAtSpacesAndTheFirstEqualsSign) {
+  using Variables = std::map<std::string, std::string>;
+  EXPECT_EQ(parse_variables(""), Variables{});
+  EXPECT_EQ(parse_variables(" A=1  B=x=y,z C="),
+            (Variables{{"A", "1"}, {"B", "x=y,z"}, {"C", ""}}));
+  EXPECT_EQ(failure_of([] { parse_variables("A=1 B"); }), R"("B" is not of the form NAME=VALUE)");
+  EXPECT_EQ(failure_of([] { parse_variables("=1"); }), R"("=1" is not of the form NAME=VALUE)");
+}
+
+// Adds `count` operations at once, and returns the milliseconds until the last one completes.
+double last_completion_ms(VolumeSchedule& schedule, std::chrono::seconds at, int count,
+                          std::uint32_t bytes) {
+  const VolumeSchedule::Time now(at);
+  VolumeSchedule::Time due;
+  for (int i = 0; i < count; ++i) due = schedule.add(now, bytes);
+  return std::chrono::duration<double, std::milli>(due - now).count();
+}
+
+TEST(PeersVolumeSchedule, OperationsWithinTheBurst_OverlapAndTakeOneMillisecond) {
+  VolumeSchedule schedule;
+  EXPECT_EQ(last_completion_ms(schedule, std::chrono::seconds(0), 150, 4096), 1);
+  EXPECT_GT(last_completion_ms(schedule, std::chrono::seconds(0), 1, 4096), 1);
+}
+
+TEST(PeersVolumeSchedule, SaturatedVolume_KeepsBothLimitsHoweverLongItWasIdle) {
+  constexpr double kSecondLessBurstPlusLatency = 1000 - 50 + 1;
+  VolumeSchedule schedule;
+  EXPECT_NEAR(last_completion_ms(schedule, std::chrono::seconds(0), 3000, 4096),
+              kSecondLessBurstPlusLatency, 0.01);
+  EXPECT_NEAR(last_completion_ms(schedule, std::chrono::seconds(60), 500, 256 << 10),
+              kSecondLessBurstPlusLatency, 0.01);
+  // A small operation waits behind the large ones.
+  EXPECT_GT(last_completion_ms(schedule, std::chrono::seconds(60), 1, 512),
+            kSecondLessBurstPlusLatency);
 }
 
 std::vector<Comparison> example() {
@@ -312,6 +394,16 @@ TEST(PeersReport, RowWithoutATarget_HasARatioAndIsNeverMissed) {
   EXPECT_TRUE(ratio_of(row).value().met);
 }
 
+TEST(PeersReport, DiskWrites_AreTheMediansOfEachSide) {
+  Comparison row{"Rate", Unit::messages_per_second, kNats};
+  row.disk_writes[kThisBuild] = {9, 1, 2};
+  row.disk_writes[kNats] = {0.03};
+  EXPECT_EQ(render_table({row}), R"(| Measurement | Disk writes per message | Target |
+|-------------|-------------------------|--------|
+| Rate        | 2.00; NATS: 0.0300      | none   |
+)");
+}
+
 TEST(PeersReport, Chart_ScalesTheBarsOfEachRowFromZero) {
   const std::string chart = render_chart(example());
   std::size_t at = 0;
@@ -331,11 +423,16 @@ TEST(PeersReport, EndOfLog_HasTheLastTenLines) {
 }
 
 TEST(PeersReport, Page_ChangesOnlyBetweenItsMarkers) {
-  EXPECT_EQ(replace_section(cat("a\n", kSectionBegin, "old\n", kSectionEnd, "z\n"), "new\n"),
-            cat("a\n", kSectionBegin, "\nnew\n\n", kSectionEnd, "z\n"));
-  EXPECT_FALSE(replace_section(cat(kSectionBegin, "old\n"), "new\n"));
-  EXPECT_FALSE(replace_section(cat("old\n", kSectionEnd), "new\n"));
-  EXPECT_TRUE(replace_section(read_text("docs/benchmarks.md"), "new\n"));
+  const std::string local = cat("a\n", kSectionBegin, "old\n", kSectionEnd);
+  const std::string cloud = cat(kCloudSectionBegin, "old\n", kSectionEnd, "z\n");
+  EXPECT_EQ(replace_section(local + cloud, kSectionBegin, "new\n"),
+            cat("a\n", kSectionBegin, "\nnew\n\n", kSectionEnd, cloud));
+  EXPECT_EQ(replace_section(local + cloud, kCloudSectionBegin, "new\n"),
+            cat(local, kCloudSectionBegin, "\nnew\n\n", kSectionEnd, "z\n"));
+  EXPECT_FALSE(replace_section(cat(kSectionBegin, "old\n"), kSectionBegin, "new\n"));
+  EXPECT_FALSE(replace_section(cloud, kSectionBegin, "new\n"));
+  for (const std::string_view opening : {kSectionBegin, kCloudSectionBegin})
+    EXPECT_TRUE(replace_section(read_text("docs/benchmarks.md"), opening, "new\n"));
 }
 
 }  // namespace
