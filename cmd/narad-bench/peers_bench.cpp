@@ -24,7 +24,7 @@ namespace fs = std::filesystem;
 constexpr const char* kPage = "docs/benchmarks.md";
 constexpr const char* kChart = "docs/benchmarks.svg";
 
-// Set by SIGINT and SIGTERM. The benchmark then stops with an exception, which releases its
+// Set by SIGINT, SIGTERM and SIGHUP. The benchmark then stops with an exception, which releases its
 // storage.
 volatile std::sig_atomic_t interrupted = 0;
 
@@ -315,7 +315,8 @@ int main(int argc, char** argv) {
   using namespace narad::e2e::peers;
   ::setenv("NARAD_BUILD_DIR", "build/release", 0);
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
-  for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { interrupted = 1; });
+  for (const int number : {SIGINT, SIGTERM, SIGHUP})
+    std::signal(number, [](int) { interrupted = 1; });
   try {
     Options options;
     if (const auto status = parse_options(argc, argv, options)) return *status;
