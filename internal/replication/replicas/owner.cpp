@@ -291,6 +291,17 @@ void Owner::written(seglog::Chunk frames) {
   update();
 }
 
+void Owner::wrote_nothing() {
+  end_round_if_committed();
+  progress_.notify_all();
+}
+
+void Owner::end_round_if_committed() {
+  if (!log_->writing_since() && log_->hwm() == log_->view()->hwm &&
+      (!leases_.is_awaited() || leases_.writes_are_committed()))
+    rounds_->end();
+}
+
 void Owner::write_failed(const Error& why) {
   recent_.clear();
   context_.note_write_failure(id_);
@@ -340,6 +351,7 @@ void Owner::update() {
   if (leases_.confirm(todo.leases))
     context_.partitions.confirmed_leases().note(id_, {incarnation_, row->reset_id},
                                                 {leases_.version().epoch, todo.leases});
+  end_round_if_committed();
   if (todo.began_waiting) activity_.notify_all();
   if (todo.proposes) decide_.notify_all();
   if (!todo.refusal.empty()) refuse(std::move(todo.refusal));

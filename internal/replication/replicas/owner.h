@@ -20,6 +20,7 @@
 #include "internal/replication/replicas/disk_copy.h"
 #include "internal/replication/replicas/move_progress.h"
 #include "internal/replication/replicas/owner_core.h"
+#include "internal/replication/replicas/rounds.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
@@ -62,9 +63,10 @@ class Owner final : public storage::ReplicaRole,
 
  private:
   void batch_queued() override;
+  Task<void> turn_to_write() override { return Rounds::join(rounds_); }
   void syncing(seglog::Chunk frames) override;
   void written(seglog::Chunk frames) override;
-  void wrote_nothing() override { progress_.notify_all(); }
+  void wrote_nothing() override;
   void write_failed(const Error& why) override;
   void leases_writing() override;
   void leases_written() override;
@@ -84,6 +86,7 @@ class Owner final : public storage::ReplicaRole,
   Task<void> recover_from(Error failure);
   // Applies what has become known: commits records, and lets new ones in or not.
   void update();
+  void end_round_if_committed();
   void refuse(std::string why);
   // These apply to the log, and to the journal of leases.
   void hold_commits();
@@ -154,6 +157,7 @@ class Owner final : public storage::ReplicaRole,
   const std::function<void()> reopen_;
 
   OwnerCore core_;
+  const std::shared_ptr<Rounds> rounds_ = std::make_shared<Rounds>(context_.env);
   RaftIndex seen_version_{0};
   bool has_led_ = false;  // since the partition was opened, so its log is complete
   bool resigning_ = false;

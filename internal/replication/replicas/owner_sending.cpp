@@ -20,6 +20,7 @@ constexpr Nanos kSendRetryMin = std::chrono::milliseconds(50);
 constexpr Nanos kSendRetryMax = std::chrono::seconds(1);
 // How long a new high watermark waits for bytes to travel with.
 constexpr Nanos kWatermarkDelay = std::chrono::milliseconds(500);
+constexpr Nanos kFramesDelay = std::chrono::milliseconds(1);
 // A follower stores the consumer state a second after it has taken it.
 constexpr Nanos kStorageDelay = std::chrono::milliseconds(1250);
 // Frames and a copy that would not fit into one call together are sent one after the other.
@@ -82,6 +83,10 @@ Task<void> Owner::wait_for_news(std::size_t follower) {
     if (due->passed(context_.env)) break;
     (void)co_await news_.wait_for(due->left(context_.env));
   }
+  // Frames that are about to be offered would otherwise wait for this whole call.
+  if (const OwnLog own = own_log();
+      log_->writing_since() && !own.syncing_end && core_.end_of(follower) == own.end)
+    (void)co_await news_.wait_for(kFramesDelay);
 }
 
 Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {

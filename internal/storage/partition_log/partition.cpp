@@ -12,6 +12,8 @@ namespace narad {
 namespace {
 
 constexpr std::size_t kRecordOverhead = 64;  // counted per queued record
+// Above this, writing beside the transfer of the last group saves more than gathering does.
+constexpr std::size_t kGatheredBytesMax = 128U << 10U;
 
 seglog::AppendBatch to_append_batch(const CommitBatch& batch) {
   seglog::AppendBatch out;
@@ -322,9 +324,11 @@ std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
 // frames are written, synced and read back, the gate is checked again, and the high watermark and
 // origin table have advanced.
 Task<void> Partition::commit_group() {
+  if (observer_ != nullptr && queued_bytes_ < kGatheredBytesMax)
+    co_await observer_->turn_to_write();
   if (options_.remote && options_.remote->may_append() == Appending::undecided)
     co_await options_.remote->decide_appending();
-  if (!accepting_) co_return;  // commits were held during that wait
+  if (!accepting_) co_return;  // commits were held during those waits
   std::vector<std::shared_ptr<Request>> group = next_group();
   if (group.empty()) co_return;
   std::vector<seglog::AppendBatch> batches;

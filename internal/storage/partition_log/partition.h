@@ -60,6 +60,9 @@ class WriteObserver {
   virtual ~WriteObserver() = default;
   // A batch has arrived. Called for every batch, so it must be cheap.
   virtual void batch_queued() = 0;
+  // Returns, within milliseconds, when a small write is to begin. The task may outlive the
+  // observer.
+  virtual Task<void> turn_to_write() = 0;
   // The frames continue view(), and are being synced. written() or write_failed() follows. After a
   // failure their offsets are used again, so the epoch must end. Not called for every write.
   virtual void syncing(seglog::Chunk frames) = 0;

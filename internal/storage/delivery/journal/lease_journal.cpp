@@ -105,6 +105,7 @@ Task<void> LeaseJournal::run() {
   for (bool last = false; !last;) {
     while (!closing_ && !(dirty_ && begun_)) co_await work_.wait();
     if (failure_ && !closing_) (void)co_await work_.wait_for(kLeaseWriteRetry);
+    if (observer_ != nullptr && !closing_) co_await observer_->turn_to_write();
     last = closing_;
     if (dirty_ && begun_) co_await write();
     options_.on_readiness();

@@ -24,6 +24,8 @@ Task<void> remove_padding(Env& env, std::shared_ptr<LeaseFile> file);
 class LeaseObserver {
  public:
   virtual ~LeaseObserver() = default;
+  // Returns, within milliseconds, when a write is to begin. The task may outlive the observer.
+  virtual Task<void> turn_to_write() = 0;
   virtual void leases_writing() = 0;
   virtual void leases_written() = 0;
   virtual void leases_failed(const Error& why) = 0;
@@ -89,7 +91,8 @@ class LeaseJournal {
   LeaseUpdate since(std::uint64_t sequence) const;
   // Returns whether that is news.
   bool confirm(std::uint64_t sequence);
-  bool all_committed() const { return !dirty_ && committed() >= last_begun_; }
+  bool writes_are_committed() const { return committed() >= last_begun_; }
+  bool all_committed() const { return !dirty_ && writes_are_committed(); }
   std::optional<Nanos> writing_since() const { return writing_since_; }
 
  private:
