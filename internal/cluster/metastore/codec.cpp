@@ -97,6 +97,7 @@ void describe(DecodedTopic& row, json::Table& f) {
   f.optional("deduplication_window_ms", t.ordering.window_ms);
   f.optional("topic_scope", t.ordering.topic_scope);
   describe_appended_settings(t, f);
+  f.optional("former_attach_offsets", t.former_attach_offsets);
   f("changed_at", row.changed_at);
 }
 

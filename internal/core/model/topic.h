@@ -113,6 +113,9 @@ struct Topic : TopicSettings<> {
   std::string dead_letter_user = {};
   // With a window, the partition count is fixed, and no message passes through an ingress WAL.
   Ordering ordering = {};
+  // Children only: the attach offsets that have become 0 while the partition kept its records. It
+  // may be shorter than `attach_offsets`. Needs feature level 13.
+  std::vector<Offset> former_attach_offsets = {};
 
   // Returns the age at which segments are deleted, or 0. They outlast a shorter retention if they
   // are kept for replay, or if a new owner needs them for the ids of the window.
@@ -138,6 +141,12 @@ struct Topic : TopicSettings<> {
   Offset attach_offset(PartitionId partition) const {
     return partition.value() < attach_offsets.size() ? attach_offsets[partition.value()]
                                                      : Offset(0);
+  }
+  // Returns the offset below which the child may never get the records of that partition.
+  Offset copied_from(PartitionId partition) const {
+    const std::size_t p = partition.value();
+    return std::max(attach_offset(partition),
+                    p < former_attach_offsets.size() ? former_attach_offsets[p] : Offset(0));
   }
   friend bool operator==(const Topic&, const Topic&) = default;
 };

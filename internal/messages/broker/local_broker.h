@@ -113,7 +113,7 @@ class LocalBroker {
   // at least.
   Task<Result<Offset>> store_position(TopicPartition id, Incarnation incarnation);
   struct Copied {
-    Offset attached{0};  // the lowest attach offset of the children
+    Offset attached{0};  // the lowest Topic::copied_from() of the children
     Offset from{0}, end{0};
   };
   // Settles the records of the range that a child has got, and returns how far it has come within

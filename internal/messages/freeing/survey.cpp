@@ -61,7 +61,7 @@ Result<void> add_obstacles(FileSystem& fs, const std::string& directory, Incarna
     const Offset next = fanout::cursor_start(files.records, link, log.oldest(), log.end()).next;
     if (!log.slowest_child || next < log.slowest_child->next)
       log.slowest_child = {link.id.child, next};
-    log.copied_from = std::min(log.copied_from, link.attach_offset.value_or(log.copied_from));
+    log.copied_from = std::min(log.copied_from, link.copied_from);
   }
   return ok();
 }

@@ -27,7 +27,9 @@ std::vector<ChildLink> links_of(const metastore::State& state, const std::string
 
 PartitionLink partition_link(const Topic& child, PartitionId partition) {
   PartitionLink link{{child.name, child.attach_epoch}};
-  if (!child.attach_offsets.empty()) link.attach_offset = child.attach_offset(partition);
+  if (child.attach_offsets.empty()) return link;
+  link.attach_offset = child.attach_offset(partition);
+  link.copied_from = child.copied_from(partition);
   return link;
 }
 

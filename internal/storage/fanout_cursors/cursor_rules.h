@@ -20,6 +20,7 @@ std::vector<ChildLink> links_of(const metastore::State& state, const std::string
 struct PartitionLink {
   ChildLink id;
   std::optional<Offset> attach_offset = {};  // empty if the link has no offsets
+  Offset copied_from{UINT64_MAX};            // Topic::copied_from(), if it has offsets
 };
 PartitionLink partition_link(const Topic& child, PartitionId partition);
 // Returns the links of the partition's topic, in the order in which they were attached.

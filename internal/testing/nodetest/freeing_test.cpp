@@ -234,6 +234,26 @@ TEST_F(Freeing, FanoutOnlyParent_KeepsItsBacklogFromBeforeTheFirstChild) {
   EXPECT_EQ(files(1).oldest().value(), produced);
 }
 
+TEST_F(Freeing, FanoutOnlyParent_KeepsThatBacklogAfterAPromotion) {
+  begin_freeing(3);
+  replicate();
+  set(parent, &metastore::TopicPatch::fanout_only, true);
+  fill(2);
+  const int before = produced;
+  const Topic child = create_child("feed");
+  fill(1);
+  c.sim.run_for(5s);
+  const metastore::PromoteReplica promotion{"orders", parent.incarnation, PartitionId(0),
+                                            row(parent).changed_at, "n3"};
+  ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(promotion)).value().done());
+  c.sim.run_for(20s);
+  ASSERT_EQ(row_of(child)->topic.attach_offset(PartitionId(0)), Offset(0));
+  fill(1);
+  c.sim.run_for(1min);
+  EXPECT_EQ(first_copies(child), numbers(before, produced));
+  EXPECT_EQ(peek(parent).messages.size(), static_cast<std::size_t>(before));
+}
+
 TEST_F(Freeing, SmallTopicWithAWindow_IsNotFullOnceTheWindowHasPassed) {
   begin_freeing(1);
   metastore::TopicSpec spec = topic_spec("fifo", 1);

@@ -36,9 +36,12 @@ CommandResult run(State& state, RaftIndex index, const CreateChild& c);
 CommandResult run(State& state, RaftIndex index, const DetachChild& c);
 // Takes a deleted topic off its parent, or makes its children standalone.
 void remove_links(State& state, RaftIndex index, const TopicRow& deleted);
+enum class OldRecords : std::uint8_t { kept, given_up };
 // Sets the partition's attach offset to 0 in every child of its topic. Called when the partition
-// may lose the end of its log. REQUIRES: the topic exists.
-void zero_attach_offsets(State& state, RaftIndex index, const TopicPartition& partition);
+// may lose the end of its log. If it keeps old records, each child remembers its former offset.
+// REQUIRES: the topic exists.
+void zero_attach_offsets(State& state, RaftIndex index, const TopicPartition& partition,
+                         OldRecords records);
 
 // apply_moves.cpp
 CommandResult run(State& state, RaftIndex index, const SetTarget& c);

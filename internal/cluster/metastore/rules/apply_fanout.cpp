@@ -3,6 +3,7 @@
 #include "internal/cluster/metastore/rules/apply_commands.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/retry_rules.h"
+#include "internal/core/model/feature_level.h"
 
 namespace narad::metastore::commands {
 namespace {
@@ -49,6 +50,7 @@ void link_child(State& state, RaftIndex index, const TopicRow& parent, TopicRow&
   topic.fanout_delay_ms = link.delay_ms;
   topic.attach_offsets = link.offsets;
   topic.attach_offsets.resize(parent.topic.partitions, Offset(0));
+  topic.former_attach_offsets.clear();
   if (!child.schemas.empty()) return;
   for (const auto& schema : parent.schemas) {
     child.schemas.push_back(std::make_shared<const SchemaVersion>(
@@ -73,6 +75,7 @@ void unlink_child(State& state, RaftIndex index, TopicRow child) {
   topic.parent.clear();
   topic.attach_epoch.clear();
   topic.attach_offsets.clear();
+  topic.former_attach_offsets.clear();
   topic.fanout_delay_ms = 0;
   topic.replica = false;
   store(state, std::move(child), index);
@@ -94,12 +97,20 @@ void remove_links(State& state, RaftIndex index, const TopicRow& deleted) {
   for (const TopicRow* child : children_of(state, deleted)) unlink_child(state, index, *child);
 }
 
-void zero_attach_offsets(State& state, RaftIndex index, const TopicPartition& partition) {
+void zero_attach_offsets(State& state, RaftIndex index, const TopicPartition& partition,
+                         OldRecords records) {
   const TopicRowPtr parent = state.topics.get(partition.topic);
+  const PartitionId p = partition.partition;
+  const bool remembers = records == OldRecords::kept && state.feature_level >= kFreeingFeatureLevel;
   for (const TopicRow* old : children_of(state, *parent)) {
-    if (old->topic.attach_offset(partition.partition) == Offset(0)) continue;
+    if ((remembers ? old->topic.attach_offset(p) : old->topic.copied_from(p)) == Offset(0))
+      continue;
     TopicRow child = *old;
-    child.topic.attach_offsets[partition.partition.value()] = Offset(0);
+    std::vector<Offset>& former = child.topic.former_attach_offsets;
+    if (remembers) former.resize(child.topic.attach_offsets.size(), Offset(0));
+    if (p.value() < former.size())
+      former[p.value()] = remembers ? old->topic.attach_offset(p) : Offset(0);
+    child.topic.attach_offsets[p.value()] = Offset(0);
     state.versions.topics = index;
     store(state, std::move(child), index);
   }

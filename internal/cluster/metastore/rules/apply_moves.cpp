@@ -173,7 +173,7 @@ CommandResult run(State& state, RaftIndex index, const ForcePromote& c) {
   }
   Assignment a = *p.now;
   end_move_record(state, a.move_id, {index, MoveOutcome::promoted, c.now, c.reason, c.receipt});
-  zero_attach_offsets(state, index, p.tp);  // the new owner's log may be shorter
+  zero_attach_offsets(state, index, p.tp, OldRecords::kept);  // the new owner's log may be shorter
   ++a.freeze_epoch;
   flip(a);
   return put(state, p, index, std::move(a), MoveEvent::flipped, {}, c.now);
@@ -223,7 +223,7 @@ CommandResult run(State& state, RaftIndex index, const ResetPartition& c) {
   flip(a);  // a new period of ownership, even for the same node and disk
   ++a.freeze_epoch;
   a.used = false;
-  zero_attach_offsets(state, index, p.tp);  // the new log begins at offset 0
+  zero_attach_offsets(state, index, p.tp, c.from_store ? OldRecords::kept : OldRecords::given_up);
   a.reset_id = index;
   a.log = c.log;
   // The offsets begin again, so the objects that are given up must not share a prefix with new

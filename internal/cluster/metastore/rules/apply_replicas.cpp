@@ -123,7 +123,7 @@ CommandResult run(State& state, RaftIndex index, const PromoteReplica& c) {
   if (p.refusal) return *p.refusal;
   auto promoted = promoted_replica(state, index, p.row->topic, *p.now, c);
   if (!promoted) return refuse_at(p, promoted.error());
-  zero_attach_offsets(state, index, p.tp);  // the new owner's log may be shorter
+  zero_attach_offsets(state, index, p.tp, OldRecords::kept);  // the new owner's log may be shorter
   return put(state, p, index, std::move(promoted).value());
 }
 

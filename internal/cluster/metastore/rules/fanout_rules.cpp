@@ -89,6 +89,7 @@ void check_child_invariants(const State& state, const TopicRow& row) {
   NARAD_ASSERT(std::ranges::count(parent->topic.children, t.name) == 1, t.name);
   NARAD_ASSERT(parse_hex16(t.attach_epoch).has_value(), t.name);
   NARAD_ASSERT(t.attach_offsets.size() <= parent->topic.partitions, t.name);
+  NARAD_ASSERT(t.former_attach_offsets.size() <= t.attach_offsets.size(), t.name);
   NARAD_ASSERT(check_delay(t.fanout_delay_ms).has_value(), t.name);
   NARAD_ASSERT(check_retention_covers(parent->topic, t.fanout_delay_ms).has_value(), t.name);
   NARAD_ASSERT(row.schemas.size() == parent->schemas.size(), t.name);

@@ -311,6 +311,29 @@ TEST(AttachOffsets, ForcePromote_ZeroesThatOfItsPartition) {
   EXPECT_THAT(c.topic("kid").attach_offsets, ElementsAre(Offset(0), Offset(11), Offset(12)));
 }
 
+TEST(AttachOffsets, ForcePromote_RemembersTheFormerOneOnlyFromLevel13) {
+  for (const std::uint64_t level : {kFreeingFeatureLevel - 1, kFreeingFeatureLevel}) {
+    Links c;
+    c.state.feature_level = level;
+    c.must(c.child("kid"));
+    c.promote_first();
+    const bool remembers = level == kFreeingFeatureLevel;
+    EXPECT_EQ(c.topic("kid").former_attach_offsets.empty(), !remembers);
+    EXPECT_EQ(c.topic("kid").copied_from(PartitionId(0)), Offset(remembers ? 10 : 0));
+    EXPECT_EQ(c.topic("kid").copied_from(PartitionId(1)), Offset(11));
+    EXPECT_EQ(decode_topic(encode_topic(c.topic("kid"), RaftIndex(1))).value().topic,
+              c.topic("kid"));
+  }
+}
+
+TEST(AttachOffsets, PlainReset_RemembersNoFormerOne) {
+  Links c;
+  c.state.feature_level = kFreeingFeatureLevel;
+  c.must(c.child("kid"));
+  c.reset_first();
+  EXPECT_EQ(c.topic("kid").copied_from(PartitionId(0)), Offset(0));
+}
+
 TEST(AttachOffsets, ReadFromAnEarlierOwner_AreRefused) {
   for (const auto replace_log : {&Links::reset_first, &Links::promote_first}) {
     Links c;
