@@ -120,6 +120,22 @@ Result<void> mark_settled(FileSystem& fs, const std::string& directory, Offset o
   return fs.sync_dir(directory);
 }
 
+Result<void> mark_unreadable(FileSystem& fs, const std::string& directory, Offset offset) {
+  NARAD_TRY(
+      fs.open(join_path(directory, log_file_name(offset, kUnreadableSuffix)), OpenMode::create));
+  return fs.sync_dir(directory);
+}
+
+Result<std::vector<Offset>> unreadable_marks(FileSystem& fs, const std::string& directory) {
+  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
+  std::vector<Offset> offsets;
+  for (const std::string& name : names) {
+    if (const auto offset = parse_log_file_name(name, kUnreadableSuffix))
+      offsets.push_back(*offset);
+  }
+  return offsets;
+}
+
 Result<SegmentTimes> times_of(FileSystem& fs, const std::string& directory,
                               const SegmentInfo& segment) {
   NARAD_TRY(const FileStat stat, fs.stat(join_path(directory, segment_name(segment.base))));

@@ -53,6 +53,11 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
 // it. The result is durable.
 Result<void> mark_settled(FileSystem& fs, const std::string& directory, Offset old, Offset end);
 
+// Durably creates the file with kUnreadableSuffix (names.h) for the offset, unless it exists.
+Result<void> mark_unreadable(FileSystem& fs, const std::string& directory, Offset offset);
+// Returns the offsets that have such a file, ascending.
+Result<std::vector<Offset>> unreadable_marks(FileSystem& fs, const std::string& directory);
+
 // Applies retention to the directory of a log that is not open.
 // REQUIRES: the log stays closed during the call, and the rule has no `settled_below`.
 Result<RetentionOutcome> retain_cold(FileSystem& fs, const std::string& directory,

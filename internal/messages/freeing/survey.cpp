@@ -7,7 +7,7 @@
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "pkg/seglog/closed_log.h"
-#include "pkg/seglog/names.h"
+#include "pkg/seglog/retention.h"
 
 namespace narad::freeing {
 namespace {
@@ -50,11 +50,9 @@ Result<LogFacts> facts_in_files(FileSystem& fs, const std::string& directory, In
 
 Result<void> add_obstacles(FileSystem& fs, const std::string& directory, Incarnation topic,
                            const std::vector<fanout::PartitionLink>& links, LogFacts& log) {
-  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
-  for (const std::string& name : names) {
-    const auto offset = seglog::parse_log_file_name(name, seglog::kUnreadableSuffix);
-    if (offset && *offset >= log.oldest() && !log.unreadable) log.unreadable = offset;
-  }
+  NARAD_TRY(const std::vector<Offset> marks, seglog::unreadable_marks(fs, directory));
+  if (const auto first = std::ranges::lower_bound(marks, log.oldest()); first != marks.end())
+    log.unreadable = *first;
   if (links.empty()) return ok();
   NARAD_TRY(const fanout::LinkFiles files, fanout::read_link_files(fs, directory, topic));
   for (const fanout::PartitionLink& link : links) {

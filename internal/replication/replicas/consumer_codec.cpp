@@ -10,6 +10,8 @@
 namespace narad::replication {
 namespace {
 
+constexpr std::size_t kUnreadablePartBytes = 8;
+
 Error bad_consumer_copy(std::string_view part) {
   return Error(Errc::invalid_argument, cat("the copy of the consumer state has unusable ", part));
 }
@@ -32,6 +34,10 @@ std::string encode_consumer_copy(const ConsumerCopy& copy, Incarnation incarnati
     fields.u64(cursor.next.value());
     fields.bytes(as_bytes(cursor.child));
     add_part(part);
+  }
+  for (const Offset offset : copy.unreadable) {
+    out.varint(kUnreadablePartBytes);
+    out.u64(offset.value());
   }
   return to_text(bytes);
 }
@@ -64,6 +70,11 @@ Result<ConsumerCopy> decode_consumer_copy(std::string_view bytes, Incarnation in
       std::move(snapshot.positions), std::move(history.history), history.written_at, {}};
   while (in.remaining() > 0) {
     ByteReader fields(next_part());
+    if (fields.remaining() == kUnreadablePartBytes &&
+        copy.unreadable.size() < Listing::kUnreadableMarksMax) {
+      copy.unreadable.emplace_back(fields.u64());
+      continue;
+    }
     fanout::FanoutCursor cursor;
     cursor.sequence = 1;
     cursor.epoch = fields.u64();

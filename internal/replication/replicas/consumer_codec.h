@@ -3,7 +3,8 @@
 //
 // A copy is a sequence of parts, each {varint length, bytes}: the content of `consumer.offset`,
 // that of `consumer.deliveries`, and then one part for each cursor: {u64 attach epoch, u64 next
-// offset, the child's name}.
+// offset, the child's name}. From feature level 13 on, a part of only {u64 offset} follows for each
+// mark of an unreadable record.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,7 @@ struct ConsumerCopy {
   delivery::DeliveryHistory history;
   UnixMillis taken_at{0};  // the delays in `history` count from this time
   std::vector<fanout::FanoutCursor> cursors;
+  std::vector<Offset> unreadable = {};  // at most Listing::kUnreadableMarksMax
   friend bool operator==(const ConsumerCopy&, const ConsumerCopy&) = default;
 };
 

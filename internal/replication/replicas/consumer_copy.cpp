@@ -7,6 +7,7 @@
 #include "internal/storage/delivery/history_file.h"
 #include "internal/storage/delivery/offset_set.h"
 #include "internal/storage/fanout_cursors/link_files.h"
+#include "pkg/seglog/retention.h"
 
 namespace narad::replication {
 namespace {
@@ -74,12 +75,19 @@ Task<Result<std::string>> ConsumerCapture::capture() {
   const std::uint64_t cursor_changes = consumers.changes().cursors;
   if (!captured_ || captured_->cursors != cursor_changes) {
     const Offset end = opened->log->view()->hwm;
-    auto job = [&fs = env_.fs, directory = opened->directory, parent = opened->incarnation] {
-      return stored_cursors(fs, directory, parent);
+    auto job = [&fs = env_.fs, directory = opened->directory,
+                parent = opened->incarnation]() -> Result<ConsumerCopy> {
+      ConsumerCopy stored;
+      NARAD_TRY(fanout::LinkRecords links, stored_cursors(fs, directory, parent));
+      stored.cursors = std::move(links.cursors);
+      NARAD_TRY(stored.unreadable, seglog::unreadable_marks(fs, directory));
+      return stored;
     };
-    NARAD_CO_TRY(fanout::LinkRecords stored,
+    NARAD_CO_TRY(ConsumerCopy stored,
                  co_await blocking(env_, "read cursors for followers", std::move(job)));
     cursors_ = std::move(stored.cursors);
+    unreadable_ = std::move(stored.unreadable);
+    unreadable_.resize(std::min(unreadable_.size(), Listing::kUnreadableMarksMax));
     // If the log has lost its end, other records will get the offsets above it.
     for (fanout::FanoutCursor& cursor : cursors_) cursor.next = std::min(cursor.next, end);
   }
@@ -87,6 +95,7 @@ Task<Result<std::string>> ConsumerCapture::capture() {
   copy.history = consumers.history(delivery::HistoryScope::full);
   copy.positions = consumers.positions();
   copy.cursors = cursors_;
+  copy.unreadable = unreadable_;
   captured_ = {consumers.changes().consumers, cursor_changes};
 
   auto& runs = copy.positions.acked_ahead;
@@ -104,6 +113,12 @@ Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,
 Result<void> ConsumerCopyWriter::store(std::string_view bytes, UnixMillis now) {
   NARAD_TRY(ConsumerCopy copy, decode_consumer_copy(bytes, incarnation_));
   const std::optional<ConsumerCopy> last = std::exchange(last_, std::nullopt);
+  // The marks come first, because the acks include the records that consumers have skipped.
+  if (!last || last->unreadable != copy.unreadable) {
+    for (const Offset offset : copy.unreadable) {
+      NARAD_TRY(seglog::mark_unreadable(fs_, directory_, offset));
+    }
+  }
   const bool appends =
       last && !acks_->must_snapshot() && acks_->journal_bytes() < kJournalBytesKept;
   if (const auto runs = appends ? further_acks(last->positions, copy.positions) : std::nullopt;

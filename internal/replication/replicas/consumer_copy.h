@@ -1,8 +1,9 @@
 #pragma once
 // The copy of a partition's consumer state that the owner sends to its followers: the position, the
-// delivery counts and delays, and the fan-out cursors. A follower stores it in the files that an
-// owner uses, so a new owner opens it like its own. A copy refers only to committed records, and an
-// outdated or missing one only causes records to be delivered again.
+// delivery counts and delays, the fan-out cursors, and the marks of unreadable records. A follower
+// stores it in the files that an owner uses, so a new owner opens it like its own. A copy refers
+// only to committed records, and an outdated or missing one only causes records to be delivered
+// again.
 #include <memory>
 #include <optional>
 #include <string>
@@ -44,12 +45,14 @@ class ConsumerCapture {
   Env& env_;
   const std::weak_ptr<storage::OpenPartition> opened_;
   std::optional<delivery::StateChanges> captured_;
-  std::vector<fanout::FanoutCursor> cursors_;  // as of `captured_`
+  // As of `captured_`.
+  std::vector<fanout::FanoutCursor> cursors_;
+  std::vector<Offset> unreadable_;
 };
 
 // Durably stores a copy in a follower's directory, and rewrites only the files that differ. Cursors
-// that the copy lacks are kept. Blocking. REQUIRES: the log holds every record that was committed
-// when the copy was taken.
+// and marks that the copy lacks are kept. Blocking. REQUIRES: the log holds every record that was
+// committed when the copy was taken.
 Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,
                                  Incarnation incarnation, std::string_view bytes, UnixMillis now);
 

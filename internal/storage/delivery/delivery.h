@@ -256,7 +256,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   StateChanges changes() const;
   // Notified when changes() grows.
   Event& state_changed();
-  // Call after a fan-out cursor of this partition has been stored.
+  // Call after a fan-out cursor of this partition, or a mark of an unreadable record, has been
+  // stored.
   void note_cursor_stored();
 
   // Refuses new calls, waits for running ones, and writes a final snapshot. Idempotent. Returns the

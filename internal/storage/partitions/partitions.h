@@ -373,7 +373,7 @@ class Partitions {
                                                     const datadir::Disk& disk);
   void add_deduplicator(OpenPartition& opened);
   // Keeps the record from being freed, if its topic frees any.
-  Task<void> mark_unreadable(std::string topic, std::string directory, Offset offset);
+  Task<void> mark_unreadable(TopicPartition id, std::string directory, Offset offset);
   delivery::DeliveryConfig delivery_config(const OpenPartition& opened, const Assignment& row);
   // Whether the follower's log stays open because this node has become the owner.
   bool is_promoted(const OpenPartition& partition) const;

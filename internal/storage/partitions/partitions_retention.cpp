@@ -5,7 +5,7 @@
 #include "internal/core/model/feature_level.h"
 #include "internal/storage/partitions/partitions.h"
 #include "pkg/base/text.h"
-#include "pkg/seglog/names.h"
+#include "pkg/seglog/retention.h"
 
 namespace narad::storage {
 
@@ -93,15 +93,16 @@ Task<Result<void>> Partitions::remove_below(TopicPartition id, Assignment row, O
   co_return ok();
 }
 
-Task<void> Partitions::mark_unreadable(std::string topic, std::string directory, Offset offset) {
-  const metastore::TopicRowPtr row = metastore_.view()->topics.get(topic);
-  if (!row || !row->topic.freed_after_ms()) co_return;
-  auto job = [&fs = env_.fs, directory = std::move(directory), offset]() -> Result<void> {
-    const std::string name = seglog::log_file_name(offset, seglog::kUnreadableSuffix);
-    NARAD_TRY(fs.open(join_path(directory, name), OpenMode::create));
-    return fs.sync_dir(directory);
+// A topic that frees nothing now may do so later.
+Task<void> Partitions::mark_unreadable(TopicPartition id, std::string directory, Offset offset) {
+  if (metastore_.view()->feature_level < kFreeingFeatureLevel) co_return;
+  auto job = [&fs = env_.fs, directory = std::move(directory), offset] {
+    return seglog::mark_unreadable(fs, directory, offset);
   };
-  (void)co_await blocking(env_, "mark an unreadable record", std::move(job));  // it may exist
+  // The reader goes on even if the disk takes no writes.
+  (void)co_await blocking(env_, "mark an unreadable record", std::move(job));
+  // The marks go to the followers with the cursors.
+  if (const auto owned = find_open(id)) owned->delivery->note_cursor_stored();
 }
 
 Task<Result<std::string>> Partitions::in_directory(TopicPartition id, Assignment row, Work work) {

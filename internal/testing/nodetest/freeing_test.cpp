@@ -53,6 +53,22 @@ class Freeing : public QueueTest {
                                      offset};
     return c.on(1, queues().change(row_of(parent), name, delay));
   }
+  void damage_first_segment(int node) {
+    ASSERT_TRUE(c.machine(node).disk().corrupt(segments_in(c.machine(node), "/orders/").at(0), 1000,
+                                               std::byte{1}));
+  }
+  // Leaves the only message that is not settled beside its carried copy.
+  void crash_during_a_carry() {
+    finish_jobs(2);
+    c.sim.run_for(5s);
+    const Offset end = files(1).hwm;
+    c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, "p00000/consumer.");
+    set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+    wait_until([&] { return files(1).hwm > end; });
+    set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+    restart(1, false, [&] { c.machine(1).disk().clear_failures(); });
+    ASSERT_EQ(peek(parent).messages.size(), 2U);
+  }
   // Leaves room for about that many bytes before the WAL refuses messages.
   void limit_disk(int node, std::uint64_t room) {
     c.machine(node).disk().faults.capacity_bytes =
@@ -295,10 +311,7 @@ TEST_F(Freeing, Window_OutlastsTheAcksAndARestart) {
 TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentUntilItIsGivenUp) {
   begin_freeing(1);
   fill(3);
-  restart(1, true, [&] {
-    ASSERT_TRUE(c.machine(1).disk().corrupt(segments_in(c.machine(1), "/orders/").at(0), 1000,
-                                            std::byte{1}));
-  });
+  restart(1, true, [&] { damage_first_segment(1); });
   ack_all();
   restart(1, true);
   c.sim.run_for(1min);
@@ -316,14 +329,40 @@ TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentAfterAMove) {
   begin_freeing(3);
   fill(3);
   const int owner = owner_of(c, parent), other = owner % 3 + 1;
-  restart(owner, true, [&] {
-    ASSERT_TRUE(c.machine(owner).disk().corrupt(segments_in(c.machine(owner), "/orders/").at(0),
-                                                1000, std::byte{1}));
-  });
+  restart(owner, true, [&] { damage_first_segment(owner); });
   ack_all();
   ASSERT_TRUE(move_to(c, parent, other));
   c.sim.run_for(1min);
   EXPECT_EQ(files(other).oldest(), Offset(0));
+  EXPECT_EQ(backlog().held.by, HeldSpace::By::unreadable);
+}
+
+TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentAfterAFailover) {
+  begin_freeing(3);
+  replicate();
+  fill(3);
+  for (int node = 1; node <= 3; ++node) damage_first_segment(node);
+  restart(2, true);
+  c.sim.run_for(10s);
+  ASSERT_TRUE(move_to(c, parent, 2));
+  ack_all();
+  c.sim.run_for(3s);
+  lose_owner();
+  c.sim.run_for(1min);
+  EXPECT_EQ(files(owner_of(c, parent)).oldest(), Offset(0));
+  EXPECT_EQ(backlog().held.by, HeldSpace::By::unreadable);
+}
+
+TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentIfTheTopicBeginsToFreeLater) {
+  begin_freeing(1, 0);
+  fill(3);
+  restart(1, true, [&] { damage_first_segment(1); });
+  ack_all();
+  restart(1, true);
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  c.sim.run_for(1min);
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+  EXPECT_THAT(take(parent), IsEmpty());
   EXPECT_EQ(backlog().held.by, HeldSpace::By::unreadable);
 }
 

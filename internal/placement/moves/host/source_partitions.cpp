@@ -7,7 +7,7 @@
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "internal/storage/transfer/serve.h"
 #include "pkg/async/timeout.h"
-#include "pkg/seglog/names.h"
+#include "pkg/seglog/retention.h"
 
 namespace narad::moves::host {
 namespace {
@@ -49,18 +49,8 @@ void leave_out_misdated(Listing& listing, const storage::TrustedClock::Misdated&
 struct OnDisk {
   fanout::LinkFiles beside;
   Result<FileStat> active;
-  std::vector<std::uint64_t> unreadable;
+  std::vector<Offset> unreadable;
 };
-
-Result<std::vector<std::uint64_t>> unreadable_marks(FileSystem& fs, const std::string& directory) {
-  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
-  std::vector<std::uint64_t> offsets;
-  for (const std::string& name : names) {
-    const auto offset = seglog::parse_log_file_name(name, seglog::kUnreadableSuffix);
-    if (offset && offsets.size() < Listing::kUnreadableMarksMax) offsets.push_back(offset->value());
-  }
-  return offsets;
-}
 
 }  // namespace
 
@@ -89,7 +79,7 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   auto beside = [&fs = env_.fs, directory = pin->directory, incarnation = move.incarnation,
                  path = transfer::active_path(pin->directory, *earlier)]() -> Result<OnDisk> {
     NARAD_TRY(auto files, fanout::read_link_files(fs, directory, incarnation));
-    NARAD_TRY(auto unreadable, unreadable_marks(fs, directory));
+    NARAD_TRY(auto unreadable, seglog::unreadable_marks(fs, directory));
     return OnDisk{std::move(files), fs.stat(path), std::move(unreadable)};
   };
   auto read = co_await blocking(env_, "move: what lies beside the log", std::move(beside));
@@ -97,7 +87,10 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   fanout::LinkFiles found = std::move(read.value().beside);
   listing.cursors = std::move(found.cursors);
   listing.marker = std::move(found.marker);
-  listing.unreadable = std::move(read.value().unreadable);
+  for (const Offset offset : read.value().unreadable) {
+    if (listing.unreadable.size() < Listing::kUnreadableMarksMax)
+      listing.unreadable.push_back(offset.value());
+  }
 
   // From memory, without suspending: positions, then the high watermark, then segments.
   const delivery::ConsumerPositions positions = pin->delivery->positions();
