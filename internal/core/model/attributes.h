@@ -133,6 +133,10 @@ std::optional<UnixMillis> due_time(std::string_view encoded, UnixMillis committe
 bool is_returned(std::string_view encoded);
 // Reads the rest only if the record was carried.
 std::optional<CarriedFrom> carried_from(std::string_view encoded);
+// Returns the offset that the record at `offset` had before any carry.
+inline Offset first_offset(std::string_view encoded, Offset offset) {
+  return carried_from(encoded).value_or(CarriedFrom{offset, UnixMillis(0)}).offset;
+}
 // Returns the commit time that readers see, which for a carried record is that of its original.
 inline UnixMillis first_commit_time(std::string_view encoded, UnixMillis committed) {
   if (encoded.empty()) return committed;

@@ -198,7 +198,7 @@ class LocalBroker {
   // Keeps the messages at their offsets while the result exists. It holds nothing if the topic's
   // messages are never carried.
   Task<Result<Mutex::Guard>> hold_offsets(const Topic& topic, const storage::Pin& pin);
-  // Returns the unsettled records that are carried copies of those that were at the offsets.
+  // Returns the unsettled records that are or were at the offsets, wherever a carry has put them.
   Task<Result<PeekPage>> find_carried(const storage::Pin& pin, MessageId id,
                                       std::vector<Offset> offsets);
   // Settles the carried copies, from `end` on, of records below `end`. Returns their number.

@@ -49,7 +49,7 @@ MessageAttributes carried_attributes(const StoredRecord& record, UnixMillis comm
   // A record is never due later than its delay after its commit.
   committed = std::clamp(committed, due.plus(-kMessageDelayMax.count()), due);
   attributes.delay = {due, std::chrono::milliseconds(due.minus(committed))};
-  attributes.carried = {attributes.carried ? attributes.carried->offset : record.offset, committed};
+  attributes.carried = {first_offset(record.attributes, record.offset), committed};
   return attributes;
 }
 
@@ -197,16 +197,17 @@ Task<Result<PeekPage>> LocalBroker::find_carried(const storage::Pin& pin, Messag
   // A copy names only its first original, so one that was carried twice may stand for any offset
   // in between.
   PeekPage certain, possible;
-  for (std::optional<Offset> next = std::ranges::min(offsets).next(); next;) {
+  for (std::optional<Offset> next = std::ranges::min(offsets); next;) {
     if (until.passed(env_))
       co_return Error(Errc::unavailable, "the search for the message has not ended yet; try again");
     IdSearch search{.ids = {id}, .from = *next, .with_content = true};
     NARAD_CO_TRY(PeekPage page, co_await pin->delivery->search(std::move(search), search_turns_));
     for (PeekedRecord& found : page.records) {
-      const auto carried = carried_from(found.record.attributes);
-      if (!carried || carried->offset > std::ranges::max(offsets)) continue;
-      if (std::ranges::count(offsets, carried->offset) > 0) certain.records.push_back(found);
-      possible.records.push_back(std::move(found));
+      const Offset first = first_offset(found.record.attributes, found.record.offset);
+      const bool is_certain = std::ranges::count(offsets, first) > 0;
+      if (is_certain) certain.records.push_back(found);
+      if (is_certain || (first != found.record.offset && first < std::ranges::max(offsets)))
+        possible.records.push_back(std::move(found));
     }
     next = page.next;
   }

@@ -1,4 +1,5 @@
 // The part of LocalBroker that lists, finds, changes and purges the messages of a partition.
+#include "internal/core/model/attributes.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/partitions/carry_state.h"
@@ -126,31 +127,37 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
     NARAD_CO_TRY(co_await journal.ready(Deadline::after(env_, kShareTimeout)));
   }
   NARAD_CO_TRY(Mutex::Guard offsets_held, co_await hold_offsets(topic->topic, *pin));
-  const std::vector<Offset> named = std::exchange(call.change.offsets, {});
+  std::vector<Offset>& offsets = call.change.offsets;
+  std::vector<Offset> named = std::exchange(offsets, {});
+  std::size_t never_carried = 0;
   // Proof for settling a message that no consumer has had: a user has named its id, and the record
   // at that offset has it.
-  for (const Offset offset : named) {
+  for (Offset& offset : named) {
     const auto read = co_await (*pin)->log->read(offset, 1, 0);
     if (!read && read.error().code() == Errc::gone) continue;
     if (!read)
       co_return check(Purpose::settle, *topic, *pin) ? read.error() : storage::changing_owner();
-    const std::vector<StoredRecord>& records = read.value().records;
-    if (!records.empty() && records.front().offset == offset &&
-        records.front().id_at(call.incarnation, id.partition) == call.change.id)
-      call.change.offsets.push_back(offset);
+    if (read.value().records.empty()) continue;
+    const StoredRecord& record = read.value().records.front();
+    if (record.offset != offset || record.id_at(call.incarnation, id.partition) != call.change.id)
+      continue;
+    offsets.push_back(offset);
+    if (!due_time(record.attributes, record.commit_time) &&
+        (*pin)->delivery->is_unsettled_and_not_rescheduled(offset))
+      ++never_carried;
+    offset = first_offset(record.attributes, offset);
+  }
+  // A record that is settled or gone may have been carried since the caller has found it. One that
+  // has waited may stand beside its copy or its original, if an owner has failed during a carry.
+  if (never_carried < named.size() && may_have_carried(topic->topic, *pin)) {
+    NARAD_CO_TRY(const PeekPage same, co_await find_carried(*pin, call.change.id, named));
+    for (const PeekedRecord& found : same.records) {
+      if (std::ranges::count(offsets, found.record.offset) == 0)
+        offsets.push_back(found.record.offset);
+    }
   }
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
-  NARAD_CO_TRY(std::uint64_t changed, (*pin)->delivery->change(call.change));
-  // A record that is settled or gone may have been carried since the caller has found it.
-  if (changed < named.size() && may_have_carried(topic->topic, *pin)) {
-    NARAD_CO_TRY(const PeekPage copies, co_await find_carried(*pin, call.change.id, named));
-    call.change.offsets.clear();
-    for (const PeekedRecord& copy : copies.records)
-      call.change.offsets.push_back(copy.record.offset);
-    NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
-    NARAD_CO_TRY(const std::uint64_t carried, (*pin)->delivery->change(call.change));
-    changed += carried;
-  }
+  NARAD_CO_TRY(const std::uint64_t changed, (*pin)->delivery->change(call.change));
   offsets_held.release();
   NARAD_CO_TRY(co_await store_changes_of(env_, *pin));
   co_return changed;

@@ -240,9 +240,6 @@ Task<Result<void>> Service::change(metastore::TopicRowPtr row, messages::Message
       [&](const auto& m) { dead += m->status == metastore::MemberStatus::dead ? 1 : 0; });
   NARAD_CO_TRY(const Located found, co_await locate(topic, name, false));
   NARAD_CO_TRY(co_await change_located(topic, found, wanted));
-  if (!name.offset && topic.freed_after_ms() && !topic.ordering.deduplicates()) {
-    NARAD_CO_TRY(co_await change_late_copies(topic, found, wanted));
-  }
   const metastore::ViewPtr view = uses_.metastore.view();
   if (delay || (found.doubts.empty() && !found.mirror_may_repeat) ||
       topic.ordering.deduplicates() || view->feature_level < kMachineFaultsFeatureLevel)
@@ -261,20 +258,6 @@ Task<Result<void>> Service::change(metastore::TopicRowPtr row, messages::Message
   IdSearch search{{name.id}};
   const Located late = co_await search_topic(topic, found.only, std::move(search));
   co_return co_await change_located(topic, late, wanted);
-}
-
-// An owner that fails while it carries a message leaves the original, and a copy that may have been
-// committed after the search.
-Task<Result<void>> Service::change_late_copies(const Topic& topic, const Located& found,
-                                               MessageChange change) {
-  const Deadline until = Deadline::after(env_, kSearchTimeMax);
-  Located late;
-  for (const auto& [partition, records] : found.records) {
-    IdSearch search{{change.id}, records.back().record.offset.next()};
-    (void)co_await search_partition(topic, partition, std::move(search), until, late);
-  }
-  if (late.count == 0 && late.unsearched.empty()) co_return ok();
-  co_return co_await change_located(topic, late, std::move(change));
 }
 
 Task<Result<void>> Service::change_located(const Topic& topic, const Located& found,

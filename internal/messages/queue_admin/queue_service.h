@@ -90,9 +90,6 @@ class Service final : public messages::Queues {
   Task<Result<std::uint64_t>> change_at_owner(wire::ChangeCall call, const Topic& topic);
   // Applies `change`, which has no offsets, to the records.
   Task<Result<void>> change_located(const Topic& topic, const Located& found, MessageChange change);
-  // Applies it to the copies that have appeared behind those records.
-  Task<Result<void>> change_late_copies(const Topic& topic, const Located& found,
-                                        MessageChange change);
   // Makes the owners drop the copies that are still in a WAL. Returns whether the deletion is
   // stored. `margin` ends kDeletionClockMargin after the last accept that it must cover.
   Task<bool> remember_deletion(const Topic& topic, MessageId id, Deadline margin);

@@ -121,6 +121,10 @@ Result<std::uint64_t> Delivery::change(const MessageChange& change) {
   return changed;
 }
 
+bool Delivery::is_unsettled_and_not_rescheduled(Offset offset) const {
+  return state_->table.next_unsettled(offset) == offset && !state_->table.is_rescheduled(offset);
+}
+
 std::uint64_t Delivery::changes_made() const { return state_->changes_made; }
 
 bool Delivery::has_unconfirmed_changes() const {

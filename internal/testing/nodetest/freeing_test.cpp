@@ -474,6 +474,28 @@ TEST_F(Freeing, ReminderThatIsCarriedAndNotYetFreed_IsFoundAtItsOldOffset) {
   EXPECT_THAT(peek(parent).messages, IsEmpty());
 }
 
+TEST_F(Freeing, CrashDuringACarry_DeleteAtEitherOffsetTakesBothRecords) {
+  begin_freeing(1, 3'600'000);
+  for (const std::size_t named : {0U, 1U}) {
+    SCOPED_TRACE(named);
+    const MessageId id = accept(parent, 1, delayed_by(1h))->id;
+    ASSERT_NO_FATAL_FAILURE(crash_during_a_carry());
+    ASSERT_TRUE(change(id, peek(parent).messages.at(named).second.record.offset, std::nullopt));
+    ASSERT_THAT(peek(parent).messages, IsEmpty());
+  }
+}
+
+// Its record has no delay.
+TEST_F(Freeing, CrashDuringACarry_RescheduleOfAPostponedJobTakesBothRecords) {
+  begin_freeing(1, 3'600'000);
+  const MessageId id = accept(parent, 1)->id;
+  ASSERT_TRUE(change(id, std::nullopt, 5min));
+  ASSERT_NO_FATAL_FAILURE(crash_during_a_carry());
+  c.sim.run_for(6min);
+  ASSERT_TRUE(change(id, Offset(0), 1h));
+  EXPECT_THAT(take(parent), IsEmpty());
+}
+
 // The request begins at every moment of a carry that a slow disk draws out.
 TEST_F(Freeing, DeleteOrPurgeThatRacesWithACarry_Holds) {
   begin_freeing(1);
