@@ -31,10 +31,14 @@ struct DiskShare {
   std::uint64_t finished_bytes = 0;
   std::uint64_t freeable_bytes = 0;  // the part of that which goes before a message is refused
   Growth growth = {};
+  // The finished bytes of the replicas that are out of sync, which the disk may lack. The figures
+  // above leave them out.
+  std::uint64_t unconfirmed_bytes = 0;
 
   void add(const DiskShare& other) {
     finished_bytes += other.finished_bytes;
     freeable_bytes += other.freeable_bytes;
+    unconfirmed_bytes += other.unconfirmed_bytes;
     for (std::size_t i = 0; i < growth.size(); ++i) growth[i] += other.growth[i];
   }
 };

@@ -52,14 +52,19 @@ const wire::PartitionBacklog* find_reported(const Reports& reports, const metast
 
 void add_to_disks(const Assignment& row, const wire::PartitionBacklog& reported,
                   std::vector<DiskShare>& shares) {
-  const auto add = [&](const std::string& node, const std::string& disk) {
-    auto at = std::ranges::find_if(
-        shares, [&](const DiskShare& share) { return share.node == node && share.disk == disk; });
-    if (at == shares.end()) at = shares.insert(at, {node, disk});
-    at->add({{}, {}, reported.finished_bytes, reported.freeable_bytes, reported.growth});
+  const DiskShare in_sync{
+      {}, {}, reported.finished_bytes, reported.freeable_bytes, reported.growth};
+  const DiskShare behind{{}, {}, 0, 0, reported.growth, reported.finished_bytes};
+  const auto add = [&](const PartitionReplica& replica, const DiskShare& figures) {
+    auto at = std::ranges::find_if(shares, [&](const DiskShare& share) {
+      return share.node == replica.node && share.disk == replica.disk;
+    });
+    if (at == shares.end()) at = shares.insert(at, {replica.node, replica.disk});
+    at->add(figures);
   };
-  if (!row.replicated()) add(row.owner_node, row.owner_disk);
-  for (const PartitionReplica& replica : row.replicas) add(replica.node, replica.disk);
+  if (!row.replicated()) add(row.owner(), in_sync);
+  for (const PartitionReplica& replica : row.replicas)
+    add(replica, row.is_in_sync(replica) ? in_sync : behind);
 }
 
 messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row) {

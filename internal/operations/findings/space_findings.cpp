@@ -25,6 +25,13 @@ struct DiskLoad {
   std::string name() const { return cat(disk->node, ": ", disk->path); }
   // Less finished work than this is no remedy for a disk at risk.
   std::uint64_t noticeable_bytes() const { return disk->total_bytes / 1000; }
+  // Returns the most finished work that the topic can have here.
+  std::uint64_t finished_at_most(const DiskShare& share) const {
+    const std::uint64_t used =
+        disk->total_bytes - std::min(disk->total_bytes, disk->available_bytes);
+    return share.finished_bytes +
+           std::min(share.unconfirmed_bytes, used - std::min(used, sum.finished_bytes));
+  }
 };
 using DiskLoads = std::map<std::pair<std::string_view, std::string_view>, DiskLoad*>;
 
@@ -108,17 +115,17 @@ void check_kept(const std::vector<DiskLoad>& loads, Collector& out) {
     std::uint64_t all = 0, most = 0;
     for (const auto& [queue, share] : load.topics) {
       if (!queue->keeps_finished) continue;
-      all += share->finished_bytes;
-      most = std::max(most, share->finished_bytes);
+      all += load.finished_at_most(*share);
+      most = std::max(most, load.finished_at_most(*share));
     }
     if (!load.at_risk || all < load.noticeable_bytes()) continue;
     for (const auto& [queue, share] : load.topics) {
-      if (!queue->keeps_finished || queue->topic.empty() || share->finished_bytes <= most / 100)
-        continue;
+      const std::uint64_t bytes = load.finished_at_most(*share);
+      if (!queue->keeps_finished || queue->topic.empty() || bytes <= most / 100) continue;
       Kept& kept = topics[queue->topic];
-      kept.bytes += share->finished_bytes;
-      kept.places.push_back(
-          cat(format_bytes(share->finished_bytes), " in ", load.disk->path, " on ", share->node));
+      kept.bytes += bytes;
+      kept.places.push_back(cat(bytes > share->finished_bytes ? "up to " : "", format_bytes(bytes),
+                                " in ", load.disk->path, " on ", share->node));
     }
   }
   std::vector<std::pair<std::string_view, Kept>> sorted(topics.begin(), topics.end());

@@ -55,6 +55,14 @@ TEST_F(DiskSpaceFindings, NearlyFullDisk_NamesTheTopicsThatKeepFinishedWorkLarge
   EXPECT_THAT(remedy, ::testing::HasSubstr("narad topic edit mail --keep-acked 1h"));
 }
 
+TEST_F(DiskSpaceFindings, ReplicaThatIsBehind_HasAtMostWhatTheDiskHolds) {
+  facts.disks[0].available_bytes = 60;
+  add_topic("mail", {.node = "n1", .disk = "d", .unconfirmed_bytes = 5000});
+  EXPECT_EQ(found(),
+            "! disk_filling [n1: /d has 60 B of 1000 B free, and 300 B is finished work]\n"
+            "finished_kept [mail: up to 640 B in /d on n1; jobs: 300 B in /d on n1]\n");
+}
+
 TEST_F(DiskSpaceFindings, DiskThatCanFreeEnough_IsCriticalOnlyOnceItRefuses) {
   facts.queues.clear();
   add_topic("frees", {"n1", "d", 800, 800});

@@ -623,6 +623,21 @@ TEST_F(Freeing, FollowerThatFillsItsDiskWhileCatchingUp_AsksTheOwner) {
   EXPECT_GT(files(3).oldest(), Offset(0));
 }
 
+TEST_F(Freeing, FollowerThatIsBehind_IsNotCreditedWithTheOwnersFinishedWork) {
+  begin_freeing(3, 3'600'000);
+  replicate();
+  c.machine(3).kill(sim::Machine::Kill::power_cut);
+  wait_until([&] { return row(parent).in_sync.size() == 2; });
+  finish_jobs(3);
+  const messages::TopicBacklog total = backlog();
+  ASSERT_GT(total.freeable_bytes, 0U);
+  ASSERT_EQ(total.on_disks.size(), 3U);
+  for (const DiskShare& share : total.on_disks) {
+    EXPECT_EQ(share.finished_bytes, share.node == "n3" ? 0 : total.finished_bytes) << share.node;
+    EXPECT_EQ(share.freeable_bytes, share.node == "n3" ? 0 : total.freeable_bytes) << share.node;
+  }
+}
+
 TEST_F(Freeing, TopicAboveItsSizeLimit_GivesUpOnlyTheExcess) {
   begin_freeing(3, 3'600'000);
   finish_jobs(10);
