@@ -99,7 +99,7 @@ class LocalBroker {
   // See wire::ExpiringCall. It changes nothing.
   Task<Result<ExpiringCount>> expiring(wire::ExpiringCall call);
   // Tells expiring() where to find the segments of a partition that are in the object store.
-  using ObjectDates = std::function<Task<std::vector<DatedSegment>>(TopicPartition)>;
+  using ObjectDates = std::function<Task<std::vector<seglog::SegmentInfo>>(TopicPartition)>;
   void date_objects_with(ObjectDates dates) { object_dates_ = std::move(dates); }
   // Returns null unless this node has the partition open as its owner.
   std::shared_ptr<delivery::Delivery> delivery_of(const TopicPartition& id,

@@ -56,7 +56,11 @@ Task<Result<ExpiringCount>> LocalBroker::expiring(wire::ExpiringCall call) {
   const auto& [topic, pin] = queue;
   if (!pin) co_return ExpiringCount();
   std::vector<DatedSegment> segments;
-  if (object_dates_) segments = co_await object_dates_(call.partition);
+  if (object_dates_) {
+    const std::vector<seglog::SegmentInfo> objects = co_await object_dates_(call.partition);
+    for (const seglog::SegmentInfo& object : objects)
+      segments.push_back({object.end, object.mtime});
+  }
   NARAD_CO_TRY(check(storage::Purpose::inspect, *topic, *pin));
   const UnsettledRecords records = unsettled_records_of(*pin);
   const UnixMillis now = env_.clock.wall_millis();

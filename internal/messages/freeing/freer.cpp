@@ -23,6 +23,7 @@ constexpr Nanos kFindingsLast = 1min;  // of a partition that is visited only on
 constexpr std::size_t kVisitsMax = 16;
 constexpr int kStepsOfVisitMax = 16;
 constexpr Offset kNoFollower{UINT64_MAX};
+constexpr Offset kUnknownEnd{UINT64_MAX};
 
 // A topic whose settled messages stay as long as its others has work only if space is short.
 bool needs_visits(const Topic& topic) {
@@ -236,18 +237,17 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   if (std::exchange(entry.examined_with, examined_with) != examined_with)
     entry.examined = Offset(0);
 
+  if (std::exchange(entry.owned_by_move, row->owned_by_move) != row->owned_by_move)
+    entry.copies_end = kUnknownEnd;
+  if (found.owned) entry.copies_end = std::min(entry.copies_end, found.owned->log->view()->hwm);
+  if (row->remote.active()) {
+    co_await add_objects(id, log);
+    if (topic.tiered() && row->remote.end < entry.copies_end) log.awaited_end = entry.copies_end;
+  }
+
   Plan planned = plan_freeing(log, terms);
   Visit visit{id, std::move(view), topic, *row, std::move(found), std::move(planned)};
   Plan& plan = visit.plan;
-  if (row->remote.active()) co_await plan_for_objects(visit, terms);
-  // An object stays until the store has the copies of its messages, which a restore would lack.
-  if (const LogFacts& facts = visit.found.log;
-      topic.tiered() && row->remote.active() && wanted == Offset(0) &&
-      row->remote.end < std::min(entry.copies_end, facts.end())) {
-    plan.free_below = plan.carry_below = Offset(0);
-    plan.seal = facts.segments.back().base < entry.copies_end;
-    entry.due = env_.clock.mono() + kFreeingRetry;
-  }
   if (plan.copied <= entry.examined) plan.copied = Offset(0);
   // The destination of a move expects no new segment after the freeze.
   if (!row->target_node.empty()) {
@@ -261,23 +261,11 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
 }
 
 // The records before the first local segment are in the object store, and have their own ages.
-Task<void> Freer::plan_for_objects(Visit& visit, Terms terms) {
-  const LogFacts& log = visit.found.log;
-  Plan& plan = visit.plan;
-  if (plan.free_below > log.oldest()) co_return;
-  const auto old = co_await uses_.tiering.old_objects(
-      visit.id, plan.floor, std::min(terms.kept_after, terms.window_after));
-  plan.free_below = old.end;
-  if (old.next) plan.waits_for = old.next;
-  if (plan.floor >= log.oldest()) co_return;
-  LogFacts whole = log;
-  whole.segments = co_await uses_.tiering.remote_segments(visit.id, log.oldest());
-  whole.segments.insert(whole.segments.end(), log.segments.begin(), log.segments.end());
-  Plan of_whole = plan_freeing(whole, terms);
-  plan.seal = of_whole.seal;
-  plan.carry_below = of_whole.carry_below;
-  plan.held = std::move(of_whole.held);
-  if (!old.next) plan.waits_for = of_whole.waits_for;
+Task<void> Freer::add_objects(TopicPartition id, LogFacts& log) {
+  std::vector<seglog::SegmentInfo> objects = co_await uses_.tiering.dated_objects(std::move(id));
+  std::erase_if(objects, [&](const auto& object) { return object.end > log.oldest(); });
+  log.objects = objects.size();
+  log.segments.insert(log.segments.begin(), objects.begin(), objects.end());
 }
 
 void Freer::schedule_next_visit(const Visit& visit, const Terms& terms, Entry& entry) const {
@@ -295,6 +283,7 @@ void Freer::schedule_next_visit(const Visit& visit, const Terms& terms, Entry& e
     visit_when(*plan.waits_for,
                std::min({terms.kept_after, terms.window_after, terms.sealed_until}));
   if (plan.in_window) visit_when(*plan.in_window, terms.window_after);
+  if (plan.awaits_upload) entry.due = std::min(entry.due, now + kFreeingRetry);
   if (plan.held.by != HeldSpace::By::nothing) entry.due = std::min(entry.due, now + kRevisitMax);
 }
 
@@ -371,11 +360,11 @@ Task<Result<void>> Freer::seal(const Visit& visit) {
 }
 
 Task<Result<void>> Freer::carry(const Visit& visit, Entry& entry) {
+  entry.copies_end = kUnknownEnd;  // a commit that fails may take effect too
   NARAD_CO_TRY(const broker::LocalBroker::Carried carried,
                co_await uses_.local.carry(visit.id, entry.incarnation, visit.plan.carry_below));
   if (carried.records > 0) {
     entry.carried_bytes = carried.bytes / carried.records;
-    entry.copies_end = visit.found.owned->log->hwm();
     // A crash before this would leave the originals beside their copies.
     NARAD_CO_TRY(co_await uses_.local.store_position(visit.id, entry.incarnation));
   }

@@ -52,7 +52,10 @@ class Freer {
     std::uint64_t changes_made = 0;        // Delivery::changes_made() at the last visit
     std::optional<Offset> first_due = {};  // when the partition was last open
     std::uint64_t carried_bytes = 0;
-    Offset copies_end{0};  // of the last carry
+    // No carried copy lies beyond it. After a carry, and in a new period of ownership, it is
+    // unknown until the open partition shows where its log ends.
+    Offset copies_end{UINT64_MAX};
+    RaftIndex owned_by_move{0};
     // The unsettled records below `examined` are those that no child gets. That holds for one
     // version of the assignment and one LogFacts::copied_from.
     Offset examined{0};
@@ -74,7 +77,7 @@ class Freer {
   Task<Result<bool>> take_step(const TopicPartition& id, Entry& entry, Offset wanted);
   Task<Result<Visit>> make_plan(const TopicPartition& id, Entry& entry, Offset wanted);
   Terms terms_for(const Topic& topic, const Entry& entry, Offset wanted) const;
-  Task<void> plan_for_objects(Visit& visit, Terms terms);
+  Task<void> add_objects(TopicPartition id, LogFacts& log);
   void schedule_next_visit(const Visit& visit, const Terms& terms, Entry& entry) const;
   Task<Result<void>> free_segments(const Visit& visit, Entry& entry);
   Task<Result<void>> seal(const Visit& visit);

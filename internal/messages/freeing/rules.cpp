@@ -126,7 +126,7 @@ bool is_old_enough(const SegmentInfo& segment, const LogFacts& log, const Terms&
 
 Plan plan_freeing(const LogFacts& log, const Terms& terms) {
   const Offset frontier = frontier_of(log);
-  Plan plan{.floor = floor_of(log), .free_below = log.oldest()};
+  Plan plan{.floor = floor_of(log)};
   if (terms.fanout_only && log.slowest_child &&
       log.slowest_child->next > std::max(frontier, log.copied_from))
     plan.copied = log.slowest_child->next;
@@ -135,18 +135,26 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
   for (; next + 1 < log.segments.size(); ++next) {
     const SegmentInfo& segment = log.segments[next];
     if (segment.end > plan.floor || !is_old_enough(segment, log, terms)) break;
-    plan.free_below = segment.end;
+    // An object makes no room on a disk, so it goes early only with a local segment.
+    if (next >= log.objects || segment.mtime <= terms.kept_after) plan.free_below = segment.end;
   }
   plan.seal =
       active.bytes >= terms.gain_min && is_mostly_below(active, plan.floor) && is_ripe(log, terms);
   if (!plan.seal && terms.may_carry) plan_carry(log, terms, next, plan);
   if (plan.carry_below == Offset(0)) plan.held = find_held(log, terms, next, plan.floor);
+  // An object stays until the store has the copies of its messages, which a restore would lack.
+  plan.awaits_upload = frontier < log.awaited_end && terms.wanted == Offset(0) &&
+                       std::max(plan.free_below, plan.carry_below) > Offset(0);
+  if (plan.awaits_upload) {
+    plan.free_below = plan.carry_below = Offset(0);
+    plan.seal = active.base < log.awaited_end;
+  }
 
   for (std::size_t i = next; i < log.segments.size(); ++i) {
     const SegmentInfo& segment = log.segments[i];
     const bool in_window = is_in_window(segment, log, terms);
     const Offset from = in_window ? segment.base : plan.floor;
-    const std::uint64_t settled = records_below(segment, log.acks.frontier);
+    const std::uint64_t settled = i < log.objects ? 0 : records_below(segment, log.acks.frontier);
     if (in_window && settled > 0 && !plan.in_window) plan.in_window = segment.mtime;
     plan.kept_bytes +=
         bytes_for(segment, settled - std::min(settled, records_below(segment, from)));

@@ -35,6 +35,8 @@ struct LogFacts {
   // No unsettled record from here on is carried. Unset: each may be a delayed one.
   std::optional<Offset> uncarried = {};
   std::vector<LateCommit> late_commits = {};
+  std::size_t objects = 0;  // so many of the first segments are only in the object store
+  Offset awaited_end{0};    // the store may lack carried copies below it; or 0
 
   Offset oldest() const { return segments.front().base; }
   Offset end() const { return segments.back().end; }
@@ -56,9 +58,10 @@ struct Terms {
 struct Plan {
   Offset copied{0};      // settle the records below it that the children have got; or 0
   Offset floor{0};       // no record below it is needed, apart from replay and the window
-  Offset free_below{0};  // the end of the segments that go; LogFacts::oldest() if none does
+  Offset free_below{0};  // the end of the segments that go; or 0
   bool seal = false;
-  Offset carry_below{0};  // carry the unsettled records below it; or 0
+  Offset carry_below{0};       // carry the unsettled records below it; or 0
+  bool awaits_upload = false;  // more can be done once the store has LogFacts::awaited_end
   HeldSpace held = {};
   std::uint64_t kept_bytes = 0;  // below the consumer position, and yet not to be freed
   // The plan may change without any event once a segment of this time is old enough.

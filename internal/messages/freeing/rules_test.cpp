@@ -104,6 +104,32 @@ TEST(FreeingRules, FanoutOnly_SettlesWhatEveryChildHasAndNothingWithoutOne) {
   EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(0));
 }
 
+TEST(FreeingRules, Objects_GoEarlyOnlyWithALocalSegmentAndTakeNoLocalSpace) {
+  const Terms wanted{.kept_after = UnixMillis(10), .wanted = Offset(400), .gain_min = 500};
+  LogFacts log = acked_below(299);
+  log.objects = 2;
+  EXPECT_EQ(plan_freeing(log, wanted).free_below, Offset(100));
+  log.acks.frontier = Offset(300);
+  EXPECT_EQ(plan_freeing(log, wanted).free_below, Offset(300));
+  log.slowest_child = {"feed", Offset(0)};
+  EXPECT_EQ(plan_freeing(log, wanted).kept_bytes, 1000U);
+}
+
+TEST(FreeingRules, CopiesThatMayNotBeUploaded_HoldEverythingUntilTheyAreSettledOrSpaceIsShort) {
+  LogFacts log = acked_below(200);
+  log.awaited_end = Offset(350);
+  const Plan waiting = plan_freeing(log, kAtOnce);
+  EXPECT_TRUE(waiting.awaits_upload && waiting.seal);
+  EXPECT_EQ(waiting.free_below, Offset(0));
+  Terms wanted = kAtOnce;
+  wanted.wanted = Offset(200);
+  EXPECT_EQ(plan_freeing(log, wanted).free_below, Offset(200));
+  log.acks.frontier = Offset(350);
+  EXPECT_EQ(plan_freeing(log, kAtOnce).free_below, Offset(300));
+  log.acks.frontier = Offset(50);
+  EXPECT_FALSE(plan_freeing(log, kAtOnce).seal) << "nothing waits for the upload";
+}
+
 TEST(FreeingRules, Carry_MustFreeFourTimesWhatItWrites) {
   const Plan few = plan_freeing(all_acked_but(10, 11), kWithCarries);
   EXPECT_EQ(few.carry_below, Offset(300));

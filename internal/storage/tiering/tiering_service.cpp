@@ -88,45 +88,15 @@ Context& Service::context() { return parts_->context; }
 
 void Service::files_changed(const TopicPartition& id) { parts_->context.logs.changed(id); }
 
-Task<Service::OldObjects> Service::old_objects(TopicPartition id, Offset floor, UnixMillis cutoff) {
-  OldObjects old;
-  const std::optional<Place> place = parts_->context.here(id);
-  if (!place || !place->remote().active()) co_return old;
-  const ChainPtr chain = co_await parts_->context.catalog.stored(*place);
-  for (const RemoteSegment& segment : chain->segments) {
-    if (segment.end > floor) break;
-    if (segment.given_up()) continue;
-    if (segment.written >= cutoff) {
-      old.next = segment.written;
-      break;
-    }
-    old.end = segment.end;
-  }
-  co_return old;
-}
-
-Task<std::vector<seglog::SegmentInfo>> Service::remote_segments(TopicPartition id, Offset end) {
-  std::vector<seglog::SegmentInfo> segments;
-  const std::optional<Place> place = parts_->context.here(id);
-  if (!place || !place->remote().active()) co_return segments;
-  const ChainPtr chain = co_await parts_->context.catalog.stored(*place);
-  for (const RemoteSegment& segment : chain->segments) {
-    if (!segment.given_up() && segment.end > place->remote().start && segment.end <= end)
-      segments.push_back({segment.base, segment.end, segment.segment_bytes, segment.written});
-  }
-  co_return segments;
-}
-
-Task<std::vector<DatedSegment>> Service::dated_objects(TopicPartition id) {
-  std::vector<DatedSegment> dated;
+Task<std::vector<seglog::SegmentInfo>> Service::dated_objects(TopicPartition id) {
+  std::vector<seglog::SegmentInfo> dated;
   const std::optional<Place> place = parts_->context.here(id);
   if (!place || !place->remote().active()) co_return dated;
   const ChainPtr chain = co_await parts_->context.catalog.stored(*place);
   const UnixMillis latest = parts_->context.clock.latest_time();
   for (const RemoteSegment& segment : chain->segments) {
-    // The others expire with the object that follows them.
     if (!segment.given_up() && segment.written <= latest)
-      dated.push_back({segment.end, segment.written});
+      dated.push_back({segment.base, segment.end, segment.segment_bytes, segment.written});
   }
   co_return dated;
 }

@@ -2,11 +2,9 @@
 // Tiered storage on one node. Every node has a Service, also without a store, because the metadata
 // decides where a partition's log begins. Owned by the node; runs on its loop.
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "internal/core/model/expiring.h"
 #include "internal/core/model/names.h"
 #include "internal/core/model/topic.h"
 #include "internal/storage/partition_log/remote_records.h"
@@ -41,18 +39,10 @@ class Service {
   std::vector<std::string> troubles() const;
   // For the operator's commands.
   Context& context();
-  // Returns the end of the oldest objects that hold only records below `floor`, and were last
-  // written before `cutoff`. `next` is when the object after them was written, if it is below
-  // `floor` too. Makes no request to the store.
-  struct OldObjects {
-    Offset end{0};
-    std::optional<UnixMillis> next = {};
-  };
-  Task<OldObjects> old_objects(TopicPartition id, Offset floor, UnixMillis cutoff);
-  // Returns the objects below `end` as segments, oldest first. Makes no request to the store.
-  Task<std::vector<seglog::SegmentInfo>> remote_segments(TopicPartition id, Offset end);
-  // Returns the objects that this node knows, oldest first. Makes no request to the store.
-  Task<std::vector<DatedSegment>> dated_objects(TopicPartition id);
+  // Returns the objects that this node knows, as segments, oldest first. It leaves out those
+  // without a usable time, which go with the segment that follows them. Makes no request to the
+  // store.
+  Task<std::vector<seglog::SegmentInfo>> dated_objects(TopicPartition id);
   // Makes an owned log begin at `start`, so that the objects below it are deleted.
   // REQUIRES (proof): a segment begins there, and the records below it are not needed.
   Task<Result<void>> raise_start(TopicPartition id, Assignment row, Offset start);
