@@ -174,6 +174,17 @@ TEST_F(ShorterRetention, QuestionOfTopicRm_HasTheCountAndTheServer) {
                             " and all its messages, including 2 unsettled messages? [y/N]")));
 }
 
+TEST_F(ShorterRetention, QuestionOfTopicRm_CountsWhatAChildHasYetToGet) {
+  admin_.does({"topic", "add", "later", "--parent", "jobs", "--delay", "1h"});
+  EXPECT_THAT(answering("n", "topic rm later"), HasSubstr("0 unsettled messages? [y/N]"));
+  admin_.does({"pub", "jobs", "3"});
+  EXPECT_TRUE(soon([&] {
+    return answering("n", "topic rm later")
+               .find(", and 1 that its parent has not copied to it yet? [y/N]") !=
+           std::string::npos;
+  }));
+}
+
 TEST_F(QueueControl, FlagsOfDiskSpace_ReachTheTopic) {
   ASSERT_NO_FATAL_FAILURE(start());
   EXPECT_THAT(admin_.does({"topic", "add", "t", "--keep-acked", "0", "--max-backlog", "5",

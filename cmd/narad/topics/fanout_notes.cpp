@@ -84,12 +84,17 @@ Task<std::string> dependants_note(Client& client, std::string topic) {
   co_return note;
 }
 
+Task<Result<std::uint64_t>> uncopied_messages(Client& client, std::string parent,
+                                              std::string child) {
+  NARAD_CO_TRY(const auto children, co_await client.children(std::move(parent)));
+  const auto found = std::ranges::find(children, child, &client::ChildInfo::name);
+  co_return found == children.end() ? 0 : found->lag_messages;
+}
+
 Task<std::string> uncopied_note(Client& client, std::string parent, std::string child) {
-  const auto children = co_await client.children(std::move(parent));
-  if (!children) co_return "";
-  const auto found = std::ranges::find(children.value(), child, &client::ChildInfo::name);
-  if (found == children.value().end() || found->lag_messages == 0) co_return "";
-  co_return cat("note: ", printable(child, false), " was ", counted(found->lag_messages, "message"),
+  const auto lag = co_await uncopied_messages(client, std::move(parent), child);
+  if (!lag || lag.value() == 0) co_return "";
+  co_return cat("note: ", printable(child, false), " was ", counted(lag.value(), "message"),
                 " behind, and will not get those. To copy them with all that the parent retains, "
                 "attach it again with --from earliest\n");
 }

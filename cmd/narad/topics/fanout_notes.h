@@ -1,6 +1,6 @@
 #pragma once
-// Notes for standard error about what a topic command means for other topics. Each function
-// returns whole lines, or nothing. A note is optional, so a request that fails is not an error.
+// Notes for standard error about what a topic command means for other topics. Each note
+// is whole lines, or nothing. A note is optional, so a request that fails is not an error.
 #include <string>
 
 #include "pkg/client/client.h"
@@ -8,6 +8,9 @@
 namespace narad::cli {
 
 std::string retention_text(std::int64_t ms);
+// Returns how many messages `parent` has yet to copy to `child`; 0 if that is not its child.
+Task<Result<std::uint64_t>> uncopied_messages(Client& client, std::string parent,
+                                              std::string child);
 
 // Says that a new replica, given as its JSON, lacks the messages that its parent already had.
 std::string late_replica_note(std::string replica_json);

@@ -1,10 +1,10 @@
 #include "cmd/narad/topics/loss_questions.h"
 
-#include <algorithm>
 #include <chrono>
 
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
+#include "cmd/narad/topics/fanout_notes.h"
 #include "cmd/narad/topics/queue_view.h"
 #include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
@@ -39,11 +39,10 @@ Unsettled unsettled_in(const Result<client::TopicInfo>& topic) {
 // Returns the words for the messages that a child has still to get from its parent, if any.
 Task<std::string> uncopied_text(Session& s, client::TopicInfo child) {
   if (child.parent.empty()) co_return "";
-  const auto children = co_await s.client.children(child.parent);
-  if (!children) co_return ", and any that its parent has not copied to it yet";
-  const auto found = std::ranges::find(children.value(), child.name, &client::ChildInfo::name);
-  if (found == children.value().end() || found->lag_messages == 0) co_return "";
-  co_return cat(", and ", found->lag_messages, " that its parent has not copied to it yet");
+  const auto lag = co_await uncopied_messages(s.client, child.parent, child.name);
+  if (!lag) co_return ", and any that its parent has not copied to it yet";
+  if (lag.value() == 0) co_return "";
+  co_return cat(", and ", lag.value(), " that its parent has not copied to it yet");
 }
 
 // Returns a warning if the retention may be shorter and the topic may have unsettled messages.
