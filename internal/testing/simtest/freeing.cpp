@@ -1,5 +1,5 @@
 // The scenario "freeing": topics free their settled messages beside children, dead letters, a
-// window, reminders and purges, through planned changes and faults.
+// window, reminders, purges and an object store, through planned changes and faults.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -7,9 +7,11 @@
 
 #include "internal/core/model/attributes.h"
 #include "internal/node/node.h"
+#include "internal/storage/tiering/format/chain.h"
 #include "internal/testing/simtest/freeing_oracle.h"
 #include "internal/testing/simtest/light_world.h"
 #include "internal/testing/simtest/passing.h"
+#include "pkg/objstore/sim/server.h"
 #include "pkg/seglog/closed_log.h"
 
 namespace narad::simtest {
@@ -19,7 +21,10 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::chrono::milliseconds kFreeingTraffic = 70s, kFreeingWindow = 30s;
+constexpr sim::NodeId kFreeingStoreId = 9;
 constexpr Nanos kFreeingStep = 200ms;
+// After the start of the traffic, "relay" gets a late child, and later a consumer of its backlog.
+constexpr Nanos kLateChildAfter = 12s, kRelayConsumedAfter = 35s;
 constexpr std::uint64_t kFreeingSegmentBytes = 8 << 10, kFreeingSizeLimit = 24 << 10;
 // "jobs" has the delay child "later" and the dead-letter topic "dead". "relay" is only for "feed".
 constexpr std::array<const char*, 3> kFreeingProduced{"jobs", "fifo", "relay"};
@@ -61,8 +66,11 @@ class FreeingWorld final : public LightWorld {
   };
 
   void configure(node::NodeOptions& options, sim::Machine& machine) override;
+  void change_settings(Config& config) override;
   Task<void> serve(LightNode& at, sim::Machine& machine) override;
+  metastore::TopicSpec spec_of(const std::string& name) const;
   Task<void> create_topics(LightNode& at);
+  Task<void> create_child(LightNode& at, std::string child, std::string parent);
   Task<void> send(LightNode& at, std::string topic);
   Task<void> work(LightNode& at, std::string topic);
   Task<void> change_reminder(LightNode& at);
@@ -71,6 +79,8 @@ class FreeingWorld final : public LightWorld {
   Task<void> list_reminders(LightNode& at);
   void apply(const sim::Fault& fault);
   void check_freeing(sim::Machine& machine, const TopicPartition& id, Offset below);
+  Result<void> read_objects(LightNode& at, const std::string& topic, Offset end,
+                            const seglog::RecordSink& sink);
   void check_files(sim::Machine& machine);
   std::string why_not_done();
   void run_for(Nanos length);
@@ -88,7 +98,12 @@ class FreeingWorld final : public LightWorld {
   const std::chrono::milliseconds kept_{plan_.option("keep_acked_ms", 0)};
   // Then only the size limit frees anything, and at any age.
   const bool limited_ = plan_.option("limited", 0) != 0;
+  const bool late_child_ = plan_.option("late_child", 0) != 0;  // that is "feed"
+  const bool tiered_ = plan_.option("tiered", 0) != 0;          // that is "jobs"
+  objstore::sim::Bucket bucket_;
+  std::optional<sim::Machine> store_;
   bool created_ = false, sends_ = true;
+  Nanos traffic_began_{0};
   Nanos short_of_space_until_{0};
   std::vector<Reminder> reminders_;      // accepted, and neither deleted nor rescheduled
   std::map<std::string, Offset> freed_;  // by topic
@@ -110,6 +125,16 @@ void FreeingWorld::configure(node::NodeOptions& options, sim::Machine& machine) 
   };
 }
 
+void FreeingWorld::change_settings(Config& config) {
+  if (!tiered_) return;
+  const objstore::Settings settings = bucket_.settings(store_->host());
+  config.tiering.store = settings.store;
+  config.tiering.endpoint = settings.endpoint;
+  config.tiering.access_key_id = settings.access_key_id;
+  config.tiering.secret_access_key = settings.secret_access_key;
+  config.timing.tiering_pulse = 1s;
+}
+
 Task<void> FreeingWorld::serve(LightNode& at, sim::Machine& machine) {
   // These nodes have no reserve, so they cannot start on a full disk.
   machine.disk().faults.capacity_bytes = sim::FsFaults().capacity_bytes;
@@ -122,36 +147,38 @@ Task<void> FreeingWorld::serve(LightNode& at, sim::Machine& machine) {
   }
 }
 
+metastore::TopicSpec FreeingWorld::spec_of(const std::string& name) const {
+  metastore::TopicSpec spec;
+  spec.name = name;
+  spec.partitions = 1;
+  spec.visibility_timeout_ms = 5'000;
+  spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 10'000;
+  spec.replication_factor = static_cast<std::uint32_t>(plan_.option("factor", 1));
+  if (name != "dead") spec.keep_acked = kept_ == 0s ? kKeepAckedNone : kept_.count();
+  if (name != "dead" && limited_) spec.max_size_bytes = kFreeingSizeLimit;
+  if (name == "jobs") spec.retries = {.max_deliveries = 2, .dead_letter_topic = "dead"};
+  if (name == "jobs" && tiered_) spec.local_retention_ms = kLocalRetentionMillisMin;
+  if (name == "fifo") spec.ordering = {.window_ms = kFreeingWindow.count(), .ordered = true};
+  spec.fanout_only = name == "relay";
+  return spec;
+}
+
 // A topic may exist from an earlier attempt.
 Task<void> FreeingWorld::create_topics(LightNode& at) {
-  api::Broker& broker = at.node.broker();
-  const auto spec_of = [this](const std::string& name) {
-    metastore::TopicSpec spec;
-    spec.name = name;
-    spec.partitions = 1;
-    spec.visibility_timeout_ms = 5'000;
-    spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 10'000;
-    spec.replication_factor = static_cast<std::uint32_t>(plan_.option("factor", 1));
-    if (name != "dead") spec.keep_acked = kept_ == 0s ? kKeepAckedNone : kept_.count();
-    if (name != "dead" && limited_) spec.max_size_bytes = kFreeingSizeLimit;
-    if (name == "jobs") spec.retries = {.max_deliveries = 2, .dead_letter_topic = "dead"};
-    if (name == "fifo") spec.ordering = {.window_ms = kFreeingWindow.count(), .ordered = true};
-    spec.fanout_only = name == "relay";
-    return spec;
-  };
   for (const char* name : {"dead", "jobs", "fifo", "relay"}) {
-    (void)co_await broker.create_topic(spec_of(name));
+    (void)co_await at.node.broker().create_topic(spec_of(name));
     if (!row_at(at, name)) co_return;
   }
-  for (const auto& [child, parent] : {std::pair("later", "jobs"), std::pair("feed", "relay")}) {
-    const std::int64_t delay_ms =
-        std::string_view(child) == "later" ? plan_.option("delay_ms", 0) : 0;
-    metastore::ChildSpec spec{spec_of(child),
-                              {parent, row_at(at, parent)->topic.incarnation, delay_ms}};
-    (void)co_await broker.create_child(std::move(spec));
-    if (!row_at(at, child)) co_return;
-  }
-  created_ = true;
+  co_await create_child(at, "later", "jobs");
+  if (!late_child_) co_await create_child(at, "feed", "relay");
+  created_ = row_at(at, "later") && (late_child_ || row_at(at, "feed"));
+}
+
+Task<void> FreeingWorld::create_child(LightNode& at, std::string child, std::string parent) {
+  const std::int64_t delay_ms = child == "later" ? plan_.option("delay_ms", 0) : 0;
+  metastore::ChildSpec spec{spec_of(child),
+                            {parent, row_at(at, parent)->topic.incarnation, delay_ms}};
+  (void)co_await at.node.broker().create_child(std::move(spec));  // the caller looks for its row
 }
 
 // ---- clients -----------------------------------------------------------------------------------
@@ -163,6 +190,7 @@ Task<void> FreeingWorld::send(LightNode& at, std::string topic) {
   for (std::uint64_t count = 1 + random_.below(topic == "jobs" ? 6 : 2); count > 0; --count) {
     std::chrono::milliseconds delay{0};
     if (topic == "jobs" && random_.below(30) == 0) delay = random_.below(2) == 0 ? 24h : 110s;
+    if (topic == "relay" && !row_at(at, "feed") && random_.below(30) == 0) delay = 110s;
     const std::size_t number = oracle().sending(topic, sim_.now() + delay);
     MessageAttributes attributes;
     if (delay > 0s) attributes.delay = {now.plus(delay.count()), delay};
@@ -178,7 +206,7 @@ Task<void> FreeingWorld::send(LightNode& at, std::string topic) {
   }
   for (std::size_t i = 0; i < sent.size(); ++i) {
     oracle().accepted(sent[i].number);
-    if (!messages[i]->attributes.empty()) reminders_.push_back(sent[i]);
+    if (topic == "jobs" && !messages[i]->attributes.empty()) reminders_.push_back(sent[i]);
   }
 }
 
@@ -276,7 +304,7 @@ LightNode* FreeingWorld::any_node() {
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     sim::Machine& machine = *machines_[(first + i) % machines_.size()];
     LightNode* at = machine.paused() ? nullptr : serving(machine);
-    if (at != nullptr && row_at(*at, "feed")) return at;
+    if (at != nullptr && row_at(*at, late_child_ ? "later" : "feed")) return at;
   }
   return nullptr;
 }
@@ -315,33 +343,73 @@ void FreeingWorld::apply(const sim::Fault& fault) {
 // ---- observing ---------------------------------------------------------------------------------
 
 void FreeingWorld::check_freeing(sim::Machine& machine, const TopicPartition& id, Offset below) {
-  const auto open = machine.component<LightNode>().node.partitions().find_open(id);
+  auto& at = machine.component<LightNode>();
+  const auto open = at.node.partitions().find_open(id);
+  const RemoteLog remote = row_at(at, id.topic)->assignments.front().remote;
+  const seglog::LogViewPtr view = open->log->view();
   const std::unique_ptr<sim::SimFs> disk = machine.disk().clone();
   const UnixMillis now(true_time() / 1ms);
   std::vector<FreeingOracle::Record> records;
   const auto sink = [&](Offset offset, UnixMillis time, const seglog::RecordView& record) {
-    const bool carried = carried_from(record.attributes).has_value();
     if (offset >= open->log->hwm()) return;
-    records.push_back({offset, number_in(record.payload),
-                       std::chrono::milliseconds(now.value() - time.value()), carried});
-    if (carried && offset >= below) reach_.hit("freeing: message carried");
+    records.push_back(
+        {offset, number_in(record.payload), std::chrono::milliseconds(now.value() - time.value())});
+    if (const auto carried = carried_from(record.attributes)) {
+      records.back().carried_from = carried->offset;
+      if (offset >= below) reach_.hit("freeing: message carried");
+      if (offset >= below && carried->offset >= remote.start &&
+          carried->offset < std::min(below, view->oldest()))
+        reach_.hit("freeing: reminder freed in the store");
+    }
   };
-  const seglog::LogViewPtr view = open->log->view();
+  if (const Result<void> read = read_objects(at, id.topic, view->oldest(), sink); !read)
+    return oracle().fail(read.error().text());
   for (seglog::ReadRequest request{.from = view->oldest(), .position = {}, .index = {}};
        request.from < view->hwm;) {
     const auto read = seglog::read_records(*disk, open->directory, *view, request, sink);
     if (!read) return oracle().fail(read.error().text());
     request.from = read.value().next;
   }
+  // Local segments may outlast the start of a tiered log.
+  std::erase_if(records, [&](const auto& record) { return record.offset < remote.start; });
   const bool early = limited_ || sim_.now() < short_of_space_until_;
   FreeingOracle::Rules rules{.kept = early ? 0s : kept_, .fanout_only = id.topic == "relay"};
   if (id.topic == "fifo") rules.kept = std::max<Nanos>(rules.kept, kFreeingWindow);
-  rules.children = row_at(machine.component<LightNode>(), id.topic)->topic.children;
+  if (remote.active() && !early) rules.copies_below = remote.end;
+  for (const std::string& child : row_at(at, id.topic)->topic.children) {
+    rules.children[child] = row_at(at, child)->topic.attach_offset(id.partition);
+    if (rules.children[child] > freed_[id.topic])
+      reach_.hit("freeing: freed from before a late child");
+  }
   oracle().freeing(id.topic, rules, records, below);
   freed_[id.topic] = std::max(freed_[id.topic], below);
   reach_.hit(cat("freeing: freed in ", id.topic));
   if (early && !limited_ && !records.empty() && records.front().age < kept_)
     reach_.hit("freeing: freed early for a disk");
+}
+
+// Passes on the topic's records from the start of its log up to `end`. The store must have them
+// all.
+Result<void> FreeingWorld::read_objects(LightNode& at, const std::string& topic, Offset end,
+                                        const seglog::RecordSink& sink) {
+  const Assignment row = row_at(at, topic)->assignments.front();
+  if (!row.remote.active()) return ok();
+  const std::string prefix = tiering::partition_prefix(at.node.broker().view()->store_id,
+                                                       row.incarnation, PartitionId(0), row.remote);
+  seglog::ReadRequest request{.from = row.remote.start, .position = {}, .index = {}};
+  for (auto object = bucket_.objects.lower_bound(prefix);
+       object != bucket_.objects.end() && object->first.starts_with(prefix); ++object) {
+    const auto segment = tiering::parse_name(object->first.substr(prefix.size()));
+    while (segment && segment->base <= request.from && request.from < std::min(segment->end, end)) {
+      const ByteView frames = as_bytes(object->second).first(segment->segment_bytes);
+      NARAD_TRY(
+          const seglog::ReadOutcome read,
+          seglog::read_frames(frames, segment->log, {segment->base, segment->end}, request, sink));
+      request.from = read.next;
+    }
+  }
+  if (request.from >= end) return ok();
+  return Error(Errc::data_loss, cat("the store lacks offset ", request.from, " of ", topic));
 }
 
 // No replica may give up more than an owner has freed.
@@ -356,7 +424,10 @@ void FreeingWorld::check_files(sim::Machine& machine) {
   LightNode* at = serving(machine);
   for (const char* topic : kFreeingTopics) {
     const auto open = at ? at->node.partitions().find_replica({topic, PartitionId(0)}) : nullptr;
-    if (open && open->log->local_oldest() > freed_[topic])
+    if (!open) continue;
+    const RemoteLog remote = row_at(*at, topic)->assignments.front().remote;
+    if (remote.start > freed_[topic] ||
+        open->log->local_oldest() > std::max(freed_[topic], remote.end))
       oracle().fail(cat(machine.host(), " lacks records of ", topic, " that no owner has freed"));
   }
 }
@@ -369,7 +440,13 @@ void FreeingWorld::run_for(Nanos length) {
     }
     for (const char* topic : kFreeingConsumed) {
       LightNode* at = sends_ || length % 1s == 0s ? any_node() : nullptr;
-      if (at != nullptr) at->clients.spawn("work", work(*at, topic));
+      if (at != nullptr && row_at(*at, topic)) at->clients.spawn("work", work(*at, topic));
+    }
+    if (LightNode* at = late_child_ && length % 1s == 0s ? any_node() : nullptr) {
+      if (sim_.now() > traffic_began_ + kLateChildAfter && !row_at(*at, "feed"))
+        at->clients.spawn("attach", create_child(*at, "feed", "relay"));
+      if (sim_.now() > traffic_began_ + kRelayConsumedAfter)
+        at->clients.spawn("work", work(*at, "relay"));
     }
     if (LightNode* at = sends_ && random_.below(12) == 0 ? any_node() : nullptr)
       at->clients.spawn("change", change_reminder(*at));
@@ -400,8 +477,16 @@ std::string FreeingWorld::why_not_done() {
   for (const auto& [number, wait] : *listed_) {
     if (wait < 1h) return cat("message ", number, " of jobs is still there");
   }
+  for (const std::size_t number : oracle_.unsettled("relay")) {
+    if (!oracle_.was_copied(number))
+      return cat("message ", number, " of relay is neither copied nor delivered");
+  }
   for (const auto& machine : machines_) {
+    LightNode* at = serving(*machine);
     for (const char* topic : kFreeingTopics) {
+      const auto row = at != nullptr ? row_at(*at, topic) : nullptr;
+      // The index can be a large part of a small object.
+      const std::uint64_t stored = row ? row->assignments.front().remote.bytes / 2 : 0;
       const auto log =
           seglog::view_closed(*machine->disk().clone(), cat("/data/topics/", topic, "/p00000"));
       // A reminder may hold four times its size. The child has as many as its parent ever had.
@@ -411,7 +496,8 @@ std::string FreeingWorld::why_not_done() {
           !has_reminders ? 0 : std::max(listed_->size(), oracle_.unsettled(topic).size());
       const std::uint64_t most =
           (limited_ ? kFreeingSizeLimit + kFreeingSegmentBytes : 2'000) + 4 * 400 * reminders;
-      if (const std::uint64_t bytes = log ? log.value().view.bytes_from(Offset(0)) : 0;
+      if (const std::uint64_t bytes =
+              std::max(stored, log ? log.value().view.bytes_from(Offset(0)) : 0);
           bytes > most)
         return cat(topic, " takes ", bytes, " bytes on ", machine->host(), ", with ", reminders,
                    " reminders");
@@ -421,12 +507,14 @@ std::string FreeingWorld::why_not_done() {
 }
 
 RunResult FreeingWorld::run() {
+  if (tiered_) objstore::sim::serve_on(store_.emplace(sim_, net_, kFreeingStoreId, "s3"), bucket_);
   for (const auto& machine : machines_) boot(*machine);
   if (!sim_.run_until([this] { return created_; }, 2min)) oracle().fail("there are no topics");
   for (const sim::Fault& fault : plan_.faults) {
     sim_.after(std::chrono::milliseconds(fault.at_ms), sim::kWorld, "fault",
                [this, fault](bool) { apply(fault); });
   }
+  traffic_began_ = sim_.now();
   run_for(kFreeingTraffic);
   sends_ = false;
   for (const Nanos end = sim_.now() + 5min; oracle_.violation().empty();) {
@@ -438,6 +526,7 @@ RunResult FreeingWorld::run() {
     if (why.empty()) break;
     if (sim_.now() > end) oracle().fail(why);
   }
+  if (store_) store_->kill(sim::Machine::Kill::process_exit);
   return finish(oracle_.violation());
 }
 
@@ -458,6 +547,8 @@ sim::Plan freeing_plan_of(std::uint64_t seed) {
   plan.options["factor"] = seed % 5 < 2 ? 1 : 3;
   plan.options["faults"] = faults ? 1 : 0;
   plan.options["limited"] = limited ? 1 : 0;
+  plan.options["late_child"] = seed % 11 % 2 == 0 ? 1 : 0;
+  plan.options["tiered"] = !limited && seed % 13 % 3 == 2 ? 1 : 0;
   plan.options["keep_acked_ms"] = limited ? 3'600'000 : seed % 3 == 0 ? 20'000 : 0;
   plan.options["delay_ms"] = 1'000 + below(8'000);
   std::vector<const char*> kinds = {"clean_restart", "short_disk"};
@@ -475,10 +566,14 @@ sim::Plan freeing_plan_of(std::uint64_t seed) {
 }
 
 std::vector<std::string> freeing_marks() {
-  std::vector<std::string> marks = {
-      "freeing: message carried",  "freeing: carried message delivered",
-      "freeing: purged",           "freeing: reminder rescheduled",
-      "freeing: reminder deleted", "freeing: freed early for a disk"};
+  std::vector<std::string> marks = {"freeing: message carried",
+                                    "freeing: carried message delivered",
+                                    "freeing: purged",
+                                    "freeing: reminder rescheduled",
+                                    "freeing: reminder deleted",
+                                    "freeing: freed early for a disk",
+                                    "freeing: reminder freed in the store",
+                                    "freeing: freed from before a late child"};
   for (const char* topic : kFreeingTopics) marks.push_back(cat("freeing: freed in ", topic));
   return marks;
 }

@@ -54,18 +54,21 @@ void FreeingOracle::freeing(const std::string& topic, const Rules& rules,
                             const std::vector<Record>& log, Offset below) {
   std::set<std::size_t> carried;
   for (const Record& record : log) {
-    if (record.carried && record.offset >= below) carried.insert(record.number);
+    if (record.carried_from && record.offset >= below && record.offset < rules.copies_below)
+      carried.insert(record.number);
   }
   for (const Record& record : log) {
     if (record.offset >= below) break;
     const Message& message = messages_.at(record.number);
     const std::string what = cat("message ", record.number, " at ", topic, ':', record.offset);
-    if (!rules.fanout_only && !may_be_settled(topic, message) && !carried.contains(record.number))
+    const bool handed_on = rules.fanout_only && was_copied(record.number);
+    if (!handed_on && !may_be_settled(topic, message) && !carried.contains(record.number))
       fail(cat(what, " is freed, but nobody has settled it"));
     if (record.age + kFreeingTimeError < rules.kept)
       fail(cat(what, " is freed after only ", format_duration(record.age)));
-    for (const std::string& child : rules.children) {
-      if (!message.copied_to.contains(child))
+    for (const auto& [child, attached] : rules.children) {
+      if (record.carried_from.value_or(record.offset) >= attached &&
+          !message.copied_to.contains(child))
         fail(cat(what, " is freed, but ", child, " lacks it"));
     }
   }

@@ -2,6 +2,7 @@
 // FreeingOracle knows what clients have done with each message of the scenario "freeing". It judges
 // every record that an owner is about to free, and every delivery of a reminder. Pure.
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -18,12 +19,13 @@ class FreeingOracle {
     Offset offset{0};
     std::size_t number = 0;
     Nanos age{0};  // since its commit
-    bool carried = false;
+    std::optional<Offset> carried_from = {};
   };
   struct Rules {
-    Nanos kept{0};  // the least age of a freed record
-    std::vector<std::string> children = {};
+    Nanos kept{0};                                // the least age of a freed record
+    std::map<std::string, Offset> children = {};  // with their attach offsets
     bool fanout_only = false;
+    Offset copies_below{UINT64_MAX};  // a carried copy from here on does not replace its original
   };
 
   std::size_t sending(std::string topic, Nanos due);
@@ -48,6 +50,7 @@ class FreeingOracle {
                Offset below);
   // Returns the accepted messages of the topic that nobody has settled, or may have.
   std::vector<std::size_t> unsettled(const std::string& topic) const;
+  bool was_copied(std::size_t number) const { return !messages_.at(number).copied_to.empty(); }
   // A reschedule does not apply to the copies in children.
   Nanos first_due_of(std::size_t number) const { return messages_.at(number).first_due; }
 

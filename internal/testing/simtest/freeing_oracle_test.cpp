@@ -13,7 +13,10 @@ std::string verdict_on_freeing(const std::function<void(FreeingOracle&)>& prepar
   FreeingOracle oracle;
   oracle.sending("jobs", 0s);
   prepare(oracle);
-  oracle.freeing("jobs", rules, {{Offset(0), 0, 10s}, {Offset(1), 0, 10s, carried}}, Offset(1));
+  oracle.freeing(
+      "jobs", rules,
+      {{Offset(0), 0, 10s}, {Offset(1), 0, 10s, carried ? std::optional(Offset(0)) : std::nullopt}},
+      Offset(1));
   return oracle.violation();
 }
 
@@ -24,8 +27,21 @@ TEST(FreeingOracle, FreedRecord_MustBeSettledCopiedAndOld) {
   EXPECT_EQ(verdict_on_freeing(nothing, {}, true), "");
   EXPECT_EQ(verdict_on_freeing(ack), "");
   EXPECT_THAT(verdict_on_freeing(ack, {.kept = 30s}), ::testing::HasSubstr("after only 10s"));
-  EXPECT_THAT(verdict_on_freeing(ack, {.children = {"feed"}}),
+  EXPECT_THAT(verdict_on_freeing(ack, {.children = {{"feed", Offset(0)}}}),
               ::testing::HasSubstr("feed lacks it"));
+}
+
+TEST(FreeingOracle, RecordFromBeforeTheOnlyChild_MustBeSettledByAClient) {
+  const FreeingOracle::Rules late{.children = {{"feed", Offset(1)}}, .fanout_only = true};
+  EXPECT_THAT(verdict_on_freeing([](FreeingOracle&) {}, late),
+              ::testing::HasSubstr("nobody has settled it"));
+  EXPECT_EQ(verdict_on_freeing([](FreeingOracle& oracle) { oracle.settling("jobs", 0); }, late),
+            "");
+}
+
+TEST(FreeingOracle, CopyThatIsNotUploaded_DoesNotReplaceItsOriginal) {
+  EXPECT_THAT(verdict_on_freeing([](FreeingOracle&) {}, {.copies_below = Offset(1)}, true),
+              ::testing::HasSubstr("nobody has settled it"));
 }
 
 TEST(FreeingOracle, Delivery_IsNeitherEarlyNorAfterADeletion) {

@@ -28,6 +28,7 @@ void LightWorld::boot(sim::Machine& machine) {
     if (machines_.size() > 1)
       config.cluster.peers.push_back({peer->host(), peer->host() + ":7943"});
   }
+  change_settings(config);
   machine.boot([this, config, &machine](Env& env) {
     node::NodeOptions options;
     options.serve_http = false;

@@ -35,6 +35,7 @@ class LightWorld {
   virtual Task<void> serve(LightNode& at, sim::Machine& machine) = 0;
   void boot(sim::Machine& machine);
   virtual void configure(node::NodeOptions& options, sim::Machine& machine) {}
+  virtual void change_settings(Config& config) {}
   // Stops the node in order, and boots it again after `down`. `stopped` may be empty.
   Task<void> restart(LightNode& at, sim::Machine& machine, Nanos down,
                      std::function<void()> stopped);
