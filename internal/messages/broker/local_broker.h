@@ -99,7 +99,7 @@ class LocalBroker {
   // See wire::ExpiringCall. It changes nothing.
   Task<Result<ExpiringCount>> expiring(wire::ExpiringCall call);
   // Tells expiring() where to find the segments of a partition that are in the object store.
-  using ObjectDates = std::function<Task<std::vector<DatedSegment>>(TopicPartition)>;
+  using ObjectDates = std::function<Task<std::vector<seglog::SegmentInfo>>(TopicPartition)>;
   void date_objects_with(ObjectDates dates) { object_dates_ = std::move(dates); }
   // Returns null unless this node has the partition open as its owner.
   std::shared_ptr<delivery::Delivery> delivery_of(const TopicPartition& id,
@@ -113,7 +113,7 @@ class LocalBroker {
   // at least.
   Task<Result<Offset>> store_position(TopicPartition id, Incarnation incarnation);
   struct Copied {
-    Offset attached{0};  // the lowest attach offset of the children
+    Offset attached{0};  // the lowest Topic::copied_from() of the children
     Offset from{0}, end{0};
   };
   // Settles the records of the range that a child has got, and returns how far it has come within
@@ -198,7 +198,7 @@ class LocalBroker {
   // Keeps the messages at their offsets while the result exists. It holds nothing if the topic's
   // messages are never carried.
   Task<Result<Mutex::Guard>> hold_offsets(const Topic& topic, const storage::Pin& pin);
-  // Returns the unsettled records that are carried copies of those that were at the offsets.
+  // Returns the unsettled records that are or were at the offsets, wherever a carry has put them.
   Task<Result<PeekPage>> find_carried(const storage::Pin& pin, MessageId id,
                                       std::vector<Offset> offsets);
   // Settles the carried copies, from `end` on, of records below `end`. Returns their number.

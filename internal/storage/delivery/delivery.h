@@ -243,6 +243,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   void expire_below(Offset end);
   // Returns true if a consumer is known to have acked the record.
   bool was_acked(Offset offset) const;
+  // Returns true if the record is unsettled, and has its due time only from its attributes.
+  bool is_unsettled_and_not_rescheduled(Offset offset) const;
   // Call with the topic's current settings before consuming or settling. Cheap if they are the
   // same.
   void set_retry_rules(RetryRules rules);
@@ -261,7 +263,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   StateChanges changes() const;
   // Notified when changes() grows.
   Event& state_changed();
-  // Call after a fan-out cursor of this partition has been stored.
+  // Call after a fan-out cursor of this partition, or a mark of an unreadable record, has been
+  // stored.
   void note_cursor_stored();
 
   // Refuses new calls, waits for running ones, and writes a final snapshot. Idempotent. Returns the

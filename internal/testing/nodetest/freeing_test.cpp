@@ -53,6 +53,22 @@ class Freeing : public QueueTest {
                                      offset};
     return c.on(1, queues().change(row_of(parent), name, delay));
   }
+  void damage_first_segment(int node) {
+    ASSERT_TRUE(c.machine(node).disk().corrupt(segments_in(c.machine(node), "/orders/").at(0), 1000,
+                                               std::byte{1}));
+  }
+  // Leaves the only message that is not settled beside its carried copy.
+  void crash_during_a_carry() {
+    finish_jobs(2);
+    c.sim.run_for(5s);
+    const Offset end = files(1).hwm;
+    c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, "p00000/consumer.");
+    set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+    wait_until([&] { return files(1).hwm > end; });
+    set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+    restart(1, false, [&] { c.machine(1).disk().clear_failures(); });
+    ASSERT_EQ(peek(parent).messages.size(), 2U);
+  }
   // Leaves room for about that many bytes before the WAL refuses messages.
   void limit_disk(int node, std::uint64_t room) {
     c.machine(node).disk().faults.capacity_bytes =
@@ -234,6 +250,26 @@ TEST_F(Freeing, FanoutOnlyParent_KeepsItsBacklogFromBeforeTheFirstChild) {
   EXPECT_EQ(files(1).oldest().value(), produced);
 }
 
+TEST_F(Freeing, FanoutOnlyParent_KeepsThatBacklogAfterAPromotion) {
+  begin_freeing(3);
+  replicate();
+  set(parent, &metastore::TopicPatch::fanout_only, true);
+  fill(2);
+  const int before = produced;
+  const Topic child = create_child("feed");
+  fill(1);
+  c.sim.run_for(5s);
+  const metastore::PromoteReplica promotion{"orders", parent.incarnation, PartitionId(0),
+                                            row(parent).changed_at, "n3"};
+  ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(promotion)).value().done());
+  c.sim.run_for(20s);
+  ASSERT_EQ(row_of(child)->topic.attach_offset(PartitionId(0)), Offset(0));
+  fill(1);
+  c.sim.run_for(1min);
+  EXPECT_EQ(first_copies(child), numbers(before, produced));
+  EXPECT_EQ(peek(parent).messages.size(), static_cast<std::size_t>(before));
+}
+
 TEST_F(Freeing, SmallTopicWithAWindow_IsNotFullOnceTheWindowHasPassed) {
   begin_freeing(1);
   metastore::TopicSpec spec = topic_spec("fifo", 1);
@@ -275,10 +311,7 @@ TEST_F(Freeing, Window_OutlastsTheAcksAndARestart) {
 TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentUntilItIsGivenUp) {
   begin_freeing(1);
   fill(3);
-  restart(1, true, [&] {
-    ASSERT_TRUE(c.machine(1).disk().corrupt(segments_in(c.machine(1), "/orders/").at(0), 1000,
-                                            std::byte{1}));
-  });
+  restart(1, true, [&] { damage_first_segment(1); });
   ack_all();
   restart(1, true);
   c.sim.run_for(1min);
@@ -296,14 +329,40 @@ TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentAfterAMove) {
   begin_freeing(3);
   fill(3);
   const int owner = owner_of(c, parent), other = owner % 3 + 1;
-  restart(owner, true, [&] {
-    ASSERT_TRUE(c.machine(owner).disk().corrupt(segments_in(c.machine(owner), "/orders/").at(0),
-                                                1000, std::byte{1}));
-  });
+  restart(owner, true, [&] { damage_first_segment(owner); });
   ack_all();
   ASSERT_TRUE(move_to(c, parent, other));
   c.sim.run_for(1min);
   EXPECT_EQ(files(other).oldest(), Offset(0));
+  EXPECT_EQ(backlog().held.by, HeldSpace::By::unreadable);
+}
+
+TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentAfterAFailover) {
+  begin_freeing(3);
+  replicate();
+  fill(3);
+  for (int node = 1; node <= 3; ++node) damage_first_segment(node);
+  restart(2, true);
+  c.sim.run_for(10s);
+  ASSERT_TRUE(move_to(c, parent, 2));
+  ack_all();
+  c.sim.run_for(3s);
+  lose_owner();
+  c.sim.run_for(1min);
+  EXPECT_EQ(files(owner_of(c, parent)).oldest(), Offset(0));
+  EXPECT_EQ(backlog().held.by, HeldSpace::By::unreadable);
+}
+
+TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentIfTheTopicBeginsToFreeLater) {
+  begin_freeing(1, 0);
+  fill(3);
+  restart(1, true, [&] { damage_first_segment(1); });
+  ack_all();
+  restart(1, true);
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  c.sim.run_for(1min);
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+  EXPECT_THAT(take(parent), IsEmpty());
   EXPECT_EQ(backlog().held.by, HeldSpace::By::unreadable);
 }
 
@@ -413,6 +472,28 @@ TEST_F(Freeing, ReminderThatIsCarriedAndNotYetFreed_IsFoundAtItsOldOffset) {
   ASSERT_EQ(open->log->oldest(), Offset(0));
   EXPECT_TRUE(change(id, Offset(0), std::nullopt));
   EXPECT_THAT(peek(parent).messages, IsEmpty());
+}
+
+TEST_F(Freeing, CrashDuringACarry_DeleteAtEitherOffsetTakesBothRecords) {
+  begin_freeing(1, 3'600'000);
+  for (const std::size_t named : {0U, 1U}) {
+    SCOPED_TRACE(named);
+    const MessageId id = accept(parent, 1, delayed_by(1h))->id;
+    ASSERT_NO_FATAL_FAILURE(crash_during_a_carry());
+    ASSERT_TRUE(change(id, peek(parent).messages.at(named).second.record.offset, std::nullopt));
+    ASSERT_THAT(peek(parent).messages, IsEmpty());
+  }
+}
+
+// Its record has no delay.
+TEST_F(Freeing, CrashDuringACarry_RescheduleOfAPostponedJobTakesBothRecords) {
+  begin_freeing(1, 3'600'000);
+  const MessageId id = accept(parent, 1)->id;
+  ASSERT_TRUE(change(id, std::nullopt, 5min));
+  ASSERT_NO_FATAL_FAILURE(crash_during_a_carry());
+  c.sim.run_for(6min);
+  ASSERT_TRUE(change(id, Offset(0), 1h));
+  EXPECT_THAT(take(parent), IsEmpty());
 }
 
 // The request begins at every moment of a carry that a slow disk draws out.
@@ -542,6 +623,21 @@ TEST_F(Freeing, FollowerThatFillsItsDiskWhileCatchingUp_AsksTheOwner) {
   EXPECT_GT(files(3).oldest(), Offset(0));
 }
 
+TEST_F(Freeing, FollowerThatIsBehind_IsNotCreditedWithTheOwnersFinishedWork) {
+  begin_freeing(3, 3'600'000);
+  replicate();
+  c.machine(3).kill(sim::Machine::Kill::power_cut);
+  wait_until([&] { return row(parent).in_sync.size() == 2; });
+  finish_jobs(3);
+  const messages::TopicBacklog total = backlog();
+  ASSERT_GT(total.freeable_bytes, 0U);
+  ASSERT_EQ(total.on_disks.size(), 3U);
+  for (const DiskShare& share : total.on_disks) {
+    EXPECT_EQ(share.finished_bytes, share.node == "n3" ? 0 : total.finished_bytes) << share.node;
+    EXPECT_EQ(share.freeable_bytes, share.node == "n3" ? 0 : total.freeable_bytes) << share.node;
+  }
+}
+
 TEST_F(Freeing, TopicAboveItsSizeLimit_GivesUpOnlyTheExcess) {
   begin_freeing(3, 3'600'000);
   finish_jobs(10);
@@ -568,39 +664,68 @@ TEST_F(TieredNodes, AckedMessages_AreFreedInTheStoreAndOnEveryReplica) {
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
 }
 
-TEST_F(TieredNodes, ReminderInTheStore_HoldsNoFinishedJobs) {
-  create({"n2", "n3", "n4"});
-  Message reminder = *message_for(topic, id.partition, "reminder");
-  const UnixMillis due = machine(1).clock().wall_millis().plus(5min / 1ms);
-  reminder.id = MessageIdSource(3, 4).next(machine(1).clock().wall_millis());
-  reminder.attributes = encode_attributes({.headers = {}, .delay = {{due, 5min}}});
-  ASSERT_TRUE(on(1, broker(1).produce(std::make_shared<const Message>(std::move(reminder)))));
-  for (int i = 0; i < 90; ++i) {
-    ASSERT_TRUE(
-        on(1, broker(1).produce(message_for(topic, id.partition, cat(i, std::string(200, 'x'))))));
-  }
-  upload();
-  const Offset uploaded = row().remote.end;
-  metastore::TopicPatch patch;
-  patch.keep_acked = kKeepAckedNone;
-  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
-  // The jobs in the local segment stay unsettled, so that only the objects call for a carry.
-  std::uint64_t acked = 0;
-  for (int round = 0; round < 20; ++round, sim.run_for(1s)) {
-    const auto jobs = consume_once(*this, 1, topic);
-    ASSERT_TRUE(jobs);
-    for (const api::LeasedMessage& job : jobs.value()) {
-      if (job.record.offset >= uploaded) continue;
-      ASSERT_TRUE(on(1, broker(1).settle("t", topic.incarnation, job.handle, SettleMode::ack)));
-      ++acked;
+class TieredReminder : public TieredNodes {
+ protected:
+  // Puts a reminder and 90 jobs into the log, and uploads its sealed segments.
+  void fill_around_a_reminder() {
+    create({"n2", "n3", "n4"});
+    Message reminder = *message_for(topic, id.partition, "reminder");
+    const UnixMillis due = machine(1).clock().wall_millis().plus(5min / 1ms);
+    reminder.id = MessageIdSource(3, 4).next(machine(1).clock().wall_millis());
+    reminder.attributes = encode_attributes({.headers = {}, .delay = {{due, 5min}}});
+    ASSERT_TRUE(on(1, broker(1).produce(std::make_shared<const Message>(std::move(reminder)))));
+    for (int i = 0; i < 90; ++i) {
+      ASSERT_TRUE(on(
+          1, broker(1).produce(message_for(topic, id.partition, cat(i, std::string(200, 'x'))))));
     }
+    upload();
+    uploaded = row().remote.end;
+    metastore::TopicPatch patch;
+    patch.keep_acked = kKeepAckedNone;
+    ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
   }
-  ASSERT_EQ(acked, uploaded.value() - 1);
+  // The jobs in the local segment stay unsettled, so that only the objects call for a carry.
+  void ack_uploaded_jobs() {
+    std::uint64_t acked = 0;
+    for (int round = 0; round < 20; ++round, sim.run_for(1s)) {
+      const auto jobs = consume_once(*this, 1, topic);
+      ASSERT_TRUE(jobs);
+      for (const api::LeasedMessage& job : jobs.value()) {
+        if (job.record.offset >= uploaded) continue;
+        ASSERT_TRUE(on(1, broker(1).settle("t", topic.incarnation, job.handle, SettleMode::ack)));
+        ++acked;
+      }
+    }
+    ASSERT_EQ(acked, uploaded.value() - 1);
+  }
+
+  Offset uploaded{0};
+};
+
+TEST_F(TieredReminder, InTheStore_HoldsNoFinishedJobs) {
+  ASSERT_NO_FATAL_FAILURE(fill_around_a_reminder());
+  ASSERT_NO_FATAL_FAILURE(ack_uploaded_jobs());
   sim.run_for(1min);
   EXPECT_GE(row().remote.start, uploaded);
   EXPECT_EQ(row().remote.end.value(), sent.size() + 92) << "the copy is uploaded";
   sim.run_for(4min);
   EXPECT_TRUE(consume_all(*this, 1, topic).contains("reminder"));
+}
+
+TEST_F(TieredReminder, CopyThatIsNotUploaded_KeepsTheObjectAfterAFailover) {
+  ASSERT_NO_FATAL_FAILURE(fill_around_a_reminder());
+  bucket.faults.full = true;
+  ASSERT_NO_FATAL_FAILURE(ack_uploaded_jobs());
+  const Offset start = row().remote.start;
+  ASSERT_EQ(row().remote.end, uploaded);
+  ASSERT_LT(start, uploaded);
+  kill(2);
+  sim.run_for(1min);
+  ASSERT_NE(row().owner_node, "n2");
+  EXPECT_EQ(row().remote.start, start);
+  bucket.faults.full = false;
+  sim.run_for(2min);
+  EXPECT_GE(row().remote.start, uploaded);
 }
 
 }  // namespace

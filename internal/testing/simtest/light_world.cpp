@@ -30,6 +30,7 @@ void LightWorld::boot(sim::Machine& machine) {
     if (machines_.size() > 1)
       config.cluster.peers.push_back({peer->host(), peer->host() + ":7943"});
   }
+  change_settings(config);
   seglog::Knobs log;
   draw_commit_knobs(sim_, log, config);
   machine.boot([this, config, log, &machine](Env& env) {
