@@ -1,15 +1,13 @@
 #include "internal/replication/replicas/rounds.h"
 
 #include <algorithm>
-#include <cstdlib>
 
 namespace narad::replication {
 namespace {
 
 // A shorter rest is not worth a timer.
 constexpr Nanos kRestMin = std::chrono::microseconds(250);
-const Nanos kRestMax = std::chrono::microseconds(getenv("RMAX") ? atoi(getenv("RMAX")) : 4000);
-const int kPercent = getenv("RPCT") ? atoi(getenv("RPCT")) : 50;
+constexpr Nanos kRestMax = std::chrono::milliseconds(4);
 
 }  // namespace
 
@@ -22,7 +20,7 @@ void RoundPace::end(Nanos now, bool others_wait) {
   usual_ += (took - usual_) / 8;
   // The fastest time drifts up, so that it follows a lasting change of the disks or the links.
   fastest_ = std::min(took, fastest_ + (took - fastest_) / 4096);
-  const Nanos rest = std::min((usual_ - fastest_) * kPercent / 100, kRestMax);
+  const Nanos rest = std::min(usual_ - fastest_, kRestMax);
   rest_until_ = others_wait && rest >= kRestMin ? now + rest : now;
 }
 

@@ -273,7 +273,7 @@ TEST_F(EarlySend, CallWithRecordsAndLeases_TheFollowerSyncsBothAtOnce) {
   ASSERT_TRUE(commit("second"));
   c.sim.run_for(10s);
   slow_down({1, 3});
-  // While this call is running, a record and a lease gather for the next one.
+  // While this call is running, a record and a lease are written for the next one.
   begin_commit("third");
   c.sim.run_for(kSlowSync / 2);
   begin_commit("fourth");
@@ -283,6 +283,19 @@ TEST_F(EarlySend, CallWithRecordsAndLeases_TheFollowerSyncsBothAtOnce) {
   EXPECT_EQ(waits_of([&] { EXPECT_FALSE(c.on(2, c.broker(2).consume(request)).value().empty()); }),
             1)
       << "the rest of the running call, and then both files together";
+}
+
+TEST_F(EarlySend, BatchesThatArriveDuringARound_ShareTheNextWrite) {
+  begin_replicated();
+  slow_down({1, 3}, 12ms);
+  const std::uint64_t groups = log_of(2).stats().groups;
+  for (int n = 0; n < 4; ++n) {
+    begin_commit(cat(n));
+    c.sim.run_for(4ms);
+  }
+  c.sim.run_for(1s);
+  EXPECT_EQ(log_of(2).hwm(), Offset(5));
+  EXPECT_EQ(log_of(2).stats().groups, groups + 2);
 }
 
 TEST_F(EarlySend, OrderedAck_WaitsForOneSyncAndNotForLessThanTheOwners) {
