@@ -234,9 +234,10 @@ TEST_F(PaddedLog, RolledBackFrames_DoNotReappearBehindALaterCommit) {
 }
 
 TEST_F(PaddedLog, PowerCutAfterOverwrites_TheSegmentIsNoOlderThanItsLastWrite) {
-  for (const Nanos length : {Nanos(1s), Nanos(9s), Nanos(45s)}) {
+  std::uint64_t seed = 0;  // decides whether a time that was not synced survives
+  for (const Nanos length : {1s, 5s, 9s, 15s, 25s, 45s}) {
     for (const std::int64_t error_ms : {0, -3'600'000, 3'600'000}) {
-      use_disk(testing::new_disk());
+      use_disk(testing::new_disk(++seed));
       commit_clock_error_ms = error_ms;
       begin_padded();
       append(10, length / 10);

@@ -2,6 +2,7 @@
 // time. All times are simulated.
 #include "internal/messages/backlog/stored_backlog.h"
 #include "internal/placement/moves/sweep/local_copy.h"
+#include "internal/replication/scrub/segments.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/queue_for_test.h"
 
@@ -55,13 +56,16 @@ TEST_F(PaddedFiles, SettingIsZero_NothingIsPadded) {
 }
 
 TEST_F(PaddedFiles, OpenPartition_IsPaddedOnlyOnceTheClusterHasTheLevel) {
-  options.release = {"0.13.0", kPaddingFeatureLevel - 1};
-  begin(3);
-  options.release = Running::options().release;
-  for (const int node : {2, 3}) restart(node, true);
+  NodeOptions old = Running::options();
+  old.release = {"0.13.0", kPaddingFeatureLevel - 1};
+  for (const int node : {1, 2, 3}) boot_member(c, node, node == 3 ? old : Running::options());
+  wait_until([&] { return c.all_ready(); });
+  parent = c.on(1, c.broker(1).create_topic(topic_spec("orders", 1))).value();
+  place(parent, 2);
   commit_singly(12);
   EXPECT_FALSE(is_padded(2));
-  restart(1, true);
+  c.machine(3).kill(sim::Machine::Kill::process_exit);
+  boot_member(c, 3, Running::options());
   wait_until([&] { return c.broker(2).view()->feature_level >= kPaddingFeatureLevel; });
   commit_singly(12);
   EXPECT_TRUE(is_padded(2));
@@ -69,14 +73,13 @@ TEST_F(PaddedFiles, OpenPartition_IsPaddedOnlyOnceTheClusterHasTheLevel) {
 
 TEST_F(PaddedFiles, LogThatACrashHasLeft_IsMeasuredAndCheckedWithoutItsZeros) {
   begin(1);
-  commit_singly(10);
-  commit_singly(3, 2s);
+  commit_singly(13);
   const UnixMillis written = c.machine(1).clock().wall_millis().plus(-100);
   const std::uint64_t bytes = frame_bytes();
   const Assignment assignment = row(parent);
   c.machine(1).kill(sim::Machine::Kill::power_cut);
   ASSERT_GT(disk().seen_size(segment), bytes);
-  ASSERT_LT(disk().stat(segment).value().mtime.plus(5'000), written);
+  ASSERT_TRUE(disk().set_mtime(segment, written.plus(-9'000)));
 
   const moves::LocalCopy swept = moves::read_local_copy(disk(), kOrdersDirectory).value();
   EXPECT_EQ(swept.segments.back().bytes, bytes);
@@ -85,23 +88,21 @@ TEST_F(PaddedFiles, LogThatACrashHasLeft_IsMeasuredAndCheckedWithoutItsZeros) {
       backlog::read_stored_backlog(disk(), kOrdersDirectory, assignment, {}, backlog::Tail::scan);
   EXPECT_EQ(stored.value().figures.size_bytes, bytes);
   EXPECT_EQ(stored.value().figures.backlog, 13U);
-}
-
-TEST_F(PaddedFiles, Scrub_TakesTheZerosOfAnUnopenedLogForNoDamage) {
-  begin(1);
-  commit_singly(12);
-  restart(1, false);
-  c.sim.run_for(5min);
-  EXPECT_EQ(c.running(1).node.partitions().open_count(), 0U) << "a suspicion would have opened it";
+  // The scrub ignores what follows the stored high watermark.
+  const seglog::LogView listed = scrub::view_of_files(disk(), kOrdersDirectory).value();
+  EXPECT_EQ(
+      scrub::check_segment(disk(), kOrdersDirectory, listed, {}, UINT32_MAX).value().next.offset,
+      Offset(13));
 }
 
 TEST_F(PaddedFiles, PowerCutLosesTheFilesTime_NoMessageExpiresEarly) {
   begin(1);
   set(parent, &metastore::TopicPatch::retention_ms, 600'000);
   commit_singly(10);
+  const UnixMillis stored = disk().stat(segment).value().mtime;
   commit_singly(1, 9s);
   const Nanos written = c.sim.now();
-  restart(1, false);
+  restart(1, false, [&] { ASSERT_TRUE(disk().set_mtime(segment, stored)); });
   c.sim.run_for(written + 598s - c.sim.now());
   EXPECT_EQ(take(parent, 1000, 1s).size(), 11U);
   c.sim.run_for(30s);
@@ -264,6 +265,8 @@ TEST_F(EarlySend, PowerCutLosesTheOwnersUnsyncedWrite_TheReplicasAgreeAgain) {
   ASSERT_TRUE(replace_file(disk, join_path(kOrdersDirectory, seglog::segment_name(Offset(0))),
                            before.value_or(Bytes())));
   c.machine(2).boot();
+  wait_until([&] { return c.ready(2); });
+  (void)commit("too soon");  // opens the partition, whose owner then finds a follower ahead
   EXPECT_THAT(healed_payloads(), ::testing::ElementsAre("first", "doubtful", "last"));
 }
 

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "internal/messages/interface/backlogs.h"
+#include "internal/placement/moves/sweep/local_copy.h"
 #include "internal/testing/nodetest/queue_for_test.h"
 #include "internal/testing/nodetest/tiered_nodes_for_test.h"
 #include "pkg/seglog/closed_log.h"
@@ -42,7 +43,13 @@ class Freeing : public QueueTest {
   seglog::LogView files(int node) {
     return seglog::view_closed(c.machine(node).disk(), kFreedDirectory).value().view;
   }
-  std::uint64_t bytes(int node) { return files(node).bytes_from(Offset(0)); }
+  // Without the padding.
+  std::uint64_t bytes(int node) {
+    const auto copy = moves::read_local_copy(c.machine(node).disk(), kFreedDirectory).value();
+    std::uint64_t sum = 0;
+    for (const moves::LocalSegment& segment : copy.segments) sum += segment.bytes;
+    return sum;
+  }
   messages::TopicBacklog backlog() {
     c.sim.run_for(6s);
     return c.on(1, c.running(1).node.backlogs().summarize({row_of(parent)})).topics.at(0);

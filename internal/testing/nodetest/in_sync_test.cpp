@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/operations/interface/replicas.h"
+#include "internal/placement/moves/sweep/local_copy.h"
 #include "internal/replication/replicas/follower.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
@@ -91,6 +92,14 @@ class ThreeReplicas : public ::testing::Test, public Cluster {
         continue;
       found[path] = machine(node).disk().seen_bytes(path).value_or(Bytes());
     }
+    // Each replica has its own padding.
+    if (suffix == ".log" && !found.empty()) {
+      auto& [path, last] = *found.rbegin();
+      const auto image = machine(node).disk().clone();
+      image->faults = {};
+      if (const auto copy = moves::read_local_copy(*image, parent_path(path)))
+        last.resize(copy.value().segments.back().bytes);
+    }
     return found;
   }
 
@@ -135,8 +144,10 @@ TEST_F(ThreeReplicas, Commit_IsDurableOnEveryReplica) {
   const Files owners = files(first);
   ASSERT_GT(owners.size(), 1u);
   for (const auto& [path, content] : owners) {
-    EXPECT_EQ(machine(second).disk().durable_bytes(path), content);
-    EXPECT_EQ(machine(third).disk().durable_bytes(path), content);
+    for (const int node : {second, third}) {
+      const Bytes durable = machine(node).disk().durable_bytes(path).value_or(Bytes());
+      EXPECT_TRUE(as_chars(durable).starts_with(as_chars(content))) << node << path;
+    }
   }
 }
 

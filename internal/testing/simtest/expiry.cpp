@@ -42,6 +42,18 @@ std::vector<std::string_view> record_headers(ByteView bytes) {
   return headers;
 }
 
+// Whether the directory of the segment at `path` says that the frame's records are settled.
+bool is_freed(const sim::SimFs& disk, const std::string& path, std::string_view header) {
+  constexpr std::size_t kBaseAt = 8;
+  const Offset base(load_le<std::uint64_t>(as_bytes(header).data() + kBaseAt));
+  const std::string directory = parent_path(path) + '/';
+  return std::ranges::any_of(disk.all_paths(), [&](std::string_view other) {
+    return other.starts_with(directory) &&
+           seglog::parse_log_file_name(other.substr(directory.size()), seglog::kSettledSuffix) >
+               base;
+  });
+}
+
 }  // namespace
 
 void World::expires(const std::string& topic, Incarnation incarnation, Nanos after) {
@@ -96,7 +108,7 @@ void World::watch_replica_expiry(sim::Machine& machine) {
       frames_written_.emplace(header, sim_.now());
   });
   disk.set_watch([this, &machine, &disk](sim::FsCall call, const std::string& path) {
-    if (call != sim::FsCall::remove) return;
+    if (call != sim::FsCall::remove || sim_.running() != machine.id()) return;  // not by a fault
     const auto after = expires_after_.find(topic_of_segment(path));
     if (after == expires_after_.end()) return;
     const std::string stem = path.substr(0, path.size() - seglog::kSegmentSuffix.size());
@@ -105,7 +117,7 @@ void World::watch_replica_expiry(sim::Machine& machine) {
     const std::vector<std::string_view> headers = record_headers(file);
     const auto written =
         headers.empty() ? frames_written_.end() : frames_written_.find(headers.back());
-    if (written == frames_written_.end()) return;
+    if (written == frames_written_.end() || is_freed(disk, path, headers.back())) return;
     reach_.hit("age of an expired replica judged");
     const Nanos age = sim_.now() - written->second;
     if (age * kRateMax / 1000 + kLeeway < after->second)

@@ -10,6 +10,7 @@
 #include "internal/storage/tiering/format/chain.h"
 #include "internal/testing/simtest/freeing_oracle.h"
 #include "internal/testing/simtest/light_world.h"
+#include "internal/testing/simtest/padding.h"
 #include "internal/testing/simtest/passing.h"
 #include "pkg/objstore/sim/server.h"
 #include "pkg/seglog/closed_log.h"
@@ -487,8 +488,8 @@ std::string FreeingWorld::why_not_done() {
       const auto row = at != nullptr ? row_at(*at, topic) : nullptr;
       // The index can be a large part of a small object.
       const std::uint64_t stored = row ? row->assignments.front().remote.bytes / 2 : 0;
-      const auto log =
-          seglog::view_closed(*machine->disk().clone(), cat("/data/topics/", topic, "/p00000"));
+      const std::uint64_t local =
+          frame_bytes_in(machine->disk(), cat("/data/topics/", topic, "/p00000/"));
       // A reminder may hold four times its size. The child has as many as its parent ever had.
       const bool has_reminders =
           topic == std::string_view("jobs") || topic == std::string_view("later");
@@ -496,9 +497,7 @@ std::string FreeingWorld::why_not_done() {
           !has_reminders ? 0 : std::max(listed_->size(), oracle_.unsettled(topic).size());
       const std::uint64_t most =
           (limited_ ? kFreeingSizeLimit + kFreeingSegmentBytes : 2'000) + 4 * 400 * reminders;
-      if (const std::uint64_t bytes =
-              std::max(stored, log ? log.value().view.bytes_from(Offset(0)) : 0);
-          bytes > most)
+      if (const std::uint64_t bytes = std::max(stored, local); bytes > most)
         return cat(topic, " takes ", bytes, " bytes on ", machine->host(), ", with ", reminders,
                    " reminders");
     }

@@ -69,6 +69,15 @@ std::uint64_t unpadded_size(const sim::SimFs& disk, const std::string& path) {
   return file.size() - zero_tail_of(file).bytes;
 }
 
+std::uint64_t frame_bytes_in(const sim::SimFs& disk, const std::string& directory) {
+  std::uint64_t bytes = 0;
+  for (const std::string& path : disk.all_paths()) {
+    if (path.starts_with(directory) && path.ends_with(seglog::kSegmentSuffix))
+      bytes += unpadded_size(disk, path);
+  }
+  return bytes;
+}
+
 std::string check_padding(const sim::SimFs& disk, sim::Reach& reach) {
   for (const std::string& path : disk.all_paths()) {
     if (path.find("/topics/") == path.npos) continue;

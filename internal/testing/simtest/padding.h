@@ -18,6 +18,8 @@ Nanos draw_journal_latency(const sim::Sim& sim);
 
 // Returns the size of a segment without the zeros after its frames, or 0 if there is no such file.
 std::uint64_t unpadded_size(const sim::SimFs& disk, const std::string& path);
+// Returns that size for all segments in a directory, whose path ends in a slash.
+std::uint64_t frame_bytes_in(const sim::SimFs& disk, const std::string& directory);
 
 // Returns a violation if a sealed segment, or one of a cleanly closed log, has padding. Counts the
 // padded files that a crash has left.
