@@ -28,7 +28,7 @@ std::vector<Subject> subjects() {
           {"Partition logs", {"internal/storage/partition_log/"}},
           {"Consumers and retention",
            {"internal/storage/delivery/", "internal/storage/partitions/expiry",
-            "internal/storage/partitions/retention"}},
+            "internal/storage/partitions/retention", "internal/messages/freeing/"}},
           {"Work queues", {"internal/messages/queue_admin/"}},
           {"Dead letters", {"internal/messages/deadletter/"}},
           {"Fan-out", {"internal/messages/fanout/"}},

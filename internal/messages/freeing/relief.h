@@ -56,7 +56,7 @@ class Relief {
   // Frees space on the volumes that lack it. `urgent`: a producer is waiting.
   Task<void> run_round(bool urgent);
   Task<void> survey_replicas(metastore::ViewPtr view);
-  // Returns the requests to each owner that would make up the volume's shortfall.
+  // Adds the requests to each owner that would make up the volume's shortfall.
   void choose_requests(const metastore::State& view, const Volume& volume, std::uint64_t bytes,
                        std::map<std::string, std::vector<wire::FreeRequest>>& by_owner);
   Task<bool> ask(std::string owner, std::vector<wire::FreeRequest> requests);

@@ -103,6 +103,13 @@ class ThreeReplicas : public ::testing::Test, public Cluster {
     return found;
   }
 
+  // Whether the file durably holds these frames, and nothing else but padding.
+  bool is_durable(int node, const std::string& path, Bytes frames) {
+    const Bytes durable = machine(node).disk().durable_bytes(path).value_or(Bytes());
+    frames.resize(std::max(frames.size(), durable.size()));
+    return durable == frames;
+  }
+
   // Replaces the partition's files on a stopped node.
   void restore(int node, const Files& earlier) {
     sim::SimFs& disk = machine(node).disk();
@@ -144,10 +151,8 @@ TEST_F(ThreeReplicas, Commit_IsDurableOnEveryReplica) {
   const Files owners = files(first);
   ASSERT_GT(owners.size(), 1u);
   for (const auto& [path, content] : owners) {
-    for (const int node : {second, third}) {
-      const Bytes durable = machine(node).disk().durable_bytes(path).value_or(Bytes());
-      EXPECT_TRUE(as_chars(durable).starts_with(as_chars(content))) << node << path;
-    }
+    for (const int node : {second, third})
+      EXPECT_TRUE(is_durable(node, path, content)) << node << path;
   }
 }
 
@@ -652,7 +657,7 @@ TEST_F(DamagedReplicas, Scrub_RepairsOpenAndClosedFollowersThatNobodyReads) {
   sim.run_for(65s);
   for (const int node : {second, third}) {
     for (const auto& [path, content] : intact)
-      EXPECT_EQ(machine(node).disk().durable_bytes(path), content) << node << path;
+      EXPECT_TRUE(is_durable(node, path, content)) << node << path;
   }
 }
 
