@@ -96,7 +96,8 @@ def run_cluster(binary: Path, kind: str, directory: Path, deadline: float) -> No
         messages = workload.finish()
         wait_for("a comparison of all replicas", nodes[0].verify_replicas)
     print(
-        f"{kind}: all {messages} confirmed messages were delivered; {workload.moves} moves, {len(workload.statuses)} other topics, {padded} padded files",
+        f"{kind}: all {messages} confirmed messages were delivered;",
+        f"{workload.moves} moves, {len(workload.statuses)} other topics, {padded} padded files",
         flush=True,
     )
     for disk in disks:
