@@ -247,7 +247,8 @@ TEST_F(EarlySend, OwnerClosesDuringASyncThatFails_ItDoesNotResumeItsEpoch) {
                                         partitions(2).find_open({parent.name, PartitionId(0)})));
   c.sim.run_for(2s);
   slow_down({2}, 0s);
-  EXPECT_FALSE(commit("too soon")) << "a follower is ahead, and takes over";
+  // A follower is ahead, and takes over. In the old epoch, it would look like lost data.
+  EXPECT_THAT(commit("too soon").error().text(), ::testing::HasSubstr("another node owns it"));
   EXPECT_THAT(healed_payloads(), ::testing::ElementsAre("first", "doubtful", "last"));
   EXPECT_GT(row(parent).owner_epoch, epoch);
 }

@@ -97,6 +97,8 @@ bool StoreWatch::apply(const sim::Fault& fault) {
     return true;
   }
   if (fault.kind == "store_setting") {
+    // The first store that a cluster writes to is its own, so no other is wrong before that.
+    if (fault.number != 1 && (newest_->store_id == 0 || bucket_.objects.empty())) return true;
     wrong_stores_[fault.node] = fault.number == 1 ? "" : settings().store + "/other";
     return true;
   }
