@@ -106,8 +106,8 @@ class FreeingWorld final : public LightWorld {
   bool created_ = false, sends_ = true;
   Nanos traffic_began_{0};
   Nanos short_of_space_until_{0};
-  std::vector<Reminder> reminders_;      // accepted, and neither deleted nor rescheduled
-  std::map<std::string, Offset> freed_;  // by topic
+  std::vector<Reminder> reminders_;                 // accepted, and neither deleted nor rescheduled
+  std::map<std::string, Offset> freed_, uploaded_;  // by topic
   std::optional<std::map<std::size_t, Nanos>> listed_;  // the waits that list_reminders() found
 };
 
@@ -427,8 +427,15 @@ void FreeingWorld::check_files(sim::Machine& machine) {
     const auto open = at ? at->node.partitions().find_replica({topic, PartitionId(0)}) : nullptr;
     if (!open) continue;
     const RemoteLog remote = row_at(*at, topic)->assignments.front().remote;
+    // A follower may learn of an upload from its owner before its own metadata shows it.
+    Offset& uploaded = uploaded_[topic];
+    for (const auto& other : machines_) {
+      LightNode* node = serving(*other);
+      if (const auto row = node != nullptr ? row_at(*node, topic) : nullptr)
+        uploaded = std::max(uploaded, row->assignments.front().remote.end);
+    }
     if (remote.start > freed_[topic] ||
-        open->log->local_oldest() > std::max(freed_[topic], remote.end))
+        open->log->local_oldest() > std::max(freed_[topic], uploaded))
       oracle().fail(cat(machine.host(), " lacks records of ", topic, " that no owner has freed"));
   }
 }
