@@ -99,13 +99,13 @@ class Meter {
 // Pauses the producers, and waits for the responses to their requests.
 void stop_producers(Generator& generator, Traffic& traffic);
 
-// Reading the generator's producers. The clock starts and stops with no request in progress, after
+// Times the generator's producers. The clock starts and stops with no request in progress, after
 // `await_visible` has returned.
 Sample measure_producers(Generator& generator, Traffic& traffic, const Servers& servers,
                          const Workload& workload, double seconds,
                          const std::function<void()>& await_visible);
 
-// Reading the generator's producers and consumers together. The slower of the two counts.
+// Times the generator's producers and consumers together. The slower of the two counts.
 Sample measure_flow(Generator& generator, Traffic& traffic, const Servers& servers, double seconds);
 
 // Lets the generator's producers send at a steady, low rate or one message at a time, and times

@@ -48,7 +48,7 @@ struct TopicSettings {
   // How long settled messages can be replayed, in milliseconds from their commit, or one of the
   // constants above. Read it through Topic::freed_after_ms().
   Slot<std::int64_t> keep_acked = {};
-  // Above either, producers are refused. 0: no limit.
+  // At either limit, producers are refused. 0: no limit.
   Slot<std::int64_t> max_backlog_messages = {};
   Slot<std::int64_t> max_size_bytes = {};
   // While the topic has children, a message is settled as soon as all of them have it.

@@ -33,7 +33,7 @@ class Rounds {
  public:
   explicit Rounds(Env& env) : env_(env), changed_(env) {}
 
-  // Returns when a write may begin, after RoundPace::kRoundMax at the latest.
+  // Returns when a write may begin: at the latest after RoundPace::kRoundMax and one rest.
   static Task<void> join(std::shared_ptr<Rounds> rounds);
   // Call when everything that was written is committed.
   void end();

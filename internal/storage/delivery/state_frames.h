@@ -25,7 +25,7 @@ Header take_header(ByteView file, std::uint32_t magic,
 void seal_entry(Bytes& out, SnapshotId id);
 // In a journal of leases: the entry was written together with the one before it.
 inline constexpr std::uint32_t kEntryJoinsWrite = 1;
-// Sets the reserved word of a sealed entry.
+// Sets the flags of a sealed entry, and updates its checksum.
 void flag_entry(std::span<std::byte> entry, std::uint64_t identity, std::uint32_t flags);
 // Returns the size of the entry at the start of `bytes` if its checksum is right, and it has no
 // flags other than `allowed`.

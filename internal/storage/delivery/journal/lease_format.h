@@ -4,7 +4,7 @@
 // owner's epoch, and the entries are numbered consecutively. The first describes the whole state.
 // Pure.
 //
-// From feature level 13 on, zeros may follow the last entry, and the reserved word of an entry is 1
+// From feature level 13 on, zeros may follow the last entry, and the flags field of an entry is 1
 // if the entry was written together with the one before it.
 //
 // An entry is a list of operations. Each is a u8 kind and an offset, which is the zigzag varint
