@@ -47,7 +47,7 @@ class NaradProducer : public Producer {
       append("POST ");
       calls.topics > 1 ? append_topic_path(calls.topics) : append(calls.topic_path);
       append("/produce?key=");
-      append_key();
+      if (traffic.keys > 0) append_key();
       if (traffic.deduplicated) {
         append("&deduplication_id=");
         append_deduplication_id();
@@ -56,13 +56,14 @@ class NaradProducer : public Producer {
       append_payload();
       return;
     }
+    const std::size_t key_bytes = traffic.keys > 0 ? kKeyBytes : 0;
     append(cat("POST ", calls.topic_path, "/produce:batch", headers(calls, kBinaryBatch),
-               8 + count * (8 + kKeyBytes + kPayloadBytes), "\r\n\r\nNRB1"));
+               8 + count * (8 + key_bytes + kPayloadBytes), "\r\n\r\nNRB1"));
     append_u32(count);
     for (std::size_t i = 0; i < count; ++i) {
-      append_u32(kKeyBytes);
+      append_u32(key_bytes);
       append_u32(kPayloadBytes);
-      append_key();
+      if (key_bytes > 0) append_key();
       append_payload();
     }
   }

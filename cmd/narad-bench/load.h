@@ -34,7 +34,7 @@ struct Traffic {
   // Producers pause once they have sent this many messages, or are this far ahead of the acks.
   std::uint64_t sent_max = kUnlimited;
   std::uint64_t ahead_max = kUnlimited;
-  std::uint64_t keys = kUnlimited;  // the messages go round this many
+  std::uint64_t keys = kUnlimited;  // the messages go round this many; 0: they have none
   bool deduplicated = false;        // each single message has a deduplication id
   // If set, producers record the time of each request.
   std::vector<double>* latencies_ms = nullptr;

@@ -24,6 +24,7 @@ void fit_to_memory(NodeOptions& options, std::uint64_t limit_bytes) {
   }};
   // The other half is for open partitions with their ids and keys, connections and the page cache.
   options.ordering_bytes_max = limit_bytes / 4;
+  options.fair_bytes_max = limit_bytes / 8;
   std::uint64_t available = limit_bytes / 2;
   std::uint64_t flexible = 0;
   for (const Budget& budget : budgets) {

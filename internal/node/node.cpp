@@ -269,6 +269,7 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.cache_bytes = options.cache_bytes;
   partition_options.ordering_bytes =
       std::min(config.storage.ordering_memory_bytes, options.ordering_bytes_max);
+  partition_options.fair_bytes = std::min(config.storage.fair_memory_bytes, options.fair_bytes_max);
   partition_options.open_max = [this] {
     return descriptors.partitions_max(listeners ? listeners->connections() : 0);
   };

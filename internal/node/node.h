@@ -63,6 +63,7 @@ struct NodeOptions {
   std::size_t response_bytes = 256u << 20;        // not yet sent to clients
   std::size_t peer_body_bytes = 512u << 20;       // of requests from other nodes
   std::uint64_t ordering_bytes_max = UINT64_MAX;  // limits storage.ordering_memory_bytes
+  std::uint64_t fair_bytes_max = UINT64_MAX;      // limits storage.fair_memory_bytes
   security::PasswordKeeper* password_keeper = nullptr;  // must outlive the node
   // Raft log entries between two snapshots. A tenth as many are kept after a snapshot covers them.
   std::uint64_t raft_snapshot_entries = raftnode::Options().snapshot_entries;

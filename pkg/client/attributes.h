@@ -38,6 +38,8 @@ struct Header {
   bool binary = false;  // if false, the value is UTF-8
   friend bool operator==(const Header&, const Header&) = default;
 };
+// Returns the header that gives a message its priority in a fair topic: 1 (first) to 5 (last).
+inline Header priority_header(int priority) { return {"Narad.Priority", std::to_string(priority)}; }
 inline constexpr std::size_t kMessageHeadersMax = 64;
 inline constexpr std::size_t kMessageHeadersBytesMax = 32 << 10;  // of all names and values
 // More than 7 days need feature level 12.

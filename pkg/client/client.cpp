@@ -675,6 +675,14 @@ Task<Result<client::ConsumerList>> Client::consumers(std::string topic) {
   co_return client::decode_consumers(std::move(answer.value().body));
 }
 
+Task<Result<client::KeyList>> Client::keys(std::string topic, client::KeysOptions options) {
+  std::string target = topic_target(
+      topic, cat("/keys?limit=", options.limit, options.by_in_flight ? "&sort=in_flight" : ""));
+  auto answer = co_await call(kOk, Method::get, std::move(target));
+  if (!answer) co_return explain_missing_route(answer.error());
+  co_return client::decode_keys(std::move(answer.value().body));
+}
+
 Task<Result<client::Purged>> Client::purge(std::string topic, client::PurgeOptions options) {
   std::string target = topic_target(topic, "/purge");
   if (options.dry_run) target += "?dry_run=true";

@@ -239,6 +239,8 @@ class Client {
                                 client::MessageLocation location = {}, bool force = false);
   // Lists who has polled the topic in the last five minutes. Only its owner and admins may ask.
   Task<Result<client::ConsumerList>> consumers(std::string topic);
+  // Lists the keys that have the most messages. Returns conflict if the topic is not fair.
+  Task<Result<client::KeyList>> keys(std::string topic, client::KeysOptions options = {});
   // Settles every message that the topic has accepted. Returns unavailable if a node that may hold
   // some is down, unless the purge is partial or a dry run.
   Task<Result<client::Purged>> purge(std::string topic, client::PurgeOptions options = {});

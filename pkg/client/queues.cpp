@@ -68,6 +68,23 @@ Result<Consumer> read_consumer(json::Value value) {
   return c;
 }
 
+Result<KeyLoad> read_key_load(json::Value value) {
+  KeyLoad load;
+  std::string encoding;
+  json::Fields r(value, kResponse);
+  r.field("key", load.key).field("key_encoding", encoding).field("partition", load.partition);
+  r.field("waiting", load.waiting)
+      .field("in_flight", load.in_flight)
+      .field("delayed", load.delayed);
+  read_names(r, "limits_reached", load.limits_reached);
+  NARAD_TRY(r.finish());
+  if (encoding != "base64") return load;
+  const auto key = parse_base64(load.key);
+  if (!key) return malformed("key is not valid base64");
+  load.key = to_text(*key);
+  return load;
+}
+
 Result<UnavailableNode> read_unavailable_node(json::Value value) {
   UnavailableNode node;
   json::Fields r(value, kResponse);
@@ -174,6 +191,18 @@ Result<ConsumerList> decode_consumers(std::string text) {
   NARAD_TRY(list.consumers, read_list(r, "consumers", read_consumer));
   NARAD_TRY(list.unavailable_nodes, read_list(r, "unavailable_nodes", read_unavailable_node));
   if (!r.has("consumers")) return malformed("expected a list of consumers");
+  return list;
+}
+
+Result<KeyList> decode_keys(std::string text) {
+  NARAD_TRY(const auto document, parse_response(std::move(text)));
+  KeyList list;
+  json::Fields r(document.root(), kResponse);
+  r.field("total_keys", list.total_keys).field("unscanned_messages", list.unscanned_messages);
+  NARAD_TRY(list.keys, read_list(r, "keys", read_key_load));
+  NARAD_TRY(list.unavailable_partitions,
+            read_list(r, "unavailable_partitions", read_unread_partition));
+  if (!r.has("keys")) return malformed("expected a list of keys");
   return list;
 }
 

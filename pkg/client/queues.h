@@ -1,7 +1,7 @@
 #pragma once
 // The types of the routes that act on a topic as a work queue: backlog, peek, purge, redrive, one
-// message and consumers. The last two need feature level 12, and the others but the backlog need
-// level 10. Pure.
+// message, consumers and keys. The keys need feature level 13, one message and the consumers level
+// 12, and the others but the backlog level 10. Pure.
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -104,6 +104,28 @@ struct ConsumerList {
   std::vector<UnavailableNode> unavailable_nodes{};  // their consumers are missing
 };
 
+struct KeysOptions {
+  std::uint32_t limit = 20;   // 1 to 100
+  bool by_in_flight = false;  // otherwise the keys with the most waiting messages come first
+};
+
+// The unsettled messages of one key in one partition of a fair topic.
+struct KeyLoad {
+  std::string key{};  // any bytes; empty: the messages without a key
+  PartitionId partition{0};
+  std::uint64_t waiting = 0;  // ready, including those that a limit holds back
+  std::uint64_t in_flight = 0;
+  std::uint64_t delayed = 0;                  // for a delay, a backoff or the dead-letter topic
+  std::vector<std::string> limits_reached{};  // the names of those settings
+};
+
+struct KeyList {
+  std::vector<KeyLoad> keys{};
+  std::uint64_t total_keys = 0;          // that have unsettled messages
+  std::uint64_t unscanned_messages = 0;  // no key counts them yet
+  std::vector<UnreadPartition> unavailable_partitions{};
+};
+
 struct PurgeOptions {
   bool dry_run = false;     // only count the messages
   bool partial = false;     // purge what can be reached instead of failing
@@ -165,6 +187,7 @@ Result<BacklogPage> decode_backlog_page(std::string text);
 Result<PeekPage> decode_peek_page(std::string text);
 Result<Peeked> decode_peeked(std::string text);
 Result<ConsumerList> decode_consumers(std::string text);
+Result<KeyList> decode_keys(std::string text);
 Result<Purged> decode_purged(std::string text);
 Result<Redrive> decode_redrive(std::string text);
 Result<std::vector<Redrive>> decode_redrives(std::string text);

@@ -90,6 +90,9 @@ Result<TopicInfo> read_topic(json::Value value) {
   r.field("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms).field("paused", t.paused);
   r.field("deduplication_window_ms", t.deduplication_window_ms).field("ordered", t.ordered);
   r.field("deduplication_scope", t.deduplication_scope).field("fanout_only", t.fanout_only);
+  r.field("fair", t.fair).field("max_in_flight_per_key", t.max_in_flight_per_key);
+  if (const auto rate = r.find("max_rate_per_key", json::Kind::number))
+    t.max_rate_per_key = rate->as_double().value_or(0);
   t.keep_acked = read_keep_acked(r);
   r.field("max_backlog_messages", t.max_backlog_messages).field("max_size_bytes", t.max_size_bytes);
   if (const auto expiring = r.object("expiring")) {
@@ -286,6 +289,10 @@ std::string encode_new_topic(const NewTopic& topic) {
   if (topic.max_backlog_messages != 0) w.member("max_backlog_messages", topic.max_backlog_messages);
   if (topic.max_size_bytes != 0) w.member("max_size_bytes", topic.max_size_bytes);
   if (topic.fanout_only) w.member("fanout_only", true);
+  if (topic.fair) w.member("fair", true);
+  if (topic.max_in_flight_per_key != 0)
+    w.member("max_in_flight_per_key", topic.max_in_flight_per_key);
+  if (topic.max_rate_per_key != 0) w.member("max_rate_per_key", topic.max_rate_per_key);
   w.end_object();
   return w.take();
 }
@@ -337,6 +344,10 @@ std::string encode_topic_change(const TopicChange& change) {
   if (change.max_backlog_messages) w.member("max_backlog_messages", *change.max_backlog_messages);
   if (change.max_size_bytes) w.member("max_size_bytes", *change.max_size_bytes);
   if (change.fanout_only) w.member("fanout_only", *change.fanout_only);
+  if (change.fair) w.member("fair", *change.fair);
+  if (change.max_in_flight_per_key)
+    w.member("max_in_flight_per_key", *change.max_in_flight_per_key);
+  if (change.max_rate_per_key) w.member("max_rate_per_key", *change.max_rate_per_key);
   w.end_object();
   return w.take();
 }

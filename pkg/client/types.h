@@ -120,6 +120,9 @@ struct TopicInfo {
   std::int64_t max_size_bytes = 0;        // 0 = no limit
   bool fanout_only = false;
   std::optional<Expiring> expiring{};  // only from a change that lowers the retention
+  bool fair = false;
+  std::int64_t max_in_flight_per_key = 0;  // 0 = no limit
+  double max_rate_per_key = 0;             // deliveries per second; 0 = no limit
 };
 
 struct SchemaVersion {
@@ -178,6 +181,9 @@ struct NewTopic {
   std::int64_t max_backlog_messages = 0;
   std::int64_t max_size_bytes = 0;
   bool fanout_only = false;
+  bool fair = false;  // either limit implies it
+  std::int64_t max_in_flight_per_key = 0;
+  double max_rate_per_key = 0;  // deliveries per second
 };
 
 // 0 and empty mean "unchanged".
@@ -210,6 +216,9 @@ struct TopicChange {
   std::optional<std::int64_t> max_backlog_messages{};
   std::optional<std::int64_t> max_size_bytes{};
   std::optional<bool> fanout_only{};
+  std::optional<bool> fair{};
+  std::optional<std::int64_t> max_in_flight_per_key{};
+  std::optional<double> max_rate_per_key{};
 };
 
 struct Received {

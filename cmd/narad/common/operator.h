@@ -58,4 +58,13 @@ Result<int> show_response(Session& s, std::string body, Read read, Page page) {
   return 0;
 }
 
+// Runs the task that `request` returns, and repeats it while a rate limit refuses it.
+template <class T, class Request>
+Task<Result<T>> despite_rate_limit(Session& s, Request request) {
+  for (const Deadline end = Deadline::after(s.env, kRetryTimeout);;) {
+    Result<T> result = co_await request();
+    if (result || !co_await waited_out(s, result.error(), end)) co_return result;
+  }
+}
+
 }  // namespace narad::cli

@@ -204,6 +204,54 @@ TEST_F(QueueControl, FlagsOfDiskSpace_ReachTheTopic) {
     EXPECT_THAT(admin_.fails({"topic", "edit", "t", "--max-size", size}), HasSubstr("10GiB"));
 }
 
+TEST_F(QueueControl, FairSettings_ReachTheTopicAndOutlastAnExport) {
+  ASSERT_NO_FATAL_FAILURE(start());
+  EXPECT_THAT(admin_.does({"topic", "add", "t", "--max-rate-per-key", "0.25"}),
+              ::testing::AllOf(HasSubstr(R"("fair": true)"), HasSubstr(R"(per_key": 0.25)")));
+  EXPECT_THAT(admin_.fails({"topic", "edit", "t", "--fair=false"}), HasSubstr("to 0 too"));
+  for (const char* rate : {"fast", "0.0000001", "2000000", "nan", "10/s"})
+    EXPECT_THAT(admin_.fails({"topic", "edit", "t", "--max-rate-per-key", rate}),
+                HasSubstr("per second"));
+  EXPECT_THAT(admin_.fails({"topic", "add", "o", "--ordered", "--fair"}),
+              HasSubstr("ordered topic"));
+  admin_.does({"topic", "edit", "t", "--max-in-flight-per-key", "3"});
+  Http http(node_.port());
+  const std::string definitions = http.post("/v1/cluster/export", "{}").value().body;
+  EXPECT_THAT(admin_.does({"topic", "edit", "t", "--max-rate-per-key", "0",
+                           "--max-in-flight-per-key", "0"}),
+              ::testing::Not(ContainsRegex("fair|per_key")));
+  const Answer imported = http.post("/v1/cluster/import", definitions).value();
+  EXPECT_EQ(imported.status, 200) << imported.body;
+  EXPECT_THAT(http.get("/v1/topics/t").value().body,
+              HasSubstr(R"("fair":true,"max_in_flight_per_key":3,"max_rate_per_key":0.25)"));
+}
+
+TEST_F(QueueControl, PrioritiesAndKeys_CountOnlyInAFairTopic) {
+  ASSERT_NO_FATAL_FAILURE(start());
+  Http http(node_.port());
+  EXPECT_THAT(admin_.does({"pub", "jobs", "last", "--priority", "5"}), HasSubstr("has no effect"));
+  EXPECT_THAT(admin_.fails({"topic", "keys", "jobs"}), HasSubstr("set fair to true"));
+  // An earlier release ignored the parameter. The node generates this message's key.
+  EXPECT_EQ(http.post("/v1/topics/jobs/produce?priority=high", "third").value().status, 202);
+  admin_.does({"topic", "edit", "jobs", "--max-in-flight-per-key", "1"});
+  EXPECT_EQ(http.post("/v1/topics/jobs/produce?priority=high", "x").value().status, 400);
+  EXPECT_EQ(http.post("/v1/topics/jobs/produce/batch?priority=2",
+                      R"({"messages":[{"payload":"second"},{"payload":"first","priority":1}]})")
+                .value()
+                .status,
+            202);
+  admin_.does({"pub", "jobs", "limited", "--key", "key-1", "--priority", "4", "--count", "7"});
+  ASSERT_TRUE(soon(
+      [&] { return admin_.does({"topic", "keys", "jobs"}).find(" 7 ") != std::string::npos; }));
+  EXPECT_THAT(http.get("/v1/topics/jobs/consume?max=10").value().body,
+              ContainsRegex("first.*second.*third.*limited.*last"));
+  EXPECT_THAT(admin_.does({"topic", "keys", "jobs"}),
+              ContainsRegex("6 +1 +0 +max_in_flight_per_key +key-1\n.* 0 +4 +0 +- +.no key"));
+  EXPECT_THAT(
+      admin_.does({"topic", "keys", "jobs", "--sort", "in-flight", "--limit", "1", "-o", "json"}),
+      ::testing::AllOf(ContainsRegex(R"("total_keys": ?2)"), ::testing::Not(HasSubstr("key-1"))));
+}
+
 TEST_F(QueueControl, DelayOfMoreThan49Days_SurvivesASalvage) {
   ASSERT_NO_FATAL_FAILURE(start());
   admin_.does({"topic", "add", "saved", "--partitions", "1", "--retention", "forever"});

@@ -40,6 +40,12 @@ TEST(Schemas, CommandsOfTheManual_Work) {
   EXPECT_THAT(ran.out, HasSubstr("\"strict\""));
 }
 
+TEST(FairTopics, CommandsOfTheManual_Work) {
+  const Ran ran = run_on_manual_cluster("docs/fair.md");
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out, ::testing::ContainsRegex("1001 .*big-customer.*urgent.*small-customer"));
+}
+
 TEST(ShortExamples, OneAfterTheOtherOnOneCluster_Work) {
   PageOptions options;
   options.sections = {"Users and grants", "Access keys", "Save a login for the CLI"};

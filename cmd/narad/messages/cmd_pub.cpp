@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "cmd/narad/common/file.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
@@ -6,7 +8,9 @@
 #include "cmd/narad/messages/commands.h"
 #include "cmd/narad/messages/header_flags.h"
 #include "cmd/narad/messages/pub_lines.h"
+#include "internal/core/model/fairness.h"
 #include "pkg/base/text.h"
+#include "pkg/http/ascii.h"
 
 namespace narad::cli {
 namespace {
@@ -30,6 +34,14 @@ Result<client::ProduceOptions> read_produce_options(const Arguments& args) {
     options.partition = PartitionId(static_cast<std::uint32_t>(p));
   }
   NARAD_TRY(options.headers, parse_header_flags({args.list("header"), args.list("binary-header")}));
+  if (args.given("priority")) {
+    const auto is_priority = [](const client::Header& header) {
+      return http::equal_ignoring_case(header.name, kPriorityHeader);
+    };
+    if (std::ranges::any_of(options.headers, is_priority))
+      return refuse(cat("give either --priority or the header ", kPriorityHeader));
+    options.headers.push_back(client::priority_header(static_cast<int>(args.integer("priority"))));
+  }
   NARAD_TRY(const DueFlags due, read_due_flags(args));
   options.delay = due.delay;
   options.deliver_at = due.deliver_at;
@@ -58,8 +70,20 @@ Task<Result<client::Sent>> send_one(Session& s, std::string message,
   co_return sent;
 }
 
+// A user who may not read the topic's settings gets no notice.
+Task<void> note_unused_priority(Session& s) {
+  const std::string name = s.args.operand(0);
+  const auto topic = co_await s.client.topic(name);
+  if (!topic || topic.value().fair) co_return;
+  complain(s.terminal,
+           cat("notice: --priority has no effect in ", name, ", because it is ",
+               topic.value().ordered ? "ordered"
+                                     : cat("not fair; run: narad topic edit ", name, " --fair")));
+}
+
 Task<Result<int>> run_pub(Session& s) {
   NARAD_CO_TRY(client::ProduceOptions options, read_produce_options(s.args));
+  if (s.args.given("priority")) co_await note_unused_priority(s);
   if (s.args.flag("lines")) co_return co_await pub_lines(s, std::move(options));
   if (s.args.integer("rate") > 0 && !s.args.given("count")) {
     complain(s.terminal, "notice: --rate has no effect without --count or --lines");
@@ -134,6 +158,9 @@ CommandSpec pub_command() {
            {"partition", 0, integer, "-1", "N", "produce to this partition", kNone, kPartitionMax},
            {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
            {"binary-header", 0, list, "", "NAME=BASE64", "add a binary header; may be repeated"},
+           {"priority", 0, integer, "3", "N",
+            "in a fair topic, deliver the message before those with a higher number, from 1 to 5",
+            kFirstPriority, kLastPriority},
            {"delay", 0, duration, "0", "DURATION",
             "deliver the message only after this time, up to 365d"},
            {"deliver-at", 0, text, "", "TIME",

@@ -12,15 +12,6 @@
 namespace narad::cli {
 namespace {
 
-// Runs the task that `request` returns, and repeats it while a rate limit refuses it.
-template <class T, class Request>
-Task<Result<T>> despite_rate_limit(Session& s, Request request) {
-  for (const Deadline end = Deadline::after(s.env, kRetryTimeout);;) {
-    Result<T> result = co_await request();
-    if (result || !co_await waited_out(s, result.error(), end)) co_return result;
-  }
-}
-
 struct ChosenMessage {
   std::string topic;
   client::MessageId id{};

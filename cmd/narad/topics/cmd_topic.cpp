@@ -531,6 +531,7 @@ CommandSpec topic_group() {
       topic_pause_command(),
       topic_resume_command(),
       topic_consumers_command(),
+      topic_keys_command(),
       topic_purge_command(),
       topic_redrive_command(),
       {.name = "rm",

@@ -6,6 +6,7 @@
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/topics/queue_view.h"
 #include "internal/cluster/metastore/topic_settings.h"
+#include "internal/core/model/fairness.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {
@@ -40,8 +41,8 @@ FlagSpec setting_flag_spec(TopicCommand command, const TopicSetting& setting) {
   return spec(FlagKind::text, "");
 }
 
-// Returns a count, a size or a duration as the API takes it. -1 keeps messages for ever under both
-// contracts. An invalid size is negative.
+// Returns a count, a size or a duration as the API takes it, or a rate as it is kept. -1 keeps
+// messages for ever under both contracts. An invalid size or rate is negative.
 std::int64_t setting_number(const Arguments& args, const TopicSetting& setting) {
   const std::string_view name = setting.flag.name;
   if (setting.kind == SettingKind::count) return args.integer(name);
@@ -49,6 +50,8 @@ std::int64_t setting_number(const Arguments& args, const TopicSetting& setting) 
     const Result<std::uint64_t> bytes = parse_bytes(args.text(name));
     return bytes && bytes.value() <= INT64_MAX ? static_cast<std::int64_t>(bytes.value()) : -1;
   }
+  if (setting.kind == SettingKind::rate)
+    return kept_rate(parse_number<double>(args.text(name)).value_or(-1));
   if (args.text(name) == "forever") return -1;
   if (args.text(name) == "off") return 0;
   return std::chrono::duration_cast<std::chrono::milliseconds>(args.duration(name)).count();
@@ -114,6 +117,8 @@ void write_setting_flags(json::Writer& w, const Arguments& args, TopicCommand co
       if (args.flag(flag) || command != TopicCommand::add) w.member(setting.name, args.flag(flag));
     } else if (setting.kind == SettingKind::multiplier) {
       w.member(setting.name, parse_backoff_multiplier(args.text(flag)).value_or(1));
+    } else if (setting.kind == SettingKind::rate) {
+      w.member(setting.name, static_cast<double>(setting_number(args, setting)) / kRateUnit);
     } else if (setting.kind == SettingKind::replay && args.text(flag) == "off") {
       w.key(setting.name).raw("null");
     } else if (is_text(args, setting)) {

@@ -203,6 +203,33 @@ constexpr TopicSetting kTopicSettings[] = {
      .flag = {.name = "fanout-only",
               .help = "while the topic has children, settle each message as soon as all of them "
                       "have it; for a parent that nobody consumes"}},
+    {.name = "fair",
+     .field = NARAD_FIELD(t.fair),
+     .kind = SettingKind::boolean,
+     .level = kFairTopicsFeatureLevel,
+     .flag = {.name = "fair",
+              .help = "let the keys take turns, so that a flood delays only its own key, and serve "
+                      "priorities in their order"}},
+    {.name = "max_in_flight_per_key",
+     .field = NARAD_FIELD(t.max_in_flight_per_key),
+     .kind = SettingKind::count,
+     .rule = "must not be negative (0 means no limit)",
+     .level = kFairTopicsFeatureLevel,
+     .flag = {"max-in-flight-per-key", "N",
+              "maximum number of delivered but unacked messages of each key; implies --fair (0 = "
+              "no limit)"}},
+    {.name = "max_rate_per_key",
+     .field = NARAD_FIELD(t.max_rate_per_key),
+     .kind = SettingKind::rate,
+     .max = kRatePerKeyMax,
+     .rule =
+         "must be a number of deliveries per second from 0.000001 to 1000000 (0 means no limit)",
+     .level = kFairTopicsFeatureLevel,
+     .flag = {"max-rate-per-key", "RATE",
+              "maximum number of deliveries per second for each key, such as 20 or 0.5; implies "
+              "--fair (0 = no limit)",
+              "must be a number of deliveries per second from 0.000001 to 1000000, or 0 for no "
+              "limit"}},
 };
 
 #undef NARAD_FIELD

@@ -70,6 +70,7 @@ enum class SettingKind : std::uint8_t {
   replay,    // a duration or a word, kept as TopicSettings::keep_acked is
   boolean,
   multiplier,  // kept as a percentage, or as 0 if it is 1
+  rate,        // per second, kept in units of 1 / kRateUnit
   scope,       // "key" or "topic", kept as a boolean
   topic,       // the name of a topic, or empty
   text,

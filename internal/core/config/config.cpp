@@ -116,6 +116,8 @@ class Schema {
     number("storage.padding_bytes", "NARAD_STORAGE_PADDING_BYTES", c.storage.padding_bytes);
     number("storage.ordering_memory_bytes", "NARAD_STORAGE_ORDERING_MEMORY_BYTES",
            c.storage.ordering_memory_bytes);
+    number("storage.fair_memory_bytes", "NARAD_STORAGE_FAIR_MEMORY_BYTES",
+           c.storage.fair_memory_bytes);
     number("storage.consumer_offset_commit_interval_ms", "",
            c.storage.consumer_offset_commit_interval_ms);
     number("storage.cold_retention_walk_ms", "", c.storage.cold_retention_walk_ms);

@@ -84,6 +84,7 @@ struct Config {
     std::uint64_t reserve_bytes = 64u << 20;   // kept on each disk for when it is full; 0: none
     std::uint64_t padding_bytes = 256u << 20;  // zeros ahead of all busy files; 0: none
     std::uint64_t ordering_memory_bytes = 512u << 20;  // for deduplication ids and keys
+    std::uint64_t fair_memory_bytes = 256u << 20;      // for the waiting messages of fair topics
     std::int64_t consumer_offset_commit_interval_ms = 1000;
     std::int64_t cold_retention_walk_ms = 300'000;  // 0: off
     bool ingress_wal_prealloc = false;

@@ -110,6 +110,10 @@ constexpr Meaning kMeanings[] = {
      "Memory for the partitions that this node owns: three quarters for deduplication ids, at 64 "
      "bytes each, and one quarter for the waiting messages of ordered topics. At most a quarter of "
      "the cgroup's limit is used. At least 1048576."},
+    {"storage.fair_memory_bytes",
+     "Memory for the keys and the waiting messages of the fair topics' partitions that this node "
+     "owns. Beyond it, those topics become less fair. At most an eighth of the cgroup's limit is "
+     "used. At least 1048576."},
     {"storage.consumer_offset_commit_interval_ms",
      "The longest time for which an ack may stay unsynced. After a power loss, such messages are "
      "delivered again. From 10 to 60000."},

@@ -340,6 +340,8 @@ std::vector<std::string> validate(Config& c) {
       "storage.cold_retention_walk_ms: use 0 (off), or from 60000 to 31536000000 (a year)");
   require(c.storage.ordering_memory_bytes >= 1U << 20U,
           "storage.ordering_memory_bytes: must be at least 1048576 (1 MiB)");
+  require(c.storage.fair_memory_bytes >= 1U << 20U,
+          "storage.fair_memory_bytes: must be at least 1048576 (1 MiB)");
   require(c.ingress.max_backlog_bytes >= 64u << 20,
           "ingress.max_backlog_bytes: must be at least 67108864 (64 MiB)");
   require(c.topic.max_partitions > 0, "topic.max_partitions: must be above 0");

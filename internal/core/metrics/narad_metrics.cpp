@@ -52,6 +52,13 @@ std::vector<Family> narad_families() {
       {"use"});
   add("narad_ordering_memory_limit_bytes", gauge,
       "The limits of narad_ordering_memory_bytes, from storage.ordering_memory_bytes.", {"use"});
+  add("narad_fair_memory_bytes", gauge,
+      "Memory in use for the keys and the waiting messages of fair topics.");
+  add("narad_fair_memory_limit_bytes", gauge,
+      "The limit of narad_fair_memory_bytes, from storage.fair_memory_bytes.");
+  add("narad_fair_unscanned_messages", gauge,
+      "Messages of fair topics that take no turns yet, because this node has not scanned their "
+      "keys. It stays above 0 while the memory is used up.");
   add("narad_ordering_copied_ids_bytes", gauge,
       "The part of the memory for deduplication ids that copies to children use. They wait once it "
       "is half of the limit.");

@@ -16,12 +16,15 @@ constexpr std::uint8_t kHasDeduplicationId = 4;
 constexpr std::uint8_t kIsCopy = 8;
 constexpr std::uint8_t kHasReceives = 16;
 constexpr std::uint8_t kCarried = 32;
+constexpr std::uint8_t kChosenKey = 64;
 
 bool is_header_name_character(char c) {
   const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
   return letter || (c >= '0' && c <= '9') ||
          std::string_view("!#$%&'*+-.^_`|~").find(c) != std::string_view::npos;
 }
+
+char lower_case(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
 Result<void> check_header(const MessageHeader& header) {
   if (header.name.empty() || header.name.size() > kHeaderNameBytesMax) {
@@ -101,7 +104,8 @@ std::string encode_attributes(const MessageAttributes& attributes) {
       [](const DeadLetterOrigin& origin) { return origin.uncounted_receives > 0; });
   out.u8((attributes.delay ? kHasDelay : 0) | (attributes.returned ? kReturned : 0) |
          (attributes.deduplication_id.empty() ? 0 : kHasDeduplicationId) |
-         (attributes.carried ? kCarried : 0) | (has_receives ? kHasReceives : 0));
+         (attributes.carried ? kCarried : 0) | (has_receives ? kHasReceives : 0) |
+         (attributes.chosen_key ? kChosenKey : 0));
   if (attributes.delay) {
     out.u64(static_cast<std::uint64_t>(attributes.delay->due.value()));
     out.varint(static_cast<std::uint64_t>(attributes.delay->length.count()));
@@ -139,6 +143,7 @@ MessageAttributes decode_attributes(std::string_view encoded) {
   ByteReader in(as_bytes(encoded));
   const std::uint8_t flags = in.u8();
   out.returned = (flags & kReturned) != 0;
+  out.chosen_key = (flags & kChosenKey) != 0;
   if ((flags & kHasDelay) != 0) out.delay = take_delay(in);
   for (std::uint64_t n = in.varint(); n > 0 && in.ok(); --n) out.origins.push_back(take_origin(in));
   for (std::uint64_t n = in.varint(); n > 0 && in.ok(); --n) {
@@ -195,6 +200,23 @@ std::optional<CarriedFrom> carried_from(std::string_view encoded) {
 
 bool is_marked_as_copy(std::string_view encoded) {
   return (ByteReader(as_bytes(encoded)).u8() & kIsCopy) != 0;
+}
+
+bool has_chosen_key(std::string_view encoded) {
+  return (ByteReader(as_bytes(encoded)).u8() & kChosenKey) != 0;
+}
+
+std::string_view header_value(std::string_view encoded, std::string_view name) {
+  ByteReader in(as_bytes(encoded));
+  if ((in.u8() & kHasDelay) != 0) (void)take_delay(in);
+  for (std::uint64_t n = in.varint(); n > 0 && in.ok(); --n) (void)take_origin(in);
+  for (std::uint64_t n = in.varint(); n > 0 && in.ok(); --n) {
+    const std::string_view found = as_chars(in.bytes(in.varint()));
+    (void)in.u8();
+    const std::string_view value = as_chars(in.bytes(in.varint()));
+    if (in.ok() && std::ranges::equal(found, name, {}, lower_case, lower_case)) return value;
+  }
+  return {};
 }
 
 }  // namespace narad

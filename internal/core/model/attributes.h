@@ -5,7 +5,7 @@
 // Pure.
 //
 //   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id; from feature level 13 also
-//     8 is a copy, 16 has receives, 32 carried
+//     8 is a copy, 16 has receives, 32 carried, 64 has a chosen key
 //   with a delay: i64 due time in Unix ms, varint delay in ms
 //   varint number of origins, each {string topic, u64 incarnation, varint partition, varint offset,
 //     u8 rejected, string detail, varint deliveries, i64 time first produced}
@@ -90,6 +90,8 @@ struct MessageAttributes {
   std::string deduplication_id = {};
   // It describes one record. A copy in another partition must not have it.
   std::optional<CarriedFrom> carried = {};
+  // The producer has chosen the key, although it looks like a generated one. Needs level 13.
+  bool chosen_key = false;
   friend bool operator==(const MessageAttributes&, const MessageAttributes&) = default;
 };
 
@@ -143,5 +145,9 @@ inline UnixMillis first_commit_time(std::string_view encoded, UnixMillis committ
   return carried_from(encoded).value_or(CarriedFrom{Offset(0), committed}).commit_time;
 }
 bool is_marked_as_copy(std::string_view encoded);
+bool has_chosen_key(std::string_view encoded);
+
+// Returns the value of the first header that has the name in any letter case, or an empty text.
+std::string_view header_value(std::string_view encoded, std::string_view name);
 
 }  // namespace narad

@@ -26,16 +26,21 @@ enum class DeliveryLimit : std::uint8_t {
   acked_ahead = 2,
   waiting = 4,
   order = 8,
-  paused = 16
+  paused = 16,
+  key_in_flight = 32,
+  key_rate = 64,
 };
 using DeliveryLimits = std::uint8_t;
 inline constexpr std::array kDeliveryLimits{DeliveryLimit::in_flight, DeliveryLimit::acked_ahead,
-                                            DeliveryLimit::waiting, DeliveryLimit::order,
-                                            DeliveryLimit::paused};
+                                            DeliveryLimit::waiting,   DeliveryLimit::order,
+                                            DeliveryLimit::paused,    DeliveryLimit::key_in_flight,
+                                            DeliveryLimit::key_rate};
 constexpr std::string_view to_string(DeliveryLimit limit) {
   if (limit == DeliveryLimit::in_flight) return "max_in_flight_per_partition";
   if (limit == DeliveryLimit::acked_ahead) return "max_acked_ahead_per_partition";
   if (limit == DeliveryLimit::paused) return "paused";
+  if (limit == DeliveryLimit::key_in_flight) return "max_in_flight_per_key";
+  if (limit == DeliveryLimit::key_rate) return "max_rate_per_key";
   return limit == DeliveryLimit::waiting ? "waiting_messages" : "ordered_backoff";
 }
 

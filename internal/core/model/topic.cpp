@@ -39,4 +39,11 @@ const std::string* Assignment::disk_on(std::string_view node) const {
   return replica == nullptr ? nullptr : &replica->disk;
 }
 
+FairRules Topic::fair_rules() const {
+  FairRules rules{is_fair(), static_cast<std::uint64_t>(max_in_flight_per_key)};
+  if (max_rate_per_key != 0)
+    rules.interval = std::chrono::nanoseconds(std::chrono::seconds(kRateUnit)) / max_rate_per_key;
+  return rules;
+}
+
 }  // namespace narad

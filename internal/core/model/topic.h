@@ -9,6 +9,7 @@
 
 #include "internal/core/model/annotations.h"
 #include "internal/core/model/backoff.h"
+#include "internal/core/model/fairness.h"
 #include "internal/core/model/names.h"
 #include "internal/core/model/ordering.h"
 #include "internal/core/model/redrive.h"
@@ -53,6 +54,10 @@ struct TopicSettings {
   Slot<std::int64_t> max_size_bytes = {};
   // While the topic has children, a message is settled as soon as all of them have it.
   Slot<bool> fanout_only = {};
+  // Keys take turns, and priorities count. Either limit implies it: read it through is_fair().
+  Slot<bool> fair = {};
+  Slot<std::int64_t> max_in_flight_per_key = {};  // 0: no limit
+  Slot<std::int64_t> max_rate_per_key = {};       // in units of 1 / kRateUnit; 0: no limit
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };
 
@@ -129,6 +134,8 @@ struct Topic : TopicSettings<> {
   Backoff backoff() const {
     return {redelivery_backoff_ms, redelivery_backoff_percent, redelivery_backoff_max_ms};
   }
+  bool is_fair() const { return fair || max_in_flight_per_key != 0 || max_rate_per_key != 0; }
+  FairRules fair_rules() const;
   bool tiered() const { return local_retention_ms != 0; }
   // Whether the partitions have a list of replicas.
   bool replicated() const { return replication_factor > 1 || was_replicated; }

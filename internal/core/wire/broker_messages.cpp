@@ -46,6 +46,38 @@ ReceiptHandle take_handle(In& in) {
   return h;
 }
 
+void put(Out& out, FairRank rank) {
+  out.u8(rank.priority);
+  out.number(rank.leases);
+}
+FairRank take_rank(In& in) { return {in.u8(), in.u32()}; }
+
+// The bits of the first byte of an OwnerState.
+constexpr std::uint8_t kOwnerAttended = 1;
+constexpr std::uint8_t kOwnerIsFair = 2;
+constexpr std::uint8_t kOwnerHasTenants = 4;
+constexpr std::uint8_t kOwnerHasNext = 8;  // followed by its rank and its idle microseconds
+
+void put(Out& out, const OwnerState& owner) {
+  const FairOffer offer = owner.offer.value_or(FairOffer());
+  out.u8((owner.attended ? kOwnerAttended : 0) | (owner.offer ? kOwnerIsFair : 0) |
+         (offer.has_tenants ? kOwnerHasTenants : 0) | (offer.next ? kOwnerHasNext : 0));
+  if (!offer.next) return;
+  put(out, *offer.next);
+  out.number(static_cast<std::uint64_t>(offer.idle.count()));
+}
+OwnerState take_owner_state(In& in) {
+  const std::uint8_t bits = in.u8();
+  OwnerState owner{(bits & kOwnerAttended) != 0};
+  if ((bits & kOwnerIsFair) == 0) return owner;
+  FairOffer& offer = owner.offer.emplace();
+  offer.has_tenants = (bits & kOwnerHasTenants) != 0;
+  if ((bits & kOwnerHasNext) == 0) return owner;
+  offer.next = take_rank(in);
+  offer.idle = std::chrono::microseconds(std::min<std::uint64_t>(in.number(), INT64_MAX));
+  return owner;
+}
+
 std::size_t weight(const StoredRecord& r) { return r.bytes() + 64; }
 
 // 0 stands for none.
@@ -206,7 +238,12 @@ std::string encode(const ConsumeCall& call) {
     out.u8(call.attempt.repeats ? 1 : 0);
   }
   if (call.id != 0) out.number(call.id);
-  if (call.id != 0 && call.takes_exhausted) out.u8(1);
+  const bool has_terms = call.id != 0 && call.fair != FairTerms();
+  if (has_terms || (call.id != 0 && call.takes_exhausted)) out.u8(call.takes_exhausted ? 1 : 0);
+  if (has_terms) {
+    put(out, call.fair.worst);
+    out.u8(call.fair.oldest_first ? 1 : 0);
+  }
   return out.take();
 }
 
@@ -225,11 +262,14 @@ Result<ConsumeCall> decode_consume(std::string_view body) {
   if (in.has_trailer()) call.attempt = {in.number(), in.flag()};
   if (in.has_trailer()) call.id = in.number();
   call.takes_exhausted = call.id != 0 && in.has_trailer() && in.flag();
+  if (call.id != 0 && in.has_trailer()) call.fair = {take_rank(in), in.flag()};
   NARAD_TRY(in.finish());
   return call;
 }
 
-std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limits, bool attended) {
+std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limits,
+                   const OwnerState& owner) {
+  const bool has_state = owner != OwnerState();
   Out out;
   std::size_t bytes = 16;
   for (const LeasedRecord& r : records) bytes += weight(r.record) + 24;
@@ -243,14 +283,14 @@ std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limi
       std::ranges::any_of(records, [](const LeasedRecord& r) { return r.uncounted_receives != 0; });
   if (!records.empty() && records.front().delivery_count != 0) {
     for (const LeasedRecord& r : records) out.number(r.delivery_count);
-    if (attended || has_receives ||
+    if (has_state || has_receives ||
         std::ranges::any_of(records, [](const LeasedRecord& r) { return !r.record.id.empty(); })) {
       for (const LeasedRecord& r : records) put_id_and_attributes(out, r.record);
     }
   }
-  if (records.empty() && (limits != 0 || attended)) out.u8(limits);
-  if ((attended || has_receives) && (records.empty() || records.front().delivery_count != 0)) {
-    out.u8(attended ? 1 : 0);
+  if (records.empty() && (limits != 0 || has_state)) out.u8(limits);
+  if ((has_state || has_receives) && (records.empty() || records.front().delivery_count != 0)) {
+    put(out, owner);
     for (std::size_t i = 0; has_receives && i < records.size(); ++i)
       out.number(records[i].uncounted_receives);
   }
@@ -258,7 +298,7 @@ std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limi
 }
 
 Result<std::vector<LeasedRecord>> decode_leased(std::string_view body, DeliveryLimits* limits,
-                                                bool* attended) {
+                                                OwnerState* owner) {
   In in("leased records", body);
   std::vector<LeasedRecord> records;
   const std::size_t count = in.count(kHandleBytesMin + kRecordBytesMin);
@@ -277,8 +317,8 @@ Result<std::vector<LeasedRecord>> decode_leased(std::string_view body, DeliveryL
     const DeliveryLimits reached = records.empty() ? in.u8() : 0;
     if (limits != nullptr) *limits |= reached;
   }
-  const bool is_attended = in.has_trailer() && in.u8() != 0;
-  if (attended != nullptr) *attended = is_attended;
+  const OwnerState state = in.has_trailer() ? take_owner_state(in) : OwnerState();
+  if (owner != nullptr) *owner = state;
   if (in.has_trailer()) {
     for (LeasedRecord& r : records) r.uncounted_receives = in.u32();
   }

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "internal/core/model/fairness.h"
 #include "internal/core/model/message.h"
 #include "internal/core/model/queue.h"
 #include "internal/core/model/receipt.h"
@@ -41,6 +42,7 @@ struct ConsumeCall {
   ReceiveAttempt attempt = {};                               // level 12
   std::uint64_t id = 0;                                      // level 13; see RevokeCall
   bool takes_exhausted = false;                              // only with an id
+  FairTerms fair = {};                                       // likewise
 };
 struct LeasedRecord {
   ReceiptHandle handle;
@@ -48,15 +50,20 @@ struct LeasedRecord {
   std::uint32_t delivery_count = 0;      // level 5; for all records of an answer, or 0 for all
   std::uint32_t uncounted_receives = 0;  // level 13
 };
+// What the answer to a consume says about the owner.
+struct OwnerState {
+  bool attended = false;                // level 12: clients of its own node are consuming the topic
+  std::optional<FairOffer> offer = {};  // level 13: after this answer, if the topic is fair
+  friend bool operator==(const OwnerState&, const OwnerState&) = default;
+};
 std::string encode(const ConsumeCall& call);
 Result<ConsumeCall> decode_consume(std::string_view body);
 // `limits` travel only with an empty list. The decoder adds them to `*limits`, if that is not null.
-// `attended` (level 12) says that clients of the owner's own node are consuming the topic.
 std::string encode(const std::vector<LeasedRecord>& records, DeliveryLimits limits = 0,
-                   bool attended = false);
+                   const OwnerState& owner = {});
 Result<std::vector<LeasedRecord>> decode_leased(std::string_view body,
                                                 DeliveryLimits* limits = nullptr,
-                                                bool* attended = nullptr);
+                                                OwnerState* owner = nullptr);
 
 struct SettleCall {
   std::string topic;

@@ -97,6 +97,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       round_trip(body, decode_wait_span);
       round_trip(body, decode_expiring);
       round_trip(body, decode_expiring_count);
+      round_trip(body, decode_keys);
+      round_trip(body, decode_key_list);
       [[fallthrough]];
     default:
       round_trip_error(body);

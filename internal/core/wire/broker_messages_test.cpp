@@ -102,15 +102,30 @@ TEST(BrokerMessages, PartitionOfAWakeUp_IsATrailer) {
   EXPECT_EQ(back.topics[1].partition, PartitionId(7));
 }
 
-TEST(BrokerMessages, AttendedOwner_SaysSoWithAndWithoutRecords) {
+TEST(BrokerMessages, OwnerState_ComesBackWithAndWithoutRecords) {
   std::vector<LeasedRecord> one(1);
   one[0].delivery_count = 1;
+  one[0].uncounted_receives = 3;
+  const FairOffer never_served{FairRank{1, 70'000}, std::chrono::microseconds::max(), true};
   for (const auto& records : {std::vector<LeasedRecord>(), one}) {
-    for (const bool sent : {false, true}) {
-      bool attended = !sent;
-      ASSERT_TRUE(decode_leased(encode(records, 0, sent), nullptr, &attended));
-      EXPECT_EQ(attended, sent);
+    for (const OwnerState& sent :
+         {OwnerState{false}, OwnerState{true}, OwnerState{false, FairOffer()},
+          OwnerState{true, never_served}}) {
+      OwnerState state{!sent.attended};
+      const auto read = decode_leased(encode(records, 0, sent), nullptr, &state);
+      ASSERT_TRUE(read);
+      EXPECT_EQ(state, sent);
+      EXPECT_TRUE(records.empty() || read.value().at(0).uncounted_receives == 3);
     }
+  }
+}
+
+TEST(BrokerMessages, FairTerms_ComeBackWithAConsume) {
+  for (const FairTerms terms : {FairTerms(), FairTerms::probe(), FairTerms{{2, 9}, true}}) {
+    const ConsumeCall call{.topic = "t", .partition = {}, .id = 7, .fair = terms};
+    const ConsumeCall read = decode_consume(encode(call)).value();
+    EXPECT_EQ(read.fair, terms);
+    EXPECT_FALSE(read.takes_exhausted);
   }
 }
 

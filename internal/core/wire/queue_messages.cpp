@@ -237,6 +237,50 @@ Result<ExpiringCount> decode_expiring_count(std::string_view body) {
   return count;
 }
 
+std::string encode(const KeysCall& call) {
+  binary::Out out = begin_partition_call(call);
+  out.number(call.most);
+  out.u8(call.order == KeyOrder::in_flight ? 1 : 0);
+  return out.take();
+}
+
+Result<KeysCall> decode_keys(std::string_view body) {
+  binary::In in("keys", body);
+  auto call = take_partition_call<KeysCall>(in);
+  call.most = in.u32();
+  if (call.most == 0 || call.most > kListedKeysMax) in.fail();
+  call.order = in.flag() ? KeyOrder::in_flight : KeyOrder::waiting;
+  NARAD_TRY(in.finish());
+  return call;
+}
+
+std::string encode(const KeyList& list) {
+  binary::Out out;
+  out.number(list.total);
+  out.number(list.unread);
+  out.number(list.keys.size());
+  for (const KeyLoad& load : list.keys) {
+    out.string(load.key);
+    out.number(load.waiting);
+    out.number(load.in_flight);
+    out.number(load.delayed);
+    out.u8(load.limits);
+  }
+  return out.take();
+}
+
+Result<KeyList> decode_key_list(std::string_view body) {
+  binary::In in("key list", body);
+  KeyList list;
+  list.total = in.number();
+  list.unread = in.number();
+  list.keys.resize(in.count(5));
+  for (KeyLoad& load : list.keys)
+    load = {in.string(), in.number(), in.number(), in.number(), in.u8()};
+  NARAD_TRY(in.finish());
+  return list;
+}
+
 std::string encode_count(std::uint64_t count) {
   binary::Out out;
   out.number(count);

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "internal/core/model/expiring.h"
+#include "internal/core/model/fairness.h"
 #include "internal/core/model/queue.h"
 #include "pkg/base/result.h"
 
@@ -89,6 +90,18 @@ std::string encode(const ExpiringCall& call);
 Result<ExpiringCall> decode_expiring(std::string_view body);
 std::string encode(const ExpiringCount& count);
 Result<ExpiringCount> decode_expiring_count(std::string_view body);
+
+// Level 13. Lists the busiest keys of a fair topic's partition.
+struct KeysCall {
+  TopicPartition partition;
+  Incarnation incarnation{0};
+  std::uint32_t most = 1;  // up to kListedKeysMax
+  KeyOrder order = KeyOrder::waiting;
+};
+std::string encode(const KeysCall& call);
+Result<KeysCall> decode_keys(std::string_view body);
+std::string encode(const KeyList& list);
+Result<KeyList> decode_key_list(std::string_view body);
 
 std::string encode_count(std::uint64_t count);
 Result<std::uint64_t> decode_count(std::string_view body);

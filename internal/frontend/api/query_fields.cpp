@@ -358,6 +358,21 @@ Result<PeekQuery> parse_peek_query(http::Query query) {
   return out;
 }
 
+Result<KeysQuery> parse_keys_query(http::Query query) {
+  KeysQuery out;
+  if (auto text = given(query, "limit")) {
+    const auto n = parse_index(*text);
+    if (!n || *n == 0 || *n > kListedKeysMax)
+      return bad_input(cat("limit must be an integer from 1 to ", kListedKeysMax));
+    out.limit = static_cast<std::uint32_t>(*n);
+  }
+  const std::string sort = given(query, "sort").value_or("waiting");
+  if (sort != "waiting" && sort != "in_flight")
+    return bad_input("sort must be waiting or in_flight");
+  if (sort == "in_flight") out.order = KeyOrder::in_flight;
+  return out;
+}
+
 Result<PurgeQuery> parse_purge_query(http::Query query) {
   PurgeQuery out;
   NARAD_TRY(out.dry_run, parse_switch(query, "dry_run"));

@@ -83,6 +83,12 @@ struct PeekQuery {
 };
 Result<PeekQuery> parse_peek_query(http::Query query);
 
+struct KeysQuery {
+  std::uint32_t limit = 20;  // 1 to kListedKeysMax
+  KeyOrder order = KeyOrder::waiting;
+};
+Result<KeysQuery> parse_keys_query(http::Query query);
+
 struct MessageQuery {
   std::optional<std::uint64_t> partition;  // not yet checked against the topic
   std::optional<Offset> offset;

@@ -167,7 +167,7 @@ interface Topic {
   paused?: boolean; created_at?: number; dead_letter_topic_deleted?: boolean; replication_factor?: number; min_in_sync?: number;
   redelivery_backoff_ms?: number; redelivery_backoff_multiplier?: number; redelivery_backoff_max_ms?: number;
   keep_acked_ms?: number; keep_acked_follows_retention?: boolean; max_backlog_messages?: number; max_size_bytes?: number;
-  fanout_only?: boolean;
+  fanout_only?: boolean; fair?: boolean; max_in_flight_per_key?: number; max_rate_per_key?: number;
   max_in_flight_per_partition: number; max_acked_ahead_per_partition: number;
 }
 interface PartitionStats {
@@ -188,6 +188,13 @@ interface TopicBacklog {
 interface Consumers { topic: string; consumers: Consumer[]; truncated: boolean; unavailable_nodes: Unanswered[] }
 interface Consumer {
   user: string; client: string; address: string; api: string; last_poll_at_ms: number; waiting_polls: number; deliveries: number;
+}
+interface Keys {
+  topic: string; keys: KeyLoad[]; total_keys: number; unscanned_messages: number;
+  unavailable_partitions: { partition: number; error: string }[];
+}
+interface KeyLoad {
+  key?: string; key_encoding?: string; partition: number; waiting: number; in_flight: number; delayed: number; limits_reached: string[];
 }
 interface Due { delay_ms?: number; deliver_at?: string }
 

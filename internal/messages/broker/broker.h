@@ -163,10 +163,11 @@ class Broker final : public Interface, public dispatch::CommitTarget {
                                    std::uint32_t* failed);
   // Makes one call to another node, and revokes its leases unless it returns them.
   Task<Result<Messages>> call_owner(const std::string& owner, const ConsumeRequest& request,
-                                    std::uint32_t* failed, bool* attended);
+                                    std::uint32_t* failed, wire::OwnerState* state);
   // The same, with a repeat if need be. The pointers are as for RemoteOwners::consume().
   Task<Result<Messages>> consume_at(std::string owner, const ConsumeRequest& request,
-                                    std::uint32_t* failed = nullptr, bool* attended = nullptr);
+                                    std::uint32_t* failed = nullptr,
+                                    wire::OwnerState* state = nullptr);
   OwnerTurns& turns_of(const ConsumeRequest& request) {
     return turns_.of(*view(), request.incarnation);
   }
@@ -177,6 +178,10 @@ class Broker final : public Interface, public dispatch::CommitTarget {
                                                const Messages& found);
   bool answers_soon(const std::string& owner) const;
   Task<Messages> poll_in_turn(const ConsumeRequest& request);
+  // Takes their place in a fair topic. Returns false if no owner has tenants, and leases nothing.
+  Task<bool> poll_by_rank(const ConsumeRequest& request, metastore::TopicRowPtr topic,
+                          Messages& found);
+  Task<void> probe_owners(const ConsumeRequest& request, std::vector<std::string> owners);
   Task<void> fill_up(const ConsumeRequest& request, Messages& found, bool from_here);
   // Returns no messages if the owner fails or takes longer than `patience`.
   Task<Messages> ask_briefly(std::string owner, ConsumeRequest request, Nanos patience);

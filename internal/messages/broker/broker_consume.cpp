@@ -26,8 +26,8 @@ bool may_have_leased(const Error& error) {
 }
 
 LeaseTerms terms_of(const ConsumeRequest& request) {
-  return {request.bytes_max,      request.visibility, request.limits, false, request.attempt, 0,
-          request.takes_exhausted};
+  return {request.bytes_max,       request.visibility, request.limits, false, request.attempt, 0,
+          request.takes_exhausted, request.fair};
 }
 
 std::optional<UnixMillis> oldest_of(const Result<std::vector<LeasedMessage>>& found) {
@@ -175,16 +175,24 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
   }
   if (!first || request.local_only || remote_ == nullptr)
     co_return co_await poll_any(request, ticket, unavailable);
-  Messages found = co_await poll_in_turn(request);
-  const bool skipped_here = !found.empty();
-  if (!skipped_here) {
-    NARAD_CO_TRY(found, co_await poll_any(request, ticket, unavailable));
-  }
+  Messages found;
   try {
+    if (auto topic = row(request.topic, request.incarnation);
+        topic && topic.value()->topic.is_fair() &&
+        co_await poll_by_rank(request, std::move(topic).value(), found)) {
+      // An offer may be out of date, and says nothing about errors.
+      if (found.empty()) co_return co_await poll_any(request, ticket, unavailable);
+      co_return found;
+    }
+    found = co_await poll_in_turn(request);
+    const bool skipped_here = !found.empty();
+    if (!skipped_here) {
+      NARAD_CO_TRY(found, co_await poll_any(request, ticket, unavailable));
+    }
     if (!found.empty() && found.size() < request.max)
       co_await fill_up(request, found, skipped_here);
   } catch (...) {
-    revoker_.revoke(request.topic, request.incarnation, handles_of(found));
+    if (!found.empty()) revoker_.revoke(request.topic, request.incarnation, handles_of(found));
     throw;
   }
   co_return found;
@@ -311,17 +319,17 @@ Task<Broker::Messages> Broker::poll_remote_owners(const ConsumeRequest& request,
 }
 
 Task<Result<Broker::Messages>> Broker::consume_at(std::string owner, const ConsumeRequest& request,
-                                                  std::uint32_t* failed, bool* attended) {
+                                                  std::uint32_t* failed, wire::OwnerState* state) {
   if (revoker_.awaits(request.topic, request.incarnation, owner))
     co_await revoker_.wait_for(request.topic, request.incarnation, owner,
                                Deadline::after(env_, kSlowFailure));
   const bool was_slow = slow_owners_.contains(owner);
-  Result<Messages> found = co_await call_owner(owner, request, failed, attended);
+  Result<Messages> found = co_await call_owner(owner, request, failed, state);
   if (found || was_slow || !slow_owners_.contains(owner)) co_return found;
   // A request that has partitions of this node to fall back on does not wait again.
   const auto topic = row(request.topic, request.incarnation);
   if (!topic || (!request.partition && owned_by(*topic.value(), node_id_) > 0)) co_return found;
-  co_return co_await consume_at(std::move(owner), request, failed, attended);
+  co_return co_await consume_at(std::move(owner), request, failed, state);
 }
 
 Task<void> Broker::revoke(std::string topic, Incarnation incarnation,
@@ -337,7 +345,7 @@ Task<void> Broker::revoke(std::string topic, Incarnation incarnation,
 
 Task<Result<Broker::Messages>> Broker::call_owner(const std::string& owner,
                                                   const ConsumeRequest& request,
-                                                  std::uint32_t* failed, bool* attended) {
+                                                  std::uint32_t* failed, wire::OwnerState* state) {
   const std::uint64_t id = revoker_.next_call();
   wire::ConsumeCall call{request.topic,
                          request.incarnation,
@@ -347,7 +355,8 @@ Task<Result<Broker::Messages>> Broker::call_owner(const std::string& owner,
                          request.visibility,
                          request.attempt,
                          id,
-                         request.takes_exhausted};
+                         request.takes_exhausted,
+                         request.fair};
   if (local_.feature_level() >= kClientsFeatureLevel)
     call.bytes_max = std::min(answer_bytes_max(request.bytes_max), answer_sizes_.limit(owner));
   const Nanos began = env_.clock.mono();
@@ -355,7 +364,7 @@ Task<Result<Broker::Messages>> Broker::call_owner(const std::string& owner,
   // A call that cannot be revoked must not be cut short.
   const bool is_brief = id != 0 && !slow_owners_.contains(owner);
   auto asked = remote_->consume(owner, std::move(call), is_brief ? kFirstAskDeadline : kAskDeadline,
-                                failed, request.limits, attended);
+                                failed, request.limits, state);
   Result<Messages> found = Messages();
   try {
     found = co_await failovers_.while_owner(std::move(asked), owner, request.topic,
@@ -384,12 +393,17 @@ Task<Result<Broker::Messages>> Broker::call_owner(const std::string& owner,
 Task<Result<Broker::Messages>> Broker::ask_owner(std::string owner, const ConsumeRequest& request,
                                                  std::uint32_t* failed) {
   const Nanos began = env_.clock.mono();
-  bool attended = false;
-  auto part = co_await consume_at(owner, request, failed, &attended);
+  wire::OwnerState state;
+  auto part = co_await consume_at(owner, request, failed, &state);
   const Nanos now = env_.clock.mono();
   const bool full = part && !rest_of(request, part.value());
-  turns_of(request).on_answer(owner, {oldest_of(part), full, attended, part ? now - began : 0ns},
-                              now, env_.clock.wall_millis());
+  const OwnerTurns::Answer answer{oldest_of(part), full, state.attended, part ? now - began : 0ns,
+                                  state.offer.value_or(FairOffer())};
+  if (request.fair == FairTerms::probe()) {
+    turns_of(request).on_probed(owner, answer, now);
+  } else {
+    turns_of(request).on_answer(owner, answer, now, env_.clock.wall_millis());
+  }
   if (part) {
     const metastore::ViewPtr current = view();
     // The leases of an ordered topic go with their partition.

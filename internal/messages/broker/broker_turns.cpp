@@ -1,6 +1,10 @@
 // The part of Broker that asks other owners although this node has messages: to give them their
 // turns, and to fill up a batch. Neither may keep a consumer waiting for an owner that hangs.
+#include <algorithm>
+#include <iterator>
+
 #include "internal/messages/broker/broker.h"
+#include "pkg/async/concurrent_tasks.h"
 
 namespace narad::broker {
 
@@ -44,6 +48,70 @@ Task<Broker::Messages> Broker::poll_in_turn(const ConsumeRequest& request) {
     if (!found.empty()) co_return found;
   }
   co_return Messages();
+}
+
+Task<void> Broker::probe_owners(const ConsumeRequest& request, std::vector<std::string> owners) {
+  ConsumeRequest probe = rest_of(request, {}).value_or(request);
+  probe.max = 1;
+  probe.fair = FairTerms::probe();
+  ConcurrentTasks calls(env_);
+  for (const std::string& owner : owners)
+    calls.add(ask_briefly(owner, probe, turns_of(request).patience(owner)));
+  co_await calls.run();
+}
+
+Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicRowPtr topic,
+                                Messages& found) {
+  std::vector<std::string> owners = owners_elsewhere(*topic);
+  std::erase_if(owners, [this](const std::string& owner) { return !answers_soon(owner); });
+  if (owners.empty()) co_return false;
+  LocalBroker::Offers here = local_.offers_of(*topic);
+  if (!here.unprepared.empty()) {
+    co_await local_.prepare_offers(topic, std::move(here.unprepared));
+    here = local_.offers_of(*topic);
+  }
+  if (auto due = turns_of(request).take_probes(owners, here.best.has_tenants, env_.clock.mono());
+      !due.empty()) {
+    co_await probe_owners(request, std::move(due));
+    here = local_.offers_of(*topic);
+  }
+  if (!here.best.has_tenants && !turns_of(request).knows_tenants(owners)) co_return false;
+
+  // A source is its node's first partition. This node is the last of them.
+  const auto id_of = [&topic](const std::string& node) {
+    const auto first = std::ranges::find(topic->assignments, node, &Assignment::owner_node);
+    return static_cast<std::uint32_t>(first - topic->assignments.begin());
+  };
+  std::vector<FairTurns::Source> sources;
+  for (const std::string& owner : owners)
+    sources.push_back(turns_of(request).source_of(owner, id_of(owner)));
+  sources.push_back({id_of(node_id_), here.best});
+  for (std::size_t calls = 0; calls < 3 * sources.size(); ++calls) {
+    std::optional<ConsumeRequest> rest = rest_of(request, found);
+    const auto turn =
+        rest ? turns_of(request).fair.choose(sources, {{}, request.max, rest->max}) : std::nullopt;
+    if (!turn) break;
+    rest->max = turn->max;
+    rest->fair = turn->terms;
+    const auto source = std::ranges::find(sources, turn->id, &FairTurns::Source::id);
+    Messages more;
+    FairOffer next;
+    if (source + 1 == sources.end()) {
+      if (auto part = co_await poll_here(*rest, nullptr)) more = std::move(part).value();
+      if (found.size() + more.size() < request.max) next = local_.offers_of(*topic).best;
+    } else if (const std::string& owner =
+                   owners[static_cast<std::size_t>(source - sources.begin())];
+               found.empty() || turns_of(request).is_quick(owner)) {
+      const Nanos wait = found.empty() ? turns_of(request).patience(owner) : OwnerTurns::kFillWait;
+      more = co_await ask_briefly(owner, std::move(*rest), wait);
+      if (answers_soon(owner)) next = turns_of(request).source_of(owner, turn->id).offer;
+    }
+    turns_of(request).fair.on_leased(sources, *turn, static_cast<std::uint32_t>(more.size()));
+    // A source that has refused what it still offers is frozen or failing.
+    source->offer = more.empty() && next.next <= source->offer.next ? FairOffer() : next;
+    std::ranges::move(more, std::back_inserter(found));
+  }
+  co_return true;
 }
 
 Task<void> Broker::fill_up(const ConsumeRequest& request, Messages& found, bool from_here) {

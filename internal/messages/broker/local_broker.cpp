@@ -18,8 +18,6 @@ using storage::Purpose;
 
 namespace {
 
-// How long a consume that has found messages keeps filling its response from other partitions.
-constexpr Nanos kFillTime = std::chrono::milliseconds(10);
 // A topic counts as attended for this long after a poll.
 constexpr Nanos kAttendedFor = std::chrono::milliseconds(100);
 // LeaseTerms::takes_exhausted holds for this long, which outlasts a long poll.
@@ -40,13 +38,6 @@ PartitionStat with_records_in_store(PartitionStat stat, const RemoteLog& remote)
   stat.consumers = ConsumerProgress{remote.start, remote.end.minus(remote.start), 0};
   stat.commits_wait = storage::kRebuildingText;
   return stat;
-}
-
-delivery::LeaseCaps caps_of(const Topic& topic) {
-  delivery::LeaseCaps caps;
-  caps.in_flight_max = static_cast<std::uint64_t>(topic.max_in_flight_per_partition);
-  caps.acked_ahead_max = static_cast<std::uint64_t>(topic.max_acked_ahead_per_partition);
-  return caps;
 }
 
 // Whether a commit of the batch would cost hardly more than that of one record.
@@ -107,6 +98,29 @@ delivery::RetryRules LocalBroker::retry_rules_of(const Topic& topic) {
   return rules;
 }
 
+delivery::LeaseCaps LocalBroker::caps_of(const Topic& topic) {
+  delivery::LeaseCaps caps;
+  caps.in_flight_max = static_cast<std::uint64_t>(topic.max_in_flight_per_partition);
+  caps.acked_ahead_max = static_cast<std::uint64_t>(topic.max_acked_ahead_per_partition);
+  return caps;
+}
+
+void LocalBroker::apply_settings(delivery::Delivery& consumers, const Topic& topic) {
+  consumers.set_retry_rules(retry_rules_of(topic));
+  // A call that began before a change must not undo it, which would cost a scan.
+  const metastore::TopicRow* current = metastore_.view()->topics.find(topic.name);
+  if (current != nullptr && current->topic.incarnation == topic.incarnation)
+    consumers.set_fair_rules(current->topic.fair_rules());
+}
+
+delivery::ConsumeOptions LocalBroker::options_of(const Topic& topic, const LeaseTerms& terms) {
+  delivery::ConsumeOptions options;
+  options.visibility = lease_length(topic, terms.visibility);
+  options.attempt = terms.attempt;
+  options.call = std::max(terms.call, delivery::kUnnamedCall);
+  return options;
+}
+
 storage::Standing LocalBroker::standing(const metastore::TopicRow& row, const TopicPartition& id,
                                         const storage::OpenPartition* open) const {
   const Assignment& asked = row.assignments[id.partition.value()];
@@ -158,7 +172,7 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   if (!may) co_return std::optional<storage::Pin>();
   if (leases && assignment.remote.acked != Offset(0))
     (void)pin->delivery->purge(assignment.remote.acked);
-  if (purpose != Purpose::inspect) pin->delivery->set_retry_rules(retry_rules_of(row.topic));
+  if (purpose != Purpose::inspect) apply_settings(*pin->delivery, row.topic);
   co_return std::optional(std::move(pin));
 }
 
@@ -171,7 +185,7 @@ Task<Result<LocalBroker::Queue>> LocalBroker::open_queue(TopicPartition id, Inca
   NARAD_CO_TRY(auto pin, co_await open_for(Purpose::inspect, *topic, id));
   if (const auto role = pin ? (*pin)->role : nullptr; role && role->doubts_consumers())
     co_await role->gather_consumers();
-  if (pin) (*pin)->delivery->set_retry_rules(retry_rules_of(topic->topic));
+  if (pin) apply_settings(*(*pin)->delivery, topic->topic);
   if (const auto role = pin ? (*pin)->role : nullptr; role && watermark == Watermark::current) {
     NARAD_CO_TRY(co_await role->wait_until_shared());
   }
@@ -223,6 +237,12 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
   std::uint32_t failed = 0;
   Unsent unsent{env_, *this, topic->topic};
   std::vector<LeasedMessage>& messages = unsent.messages;
+  if (!pinned && topic->topic.is_fair()) {
+    if (Offers offers = offers_of(*topic);
+        offers.best.has_tenants || !offers.unprepared.empty() || terms.fair != FairTerms())
+      co_await consume_by_rank(topic, max, terms, std::move(offers), messages);
+  }
+  if (!messages.empty() || terms.fair != FairTerms()) co_return std::exchange(messages, {});
   Nanos first_lease{0};
   std::uint64_t bytes = 0;
   const std::uint64_t bytes_max = answer_bytes_max(terms.bytes_max);
@@ -236,12 +256,9 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     if (bytes >= bytes_max) break;
     if (!pinned && !terms.attempt.repeats)
       rotations_.of(*metastore_.view(), incarnation).next = p + 1;
-    delivery::ConsumeOptions options;
+    delivery::ConsumeOptions options = options_of(topic->topic, terms);
     options.records_max = max - messages.size();
     options.bytes_max = bytes_max - bytes;
-    options.visibility = lease_length(topic->topic, terms.visibility);
-    options.attempt = terms.attempt;
-    options.call = std::max(terms.call, delivery::kUnnamedCall);
     auto part = co_await consume_from(TopicPartition{name, PartitionId(p)}, topic,
                                       std::move(options), terms.limits);
     if (!part) {
@@ -456,6 +473,9 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
     const auto due = due_time(attributes, env_.clock.wall_millis());
     if (due) delayed.emplace_back(i, *due);
   }
+  if (const metastore::TopicRow* topic = metastore_.view()->topics.find(id.topic);
+      topic != nullptr && topic->topic.incarnation == batch.incarnation)
+    pin->delivery->set_fair_rules(topic->topic.fair_rules());
   deduplication::WindowRules rules;
   if (pin->deduplicator) {
     NARAD_CO_TRY(const auto topic, row(id.topic, batch.incarnation));

@@ -9,6 +9,7 @@
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/queue_messages.h"
+#include "internal/messages/broker/fair_turns.h"
 #include "internal/messages/broker/per_topic.h"
 #include "internal/messages/broker/revocations.h"
 #include "internal/messages/interface/broker.h"
@@ -27,6 +28,7 @@ struct LeaseTerms {
   ReceiveAttempt attempt = {};
   std::uint64_t call = 0;        // see wire::ConsumeCall::id
   bool takes_exhausted = false;  // see ConsumeRequest
+  FairTerms fair = {};
 };
 
 // Returns the limit on keys and payloads in one response, across partitions, for a request with
@@ -60,6 +62,20 @@ class LocalBroker {
                                                    LeaseTerms terms = {});
   // Whether a client of this node has just polled all of the topic's partitions here.
   bool is_attended(Incarnation topic);
+  // ---- These are in local_fair.cpp.
+  // Returns what this node's open partitions would lease next, or nullopt if the topic is not fair.
+  std::optional<FairOffer> fair_offer(const std::string& topic, Incarnation incarnation);
+  struct Offers {
+    FairOffer best;
+    std::vector<FairTurns::Source> sources;
+    std::vector<PartitionId> unprepared;  // closed, or still to be scanned
+  };
+  // The same for each partition. REQUIRES: the topic is fair.
+  Offers offers_of(const metastore::TopicRow& row);
+  Task<void> prepare_offers(metastore::TopicRowPtr row, std::vector<PartitionId> partitions);
+  // See wire::KeysCall. Errors: not_found, not_owner, unavailable.
+  Task<Result<KeyList>> keys(wire::KeysCall call);
+
   // See Interface::replay().
   Task<Result<std::optional<StoredRecord>>> replay(TopicPartition id, Incarnation incarnation,
                                                    Offset offset);
@@ -160,6 +176,9 @@ class LocalBroker {
                                                           std::uint32_t max, Nanos hold);
 
  private:
+  // How long a consume that has found messages keeps filling its response from other partitions.
+  static constexpr Nanos kFillTime = std::chrono::milliseconds(10);
+
   // Return the row of that incarnation of the topic, or not_found. The second also needs the
   // partition to exist.
   Result<metastore::TopicRowPtr> row(const std::string& topic, Incarnation incarnation) const;
@@ -189,7 +208,15 @@ class LocalBroker {
                                                         metastore::TopicRowPtr row,
                                                         delivery::ConsumeOptions options,
                                                         DeliveryLimits* limits = nullptr);
+  // Leases from the partitions of a fair topic in the order of their offers, and ignores their
+  // errors. If they have no tenants and the terms are open, it leaves that to the caller.
+  Task<void> consume_by_rank(metastore::TopicRowPtr row, std::uint32_t max, const LeaseTerms& terms,
+                             Offers offers, std::vector<LeasedMessage>& messages);
+  static delivery::ConsumeOptions options_of(const Topic& topic, const LeaseTerms& terms);
+  static delivery::LeaseCaps caps_of(const Topic& topic);
   delivery::RetryRules retry_rules_of(const Topic& topic);
+  // Passes the topic's current retry and fairness settings to the partition.
+  void apply_settings(delivery::Delivery& consumers, const Topic& topic);
   // Reports the leases in its lists as stranded when it is destroyed, unless they are empty by
   // then.
   struct Unsent;
@@ -228,6 +255,7 @@ class LocalBroker {
     std::uint32_t next = 0;  // where the next unpinned consume begins
     std::optional<Nanos> attended_at;
     Nanos takes_exhausted_until = Nanos::min();
+    FairTurns fair;
   };
   PerTopic<Rotation> rotations_;
   std::function<Nanos()> commit_delay_;  // may be empty

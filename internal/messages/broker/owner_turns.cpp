@@ -59,14 +59,53 @@ void OwnerTurns::on_answer(const std::string& node, const Answer& answer, Time n
   Owner& owner = owners_[node];
   if (answer.oldest) ++turns_;
   note_asked(owner, now);
-  owner.attended = answer.attended;
-  owner.took = answer.took;
+  on_probed(node, answer, now);
   const auto age_ms = [wall](std::optional<UnixMillis> at) {
     return std::max<std::int64_t>(wall.value() - at.value_or(wall).value(), 0);
   };
   const std::int64_t here = age_ms(local_oldest_);
   const bool older = age_ms(answer.oldest) > here + std::max(here, kClearlyOlderMs);
   owner.behind = answer.full && (!answer.attended || older);
+}
+
+std::vector<std::string> OwnerTurns::take_probes(const std::vector<std::string>& owners,
+                                                 bool has_tenants_here, Time now) {
+  // Without tenants, the answers to ordinary turns keep the offers current.
+  const bool has_tenants = has_tenants_here || knows_tenants(owners);
+  std::vector<std::string> due;
+  for (const std::string& node : owners) {
+    Owner& owner = owners_[node];
+    // Probes take at most a fifth of a consumer's time, also over a slow link.
+    const Time pause = std::max(kProbeEvery, 5 * owner.took);
+    if (owner.offered_at && (!has_tenants || now - *owner.offered_at < pause)) continue;
+    owner.offered_at = now;
+    due.push_back(node);
+  }
+  return due;
+}
+
+void OwnerTurns::on_probed(const std::string& node, const Answer& answer, Time now) {
+  Owner& owner = owners_[node];
+  owner.attended = answer.attended;
+  owner.took = answer.took;
+  owner.offer = answer.offer;
+  owner.offered_at = now;
+}
+
+bool OwnerTurns::knows_tenants(const std::vector<std::string>& owners) const {
+  return std::ranges::any_of(
+      owners, [this](const std::string& node) { return source_of(node, 0).offer.has_tenants; });
+}
+
+FairTurns::Source OwnerTurns::source_of(const std::string& node, std::uint32_t id) const {
+  const auto owner = owners_.find(node);
+  if (owner == owners_.end()) return {id, {}};
+  return {id, owner->second.offer, owner->second.attended};
+}
+
+bool OwnerTurns::is_quick(const std::string& node) const {
+  const auto owner = owners_.find(node);
+  return owner == owners_.end() || owner->second.took <= kFillWait;
 }
 
 }  // namespace narad::broker

@@ -5,6 +5,8 @@
 // Local messages are cheaper, so they go first while the other owners have consumers of their own
 // and keep up. Each of those is still asked now and then. One that turns out to be behind gets a
 // turn for each of its partitions, like this node, until it no longer is.
+//
+// In a fair topic that has keys or priorities, it keeps the owners' offers for FairTurns instead.
 #include <chrono>
 #include <functional>
 #include <map>
@@ -13,6 +15,7 @@
 #include <vector>
 
 #include "internal/core/model/topic.h"
+#include "internal/messages/broker/fair_turns.h"
 
 namespace narad::broker {
 
@@ -27,6 +30,8 @@ class OwnerTurns {
   static constexpr Time kAskEvery = std::chrono::milliseconds(100);
   // The longest that a batch with messages waits to be filled up.
   static constexpr Time kFillWait = std::chrono::milliseconds(10);
+  // While a fair topic has tenants, an owner's offer is asked for again after this time.
+  static constexpr Time kProbeEvery = std::chrono::milliseconds(10);
 
   // Returns the other owner whose turn it is, or nullopt if it is this node's.
   std::optional<std::string> take_turn(const Rows& rows, const std::string& self, Time now,
@@ -43,8 +48,19 @@ class OwnerTurns {
     bool full = false;      // it had as many messages as were asked for
     bool attended = false;  // clients of its own node consume the topic
     Time took{0};
+    FairOffer offer = {};
   };
   void on_answer(const std::string& owner, const Answer& answer, Time now, UnixMillis wall);
+
+  // Returns those of the owners whose offers are unknown or too old, and notes that they are asked.
+  std::vector<std::string> take_probes(const std::vector<std::string>& owners,
+                                       bool has_tenants_here, Time now);
+  void on_probed(const std::string& owner, const Answer& answer, Time now);
+  bool knows_tenants(const std::vector<std::string>& owners) const;
+  FairTurns::Source source_of(const std::string& owner, std::uint32_t id) const;
+  // Whether a batch that has messages may wait for the owner.
+  bool is_quick(const std::string& owner) const;
+  FairTurns fair;
 
   // Where a poll of all other owners begins.
   std::size_t next_to_poll = 0;
@@ -56,6 +72,8 @@ class OwnerTurns {
     bool behind = false;
     bool attended = false;
     Time took{0};
+    FairOffer offer;
+    std::optional<Time> offered_at;  // or probed, if that is later
   };
   void note_asked(Owner& owner, Time now) const;
 

@@ -36,10 +36,10 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   wire::ConsumeCall& c = call.value();
   std::uint32_t unavailable = 0;
   DeliveryLimits limits = 0;
-  const LeaseTerms terms{c.bytes_max, c.visibility, &limits,          true,
-                         c.attempt,   c.id,         c.takes_exhausted};
-  auto found = co_await local->consume(std::move(c.topic), c.incarnation, c.partition, c.max,
-                                       &unavailable, terms);
+  const LeaseTerms terms{c.bytes_max, c.visibility, &limits,           true,
+                         c.attempt,   c.id,         c.takes_exhausted, c.fair};
+  auto found =
+      co_await local->consume(c.topic, c.incarnation, c.partition, c.max, &unavailable, terms);
   if (!found) co_return refuse(found.error(), unavailable);
   std::vector<wire::LeasedRecord> records;
   records.reserve(found.value().size());
@@ -48,7 +48,9 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
     records.push_back({m.handle, std::move(m.record), with_counts ? m.delivery_count : 0,
                        c.id != 0 ? m.uncounted_receives : 0});
   }
-  co_return answer(wire::encode(records, limits, local->is_attended(c.incarnation)));
+  wire::OwnerState state{local->is_attended(c.incarnation)};
+  if (c.id != 0 && !c.partition) state.offer = local->fair_offer(c.topic, c.incarnation);
+  co_return answer(wire::encode(records, limits, state));
 }
 
 Task<http::Response> settle(LocalBroker* local, http::Request request) {
@@ -143,6 +145,13 @@ Task<http::Response> expiring(LocalBroker* local, http::Request request) {
   co_return count ? answer(wire::encode(count.value())) : refuse(count.error());
 }
 
+Task<http::Response> keys(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_keys(request.body);
+  if (!call) co_return refuse(call.error());
+  const auto list = co_await local->keys(std::move(call.value()));
+  co_return list ? answer(wire::encode(list.value())) : refuse(list.error());
+}
+
 Task<http::Response> interest(LongPollNotifier* notifier, peer::Sender sender,
                               http::Request request) {
   auto call = wire::decode_interest(request.body);
@@ -189,6 +198,7 @@ void add_broker_routes(peer::Server& server, LocalBroker& local, LongPollNotifie
   add("POST /peer/v1/change", change, settlements);
   add("POST /peer/v1/wait-span", wait_span);
   add("POST /peer/v1/expiring", expiring);
+  add("POST /peer/v1/keys", keys);
   // Neither waits for anything: no deadline to watch.
   peer::RouteOptions notes;
   notes.runs_to_its_end = true;

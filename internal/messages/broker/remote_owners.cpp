@@ -64,11 +64,11 @@ Task<Result<CommitOutcome>> RemoteOwners::commit(std::string node, wire::CommitC
 
 Task<Result<std::vector<LeasedMessage>>> RemoteOwners::consume(
     std::string node, wire::ConsumeCall call, Nanos deadline, std::uint32_t* unavailable,
-    DeliveryLimits* limits, bool* attended) {
+    DeliveryLimits* limits, wire::OwnerState* state) {
   const auto lane = call.max <= kQuickRecords ? peer::Lane::quick : peer::Lane::data;
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), lane, "/peer/v1/consume",
                                        wire::encode(call), deadline, unavailable));
-  NARAD_CO_TRY(auto records, wire::decode_leased(body, limits, attended));
+  NARAD_CO_TRY(auto records, wire::decode_leased(body, limits, state));
   std::vector<LeasedMessage> messages;
   messages.reserve(records.size());
   for (auto& r : records) {
@@ -167,6 +167,12 @@ Task<Result<ExpiringCount>> RemoteOwners::expiring(std::string node, wire::Expir
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/expiring",
                                        wire::encode(call), kReadDeadline));
   co_return wire::decode_expiring_count(body);
+}
+
+Task<Result<KeyList>> RemoteOwners::keys(std::string node, wire::KeysCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/keys",
+                                       wire::encode(call), kReadDeadline));
+  co_return wire::decode_key_list(body);
 }
 
 Task<Result<void>> RemoteOwners::interest(std::string node, wire::InterestCall call) {

@@ -28,7 +28,7 @@ class RemoteOwners {
                                                    Nanos deadline,
                                                    std::uint32_t* unavailable = nullptr,
                                                    DeliveryLimits* limits = nullptr,
-                                                   bool* attended = nullptr);
+                                                   wire::OwnerState* state = nullptr);
   Task<Result<std::vector<Result<void>>>> settle(std::string node, wire::SettleCall call);
   Task<Result<std::vector<Result<void>>>> revoke(std::string node, wire::RevokeCall call);
   Task<Result<std::optional<StoredRecord>>> replay(std::string node, wire::ReplayCall call);
@@ -40,6 +40,7 @@ class RemoteOwners {
   Task<Result<std::uint64_t>> change(std::string node, wire::ChangeCall call);
   Task<Result<std::uint64_t>> wait_span(std::string node, wire::WaitSpanCall call);
   Task<Result<ExpiringCount>> expiring(std::string node, wire::ExpiringCall call);
+  Task<Result<KeyList>> keys(std::string node, wire::KeysCall call);
   Task<Result<void>> interest(std::string node, wire::InterestCall call);
   Task<Result<void>> wake(std::string node, wire::WakeCall call);
   // Returns whether the node responds at all. The call does not wait behind commits.

@@ -44,6 +44,7 @@ struct ConsumeRequest {
   // If an ordered topic's dead-letter topic was deleted, its exhausted messages are delivered again
   // while such requests come. Another node needs feature level 13 for that.
   bool takes_exhausted = false;
+  FairTerms fair = {};  // the broker sets them for its calls to the owners of a fair topic
 };
 
 struct LeasedMessage {

@@ -51,6 +51,12 @@ struct ExpiringReport {
   std::vector<std::pair<PartitionId, std::string>> uncounted;  // with the reason
 };
 
+struct TopicKeys {
+  std::vector<std::pair<PartitionId, KeyLoad>> keys;             // the busiest first
+  std::uint64_t total = 0, unread = 0;                           // as in KeyList
+  std::vector<std::pair<PartitionId, std::string>> unavailable;  // with the reason
+};
+
 struct RedriveRequest {
   std::string to;  // the fields are as in RedriveOrder
   std::uint64_t count = 0;
@@ -100,6 +106,9 @@ class Queues {
   // level, and returns within a few seconds.
   virtual Task<ExpiringReport> expiring(metastore::TopicRowPtr topic,
                                         std::int64_t retention_ms) = 0;
+  // Lists up to `most` keys within a few seconds. REQUIRES: the topic is fair.
+  virtual Task<TopicKeys> keys(metastore::TopicRowPtr topic, std::uint32_t most,
+                               KeyOrder order) = 0;
 
   // Waits up to `timeout` until the messages that this node has accepted for the topic have reached
   // their partitions. Returns whether they have.

@@ -49,6 +49,8 @@ class Service final : public messages::Queues {
   Task<std::chrono::milliseconds> retention_needed(metastore::TopicRowPtr topic) override;
   Task<messages::ExpiringReport> expiring(metastore::TopicRowPtr topic,
                                           std::int64_t retention_ms) override;
+  Task<messages::TopicKeys> keys(metastore::TopicRowPtr topic, std::uint32_t most,
+                                 KeyOrder order) override;
   Task<bool> await_own_messages(metastore::TopicRowPtr topic,
                                 std::chrono::milliseconds timeout) override;
   Task<Result<void>> admit_delayed(metastore::TopicRowPtr topic, PartitionId partition) override {
@@ -72,6 +74,10 @@ class Service final : public messages::Queues {
   // These fill in the order's total, ends and partitions that are left out.
   Task<Result<void>> cover_backlog(const Topic& topic, RedriveOrder& order);
   Task<Result<void>> cover_ids(const Topic& topic, std::vector<MessageId> ids, RedriveOrder& order);
+
+  // These are in keys.cpp.
+  Task<Result<KeyList>> keys_at_owner(const Topic& topic, wire::KeysCall call);
+  Task<Result<KeyList>> keys_in(const Topic& topic, wire::KeysCall call);
 
   // These are in by_id.cpp.
   struct Located;

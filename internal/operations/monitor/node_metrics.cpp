@@ -249,11 +249,15 @@ void NodeMetrics::publish_sums(const metastore::TopicRow& topic, const std::stri
 
 void NodeMetrics::publish_totals(const storage::Partitions& partitions) {
   const auto open = partitions.open_now();
-  std::uint64_t latched = 0;
+  std::uint64_t latched = 0, unscanned = 0;
   for (const auto& partition : open) {
     if (partition->log->latched()) ++latched;
     add_totals(*partition);
+    unscanned += partition->delivery->stats().unscanned;
   }
+  registry_.gauge("narad_fair_unscanned_messages").set(d(unscanned));
+  registry_.gauge("narad_fair_memory_bytes").set(d(partitions.fair_memory().used));
+  registry_.gauge("narad_fair_memory_limit_bytes").set(d(partitions.fair_memory().limit));
   registry_.gauge("narad_partitions_total").set(d(open.size()));
   registry_.gauge("narad_open_partition_logs").set(d(open.size()));
   registry_.gauge("narad_partitions_latched").set(d(latched));

@@ -6,6 +6,7 @@
 
 #include "internal/core/model/clock_setback.h"
 #include "internal/storage/delivery/delivery_state.h"
+#include "internal/storage/delivery/fair/fair_selector.h"
 #include "internal/storage/delivery/journal/aged_leases.h"
 #include "internal/storage/delivery/journal/due_times.h"
 #include "internal/storage/delivery/ordered/key_selector.h"
@@ -21,13 +22,14 @@ constexpr Nanos kClockCheck = std::chrono::seconds(5);
 Task<void> watch_commits(DeliveryState& me) {
   for (;;) {
     co_await me.source->committed().wait();
-    me.offer();
+    me.selector->follow_log();
+    me.offer_and_arm();
   }
 }
 
 Task<void> expire_leases(DeliveryState& me) {
   for (;;) {
-    std::optional<Nanos> next = me.table.next_expiry();
+    std::optional<Nanos> next = me.next_timer();
     if (next || me.stored_leases->watches_clock())
       next = std::min(next.value_or(DeliveryState::kNever), me.now() + kClockCheck);
     me.armed = next.value_or(DeliveryState::kNever);
@@ -38,6 +40,7 @@ Task<void> expire_leases(DeliveryState& me) {
     }
     if (me.table.delayed() > 0 || me.stored_leases->watches_clock()) me.follow_clock();
     me.table.expire(me.now());
+    if (me.fair_selector != nullptr) me.fair_selector->catch_up();
     me.offer();
   }
 }
@@ -113,6 +116,7 @@ void resume_leases(DeliveryState& me, const DecodedLeases& stored) {
     me.selector = std::make_unique<OffsetSelector>(me);
   }
   me.stored_leases->start(stored);
+  me.opened_with_deliveries = me.table.fresh() > Offset(0) || me.table.acked_ahead() > 0;
 }
 
 }  // namespace
@@ -276,7 +280,7 @@ std::vector<SettleStatus> Delivery::settle_many(Settlement how, const std::vecto
 
 SettleStatus Delivery::ack(Lease lease) {
   const SettleStatus status = state_->settle(SettleMode::ack, lease, Nanos(0), state_->now());
-  state_->offer();
+  state_->offer_and_arm();
   return status;
 }
 
@@ -416,6 +420,36 @@ void Delivery::set_retry_rules(RetryRules rules) {
   me.offer();
 }
 
+void Delivery::set_fair_rules(const FairRules& rules) {
+  DeliveryState& me = *state_;
+  if (rules == (me.fair_selector != nullptr ? me.fair_selector->rules() : FairRules()) ||
+      me.config.ordered || me.closing)
+    return;
+  // No call of an OffsetSelector suspends, so none can be running.
+  if (me.fair_selector == nullptr) {
+    auto fair = std::make_unique<FairSelector>(me);
+    me.fair_selector = fair.get();
+    me.selector = std::move(fair);
+  }
+  me.fair_selector->set_rules(rules);
+  me.offer_and_arm();
+}
+
+FairOffer Delivery::fair_offer(LeaseCaps caps) {
+  DeliveryState& me = *state_;
+  if (me.closing || me.fair_selector == nullptr) return {};
+  me.caps = caps;
+  return me.fair_selector->offer();
+}
+
+bool Delivery::is_offer_prepared() { return !state_->selector->needs_preparing(); }
+
+Task<Result<KeyList>> Delivery::list_keys(std::uint32_t most, KeyOrder order, Deadline deadline) {
+  auto self = shared_from_this();
+  if (state_->closing || state_->fair_selector == nullptr) co_return state_->closing_error();
+  co_return co_await state_->fair_selector->list_keys(most, order, deadline);
+}
+
 ConsumerPositions Delivery::positions() const { return state_->table.positions(); }
 
 DeliveryHistory Delivery::history(HistoryScope scope) const {
@@ -445,6 +479,7 @@ DeliveryStats Delivery::stats() {
   out.frontier = me.table.frontier();
   out.lag = bounds.hwm > out.frontier ? bounds.hwm.minus(out.frontier) : 0;
   out.dropped = me.table.dropped_below(std::min(bounds.oldest, bounds.hwm));
+  if (me.fair_selector != nullptr) out.unscanned = me.fair_selector->unscanned();
   out.dropped_total = me.table.dropped_total();
   out.write_failures_total = me.acks.failures();
   out.unsaved_acks = me.acks.unsaved_acks();

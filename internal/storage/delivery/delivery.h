@@ -23,6 +23,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/core/model/fairness.h"
 #include "internal/core/model/memory_budget.h"
 #include "internal/core/model/receipt.h"
 #include "internal/storage/delivery/consumer_files.h"
@@ -73,7 +74,8 @@ struct DeliveryConfig {
   bool replicated = false;  // see LeaseJournal::Options
   // Returns whether the formats of feature level 13 may be written. Empty: they may not.
   std::function<bool()> stores_all_leases;
-  std::shared_ptr<PaddingBudget> padding;  // for the journal of leases; may be null
+  std::shared_ptr<PaddingBudget> padding;     // for the journal of leases; may be null
+  std::shared_ptr<MemoryBudget> fair_memory;  // null: no limit
   // These two count only if it is ordered.
   Nanos visibility = std::chrono::seconds(30);  // the topic's
   std::shared_ptr<MemoryBudget> key_memory;     // null: no limit
@@ -93,6 +95,7 @@ struct ConsumeOptions {
   std::uint64_t call = kUnnamedCall;
   // Receives the leases that the next owner may have even if this call fails. May be null.
   std::vector<Lease>* stranded = nullptr;
+  FairTerms fair;  // count only in a fair partition
 };
 
 // An observer reads keys only while that needs neither the object store nor scarce memory.
@@ -109,7 +112,8 @@ struct LeasedRecord {
 };
 
 struct ConsumeResult {
-  std::vector<LeasedRecord> records;                      // ascending; empty unless `leased`
+  // Empty unless `leased`. They ascend, unless keys or priorities take turns in a fair partition.
+  std::vector<LeasedRecord> records;
   ReserveOutcome outcome = ReserveOutcome::all_reserved;  // why there are none
   DeliveryLimits limits = 0;  // without records: what holds back one that is ready
 };
@@ -122,6 +126,7 @@ struct DeliveryStats {
   Offset frontier{0};             // everything below it is settled
   std::uint64_t lag = 0;          // HWM - frontier
   std::uint64_t dropped = 0;      // deleted by retention before an ack; not skipped yet
+  std::uint64_t unscanned = 0;    // of a fair partition: those that take no turns yet
   // Returns the number of retained records that are not acked.
   std::uint64_t backlog() const {
     return lag > acked_ahead + dropped ? lag - acked_ahead - dropped : 0;
@@ -248,6 +253,17 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Call with the topic's current settings before consuming or settling. Cheap if they are the
   // same.
   void set_retry_rules(RetryRules rules);
+  // Likewise, and also before committing, so that the keys are scanned while they are in memory.
+  // An ordered partition ignores it.
+  void set_fair_rules(const FairRules& rules);
+  // These REQUIRE that the partition is fair.
+  //
+  // Returns what consume() would lease next.
+  FairOffer fair_offer(LeaseCaps caps);
+  // Whether that offer is final. If not, a consume with FairTerms::probe() improves it.
+  bool is_offer_prepared();
+  // Lists up to `most` keys. Errors: those of the source.
+  Task<Result<KeyList>> list_keys(std::uint32_t most, KeyOrder order, Deadline deadline);
 
   StoredLeases& stored_leases();
 

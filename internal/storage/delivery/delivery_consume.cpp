@@ -138,6 +138,8 @@ Task<Result<ConsumeResult>> ConsumeCall::run(std::shared_ptr<Delivery> self, Del
       NARAD_CO_TRY(co_await go_back_to_hwm(me));
     }
     out.outcome = call.select();
+    if (call.selected_.leases.empty() && call.selected_.obstacle)
+      co_return *call.selected_.obstacle;
     if (out.outcome != ReserveOutcome::leased) break;
     const Result<void> read = co_await call.read_selected();
     if (!read && out.records.empty()) co_return read.error();
@@ -168,7 +170,7 @@ ReserveOutcome ConsumeCall::select() {
       options_.exhausted
           ? me_.table.reserve_exhausted(me_.now(), me_.source->bounds(), options_.visibility,
                                         options_.records_max, selected_.leases)
-          : me_.selector->select(options_.records_max, options_.visibility, selected_);
+          : me_.selector->select(options_, selected_);
   if (stored_ != nullptr) stored_->note_taken(selected_.leases, options_);
   taken_ += selected_.leases.size();
   if (stored_ != nullptr && options_.stranded != nullptr)
@@ -310,9 +312,9 @@ ConsumeResult ConsumeCall::finish() {
   returned_ = true;
   if (options_.exhausted) return std::move(out_);
   const auto by_offset = [](const LeasedRecord& leased) { return leased.record.offset; };
-  if (!std::ranges::is_sorted(out_.records, {}, by_offset))
+  if (!selected_.keeps_order && !std::ranges::is_sorted(out_.records, {}, by_offset))
     std::ranges::sort(out_.records, {}, by_offset);
-  out_.limits = limits_of(me_, out_.outcome);
+  out_.limits = limits_of(me_, out_.outcome) | selected_.limits;
   for (const LeasedRecord& leased : out_.records) {
     me_.stored_leases->note_granted({leased.record.offset, leased.nonce});
     me_.counters.delivered_bytes_total += leased.record.payload.size();

@@ -57,7 +57,12 @@ void DeliveryState::offer() {
 
 void DeliveryState::offer_and_arm() {
   offer();
-  if (auto next = table.next_expiry(); next && *next < armed) lease_added.notify_all();
+  if (auto next = next_timer(); next && *next < armed) lease_added.notify_all();
+}
+
+std::optional<Nanos> DeliveryState::next_timer() {
+  const std::optional<Nanos> expiry = table.next_expiry(), timer = selector->next_timer();
+  return expiry && timer ? std::min(expiry, timer) : std::max(expiry, timer);
 }
 
 void DeliveryState::follow_changes() {

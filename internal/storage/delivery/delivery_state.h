@@ -16,6 +16,8 @@
 
 namespace narad::delivery {
 
+class FairSelector;
+
 struct DeliveryState {
   static constexpr Nanos kNever = Nanos::max();
 
@@ -35,6 +37,9 @@ struct DeliveryState {
   LeaseCaps caps;                          // as last seen
   std::vector<TableChange> table_changes;  // that follow_changes() has not passed on yet
   std::unique_ptr<Selector> selector;
+  FairSelector* fair_selector = nullptr;  // the same, once the topic has been fair
+  const Nanos opened_at = env.clock.mono();
+  bool opened_with_deliveries = false;
 
   // Storing.
   AckWriter acks;
@@ -80,6 +85,8 @@ struct DeliveryState {
   void offer();
   // Like offer(), but also wakes the expiry task if a lease or a delay ends before its timer.
   void offer_and_arm();
+  // Returns when a lease or a delay ends, or the selector needs the time.
+  std::optional<Nanos> next_timer();
   // Passes the table's changes on to the stored leases and the selector.
   void follow_changes();
   // Like RecordSource::try_prefetch(). If that is busy, all waiters are woken when the fetch ends.

@@ -69,6 +69,14 @@ class FakeLog final : public RecordSource {
     }
     co_return out;
   }
+  Task<Result<KeyScan>> scan(Offset from) override {
+    NARAD_CO_TRY(const ReadBatch batch, co_await read(from, 1024, UINT64_MAX));
+    KeyScan keys(from);
+    for (const StoredRecord& record : batch.records)
+      keys.add(record.offset, record.commit_time, record.key, record.attributes);
+    keys.extend_to(batch.next);
+    co_return keys;
+  }
 
   void commit(std::size_t count, const std::string& payload = "record") {
     for (std::size_t n = 0; n < count; ++n) data_.payloads.push_back(payload);

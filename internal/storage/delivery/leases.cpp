@@ -490,11 +490,13 @@ bool LeaseTable::ahead_full(LeaseCaps caps) {
   // Only a waiting record lets the acks exceed both limits. Its wait may have ended since.
   const bool waited_before =
       restored > caps.acked_ahead_max && restored - caps.acked_ahead_max > caps.in_flight_max;
-  if (waited_before || is_waiting(frontier_)) {
-    excused_end_ = acked_.empty() ? fresh_ : std::max(fresh_, acked_.last().next());
-    counted_acks_ = 0;
-  }
+  if (waited_before || is_waiting(frontier_)) excuse_acks_ahead();
   return frontier_ >= excused_end_ || counted_acks_ >= caps.acked_ahead_max;
+}
+
+void LeaseTable::excuse_acks_ahead() {
+  excused_end_ = acked_.empty() ? fresh_ : std::max(fresh_, acked_.last().next());
+  counted_acks_ = 0;
 }
 
 Offset LeaseTable::next_unsettled(Offset at) const {

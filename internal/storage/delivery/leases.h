@@ -24,11 +24,13 @@
 
 namespace narad::delivery {
 
-// What an ordered partition must know about the calls of a LeaseTable, apart from new leases.
+// What an ordered or fair partition must know about the calls of a LeaseTable, apart from new
+// leases.
 struct TableChange {
   enum class Kind : std::uint8_t {
     lease_ended,  // of a consumer
     settled,      // some of the records may have been settled before
+    resumed,      // a consumer holds the record, without a call of lease_chosen()
     other,        // the records have begun or ceased to wait, or have proved unreadable
   };
   Kind kind = Kind::other;
@@ -203,9 +205,9 @@ class LeaseTable {
     return exhausted_.contains(offset) || retries_.find(offset).value_or(RetryIndex::Entry()).due;
   }
 
-  // ---- For an ordered partition, whose KeyTable takes the place of reserve().
-  // Appends every later change to `changes`, which must outlive the table.
-  void report_to(std::vector<TableChange>& changes) { changes_ = &changes; }
+  // ---- For an ordered or fair partition, whose table of keys takes the place of reserve().
+  // Appends every later change to `changes`, which may be null.
+  void report_to(std::vector<TableChange>* changes) { changes_ = changes; }
   // A nack or an expiry counts no delivery if `is_behind` its key's first unsettled record, since
   // its consumer may never have reached it. The function must not change the table.
   void excuse_failures(std::function<bool(Offset)> is_behind) { is_behind_ = std::move(is_behind); }
@@ -217,6 +219,12 @@ class LeaseTable {
   bool came_back(Offset offset) const { return returned_.was_seen(offset); }
   // REQUIRES: the record is below the HWM, and is not settled, leased or waiting.
   void lease_chosen(Offset offset, Nanos expiry, std::vector<Lease>& out);
+  // Returns the records of the range that are free, and have no delivery count.
+  OffsetSet untouched_in(OffsetRun range) const;
+  // Returns the number of unsettled stretches below the last ack.
+  std::uint64_t ack_gaps() const { return acked_.run_count(); }
+  // Call before reserve() takes over again. The acks so far then do not count against its limit.
+  void excuse_acks_ahead();
 
   // ---- For the journal and for revocations (leases_stored.cpp).
   struct HeldLease {

@@ -142,6 +142,19 @@ PeekedRecord LeaseTable::describe(Nanos now, Offset offset) const {
   return out;
 }
 
+OffsetSet LeaseTable::untouched_in(OffsetRun range) const {
+  OffsetSet untouched;
+  range.begin = std::max(range.begin, frontier_);
+  for (const OffsetRun& unacked : acked_.gaps_in(range)) {
+    for (const OffsetRun& run : lost_.gaps_in(unacked)) untouched.insert(run);
+  }
+  if (range.begin < fresh_) {
+    for (const Offset leased : leased_in(range)) untouched.erase(leased);
+  }
+  retries_.for_each(range, [&](Offset offset, RetryIndex::Entry) { untouched.erase(offset); });
+  return untouched;
+}
+
 std::optional<Offset> LeaseTable::first_due(Offset hwm) {
   if (frontier_ >= hwm) return std::nullopt;
   if (!retries_.find(frontier_).value_or(RetryIndex::Entry()).due) return frontier_;

@@ -38,6 +38,7 @@ bool LeaseTable::resume(Lease lease, Nanos expiry, LeaseMarks marks) {
   leases_.emplace(offset, Held{lease.nonce, expiry, deliveries, marks});
   if (marks.stored) ++stored_leases_;
   push_slot(Slot{expiry, offset, lease.nonce});
+  report(TableChange::Kind::resumed, offset);
   return true;
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "internal/core/model/clock_setback.h"
+#include "internal/core/model/key_scan.h"
 #include "internal/core/model/message.h"
 #include "internal/storage/delivery/lease_types.h"
 #include "pkg/async/task.h"
@@ -42,6 +43,10 @@ class RecordSource {
   virtual Result<void> try_prefetch(Offset offset) { return ok(); }
   // The same, but it waits for the fetch, and fails with busy only once the deadline has passed.
   virtual Task<Result<void>> prefetch(Offset offset, Deadline deadline) { co_return ok(); }
+  // Extends the scan up to the HWM, if those records are in memory.
+  virtual void scan_cached(KeyScan& scan) const {}
+  // Scans at least one record. REQUIRES: `from` is local, and below the HWM.
+  virtual Task<Result<KeyScan>> scan(Offset from) = 0;
 
   // Returns the offset below which records are gone because they were settled.
   virtual Offset settled_below() const { return Offset(0); }

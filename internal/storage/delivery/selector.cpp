@@ -10,7 +10,7 @@ std::uint64_t OffsetSelector::ready() {
   return state_.table.ready(state_.now(), state_.source->bounds(), state_.caps);
 }
 
-bool OffsetSelector::needs_preparing() const {
+bool OffsetSelector::needs_preparing() {
   return state_.table.frontier() < state_.source->bounds().local;
 }
 
@@ -23,9 +23,9 @@ Task<Result<void>> OffsetSelector::prepare(std::size_t) {
   co_return ok();
 }
 
-ReserveOutcome OffsetSelector::select(std::size_t records_max, Nanos visibility, Selection& out) {
-  return state_.table.reserve(state_.now(), state_.source->bounds(), state_.caps, visibility,
-                              records_max, out.leases);
+ReserveOutcome OffsetSelector::select(const ConsumeOptions& options, Selection& out) {
+  return state_.table.reserve(state_.now(), state_.source->bounds(), state_.caps,
+                              options.visibility, options.records_max, out.leases);
 }
 
 }  // namespace narad::delivery

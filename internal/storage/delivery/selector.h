@@ -3,6 +3,7 @@
 // leases in the Delivery's LeaseTable. Reading, settling and storing do not depend on it. To add a
 // way of choosing, implement this interface and construct it in Delivery::open().
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -20,6 +21,10 @@ struct Selection {
   // Empty, or the key of each lease. A record is then delivered only with all earlier ones of its
   // key in the selection.
   std::vector<std::uint64_t> keys;
+  bool keeps_order = false;  // the consumer gets them in that order, and not by offset
+  // These say why there is no lease, in addition to the outcome.
+  DeliveryLimits limits = 0;
+  std::optional<Error> obstacle;  // fails the consume
 };
 
 class Selector {
@@ -29,15 +34,19 @@ class Selector {
   // Returns an upper bound on the consumers that would find a record.
   virtual std::uint64_t ready() = 0;
   // Returning false spares each consume the coroutine frame of prepare().
-  virtual bool needs_preparing() const { return true; }
+  virtual bool needs_preparing() { return true; }
   // Returns once select() is worth calling. No lease may run while its record comes from the object
   // store, so this fails with busy until the next one is here. Errors: also those of the source.
   virtual Task<Result<void>> prepare(std::size_t records_max) = 0;
-  // Leases up to `records_max` records within the caps. REQUIRES: `out` is empty.
-  virtual ReserveOutcome select(std::size_t records_max, Nanos visibility, Selection& out) = 0;
+  // Leases records within the caps. REQUIRES: `out` is empty.
+  virtual ReserveOutcome select(const ConsumeOptions& options, Selection& out) = 0;
   // Receives the table's changes, if LeaseTable::report_to() was called with
   // DeliveryState::table_changes.
   virtual void follow(std::span<const TableChange> changes) {}
+  // Called when records have been committed.
+  virtual void follow_log() {}
+  // Returns when ready() may grow without a change to the table or the log.
+  virtual std::optional<Nanos> next_timer() const { return std::nullopt; }
   // These serve Delivery::read_keys(), hold(), peek() and stats().
   virtual Task<Result<bool>> read_keys(Offset end, KeyReader reader, Deadline deadline) {
     co_return true;
@@ -56,9 +65,9 @@ class OffsetSelector final : public Selector {
  public:
   explicit OffsetSelector(DeliveryState& state) : state_(state) {}
   std::uint64_t ready() override;
-  bool needs_preparing() const override;
+  bool needs_preparing() override;
   Task<Result<void>> prepare(std::size_t records_max) override;
-  ReserveOutcome select(std::size_t records_max, Nanos visibility, Selection& out) override;
+  ReserveOutcome select(const ConsumeOptions& options, Selection& out) override;
 
  private:
   DeliveryState& state_;

@@ -155,6 +155,11 @@ class Partition {
   // Like read(), but from memory and without suspending. Returns nullopt if the disk is needed or
   // the partition is closing.
   std::optional<ReadBatch> read_cached(Offset from, std::size_t max_records, std::size_t max_bytes);
+  // Extends the scan as far as the high watermark, if those records are in memory.
+  void scan_cached(KeyScan& scan) const;
+  // Scans some records on the local disk. It repairs nothing: damaged ones count as unread.
+  // REQUIRES: local_oldest() <= from < hwm(). Errors: those of the disk, and unavailable.
+  Task<Result<KeyScan>> scan(Offset from);
 
   Offset hwm() const { return std::min(view_->hwm, committed_below_); }
   // Return the first offset that has not expired, and the first that this node has.
@@ -302,7 +307,8 @@ class Partition {
   void take_log_state();
   Task<Result<ReadBatch>> read_disk(Offset from, ReadLimits limits);
   Task<Result<ReadBatch>> read_remote(Offset from, ReadLimits limits);
-  ReadBatch keep_and_take(const std::shared_ptr<const ReadRun>& run, ReadLimits limits);
+  ReadBatch keep_and_take(const std::shared_ptr<const ReadRun>& run, ReadLimits limits,
+                          bool scattered = false);
   std::optional<RemoteRange> remote_range() const {
     return options_.remote ? options_.remote->range() : std::nullopt;
   }

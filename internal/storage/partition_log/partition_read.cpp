@@ -65,6 +65,9 @@ namespace {
 
 constexpr std::size_t kReadAheadRecords = 1024;
 constexpr std::size_t kReadAheadBytes = 256u << 10;
+constexpr std::size_t kScatteredRecordsMax = 4;
+constexpr std::size_t kKeyScanRecords = 16'384;
+constexpr std::size_t kKeyScanBytes = 8u << 20;
 
 seglog::ReadRequest read_ahead_request(Offset from, const ReadLimits& limits) {
   seglog::ReadRequest request;
@@ -159,8 +162,10 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
     const seglog::LogViewPtr view = view_;
     seglog::ReadRequest request = read_ahead_request(from, limits);
     request.position = cache_.position_for(from);
-    // Single records, such as delayed ones that have become due, are scattered over the log.
-    if (!request.position && limits.records_max == 1) request.records_soft_max = 1;
+    // Delayed records that have become due, and those of keys that take turns, are scattered over
+    // the log.
+    const bool scattered = !request.position && limits.records_max <= kScatteredRecordsMax;
+    if (scattered) request.records_soft_max = limits.records_max;
     request.index = cache_.index_for(segment_of(*view, from).base);
     auto job = [fs = &env_.fs, directory = options_.directory, view, request, hwm = hwm()] {
       return read_run(request.from, hwm, [&](const seglog::RecordSink& sink) {
@@ -189,7 +194,7 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
       }
       if (!disk.run->lost.empty() && options_.on_unreadable)
         co_await options_.on_unreadable(disk.run->lost.front().from);
-      co_return keep_and_take(disk.run, limits);
+      co_return keep_and_take(disk.run, limits, scattered);
     }
     if (closing_) co_return closed_error();
     if (from < view_->oldest()) break;
@@ -223,10 +228,38 @@ Task<Result<ReadBatch>> Partition::read_remote(Offset from, ReadLimits limits) {
   co_return keep_and_take(read.value().run, limits);
 }
 
-ReadBatch Partition::keep_and_take(const std::shared_ptr<const ReadRun>& run, ReadLimits limits) {
+ReadBatch Partition::keep_and_take(const std::shared_ptr<const ReadRun>& run, ReadLimits limits,
+                                   bool scattered) {
   for (const LostRecords& lost : run->lost) stats_.lost_records_read += lost.to.minus(lost.from);
-  if (!closing_) cache_.add_run(run);
+  if (!closing_ && scattered) cache_.add_frame(run);
+  if (!closing_ && !scattered) cache_.add_run(run);
   return take_from(*run, run->from, limits);
+}
+
+void Partition::scan_cached(KeyScan& scan) const {
+  if (!closing_) cache_.scan_tail(scan, hwm());
+}
+
+Task<Result<KeyScan>> Partition::scan(Offset from) {
+  if (closing_) co_return closed_error();
+  const Counted counted(readers_);
+  const seglog::ReadRequest request{from, kKeyScanRecords, kKeyScanBytes, cache_.position_for(from),
+                                    cache_.index_for(segment_of(*view_, from).base)};
+  using Scanned = std::pair<KeyScan, seglog::ReadOutcome>;
+  auto job = [fs = &env_.fs, directory = options_.directory, view = view_, request,
+              hwm = hwm()]() -> Result<Scanned> {
+    KeyScan keys(request.from);
+    const auto sink = [&](Offset offset, UnixMillis time, const seglog::RecordView& record) {
+      if (offset < hwm) keys.add(offset, time, record.key, record.attributes);
+    };
+    NARAD_TRY(seglog::ReadOutcome outcome, read_records(*fs, directory, *view, request, sink));
+    keys.extend_to(std::min(outcome.next, hwm));
+    return Scanned(std::move(keys), std::move(outcome));
+  };
+  NARAD_CO_TRY(Scanned scanned, co_await blocking(env_, "partition.scan", std::move(job)));
+  if (scanned.second.index) cache_.keep_index(scanned.second.index);
+  if (scanned.second.position) cache_.remember(*scanned.second.position);
+  co_return std::move(scanned.first);
 }
 
 }  // namespace narad

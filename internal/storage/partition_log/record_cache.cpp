@@ -9,6 +9,7 @@ namespace narad {
 namespace {
 
 constexpr std::size_t kRunsMax = 4;
+constexpr std::size_t kFrameBytesMax = 16U << 20U;
 constexpr std::size_t kPositionsMax = 8;
 constexpr std::size_t kEntryOverhead = 208;  // message, reference count, entry
 
@@ -98,6 +99,10 @@ void RecordCache::drop_tail_front() {
 
 bool RecordCache::evict() {
   NARAD_ASSERT(uncharged_ == 0);
+  if (!frames_.empty()) {
+    drop_frame(std::prev(frames_.end()));
+    return true;
+  }
   if (!runs_.empty()) {
     const std::size_t bytes = runs_.back()->bytes;
     runs_.pop_back();
@@ -137,6 +142,35 @@ void RecordCache::add_run(std::shared_ptr<const ReadRun> run) {
   budget_->charge(*this, bytes);
 }
 
+void RecordCache::drop_frame(Runs::iterator frame) {
+  const std::size_t bytes = (*frame)->bytes;
+  frames_by_end_.erase((*frame)->next);
+  frames_.erase(frame);
+  frame_bytes_ -= bytes;
+  release(bytes);
+}
+
+void RecordCache::add_frame(std::shared_ptr<const ReadRun> run) {
+  if (const auto same = frames_by_end_.find(run->next); same != frames_by_end_.end())
+    drop_frame(same->second);
+  const std::size_t bytes = run->bytes;
+  while (!frames_.empty() && frame_bytes_ + bytes > kFrameBytesMax)
+    drop_frame(std::prev(frames_.end()));
+  frames_.push_front(std::move(run));
+  frames_by_end_[frames_.front()->next] = frames_.begin();
+  frame_bytes_ += bytes;
+  bytes_ += bytes;
+  budget_->charge(*this, bytes);
+}
+
+void RecordCache::scan_tail(KeyScan& scan, Offset end) const {
+  if (tail_.empty() || scan.end() < tail_.front().offset || scan.end() > tail_.back().offset)
+    return;
+  const auto skip = static_cast<std::ptrdiff_t>(scan.end().minus(tail_.front().offset));
+  for (auto it = tail_.begin() + skip; it != tail_.end() && it->offset < end; ++it)
+    scan.add(it->offset, it->commit_time, it->message->key, it->message->attributes);
+}
+
 std::optional<ReadBatch> RecordCache::find(Offset from, const ReadLimits& limits) {
   if (!tail_.empty() && from >= tail_.front().offset && from <= tail_.back().offset) {
     return from_tail(from, limits);
@@ -146,7 +180,10 @@ std::optional<ReadBatch> RecordCache::find(Offset from, const ReadLimits& limits
     runs_.splice(runs_.begin(), runs_, it);
     return take_from(*runs_.front(), from, limits);
   }
-  return std::nullopt;
+  const auto frame = frames_by_end_.upper_bound(from);
+  if (frame == frames_by_end_.end() || from < (*frame->second)->from) return std::nullopt;
+  frames_.splice(frames_.begin(), frames_, frame->second);
+  return take_from(*frames_.front(), from, limits);
 }
 
 ReadBatch RecordCache::from_tail(Offset from, const ReadLimits& limits) const {

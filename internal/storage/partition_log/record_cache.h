@@ -1,14 +1,17 @@
 #pragma once
 // RecordCache is one partition's in-memory read cache. It holds the most recently committed records
-// (the tail), a few runs of records read ahead from disk, positions to resume disk reads from, and
-// sparse segment indexes. It is given only committed records, so it makes no visibility decisions.
-// The Partition owns it and uses it on the loop. It does no I/O.
+// (the tail), a few runs of records read ahead from disk, frames that were read out of order,
+// positions to resume disk reads from, and sparse segment indexes. It is given only committed
+// records, so it makes no visibility decisions. The Partition owns it and uses it on the loop. It
+// does no I/O.
 #include <deque>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
+#include "internal/core/model/key_scan.h"
 #include "internal/core/model/message.h"
 #include "internal/storage/partition_log/cache_budget.h"
 #include "pkg/seglog/read.h"
@@ -61,8 +64,13 @@ class RecordCache final : public CacheBudget::Client {
   // because it may evict.
   void charge_appended();
   void add_run(std::shared_ptr<const ReadRun> run);
+  // The same for a single frame that was read out of order. Many more of those are kept.
+  void add_frame(std::shared_ptr<const ReadRun> run);
   // Returns the records from `from` onwards, or nullopt if that offset is not cached.
   std::optional<ReadBatch> find(Offset from, const ReadLimits& limits);
+
+  // Adds the records of the tail from scan.end() up to `end`, if it has the first of them.
+  void scan_tail(KeyScan& scan, Offset end) const;
 
   void remember(const seglog::ReadPosition& position);
   std::optional<seglog::ReadPosition> position_for(Offset offset) const;
@@ -79,20 +87,25 @@ class RecordCache final : public CacheBudget::Client {
     UnixMillis commit_time{0};
     MessagePtr message;
   };
+  using Runs = std::list<std::shared_ptr<const ReadRun>>;
   static std::size_t cost(const TailEntry& entry);
   void release(std::size_t bytes);
   void drop_tail_front();
+  void drop_frame(Runs::iterator frame);
   ReadBatch from_tail(Offset from, const ReadLimits& limits) const;
 
   std::shared_ptr<CacheBudget> budget_;
   Limits limits_;
   std::deque<TailEntry> tail_;
   std::size_t tail_bytes_ = 0;
-  std::size_t uncharged_ = 0;                       // bytes appended since charge_appended()
-  std::list<std::shared_ptr<const ReadRun>> runs_;  // most recently used first
-  std::deque<seglog::ReadPosition> positions_;      // newest first
-  std::list<seglog::SegmentIndexPtr> indexes_;      // most recently used first
-  std::size_t bytes_ = 0;                           // charged to the budget
+  std::size_t uncharged_ = 0;  // bytes appended since charge_appended()
+  Runs runs_;                  // most recently used first
+  Runs frames_;                // likewise
+  std::map<Offset, Runs::iterator> frames_by_end_;
+  std::size_t frame_bytes_ = 0;
+  std::deque<seglog::ReadPosition> positions_;  // newest first
+  std::list<seglog::SegmentIndexPtr> indexes_;  // most recently used first
+  std::size_t bytes_ = 0;                       // charged to the budget
 };
 
 }  // namespace narad

@@ -611,6 +611,7 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
   config.journal_tick = options_.ack_sync_interval;
   config.replicated = row.replicated();
   config.key_memory = key_memory_;
+  config.fair_memory = fair_memory_;
   config.padding = padding_;
   config.may_store_history = [this] {
     return metastore_.view()->feature_level >= kClientsFeatureLevel;

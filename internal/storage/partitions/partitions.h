@@ -113,7 +113,8 @@ struct PartitionsOptions {
   std::size_t cache_bytes = 128u << 20;        // of recent records, of all partitions together
   // For the deduplication ids and the keys of all partitions. The ids get three quarters.
   std::uint64_t ordering_bytes = 512u << 20;
-  std::uint32_t max_disk_percent = 100;  // above it, a disk is nearly full
+  std::uint64_t fair_bytes = 256u << 20;  // for the waiting messages of fair topics
+  std::uint32_t max_disk_percent = 100;   // above it, a disk is nearly full
   // Returns the current limit on open partitions. Idle ones are closed to stay within it. Empty: no
   // limit.
   std::function<std::uint64_t()> open_max;
@@ -210,6 +211,7 @@ class Partitions {
   const MemoryBudget& id_memory() const { return *id_memory_; }
   const MemoryBudget& copied_id_memory() const { return *copied_id_memory_; }  // a part of that
   const MemoryBudget& key_memory() const { return *key_memory_; }
+  const MemoryBudget& fair_memory() const { return *fair_memory_; }
 
   // Returns the waiting consumers of a topic, which all of its partitions share.
   std::shared_ptr<delivery::Waiters> topic_waiters(const std::string& topic);
@@ -408,6 +410,8 @@ class Partitions {
       std::make_shared<MemoryBudget>(MemoryBudget{id_memory_->limit / 2});
   const std::shared_ptr<MemoryBudget> key_memory_ =
       std::make_shared<MemoryBudget>(MemoryBudget{options_.ordering_bytes / 4});
+  const std::shared_ptr<MemoryBudget> fair_memory_ =
+      std::make_shared<MemoryBudget>(MemoryBudget{options_.fair_bytes});
   std::map<TopicPartition, std::shared_ptr<OpenPartition>> open_;
   std::map<std::string, std::shared_ptr<TopicSlot>> topics_;
   std::size_t forget_at_ = kTopicsKept;

@@ -15,4 +15,9 @@ Task<Result<delivery::ReadBatch>> PartitionSource::read(Offset from, std::uint32
   co_return out;
 }
 
+Task<Result<KeyScan>> PartitionSource::scan(Offset from) {
+  auto log = log_;
+  co_return co_await log->scan(from);
+}
+
 }  // namespace narad::storage

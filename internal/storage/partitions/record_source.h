@@ -26,6 +26,8 @@ class PartitionSource final : public delivery::RecordSource {
   }
   Task<Result<delivery::ReadBatch>> read(Offset from, std::uint32_t records_max,
                                          std::uint64_t bytes_max) override;
+  void scan_cached(KeyScan& scan) const override { log_->scan_cached(scan); }
+  Task<Result<KeyScan>> scan(Offset from) override;
   UnixMillis committed_at(const StoredRecord& record) const override {
     return log_->committed_at(record);
   }

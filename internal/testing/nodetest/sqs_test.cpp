@@ -171,6 +171,23 @@ TEST(SqsNodes, FullTopic_RefusesEveryWayToProduceUntilThereIsRoom) {
   EXPECT_EQ(c.sqs(3, "SendMessage", R"("MessageBody":"2")").code(), "ok");
 }
 
+TEST(SqsNodes, StandardQueue_IsFairByGroupAndTakesAPriorityAttribute) {
+  SqsCluster c;
+  ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");
+  const auto send = [&](std::string_view body, std::string_view more) {
+    ASSERT_EQ(c.sqs(2, "SendMessage", cat(R"("MessageBody":")", body, R"(",)", more)).code(), "ok");
+  };
+  for (int i = 0; i < 20; ++i) send("noisy", R"("MessageGroupId":"noisy")");
+  c.sim.run_for(1s);
+  ASSERT_EQ(c.sqs(1, "ReceiveMessage")["Body"], "noisy");
+  for (int i = 0; i < 6; ++i) send("quiet", cat(R"("MessageGroupId":"key-)", i + 1, '"'));
+  send("urgent", R"("MessageGroupId":"noisy","MessageAttributes":{"Narad.Priority":)"
+                 R"({"DataType":"Number","StringValue":"1"}})");
+  c.sim.run_for(1s);
+  EXPECT_EQ(c.sqs(1, "ReceiveMessage")["Body"], "urgent");
+  for (int i = 0; i < 6; ++i) EXPECT_EQ(c.sqs(1, "ReceiveMessage")["Body"], "quiet");
+}
+
 TEST(SqsNodes, DeletedMessagesThatFillEveryDisk_AreNamedWithTheCommandThatFreesThem) {
   SqsCluster c;
   ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");

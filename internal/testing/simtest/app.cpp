@@ -456,6 +456,7 @@ Task<void> App::make_topic(const char* name, std::uint32_t partitions,
     spec.max_in_flight_per_partition = 200;
     spec.max_acked_ahead_per_partition = 200;
     spec.retries = retries;
+    spec.fair = world_.plan_.option("fair", 0) != 0;
     (void)co_await broker.create_topic(std::move(spec));
     co_await sleep_for(env_, 100ms);
   }

@@ -1,5 +1,6 @@
 // The scenario "fairness": workers on one node only, a standing backlog, and jobs that are slow or
-// always fail, beside the usual workload of replicated topics.
+// always fail, beside the usual workload of replicated topics. Its seeds with a fair topic are in
+// tenants.cpp.
 #include "internal/testing/simtest/fairness_oracle.h"
 #include "internal/testing/simtest/parts.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -9,6 +10,7 @@ namespace narad::simtest {
 using namespace std::chrono_literals;
 
 sim::Plan fairness_plan_of(std::uint64_t seed) {
+  if (seed % 4 != 0) return tenants_plan_of(seed);
   Rng random(sim::derive(seed, "fairness"));
   const auto one_of = [&random](std::initializer_list<std::int64_t> values) {
     return values.begin()[random.below(values.size())];
@@ -29,8 +31,17 @@ sim::Plan fairness_plan_of(std::uint64_t seed) {
 }
 
 std::vector<std::string> fairness_marks() {
-  return {"fairness: turn of another node", "fairness: failing job", "fairness: slow job",
-          "fairness: batch from several nodes"};
+  return {"fairness: turn of another node",
+          "fairness: failing job",
+          "fairness: slow job",
+          "fairness: batch from several nodes",
+          "tenants: quiet key beside a flood",
+          "tenants: workers shared with slow jobs",
+          "tenants: key at its lease limit",
+          "tenants: key at its rate",
+          "tenants: low priority beside a high one",
+          "tenants: failing job",
+          "tenants: turned on with a backlog"};
 }
 
 struct App::FairRun {

@@ -161,6 +161,7 @@ metastore::TopicSpec FreeingWorld::spec_of(const std::string& name) const {
   if (name == "jobs" && tiered_) spec.local_retention_ms = kLocalRetentionMillisMin;
   if (name == "fifo") spec.ordering = {.window_ms = kFreeingWindow.count(), .ordered = true};
   spec.fanout_only = name == "relay";
+  spec.fair = name != "fifo" && plan_.option("fair", 0) != 0;
   return spec;
 }
 
@@ -551,6 +552,7 @@ sim::Plan freeing_plan_of(std::uint64_t seed) {
   const bool alone = seed % 5 == 0, faults = seed % 2 == 0, limited = seed % 7 == 0;
   sim::Plan plan{kFreeingScenario, seed, {{"nodes", alone ? 1 : 3}}, {}};
   plan.options["factor"] = seed % 5 < 2 ? 1 : 3;
+  plan.options["fair"] = sim::derive(seed, "fair") % 4 == 0 ? 1 : 0;
   plan.options["faults"] = faults ? 1 : 0;
   plan.options["limited"] = limited ? 1 : 0;
   plan.options["late_child"] = seed % 11 % 2 == 0 ? 1 : 0;

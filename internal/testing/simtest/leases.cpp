@@ -107,6 +107,7 @@ Task<void> LeaseWorld::serve(LightNode& at, sim::Machine& machine) {
       spec.visibility_timeout_ms = LeaseOracle::kLength.count();
       spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 10'000;
       spec.replication_factor = static_cast<std::uint32_t>(plan_.option("factor", 1));
+      spec.fair = !ordered && plan_.option("fair", 0) != 0;
       if (ordered) spec.ordering = {.window_ms = kWindowMillisMax, .ordered = true};
       (void)co_await at.node.broker().create_topic(spec);  // it may exist from an earlier attempt
     }
@@ -481,6 +482,7 @@ sim::Plan leases_plan_of(std::uint64_t seed) {
   const bool alone = seed % 5 == 0, faults = seed % 2 == 0;
   sim::Plan plan{kLeasesScenario, seed, {{"nodes", alone ? 1 : 3}}, {}};
   plan.options["factor"] = seed % 5 < 2 ? 1 : 3;
+  plan.options["fair"] = seed % 3 == 1 ? 1 : 0;
   std::vector<const char*> kinds = {"clean_restart"};
   if (!alone) kinds.insert(kinds.end(), {"clean_restart", "move", "move"});
   if (faults) kinds.insert(kinds.end(), {"kill9", "power_cut", "pause", "stall_jobs"});

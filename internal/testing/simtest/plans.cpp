@@ -392,6 +392,7 @@ sim::Plan retries_plan_of(std::uint64_t seed) {
   sim::Plan plan = sim::draw_plan(shape, seed);
   prepare_for_faults(plan);
   if (alone) plan.options["alone"] = 1;
+  if (sim::derive(seed, "fair") % 4 == 0) plan.options["fair"] = 1;
   plan.options["seconds"] = kSeconds;
   plan.options["founded"] = 1;
   plan.options["last_stop"] = 0;

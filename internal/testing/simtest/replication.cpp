@@ -109,6 +109,8 @@ Task<void> App::replication_operator() {
       spec.replication_factor =
           world_.plan_.option("one_copy_first", 0) != 0 ? 1 : world_.knobs_.replication_factor;
       spec.min_in_sync = world_.knobs_.min_in_sync;
+      spec.fair = world_.plan_.option("fair", 0) != 0;
+      spec.max_in_flight_per_key = world_.plan_.option("key_leases", 0);
       if (name != "feed") {
         (void)co_await broker.create_topic(std::move(spec));
         continue;

@@ -16,6 +16,10 @@ sim::Plan tiering_plan_of(std::uint64_t seed) {
                                  recovery_plan_of,    retries_plan_of};
   sim::Plan plan = kBases.at(sim::derive(seed, "tiered scenario") % kBases.size())(seed);
   plan.options["tiering"] = 1;
+  if (const std::uint64_t fair = sim::derive(seed, "fair"); fair % 4 == 0) {
+    plan.options["fair"] = 1;
+    plan.options["key_leases"] = fair % 8 == 0 ? 20 : 0;
+  }
   if (sim::derive(seed, "odd bucket") % 2 == 0) plan.options["odd_bucket"] = 1;
   // S3 refuses a node whose clock is wrong by more than a quarter of an hour.
   for (sim::Fault& fault : plan.faults) {

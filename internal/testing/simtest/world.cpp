@@ -411,6 +411,7 @@ RunResult World::run() {
 
 RunResult run(const sim::Plan& plan, const sim::RunRequest& request, Defect defect, bool echo_log) {
   if (plan.scenario == kClocksScenario) return run_clocks(plan, request, echo_log);
+  if (plan.scenario == kFairnessScenario) return run_tenants(plan, request, echo_log);
   if (plan.scenario == kLeasesScenario) return run_leases(plan, request, echo_log);
   if (plan.scenario == kFreeingScenario) return run_freeing(plan, request, echo_log);
   if (plan.option("edges", 0) != 0) return run_order_edges(plan, request, echo_log);

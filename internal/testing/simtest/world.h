@@ -82,6 +82,7 @@ std::vector<std::string> lasting_marks();
 inline constexpr const char* kFairnessScenario = "fairness";
 sim::Plan fairness_plan_of(std::uint64_t seed);
 std::vector<std::string> fairness_marks();
+sim::Plan tenants_plan_of(std::uint64_t seed);  // three of its seeds in four
 
 // One node or three, with delays and retention, and one clock that is wrong for a while.
 inline constexpr const char* kClocksScenario = "clocks";
@@ -212,6 +213,7 @@ std::vector<std::string> required_marks(std::string_view scenario);
 RunResult run_clocks(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_order_edges(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_leases(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
+RunResult run_tenants(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_freeing(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 
 }  // namespace narad::simtest

@@ -38,6 +38,13 @@ std::string settings_problem(const State& state, const Topic& t) {
   if (t.keep_acked < kKeepAckedNone) return "keep_acked_ms must not be negative";
   if (t.max_backlog_messages < 0) return "max_backlog_messages must not be negative";
   if (t.max_size_bytes < 0) return "max_size_bytes must not be negative";
+  if (t.max_in_flight_per_key < 0) return "max_in_flight_per_key must not be negative";
+  if (t.max_rate_per_key < 0 || t.max_rate_per_key > kRatePerKeyMax)
+    return "max_rate_per_key must be from 0 to 1000000";
+  if (t.is_fair() && t.ordering.ordered) {
+    return "an ordered topic takes none of fair, max_in_flight_per_key and max_rate_per_key: its "
+           "keys already take turns, each with one consumer at a time";
+  }
   // The object store has one start for a log, so its records cannot expire and stay.
   if (t.tiered() && t.retention_ms != 0 &&
       (t.keep_acked > t.retention_ms || t.keep_acked == kKeepAckedForever)) {

@@ -1,6 +1,7 @@
 #include "internal/frontend/api/messages/batch.h"
 
 #include <utility>
+#include "internal/core/model/fairness.h"
 #include "internal/core/model/ordering.h"
 #include "internal/frontend/api/options.h"
 #include "pkg/base/bytes.h"
@@ -51,7 +52,7 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   const json::Value object = document.value().root();
   if (!object.is(json::Kind::object)) return bad_input("invalid json: expected an object");
   std::optional<json::Value> key, key_base64, value, value_base64, headers, delay_ms, deliver_at,
-      id, deduplication_id;
+      id, deduplication_id, priority;
   for (std::size_t i = 0; i < object.size(); ++i) {
     const json::Member m = object.member(i);
     const auto is = [&m](std::string_view name) { return http::equal_ignoring_case(m.name, name); };
@@ -64,6 +65,7 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
                                               : is("deliver_at")       ? &deliver_at
                                               : is("id")               ? &id
                                               : is("deduplication_id") ? &deduplication_id
+                                              : is("priority")         ? &priority
                                                                        : nullptr;
     if (field == nullptr) return unknown_field(m.name);
     if (*field && (*field)->raw() != m.value.raw()) return repeated_field(m.name);
@@ -89,7 +91,8 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   for (const auto& [field, given] :
        {std::pair(ExtraField::headers, headers), std::pair(ExtraField::delay_ms, delay_ms),
         std::pair(ExtraField::deliver_at, deliver_at), std::pair(ExtraField::id, id),
-        std::pair(ExtraField::deduplication_id, deduplication_id)}) {
+        std::pair(ExtraField::deduplication_id, deduplication_id),
+        std::pair(ExtraField::priority, priority)}) {
     if (!given) continue;
     NARAD_TRY(read_extra_field(field, *given, record));
   }
@@ -170,6 +173,8 @@ Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& 
   } else if (field == ExtraField::deduplication_id) {
     record.deduplication_id = json::as<std::string_view>(value).value_or("");
     return check_deduplication_id(record.deduplication_id);
+  } else if (field == ExtraField::priority) {
+    return add_priority(record, value.raw());
   } else {
     const auto id = parse_message_id(json::as<std::string_view>(value).value_or(""));
     if (!id)
@@ -177,6 +182,22 @@ Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& 
     record.id = *id;
   }
   return ok();
+}
+
+Result<void> add_priority(BatchRecord& record, std::string_view priority) {
+  if (!parse_priority(priority))
+    return bad_input("priority must be a whole number from 1 (first) to 5 (last)");
+  const auto is_priority = [](const MessageHeader& header) {
+    return http::equal_ignoring_case(header.name, kPriorityHeader);
+  };
+  if (std::ranges::any_of(record.headers, is_priority)) return ok();
+  const bool was_large = record.has_large_headers();
+  record.headers.push_back({std::string(kPriorityHeader), std::string(priority)});
+  const Result<void> fits = check_headers(
+      record.headers, was_large ? headers_room(record.value.size()) : kHeadersBytesMax);
+  if (fits) return ok();
+  record.headers.pop_back();
+  return fits.error().with_context(cat("priority is stored as the header ", kPriorityHeader));
 }
 
 Error delay_out_of_range() {

@@ -18,7 +18,8 @@
 // `payload_encoding`, `key`, `key_encoding` and `partition`. Without an encoding, the message is
 // the payload's JSON text, byte for byte, so a string keeps its quotes.
 //
-// Both JSON formats also take `headers`, `id`, `deduplication_id`, and `delay_ms` or `deliver_at`.
+// Both JSON formats also take `headers`, `id`, `deduplication_id`, `priority`, and `delay_ms` or
+// `deliver_at`.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -53,6 +54,7 @@ struct BatchRecord {
   std::optional<UnixMillis> deliver_at = {};  // the handler derives `delay` from it
   std::string deduplication_id = {};          // empty: the id serves
   bool id_is_new = false;                     // this node has made it
+  bool chosen_key = false;                    // see MessageAttributes
   // What accept() has learned from a topic with a deduplication window.
   bool duplicate = false;
   Offset offset{0};
@@ -80,10 +82,20 @@ Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body,
                                                     KeyRule rule = KeyRule::text);
 Result<std::vector<BatchRecord>> parse_json_batch(std::string_view body);
 
-// Reads the field `headers`, `delay_ms`, `deliver_at`, `id` or `deduplication_id` of either JSON
-// format, in that order. Null leaves it out.
-enum class ExtraField : std::uint8_t { headers, delay_ms, deliver_at, id, deduplication_id };
+// Reads one of these fields of either JSON format, in this order. Null leaves it out.
+enum class ExtraField : std::uint8_t {
+  headers,
+  delay_ms,
+  deliver_at,
+  id,
+  deduplication_id,
+  priority
+};
 Result<void> read_extra_field(ExtraField field, json::Value value, BatchRecord& record);
+
+// Adds the header of a priority, unless the record has one. Errors: invalid_argument (the text is
+// no priority, or the header does not fit); the record is then unchanged.
+Result<void> add_priority(BatchRecord& record, std::string_view priority);
 
 // The errors of both JSON formats for a field that is not known, and for one with two values.
 Error unknown_field(std::string_view name);

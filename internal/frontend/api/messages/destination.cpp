@@ -4,6 +4,7 @@
 #include <charconv>
 #include <set>
 
+#include "internal/core/model/key_scan.h"
 #include "internal/frontend/api/messages/new_messages.h"
 #include "internal/messages/interface/backlogs.h"
 #include "internal/messages/interface/queues.h"
@@ -88,6 +89,7 @@ Result<Destination> find_destination(Context& context, const std::string& name) 
   to.exact_keys = view->feature_level >= kClientsFeatureLevel;
   to.stores_ids = view->feature_level >= kQueueFeatureLevel;
   to.long_delays = view->feature_level >= kOneMessageFeatureLevel;
+  to.may_be_fair = view->feature_level >= kFairTopicsFeatureLevel;
   return to;
 }
 
@@ -148,6 +150,8 @@ void place(Context& context, const Destination& to, BatchRecord& record, UnixMil
     record.id = context.ids->next(now);
     record.id_is_new = true;
   }
+  // The topic or one of its children may be fair, now or later.
+  record.chosen_key = to.may_be_fair && looks_generated(record.key);
   // A repeat must reach the same partition, so it gets neither a generated key nor a turn.
   if (to.ordering().deduplicates() && record.key.empty()) {
     const std::string& own = record.deduplication_id;

@@ -16,6 +16,7 @@ struct Destination {
   bool exact_keys = false;
   bool stores_ids = false;        // and headers and delays
   bool long_delays = false;       // beyond kShortDelayMax
+  bool may_be_fair = false;       // the cluster has the feature level of fair topics
   std::uint32_t keyless_run = 1;  // this many messages without a key go to one partition in a row
 
   const Ordering& ordering() const { return row->topic.ordering; }

@@ -77,6 +77,7 @@ struct Fields {
   std::string_view deliver_at = kNull;
   std::string_view id = kNull;
   std::string_view deduplication_id = kNull;
+  std::string_view priority = kNull;
 };
 
 Result<Fields> split_message(std::string_view message) {
@@ -90,7 +91,8 @@ Result<Fields> split_message(std::string_view message) {
                                {"delay_ms", &Fields::delay_ms},
                                {"deliver_at", &Fields::deliver_at},
                                {"id", &Fields::id},
-                               {"deduplication_id", &Fields::deduplication_id}};
+                               {"deduplication_id", &Fields::deduplication_id},
+                               {"priority", &Fields::priority}};
   if (message.front() != '{') return bad_input("invalid json: expected an object");
   Fields fields;
   Items items(message);
@@ -161,6 +163,7 @@ Result<BatchRecord> parse_message(std::string_view message) {
   NARAD_TRY(read_extra_text(ExtraField::deliver_at, fields.deliver_at, record));
   NARAD_TRY(read_extra_text(ExtraField::id, fields.id, record));
   NARAD_TRY(read_extra_text(ExtraField::deduplication_id, fields.deduplication_id, record));
+  NARAD_TRY(read_extra_text(ExtraField::priority, fields.priority, record));
   return record;
 }
 

@@ -23,9 +23,12 @@ void fill(Message& message, const Topic& topic, BatchRecord& record, UnixMillis 
   message.key = std::move(record.key);
   message.accepted_at = now;
   message.id = record.id;
-  if (record.headers.empty() && !record.is_delayed() && record.deduplication_id.empty()) return;
+  if (record.headers.empty() && !record.is_delayed() && record.deduplication_id.empty() &&
+      !record.chosen_key)
+    return;
   MessageAttributes attributes{std::move(record.headers)};
   attributes.deduplication_id = record.deduplication_id;
+  attributes.chosen_key = record.chosen_key;
   // `now` is rounded down, and a message must not be early.
   if (record.is_delayed())
     attributes.delay = {record.deliver_at.value_or(now.plus(record.delay->count() + 1)),

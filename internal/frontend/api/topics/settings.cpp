@@ -25,9 +25,14 @@ std::int64_t parse_multiplier(json::Value value) {
   return whole == 100 ? 0 : static_cast<std::int64_t>(whole);
 }
 
-// Returns "1.5" for 150.
-std::string format_percent(std::int64_t percent) {
-  std::string text = cat(percent / 100, '.', percent / 10 % 10, percent % 10);
+// Returns the rate as it is kept, or -1 if it is invalid.
+std::int64_t parse_rate(json::Value value) {
+  return kept_rate(value.is(json::Kind::number) ? value.as_double().value_or(-1) : -1);
+}
+
+// Returns "1.5" for 150 with a `unit` of 100. REQUIRES: `unit` is a power of ten.
+std::string format_decimal(std::int64_t number, std::int64_t unit) {
+  std::string text = cat(number / unit, '.', cat(unit + number % unit).substr(1));
   while (text.back() == '0') text.pop_back();
   if (text.back() == '.') text.pop_back();
   return text;
@@ -84,6 +89,8 @@ Result<void> read_setting(json::Fields& fields, const TopicSetting& setting,
     fields.field(setting.name, value.number);
   } else if (setting.kind == SettingKind::multiplier) {
     value.number = parse_multiplier(*given);
+  } else if (setting.kind == SettingKind::rate) {
+    value.number = parse_rate(*given);
   } else if (setting.kind == SettingKind::boolean) {
     bool on = false;
     fields.field(setting.name, on);
@@ -144,7 +151,9 @@ std::string setting_json(const TopicSetting& setting, const TopicValue& value) {
     case SettingKind::boolean:
       return value.number != 0 ? "true" : "false";
     case SettingKind::multiplier:
-      return format_percent(std::max<std::int64_t>(value.number, 100));
+      return format_decimal(std::max<std::int64_t>(value.number, 100), 100);
+    case SettingKind::rate:
+      return format_decimal(value.number, kRateUnit);
     case SettingKind::scope:
       return json::quote(value.number != 0 ? "topic" : "key");
     default:

@@ -78,6 +78,7 @@ void write_fields(json::Writer& w, const Topic& t, std::span<const std::string> 
   if (t.fanout_delay_ms != 0) w.member("fanout_delay_ms", t.fanout_delay_ms);
   if (t.replica) w.member("replica", true);
   if (t.paused) w.member("paused", true);
+  if (t.is_fair() && !t.fair) w.member("fair", true);
   write_last_settings(w, t);
   write_keep_acked_in_effect(w, t);
 }
@@ -364,7 +365,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options,
         "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
         "max_deliveries, dead_letter_topic, replication_factor, min_in_sync, owner, paused, "
         "deduplication_window_ms, deduplication_scope, keep_acked_ms, max_backlog_messages, "
-        "max_size_bytes, fanout_only or schema");
+        "max_size_bytes, fanout_only, fair, max_in_flight_per_key, max_rate_per_key or schema");
   }
   return change;
 }

@@ -98,6 +98,8 @@ Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view na
   spec.owner = security::name_of(call.caller());
   spec.check_letter_case = options.contract_3;
   spec.keep_acked = metastore::default_keep_acked(*call.context.broker.view(), spec);
+  spec.fair = !spec.ordering.ordered &&
+              call.context.broker.view()->feature_level >= kFairTopicsFeatureLevel;
   raise_delivery_limits(spec);
   if (link.max_deliveries > 0u) spec.retries = std::move(link);
   NARAD_TRY(const TextMap tags, call.parameters.text_map("tags"));

@@ -50,6 +50,7 @@ export function tags(queue) {
     deadLettersOf.length > 0 && tag(stats && stats.backlog > 0 ? 'bad' : 'plain', 'dead letters'),
     isUnattended(queue) && tag('warn', 'no consumers'),
     topic.deduplication_window_ms !== undefined && tag('plain', topic.ordered ? 'ordered' : 'deduplicated'),
+    topic.fair && tag('plain', 'fair'),
     topic.local_retention_ms !== undefined && tag('plain', 'tiered'),
   ];
 }

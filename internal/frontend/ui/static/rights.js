@@ -2,7 +2,9 @@
 // the node checks every request. Pure.
 
 /** The feature levels that the page's actions need. */
-export const LEVEL = {retries: 5, replicas: 8, tiering: 9, queues: 10, accessKeys: 11, oneMessage: 12, ordering: 12, freeing: 13};
+export const LEVEL = {
+  retries: 5, replicas: 8, tiering: 9, queues: 10, accessKeys: 11, oneMessage: 12, ordering: 12, freeing: 13, fair: 13,
+};
 
 /**
  * Whether the cluster can list, purge and redrive messages, and stores headers and delays.

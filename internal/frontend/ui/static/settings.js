@@ -9,7 +9,7 @@ import {muted} from './widgets.js';
  * @typedef {object} Setting
  * @property {keyof Topic} name the field of the API
  * @property {string} title
- * @property {'count' | 'decimal' | 'duration' | 'size' | 'replay' | 'text' | 'switch'} kind
+ * @property {'count' | 'decimal' | 'rate' | 'duration' | 'size' | 'replay' | 'text' | 'switch'} kind
  * @property {string} about
  * @property {string} empty what an empty field means, in words
  * @property {number | string | boolean | null} [reset] what is sent if a field is emptied
@@ -22,6 +22,9 @@ import {muted} from './widgets.js';
 const HOUR_MS = 3600000;
 const FOREVER = -1;
 const AS_RETENTION = 'retention';
+
+/** @param {Topic} topic */
+const isOrdered = topic => Boolean(topic.ordered);
 
 /** @type {Setting[]} */
 const SETTINGS = [
@@ -48,6 +51,18 @@ const SETTINGS = [
   {
     name: 'dead_letter_topic', title: 'Dead-letter topic', kind: 'text', empty: 'none', reset: '', level: LEVEL.retries,
     about: 'An existing topic. It is set together with the limit.',
+  },
+  {
+    name: 'fair', title: 'Fair', kind: 'switch', empty: 'no', reset: false, level: LEVEL.fair, rare: true, fixed: isOrdered,
+    about: 'Keys take turns, and priorities count.',
+  },
+  {
+    name: 'max_in_flight_per_key', title: 'Leases per key', kind: 'count', empty: 'no limit', reset: 0, level: LEVEL.fair, rare: true,
+    fixed: isOrdered, about: 'It makes the topic fair.',
+  },
+  {
+    name: 'max_rate_per_key', title: 'Rate per key', kind: 'rate', empty: 'no limit', reset: 0, level: LEVEL.fair, rare: true,
+    fixed: isOrdered, about: 'Deliveries per second, such as 20 or 0.5. It makes the topic fair.',
   },
   {
     name: 'ordered', title: 'Ordered', kind: 'switch', empty: 'no', level: LEVEL.ordering, rare: true, fixed: () => true,
@@ -126,6 +141,7 @@ function valueText(topic, setting) {
   if (typeof value === 'string') return value;
   if (typeof value === 'boolean') return 'yes';
   if (setting.kind === 'size') return bytes(value);
+  if (setting.kind === 'rate') return `${value}/s`;
   return setting.kind === 'duration' || setting.kind === 'replay' ? millis(value) : count(value);
 }
 
@@ -191,6 +207,7 @@ export class SettingsForm {
       const broken = name === 'dead_letter_topic' && this.linkIsBroken;
       return textInput(name, {value, placeholder: broken ? 'name it to restore the link' : empty});
     }
+    if (kind === 'rate') return h('input', {type: 'number', name, value, placeholder: empty, min: 0.000001, step: 'any'});
     const grows = name === 'partitions' && !this.isNew;
     return h('input', {
       type: 'number', name, value, placeholder: empty, min: grows ? value : 1, required: grows, step: kind === 'decimal' ? 0.01 : 1,
@@ -231,7 +248,7 @@ export class SettingsForm {
     for (const {name, kind, reset} of this.settings) {
       const text = textOf(form, name);
       const amount = amountOf(form, name);
-      const values = {text, count: Number(text), decimal: Number(text), duration: amount, size: amount, switch: true};
+      const values = {text, count: Number(text), decimal: Number(text), rate: Number(text), duration: amount, size: amount, switch: true};
       let value;
       if (kind === 'replay') value = replayOf(form, name);
       else if (text !== '') value = values[kind];

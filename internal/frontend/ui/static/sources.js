@@ -1,5 +1,6 @@
 // Says which routes the page reads, and how often.
 import {memoized} from './dom.js';
+import {readKeys} from './keys.js';
 import {hasAccessKeys, hasQueueControl, mayBrowse, mayManage, maySeeCluster} from './rights.js';
 import {currentRoute} from './route.js';
 
@@ -142,6 +143,12 @@ export function addTopicSources(poller, sources, name) {
     enabled: () => !currentRoute().tab && hasQueueControl(user()) && details.data !== undefined && mayManage(user(), details.data.topic),
     read: get => get(`${path}/consumers`),
   });
+  /** @type {Source<Keys>} */
+  const keys = poller.add({
+    everyMs: 5000,
+    enabled: () => !currentRoute().tab && details.data !== undefined && Boolean(details.data.topic.fair) && mayBrowse(user(), name),
+    read: get => readKeys(get, path),
+  });
   /** @type {Source<Redrive[]>} */
   const redrives = poller.add({
     everyMs: 5000,
@@ -150,7 +157,7 @@ export function addTopicSources(poller, sources, name) {
     trigger: () => (!redrives.error && (redrives.data || []).some(r => r.state === 'running') ? String(Math.floor(Date.now() / 1000)) : ''),
     read: async get => (await get(`${path}/redrives`)).redrives,
   });
-  return {details, consumers, redrives};
+  return {details, consumers, keys, redrives};
 }
 
 /**

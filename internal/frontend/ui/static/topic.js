@@ -4,6 +4,7 @@ import {consumersSection} from './consumers.js';
 import {h} from './dom.js';
 import {figureTiles} from './figures.js';
 import {time} from './format.js';
+import {keysSection} from './keys.js';
 import {problems, queuesOf, relations, tags} from './marks.js';
 import {MessageList} from './messages.js';
 import {showOutcome} from './outcome.js';
@@ -73,6 +74,7 @@ export class TopicView {
   overviewTab(page, queue, details) {
     return [
       charts(page.trends.of(queue.topic), !page.sources.backlog.error),
+      queue.topic.fair && mayBrowse(page.user, this.name) && keysSection(this.own.keys),
       hasQueueControl(page.user) && mayManage(page.user, queue.topic) && consumersSection(page, this.own.consumers),
       partitionSections(page.sources, queue, details),
     ];

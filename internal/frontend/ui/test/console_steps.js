@@ -277,6 +277,33 @@ function addConsoleSteps(helpers) {
     await edit({keep_acked_ms_mode: ''}, /Keep settled messages off .* Fan-out only no/);
   });
 
+  step('a limit for each key makes a topic fair, which then shows its busiest keys', async () => {
+    await cluster.call('POST', '/v1/topics', {name: 'tenants', partitions: 3, replication_factor: 3, visibility_timeout_ms: 600000});
+    await produceTo(cluster.first, 'tenants', Array.from({length: 9}, (_, i) => ({payload: i, key: i < 7 ? MARKUP : 'quiet'})));
+    const edit = async (values, shown) => {
+      await browser.goTo('topics/tenants/settings');
+      await browser.shows('#heading', 'tenants');
+      await browser.click('#settings button', 'Edit settings…');
+      await fill(values);
+      await confirm('Save');
+      await browser.shows('#settings', shown);
+    };
+    await edit({max_in_flight_per_key: '2', max_rate_per_key: '12.5'}, /Fair yes .* Leases per key 2 .* Rate per key 12\.5\/s/);
+    await edit({max_rate_per_key: ''}, /Fair yes .* Rate per key no limit/);
+    await until('four leases', async () => {
+      await api('GET', 'tenants/consume?max=9');
+      return (await peek('tenants')).filter(m => m.state === 'leased').length === 4;
+    });
+    await browser.goTo('topics/tenants');
+    await browser.shows('#keys', /5 2 0 leases per key .*quiet \d 0 2 0/);
+    await assertNoMarkup();
+    await save('fair-keys');
+    await edit({max_in_flight_per_key: ''}, /Fair no/);
+    await browser.goTo('topics/mail/settings');
+    await browser.shows('#heading', 'mail');
+    await api('DELETE', 'tenants');
+  });
+
   step('a paused topic is marked and among the findings, and is resumed', async () => {
     await act('Pause…');
     await confirm('Pause');

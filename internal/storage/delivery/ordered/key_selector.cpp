@@ -15,6 +15,8 @@ constexpr Nanos kScanTime = std::chrono::seconds(1);
 // ready.
 constexpr Nanos kLookAheadTime = std::chrono::milliseconds(500);
 constexpr std::uint64_t kLookAheadRecords = 4096;
+// To find further keys, a consume scans for this long.
+constexpr Nanos kKeySearchTime = std::chrono::milliseconds(20);
 constexpr std::uint64_t kUncutResponseBytes = 4U << 20U;
 // A partition may queue this many records even if the node's memory for keys is used up.
 constexpr std::uint64_t kQueuedRecordsMin = 4096;
@@ -25,7 +27,7 @@ constexpr std::uint64_t kOrderedLeasesMax = 65'536;
 
 KeySelector::KeySelector(DeliveryState& state)
     : state_(state), keys_(state.table), memory_(state.config.key_memory), scan_lock_(state.env) {
-  state.table.report_to(state.table_changes);
+  state.table.report_to(&state.table_changes);
 }
 
 void KeySelector::follow(std::span<const TableChange> changes) {
@@ -80,14 +82,22 @@ bool KeySelector::may_fill_batch(std::size_t records_max, Offset end) const {
          keys_.next_queue_length() < records_max;
 }
 
+bool KeySelector::may_find_key(Offset end) const {
+  const Offset from = keys_.scan_position();
+  return from < end && from >= state_.source->bounds().local && !keys_.has_new_key() &&
+         memory_.is_half_free();
+}
+
 Task<Result<void>> KeySelector::prepare(std::size_t records_max) {
   const Deadline deadline = Deadline::after(state_.env, kScanTime);
   const Deadline look_ahead = Deadline::after(state_.env, kLookAheadTime);
+  const Deadline key_search = Deadline::after(state_.env, kKeySearchTime);
   const Offset end = state_.source->bounds().hwm;
   for (bool first = true; !state_.closing && room() > 0; first = false) {
     const bool short_of_records =
         (first && keys_.queued() < state_.table.in_flight() + records_max) ||
-        (may_fill_batch(records_max, end) && !look_ahead.passed(state_.env));
+        (may_fill_batch(records_max, end) && !look_ahead.passed(state_.env)) ||
+        (may_find_key(end) && !key_search.passed(state_.env));
     if ((keys_.has_fresh_key() && !short_of_records) || scan_is_full() ||
         keys_.scan_position() >= state_.source->bounds().hwm)
       break;
@@ -134,11 +144,11 @@ Task<Result<void>> KeySelector::scan() {
   co_return ok();
 }
 
-ReserveOutcome KeySelector::select(std::size_t records_max, Nanos visibility, Selection& out) {
+ReserveOutcome KeySelector::select(const ConsumeOptions& options, Selection& out) {
   const std::uint64_t allowed = room();
   if (allowed == 0) return ReserveOutcome::cap;
-  keys_.reserve(state_.now() + visibility, std::min<std::uint64_t>(allowed, records_max),
-                out.leases);
+  keys_.reserve(state_.now() + options.visibility,
+                std::min<std::uint64_t>(allowed, options.records_max), out.leases);
   // Reading by offset is faster. But a response that is cut short would then lock every key.
   if (record_bytes_max_ * out.leases.size() <= kUncutResponseBytes)
     std::ranges::sort(out.leases, {}, &Lease::offset);

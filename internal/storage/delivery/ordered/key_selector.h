@@ -16,7 +16,7 @@ class KeySelector final : public Selector {
 
   std::uint64_t ready() override;
   Task<Result<void>> prepare(std::size_t records_max) override;
-  ReserveOutcome select(std::size_t records_max, Nanos visibility, Selection& out) override;
+  ReserveOutcome select(const ConsumeOptions& options, Selection& out) override;
   void follow(std::span<const TableChange> changes) override;
   Task<Result<bool>> read_keys(Offset end, KeyReader reader, Deadline deadline) override;
   bool may_hold(const StoredRecord& record, const MayPass& may_pass) const override {
@@ -37,6 +37,8 @@ class KeySelector final : public Selector {
   bool scan_is_full() const;
   // Whether scanning on towards `end` might let one key fill the batch.
   bool may_fill_batch(std::size_t records_max, Offset end) const;
+  // Whether scanning on might find a key that waits behind the others' backlog.
+  bool may_find_key(Offset end) const;
   Task<Result<void>> scan();
 
   DeliveryState& state_;

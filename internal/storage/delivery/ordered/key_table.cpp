@@ -25,11 +25,12 @@ void KeyTable::unlock(Offset offset) {
   }
   classify(hash, offset);
   just_unlocked_ = offset;
-  refresh(hash);
+  refresh(hash, !table_.is_settled(offset));
 }
 
 void KeyTable::follow(const TableChange& change) {
   if (change.kind == TableChange::Kind::lease_ended) return unlock(change.records.begin);
+  if (change.kind == TableChange::Kind::resumed) return;  // lock() is called for it
   // The end of a lease is followed by the record's new state, which unlock() has seen already.
   const std::optional<Offset> unlocked = std::exchange(just_unlocked_, std::nullopt);
   if (unlocked != change.records.begin || change.records.count() > 1)
@@ -56,7 +57,9 @@ void KeyTable::add(Offset offset, std::uint64_t hash) {
     ++deliverable_;
   }
   classify(hash, offset);
-  if (was_empty) refresh(hash);
+  if (!was_empty) return;
+  refresh(hash);
+  newest_key_turn_ = turns_;
 }
 
 void KeyTable::scan_again() {
@@ -158,12 +161,12 @@ std::size_t KeyTable::next_queue_length() const {
   return head ? keys_.at(heads_.find(*head)->second).deliverable : 0;
 }
 
-void KeyTable::refresh(std::uint64_t hash) {
+void KeyTable::refresh(std::uint64_t hash, bool goes_first) {
   Key& key = keys_.at(hash);
   deliverable_ -= std::exchange(key.deliverable, 0);
   if (!key.empty()) {
     heads_.erase(key.queue[key.first]);
-    fresh_.erase(key.queue[key.first]);
+    fresh_.erase({key.turn, key.queue[key.first]});
     returned_.erase(std::exchange(key.turn, 0));
   }
   for (; !key.empty() && table_.is_settled(key.queue[key.first]); ++key.first)
@@ -187,7 +190,8 @@ void KeyTable::refresh(std::uint64_t hash) {
     key.turn = ++turns_;
     returned_.emplace(key.turn, head);
   } else {
-    fresh_.insert(head);
+    key.turn = goes_first ? 0 : ++turns_;
+    fresh_.emplace(key.turn, head);
   }
 }
 
@@ -205,7 +209,7 @@ bool KeyTable::is_behind(Offset offset) const {
 
 std::optional<Offset> KeyTable::next() const {
   if (returned_is_next()) return returned_.begin()->second;
-  return fresh_.empty() ? std::nullopt : std::optional(*fresh_.begin());
+  return fresh_.empty() ? std::nullopt : std::optional(fresh_.begin()->second);
 }
 
 void KeyTable::reserve(Nanos expiry, std::size_t count, std::vector<Lease>& out) {

@@ -3,9 +3,9 @@
 // unsettled record to the queue of its key. A key is ready if none of its records is leased, and
 // the first does not wait. A batch is a prefix of a queue. Pure.
 //
-// Keys are 64-bit hashes, so a collision only makes two keys wait for each other. Keys whose first
-// record is new go by its offset. Those whose first record has come back take turns, and get every
-// second one, so that a failing message holds back only its own key.
+// Keys are 64-bit hashes, so a collision only makes two keys wait for each other. Keys take turns
+// in the order in which they became ready. Those whose first record has come back have a line of
+// their own, which gets every second turn, so that a failing message holds back only its own key.
 #include <absl/container/btree_map.h>
 #include <absl/container/btree_set.h>
 
@@ -66,6 +66,8 @@ class KeyTable {
   std::uint64_t deliverable() const { return deliverable_; }
   std::size_t ready_keys() const { return fresh_.size() + returned_.size(); }
   bool has_fresh_key() const { return !fresh_.empty(); }
+  // Whether a key that the scan has found is still waiting for its first turn.
+  bool has_new_key() const { return has_fresh_key() && fresh_.begin()->first <= newest_key_turn_; }
   std::uint64_t queued() const { return queued_; }
   // An estimate of its memory.
   std::uint64_t bytes() const { return 12 * queued_ + 160 * keys_.size(); }
@@ -75,7 +77,7 @@ class KeyTable {
     std::vector<Offset> queue;
     std::uint32_t first = 0;  // the queue begins here
     std::uint32_t locks = 0;
-    std::uint64_t turn = 0;  // its place in `returned_`, or 0
+    std::uint64_t turn = 0;  // its place in `fresh_` or `returned_`, while it is ready
 
     std::uint32_t deliverable = 0;  // its part of `deliverable_`; 0 unless it is ready
     std::uint32_t unready = 0;      // its records in `unready_`
@@ -84,8 +86,9 @@ class KeyTable {
     bool empty() const { return first == queue.size(); }
   };
 
-  // Drops the settled records at the front of the key's queue, and decides whether it is ready.
-  void refresh(std::uint64_t hash);
+  // Drops the settled records at the front of the key's queue, and decides whether it is ready. If
+  // it `goes_first`, and no consumer has seen its first record, it does not wait for a turn.
+  void refresh(std::uint64_t hash, bool goes_first = false);
   void unlock(Offset offset);
   // Updates `unready_` for a record, if it is in the key's queue.
   void classify(std::uint64_t hash, Offset offset);
@@ -103,7 +106,8 @@ class KeyTable {
   std::unordered_map<std::uint64_t, Key> keys_;
   std::unordered_map<Offset, std::uint64_t> locks_;  // the keys of the leased records
   absl::btree_map<Offset, std::uint64_t> heads_;     // the keys, by their first records
-  absl::btree_set<Offset> fresh_;                    // the first records of some ready keys
+  // The turns and the first records of some ready keys.
+  absl::btree_set<std::pair<std::uint64_t, Offset>> fresh_;
   absl::btree_map<std::uint64_t, Offset> returned_;  // those of the others, by their turns
   absl::btree_set<std::pair<std::uint64_t, Offset>> unscanned_;  // were locked before their scan
   // The leases that may follow another of their key, and are not excused.
@@ -116,6 +120,7 @@ class KeyTable {
   std::uint64_t held_back_ = 0;
   std::uint64_t deliverable_ = 0;
   std::uint64_t turns_ = 0;
+  std::uint64_t newest_key_turn_ = 0;
   bool returned_turn_ = false;
   Offset scanned_{0};
   std::uint64_t queued_ = 0;

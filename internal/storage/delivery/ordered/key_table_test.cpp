@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 // A log whose record at each offset has that letter of `log` as its key.
 struct KeyBench : Bench {
   explicit KeyBench(std::string keys_of_log) : Bench(keys_of_log.size()), log(keys_of_log) {
-    table.report_to(changes);
+    table.report_to(&changes);
     for (std::size_t i = 0; i < log.size(); ++i) keys.add(Offset(i), hash_at(i));
   }
   std::uint64_t hash_at(std::size_t i) const { return static_cast<unsigned char>(log[i]); }
@@ -62,6 +62,23 @@ TEST(KeyTable, MessageThatAlwaysFails_GetsEverySecondTurn) {
     if (order.back() == 0) (void)b.table.nack(b.now, b.end(0));
   }
   EXPECT_EQ(order, (Offsets{0, 0, 1, 0, 2, 0, 3}));
+}
+
+TEST(KeyTable, OneWorker_ServesTheReadyKeysInTurn) {
+  KeyBench b("aaaabbc");
+  Offsets order;
+  for (int n = 0; n < 7; ++n) {
+    order.push_back(b.lease(1).at(0));
+    b.ack(b.end(order.back()));
+  }
+  EXPECT_EQ(order, (Offsets{0, 4, 6, 1, 5, 2, 3}));
+}
+
+TEST(KeyTable, LeaseThatNoConsumerHasSeen_KeepsItsTurn) {
+  KeyBench b("ab");
+  ASSERT_EQ(b.lease(1), Offsets{0});
+  (void)b.table.release(b.now, b.end(0));
+  EXPECT_EQ(b.lease(1), Offsets{0});
 }
 
 TEST(KeyTable, Retention_UnlocksTheKeysOfDeletedRecords) {

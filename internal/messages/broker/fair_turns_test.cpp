@@ -1,0 +1,62 @@
+#include "internal/messages/broker/fair_turns.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+namespace narad::broker {
+namespace {
+
+using namespace std::chrono_literals;
+
+FairTurns::Source fair_source(std::uint32_t id, FairRank rank, std::chrono::microseconds idle = 0us) {
+  return {id, {rank, idle, true}};
+}
+
+// Returns the sources of that many single leases, while no offer changes.
+std::string turns_of(const std::vector<FairTurns::Source>& sources, int leases) {
+  FairTurns turns;
+  std::string ids;
+  for (; leases > 0; --leases) {
+    const FairTurns::Turn turn = turns.choose(sources, {}).value();
+    turns.on_leased(sources, turn, 1);
+    ids += static_cast<char>('0' + turn.id);
+  }
+  return ids;
+}
+
+TEST(FairTurns, BestOffer_ServesUntilTheSecondIsBetter) {
+  const std::vector sources{fair_source(0, {3, 8}), fair_source(1, {3, 2}), fair_source(2, {4, 0}),
+                            FairTurns::Source{3, {}}};
+  const FairTurns::Turn turn = FairTurns().choose(sources, {{}, 10, 7}).value();
+  EXPECT_EQ(turn.id, 1u);
+  EXPECT_EQ(turn.max, 7u);
+  EXPECT_EQ(turn.terms.worst, (FairRank{3, 8 + 3}));
+  EXPECT_FALSE(FairTurns().choose(sources, {FairTerms::probe()}));
+}
+
+TEST(FairTurns, EqualRanks_GoByTheLongestWaitAndThenInRounds) {
+  EXPECT_EQ(turns_of({fair_source(0, {}), fair_source(1, {}, 5us)}, 2), "11");
+  EXPECT_EQ(turns_of({fair_source(0, {}), fair_source(1, {}), fair_source(2, {})}, 6), "012012");
+}
+
+TEST(FairTurns, LowPriority_GetsOneLeaseInTenUnlessItHoldsWorkers) {
+  EXPECT_EQ(turns_of({fair_source(0, {1, 0}), fair_source(1, {5, 0})}, 20), "00000000010000000001");
+  EXPECT_EQ(turns_of({fair_source(0, {1, 3}), fair_source(1, {5, 2})}, 20), std::string(20, '0'));
+}
+
+TEST(FairTurns, OwnerWithConsumersOfItsOwn_IsAskedOnlyIfItsClaimIsClearlyBetter) {
+  const auto chosen = [](FairRank there, FairRank here) {
+    FairTurns::Source remote = fair_source(1, there, 1h);
+    remote.attended = true;
+    return turns_of({remote, fair_source(0, here)}, 1);
+  };
+  EXPECT_EQ(chosen({3, 0}, {3, 0}), "0");
+  EXPECT_EQ(chosen({3, 16}, {3, 20}), "0");
+  EXPECT_EQ(chosen({3, 0}, {3, 1}), "1");
+  EXPECT_EQ(chosen({2, 16}, {3, 0}), "1");
+}
+
+}  // namespace
+}  // namespace narad::broker

@@ -1,0 +1,81 @@
+#pragma once
+// FairSelector is the selector of a partition whose topic is fair, or has been since the partition
+// was opened. It scans the log for keys and priorities as soon as they are committed, and leases in
+// the order of a FairTable. It has no such table while all unsettled records are plain, with
+// neither a key nor a priority, and then leases as an ordinary topic does. It stores nothing.
+#include <memory>
+
+#include "internal/core/model/memory_budget.h"
+#include "internal/storage/delivery/fair/fair_table.h"
+#include "internal/storage/delivery/selector.h"
+#include "pkg/async/event.h"
+
+namespace narad::delivery {
+
+class FairSelector final : public Selector {
+ public:
+  // `state` must outlive the selector.
+  explicit FairSelector(DeliveryState& state);
+  const FairRules& rules() const { return rules_; }
+  void set_rules(const FairRules& rules);
+  // Catches up with the clock and the log.
+  void catch_up();
+
+  std::uint64_t ready() override;
+  bool needs_preparing() override;
+  Task<Result<void>> prepare(std::size_t records_max) override;
+  ReserveOutcome select(const ConsumeOptions& options, Selection& out) override;
+  void follow(std::span<const TableChange> changes) override;
+  void follow_log() override;
+  std::optional<Nanos> next_timer() const override;
+  void note_held(const StoredRecord& record) override;
+  void forget_log() override;
+
+  // These serve Delivery::fair_offer(), list_keys() and stats().
+  FairOffer offer();
+  Task<Result<KeyList>> list_keys(std::uint32_t most, KeyOrder order, Deadline deadline);
+  std::uint64_t unscanned() const;
+
+ private:
+  // Returns how many more leases the partition's cap allows.
+  std::uint64_t room() const;
+  LogBounds scanned_bounds() const;
+  // Whether the partition is at a limit that only its first free record may pass.
+  std::optional<ReserveOutcome> blockage() const;
+  std::optional<FairTable::Choice> next_choice(const FairTerms& terms);
+  ReserveOutcome select_plain(const ConsumeOptions& options, Selection& out);
+  ReserveOutcome select_by_key(const ConsumeOptions& options, Selection& out);
+  void start_table();
+  void drop_table();
+
+  // These are in fair_scan.cpp.
+  bool has_memory() const;
+  void accept(const KeyScan& scan);
+  Task<void> scan_disk();
+  bool awaits_scan() const;
+  std::optional<Offset> next_to_identify() const;
+  std::vector<Offset> unidentified_leases() const;
+  Task<Result<void>> identify(Offset from, std::uint32_t records_max);
+
+  DeliveryState& state_;
+  OffsetSelector by_offset_;
+  FairRules rules_;
+  KeyBucket first_bucket_;
+  // An earlier owner may have used tokens until then.
+  std::optional<Nanos> inherited_at_;
+
+  std::unique_ptr<FairTable> keys_;  // null while all scanned records are plain
+  MemoryShare memory_;
+  std::uint32_t ranked_leases_ = 0;  // since the last one that went to the oldest record
+  std::uint64_t plain_leases_ = 0;   // since the table last had tenants
+  std::optional<Nanos> plain_served_at_;
+
+  Offset scanned_{0};
+  std::uint64_t scans_ = 0;  // counts forget_log(), which makes a read in progress outdated
+  std::optional<Nanos> scanning_since_;
+  Event scan_advanced_;
+  Mutex identifying_;
+  Nanos identifies_leases_at_{0};  // not before, because a read has failed
+};
+
+}  // namespace narad::delivery

@@ -1,0 +1,231 @@
+// Tests of a Delivery whose topic is fair.
+#include <gtest/gtest.h>
+
+#include "internal/core/model/attributes.h"
+#include "internal/storage/delivery/fixture_testing.h"
+
+namespace narad::delivery::testing {
+namespace {
+
+using namespace std::chrono_literals;
+
+class FairDelivery : public DeliveryTest {
+ protected:
+  void begin(FairRules given = {true}) {
+    rules = given;
+    config.stores_all_leases = [] { return true; };
+    open();
+    delivery->set_fair_rules(rules);
+  }
+  void reopen() {
+    ASSERT_TRUE(close());
+    begin(rules);
+  }
+  void commit(std::size_t count, const std::string& key, const MessageAttributes& attributes = {}) {
+    for (std::size_t i = 0; i < count; ++i) {
+      data.special[data.payloads.size() + i] = {
+          .key = key, .payload = {}, .attributes = encode_attributes(attributes)};
+    }
+    log->commit(count);
+    world.settle();
+  }
+  static MessageAttributes with_priority(std::string value) {
+    return {{{"narad.PRIORITY", std::move(value)}}};
+  }
+  DeliveryLimits limits() { return try_consume().value().limits; }
+  KeyList keys() {
+    return world.run(delivery->list_keys(10, KeyOrder::waiting, Deadline::after(world.env, 1s)))
+        .value();
+  }
+
+  FairRules rules;
+};
+
+using Offsets = std::vector<std::uint64_t>;
+
+TEST(Tenants, GeneratedKey_IsNoTenantUnlessAProducerChoseIt) {
+  const std::string chosen = encode_attributes({.headers = {}, .chosen_key = true});
+  EXPECT_EQ(tenant_of("key-1z", ""), Tenant());
+  EXPECT_NE(tenant_of("key-1z", chosen), Tenant());
+  EXPECT_TRUE(decode_attributes(chosen).chosen_key);
+  for (const char* key : {"key-", "key-01", "key-A", "key-1-2", "Key-1"})
+    EXPECT_NE(tenant_of(key, ""), Tenant()) << key;
+}
+
+TEST_F(FairDelivery, TurnedOnWithABacklog_ServesTheQuietKeyAtOnceAndOffAgainGoesByOffset) {
+  open();
+  commit(5'000, "flood");
+  commit(2, "quiet");
+  ASSERT_EQ(offsets(2), (Offsets{0, 1}));
+  delivery->set_fair_rules({true});
+  EXPECT_EQ(offsets(1), Offsets{5'000});
+  delivery->set_fair_rules({});
+  EXPECT_EQ(offsets(2), (Offsets{2, 3}));
+}
+
+TEST_F(FairDelivery, Batch_HasPrioritiesInOrderAndEveryTenthIsTheOldest) {
+  begin();
+  commit(2, "", with_priority("5"));
+  commit(1, "", with_priority("urgent"));
+  commit(10, "", with_priority("1"));
+  EXPECT_EQ(offsets(13), (Offsets{3, 4, 5, 6, 7, 8, 9, 10, 11, 0, 12, 2, 1}));
+}
+
+TEST_F(FairDelivery, PlainRecords_TakeNoMemoryAndAreOneKeyBesideALaterOne) {
+  config.fair_memory = std::make_shared<MemoryBudget>();
+  begin();
+  commit(100, "");
+  const std::vector<Lease> held = take(3);
+  delivery->nack(held[0]);
+  EXPECT_EQ(config.fair_memory->used, 0u);
+  EXPECT_EQ(keys().keys, (std::vector<KeyLoad>{{"", 98, 2}}));
+  commit(1, "a");
+  EXPECT_EQ(keys().keys, (std::vector<KeyLoad>{{"", 98, 2}, {"a", 1}}));
+  EXPECT_EQ(offsets(3), (Offsets{100, 0, 3}));
+  ASSERT_TRUE(delivery->purge(Offset(101)));
+  EXPECT_EQ(offsets(1), Offsets());
+  EXPECT_EQ(config.fair_memory->used, 0u);
+}
+
+TEST_F(FairDelivery, LimitedKey_IsNamedAndCausesNoReads) {
+  begin({true, 1});
+  commit(100, "a");
+  (void)one();
+  const int reads = data.reads;
+  EXPECT_EQ(limits(), static_cast<DeliveryLimits>(DeliveryLimit::key_in_flight));
+  EXPECT_EQ(data.reads, reads);
+  EXPECT_EQ(delivery->stats().backlog(), 100u);
+}
+
+TEST_F(FairDelivery, FreedSlot_WakesOnePoll) {
+  begin({true, 1});
+  commit(5, "a");
+  const Lease held = one();
+  Poll first, second;
+  start(first);
+  start(second);
+  ack(held);
+  EXPECT_EQ(delivery->waiters()->size(), 1u);
+  world.settle();
+  EXPECT_TRUE(first.found && !second.done);
+  world.advance(10s);
+}
+
+TEST_F(FairDelivery, EachToken_WakesAPollOnTime) {
+  begin({true, 0, 2s});
+  commit(5, "a");
+  (void)one();
+  const Nanos began = world.env.clock.mono();
+  Poll first, second;
+  start(first);
+  start(second);
+  world.advance(5s);
+  EXPECT_TRUE(first.found && second.found);
+  EXPECT_EQ(first.at - began, 2s);
+  EXPECT_EQ(second.at - began, 4s);
+}
+
+TEST_F(FairDelivery, NewOwner_StartsWithEmptyBuckets) {
+  begin({true, 0, 100ms});
+  commit(50, "a");
+  for (const Lease& lease : take(50)) ack(lease);
+  reopen();
+  EXPECT_EQ(offsets(50), Offsets());
+  world.advance(300ms);
+  EXPECT_EQ(offsets(50), (Offsets{10, 11, 12}));
+}
+
+TEST_F(FairDelivery, ResumedLease_CountsForItsKeyBeforeTheScanReachesIt) {
+  begin({true, 1});
+  commit(20'000, "a");
+  commit(1, "a", with_priority("1"));
+  ASSERT_EQ(offsets(2), Offsets{20'000});
+  data.latency = 200ms;
+  reopen();
+  EXPECT_EQ(offsets(2), Offsets());
+  EXPECT_GT(delivery->stats().unscanned, 0u);
+}
+
+TEST_F(FairDelivery, SlowScan_DeliversWhatItHasReached) {
+  commit(20'000, "flood");
+  commit(1, "quiet");
+  data.latency = 60ms;
+  begin();
+  EXPECT_EQ(offsets(1), Offsets{0});
+  world.advance(2s);
+  EXPECT_EQ(offsets(1), Offsets{20'000});
+}
+
+TEST_F(FairDelivery, MemoryIsUsedUp_TheScanWaitsAndEverythingIsDelivered) {
+  config.fair_memory = std::make_shared<MemoryBudget>(MemoryBudget{1});
+  for (int i = 0; i < 5'000; ++i) commit(1, cat(i));
+  begin();
+  world.settle();
+  EXPECT_GT(delivery->stats().unscanned, 3'000u);
+  for (int round = 0; round < 100; ++round) {
+    for (const Lease& lease : take(500)) ack(lease);
+    EXPECT_LT(config.fair_memory->used, 1U << 20U);
+  }
+  EXPECT_EQ(delivery->stats().backlog(), 0u);
+}
+
+TEST_F(FairDelivery, TieredBacklog_IsNotScannedAndHoldsUpNoLocalKey) {
+  commit(3'000, "old");
+  commit(2, "new");
+  data.bounds.local = Offset(3'000);
+  data.fetched_at = world.env.clock.mono() + 10s;
+  begin();
+  EXPECT_EQ(offsets(5), (Offsets{3'000, 3'001}));
+  EXPECT_EQ(keys().unread, 3'000u);
+  EXPECT_EQ(try_consume().error().code(), Errc::busy);
+  world.advance(10s);
+  EXPECT_EQ(offsets(2), (Offsets{0, 1}));
+}
+
+TEST_F(FairDelivery, TieredBacklog_ObeysTheLimits) {
+  commit(3'000, "a");
+  commit(2, "b");
+  data.bounds.local = data.bounds.hwm;
+  begin({true, 1});
+  EXPECT_EQ(offsets(5), Offsets{0});
+  EXPECT_EQ(offsets(5), Offsets{3'000});
+  EXPECT_EQ(offsets(5), Offsets());
+}
+
+TEST_F(FairDelivery, FailedScanAndDamage_KeepNoRecordFromConsumers) {
+  commit(2'000, "a");
+  data.lost = {5, 1'500};
+  data.fail_in = 1;
+  for (const FairRules limited : {FairRules{true}, FairRules{true, 100}}) {
+    begin(limited);
+    for (int round = 0; round < (limited.has_limits() ? 30 : 1); ++round) {
+      for (const Lease& lease : take(100)) ack(lease);
+    }
+    if (!limited.has_limits()) (void)close();
+    data.fail_in = 1;
+  }
+  EXPECT_EQ(delivery->stats().backlog(), 0u);
+}
+
+TEST_F(FairDelivery, SmallLimitOnAcksAhead_DoesNotStopTheOtherKeys) {
+  options.caps.acked_ahead_max = 2;
+  begin({true, 1});
+  commit(1, "stuck");
+  commit(10, "b");
+  (void)one();
+  for (int i = 0; i < 10; ++i) ack(one());
+  EXPECT_EQ(delivery->stats().backlog(), 1u);
+}
+
+TEST_F(FairDelivery, Terms_LeaseOnlyWhileTheRankIsGoodEnough) {
+  begin();
+  commit(10, "a");
+  options.fair = FairTerms::probe();
+  EXPECT_EQ(offsets(5), Offsets());
+  options.fair = {{kDefaultPriority, 1}};
+  EXPECT_EQ(offsets(5), (Offsets{0, 1}));
+  EXPECT_EQ(delivery->fair_offer({}).next, (FairRank{kDefaultPriority, 2}));
+}
+
+}  // namespace
+}  // namespace narad::delivery::testing

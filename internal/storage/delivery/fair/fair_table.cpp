@@ -1,0 +1,463 @@
+#include "internal/storage/delivery/fair/fair_table.h"
+
+#include <algorithm>
+
+#include "pkg/base/assert.h"
+
+namespace narad::delivery {
+namespace {
+
+// oldest() looks at this many keys.
+constexpr int kOldestKeysMax = 8;
+constexpr auto kLeaseLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_in_flight);
+constexpr auto kRateLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_rate);
+
+// Moves a value from the position `old` of an index to `now`.
+template <class Index, class Position, class Value>
+void reindex(Index& index, std::optional<Position>& old, const std::optional<Position>& now,
+             Value value) {
+  if (old == now) return;
+  if (old) index.erase(*old);
+  if (now) index.emplace(*now, value);
+  old = now;
+}
+
+template <class T>
+void lower_to(std::optional<T>& least, const std::optional<T>& other) {
+  if (other && (!least || *other < *least)) least = other;
+}
+
+}  // namespace
+
+// ---- learning of records ------------------------------------------------------------------
+
+FairTable::Key& FairTable::key_of(std::uint64_t hash) {
+  const auto [it, is_new] = keys_.try_emplace(hash);
+  if (is_new) {
+    it->second.hash = hash;
+    it->second.bucket = first_bucket_;
+  }
+  return it->second;
+}
+
+FairTable::Lane& FairTable::lane_of(Key& key, std::uint8_t priority) {
+  const auto at = std::ranges::lower_bound(key.lanes, priority, {}, &Lane::priority);
+  if (at != key.lanes.end() && at->priority == priority) return *at;
+  return *key.lanes.insert(at, {.queue = {}, .priority = priority});
+}
+
+void FairTable::enqueue(Tenant tenant, OffsetRun run) {
+  Key& key = key_of(tenant.key);
+  OffsetQueue& queue = lane_of(key, tenant.priority).queue;
+  const bool keeps_place = !queue.empty() && key.place && !is_limited(key);
+  queue_bytes_ -= queue.heap_bytes();
+  queue.push(run);
+  queue_bytes_ += queue.heap_bytes();
+  if (!keeps_place) return refresh(key);
+  key.ready += run.count();
+  ready_ += run.count();
+}
+
+void FairTable::dequeue_below(Lane& lane, Offset end) {
+  queue_bytes_ -= lane.queue.heap_bytes();
+  lane.queue.pop_below(end);
+  queue_bytes_ += lane.queue.heap_bytes();
+}
+
+void FairTable::add(const KeyScan& scan) {
+  end_ = scan.end();
+  OffsetSet untouched = table_.untouched_in({scan.from, end_});
+  for (auto it = tracked_.lower_bound(scan.from); it != tracked_.end() && it->first < end_; ++it)
+    untouched.erase(it->first);
+  Offset at = scan.from;
+  for (const KeyScan::Run& run : scan.runs) {
+    while (at < run.end) {
+      if (const Offset end = std::min(untouched.run_end(at), run.end); end > at) {
+        enqueue(run.tenant, {at, end});
+        at = end;
+      } else if (const Offset next = table_.next_unsettled(at); next > at) {
+        at = next;
+      } else {
+        if (!tracked_.contains(at)) {
+          Key& key = key_of(run.tenant.key);
+          track(key, run.tenant.priority, at);
+          refresh(key);
+        }
+        at = at.next();
+      }
+    }
+  }
+}
+
+void FairTable::identify(const KeyScan& scan) {
+  Key& unread = key_of(Tenant::kUnread);
+  Offset at = scan.from;
+  for (const KeyScan::Run& run : scan.runs) {
+    Key& key = key_of(run.tenant.key);
+    for (; at < run.end; at = at.next()) {
+      Lane& lane = lane_of(unread, kDefaultPriority);
+      const bool is_first = !lane.queue.empty() && lane.queue.front() == at;
+      if (is_first) dequeue_below(lane, at.next());
+      if (const auto it = tracked_.find(at); it != tracked_.end()) {
+        if (it->second.key != &unread) continue;
+        untrack(it);
+      } else if (!is_first) {
+        if (!table_.held(at)) continue;
+        if (at < end_) changed_.insert(at);  // some queue has it too
+      }
+      track(key, run.tenant.priority, at);
+    }
+    refresh(key);
+  }
+  refresh(unread);
+}
+
+std::optional<Offset> FairTable::next_to_identify() {
+  const auto found = rules_.has_limits() ? keys_.find(Tenant::kUnread) : keys_.end();
+  if (found == keys_.end() || found->second.lanes.empty()) return std::nullopt;
+  Key& unread = found->second;
+  if (resolve_fronts(unread)) return next_to_identify();
+  const Lane& lane = unread.lanes.front();
+  const Offset next =
+      lane.returned > 0 ? first_returned(unread, lane).offset : choose(unread, lane).offset;
+  return by_age_.empty() || by_age_.begin()->first > next ? std::optional(next) : std::nullopt;
+}
+
+std::vector<Offset> FairTable::unidentified_leases() const {
+  std::vector<Offset> offsets;
+  if (identified_leases_ == table_.in_flight()) return offsets;
+  for (const auto& [lease, expiry] : table_.consumer_leases()) {
+    const auto it = tracked_.find(lease.offset);
+    if (it == tracked_.end() || it->second.key->hash == Tenant::kUnread)
+      offsets.push_back(lease.offset);
+  }
+  return offsets;
+}
+
+// ---- following the lease table ------------------------------------------------------------
+
+void FairTable::track(Key& key, std::uint8_t priority, Offset offset) {
+  if (table_.is_settled(offset)) return;
+  Track entry{&key, 0, State::free, priority};
+  if (table_.held(offset)) {
+    entry.state = State::leased;
+  } else if (table_.is_waiting(offset)) {
+    entry.state = State::waiting;
+  } else if (receives_of(offset) > 0) {
+    entry.number = ++returns_;
+  }
+  insert_track(offset, entry);
+}
+
+void FairTable::insert_track(Offset offset, Track entry) {
+  tracked_.emplace(offset, entry);
+  if (entry.priority != kDefaultPriority) ++tracked_with_priority_;
+  Key& key = *entry.key;
+  if (entry.state == State::leased) {
+    ++key.in_flight;
+    if (key.hash != Tenant::kUnread) ++identified_leases_;
+  } else if (entry.state == State::waiting) {
+    ++key.delayed;
+  } else {
+    Lane& lane = lane_of(key, entry.priority);
+    ++(entry.number > 0 ? lane.returned : lane.unseen);
+    free_.insert({key.hash, entry.priority, entry.number, offset});
+  }
+}
+
+void FairTable::untrack(Tracks::iterator it) {
+  const auto [offset, entry] = *it;
+  tracked_.erase(it);
+  if (entry.priority != kDefaultPriority) --tracked_with_priority_;
+  Key& key = *entry.key;
+  if (entry.state == State::leased) {
+    --key.in_flight;
+    if (key.hash != Tenant::kUnread) --identified_leases_;
+    // No consumer has seen the lease, so it does not count against the rate.
+    if (entry.number > 0 && !table_.is_settled(offset) && !table_.held(offset) &&
+        receives_of(offset) < entry.number)
+      key.bucket.refund(rules_.interval);
+  } else if (entry.state == State::waiting) {
+    --key.delayed;
+  } else {
+    Lane& lane = lane_of(key, entry.priority);
+    --(entry.number > 0 ? lane.returned : lane.unseen);
+    free_.erase({key.hash, entry.priority, entry.number, offset});
+  }
+}
+
+void FairTable::retrack(Offset offset) {
+  const auto it = tracked_.find(offset);
+  const Track entry = it->second;
+  untrack(it);
+  track(*entry.key, entry.priority, offset);
+  refresh(*entry.key);
+}
+
+std::uint64_t FairTable::receives_of(Offset offset) const {
+  return std::uint64_t{table_.retry_of(offset).value_or(RetryIndex::Entry()).deliveries} +
+         table_.uncounted(offset);
+}
+
+void FairTable::follow(std::span<const TableChange> changes) {
+  std::optional<OffsetRun> last_tracked;
+  bool many_changed = false;
+  for (const TableChange& change : changes) {
+    const OffsetRun records = change.records;
+    // The end of a lease is followed by the record's new state, which has been seen already.
+    if (std::exchange(last_tracked, std::nullopt) == records) continue;
+    std::uint64_t known = 0;
+    for (auto it = tracked_.lower_bound(records.begin);
+         it != tracked_.end() && it->first < records.end;) {
+      const Offset offset = it->first;
+      retrack(offset);
+      if (++known == records.count()) break;
+      it = tracked_.upper_bound(offset);
+    }
+    if (known == records.count()) {
+      last_tracked = records;
+    } else if (records.begin < end_) {
+      changed_.insert({records.begin, std::min(records.end, end_)});
+      many_changed = many_changed || records.count() > 1;
+    }
+  }
+  if (!changed_.empty()) changed_.erase({Offset(0), table_.frontier()});
+  if (many_changed) refresh_all();
+  while (!by_age_.empty() && by_age_.begin()->first < table_.frontier())
+    resolve_fronts(*by_age_.begin()->second);
+}
+
+bool FairTable::resolve_fronts(Key& key) {
+  std::vector<std::pair<std::uint8_t, Offset>> unsettled;
+  bool any = false;
+  for (Lane& lane : key.lanes) {
+    while (!lane.queue.empty()) {
+      const Offset front = lane.queue.front();
+      if (front >= table_.frontier() && !changed_.contains(front)) break;
+      any = true;
+      const Offset next = table_.next_unsettled(front);
+      dequeue_below(lane, std::max(next, front.next()));
+      if (next == front && !tracked_.contains(front)) unsettled.emplace_back(lane.priority, front);
+    }
+  }
+  for (const auto& [priority, offset] : unsettled) track(key, priority, offset);
+  if (any) refresh(key);
+  return any;
+}
+
+// ---- the indexes --------------------------------------------------------------------------
+
+// Returns how many of the key's records may be leased now.
+std::uint64_t FairTable::room_of(const Key& key, DeliveryLimits& limits) const {
+  std::uint64_t room = 0;
+  for (const Lane& lane : key.lanes) room += lane.size();
+  if (room == 0 || key.parked || (key.hash == Tenant::kUnread && rules_.has_limits())) return 0;
+  if (!is_limited(key)) return room;
+  if (const std::uint64_t most = rules_.in_flight_max; most != 0) {
+    room = std::min(room, most - std::min<std::uint64_t>(most, key.in_flight));
+    if (key.in_flight >= most) limits |= kLeaseLimit;
+  }
+  if (rules_.interval > Nanos(0)) {
+    const std::uint64_t tokens = key.bucket.tokens(now_, rules_.interval);
+    room = std::min(room, tokens);
+    if (tokens == 0) limits |= kRateLimit;
+  }
+  return room;
+}
+
+void FairTable::refresh(Key& key) {
+  std::erase_if(key.lanes, [](const Lane& lane) { return lane.size() == 0; });
+  DeliveryLimits limits = 0;
+  const std::uint64_t room = room_of(key, limits);
+  ready_ += room - std::exchange(key.ready, room);
+  const DeliveryLimits before = std::exchange(key.limits, limits);
+  keys_at_lease_limit_ += std::uint64_t{(limits & kLeaseLimit) != 0} - ((before & kLeaseLimit) != 0);
+  keys_at_rate_limit_ += std::uint64_t{(limits & kRateLimit) != 0} - ((before & kRateLimit) != 0);
+
+  std::optional<Place> place;
+  std::optional<Offset> unseen;
+  std::optional<std::uint64_t> returned;
+  if (room > 0) {
+    for (const Lane& lane : key.lanes) {
+      lower_to(unseen, first_unseen(key, lane));
+      if (lane.returned > 0) lower_to(returned, std::optional(first_returned(key, lane).turn));
+    }
+    const Lane& first = key.lanes.front();
+    place = {{first.priority, key.in_flight},
+             key.served_at
+                 ? key.served_at->count()
+                 : INT64_MIN + static_cast<std::int64_t>(choose(key, first).offset.value())};
+  }
+  reindex(ranked_, key.place, place, &key);
+  reindex(by_age_, key.first_unseen, unseen, &key);
+  reindex(by_return_, key.first_return, returned, &key);
+
+  // A key without records stays until its bucket is as full as that of a new key.
+  const bool is_empty = key.lanes.empty() && key.in_flight == 0 && key.delayed == 0;
+  std::optional<std::pair<Nanos, std::uint64_t>> timer;
+  if ((limits & kRateLimit) != 0) timer = {key.bucket.next_token(rules_.interval), key.hash};
+  if (is_empty && key.bucket.full_at > std::max(now_, first_bucket_.full_at))
+    timer = {key.bucket.full_at, key.hash};
+  reindex(timers_, key.timer, timer, &key);
+  if (is_empty && !timer) keys_.erase(std::uint64_t{key.hash});
+}
+
+void FairTable::refresh_all() {
+  for (auto it = keys_.begin(); it != keys_.end();) {
+    Key& key = (it++)->second;
+    if (!resolve_fronts(key)) refresh(key);
+  }
+}
+
+void FairTable::advance(Nanos now) {
+  now_ = now;
+  while (!timers_.empty() && timers_.begin()->first.first <= now) refresh(*timers_.begin()->second);
+}
+
+std::optional<Nanos> FairTable::next_timer() const {
+  return timers_.empty() ? std::nullopt : std::optional(timers_.begin()->first.first);
+}
+
+void FairTable::set_rules(FairRules rules, KeyBucket bucket) {
+  rules_ = rules;
+  first_bucket_ = bucket;
+  for (auto& [hash, key] : keys_) {
+    if (rules.interval > Nanos(0)) {
+      key.bucket.adapt(now_, rules.interval);
+    } else {
+      key.bucket = {};
+    }
+  }
+  refresh_all();
+}
+
+void FairTable::park(std::uint64_t hash, bool parked) {
+  const auto found = keys_.find(hash);
+  if (found == keys_.end()) return;
+  found->second.parked = parked;
+  refresh(found->second);
+}
+
+// ---- choosing -----------------------------------------------------------------------------
+
+std::optional<Offset> FairTable::first_unseen(const Key& key, const Lane& lane) const {
+  std::optional<Offset> first;
+  if (!lane.queue.empty()) first = lane.queue.front();
+  if (lane.unseen > 0)
+    lower_to(first, std::optional(free_.lower_bound({key.hash, lane.priority, 0, Offset(0)})->offset));
+  return first;
+}
+
+const FairTable::Free& FairTable::first_returned(const Key& key, const Lane& lane) const {
+  return *free_.lower_bound({key.hash, lane.priority, 1, Offset(0)});
+}
+
+FairTable::Choice FairTable::choose(const Key& key, const Lane& lane) const {
+  const std::optional<Offset> unseen = first_unseen(key, lane);
+  const bool takes_unseen = unseen && (lane.returned == 0 || !lane.retry_is_next);
+  return {takes_unseen ? *unseen : first_returned(key, lane).offset,
+          {key.hash, lane.priority},
+          {lane.priority, key.in_flight},
+          key.served_at};
+}
+
+const FairTable::Lane& FairTable::lane_with_first_unseen(const Key& key) const {
+  return *std::ranges::find_if(
+      key.lanes, [&](const Lane& lane) { return first_unseen(key, lane) == key.first_unseen; });
+}
+
+const FairTable::Lane& FairTable::lane_with_first_return(const Key& key) const {
+  return *std::ranges::find_if(key.lanes, [&](const Lane& lane) {
+    return lane.returned > 0 && first_returned(key, lane).turn == key.first_return;
+  });
+}
+
+std::optional<FairTable::Choice> FairTable::best() {
+  while (!ranked_.empty()) {
+    Key& key = *ranked_.begin()->second;
+    if (!resolve_fronts(key)) return choose(key, key.lanes.front());
+  }
+  return std::nullopt;
+}
+
+FairTable::Choice FairTable::oldest(const Choice& rival) {
+  const auto first_of = [&](const auto& index) -> Key* {
+    auto it = index.begin();
+    for (int n = 0; it != index.end() && n < kOldestKeysMax; ++it, ++n) {
+      if (it->second->hash == rival.tenant.key || it->second->in_flight <= rival.rank.leases / 2)
+        return it->second;
+    }
+    return nullptr;
+  };
+  // Retries get every second turn. They are the oldest records, and would otherwise get all.
+  oldest_retry_is_next_ = !oldest_retry_is_next_;
+  for (;;) {
+    Key* const unseen = first_of(by_age_);
+    Key* const returned = unseen == nullptr || oldest_retry_is_next_ ? first_of(by_return_) : nullptr;
+    Key* const key = returned != nullptr ? returned : unseen;
+    if (key == nullptr) return rival;
+    if (resolve_fronts(*key)) continue;
+    return choose(*key,
+                  returned != nullptr ? lane_with_first_return(*key) : lane_with_first_unseen(*key));
+  }
+}
+
+std::optional<FairTable::Choice> FairTable::lowest() {
+  while (!by_age_.empty() && resolve_fronts(*by_age_.begin()->second)) {
+  }
+  const auto choice_of = [](const Key& key, std::uint8_t priority, Offset offset) {
+    return Choice{offset, {key.hash, priority}, {priority, key.in_flight}, key.served_at};
+  };
+  const std::optional<Offset> first = table_.lowest_free(end_);
+  if (const auto it = first ? tracked_.find(*first) : tracked_.end();
+      it != tracked_.end() && it->second.key->place)
+    return choice_of(*it->second.key, it->second.priority, it->first);
+  if (by_age_.empty()) return best();
+  const auto& [offset, key] = *by_age_.begin();
+  return choice_of(*key, lane_with_first_unseen(*key).priority, offset);
+}
+
+void FairTable::lease(const Choice& choice, Nanos expiry, std::vector<Lease>& out) {
+  Key& key = keys_.at(choice.tenant.key);
+  Lane& lane = lane_of(key, choice.tenant.priority);
+  lane.retry_is_next = true;
+  const auto it = lane.unseen + lane.returned > 0 ? tracked_.find(choice.offset) : tracked_.end();
+  if (it == tracked_.end()) {
+    NARAD_ASSERT(!lane.queue.empty() && lane.queue.front() == choice.offset);
+    dequeue_below(lane, choice.offset.next());
+  } else {
+    NARAD_ASSERT(it->second.state == State::free);
+    lane.retry_is_next = it->second.number == 0;
+    untrack(it);
+  }
+  table_.lease_chosen(choice.offset, expiry, out);
+  Track entry{&key, 0, State::leased, choice.tenant.priority};
+  if (is_limited(key) && rules_.interval > Nanos(0)) {
+    key.bucket.take(now_, rules_.interval);
+    entry.number = out.back().deliveries + table_.uncounted(choice.offset);
+  }
+  insert_track(choice.offset, entry);
+  key.served_at = last_served_at_ = std::max(now_, last_served_at_ + Nanos(1));
+  refresh(key);
+}
+
+DeliveryLimits FairTable::limits() const {
+  return (keys_at_lease_limit_ > 0 ? kLeaseLimit : 0) | (keys_at_rate_limit_ > 0 ? kRateLimit : 0);
+}
+
+bool FairTable::has_tenants() const {
+  if (keys_.size() != 1) return !keys_.empty();
+  const Key& only = keys_.begin()->second;
+  const auto is_plain = [](std::uint8_t priority) { return priority == kDefaultPriority; };
+  return only.hash != Tenant::kNoKey || !std::ranges::all_of(only.lanes, is_plain, &Lane::priority) ||
+         tracked_with_priority_ > 0;
+}
+
+std::uint64_t FairTable::bytes() const {
+  // A key has a node of the hash table, a lane, and entries in two B-trees.
+  constexpr std::uint64_t kKeyBytes = sizeof(Key) + sizeof(Lane) + 128;
+  return kKeyBytes * keys_.size() + queue_bytes_ + 32 * tracked_.size() + 48 * free_.size() +
+         24 * changed_.run_count();
+}
+
+}  // namespace narad::delivery

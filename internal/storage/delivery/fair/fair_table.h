@@ -1,0 +1,200 @@
+#pragma once
+// FairTable knows the key and the priority of a fair partition's unsettled records, and chooses the
+// next one to lease. LeaseTable alone says what state a record is in. Pure.
+//
+// A key has a lane for each priority that it has free records of. Most of those are in the lane's
+// queue, which takes a few bytes for each and cannot be searched. A record that is leased, waits or
+// has come back is "tracked" by its offset instead. If a queued record changes, as when a user
+// deletes it, that is noted, and resolved when the record reaches the front of its queue.
+#include <absl/container/btree_map.h>
+#include <absl/container/btree_set.h>
+
+#include <optional>
+#include <span>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "internal/core/model/key_scan.h"
+#include "internal/storage/delivery/fair/key_bucket.h"
+#include "internal/storage/delivery/fair/offset_queue.h"
+#include "internal/storage/delivery/leases.h"
+
+namespace narad::delivery {
+
+class FairTable {
+ public:
+  // `table` must outlive this object. Pass each of its changes to follow() before any other call.
+  // Each key begins with a copy of `bucket`.
+  FairTable(LeaseTable& table, FairRules rules, KeyBucket bucket)
+      : table_(table), rules_(rules), first_bucket_(bucket) {}
+  FairTable(const FairTable&) = delete;
+  void follow(std::span<const TableChange> changes);
+  // Call with the time before any call that chooses or counts.
+  void advance(Nanos now);
+  // Returns when advance() should be called, because a key gets a token.
+  std::optional<Nanos> next_timer() const;
+  void set_rules(FairRules rules, KeyBucket bucket);
+
+  // REQUIRES: the scan begins where the last one ended, or later.
+  void add(const KeyScan& scan);
+  // Tells it the tenants of records that were added as unread, and of leased ones that it does not
+  // know yet. Other records are ignored. REQUIRES: the scan has no unread records.
+  void identify(const KeyScan& scan);
+  // Returns the first free record that is unread, unless an older record may be leased. Under a
+  // limit, no record is leased while it is unread.
+  std::optional<Offset> next_to_identify();
+  bool has_unread() const { return keys_.contains(Tenant::kUnread); }
+  // Returns the leased records whose keys it does not know.
+  std::vector<Offset> unidentified_leases() const;
+
+  struct Choice {
+    Offset offset;
+    Tenant tenant;
+    FairRank rank;
+    std::optional<Nanos> served_at;  // of the key; nullopt: never
+  };
+  // Returns the next record of the key that has the best priority, then the fewest leases, and then
+  // has waited longest for its turn.
+  std::optional<Choice> best();
+  // Returns the next record of the lane that has waited longest. It passes over the keys that hold
+  // more than half as many leases as `rival`, so that old and slow jobs cannot take every worker.
+  // REQUIRES: `rival` comes from best().
+  Choice oldest(const Choice& rival);
+  // Returns the record with the lowest offset among those that the limits allow.
+  std::optional<Choice> lowest();
+  // REQUIRES: the choice is the latest result of those three.
+  void lease(const Choice& choice, Nanos expiry, std::vector<Lease>& out);
+  // While a key is parked, none of its records is chosen.
+  void park(std::uint64_t key, bool parked);
+
+  // Returns an upper bound on the records that could be leased now.
+  std::uint64_t ready() const { return ready_; }
+  // Returns the limits that hold back a key's free records.
+  DeliveryLimits limits() const;
+  // Whether some unsettled record has a key or a priority, or some key has used a token lately.
+  bool has_tenants() const;
+  std::uint64_t tracked() const { return tracked_.size(); }
+  // An estimate of its memory.
+  std::uint64_t bytes() const;
+
+  // ---- These are in fair_table_list.cpp.
+  struct Listed {
+    KeyLoad load;                  // without the key
+    std::optional<Offset> sample;  // a record that has the key; nullopt: those without one
+  };
+  struct Listing {
+    std::vector<Listed> keys;
+    std::uint64_t total = 0;
+    std::uint64_t unread = 0;
+  };
+  // Visits every key.
+  Listing list(std::size_t most, KeyOrder order) const;
+  // Visits every record, and aborts, naming the violated invariant.
+  void check_invariants() const;
+
+ private:
+  struct Lane {
+    OffsetQueue queue;
+    std::uint32_t unseen = 0;    // tracked free records that no consumer has had
+    std::uint32_t returned = 0;  // those that have come back
+    std::uint8_t priority = kDefaultPriority;
+    bool retry_is_next = true;
+    std::uint64_t size() const { return queue.size() + unseen + returned; }
+  };
+  // A key's place in `ranked_`. Keys that were never served go first, by their oldest records.
+  struct Place {
+    FairRank rank;
+    std::int64_t turn = 0;
+    friend auto operator<=>(const Place&, const Place&) = default;
+  };
+  struct Key {
+    std::uint64_t hash = 0;
+    std::vector<Lane> lanes;  // by priority
+    std::uint32_t in_flight = 0;
+    std::uint32_t delayed = 0;
+    std::optional<Nanos> served_at;
+    KeyBucket bucket;
+    bool parked = false;
+
+    // What refresh() has derived from those. A key is in the first three indexes only while it may
+    // be served.
+    std::optional<Place> place;
+    std::optional<Offset> first_unseen;
+    std::optional<std::uint64_t> first_return;
+    std::optional<std::pair<Nanos, std::uint64_t>> timer;
+    std::uint64_t ready = 0;
+    DeliveryLimits limits = 0;
+  };
+  enum class State : std::uint8_t { leased, waiting, free };
+  struct Track {
+    Key* key;
+    // If free, Free::turn. If leased for a token, how often it has been received, including now.
+    std::uint64_t number : 48;
+    State state : 8;
+    std::uint8_t priority : 8;
+  };
+  using Tracks = absl::btree_map<Offset, Track>;
+  struct Free {
+    std::uint64_t key;
+    std::uint8_t priority;
+    std::uint64_t turn;  // 0 if unseen; the others go in the order in which they came back
+    Offset offset;
+    friend auto operator<=>(const Free&, const Free&) = default;
+  };
+
+  Key& key_of(std::uint64_t hash);
+  static Lane& lane_of(Key& key, std::uint8_t priority);
+  bool is_limited(const Key& key) const { return rules_.has_limits() && key.hash > Tenant::kUnread; }
+  void enqueue(Tenant tenant, OffsetRun run);
+  void dequeue_below(Lane& lane, Offset end);
+  // Tracks a record that is neither queued nor tracked, unless it is settled. These three leave
+  // the key to be refreshed.
+  void track(Key& key, std::uint8_t priority, Offset offset);
+  void insert_track(Offset offset, Track entry);
+  void untrack(Tracks::iterator it);
+  void retrack(Offset offset);
+  std::uint64_t receives_of(Offset offset) const;
+  // Resolves the changed records at the front of the key's queues. Returns whether there were any,
+  // and the key may then be gone.
+  bool resolve_fronts(Key& key);
+  // Updates the indexes after a change to the key, and removes the key if nothing is left of it.
+  void refresh(Key& key);
+  std::uint64_t room_of(const Key& key, DeliveryLimits& limits) const;
+  void refresh_all();
+
+  std::optional<Offset> first_unseen(const Key& key, const Lane& lane) const;
+  // REQUIRES: the lane has one.
+  const Free& first_returned(const Key& key, const Lane& lane) const;
+  Choice choose(const Key& key, const Lane& lane) const;
+  const Lane& lane_with_first_unseen(const Key& key) const;
+  const Lane& lane_with_first_return(const Key& key) const;
+  void correct_waiting(const Key& key, KeyLoad& load, std::size_t& runs_left) const;
+
+  LeaseTable& table_;
+  FairRules rules_;
+  KeyBucket first_bucket_;
+  Nanos now_{0};
+  Offset end_{0};  // of the records that were added
+
+  std::unordered_map<std::uint64_t, Key> keys_;
+  Tracks tracked_;
+  absl::btree_set<Free> free_;
+  OffsetSet changed_;  // covers the queued records above the frontier that are not free and unseen
+
+  absl::btree_map<Place, Key*> ranked_;
+  absl::btree_map<Offset, Key*> by_age_;
+  absl::btree_map<std::uint64_t, Key*> by_return_;
+  absl::btree_map<std::pair<Nanos, std::uint64_t>, Key*> timers_;
+
+  std::uint64_t ready_ = 0;
+  std::uint64_t identified_leases_ = 0;
+  std::uint64_t tracked_with_priority_ = 0;  // other than the default
+  std::uint64_t keys_at_lease_limit_ = 0, keys_at_rate_limit_ = 0;
+  std::uint64_t queue_bytes_ = 0;
+  std::uint64_t returns_ = 0;
+  Nanos last_served_at_{0};  // no two keys have the same time
+  bool oldest_retry_is_next_ = false;
+};
+
+}  // namespace narad::delivery

@@ -1,0 +1,164 @@
+// Fair topics on whole nodes, and the turns of an ordered topic's keys. All requests go to node 1.
+#include <map>
+
+#include "internal/testing/nodetest/queue_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+
+class FairTopic : public QueueTest {
+ protected:
+  using Patch = metastore::TopicPatch;
+  void begin_fair(std::uint32_t partitions) {
+    begin(3, partitions);
+    wait_until([&] { return c.broker(1).view()->feature_level >= kFairTopicsFeatureLevel; });
+    set(parent, &Patch::visibility_timeout_ms, 600'000);
+    set(parent, &Patch::fair, true);
+  }
+  std::vector<MessagePtr> jobs(const Topic& topic, int count, const std::string& key,
+                               std::uint32_t partition, MessageAttributes attributes = {}) {
+    const UnixMillis now = c.machine(1).clock().wall_millis();
+    if (attributes.delay) attributes.delay->due = now.plus(attributes.delay->length.count());
+    std::vector<MessagePtr> batch;
+    batch.reserve(static_cast<std::size_t>(count));
+    for (int n = 0; n < count; ++n) {
+      batch.push_back(std::make_shared<const Message>(
+          Message{topic.incarnation, topic.name, PartitionId(partition), key, now, cat(produced++),
+                  job_ids_.next(now), encode_attributes(attributes)}));
+    }
+    return batch;
+  }
+  void publish(int count, const std::string& key, std::uint32_t partition = 0,
+               MessageAttributes attributes = {}) {
+    ASSERT_TRUE(c.on(1, c.broker(1).produce_batch(
+                            jobs(parent, count, key, partition, std::move(attributes)))));
+    c.sim.run_for(1s);
+  }
+  static MessageAttributes priority(int number) {
+    return {{{std::string(kPriorityHeader), cat(number)}}};
+  }
+  // Returns the keys of that many consumes of one message, each of which is acked at once.
+  std::string work(const Topic& topic, int count, Nanos job = 0ms) {
+    std::string served;
+    for (; count > 0; --count) {
+      const auto got = c.on(1, c.broker(1).consume({topic.name, topic.incarnation, {}})).value();
+      if (got.empty()) break;
+      served += got[0].record.key;
+      c.sim.run_for(job);
+      EXPECT_TRUE(settle(topic, got[0], SettleMode::ack));
+    }
+    return served;
+  }
+  static std::string keys_of(const std::vector<api::LeasedMessage>& messages) {
+    std::string keys;
+    for (const api::LeasedMessage& message : messages) keys += message.record.key;
+    std::ranges::sort(keys);
+    return keys;
+  }
+
+ private:
+  MessageIdSource job_ids_{3, 4};
+};
+
+TEST_F(FairTopic, QuietKey_IsAmongTheNextDeliveriesWhereverItIs) {
+  begin_fair(6);
+  for (std::uint32_t p = 0; p < 6; p += 2) publish(500, "f", p);
+  for (std::uint32_t p = 0; p < 6; ++p) {
+    ASSERT_EQ(work(parent, 20), std::string(20, 'f'));
+    publish(1, "q", p);
+    EXPECT_THAT(work(parent, 2), ::testing::HasSubstr("q")) << "partition " << p;
+  }
+}
+
+TEST_F(FairTopic, Priorities_HoldAcrossOwnersForSlowAndQuickWorkersAndNoneStarves) {
+  begin_fair(6);
+  for (const Nanos job : {Nanos(0), Nanos(500ms)}) {
+    for (std::uint32_t p = 0; p < 5; ++p) publish(30, cat(5 - p), p, priority(5 - static_cast<int>(p)));
+    const std::string served = work(parent, 150, job);
+    ASSERT_EQ(served.size(), 150u);
+    EXPECT_GE(std::ranges::count(served.substr(0, 30), '1'), 24) << served;
+    EXPECT_GE(std::ranges::count(served.substr(130), '5'), 16) << served;
+    EXPECT_LT(served.find('5'), 75u) << served;
+  }
+}
+
+TEST_F(FairTopic, Batch_IsFilledFromAllOwnersAndSharedBetweenTheKeys) {
+  begin_fair(3);
+  for (std::uint32_t p = 0; p < 3; ++p) publish(200, cat(p), p);
+  const std::string keys = keys_of(take(parent, 90));
+  ASSERT_EQ(keys.size(), 90u);
+  for (const char key : {'0', '1', '2'}) EXPECT_GE(std::ranges::count(keys, key), 20) << keys;
+}
+
+TEST_F(FairTopic, LeaseLimitAndTurns_OutlastEveryChangeOfTheOwner) {
+  begin_fair(1);
+  set(parent, &Patch::max_in_flight_per_key, 2);
+  publish(300, "f");
+  ASSERT_EQ(keys_of(take(parent)), "ff");
+  c.sim.run_for(2s);
+  through_every_change([&] {
+    publish(1, "q");
+    EXPECT_EQ(work(parent, 5), "q");
+    EXPECT_EQ(keys_of(take(parent)), "");
+    EXPECT_EQ(limits, static_cast<DeliveryLimits>(DeliveryLimit::key_in_flight));
+    const messages::TopicKeys listed = c.on(1, queues().keys(row_of(parent), 5, KeyOrder::waiting));
+    ASSERT_EQ(listed.keys.size(), 1u);
+    EXPECT_EQ(listed.keys[0].second, (KeyLoad{"f", 298, 2, 0, limits}));
+  });
+}
+
+TEST_F(FairTopic, RateLimit_WakesALongPollOnAnotherNodeForEachToken) {
+  begin_fair(1);
+  set(parent, &Patch::max_rate_per_key, kRateUnit / 2);
+  publish(5, "a");
+  ASSERT_EQ(work(parent, 5), "a");
+  const Nanos began = c.sim.now();
+  for (int n = 0; n < 3; ++n) {
+    const auto got = c.on(1, c.broker(1).consume({"orders", parent.incarnation, {}, 5, 20s}));
+    ASSERT_EQ(got.value().size(), 1u);
+  }
+  EXPECT_LT(std::chrono::abs(c.sim.now() - began - 6s), 200ms);
+}
+
+TEST_F(FairTopic, DelaysDeadLettersRedrivesPausesAndPurges_KeepKeysAndPriorities) {
+  begin_fair(1);
+  metastore::TopicSpec spec = topic_spec("dead", 1);
+  spec.fair = true;
+  const Topic dead = c.on(1, c.broker(1).create_topic(spec)).value();
+  set(parent, &Patch::retries, metastore::RetryPatch{{}, 5, "dead"});
+  publish(1, "d", 0, delayed_by(30s));
+  publish(50, "f");
+  publish(1, "u", 0, priority(1));
+  ASSERT_TRUE(settle(parent, take(parent, 1).at(0), SettleMode::reject));
+  c.sim.run_for(2s);
+  ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(dead), {})));
+  wait_until([&] { return !row_of(dead)->topic.redrives.back().running(); });
+  EXPECT_EQ(c.on(1, queues().keys(row_of(dead), 5, KeyOrder::waiting)).total, 0u);
+  set(parent, &Patch::paused, true);
+  EXPECT_EQ(work(parent, 1), "");
+  set(parent, &Patch::paused, false);
+  EXPECT_EQ(work(parent, 3), "uff");
+  c.sim.run_for(30s);
+  EXPECT_EQ(work(parent, 2), "df");
+  ASSERT_TRUE(c.on(1, queues().purge(row_of(parent), {})));
+  EXPECT_EQ(work(parent, 1), "");
+  EXPECT_EQ(c.on(1, queues().keys(row_of(parent), 5, KeyOrder::waiting)).total, 0u);
+}
+
+TEST_F(FairTopic, OrderedTopic_RefusesTheSettingsButGivesAQuietKeyItsTurn) {
+  begin_fair(1);
+  metastore::TopicSpec spec = topic_spec("fifo", 1);
+  spec.ordering = {.window_ms = kWindowMillisMin, .ordered = true};
+  const Topic fifo = c.on(1, c.broker(1).create_topic(spec)).value();
+  Patch limit;
+  limit.max_in_flight_per_key = 1;
+  EXPECT_EQ(c.on(1, c.broker(1).alter_topic("fifo", limit)).error().code(), Errc::invalid_argument);
+  ASSERT_TRUE(c.on(1, c.broker(1).send(jobs(fifo, 5'000, "f", 0))));
+  ASSERT_TRUE(c.on(1, c.broker(1).send(jobs(fifo, 1, "q", 0))));
+  EXPECT_THAT(work(fifo, 3), ::testing::HasSubstr("q"));
+}
+
+}  // namespace
+}  // namespace narad::node
