@@ -6,6 +6,7 @@
 
 #include "internal/offline/fsck/object_check.h"
 #include "internal/storage/tiering/format/chain.h"
+#include "internal/storage/tiering/format/settled.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/env/env.h"
@@ -56,7 +57,11 @@ class ObjectsCheck {
       NARAD_CO_TRY(const objstore::Page page, co_await store_.list(partition_.prefix, after));
       for (const objstore::Object& object : page.objects) {
         const std::string name = object.key.substr(partition_.prefix.size());
-        if (!name.ends_with(tiering::kPositionName)) sizes_[name] = object.bytes;
+        if (const auto proof = tiering::parse_settled_name(name)) {
+          settled_below_ = std::max(settled_below_, proof->below);
+        } else if (!name.ends_with(tiering::kPositionName)) {
+          sizes_[name] = object.bytes;
+        }
         if (const auto segment = tiering::parse_name(name)) present_.push_back(*segment);
       }
       if (!page.more) co_return ok();
@@ -130,15 +135,17 @@ class ObjectsCheck {
     return f;
   }
 
-  // The stored metastore may be older than the expiry of the records.
+  // The stored metastore may be older than the expiry or the freeing of the records.
   void report_missing(std::string where, std::string what, OffsetSpan offsets, bool expired) {
-    if (!expired) {
+    const bool freed = offsets.to <= settled_below_;
+    if (!expired && !freed) {
       report_loss(Code::object_missing, std::move(where), std::move(what), offsets);
       return;
     }
     report_
         .note(Code::object_missing, std::move(where),
-              cat(what, "; they are older than the topic's retention"))
+              cat(what, freed ? "; they were settled, and have been freed"
+                              : "; they are older than the topic's retention"))
         .offsets = span_of(offsets);
   }
 
@@ -326,6 +333,7 @@ class ObjectsCheck {
   std::map<std::string, std::uint64_t> sizes_;  // of all objects, by name
   std::vector<RemoteSegment> present_;          // those that have a segment's name
   std::vector<RemoteSegment> needed_;           // the segments that a node would read
+  Offset settled_below_{0};                     // by the proofs in the store
   OffsetSpan fork_;
   std::set<std::string> used_;  // the names that have been accounted for
 };

@@ -5,6 +5,7 @@
 
 #include "internal/offline/fsck/job.h"
 #include "internal/offline/fsck/tiered_for_test.h"
+#include "internal/storage/tiering/format/settled.h"
 #include "pkg/objstore/directory_store.h"
 #include "pkg/sim/solo.h"
 
@@ -119,6 +120,13 @@ TEST_F(StoredObjects, MissingObject_IsAProblemUntilItIsGivenUp) {
   EXPECT_EQ(check_objects().findings().at(0).where, object(1));
   give_up(1);
   EXPECT_THAT(findings(), ElementsAre("note offsets_given_up 25-50"));
+}
+
+TEST_F(StoredObjects, MissingObject_IsANoteIfItWasFreed) {
+  for (const std::size_t n : {0U, 1U}) testing::must(disk().remove(object(n)));
+  testing::put(disk(), directory + "/" + tiering::settled_name({Offset(25)}), "");
+  EXPECT_THAT(findings(), ::testing::UnorderedElementsAre("note object_missing 0-25",
+                                                          "problem object_missing 25-50"));
 }
 
 TEST_F(StoredObjects, MissingObjectThatNoListNames_DoesNotHideTheOlderOnes) {

@@ -5,6 +5,7 @@
 
 #include "internal/offline/salvage/tolerant_source.h"
 #include "internal/storage/tiering/format/object_index.h"
+#include "internal/storage/tiering/format/settled.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
 #include "pkg/seglog/hwm.h"
@@ -363,7 +364,9 @@ Result<std::optional<Copy>> describe_downloads(FileSystem& fs, const std::string
   for (const std::string& name : names) {
     const std::string path = join_path(directory, name);
     const std::optional<tiering::RemoteSegment> named = tiering::parse_name(name);
-    if ((named && named->given_up()) || name.ends_with(tiering::kPositionName)) continue;
+    if ((named && named->given_up()) || name.ends_with(tiering::kPositionName) ||
+        tiering::parse_settled_name(name))
+      continue;
     const auto stat = fs.stat(path);
     if (!stat) {
       copy.remarks.push_back(cat(path, " cannot be read: ", stat.error().text()));

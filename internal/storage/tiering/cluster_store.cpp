@@ -170,15 +170,21 @@ Task<Result<objstore::Page>> ClusterStore::list(std::string prefix, std::string 
 
 Task<Result<std::vector<RemoteSegment>>> ClusterStore::list_segments(std::string prefix,
                                                                      Offset from) {
+  NARAD_CO_TRY(Listed listed, co_await list_partition(std::move(prefix), from));
+  co_return std::move(listed.segments);
+}
+
+Task<Result<ClusterStore::Listed>> ClusterStore::list_partition(std::string prefix, Offset from) {
   NARAD_CO_TRY(co_await check());
-  std::vector<RemoteSegment> segments;
+  Listed listed;
   for (std::string after = prefix + name_before(from);;) {
     NARAD_CO_TRY(const objstore::Page page, co_await list(prefix, after));
     for (const objstore::Object& object : page.objects) {
-      if (auto segment = parse_name(std::string_view(object.key).substr(prefix.size())))
-        segments.push_back(*segment);
+      const std::string_view name = std::string_view(object.key).substr(prefix.size());
+      if (const auto segment = parse_name(name)) listed.segments.push_back(*segment);
+      if (const auto proof = parse_settled_name(name)) listed.proofs.push_back(*proof);
     }
-    if (!page.more) co_return segments;
+    if (!page.more) co_return listed;
     after = page.objects.back().key;
   }
 }

@@ -10,6 +10,7 @@
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/storage/tiering/format/chain.h"
 #include "internal/storage/tiering/format/object_index.h"
+#include "internal/storage/tiering/format/settled.h"
 #include "internal/storage/tiering/options.h"
 #include "pkg/objstore/store.h"
 
@@ -59,6 +60,12 @@ class ClusterStore {
 
   // Lists a partition's segments that begin at or after `from`.
   Task<Result<std::vector<RemoteSegment>>> list_segments(std::string prefix, Offset from);
+  // The same, together with the partition's proofs.
+  struct Listed {
+    std::vector<RemoteSegment> segments;
+    std::vector<SettledProof> proofs;
+  };
+  Task<Result<Listed>> list_partition(std::string prefix, Offset from);
   // Fetch and verify. A damaged object gives data_loss.
   Task<Result<ObjectIndex>> get_index(std::string prefix, RemoteSegment segment);
   Task<Result<std::string>> get_chunk(std::string prefix, RemoteSegment segment, Chunk chunk);

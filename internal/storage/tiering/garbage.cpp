@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "internal/core/model/feature_level.h"
+#include "internal/storage/tiering/format/settled.h"
+
 namespace narad::tiering {
 
 Task<void> Garbage::remove_expired() {
@@ -36,6 +39,7 @@ Task<void> Garbage::remove_expired() {
 
 Task<Result<void>> Garbage::clean_partition(Place place, Offset start) {
   NARAD_CO_TRY(co_await context_.store.check());
+  NARAD_CO_TRY(const std::vector<std::string> replaced, co_await store_proof(place, start));
   const std::string prefix = place.prefix();
   const RemoteLog& remote = place.remote();
   const std::string first_kept = prefix + name_before(start);
@@ -52,14 +56,48 @@ Task<Result<void>> Garbage::clean_partition(Place place, Offset start) {
     if (!page.more) break;
     after = page.objects.back().key;
   }
+  for (const std::string& key : replaced) {
+    NARAD_CO_TRY(co_await remove(key));
+  }
   co_return ok();
+}
+
+Task<Result<std::vector<std::string>>> Garbage::store_proof(Place place, Offset start) {
+  std::vector<std::string> replaced;
+  if (context_.metastore.view()->feature_level < kFreeingFeatureLevel) co_return replaced;
+  if (!place.topic().freed_after_ms()) {
+    // The topic may have freed records before its setting was changed.
+    if (!place.row().used) co_return replaced;
+    NARAD_CO_TRY(const LocalLog local, co_await context_.logs.look(place));
+    if (local.view->settled_below == Offset(0)) co_return replaced;
+  }
+  const std::string prefix = place.prefix();
+  const SettledProof own{start, context_.metastore.view()->store_writer.excused};
+  NARAD_CO_TRY(const objstore::Page page,
+               co_await context_.store.list(prefix, cat(prefix, kSettledNameStart)));
+  bool is_stored = false;
+  for (const objstore::Object& object : page.objects) {
+    const std::string_view name = std::string_view(object.key).substr(prefix.size());
+    const std::optional<SettledProof> proof = parse_settled_name(name);
+    // A later owner may have stored a higher one. One of another history must not outlast a claim.
+    if (proof && proof->claim == own.claim && proof->below >= start) {
+      is_stored = true;
+    } else if (name.starts_with(kSettledNameStart)) {
+      replaced.push_back(object.key);
+    }
+  }
+  if (!is_stored) {
+    NARAD_CO_TRY(co_await context_.store.put(prefix + settled_name(own), objstore::content_of("")));
+  }
+  co_return replaced;
 }
 
 Task<Result<void>> Garbage::remove(std::string key) {
   if (context_.writer.deletes_through() == RaftIndex(0))
     co_return Error(Errc::conflict, "the store may have another writer");
   // Proof: the metastore has committed the deletion of the key's topic, or a start of its log
-  // beyond the object. This cluster has been the store's only writer for a while since.
+  // beyond the object, or a later proof is stored. This cluster has been the store's only writer
+  // for a while since.
   co_return co_await context_.store.remove(std::move(key));
 }
 

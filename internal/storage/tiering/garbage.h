@@ -4,6 +4,7 @@
 // on the node's loop.
 #include <map>
 #include <string>
+#include <vector>
 
 #include "internal/storage/tiering/context.h"
 #include "internal/storage/tiering/format/offset_history.h"
@@ -27,6 +28,9 @@ class Garbage {
     Nanos at{0};
   };
   Task<Result<void>> clean_partition(Place place, Offset start);
+  // Stores the SettledProof for `start`, if the partition frees its messages. Returns the keys of
+  // the proofs that this replaces.
+  Task<Result<std::vector<std::string>>> store_proof(Place place, Offset start);
   Task<Result<void>> clean_topic(std::string deleted_id);
   Task<Result<void>> remove(std::string key);
 

@@ -147,7 +147,11 @@ Task<Result<void>> Keeper::skip_forward(Place place) {
     co_return ok();
   // Proof: the store has every record of the local log, which has taken no commit since.
   NARAD_CO_TRY(co_await pin->log->skip_remote_records());
-  if (place.remote().acked != Offset(0)) (void)pin->delivery->purge(place.remote().acked);
+  if (const Offset acked = place.remote().acked; acked != Offset(0)) {
+    // A purge would count the records before the log's start as expired without an ack.
+    (void)pin->delivery->adopt({std::min(acked, place.remote().start), {}}, {});
+    (void)pin->delivery->purge(acked);
+  }
   if (pin->role) pin->role->call_followers();
   NARAD_LOG_INFO(context_.env.log, "the log continues after its records in the object store",
                  {"partition", to_string(place.id)}, {"from", held.to}, {"to", pin->log->hwm()});

@@ -5,6 +5,7 @@
 
 #include "internal/core/model/store_errors.h"
 #include "internal/storage/tiering/context.h"
+#include "internal/storage/tiering/format/settled.h"
 #include "pkg/async/timeout.h"
 #include "pkg/seglog/record_digest.h"
 
@@ -27,15 +28,17 @@ std::vector<RemoteSegment> strays_among(const RemoteLog& remote,
   return listed;
 }
 
-// One comparison of an open partition with the objects outside its chain.
+// One comparison of an open partition with the objects outside its chain. The store proves that
+// this cluster's history has freed the records below `settled`.
 class Comparison {
  public:
   Comparison(Context& context, Place place, std::shared_ptr<Partition> log,
-             const std::vector<RemoteSegment>& listed)
+             const std::vector<RemoteSegment>& listed, Offset settled)
       : context_(context),
         place_(std::move(place)),
         log_(std::move(log)),
         end_(log_->hwm()),
+        settled_(settled),
         own_(chain_of(place_.remote(), listed)),
         strays_(strays_among(place_.remote(), listed)) {
     std::ranges::copy_if(strays_, std::back_inserter(later_),
@@ -79,14 +82,29 @@ class Comparison {
   std::optional<RemoteLog> continuation() const {
     if (later_.empty()) return std::nullopt;
     RemoteLog remote = place_.remote();
-    const Offset first = std::ranges::min(later_, {}, &RemoteSegment::base).base;
+    const RemoteSegment next = std::ranges::min(later_, {}, &RemoteSegment::base);
+    const Offset first = next.base;
     if (!remote.active()) remote = starting_at(remote, {}, std::min(first, log_->local_oldest()));
     if (first > remote.end) {
-      if (!has_expired()) return std::nullopt;
+      if (is_freed_before(next)) {
+        remote.acked = std::max(remote.acked, first);
+      } else if (!has_expired()) {
+        return std::nullopt;
+      }
       remote = starting_at(remote, {}, first);  // the other history has deleted what came before
     }
     remote = with_unrecorded(remote, later_);
     return remote.end > std::max(end_, place_.remote().end) ? std::optional(remote) : std::nullopt;
+  }
+
+  // Whether the records before the object were freed, and the local ones are among them. If the
+  // object overlaps the local log, run() compares a record. Otherwise the log must have taken no
+  // commit since the backup, which would be later than the object's first.
+  bool is_freed_before(const RemoteSegment& object) const {
+    const PartitionStats stats = log_->stats();
+    return object.base <= settled_ &&
+           (object.base < end_ ||
+            (stats.appended == 0 && stats.log.last_commit <= object.first_commit));
   }
 
   // Whether the partition has no record that is within its retention.
@@ -146,6 +164,7 @@ class Comparison {
   const Place place_;
   const std::shared_ptr<Partition> log_;
   const Offset end_;  // of the local log
+  const Offset settled_;
   const Chain own_;
   const std::vector<RemoteSegment> strays_;
   std::vector<RemoteSegment> later_;  // those that end after the remote log
@@ -160,6 +179,36 @@ Task<Result<Offset>> first_of_interest(Context& context, Place place) {
   const seglog::SegmentInfo* sealed = local.sealed_at(place.remote().end);
   co_return std::min(place.remote().end,
                      sealed != nullptr ? sealed->base : local.view->active.base);
+}
+
+Task<Result<storage::Pin>> open_partition(Context& context, const Place& place) {
+  return context.partitions.open(
+      place.id, place.row().incarnation,
+      place.row().used ? storage::OpenFor::read : storage::OpenFor::commit);
+}
+
+// Takes the objects out of the remote log that were freed after a backup of the metadata. Returns
+// the partition as it is then.
+Task<Result<Place>> skip_freed(Context& context, Place place, Offset settled) {
+  const RemoteLog before = place.remote();
+  if (before.empty() || settled <= before.start) co_return place;
+  NARAD_CO_TRY(const auto listed, co_await context.store.list_segments(place.prefix(), Offset(0)));
+  const Offset start = start_after_freed(before, listed, settled);
+  if (start == before.start) co_return place;
+  NARAD_CO_TRY(co_await context.store.check_now());
+  NARAD_CO_TRY(const storage::Pin pin, co_await open_partition(context, place));
+  // Proof: the store lacks these objects, and has the statement that their records were settled.
+  (void)pin->delivery->adopt({start, {}}, {});  // or they would count as expired without an ack
+  NARAD_CO_TRY(
+      co_await context.record(place, starting_at(before, chain_of(before, listed), start)));
+  // Operator: The cluster was restored. The messages were settled after its backup, and are not
+  // delivered again.
+  NARAD_LOG_WARN(context.env.log, "objects that were freed after the backup are skipped",
+                 {"partition", to_string(place.id)}, {"from", before.start}, {"to", start});
+  std::optional<Place> now = context.here(place.id);
+  if (!now || !now->owned || !now->same_log(place))
+    co_return Error(Errc::conflict, "the partition is changing");
+  co_return std::move(*now);
 }
 
 }  // namespace
@@ -211,17 +260,18 @@ Task<Result<void>> Reconciler::reconcile(Place place) {
 
 // Without `all`, it lists only the end of the log.
 Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> progress, bool all) {
+  const std::uint64_t claim = context_.metastore.view()->store_writer.excused;
+  if (!first_claim_) first_claim_ = claim;
   Result<Offset> from = Offset(0);
   if (!all) from = co_await first_of_interest(context_, place);
   if (!from) co_return from.error();
-  NARAD_CO_TRY(const auto listed,
-               co_await context_.store.list_segments(place.prefix(), from.value()));
+  NARAD_CO_TRY(const ClusterStore::Listed found,
+               co_await context_.store.list_partition(place.prefix(), from.value()));
+  const std::vector<RemoteSegment>& listed = found.segments;
+  NARAD_CO_TRY(place, co_await skip_freed(context_, place, settled_below(found.proofs)));
   const std::vector<RemoteSegment> strays = strays_among(place.remote(), listed);
   if (strays.empty()) co_return ok();
-  const storage::OpenFor purpose =
-      place.row().used ? storage::OpenFor::read : storage::OpenFor::commit;
-  NARAD_CO_TRY(const storage::Pin pin,
-               co_await context_.partitions.open(place.id, place.row().incarnation, purpose));
+  NARAD_CO_TRY(const storage::Pin pin, co_await open_partition(context_, place));
   const Offset furthest = std::ranges::max(strays, {}, &RemoteSegment::end).end;
   decide(*progress, furthest > pin->log->view()->hwm ? Appending::refused : Appending::allowed);
   NARAD_CO_TRY(const seglog::LogViewPtr written, co_await pin->log->quiesced_view());
@@ -229,7 +279,9 @@ Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> pr
   if (!now || !now->owned || !now->same_log(place) ||
       pin->log->hwm() < std::min(furthest, written->hwm))
     co_return Error(Errc::conflict, "the partition is changing");
-  Comparison comparison(context_, *now, pin->log, listed);
+  const Offset settled =
+      std::max(settled_below(found.proofs, claim), settled_below(found.proofs, first_claim_));
+  Comparison comparison(context_, *now, pin->log, listed, settled);
   NARAD_CO_TRY(RemoteLog remote, co_await comparison.run());
   const RemoteLog& before = now->remote();
   // Below that level, no object is deleted.
@@ -241,6 +293,7 @@ Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> pr
   if (remote == before) co_return ok();
   if (!before.active() && remote.end == Offset(0))
     remote = starting_at(remote, {}, pin->log->local_oldest());
+  if (remote.acked > before.acked) (void)pin->delivery->adopt({remote.acked, {}}, {});
   NARAD_CO_TRY(co_await context_.record(*now, remote));
   if (!remote.empty() && remote.end > before.end) {
     // Operator: The node was restored, or has lost metadata. No offset is reused.

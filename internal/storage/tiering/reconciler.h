@@ -3,8 +3,9 @@
 // whole cluster may have been restored from a backup. If the store has later records of the same
 // history, the partition continues after them. Records of another history are recorded as a fork.
 // A copy of the cluster may also have uploaded offsets that the partition has passed since. So
-// after a claim of the store, every object outside the chain is compared too. Owned by the Context;
-// runs on the node's loop.
+// after a claim of the store, every object outside the chain is compared too. Missing objects that
+// the store proves to have been freed are left out of the log. Owned by the Context; runs on the
+// node's loop.
 #include <map>
 #include <memory>
 #include <optional>
@@ -51,6 +52,8 @@ class Reconciler {
 
   Context& context_;
   std::map<TopicPartition, Known> known_;
+  // StoreWriter::excused at the first comparison, which tells the history that this node is of.
+  std::optional<std::uint64_t> first_claim_;
   Event decided_;
 };
 

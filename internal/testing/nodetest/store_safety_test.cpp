@@ -66,6 +66,101 @@ TEST_F(StoreSafety, RestoredWhileTheStoreIsDown_CommitsAndKeepsTheForkUntilItIsR
   EXPECT_THAT(troubles(), IsEmpty());
 }
 
+// The backup has 80 unsettled messages, most of them in the store.
+class FreedSinceTheBackup : public StoreSafety {
+ protected:
+  void back_up_on(const std::vector<std::string>& nodes) {
+    create_tiered(nodes);
+    metastore::TopicPatch patch;
+    patch.keep_acked = kKeepAckedNone;
+    ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+    backup = back_up();
+    end_of_backup = sent.size();
+  }
+  void finish_all() {
+    ASSERT_EQ(consume_all(*this, 1, topic), sent);
+    sent.clear();
+    sim.run_for(1min);
+    ASSERT_THAT(objects(), IsEmpty());
+  }
+  std::size_t count_losses() {
+    std::size_t count = 0;
+    for (int node = 1; node <= 4; ++node)
+      count += machine(node).log().count("retention deleted records that no consumer had acked");
+    return count;
+  }
+
+  Backup backup;
+  std::size_t end_of_backup = 0;
+};
+
+TEST_F(FreedSinceTheBackup, AllObjects_AreSkippedWithoutAnOperator) {
+  back_up_on({"n2", "n3", "n4"});
+  const Offset uploaded = row().remote.end;
+  finish_all();
+  restore(backup);
+  sim.run_for(10s);
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(end_of_backup - uploaded.value()));
+  EXPECT_THAT(troubles(), Not(Contains(HasSubstr("store object"))));
+  EXPECT_EQ(count_losses(), 0U);
+}
+
+TEST_F(FreedSinceTheBackup, MoreThanItHas_TheLaterUploadsAreDeliveredAgain) {
+  back_up_on({"n2", "n3", "n4"});
+  produce(60);
+  finish_all();
+  produce(60);
+  const RemoteLog before = row().remote;
+  ASSERT_GT(before.start.value(), end_of_backup);
+  restore(backup);
+  sim.run_for(10s);
+  EXPECT_FALSE(row().remote.keeps_fork());
+  EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(before.end.minus(before.start)));
+  EXPECT_EQ(count_losses(), 0U);
+}
+
+TEST_F(FreedSinceTheBackup, RestoredClusterHasCommittedOthers_TheyAreKept) {
+  back_up_on({"n2"});
+  produce(60);
+  finish_all();
+  produce(60);
+  bucket.faults.down = true;
+  restore(backup);
+  sent = produce_some(*this, topic, 0, 3);
+  restart(2);
+  bucket.faults.down = false;
+  sim.run_for(1min);
+  EXPECT_THAT(consume_all(*this, 1, topic), IsSupersetOf(sent));
+  EXPECT_TRUE(row().remote.keeps_fork());
+}
+
+TEST_F(FreedSinceTheBackup, ObjectThatWasNotFreedIsMissingToo_ConsumersWaitForIt) {
+  back_up_on({"n2"});
+  const Offset freed = segment_of(objects().at(1)).end;
+  ASSERT_TRUE(replay(Offset(0)));  // opens the partition
+  ASSERT_TRUE(running(2).node.partitions().find_open(id)->delivery->purge(freed));
+  sim.run_for(1min);
+  ASSERT_EQ(segment_of(objects().at(0)).base, freed);
+  bucket.objects.erase(objects().at(0));
+  restore(backup);
+  sim.run_for(10s);
+  EXPECT_EQ(row().remote.start, freed);
+  EXPECT_EQ(replay(freed).error().code(), Errc::unavailable);
+}
+
+TEST_F(FreedSinceTheBackup, Proof_IsStoredBeforeTheFirstDeletionAndReplacesTheLast) {
+  back_up_on({"n2"});
+  const std::string first = objects().at(0);
+  ASSERT_TRUE(replay(Offset(0)));  // opens the partition
+  ASSERT_TRUE(running(2).node.partitions().find_open(id)->delivery->purge(Offset(sent.size())));
+  ASSERT_TRUE(sim.run_until([&] { return !bucket.objects.contains(first); }, 1min));
+  EXPECT_THAT(keys_with("/settled-"), SizeIs(1));
+  sent.clear();
+  produce(60);
+  finish_all();
+  EXPECT_THAT(keys_with("/settled-"), SizeIs(1));
+}
+
 TEST_F(StoreSafety, OldBackupIsStarted_DeletesNothingUntilAnOperatorClaimsTheStore) {
   create_tiered({"n2"});
   const Backup backup = back_up();

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "internal/storage/tiering/format/pulse.h"
+#include "internal/storage/tiering/format/settled.h"
 #include "internal/testing/simtest/disks.h"
 #include "pkg/objstore/sim/server.h"
 
@@ -255,7 +256,9 @@ std::string StoreWatch::find_orphan() const {
     }
     const std::size_t name = key.rfind('/') + 1;
     const auto start = starts.find(key.substr(0, name));
-    if (start != starts.end() && key.ends_with(tiering::kPositionName)) continue;
+    if (start != starts.end() &&
+        (key.ends_with(tiering::kPositionName) || tiering::parse_settled_name(key.substr(name))))
+      continue;
     const auto holds_key = [&key = key](const std::string& prefix) {
       return key.starts_with(prefix);
     };

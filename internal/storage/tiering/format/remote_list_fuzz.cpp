@@ -1,9 +1,11 @@
-// Arbitrary bytes as `remote.list`, and its names as the segments of a chain.
+// Arbitrary bytes as `remote.list`, and its words as the names of segments and of proofs.
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
 #include "internal/storage/tiering/format/chain.h"
 #include "internal/storage/tiering/format/list_file.h"
+#include "internal/storage/tiering/format/settled.h"
 #include "pkg/base/assert.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -11,10 +13,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace narad::tiering;
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   std::vector<RemoteSegment> segments = decode_list(text).segments;
+  std::vector<SettledProof> proofs;
   // The fuzzer cannot guess a line's checksum, so every word is also tried as a name.
   for (std::size_t at = 0; at < size;) {
     const std::string_view word = text.substr(at, text.find_first_of(" \n", at) - at);
     at += word.size() + 1;
+    if (const auto proof = parse_settled_name(word)) proofs.push_back(*proof);
     const std::optional<RemoteSegment> segment = parse_name(word);
     if (!segment) continue;
     NARAD_ASSERT(end_in_name(word) == segment->end);
@@ -23,8 +27,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const ListFile again = decode_list(encode_list(segments));
   NARAD_ASSERT(again.segments == segments && again.damaged_lines == 0);
   if (segments.empty()) return 0;
-  const Chain chain =
-      chain_of({.end = segments.back().end, .last = id_of(segments.back())}, segments);
+  const RemoteLog remote{.end = segments.back().end, .last = id_of(segments.back())};
+  const Offset settled = settled_below(proofs);
+  NARAD_ASSERT(start_after_freed(remote, segments, settled) <= std::min(settled, remote.end));
+  const Chain chain = chain_of(remote, segments);
   for (std::size_t i = 1; i < chain.segments.size(); ++i) {
     NARAD_ASSERT(chain.segments[i - 1].end < chain.segments[i].end);
   }
