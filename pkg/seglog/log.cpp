@@ -333,6 +333,12 @@ Result<void> SegmentedLog::sync_without_padding() {
   return file_->sync();
 }
 
+void SegmentedLog::remove_padding() {
+  NARAD_ASSERT(!staged_);
+  if (closed_ || latched_ || !is_padded()) return;
+  if (auto r = sync_without_padding(); !r) latch(r.error(), "a sync failed");
+}
+
 // Seals the active segment, and begins the next as begin_segment() does.
 Result<void> SegmentedLog::roll(Offset base, ByteView content) {
   rolling_ = true;

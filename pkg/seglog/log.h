@@ -214,6 +214,11 @@ class SegmentedLog {
   Result<void> persist_hwm();
   bool hwm_persisted() const { return hwm_on_disk_ == committed(); }
 
+  bool is_padded() const { return padding_.end() > 0; }
+  // Durably removes the zeros of the active segment. A failure latches the log.
+  // REQUIRES: nothing staged.
+  void remove_padding();
+
   // Removes expired segments. The view reflects the removals even if an error is returned.
   // REQUIRES: nothing staged.
   Result<RetentionOutcome> retain(const RetentionRule& rule);

@@ -382,7 +382,7 @@ Task<Result<void>> Cursor::store(Offset next) {
   }
   sequence_ = cursor.sequence;
   if (const auto open = shared_.partitions.find_open(spec_.parent.id)) {
-    open->delivery->note_cursor_stored();
+    open->delivery->note_side_file_stored();
   }
   co_return ok();
 }

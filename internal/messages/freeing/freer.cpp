@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "internal/storage/tiering/tiering_service.h"
@@ -22,8 +23,8 @@ constexpr Nanos kRequestWait = 3s;
 constexpr Nanos kFindingsLast = 1min;  // of a partition that is visited only on request
 constexpr std::size_t kVisitsMax = 16;
 constexpr int kStepsOfVisitMax = 16;
-constexpr Offset kNoFollower{UINT64_MAX};
-constexpr Offset kUnknownEnd{UINT64_MAX};
+// A step frees what it has checked, so that space comes back during a long check.
+constexpr std::uint64_t kCheckedBytesOfStep = 64U << 20U;
 
 // A topic whose settled messages stay as long as its others has work only if space is short.
 bool needs_visits(const Topic& topic) {
@@ -50,8 +51,12 @@ struct Freer::Visit {
   bool frees() const {
     return plan.free_below > (row.remote.active() ? row.remote.start : found.log.oldest());
   }
+  bool lacks_attach_offsets() const {
+    return topic.fanout_only && !metastore::replace_lost_offsets(*view, id, Offset(0)).empty();
+  }
   bool has_work() const {
-    return frees() || plan.seal || plan.copied > Offset(0) || plan.carry_below > Offset(0);
+    return frees() || lacks_attach_offsets() || plan.seal || plan.copied > Offset(0) ||
+           plan.carry_below > Offset(0);
   }
 };
 
@@ -63,6 +68,7 @@ Freer::Freer(Env& env, Uses uses)
         return row.used && row.owner_node == self && needs_visits(topic);
       }),
       visit_ended_(env),
+      checking_(env),
       tasks_(env) {}
 
 // ---- scheduling --------------------------------------------------------------------------------
@@ -92,8 +98,12 @@ void Freer::follow_metadata() {
     if (std::exchange(entry->topic_changed_at, topic.changed_at) != topic.changed_at)
       entry->due = earliest_ = Nanos(0);
   });
-  std::erase_if(entries_, [this](const auto& item) {
-    return !item.second->busy && find_recent(item.first) == nullptr;
+  std::erase_if(entries_, [&](const auto& item) {
+    const auto& [id, entry] = item;
+    const Assignment* row = view->assignment(id.topic, id.partition);
+    const bool has_marks =
+        !entry->marks.empty() && row != nullptr && row->incarnation == entry->incarnation;
+    return !entry->busy && !has_marks && find_recent(id) == nullptr;
   });
 }
 
@@ -222,6 +232,11 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   NARAD_CO_TRY(Survey found, co_await survey(env_, uses_.partitions, view, id, terms));
   terms.room = found.available / 2;
   LogFacts& log = found.log;
+  // A mark that is not stored is lost when the log closes, and only a check can find it again.
+  for (const Offset mark : found.marks) {
+    if (!found.owned || !found.owned->log->unmarked().contains(mark)) entry.marks.insert(mark);
+  }
+  entry.marks.erase(entry.marks.begin(), entry.marks.lower_bound(log.oldest()));
   // The files do not tell which records are delayed, and that does not change while they are
   // closed.
   if (found.owned) entry.first_due = log.uncarried;
@@ -288,7 +303,7 @@ void Freer::schedule_next_visit(const Visit& visit, const Terms& terms, Entry& e
 }
 
 Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offset wanted) {
-  NARAD_CO_TRY(const Visit visit, co_await make_plan(id, entry, wanted));
+  NARAD_CO_TRY(Visit visit, co_await make_plan(id, entry, wanted));
   const bool follower_lags = entry.lagging < visit.found.log.settled_below;
   if (!visit.has_work() && !follower_lags) co_return false;
   NARAD_CO_TRY(const storage::Pin pin,
@@ -297,10 +312,16 @@ Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offs
   if (pin.shared() != visit.found.owned) co_return true;
   entry.lagging = kNoFollower;
   if (follower_lags && pin->role) pin->role->call_followers();
+  if (visit.lacks_attach_offsets()) {
+    NARAD_CO_TRY(co_await replace_lost_offsets(visit));
+    co_return true;
+  }
+  NARAD_CO_TRY(const bool postponed, co_await check_inherited(visit, entry));
   const Plan& plan = visit.plan;
   if (visit.frees() || plan.copied > Offset(0)) {
     NARAD_CO_TRY(co_await free_segments(visit, entry));
   }
+  if (postponed) co_return true;
   if (plan.seal) {
     NARAD_CO_TRY(co_await seal(visit));
   }
@@ -309,6 +330,43 @@ Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offs
   }
   // A busy partition always has more to free, which can wait for the next tick.
   co_return plan.seal || plan.carry_below > Offset(0);
+}
+
+Task<Result<void>> Freer::replace_lost_offsets(const Visit& visit) {
+  const Partition& log = *visit.found.owned->log;
+  // Until then, another replica may turn out to have a longer log.
+  if (!log.accepts_commits()) co_return Error(Errc::unavailable, "the partition takes no commits");
+  const Offset end = std::max(log.view()->hwm, visit.row.remote.end);
+  for (metastore::AttachChild& one : metastore::replace_lost_offsets(*visit.view, visit.id, end)) {
+    metastore::Command command = std::move(one);
+    NARAD_CO_TRY(metastore::require_done(co_await uses_.metastore.propose(std::move(command))));
+  }
+  co_return ok();
+}
+
+// The log knows what its readers have skipped since it was opened. Before that, an earlier release
+// or an owner that could not store the mark may have skipped a record.
+Task<Result<bool>> Freer::check_inherited(Visit& visit, Entry& entry) {
+  const storage::OpenPartition& owned = *visit.found.owned;
+  // A repair does not change an uploaded record.
+  const delivery::OffsetRun range{std::max(entry.checked_below, visit.row.remote.end),
+                                  std::min(owned.end_at_open, visit.plan.free_below)};
+  std::uint64_t bytes = 0;
+  for (const auto& segment : segments_in_doubt(visit.found.log, range, entry.marks)) {
+    if (bytes < kCheckedBytesOfStep) {
+      const Mutex::Guard turn = co_await checking_.lock();
+      NARAD_CO_TRY(const auto unreadable, co_await find_unreadable(env_, owned.log, segment));
+      if (owned.log->closed()) co_return Error(Errc::unavailable, "the log has been closed");
+      if (unreadable) co_await owned.log->mark_unreadable(*unreadable);
+      if (!unreadable) entry.checked_below = segment.end;
+    }
+    if (entry.checked_below < segment.end) {
+      visit.plan.free_below = segment.base;
+      co_return true;
+    }
+    bytes += segment.bytes;
+  }
+  co_return false;
 }
 
 Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {

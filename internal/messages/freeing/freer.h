@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "internal/cluster/metastore/selection.h"
 #include "internal/core/wire/freeing_messages.h"
@@ -31,6 +32,9 @@ class Freer {
   std::uint64_t kept_bytes(const TopicPartition& id) const;
 
  private:
+  static constexpr Offset kNoFollower{UINT64_MAX};
+  static constexpr Offset kUnknownEnd{UINT64_MAX};
+
   // What a visit depends on, apart from the time and the settings.
   struct Progress {
     std::uint64_t opening = 0;
@@ -46,20 +50,24 @@ class Freer {
     bool busy = false;
     Nanos due{0};  // by the monotonic clock
     Progress seen = {};
-    Offset wanted{0};            // Terms::wanted, for the next visit
-    Offset lagging{UINT64_MAX};  // the oldest offset of a follower that has asked for space
+    Offset wanted{0};              // Terms::wanted, for the next visit
+    Offset lagging = kNoFollower;  // the oldest offset of a follower that has asked for space
     std::optional<Offset> obstacle = {};   // of the last carry
     std::uint64_t changes_made = 0;        // Delivery::changes_made() at the last visit
     std::optional<Offset> first_due = {};  // when the partition was last open
     std::uint64_t carried_bytes = 0;
     // No carried copy lies beyond it. After a carry, and in a new period of ownership, it is
     // unknown until the open partition shows where its log ends.
-    Offset copies_end{UINT64_MAX};
+    Offset copies_end = kUnknownEnd;
     RaftIndex owned_by_move{0};
     // The unsettled records below `examined` are those that no child gets. That holds for one
     // version of the assignment and one LogFacts::copied_from.
     Offset examined{0};
     std::pair<RaftIndex, Offset> examined_with = {};
+    // The segments below it have been checked for records that were skipped without a mark.
+    Offset checked_below{0};
+    // The marks that visits have found. They stay here when an operator removes their files.
+    std::set<Offset> marks = {};
     HeldSpace held = {};
     std::uint64_t kept_bytes = 0;
     Nanos visited_at{0};
@@ -79,6 +87,10 @@ class Freer {
   Terms terms_for(const Topic& topic, const Entry& entry, Offset wanted) const;
   Task<void> add_objects(TopicPartition id, LogFacts& log);
   void schedule_next_visit(const Visit& visit, const Terms& terms, Entry& entry) const;
+  Task<Result<void>> replace_lost_offsets(const Visit& visit);
+  // Lowers the plan's `free_below` to the end of the segments that are known to hold no unreadable
+  // record. Returns whether it has.
+  Task<Result<bool>> check_inherited(Visit& visit, Entry& entry);
   Task<Result<void>> free_segments(const Visit& visit, Entry& entry);
   Task<Result<void>> seal(const Visit& visit);
   Task<Result<void>> carry(const Visit& visit, Entry& entry);
@@ -93,6 +105,7 @@ class Freer {
   std::deque<std::pair<TopicPartition, EntryPtr>> waiting_;  // all of them are busy
   std::size_t workers_ = 0;
   Event visit_ended_;
+  Mutex checking_;  // one segment at a time, so that commits find free threads
   TaskGroup tasks_;
 };
 

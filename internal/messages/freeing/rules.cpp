@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "internal/core/model/disk_space.h"
+
 namespace narad::freeing {
 namespace {
 
@@ -12,7 +14,7 @@ using seglog::SegmentInfo;
 // delayed messages hold, and how often they are written again.
 constexpr std::uint64_t kCarryGainPercent = 400;
 constexpr std::uint64_t kCarryGainPercentIfShort = 125;
-// WALs and mirrors leave a twentieth of a disk free. Freeing begins as much earlier, within this.
+// WALs and mirrors leave a share of a disk free. Freeing begins as much earlier, within this.
 constexpr std::uint64_t kLeadBytesMax = std::uint64_t{2} << 30;
 
 std::uint64_t records_of(const SegmentInfo& segment) { return segment.end.minus(segment.base); }
@@ -168,6 +170,18 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
   return plan;
 }
 
+std::vector<SegmentInfo> segments_in_doubt(const LogFacts& log, delivery::OffsetRun range,
+                                           const std::set<Offset>& marks) {
+  std::vector<SegmentInfo> found;
+  for (std::size_t i = log.objects; i + 1 < log.segments.size(); ++i) {
+    const SegmentInfo& segment = log.segments[i];
+    if (std::max(segment.base, range.begin) < std::min(segment.end, range.end) &&
+        marks.lower_bound(segment.base) == marks.lower_bound(segment.end))
+      found.push_back(segment);
+  }
+  return found;
+}
+
 void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vector<Offer>& offers) {
   terms.wanted = log.end();
   const Offset floor = floor_of(log), frontier = frontier_of(log);
@@ -196,14 +210,14 @@ std::vector<Offer> choose_offers(std::vector<Offer> offers, std::uint64_t bytes)
 }
 
 std::uint64_t shortfall(std::uint64_t total, std::uint64_t available) {
-  const std::uint64_t lead = std::min(total / 20, kLeadBytesMax);
+  const std::uint64_t kept = kept_free_bytes(total), lead = std::min(kept, kLeadBytesMax);
   // Freeing half a lead more leaves time until the next round.
-  return available < total / 20 + lead ? total / 20 + lead + lead / 2 - available : 0;
+  return available < kept + lead ? kept + lead + lead / 2 - available : 0;
 }
 
 bool is_refusing(std::uint64_t total, std::uint64_t available) {
   constexpr std::uint64_t kWriteBytesMax = 32U << 20U;
-  return available < total / 20 + std::min(kWriteBytesMax, total / 5);
+  return available < kept_free_bytes(total) + std::min(kWriteBytesMax, total / 5);
 }
 
 }  // namespace narad::freeing

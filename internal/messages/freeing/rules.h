@@ -3,6 +3,7 @@
 // See docs/internals/freeing.md. Pure.
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -73,6 +74,11 @@ struct Plan {
 Offset floor_of(const LogFacts& log);
 bool is_old_enough(const seglog::SegmentInfo& segment, const LogFacts& log, const Terms& terms);
 Plan plan_freeing(const LogFacts& log, const Terms& terms);
+
+// Returns the sealed local segments with offsets in `range` that have none of these marks. Their
+// records may have been skipped as unreadable without a mark.
+std::vector<seglog::SegmentInfo> segments_in_doubt(const LogFacts& log, delivery::OffsetRun range,
+                                                   const std::set<Offset>& marks);
 
 // A segment that a replica could give up if space is short.
 struct Offer {

@@ -30,6 +30,22 @@ LogFacts all_acked_but(std::uint64_t begin, std::uint64_t end) {
 constexpr Terms kAtOnce{.kept_after = kAnyTime, .gain_min = 500};
 constexpr Terms kWithCarries{.kept_after = kAnyTime, .may_carry = true, .gain_min = 500};
 
+TEST(FreeingRules, SegmentsInDoubt_AreTheSealedLocalOnesInTheRangeWithoutAMark) {
+  LogFacts log = acked_below(400);
+  const auto bases = [&](std::uint64_t begin, std::uint64_t end, const std::set<Offset>& marks) {
+    std::vector<std::uint64_t> found;
+    for (const auto& segment : segments_in_doubt(log, {Offset(begin), Offset(end)}, marks))
+      found.push_back(segment.base.value());
+    return found;
+  };
+  EXPECT_THAT(bases(0, 400, {}), ElementsAre(0, 100, 200));
+  EXPECT_THAT(bases(100, 201, {}), ElementsAre(100, 200));
+  EXPECT_THAT(bases(0, 400, {Offset(100)}), ElementsAre(0, 200));
+  EXPECT_THAT(bases(150, 120, {}), ElementsAre());
+  log.objects = 2;
+  EXPECT_THAT(bases(0, 400, {}), ElementsAre(200));
+}
+
 TEST(FreeingRules, Frontier_FreesOnlyWholeSegmentsBelowIt) {
   EXPECT_EQ(plan_freeing(acked_below(99), kAtOnce).free_below, Offset(0));
   EXPECT_EQ(plan_freeing(acked_below(100), kAtOnce).free_below, Offset(100));

@@ -1,16 +1,20 @@
 #include "internal/messages/freeing/survey.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "internal/storage/delivery/consumer_files.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "pkg/seglog/closed_log.h"
+#include "pkg/seglog/read.h"
 #include "pkg/seglog/retention.h"
 
 namespace narad::freeing {
 namespace {
+
+constexpr std::uint64_t kCheckedBytesOfJob = 4U << 20U;
 
 // Returns the latest time of a file that is `age_ms` old by the trusted clock.
 UnixMillis time_before(storage::ClockWatch& clock, std::int64_t age_ms) {
@@ -49,9 +53,11 @@ Result<LogFacts> facts_in_files(FileSystem& fs, const std::string& directory, In
 }
 
 Result<void> add_obstacles(FileSystem& fs, const std::string& directory, Incarnation topic,
-                           const std::vector<fanout::PartitionLink>& links, LogFacts& log) {
+                           const std::vector<fanout::PartitionLink>& links, Survey& found) {
+  LogFacts& log = found.log;
   NARAD_TRY(const std::vector<Offset> marks, seglog::unreadable_marks(fs, directory));
-  if (const auto first = std::ranges::lower_bound(marks, log.oldest()); first != marks.end())
+  found.marks.insert(marks.begin(), marks.end());
+  if (const auto first = found.marks.lower_bound(log.oldest()); first != found.marks.end())
     log.unreadable = *first;
   if (links.empty()) return ok();
   NARAD_TRY(const fanout::LinkFiles files, fanout::read_link_files(fs, directory, topic));
@@ -106,11 +112,13 @@ Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore
   auto job = [&fs = env.fs, directory = datadir::partition_path(*disk, id),
               topic = row->incarnation, links = fanout::partition_links(*view, id),
               known = owned ? std::optional(facts_in_memory(*owned)) : std::nullopt, deleting,
+              unmarked = owned ? owned->log->unmarked() : std::set<Offset>(),
               now = env.clock.wall_millis()]() -> Result<Survey> {
     Survey found;
+    found.marks = unmarked;
     NARAD_TRY(found.log, known ? Result<LogFacts>(*known) : facts_in_files(fs, directory, topic));
     found.log.acks.frontier = std::max(found.log.acks.frontier, found.log.settled_below);
-    NARAD_TRY(add_obstacles(fs, directory, topic, links, found.log));
+    NARAD_TRY(add_obstacles(fs, directory, topic, links, found));
     if (deleting) {
       NARAD_TRY(check_ages(fs, directory, *deleting, now, found.log));
     }
@@ -122,6 +130,34 @@ Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore
   NARAD_CO_TRY(Survey found, co_await blocking(env, "freeing: survey", std::move(job)));
   found.owned = std::move(owned);
   co_return found;
+}
+
+Task<Result<std::optional<Offset>>> find_unreadable(Env& env, std::shared_ptr<Partition> log,
+                                                    seglog::SegmentInfo segment) {
+  seglog::ReadRequest request;
+  request.from = segment.base;
+  request.bytes_soft_max = kCheckedBytesOfJob;
+  for (std::optional<Offset> failed_at; request.from < segment.end;) {
+    request.records_soft_max = segment.end.minus(request.from);
+    auto job = [&fs = env.fs, directory = log->directory(), view = log->view(), request] {
+      return seglog::read_records(fs, directory, *view, request, [](auto&&...) {});
+    };
+    auto read = co_await blocking(env, "freeing: check a segment", std::move(job));
+    if (!read) {
+      if (read.error().code() != Errc::not_found && read.error().os_errno() != EIO)
+        co_return read.error();
+      // One failure does not show that a sector is bad, or that retention has not taken the file.
+      if (std::exchange(failed_at, request.from) == request.from) co_return failed_at;
+      continue;
+    }
+    seglog::ReadOutcome& outcome = read.value();
+    if (!outcome.lost.empty() && outcome.lost.front().from < segment.end)
+      co_return std::optional(outcome.lost.front().from);
+    request.from = outcome.next;
+    request.position = outcome.position;
+    request.index = std::move(outcome.index);
+  }
+  co_return std::optional<Offset>();
 }
 
 }  // namespace narad::freeing

@@ -1,7 +1,9 @@
 #pragma once
 // Gathers the facts about a local replica for the rules of freeing. It opens no partition, and
-// changes nothing. Runs on the node's loop, with one blocking job for each replica.
+// changes nothing. Runs on the node's loop, and reads files in blocking jobs.
 #include <memory>
+#include <optional>
+#include <set>
 
 #include "internal/cluster/metastore/state.h"
 #include "internal/messages/freeing/rules.h"
@@ -14,6 +16,7 @@ struct Survey {
   LogFacts log;
   // The partition that the facts come from, or null if they come from its files.
   std::shared_ptr<storage::OpenPartition> owned;
+  std::set<Offset> marks;       // of unreadable records, including those that are not stored yet
   std::uint64_t volume = 0;     // FileStat::volume
   std::uint64_t available = 0;  // bytes on it
 };
@@ -26,5 +29,10 @@ Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gai
 // Errors: those of the file system, and unavailable if the disk cannot be used.
 Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore::ViewPtr view,
                             TopicPartition id, std::optional<Terms> deleting);
+
+// Reads a sealed segment in several jobs, and returns its first record that cannot be read. It
+// repairs nothing. Errors: those of the file system that do not come from the segment's file.
+Task<Result<std::optional<Offset>>> find_unreadable(Env& env, std::shared_ptr<Partition> log,
+                                                    seglog::SegmentInfo segment);
 
 }  // namespace narad::freeing

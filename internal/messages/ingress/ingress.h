@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "internal/core/model/backlog.h"
+#include "internal/core/model/disk_space.h"
 #include "internal/messages/ingress/claim.h"
 #include "internal/messages/ingress/mirroring.h"
 #include "pkg/async/event.h"
@@ -31,15 +32,15 @@
 namespace narad::ingress {
 
 struct Options {
-  std::string directory;                          // "<data>/ingress"; created if absent
-  std::uint64_t max_backlog_bytes = 10ull << 30;  // of WAL segments on disk
-  std::uint64_t segment_bytes_max = 16u << 20;    // roll before a write that would pass it
-  std::uint64_t preallocate_bytes = 512u << 10;   // step in which space is preallocated
-  std::uint64_t group_bytes_max = 8u << 20;       // accept() waits while a group is this full
-  std::uint64_t memory_bytes_max = 64u << 20;     // durable records kept for the dispatcher
-  std::uint32_t min_free_percent = 5;             // share of the disk that is kept free
-  Nanos open_retry = std::chrono::seconds(10);    // after opening failed with a transient error
-  Nanos refusal_retry = std::chrono::seconds(1);  // after a write failed
+  std::string directory;                              // "<data>/ingress"; created if absent
+  std::uint64_t max_backlog_bytes = 10ull << 30;      // of WAL segments on disk
+  std::uint64_t segment_bytes_max = 16u << 20;        // roll before a write that would pass it
+  std::uint64_t preallocate_bytes = 512u << 10;       // step in which space is preallocated
+  std::uint64_t group_bytes_max = 8u << 20;           // accept() waits while a group is this full
+  std::uint64_t memory_bytes_max = 64u << 20;         // durable records kept for the dispatcher
+  std::uint32_t min_free_percent = kKeptFreePercent;  // of the disk
+  Nanos open_retry = std::chrono::seconds(10);        // after opening failed with a transient error
+  Nanos refusal_retry = std::chrono::seconds(1);      // after a write failed
   // Minimum time between checkpoint writes. An idle, fully dispatched WAL shrinks below 1 MiB after
   // two intervals.
   Nanos checkpoint_interval = std::chrono::seconds(1);

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "internal/core/model/backlog.h"
+#include "internal/core/model/disk_space.h"
 #include "internal/messages/ingress/wal_format.h"
 #include "pkg/env/fs.h"
 
@@ -31,7 +32,7 @@ struct WalOptions {
   std::string directory;
   std::uint64_t segment_bytes_max = 16u << 20;  // roll before a write that would pass it
   std::uint64_t preallocate_bytes = 512u << 10;
-  std::uint32_t min_free_percent = 5;  // share of the disk that segments must leave free
+  std::uint32_t min_free_percent = kKeptFreePercent;  // segments must leave that much free
 };
 
 // A larger file cannot be a segment.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disk_space.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
@@ -59,8 +60,8 @@ bool check_filling(const DiskLoad& load, Collector& out) {
                          format_bytes(d.total_bytes), " free");
   if (load.sum.finished_bytes > 0)
     text += cat(", and ", format_bytes(load.sum.finished_bytes), " is finished work");
-  // A disk with less than a twentieth left refuses messages, so freeing has not helped it.
-  const bool relieved = !full && d.available_bytes >= d.total_bytes / 20;
+  // Freeing has not helped a disk that refuses messages.
+  const bool relieved = !full && d.available_bytes >= kept_free_bytes(d.total_bytes);
   if (relieved) used = used_share(d, d.available_bytes + load.sum.freeable_bytes);
   if (used < kDiskWarningShare) {
     out.add({Severity::warning, "disk_filling",
@@ -84,7 +85,7 @@ bool check_filling(const DiskLoad& load, Collector& out) {
 // Returns whether the disk will fill.
 bool check_growth(const DiskLoad& load, Collector& out) {
   const DiskFacts& d = *load.disk;
-  const std::uint64_t reserved = d.total_bytes / 20;
+  const std::uint64_t reserved = kept_free_bytes(d.total_bytes);
   if (d.total_bytes == 0 || d.fault == disk_fault::kFull || d.available_bytes < reserved)
     return false;
   const std::uint64_t room = d.available_bytes - reserved + load.sum.freeable_bytes;
@@ -151,7 +152,8 @@ bool holds_much(const QueueFacts& q, const DiskLoads& disks) {
     const auto at = disks.find({share.node, share.disk});
     if (at == disks.end() || at->second->disk->total_bytes == 0) return false;
     const DiskLoad& load = *at->second;
-    return q.held.bytes > (load.at_risk ? load.noticeable_bytes() : load.disk->total_bytes / 20);
+    return q.held.bytes >
+           (load.at_risk ? load.noticeable_bytes() : kept_free_bytes(load.disk->total_bytes));
   });
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/model/disk_space.h"
 #include "internal/replication/mirror/format.h"
 #include "pkg/base/text.h"
 
@@ -11,7 +12,6 @@ namespace {
 
 constexpr std::uint64_t kWaitingBytesMax = 128u << 20;
 constexpr std::uint64_t kStoredBytesMax = 1u << 30;  // a larger file is not ours
-constexpr std::uint64_t kKeptFreePercent = 5;
 constexpr Nanos kDiskRetry = std::chrono::seconds(1);
 
 struct Listed {

@@ -47,6 +47,12 @@ Result<fanout::LinkRecords> stored_cursors(FileSystem& fs, const std::string& di
   return std::move(files.records);
 }
 
+Result<std::vector<Offset>> marks_to_copy(FileSystem& fs, const std::string& directory) {
+  NARAD_TRY(std::vector<Offset> marks, seglog::unreadable_marks(fs, directory));
+  marks.resize(std::min(marks.size(), Listing::kUnreadableMarksMax));
+  return marks;
+}
+
 }  // namespace
 
 ConsumerCapture::ConsumerCapture(Env& env, const std::shared_ptr<storage::OpenPartition>& opened)
@@ -72,36 +78,37 @@ Task<Result<std::string>> ConsumerCapture::capture() {
   const auto opened = opened_.lock();
   if (!opened) co_return Error(Errc::unavailable, "the partition has been closed");
   delivery::Delivery& consumers = *opened->delivery;
-  const std::uint64_t cursor_changes = consumers.changes().cursors;
-  if (!captured_ || captured_->cursors != cursor_changes) {
+  const delivery::StateChanges changes = consumers.changes();
+  // The positions come before the marks, so that they skip no record whose mark the copy lacks.
+  ConsumerCopy copy;
+  copy.history = consumers.history(delivery::HistoryScope::full);
+  copy.positions = consumers.positions();
+  const UnixMillis taken_at = env_.clock.wall_millis();
+  if (!captured_ || captured_->cursors != changes.cursors) {
     const Offset end = opened->log->view()->hwm;
     auto job = [&fs = env_.fs, directory = opened->directory,
                 parent = opened->incarnation]() -> Result<ConsumerCopy> {
       ConsumerCopy stored;
       NARAD_TRY(fanout::LinkRecords links, stored_cursors(fs, directory, parent));
       stored.cursors = std::move(links.cursors);
-      NARAD_TRY(stored.unreadable, seglog::unreadable_marks(fs, directory));
+      NARAD_TRY(stored.unreadable, marks_to_copy(fs, directory));
       return stored;
     };
     NARAD_CO_TRY(ConsumerCopy stored,
                  co_await blocking(env_, "read cursors for followers", std::move(job)));
     cursors_ = std::move(stored.cursors);
     unreadable_ = std::move(stored.unreadable);
-    unreadable_.resize(std::min(unreadable_.size(), Listing::kUnreadableMarksMax));
     // If the log has lost its end, other records will get the offsets above it.
     for (fanout::FanoutCursor& cursor : cursors_) cursor.next = std::min(cursor.next, end);
   }
-  ConsumerCopy copy;
-  copy.history = consumers.history(delivery::HistoryScope::full);
-  copy.positions = consumers.positions();
   copy.cursors = cursors_;
   copy.unreadable = unreadable_;
-  captured_ = {consumers.changes().consumers, cursor_changes};
+  captured_ = changes;
 
   auto& runs = copy.positions.acked_ahead;
   runs.resize(std::min(runs.size(), kCopiedAckRunsMax));
   if (copy == ConsumerCopy{}) co_return std::string();
-  if (!copy.history.counts.empty()) copy.taken_at = env_.clock.wall_millis();
+  if (!copy.history.counts.empty()) copy.taken_at = taken_at;
   co_return encode_consumer_copy(copy, opened->incarnation);
 }
 
@@ -194,6 +201,7 @@ Result<std::string> offer_consumers(FileSystem& fs, const std::string& directory
   }
   auto& runs = stored.copy.positions.acked_ahead;
   runs.resize(std::min(runs.size(), kCopiedAckRunsMax));
+  NARAD_TRY(stored.copy.unreadable, marks_to_copy(fs, directory));
   std::string bytes = encode_consumer_copy(stored.copy, incarnation);
   if (stored.damaged) {
     NARAD_TRY(store_consumer_copy(fs, directory, incarnation, bytes, now));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/core/model/data_missing.h"
+#include "internal/core/model/disk_space.h"
 #include "internal/replication/replicas/follower_expiry.h"
 #include "internal/replication/replicas/replica_files.h"
 #include "internal/storage/delivery/journal/lease_journal.h"
@@ -137,9 +138,21 @@ Task<Result<HeldLeases>> FollowerRole::take_leases(AppendCall& call, bool log_is
     auto job = [file, update = std::move(update)] { return file->follow(update); };
     NARAD_CO_TRY(co_await blocking(env_, "follower leases", std::move(job)));
     confirmed_.note(log_->name(), {incarnation_, reset_}, file->written());
+    if ((trim_due_ || file->is_padded()) && !stopped_ &&
+        !std::exchange(trim_due_, env_.clock.mono() + kPaddingKept))
+      tasks_.spawn("follower: padding", trim_leases_later());
   }
   if (file->written().epoch == call.to.epoch.value()) held.sequence = file->written().sequence;
   co_return held;
+}
+
+Task<void> FollowerRole::trim_leases_later() {
+  while (env_.clock.mono() < *trim_due_) co_await sleep_for(env_, *trim_due_ - env_.clock.mono());
+  // Jobs under either lock write the file. stop() waits for the first before it cancels this task.
+  const auto consumers_turn = co_await storing_.lock();
+  const auto leases_turn = co_await storing_leases_.lock();
+  trim_due_.reset();
+  if (!stopped_) co_await delivery::remove_padding(env_, leases_);
 }
 
 bool FollowerRole::checks_expiry_below(Offset oldest) {

@@ -45,6 +45,7 @@ class FollowerRole final : public storage::ReplicaRole {
 
  private:
   Task<void> store_later();
+  Task<void> trim_leases_later();
 
   Env& env_;
   storage::ConfirmedLeases& confirmed_;
@@ -61,6 +62,7 @@ class FollowerRole final : public storage::ReplicaRole {
   bool stopped_ = false;
   Mutex storing_;
   std::shared_ptr<delivery::LeaseFile> leases_;  // shared with its job; null until it is needed
+  std::optional<Nanos> trim_due_;                // set while trim_leases_later() runs
   Mutex storing_leases_;
   TaskGroup tasks_;
 };

@@ -120,6 +120,12 @@ Task<void> Owner::merge_offers() {
 }
 
 Task<void> Owner::merge(ConsumerCopy offer) {
+  // The offer's acks include the records that were skipped. A mark below this node's own position
+  // is here already, or an operator has removed it.
+  const Offset frontier = delivery_->stats().frontier;
+  for (const Offset offset : offer.unreadable) {
+    if (offset >= frontier && offset < log_->hwm()) co_await log_->mark_unreadable(offset);
+  }
   bool news = delivery_->adopt(offer.positions, offer.history);
   const std::vector<ChildLink> links = fanout::links_of(*context_.metastore.view(), id_.topic);
   std::erase_if(offer.cursors, [&](const fanout::FanoutCursor& cursor) {
@@ -132,7 +138,7 @@ Task<void> Owner::merge(ConsumerCopy offer) {
     };
     const auto restored = co_await blocking(context_.env, "restore cursors", std::move(job));
     if (restored && restored.value()) {
-      delivery_->note_cursor_stored();
+      delivery_->note_side_file_stored();
       news = true;
     }
   }

@@ -426,7 +426,7 @@ StateChanges Delivery::changes() const { return state_->changes; }
 
 Event& Delivery::state_changed() { return state_->state_changed; }
 
-void Delivery::note_cursor_stored() {
+void Delivery::note_side_file_stored() {
   ++state_->changes.cursors;
   state_->state_changed.notify_all();
 }

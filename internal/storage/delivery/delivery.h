@@ -265,7 +265,7 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   Event& state_changed();
   // Call after a fan-out cursor of this partition, or a mark of an unreadable record, has been
   // stored.
-  void note_cursor_stored();
+  void note_side_file_stored();
 
   // Refuses new calls, waits for running ones, and writes a final snapshot. Idempotent. Returns the
   // result of the last write. The delivery is closed even if that failed, and records whose acks

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "internal/core/model/disk_space.h"
 #include "internal/storage/partition_log/errors.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -195,7 +196,12 @@ LogId Partition::id() const { return view_->log; }
 
 void Partition::take_log_state() {
   log_->set_committed(committed_below_);
-  view_ = log_->view();
+  const seglog::LogViewPtr before = std::exchange(view_, log_->view());
+  if (!log_->is_padded() || log_->latched()) {
+    trim_due_.reset();
+  } else if (!trim_due_ || before->hwm != view_->hwm) {
+    trim_due_ = env_.clock.mono() + kPaddingKept;
+  }
   log_stats_ = log_->stats();
   if (!hwm_due_ && !log_->hwm_persisted()) hwm_due_ = env_.clock.mono() + options_.hwm_interval;
   const bool was_latched = latched();
@@ -509,8 +515,11 @@ Task<Result<bool>> Partition::repair_segment(Offset segment) {
 
 std::optional<Nanos> Partition::due() const {
   if (log_->open_report().read_only) return std::nullopt;  // only reopening it helps
-  if (latched()) return hwm_due_ ? std::min(repair_due_, *hwm_due_) : repair_due_;
-  return hwm_due_;
+  std::optional<Nanos> first = latched() ? std::optional(repair_due_) : std::nullopt;
+  for (const std::optional<Nanos>& other : {hwm_due_, trim_due_, marks_due_}) {
+    if (other && (!first || *other < *first)) first = other;
+  }
+  return first;
 }
 
 Task<void> Partition::maintain() {
@@ -531,6 +540,19 @@ Task<void> Partition::maintain() {
     }
     take_log_state();
   }
+  if (trim_due_ && *trim_due_ <= now) {
+    auto trim = [log = log_] {
+      log->remove_padding();
+      return ok();
+    };
+    (void)co_await blocking(env_, "partition.trim", std::move(trim));
+    take_log_state();
+  }
+  if (marks_due_ && *marks_due_ <= now) {
+    marks_due_.reset();
+    for (const std::set<Offset> again = unmarked_; const Offset offset : again)
+      co_await mark_unreadable(offset);
+  }
   if (latched() && repair_due_ <= now) {
     auto repair = [log = log_] { return log->repair(); };
     auto repaired = co_await blocking(env_, "partition.repair", std::move(repair));
@@ -547,6 +569,18 @@ Task<void> Partition::maintain() {
                      {"partition", to_string(name())}, {"error", repaired.error()});
     }
   }
+}
+
+Task<void> Partition::mark_unreadable(Offset offset) {
+  if (!options_.mark_unreadable) co_return;
+  if (offset < local_oldest() || co_await options_.mark_unreadable(offset)) {
+    unmarked_.erase(offset);
+    co_return;
+  }
+  unmarked_.insert(offset);
+  if (marks_due_ || closing_) co_return;
+  marks_due_ = env_.clock.mono() + options_.repair_interval;
+  wake_worker();
 }
 
 Task<void> Partition::close_log() {

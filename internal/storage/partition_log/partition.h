@@ -18,6 +18,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -111,8 +112,9 @@ struct PartitionOptions {
   bool replicated = false;
   SegmentRepair repair;                   // may be empty
   std::shared_ptr<RemoteRecords> remote;  // null: the log is never tiered
-  // Is told of a local record that cannot be read, before the reader is. May be empty.
-  std::function<Task<void>(Offset)> on_unreadable;
+  // Stores the mark of a local record that cannot be read, before the reader learns of that record.
+  // If it returns false, it is called again every `repair_interval`. May be empty.
+  std::function<Task<bool>(Offset)> mark_unreadable;
 };
 
 struct PartitionStats {
@@ -228,6 +230,9 @@ class Partition {
   Task<Result<void>> give_up_from(Offset end);
   // When the running write began; nullopt if there is none.
   std::optional<Nanos> writing_since() const { return writing_since_; }
+  // Calls PartitionOptions::mark_unreadable. unmarked() has the records for which that has failed.
+  Task<void> mark_unreadable(Offset offset);
+  const std::set<Offset>& unmarked() const { return unmarked_; }
   // Calls PartitionOptions::repair. Returns false if there is none.
   Task<Result<bool>> repair_segment(Offset segment);
 
@@ -295,8 +300,7 @@ class Partition {
   void report_if_late(Offset hwm_before) const;
   void finish_committed(Offset hwm_before);
   void finish(Request& request, Result<CommitOutcome> result);
-  // Returns the monotonic time of the next `hwm` write or repair attempt, or nullopt if none is
-  // needed.
+  // Returns the monotonic time at which maintain() has work, or nullopt if it has none.
   std::optional<Nanos> due() const;
   Task<void> maintain();
   void take_log_state();
@@ -345,6 +349,9 @@ class Partition {
   Nanos repair_due_{0};                     // while latched
   std::optional<Nanos> hwm_due_at_latest_;  // however often a replica's commits put it off
   std::optional<Nanos> hwm_due_;            // set while the `hwm` file lags the high watermark
+  std::optional<Nanos> trim_due_;           // set while the active segment is padded
+  std::optional<Nanos> marks_due_;          // set while `unmarked_` has records
+  std::set<Offset> unmarked_;
   Nanos last_used_{0};
   PartitionStats stats_;
   WriteRate rate_;

@@ -136,6 +136,19 @@ Task<Result<bool>> repair_offsets(Partition& log, seglog::LogViewPtr view,
   co_return false;
 }
 
+std::vector<Offset> first_in_each_segment(const seglog::LogView& view,
+                                          const std::vector<LostRecords>& ranges) {
+  std::vector<Offset> firsts;
+  Offset next{0};
+  for (const LostRecords& range : ranges) {
+    for (Offset at = std::max(next, range.from); at < range.to; at = next) {
+      firsts.push_back(at);
+      next = segment_of(view, at).end;
+    }
+  }
+  return firsts;
+}
+
 // Removes everything from the first lost offset on. REQUIRES: the run has one.
 void end_at_first_loss(ReadRun& run) {
   run.next = run.lost.front().from;
@@ -187,8 +200,8 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
         if (record.commit_time > future && options_.clock != nullptr)
           co_await learn_last_commit(record.offset);
       }
-      if (!disk.run->lost.empty() && options_.on_unreadable)
-        co_await options_.on_unreadable(disk.run->lost.front().from);
+      for (const Offset offset : first_in_each_segment(*view, disk.run->lost))
+        co_await mark_unreadable(offset);
       co_return keep_and_take(disk.run, limits);
     }
     if (closing_) co_return closed_error();

@@ -519,7 +519,7 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   if (options_.segment_is_old)
     options.segment_is_old = std::bind_front(options_.segment_is_old, id);
   options.remote = remote_records(id);
-  options.on_unreadable = std::bind_front(&Partitions::mark_unreadable, this, id, directory);
+  options.mark_unreadable = std::bind_front(&Partitions::mark_unreadable, this, id, directory);
   auto log = co_await Partition::open(env_, std::move(options));
   if (!log) {
     const Error error = log.error();

@@ -375,8 +375,8 @@ class Partitions {
   Task<Result<std::shared_ptr<Partition>>> open_log(TopicPartition id, Assignment row,
                                                     const datadir::Disk& disk);
   void add_deduplicator(OpenPartition& opened);
-  // Keeps the record from being freed.
-  Task<void> mark_unreadable(TopicPartition id, std::string directory, Offset offset);
+  // Keeps the record from being freed. Returns whether its mark is stored.
+  Task<bool> mark_unreadable(TopicPartition id, std::string directory, Offset offset);
   delivery::DeliveryConfig delivery_config(const OpenPartition& opened, const Assignment& row);
   // Whether the follower's log stays open because this node has become the owner.
   bool is_promoted(const OpenPartition& partition) const;

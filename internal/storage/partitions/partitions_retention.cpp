@@ -94,15 +94,15 @@ Task<Result<void>> Partitions::remove_below(TopicPartition id, Assignment row, O
 }
 
 // A topic that frees nothing now may do so later.
-Task<void> Partitions::mark_unreadable(TopicPartition id, std::string directory, Offset offset) {
-  if (metastore_.view()->feature_level < kFreeingFeatureLevel) co_return;
+Task<bool> Partitions::mark_unreadable(TopicPartition id, std::string directory, Offset offset) {
+  if (metastore_.view()->feature_level < kFreeingFeatureLevel) co_return false;
   auto job = [&fs = env_.fs, directory = std::move(directory), offset] {
     return seglog::mark_unreadable(fs, directory, offset);
   };
-  // The reader goes on even if the disk takes no writes.
-  (void)co_await blocking(env_, "mark an unreadable record", std::move(job));
+  if (!co_await blocking(env_, "mark an unreadable record", std::move(job))) co_return false;
   // The marks go to the followers with the cursors.
-  if (const auto owned = find_open(id)) owned->delivery->note_cursor_stored();
+  if (const auto owned = find_open(id)) owned->delivery->note_side_file_stored();
+  co_return true;
 }
 
 Task<Result<std::string>> Partitions::in_directory(TopicPartition id, Assignment row, Work work) {

@@ -48,6 +48,43 @@ TEST_F(PaddedFiles, EveryReplicaPadsItsOwnFileAndAStopRemovesTheZeros) {
   EXPECT_EQ(disk(3).seen_size(segment), bytes);
 }
 
+TEST_F(PaddedFiles, QuietPartition_LosesItsZerosOnEveryReplicaWithinAMinute) {
+  begin(3);
+  metastore::TopicSpec spec = topic_spec("payments", 1);
+  spec.ordering = {.window_ms = 300'000, .ordered = true};
+  parent = c.on(1, c.broker(1).create_topic(spec)).value();
+  place(parent, 2);
+  replicate();
+  const auto padded_files = [&] {
+    int count = 0;
+    for (const int node : {1, 2, 3}) {
+      for (const std::string& name : {seglog::segment_name(Offset(0)), cat("consumer.leases")}) {
+        const auto bytes = disk(node).seen_bytes(cat("/data/topics/payments/p00000/", name));
+        count += as_chars(bytes.value()).ends_with(std::string(1000, '\0')) ? 1 : 0;
+      }
+    }
+    return count;
+  };
+  MessageIdSource ids(3, 4);
+  for (int round = 0; round < 2; ++round) {
+    for (int n = 0; n < 12; ++n) {
+      Message message = *message_for(parent, PartitionId(0), "x");
+      message.id = ids.next(UnixMillis(1));
+      ASSERT_TRUE(c.on(1, c.broker(1).send({std::make_shared<const Message>(std::move(message))})));
+      ASSERT_EQ(consume_all(c, 1, parent).size(), 1U);
+    }
+    c.sim.run_for(20s);
+    ASSERT_EQ(padded_files(), 6);
+    const std::string log = cat("/data/topics/payments/p00000/", seglog::segment_name(Offset(0)));
+    const UnixMillis written = disk().stat(log).value().mtime;
+    c.sim.run_for(20s);
+    ASSERT_EQ(padded_files(), 0);
+    EXPECT_EQ(disk().stat(log).value().mtime, written);
+  }
+  for (const int node : {1, 2, 3})
+    EXPECT_EQ(c.running(node).node.partitions().padding()->used(), 0U) << node;
+}
+
 TEST_F(PaddedFiles, SettingIsZero_NothingIsPadded) {
   configure = [](Config& config) { config.storage.padding_bytes = 0; };
   begin(1);

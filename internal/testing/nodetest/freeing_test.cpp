@@ -3,9 +3,11 @@
 
 #include "internal/messages/interface/backlogs.h"
 #include "internal/placement/moves/sweep/local_copy.h"
+#include "internal/replication/replicas/consumer_copy.h"
 #include "internal/testing/nodetest/queue_for_test.h"
 #include "internal/testing/nodetest/tiered_nodes_for_test.h"
 #include "pkg/seglog/closed_log.h"
+#include "pkg/seglog/retention.h"
 
 namespace narad::node {
 namespace {
@@ -26,6 +28,44 @@ class Freeing : public QueueTest {
     begin(nodes);
     wait_until([&] { return c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
     if (keep_acked != 0) set(parent, &metastore::TopicPatch::keep_acked, keep_acked);
+  }
+  // Starts three nodes of the last release that cannot free.
+  void begin_before_freeing() {
+    options.log.segment_bytes = kFreedSegmentBytes;
+    options.release = {"0.13.0", kFreeingFeatureLevel - 1};
+    padding = 500;
+    ASSERT_TRUE(start_three(c, options));
+    c.sim.run_for(10s);
+    const metastore::RaiseFeatureLevel raise{options.release.feature_level,
+                                             c.broker(1).view()->versions.members};
+    const Result<void> raised = c.on(1, c.admin(1).raise_feature_level(raise));
+    ASSERT_TRUE(raised) << raised.error().text();
+    c.sim.run_for(10s);
+    parent = c.on(1, c.broker(1).create_topic(topic_spec("orders", 1))).value();
+    place(parent, 2);
+  }
+  void upgrade() {
+    options.release = Running::options().release;
+    for (int node = 1; node <= 3; ++node) {
+      c.machine(node).kill(sim::Machine::Kill::process_exit);
+      boot_member(c, node, options);
+      wait_until([&] { return c.all_ready(); });
+      c.sim.run_for(10s);
+    }
+    wait_until([&] { return c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
+  }
+  void promote_third_node() {
+    const metastore::PromoteReplica promotion{"orders", parent.incarnation, PartitionId(0),
+                                              row(parent).changed_at, "n3"};
+    ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(promotion)).value().done());
+    c.sim.run_for(20s);
+  }
+  std::vector<Offset> marks(int node) {
+    return seglog::unreadable_marks(c.machine(node).disk(), kFreedDirectory).value();
+  }
+  Result<void> remove_mark(int node, Offset offset) {
+    return c.machine(node).disk().remove(
+        join_path(kFreedDirectory, seglog::log_file_name(offset, seglog::kUnreadableSuffix)));
   }
   void ack_all() {
     for (auto jobs = take(parent); !jobs.empty(); jobs = take(parent)) {
@@ -266,15 +306,36 @@ TEST_F(Freeing, FanoutOnlyParent_KeepsThatBacklogAfterAPromotion) {
   const Topic child = create_child("feed");
   fill(1);
   c.sim.run_for(5s);
-  const metastore::PromoteReplica promotion{"orders", parent.incarnation, PartitionId(0),
-                                            row(parent).changed_at, "n3"};
-  ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(promotion)).value().done());
-  c.sim.run_for(20s);
+  promote_third_node();
   ASSERT_EQ(row_of(child)->topic.attach_offset(PartitionId(0)), Offset(0));
   fill(1);
   c.sim.run_for(1min);
   EXPECT_EQ(first_copies(child), numbers(before, produced));
   EXPECT_EQ(peek(parent).messages.size(), static_cast<std::size_t>(before));
+}
+
+TEST_F(Freeing, FanoutOnlyParent_KeepsThatBacklogAfterAPromotionByAnEarlierRelease) {
+  begin_before_freeing();
+  replicate();
+  fill(2);
+  const int before = produced;
+  const Topic child = create_child("feed");
+  fill(1);
+  c.sim.run_for(5s);
+  promote_third_node();
+  upgrade();
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  set(parent, &metastore::TopicPatch::fanout_only, true);
+  c.sim.run_for(5s);
+  const int in_doubt = produced;
+  fill(1);
+  c.sim.run_for(1min);
+  EXPECT_EQ(first_copies(child), numbers(before, produced));
+  ASSERT_EQ(peek(parent).messages.size(), static_cast<std::size_t>(in_doubt));
+  ASSERT_TRUE(c.on(1, queues().purge(row_of(parent), {})));
+  fill(1);
+  c.sim.run_for(1min);
+  EXPECT_EQ(files(1).oldest().value(), produced);
 }
 
 TEST_F(Freeing, SmallTopicWithAWindow_IsNotFullOnceTheWindowHasPassed) {
@@ -326,8 +387,7 @@ TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentUntilItIsGivenUp) {
   EXPECT_THAT(take(parent), IsEmpty());
   const HeldSpace held = backlog().held;
   ASSERT_EQ(held.by, HeldSpace::By::unreadable);
-  ASSERT_TRUE(c.machine(1).disk().remove(
-      join_path(kFreedDirectory, seglog::log_file_name(held.offset, seglog::kUnreadableSuffix))));
+  ASSERT_TRUE(remove_mark(1, held.offset));
   c.sim.run_for(11min);
   EXPECT_EQ(files(1).oldest().value(), produced);
 }
@@ -371,6 +431,111 @@ TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentIfTheTopicBeginsToFreeLater) {
   EXPECT_EQ(files(1).oldest(), Offset(0));
   EXPECT_THAT(take(parent), IsEmpty());
   EXPECT_EQ(backlog().held.by, HeldSpace::By::unreadable);
+}
+
+TEST_F(Freeing, UnreadableRecord_ThatAnEarlierReleaseSkippedHoldsItsSegmentUntilItIsGivenUp) {
+  begin_before_freeing();
+  finish_jobs(2);
+  const Offset damaged = files(2).active.base;
+  fill(3);
+  restart(2, true, [&] {
+    const std::string path = join_path(kFreedDirectory, seglog::segment_name(damaged));
+    ASSERT_TRUE(c.machine(2).disk().corrupt(path, 7000, std::byte{1}));
+  });
+  ack_all();
+  c.sim.run_for(5s);
+  ASSERT_THAT(marks(2), IsEmpty());
+  upgrade();
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  c.sim.run_for(1min);
+  ASSERT_EQ(files(2).oldest(), damaged);
+  const HeldSpace held = backlog().held;
+  ASSERT_EQ(held.by, HeldSpace::By::unreadable);
+  ASSERT_TRUE(remove_mark(2, held.offset));
+  c.sim.run_for(11min);
+  EXPECT_EQ(files(2).oldest().value(), produced);
+}
+
+TEST_F(Freeing, UnreadableRecord_WhoseMarkCannotBeStoredHoldsItsSegmentAndIsMarkedLater) {
+  begin_freeing(1);
+  options.cache_bytes = 1000;  // so that the records are read from the disk
+  c.machine(1).kill(sim::Machine::Kill::process_exit);
+  Config config = lone_config();
+  config.cluster.node_id = "n1";
+  c.machine(1).boot(
+      [config, how = options](Env& env) { return std::make_shared<Running>(env, config, how); });
+  wait_until([&] { return c.ready(1); });
+  fill(3);
+  damage_first_segment(1);
+  c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, ".unreadable");
+  ack_all();
+  c.sim.run_for(1min);
+  EXPECT_THAT(take(parent), IsEmpty());
+  ASSERT_THAT(marks(1), IsEmpty());
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+  c.machine(1).disk().clear_failures();
+  c.sim.run_for(15s);
+  EXPECT_EQ(marks(1).size(), 1U);
+}
+
+TEST_F(Freeing, UnreadableRecords_InTwoSegmentsOfOneReadAreBothMarked) {
+  begin_freeing(1);
+  fill(3);
+  restart(1, true, [&] {
+    for (const std::size_t n : {0U, 1U})
+      ASSERT_TRUE(c.machine(1).disk().corrupt(segments_in(c.machine(1), "/orders/").at(n), 1000,
+                                              std::byte{1}));
+  });
+  ack_all();
+  EXPECT_EQ(marks(1).size(), 2U);
+}
+
+// Only node 1 has learnt from a lost owner that a record was skipped. The copies are intact.
+TEST_F(Freeing, UnreadableRecord_ThatOnlyAFollowerKnowsOfIsMarkedWithThatFollowersAcks) {
+  begin_freeing(3, 0);
+  replicate();
+  finish_jobs(3);
+  c.sim.run_for(10s);
+  for (int node = 1; node <= 3; ++node) c.machine(node).kill(sim::Machine::Kill::process_exit);
+  ASSERT_TRUE(seglog::mark_unreadable(c.machine(1).disk(), kFreedDirectory, Offset(3)));
+  for (const int node : {2, 3}) {
+    for (const char* name : {"consumer.offset", "consumer.acks", "consumer.leases"})
+      (void)c.machine(node).disk().remove(join_path(kFreedDirectory, name));  // not all exist
+  }
+  for (int node = 1; node <= 3; ++node) c.machine(node).boot();
+  wait_until([&] { return c.all_ready(); });
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  c.sim.run_for(10s);
+  ASSERT_THAT(take(parent), IsEmpty());
+  c.sim.run_for(1min);
+  const int owner = owner_of(c, parent);
+  ASSERT_NE(owner, 1);
+  ASSERT_EQ(files(owner).oldest(), Offset(0));
+
+  // A mark that an operator has removed does not come back from the followers.
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedForever);
+  ASSERT_TRUE(remove_mark(owner, Offset(3)));
+  restart(3, true);
+  c.sim.run_for(20s);
+  EXPECT_THAT(marks(owner), IsEmpty());
+}
+
+// A record that is skipped while the marks are being read must not be in the copy's position.
+TEST_F(Freeing, CopyForFollowers_HasThePositionFromBeforeItsMarks) {
+  begin_freeing(1, 0);
+  fill(1);
+  const auto open = c.running(1).node.partitions().find_open({"orders", PartitionId(0)});
+  ASSERT_TRUE(open->delivery->purge(Offset(1)));
+  c.machine(1).blocking().latency_min = 100ms;
+  replication::ConsumerCapture capture(c.machine(1).env(), open);
+  const auto copy = std::make_shared<std::optional<Result<std::string>>>();
+  c.running(1).tasks.spawn("capture", keep(capture.capture(), copy));
+  c.sim.run_for(50ms);
+  ASSERT_TRUE(open->delivery->purge(Offset(2)));
+  wait_until([&] { return copy->has_value(); });
+  const auto decoded = replication::decode_consumer_copy((*copy)->value(), parent.incarnation);
+  EXPECT_EQ(decoded.value().positions.frontier, Offset(1));
+  EXPECT_FALSE(capture.is_current());
 }
 
 TEST_F(Freeing, LostPositionAndCursor_BeginAtTheMarkAlsoAfterAMove) {

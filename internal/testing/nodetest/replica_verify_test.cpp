@@ -103,7 +103,7 @@ TEST_F(VerifiedReplicas, ByteFlippedBelowAFollowersCache_IsReportedAndRepaired) 
 
 // The temporary files stand for writes that are in progress.
 TEST_F(VerifiedReplicas, ComparisonAndScrub_ChangeNoFileOfAReplica) {
-  sim.run_for(30s);
+  sim.run_for(1min);  // until the padding is gone
   std::map<int, Files> before;
   for (const int node : {owner, follower, other}) {
     const std::string directory = running(node).node.partitions().find_replica(id)->directory;

@@ -2,6 +2,7 @@
 
 #include "internal/cluster/metastore/rules/apply_commands.h"
 #include "internal/cluster/metastore/rules/plan_tracking.h"
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -25,6 +26,9 @@ CommandResult run(State& state, RaftIndex index, const RaiseFeatureLevel& c) {
   }
   if (state.feature_level < kPlansFeatureLevel && c.level >= kPlansFeatureLevel) {
     store_pins_from_history(state, index);
+  }
+  if (state.feature_level < kFreeingFeatureLevel && c.level >= kFreeingFeatureLevel) {
+    distrust_zero_attach_offsets(state, index);
   }
   state.feature_level = c.level;
   return done();

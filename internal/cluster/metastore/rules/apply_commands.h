@@ -42,6 +42,8 @@ enum class OldRecords : std::uint8_t { kept, given_up };
 // REQUIRES: the topic exists.
 void zero_attach_offsets(State& state, RaftIndex index, const TopicPartition& partition,
                          OldRecords records);
+// Marks as lost each attach offset that may have been set to 0 below feature level 13.
+void distrust_zero_attach_offsets(State& state, RaftIndex index);
 
 // apply_moves.cpp
 CommandResult run(State& state, RaftIndex index, const SetTarget& c);

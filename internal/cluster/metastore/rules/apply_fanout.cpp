@@ -1,5 +1,7 @@
 // Applies the commands that link and unlink fan-out children, and keeps the links valid when other
 // commands change a parent or a child.
+#include <algorithm>
+
 #include "internal/cluster/metastore/rules/apply_commands.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/retry_rules.h"
@@ -90,6 +92,20 @@ void unlink_parent(State& state, RaftIndex index, const Topic& child) {
   store(state, std::move(parent), index);
 }
 
+// No attach offset was beyond the end that the log has later, so that end can stand in for it.
+CommandResult store_replacements(State& state, RaftIndex index, const TopicRow& parent,
+                                 TopicRow child, const NewLink& link) {
+  if (auto refusal = refuse_offsets(parent, link)) return std::move(*refusal);
+  std::vector<Offset>& former = child.topic.former_attach_offsets;
+  for (std::size_t p = 0; p < std::min(former.size(), link.offsets.size()); ++p) {
+    if (former[p] == kLostAttachOffset) former[p] = link.offsets[p];
+  }
+  Topic unchanged = parent.topic;
+  state.versions.topics = index;
+  store(state, std::move(child), index);
+  return done(std::move(unchanged));
+}
+
 }  // namespace
 
 void remove_links(State& state, RaftIndex index, const TopicRow& deleted) {
@@ -116,6 +132,27 @@ void zero_attach_offsets(State& state, RaftIndex index, const TopicPartition& pa
   }
 }
 
+void distrust_zero_attach_offsets(State& state, RaftIndex index) {
+  std::vector<TopicRow> changed;
+  state.topics.for_each([&](const TopicRowPtr& row) {
+    const std::vector<Offset>& offsets = row->topic.attach_offsets;
+    std::vector<Offset> former;
+    for (std::size_t p = 0; p < offsets.size(); ++p) {
+      const Assignment& a = state.topics.find(row->topic.parent)->assignments[p];
+      // A force-promote and a reset raise the freeze epoch, as does every move of one copy.
+      if (offsets[p] != Offset(0) || (a.promoted_epoch == RaftIndex(0) && a.freeze_epoch == 0))
+        continue;
+      former.resize(offsets.size(), Offset(0));
+      former[p] = kLostAttachOffset;
+    }
+    if (!former.empty()) changed.emplace_back(*row).topic.former_attach_offsets = std::move(former);
+  });
+  for (TopicRow& child : changed) {
+    state.versions.topics = index;
+    store(state, std::move(child), index);
+  }
+}
+
 CommandResult run(State& state, RaftIndex index, const AttachChild& c) {
   const TopicRow* old = state.topics.find(c.name);
   if (old == nullptr) return refuse(ResultCode::not_found, cat("child topic not found: ", c.name));
@@ -123,6 +160,8 @@ CommandResult run(State& state, RaftIndex index, const AttachChild& c) {
   const TopicRow* parent = state.topics.find(c.link.parent);
   if (parent != nullptr && old->topic.parent == c.link.parent &&
       old->topic.attach_epoch == to_hex16(c.link.epoch)) {
+    if (c.replaces == old->topic.attach_epoch && state.feature_level >= kFreeingFeatureLevel)
+      return store_replacements(state, index, *parent, *old, c.link);
     return done(parent->topic);
   }
   if (!c.replaces.empty()) {

@@ -114,6 +114,28 @@ std::vector<const TopicRow*> replicas_of(const State& state, const TopicRow& par
   return children;
 }
 
+std::vector<AttachChild> replace_lost_offsets(const State& state, const TopicPartition& partition,
+                                              Offset end) {
+  const TopicRow& parent = *state.topics.find(partition.topic);
+  std::vector<AttachChild> commands;
+  for (const TopicRow* row : children_of(state, parent)) {
+    const Topic& child = row->topic;
+    if (child.copied_from(partition.partition) != kLostAttachOffset) continue;
+    NewLink link{partition.topic,
+                 parent.topic.incarnation,
+                 parse_hex16(child.attach_epoch).value_or(0),
+                 child.fanout_delay_ms,
+                 {},
+                 {}};
+    for (std::uint32_t p = 0; p <= partition.partition.value(); ++p) {
+      link.offsets.push_back(PartitionId(p) == partition.partition ? end : kLostAttachOffset);
+      link.owned_by_move.push_back(parent.assignments[p].owned_by_move);
+    }
+    commands.push_back({child.name, child.incarnation, std::move(link), child.attach_epoch});
+  }
+  return commands;
+}
+
 Result<void> check_delay(std::int64_t delay_ms) {
   if (delay_ms >= 0 && delay_ms <= kFanoutDelayMillisMax) return ok();
   return Error(Errc::invalid_argument,

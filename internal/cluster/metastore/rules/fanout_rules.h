@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "internal/cluster/metastore/command.h"
 #include "internal/cluster/metastore/state.h"
 #include "pkg/base/result.h"
 
@@ -14,6 +15,15 @@ inline constexpr std::uint64_t kClusterSchemaBytesMax = 256 << 20;
 // The limits on the schema history of one topic.
 inline constexpr std::uint64_t kTopicSchemaBytesMax = 4 << 20;
 inline constexpr std::size_t kSchemaVersionsMax = 1000;
+
+// In Topic::former_attach_offsets: an earlier release may have set the offset to 0 and forgotten
+// it.
+inline constexpr Offset kLostAttachOffset{INT64_MAX};  // the largest that can be stored
+
+// Returns the commands that put `end` in place of the partition's lost attach offsets.
+// REQUIRES: the partition exists, and its log ends at `end` under the ownership that `state` shows.
+std::vector<AttachChild> replace_lost_offsets(const State& state, const TopicPartition& partition,
+                                              Offset end);
 
 // Returns the children of the topic, or only those that are replicas, in the order of attachment.
 // The pointers are valid until the state changes.

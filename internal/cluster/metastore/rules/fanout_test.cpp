@@ -326,6 +326,48 @@ TEST(AttachOffsets, ForcePromote_RemembersTheFormerOneOnlyFromLevel13) {
   }
 }
 
+// Leaves the link of "kid" with an offset of 0 in orders/0, which was promoted, and in orders/1.
+void promote_before_level_13(Links& c) {
+  c.state.feature_level = kFreeingFeatureLevel - 1;
+  CreateChild kid = c.child("kid");
+  kid.link.offsets[1] = Offset(0);
+  c.must(kid);
+  c.promote_first();
+  c.must(RaiseFeatureLevel{kFreeingFeatureLevel, c.state.versions.members});
+}
+
+TEST(AttachOffsets, ZeroedBelowLevel13_IsLostUntilTheOwnerNamesTheEndOfItsLog) {
+  Links c;
+  promote_before_level_13(c);
+  EXPECT_THAT(c.topic("kid").former_attach_offsets,
+              ElementsAre(kLostAttachOffset, Offset(0), Offset(0)));
+  EXPECT_EQ(decode_topic(encode_topic(c.topic("kid"), RaftIndex(1))).value().topic, c.topic("kid"));
+  EXPECT_TRUE(replace_lost_offsets(c.state, {"orders", PartitionId(1)}, Offset(7)).empty());
+
+  Topic expected = c.topic("kid");
+  expected.former_attach_offsets[0] = Offset(40);
+  const TopicPartition first{"orders", PartitionId(0)};
+  const AttachChild late = replace_lost_offsets(c.state, first, Offset(5)).at(0);
+  AttachChild for_another = late;
+  for_another.link.offsets[0] = kLostAttachOffset;
+  c.must(for_another);
+  c.must(replace_lost_offsets(c.state, first, Offset(40)).at(0));
+  c.must(late);
+  EXPECT_EQ(c.topic("kid"), expected);
+}
+
+TEST(AttachOffsets, ReplacementForAnEarlierOwnerOrLink_IsRefused) {
+  Links c;
+  promote_before_level_13(c);
+  const AttachChild sound =
+      replace_lost_offsets(c.state, {"orders", PartitionId(0)}, Offset(40)).at(0);
+  AttachChild deposed = sound;
+  deposed.link.owned_by_move[0] = RaftIndex(0);
+  EXPECT_THAT(c.refusal(deposed), HasSubstr("changed its owner"));
+  c.must(c.detach("kid"));
+  EXPECT_THAT(c.refusal(sound), HasSubstr("has changed meanwhile"));
+}
+
 TEST(AttachOffsets, PlainReset_RemembersNoFormerOne) {
   Links c;
   c.state.feature_level = kFreeingFeatureLevel;

@@ -63,11 +63,11 @@ Result<void> LeaseFile::write(const LeaseUpdate& update) {
 
 void LeaseFile::remove_padding() {
   if (!is_padded()) return;
-  padding_.forget();
   // After a failure, the file may hold an entry that followers have too.
-  if (written_ == LeaseVersion()) return;
+  if (written_ == LeaseVersion()) return padding_.forget();
   const auto file = fs_.open(join_path(directory_, kLeasesFileName), OpenMode::read_write);
-  if (file) (void)file.value()->truncate(bytes_);  // Proof: only zeros follow.
+  // Proof: only zeros follow. Until they are durably gone, the next write may be an overwrite.
+  if (file && file.value()->truncate(bytes_) && file.value()->datasync()) padding_.forget();
 }
 
 Result<void> LeaseFile::follow(const LeaseUpdate& update) {

@@ -43,7 +43,7 @@ class LeaseFile {
   // failure.
   LeaseVersion written() const { return written_; }
   bool is_padded() const { return padding_.end() > 0; }
-  // Frees the zeros after the last entry. They do no harm, so a failure is ignored.
+  // Frees the zeros after the last entry. After a failure, the file still counts as padded.
   void remove_padding();
 
  private:

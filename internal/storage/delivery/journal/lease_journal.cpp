@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/model/disk_space.h"
+
 namespace narad::delivery {
 namespace {
 
@@ -103,7 +105,13 @@ Task<Result<void>> LeaseJournal::commit(Deadline deadline) {
 // This task is never cancelled while a job runs: close() asks it to end, and waits.
 Task<void> LeaseJournal::run() {
   for (bool last = false; !last;) {
-    while (!closing_ && !(dirty_ && begun_)) co_await work_.wait();
+    while (!closing_ && !(dirty_ && begun_)) {
+      if (!file_->is_padded()) {
+        co_await work_.wait();
+      } else if (!co_await work_.wait_for(kPaddingKept)) {
+        co_await remove_padding(env_, file_);
+      }
+    }
     if (failure_ && !closing_) (void)co_await work_.wait_for(kLeaseWriteRetry);
     if (observer_ != nullptr && !closing_) co_await observer_->turn_to_write();
     last = closing_;
