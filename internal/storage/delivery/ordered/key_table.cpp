@@ -33,8 +33,8 @@ void KeyTable::follow(const TableChange& change) {
   if (change.kind == TableChange::Kind::resumed) return;  // lock() is called for it
   // The end of a lease is followed by the record's new state, which unlock() has seen already.
   const std::optional<Offset> unlocked = std::exchange(just_unlocked_, std::nullopt);
-  if (unlocked != change.records.begin || change.records.count() > 1)
-    classify_changed(change.records);
+  if (unlocked == change.records.begin && change.records.count() == 1) return;
+  classify_changed(change.records);
   for (Offset from = change.records.begin;;) {
     const auto head = heads_.lower_bound(from);
     if (head == heads_.end() || head->first >= change.records.end) return;
