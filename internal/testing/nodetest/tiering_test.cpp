@@ -85,6 +85,14 @@ TEST_F(Tiering, StoreIsDown_SegmentsStayAndOnlyRemoteReadsFail) {
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
 }
 
+TEST_F(Tiering, StoreIsDown_FollowersKeepTheirSegmentsToo) {
+  create_tiered({"n2", "n3", "n4"});
+  bucket.faults.down = true;
+  produce(60);
+  sim.run_for(10s);
+  for (int node = 2; node <= 4; ++node) EXPECT_GT(local(node).size(), 3u) << node;
+}
+
 TEST_F(Tiering, StoreHangs_OtherPartitionsAreConsumedAtOnce) {
   create_tiered({"n2"});
   metastore::TopicPatch grow;
