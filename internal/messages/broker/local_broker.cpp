@@ -24,6 +24,9 @@ constexpr Nanos kFillTime = std::chrono::milliseconds(10);
 constexpr Nanos kAttendedFor = std::chrono::milliseconds(100);
 // LeaseTerms::takes_exhausted holds for this long, which outlasts a long poll.
 constexpr Nanos kTakesExhaustedFor = std::chrono::minutes(1);
+// How long a commit waits for an assignment that its sender has applied first. A refusal would make
+// the sender pause for a second.
+constexpr Nanos kAssignmentWaitMax = std::chrono::milliseconds(200);
 // The limit on keys and payloads for take_exhausted(), whose records must fit one commit call.
 constexpr std::uint64_t kExhaustedBytes = 4u << 20;
 
@@ -439,8 +442,11 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
     step_.notify_all();  // so that all are queued before a partition begins to write
     co_await yield(env_);
   }
-  if (metastore_.view()->applied < batch.assignment_index) {
-    co_return Error(Errc::unavailable, "this node has not applied the sender's assignment yet");
+  for (const Deadline until = Deadline::after(env_, kAssignmentWaitMax);
+       metastore_.view()->applied < batch.assignment_index;) {
+    if (until.passed(env_))
+      co_return Error(Errc::unavailable, "this node has not applied the sender's assignment yet");
+    (void)co_await metastore_.changed().wait_for(until.left(env_));
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));

@@ -281,19 +281,15 @@ Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, O
 Task<TopicLock::Guard> Partitions::lock_directory(std::shared_ptr<TopicSlot> slot,
                                                   TopicPartition id, Incarnation incarnation,
                                                   std::string disk) {
-  const auto is_ready = [&] {
+  std::function<bool()> is_in_use = [&] {
     for (auto next = open_.lower_bound({id.topic, PartitionId(0)});
          next != open_.end() && next->first.topic == id.topic; ++next) {
       if (next->second->incarnation == incarnation && next->second->disk == disk) return true;
     }
     return false;
   };
-  for (;;) {
-    const bool was_ready = is_ready();
-    auto locking = was_ready ? slot->lock.lock(id.partition) : slot->lock.lock_all();
-    TopicLock::Guard guard = co_await std::move(locking);
-    if (is_ready() == was_ready) co_return guard;
-  }
+  TopicLock::Directory directory{incarnation, disk};
+  co_return co_await slot->lock.lock_in(std::move(directory), id.partition, std::move(is_in_use));
 }
 
 Mutex& Partitions::owner_turn_of(TopicLock::Stripe& stripe, const TopicPartition& id, bool is_new) {
@@ -380,7 +376,7 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
   NARAD_CO_TRY(Assignment row, check(id, incarnation, following));
   if (*row.disk_on(options_.node_id) != *locked.disk_on(options_.node_id)) co_return just_moved(id);
   ++opening_;
-  auto files = co_await open_files(id, row, slot, std::move(followed));
+  auto files = co_await open_files(id, row, slot, guard, std::move(followed));
   --opening_;
   missing_.erase(id);
   if (!files && row.replicated()) {
@@ -462,7 +458,9 @@ Task<Result<void>> Partitions::mark_used(TopicPartition id, Assignment row) {
 }
 
 Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id, Assignment row,
-                                                              const datadir::Disk& disk) {
+                                                              const datadir::Disk& disk,
+                                                              TopicLock& lock,
+                                                              TopicLock::Guard& guard) {
   // Only the owner creates a log. An operator's promotion accepts that all records may be lost.
   if (row.replicated() && row.promoted_epoch == row.owner_epoch) row.used = false;
   if (row.is_follower(options_.node_id)) row.used = true;
@@ -484,6 +482,8 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   };
   NARAD_CO_TRY(std::string quarantined,
                co_await blocking(env_, "partition directory", std::move(prepare)));
+  // Creating a log takes several syncs, which the topic's other new partitions need not wait for.
+  if (!row.used) lock.report_ready(guard, {row.incarnation, *row.disk_on(options_.node_id)});
   if (!quarantined.empty()) {
     // Operator: The metastore has no record that the earlier topic of this name was deleted.
     // Salvage the copy.
@@ -537,7 +537,7 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
 }
 
 Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
-    TopicPartition id, Assignment row, std::shared_ptr<TopicSlot> slot,
+    TopicPartition id, Assignment row, std::shared_ptr<TopicSlot> slot, TopicLock::Guard& guard,
     std::shared_ptr<Partition> followed) {
   const bool following = row.is_follower(options_.node_id);
   const std::string disk_id = *row.disk_on(options_.node_id);
@@ -559,7 +559,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
 
   opened->log = std::move(followed);
   if (!opened->log) {
-    NARAD_CO_TRY(opened->log, co_await open_log(id, row, *disk));
+    NARAD_CO_TRY(opened->log, co_await open_log(id, row, *disk, slot->lock, guard));
   }
   if (following) {
     if (host_ != nullptr) opened->role = host_->start_role(opened);

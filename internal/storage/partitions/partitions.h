@@ -332,8 +332,8 @@ class Partitions {
     std::shared_ptr<delivery::Waiters> waiters;
   };
 
-  // Takes the partition's stripe if another partition of the incarnation is open on that disk,
-  // which proves that the topic's directory is ready. Otherwise it takes the whole lock.
+  // Calls TopicLock::lock_in(). An open partition of the incarnation on that disk proves that the
+  // topic's directory is ready.
   Task<TopicLock::Guard> lock_directory(std::shared_ptr<TopicSlot> slot, TopicPartition id,
                                         Incarnation incarnation, std::string disk);
   // Calls lock_directory() at a moment when the partition is open, or the limit on open partitions
@@ -368,12 +368,15 @@ class Partitions {
                               std::shared_ptr<TopicSlot> slot, TopicLock::Guard guard);
   // Fails if a partition that was just opened no longer belongs here.
   Result<void> check_opened(const OpenPartition& opened) const;
-  // `followed` is the open log of a follower that becomes the owner, or null.
+  // `followed` is the open log of a follower that becomes the owner, or null. `guard` is from
+  // lock_directory(), and keeps only the partition's stripe once the topic's directory is ready.
   Task<Result<std::shared_ptr<OpenPartition>>> open_files(TopicPartition id, Assignment row,
                                                           std::shared_ptr<TopicSlot> slot,
+                                                          TopicLock::Guard& guard,
                                                           std::shared_ptr<Partition> followed);
   Task<Result<std::shared_ptr<Partition>>> open_log(TopicPartition id, Assignment row,
-                                                    const datadir::Disk& disk);
+                                                    const datadir::Disk& disk, TopicLock& lock,
+                                                    TopicLock::Guard& guard);
   void add_deduplicator(OpenPartition& opened);
   // Keeps the record from being freed.
   Task<void> mark_unreadable(TopicPartition id, std::string directory, Offset offset);

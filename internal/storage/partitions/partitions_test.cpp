@@ -61,6 +61,38 @@ TEST_F(FirstUse, TopicLock_StripesOverlapButNotWithThemselvesOrTheWholeLock) {
   EXPECT_EQ(order, "abABcCdDeE");
 }
 
+// Like hold_lock(), but reports after 10 ms that the directory is ready.
+Task<bool> prepare_and_hold(Env& env, TopicLock& lock, TopicLock::Directory directory,
+                            std::string& order) {
+  const auto in_use = [] { return false; };
+  TopicLock::Guard guard = co_await lock.lock_in(directory, PartitionId(0), in_use);
+  order += 'a';
+  co_await sleep_for(env, 10ms);
+  order += '!';
+  lock.report_ready(guard, directory);
+  co_await sleep_for(env, 50ms);
+  order += 'A';
+  co_return true;
+}
+
+TEST_F(FirstUse, TopicLock_ReadyDirectoryIsSharedUntilItsLastHolderLeaves) {
+  TopicLock lock(env);
+  std::string order;
+  const TopicLock::Directory directory{Incarnation(1), "disk"};
+  const auto hold = [&](TopicLock::Directory in, std::uint32_t partition, char name) {
+    spawn(hold_lock(env, lock.lock_in(std::move(in), PartitionId(partition), [] { return false; }),
+                    order, name));
+  };
+  spawn(prepare_and_hold(env, lock, directory, order));
+  hold(directory, 1, 'b');
+  hold(directory, 2, 'c');
+  hold({Incarnation(2), "disk"}, 3, 'd');
+  hold(directory, 4, 'e');
+  hold(directory, 5, 'f');
+  ASSERT_TRUE(wait_for([&] { return order.size() == 13; }));
+  EXPECT_EQ(order, "a!bcCBAdDeEfF");
+}
+
 TEST_F(FirstUse, WhoComesMeanwhile_WaitsAndReadersFindNothing) {
   const auto first = wait_for_the_entry();
   booted->leader_link->first_use_takes = Nanos(0);

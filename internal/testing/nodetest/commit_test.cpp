@@ -1,6 +1,7 @@
 // Commits that wait for the disk once: padded files, and writes that all replicas sync at the same
 // time. All times are simulated.
 #include "internal/messages/backlog/stored_backlog.h"
+#include "internal/messages/dispatch/target.h"
 #include "internal/placement/moves/sweep/local_copy.h"
 #include "internal/replication/scrub/segments.h"
 #include "internal/storage/partitions/partitions.h"
@@ -107,6 +108,49 @@ TEST_F(PaddedFiles, PowerCutLosesTheFilesTime_NoMessageExpiresEarly) {
   EXPECT_EQ(take(parent, 1000, 1s).size(), 11U);
   c.sim.run_for(30s);
   EXPECT_THAT(take(parent), ::testing::IsEmpty());
+}
+
+// ---- the first use of a partition --------------------------------------------------------------
+
+class NewTopic : public QueueTest {
+ protected:
+  // Starts a commit to partition `p` of `parent` on node 1.
+  auto begin_commit(std::uint32_t p, RaftIndex assignment_index = RaftIndex(0)) {
+    CommitBatch batch{parent.incarnation, assignment_index, OriginId(0), false, {}};
+    batch.records.push_back({Sequence(0), message_for(parent, PartitionId(p), "first")});
+    auto outcome = std::make_shared<std::optional<Result<CommitOutcome>>>();
+    auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(1));
+    c.running(1).tasks.spawn(
+        "commit", keep(target.commit({parent.name, PartitionId(p)}, std::move(batch)), outcome));
+    return outcome;
+  }
+};
+
+TEST_F(NewTopic, TwoPartitions_AreCreatedAtTheSameTime) {
+  begin(1);
+  parent = c.on(1, c.broker(1).create_topic(topic_spec("payments", 2))).value();
+  c.machine(1).disk().faults.sync_latency = kSlowSync;
+  const auto first = begin_commit(0), second = begin_commit(1);
+  while (!*first) c.sim.run_for(10ms);
+  c.sim.run_for(3 * kSlowSync);
+  EXPECT_TRUE(second->value_or(Error(Errc::busy, "no outcome")));
+}
+
+TEST_F(NewTopic, SenderHasAppliedALaterEntry_TheCommitWaitsForIt) {
+  begin(1);
+  const auto outcome = begin_commit(0, c.broker(1).view()->applied.next());
+  c.sim.run_for(10ms);
+  EXPECT_FALSE(*outcome);
+  ASSERT_TRUE(c.on(1, c.broker(1).create_topic(topic_spec("payments", 1))));
+  c.sim.run_for(100ms);
+  EXPECT_TRUE(outcome->value_or(Error(Errc::busy, "no outcome")));
+}
+
+TEST_F(NewTopic, SendersEntryDoesNotArrive_TheCommitIsRefused) {
+  begin(1);
+  const auto outcome = begin_commit(0, c.broker(1).view()->applied.plus(100));
+  c.sim.run_for(250ms);
+  EXPECT_EQ(outcome->value_or(Error(Errc::busy, "no outcome")).error().code(), Errc::unavailable);
 }
 
 // ---- sending during the owner's sync -----------------------------------------------------------
