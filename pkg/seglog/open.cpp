@@ -386,9 +386,9 @@ class SegmentedLog::Opener {
   UnixMillis last_write_of(const SegmentInfo& active, const RecoveryPlan& plan) const {
     if (options_.clock == nullptr) return active.mtime;
     const UnixMillis now = options_.clock->wall_millis();
-    // A torn write may have covered the padding.
-    const bool maybe_padded = plan.keep_bytes < active.bytes || plan.damaged;
-    const UnixMillis written = maybe_padded ? latest_padded_write(active.mtime, now) : active.mtime;
+    UnixMillis written =
+        latest_write_to({active.mtime, active.bytes, plan.damaged ? 0 : plan.keep_bytes});
+    if (active.mtime <= now) written = std::min(written, now);
     // The clock may have stepped back during the last write, too late for anyone to record that.
     return plan.last_commit <= now ? std::max(written, plan.last_commit) : written;
   }

@@ -22,10 +22,16 @@ struct SegmentTimes {
   UnixMillis last_commit{0};  // 0: unknown
 };
 
-// Returns the latest time at which a segment that was left with padding may have been written.
-constexpr UnixMillis latest_padded_write(UnixMillis modified, UnixMillis now) {
-  const UnixMillis latest = modified.plus(kPaddedTimeLagMs);
-  return modified <= now && now < latest ? now : latest;
+struct ActiveFile {
+  UnixMillis modified{0};
+  std::uint64_t bytes = 0;
+  std::uint64_t frame_bytes = 0;  // that are known to be intact frames
+};
+
+// Returns the latest time at which an active segment may have been written. Any bytes other than
+// frames may be padding, or a torn write that has covered it.
+constexpr UnixMillis latest_write_to(ActiveFile file) {
+  return file.frame_bytes < file.bytes ? file.modified.plus(kPaddedTimeLagMs) : file.modified;
 }
 
 // Returns the file time, or the last commit time if the file time is more than a day earlier. A

@@ -151,8 +151,8 @@ Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now,
     }
     const seglog::SegmentInfo& active = log.view.active;
     const bool empty = stats ? !stats->active_since : log.clean && active.end == active.base;
-    const UnixMillis modified =
-        log.clean || recovered ? active.mtime : active.mtime.plus(seglog::kPaddedTimeLagMs);
+    const UnixMillis modified = seglog::latest_write_to(
+        {active.mtime, active.bytes, log.clean || recovered ? active.bytes : 0});
     if (!empty && !has_expired({modified, stats ? stats->last_commit : UnixMillis(0)})) return ages;
     ages.active_expired = !empty;
     ages.next_written = now;

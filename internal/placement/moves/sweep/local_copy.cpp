@@ -102,8 +102,7 @@ Result<void> find_ends(FileSystem& fs, const std::string& directory, bool is_rep
     is_replica = is_replica || (item.at > 0 && item.header.is_control());
   };
   NARAD_TRY(const std::uint64_t padding, for_each_frame(fs, directory, *copy.log, last, take));
-  // A torn write may have covered the padding.
-  if (frames_end < last.bytes) last.mtime = last.mtime.plus(seglog::kPaddedTimeLagMs);
+  last.mtime = seglog::latest_write_to({last.mtime, last.bytes, frames_end});
   last.bytes -= padding;
   if (!is_replica) return ok();
   // A segment that begins at the high watermark may belong to an epoch that never committed.
