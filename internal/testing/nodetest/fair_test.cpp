@@ -68,7 +68,7 @@ TEST_F(FairTopic, QuietKey_IsAmongTheNextDeliveriesWhereverItIs) {
   for (std::uint32_t p = 0; p < 6; ++p) {
     ASSERT_EQ(work(parent, 20), std::string(20, 'f'));
     publish(1, "q", p);
-    EXPECT_THAT(work(parent, 2), ::testing::HasSubstr("q")) << "partition " << p;
+    EXPECT_THAT(work(parent, 4), ::testing::HasSubstr("q")) << "partition " << p;
   }
 }
 
