@@ -125,7 +125,7 @@ struct AttachChild {
   Incarnation incarnation{0};
   NewLink link;
   // The epoch of the child's present link to that parent, which the new one replaces. Needs feature
-  // level 12.
+  // level 12. From level 13 on, if it is also the new epoch, only lost attach offsets are replaced.
   std::string replaces = {};
 };
 

@@ -114,7 +114,7 @@ struct Topic : TopicSettings<> {
   // With a window, the partition count is fixed, and no message passes through an ingress WAL.
   Ordering ordering = {};
   // Children only: the attach offsets that have become 0 while the partition kept its records. It
-  // may be shorter than `attach_offsets`. Needs feature level 13.
+  // may be shorter than `attach_offsets`, and hold kLostAttachOffset. Needs feature level 13.
   std::vector<Offset> former_attach_offsets = {};
 
   // Returns the age at which segments are deleted, or 0. They outlast a shorter retention if they
