@@ -132,11 +132,11 @@ DecodedJournal decode_journal(ByteView file) {
 }
 
 std::optional<std::uint64_t> find_journal_entry(ByteView file, std::uint64_t from,
-                                                std::uint64_t identity) {
+                                                std::uint64_t identity, std::uint32_t allowed) {
   // No entry begins in the zeros that pad a journal.
   const std::size_t last = as_chars(file).find_last_not_of('\0');
   for (std::uint64_t at = from; at <= last && at + kJournalEntryHeaderBytes <= file.size(); ++at) {
-    if (verified_entry(file.subspan(at), identity)) return at;
+    if (verified_entry(file.subspan(at), identity, allowed)) return at;
   }
   return std::nullopt;
 }

@@ -95,10 +95,10 @@ struct DecodedJournal {
   std::uint64_t end = 0;              // where the last good entry ends
 };
 DecodedJournal decode_journal(ByteView file);
-// Returns the position of the first valid entry without flags at or after byte `from`. Used to
-// distinguish damage in the middle of the journal from a torn last entry.
+// Returns the position of the first valid entry at or after byte `from` that has no flags other
+// than `allowed`. Used to distinguish damage in the middle of the journal from a torn last entry.
 std::optional<std::uint64_t> find_journal_entry(ByteView file, std::uint64_t from,
-                                                std::uint64_t identity);
+                                                std::uint64_t identity, std::uint32_t allowed = 0);
 
 // Uses the lowest version that holds the history. Leaves out the highest counts if the file would
 // be too large. REQUIRES: `history` is within the limits of lease_types.h.

@@ -4,7 +4,9 @@
 
 #include "internal/testing/simtest/padding.h"
 #include "internal/testing/simtest/parts.h"
+#include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/scan.h"
 
 namespace narad::simtest {
 
@@ -28,29 +30,41 @@ std::string topic_of_segment(std::string_view path) {
   return std::string(path.substr(0, path.find('/')));
 }
 
-// Returns the headers of the consecutive frames with records that `bytes` begins with.
-std::vector<std::string_view> record_headers(ByteView bytes) {
-  constexpr std::size_t kRecordsAt = 16;
-  constexpr std::size_t kStoredBytesAt = 20;
-  std::vector<std::string_view> headers;
-  for (std::size_t at = 0; at + seglog::kHeaderBytes <= bytes.size();) {
-    const ByteView header = bytes.subspan(at, seglog::kHeaderBytes);
-    if (load_le<std::uint32_t>(header.data()) != seglog::kFrameMagic) break;
-    if (load_le<std::uint32_t>(header.data() + kRecordsAt) > 0) headers.push_back(as_chars(header));
-    at += seglog::kHeaderBytes + load_le<std::uint32_t>(header.data() + kStoredBytesAt);
+struct RecordFrame {
+  std::string header;  // as stored, which identifies the frame on all replicas
+  Offset base{0};
+};
+
+// Returns the frames with records in `bytes`, which begin at a frame of the segment at `path`.
+std::vector<RecordFrame> record_frames(const sim::SimFs& disk, const std::string& path,
+                                       ByteView bytes) {
+  const auto hwm = seglog::decode_hwm_file(
+      disk.seen_bytes(join_path(parent_path(path), seglog::kHwmName)).value_or(Bytes()));
+  if (!hwm.value) return {};
+  const seglog::HeaderCheck first = seglog::decode_header(bytes, hwm.value->log);
+  if (first.status != seglog::HeaderStatus::good) return {};
+  seglog::MemorySource source(bytes);
+  seglog::SegmentScanner scanner(source, {.log = hwm.value->log,
+                                          .expected = first.header.base,
+                                          .bytes = bytes.size(),
+                                          .verify_from = seglog::kNoOffset,
+                                          .name = {}});
+  std::vector<RecordFrame> frames;
+  for (auto more = scanner.next(); more && more.value(); more = scanner.next()) {
+    const seglog::ScanItem& item = scanner.item();
+    if (item.kind == seglog::ScanItem::Kind::frame && item.header.records > 0)
+      frames.push_back({to_text(bytes.subspan(item.at, seglog::kHeaderBytes)), item.from});
   }
-  return headers;
+  return frames;
 }
 
-// Whether the directory of the segment at `path` says that the frame's records are settled.
-bool is_freed(const sim::SimFs& disk, const std::string& path, std::string_view header) {
-  constexpr std::size_t kBaseAt = 8;
-  const Offset base(load_le<std::uint64_t>(as_bytes(header).data() + kBaseAt));
+// Whether the directory of the segment at `path` says that the record at `offset` is settled.
+bool is_freed(const sim::SimFs& disk, const std::string& path, Offset offset) {
   const std::string directory = parent_path(path) + '/';
   return std::ranges::any_of(disk.all_paths(), [&](std::string_view other) {
     return other.starts_with(directory) &&
            seglog::parse_log_file_name(other.substr(directory.size()), seglog::kSettledSuffix) >
-               base;
+               offset;
   });
 }
 
@@ -102,10 +116,10 @@ void World::watch_expiry(std::size_t node) {
 // from its first write on any node. The scenarios with replicas step no clock.
 void World::watch_replica_expiry(sim::Machine& machine) {
   sim::SimFs& disk = machine.disk();
-  disk.set_write_watch([this](const std::string& path, std::uint64_t, ByteView bytes) {
+  disk.set_write_watch([this, &disk](const std::string& path, std::uint64_t, ByteView bytes) {
     if (!expires_after_.contains(topic_of_segment(path))) return;
-    for (const std::string_view header : record_headers(bytes))
-      frames_written_.emplace(header, sim_.now());
+    for (const RecordFrame& frame : record_frames(disk, path, bytes))
+      frames_written_.emplace(frame.header, sim_.now());
   });
   disk.set_watch([this, &machine, &disk](sim::FsCall call, const std::string& path) {
     if (call != sim::FsCall::remove || sim_.running() != machine.id()) return;  // not by a fault
@@ -114,10 +128,10 @@ void World::watch_replica_expiry(sim::Machine& machine) {
     const std::string stem = path.substr(0, path.size() - seglog::kSegmentSuffix.size());
     if (disk.seen_bytes(cat(stem, seglog::kReplicaCutSuffix))) return;  // it may have been cut off
     const Bytes file = disk.seen_bytes(path).value_or(Bytes());
-    const std::vector<std::string_view> headers = record_headers(file);
+    const std::vector<RecordFrame> frames = record_frames(disk, path, file);
     const auto written =
-        headers.empty() ? frames_written_.end() : frames_written_.find(headers.back());
-    if (written == frames_written_.end() || is_freed(disk, path, headers.back())) return;
+        frames.empty() ? frames_written_.end() : frames_written_.find(frames.back().header);
+    if (written == frames_written_.end() || is_freed(disk, path, frames.back().base)) return;
     reach_.hit("age of an expired replica judged");
     const Nanos age = sim_.now() - written->second;
     if (age * kRateMax / 1000 + kLeeway < after->second)

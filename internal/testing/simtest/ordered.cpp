@@ -1,6 +1,8 @@
 // The scenario "ordered": a run of "replication" with one more topic, which is ordered. Producers
 // on all nodes share its keys and repeat each other's messages. Its consumers work slowly, fail,
 // extend and vanish.
+#include <algorithm>
+
 #include "internal/core/model/attributes.h"
 #include "internal/testing/simtest/order_oracle.h"
 #include "internal/testing/simtest/parts.h"
@@ -37,6 +39,13 @@ sim::Plan ordered_plan_of(std::uint64_t seed) {
   if (seed % 4 == 1) return order_edges_plan_of(seed);
   sim::Plan plan = replication_plan_of(seed);
   plan.options["ordered"] = 1;
+  if (Rng random(sim::derive(seed, "torn leases")); random.below(2) == 0) {
+    const sim::Fault tear{static_cast<std::int64_t>(random.below(3'000)), "tear_leases",
+                          static_cast<int>(random.below(5)),
+                          static_cast<std::int64_t>(random.range(30, 150))};
+    plan.faults.insert(std::ranges::upper_bound(plan.faults, tear.at_ms, {}, &sim::Fault::at_ms),
+                       tear);
+  }
   return plan;
 }
 
@@ -53,6 +62,7 @@ std::vector<std::string> ordered_marks() {
           "order: redrive beside a lease",
           "order: retention within the window",
           "order: ids forgotten",
+          "torn lease write with an intact later entry",
           "log: took over leases that only a follower had"};
 }
 

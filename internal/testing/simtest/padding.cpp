@@ -1,5 +1,8 @@
 #include "internal/testing/simtest/padding.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/storage/delivery/state_frames.h"
 #include "pkg/seglog/control.h"
@@ -34,18 +37,36 @@ ZeroTail zero_tail_of(const Bytes& file) {
   return tail;
 }
 
-// Whether an intact entry follows the first one that does not verify.
-bool has_entry_after_gap(ByteView file) {
-  const std::uint64_t identity = delivery::decode_leases(file, 0).identity;
-  const auto entry_at = [&](std::size_t at) {
-    return delivery::verified_entry(file.subspan(at), identity, delivery::kEntryJoinsWrite);
-  };
-  std::size_t at = std::min(delivery::kConsumerHeaderBytes, file.size());
-  while (const auto size = entry_at(at)) at += *size;
-  for (const std::size_t end = as_chars(file).find_last_not_of('\0') + 1; at < end; ++at) {
-    if (entry_at(at)) return true;
+// Returns the end of each of the consecutive lease entries that begin at byte `at`.
+std::vector<std::size_t> entry_ends(ByteView bytes, std::size_t at, std::uint64_t identity) {
+  std::vector<std::size_t> ends;
+  while (at < bytes.size()) {
+    const auto size =
+        delivery::verified_entry(bytes.subspan(at), identity, delivery::kEntryJoinsWrite);
+    if (!size) break;
+    ends.push_back(at += *size);
   }
-  return false;
+  return ends;
+}
+
+// Whether the journal is intact, although an entry follows the first one that does not verify.
+bool has_tolerated_gap(ByteView file) {
+  const delivery::DecodedLeases journal = delivery::decode_leases(file, 0);
+  const std::vector<std::size_t> ends = lease_entry_ends(file);
+  return journal.readability == delivery::Readability::intact && !ends.empty() &&
+         delivery::find_journal_entry(file, ends.back(), journal.identity,
+                                      delivery::kEntryJoinsWrite);
+}
+
+// Returns how many bytes of a write to a lease journal lie in its first sector. Returns 0 unless
+// the write overwrites zeros, and has a whole entry in later sectors.
+std::size_t bytes_before_later_entry(ByteView file, ByteView write) {
+  constexpr std::size_t kSectorBytes = 512;
+  const std::vector<std::size_t> stored = lease_entry_ends(file);
+  if (stored.empty() || stored.back() + write.size() > file.size()) return 0;
+  const std::size_t first = kSectorBytes - stored.back() % kSectorBytes;
+  const auto ends = entry_ends(write, 0, delivery::decode_leases(file, 0).identity);
+  return ends.size() > 1 && ends[ends.size() - 2] >= first ? first : 0;
 }
 
 }  // namespace
@@ -78,15 +99,37 @@ std::uint64_t frame_bytes_in(const sim::SimFs& disk, const std::string& director
   return bytes;
 }
 
+std::vector<std::size_t> lease_entry_ends(ByteView file) {
+  return entry_ends(file, delivery::kConsumerHeaderBytes,
+                    delivery::decode_leases(file, 0).identity);
+}
+
+void tear_joined_lease_write(sim::Machine& machine, Nanos sync_latency) {
+  sim::SimFs& disk = machine.disk();
+  auto tear = [&machine, &disk, usual = disk.faults, done = false](
+                  const std::string& path, std::span<std::byte> bytes) mutable {
+    if (done) disk.faults.cut_keep = usual.cut_keep;  // the machine has restarted
+    if (done || !path.ends_with(delivery::kLeasesFileName)) return;
+    const std::size_t lost =
+        bytes_before_later_entry(disk.seen_bytes(path).value_or(Bytes()), bytes);
+    if (lost == 0) return;
+    done = true;
+    // The first sector keeps its zeros, and the cut nearly always stores the others.
+    std::ranges::fill(bytes.first(lost), std::byte{0});
+    disk.faults.cut_keep = 100;
+    disk.faults.sync_latency = usual.sync_latency;
+    machine.kill_at_disk_call(1, sim::Machine::Kill::power_cut, sim::SimFs::Cut::before_call);
+  };
+  disk.set_write_filter(std::move(tear));
+  disk.faults.sync_latency = sync_latency;
+}
+
 std::string check_padding(const sim::SimFs& disk, sim::Reach& reach) {
   for (const std::string& path : disk.all_paths()) {
     if (path.find("/topics/") == path.npos) continue;
-    if (path.ends_with(delivery::kLeasesFileName)) {
-      const Bytes file = disk.seen_bytes(path).value_or(Bytes());
-      if (has_entry_after_gap(file) &&
-          delivery::decode_leases(file, 0).readability == delivery::Readability::intact)
-        reach.hit("torn lease write with an intact later entry");
-    }
+    if (path.ends_with(delivery::kLeasesFileName) &&
+        has_tolerated_gap(disk.seen_bytes(path).value_or(Bytes())))
+      reach.hit("torn lease write with an intact later entry");
     const std::string directory = parent_path(path);
     const auto base =
         seglog::parse_log_file_name(path.substr(directory.size() + 1), seglog::kSegmentSuffix);

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "internal/storage/delivery/journal/lease_format.h"
-#include "internal/storage/delivery/state_frames.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 #include "internal/testing/simtest/disks.h"
+#include "internal/testing/simtest/padding.h"
 #include "internal/testing/simtest/parts.h"
 #include "internal/testing/simtest/passing.h"
 #include "internal/testing/simtest/replica_watch.h"
@@ -107,15 +107,7 @@ void remove_durably(sim::SimFs& disk, const std::string& directory) {
 // Cuts a lease journal after one of its entries, so that it looks intact. Returns false if it has
 // fewer than two.
 bool cut_between_entries(sim::SimFs& disk, const std::string& path, std::uint64_t dice) {
-  const Bytes file = disk.seen_bytes(path).value_or(Bytes());
-  const std::uint64_t identity = delivery::decode_leases(file, 0).identity;
-  std::vector<std::size_t> ends;
-  for (std::size_t at = delivery::kConsumerHeaderBytes; at < file.size(); ends.push_back(at)) {
-    const auto size =
-        delivery::verified_entry(ByteView(file).subspan(at), identity, delivery::kEntryJoinsWrite);
-    if (!size) break;
-    at += *size;
-  }
+  const std::vector<std::size_t> ends = lease_entry_ends(disk.seen_bytes(path).value_or(Bytes()));
   if (ends.size() < 2) return false;
   bool cut = false;
   edit_disk(disk, [&] {
@@ -171,6 +163,8 @@ bool World::apply_to_replicas(const sim::Fault& fault) {
     disk.fail_call(number % 2 == 0 ? sim::FsCall::pwrite : sim::FsCall::sync, 1, true, 5,
                    "/topics/");
     later(length, [&disk] { disk.clear_failures(); });
+  } else if (fault.kind == "tear_leases") {
+    tear_joined_lease_write(machine(node), length);
   } else if (fault.kind == "empty_disk") {
     within_promise(node, true, [this, node] { empty_disk(node); });
   } else if (fault.kind == "remove_log") {

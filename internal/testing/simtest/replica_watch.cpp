@@ -127,6 +127,7 @@ void ReplicaWatch::stepped(sim::Machine& machine, storage::Partitions& partition
     for (const auto& open : replicas) {
       const LogName log{open->id, open->incarnation};
       note_end(*open);
+      check_synced_before_commit(machine, *open);
       const Offset before = std::exchange(watermarks_[{machine.id(), log}], open->log->hwm());
       if (open->log->hwm() <= before) continue;
       if (const auto first = take_frames(machine, *open, before); first && sees_all)
@@ -147,6 +148,19 @@ void ReplicaWatch::note_end(const storage::OpenPartition& open) {
     return;
   reach_.hit("replicas: follower ahead after a failed sync");
   failed_at_.erase(failed);
+}
+
+// The high watermark stops at the log's end, and so would hide a commit of unsynced records.
+void ReplicaWatch::check_synced_before_commit(const sim::Machine& machine,
+                                              const storage::OpenPartition& open) {
+  const Partition& log = *open.log;
+  const Offset known = log.known_committed();
+  const Offset before =
+      std::exchange(known_committed_[{machine.id(), {open.id, open.incarnation}}], known);
+  if (!log.replicated() || !log.writing_since() || known <= std::max(before, log.view()->hwm))
+    return;
+  oracle_.violation(cat(machine.host(), " has committed offset ", log.view()->hwm, " of ",
+                        to_string(open.id), " before its own sync"));
 }
 
 // An owner whose write has failed begins a new epoch, and may reopen the partition for it. That

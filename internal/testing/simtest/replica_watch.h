@@ -98,6 +98,7 @@ class ReplicaWatch {
   const Assignment* row_of(const LogName& log) const;
   void note_opening(sim::Machine& machine, const std::shared_ptr<storage::OpenPartition>& open);
   void note_end(const storage::OpenPartition& open);
+  void check_synced_before_commit(const sim::Machine& machine, const storage::OpenPartition& open);
   sim::Machine& machine_of(const PartitionReplica& replica) const;
   // Records the frames up to the high watermark. Returns the first segment with a new one.
   std::optional<Offset> take_frames(sim::Machine& machine, const storage::OpenPartition& open,
@@ -116,6 +117,7 @@ class ReplicaWatch {
   std::map<LogName, Committed> logs_;
   // The high watermark that each node's replica of a log showed last.
   std::map<std::pair<int, LogName>, Offset> watermarks_;
+  std::map<std::pair<int, LogName>, Offset> known_committed_;  // likewise
   std::map<std::pair<int, LogName>, Opening> openings_;
   // The epoch and the end of an owner's log when its sync last failed.
   std::map<LogName, std::pair<RaftIndex, Offset>> failed_at_;
