@@ -369,7 +369,7 @@ class Partitions {
   // Fails if a partition that was just opened no longer belongs here.
   Result<void> check_opened(const OpenPartition& opened) const;
   // `followed` is the open log of a follower that becomes the owner, or null. `guard` is from
-  // lock_directory(), and keeps only the partition's stripe once the topic's directory is ready.
+  // lock_directory(), and a new partition keeps only its stripe once the directory is ready.
   Task<Result<std::shared_ptr<OpenPartition>>> open_files(TopicPartition id, Assignment row,
                                                           std::shared_ptr<TopicSlot> slot,
                                                           TopicLock::Guard& guard,
