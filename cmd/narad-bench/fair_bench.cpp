@@ -24,7 +24,8 @@ constexpr std::uint64_t kKeyForEachMessage = 65'536;  // far more than are unset
 constexpr auto kFairJob = 5ms;
 
 void start_fair(Cluster& cluster, bool fair, int partitions = 6) {
-  start_replicated_queue(cluster, cat(R"("partitions":)", partitions, fair ? R"(,"fair":true)" : ""));
+  start_replicated_queue(cluster,
+                         cat(R"("partitions":)", partitions, fair ? R"(,"fair":true)" : ""));
 }
 
 // Stores that many messages, which go round the keys of `traffic`.
@@ -43,7 +44,8 @@ std::string run_one_job(Http& http, const std::function<void(const std::string&)
   const boost::json::object message = boost::json::parse(got->body).as_object();
   std::string key(message.at("key").as_string());
   work(key);
-  (void)http.post(cat("/v1/topics/t/ack?receipt_handle=", message.at("receipt_handle").as_string().c_str()));
+  (void)http.post(
+      cat("/v1/topics/t/ack?receipt_handle=", message.at("receipt_handle").as_string().c_str()));
   return key;
 }
 
@@ -106,7 +108,8 @@ double flow_rate(const FairFlow& flow, bool fair, const std::string& binary) {
     if (!flow.from_backlog) generator.add(peers::narad_producer(traffic, {}, flow.batch));
   }
   for (int i = 0; i < connections; ++i)
-    generator.add(peers::narad_consumer(traffic, {.authorization = {}, .carries_acks = true}, flow.batch));
+    generator.add(
+        peers::narad_consumer(traffic, {.authorization = {}, .carries_acks = true}, flow.batch));
   if (flow.from_backlog) {
     const peers::Meter meter({.pids = pids_of(cluster)});
     peers::read_back(generator, traffic);
@@ -125,7 +128,8 @@ void compare_flows(const std::string& name, const FairFlow& flow, bool fair,
   std::vector<double> ratios;
   for (std::size_t pair = 0; pair < pairs; ++pair) {
     const double first = pair % 2 == 0 ? flow_rate(flow, fair, "") : flow_rate(flow, false, binary);
-    const double second = pair % 2 == 0 ? flow_rate(flow, false, binary) : flow_rate(flow, fair, "");
+    const double second =
+        pair % 2 == 0 ? flow_rate(flow, false, binary) : flow_rate(flow, fair, "");
     ratios.push_back(pair % 2 == 0 ? first / second : second / first);
   }
   if (target > 0) {
@@ -161,7 +165,8 @@ struct FilledTable {
     std::mt19937_64 random(messages);
     for (Offset end(0); end < Offset(messages);) {
       KeyScan scan(end);
-      for (int i = 0; i < 10'000; ++i) scan.extend_to(scan.end().next(), {2 + random() % key_count});
+      for (int i = 0; i < 10'000; ++i)
+        scan.extend_to(scan.end().next(), {2 + random() % key_count});
       keys.add(scan);
       end = scan.end();
     }
@@ -173,7 +178,7 @@ struct FilledTable {
     const auto begin = Clock::now();
     for (std::size_t i = 0; i < kLeases; ++i) {
       const auto best = keys.best().value();
-      keys.lease(i % kOldestEvery == 0 ? keys.oldest(best) : best, 1h, leases);
+      keys.lease(i % kOldestEvery == 0 ? keys.oldest(UINT32_MAX, {}).value() : best, 1h, leases);
       if (i >= 64) (void)table.ack(0s, leases[i - 64]);
       keys.follow(changes);
       changes.clear();
@@ -187,7 +192,9 @@ struct FilledTable {
 };
 
 void measure_table_memory() {
-  const auto heap_mib = [] { return static_cast<double>(mallinfo2().arena + mallinfo2().hblkhd) / (1 << 20); };
+  const auto heap_mib = [] {
+    return static_cast<double>(mallinfo2().arena + mallinfo2().hblkhd) / (1 << 20);
+  };
   const double before = heap_mib();
   const FilledTable filled(10'000'000, 10'000);
   report("memory for 10 million messages of 10,000 keys", heap_mib() - before, "MiB", 64, true);
@@ -216,14 +223,16 @@ int main(int argc, char** argv) {
   narad::Flags flags("./dev bench fair", "Measures what fair topics give and cost.");
   flags.number("--rounds", rounds, "pairs of runs for each ratio");
   flags.program("--baseline", baseline, "the narad binary that the row plain compares with");
-  const std::vector<std::string> names{"memory", "cpu", "quiet", "flow", "batches", "plain", "failover"};
+  const std::vector<std::string> names{"memory",  "cpu",   "quiet",   "flow",
+                                       "batches", "plain", "failover"};
   return run_rows(flags, argc, argv, names, [&](const Rows& rows) {
     if (rows.selects("memory")) measure_table_memory();
     if (rows.selects("cpu")) measure_table_cpu(rounds);
     if (rows.selects("quiet")) measure_quiet_key();
     if (rows.selects("flow")) {
       compare_flows("flow with 1,000 keys", {1'000}, true, "", 0.8, rounds);
-      compare_flows("flow with a key for each message", {kKeyForEachMessage}, true, "", 0.8, rounds);
+      compare_flows("flow with a key for each message", {kKeyForEachMessage}, true, "", 0.8,
+                    rounds);
     }
     if (rows.selects("batches")) {
       compare_flows("batches with 1,000 keys", {1'000, 100}, true, "", 0, rounds);
@@ -231,7 +240,8 @@ int main(int argc, char** argv) {
     }
     if (rows.selects("plain")) {
       compare_flows("fair flow without keys", {0}, true, baseline, 0.97, rounds);
-      if (!baseline.empty()) compare_flows("flow without fair", {1'000}, false, baseline, 0.97, rounds);
+      if (!baseline.empty())
+        compare_flows("flow without fair", {1'000}, false, baseline, 0.97, rounds);
     }
     if (rows.selects("failover")) measure_fair_failover();
   });

@@ -219,11 +219,14 @@ TEST_F(QueueControl, FairSettings_ReachTheTopicAndOutlastAnExport) {
   const std::string definitions = http.post("/v1/cluster/export", "{}").value().body;
   EXPECT_THAT(admin_.does({"topic", "edit", "t", "--max-rate-per-key", "0",
                            "--max-in-flight-per-key", "0"}),
-              ::testing::Not(ContainsRegex("fair|per_key")));
+              ::testing::AllOf(HasSubstr(R"("fair": true)"), ::testing::Not(HasSubstr("per_key"))));
+  admin_.does({"topic", "edit", "jobs", "--max-in-flight-per-key", "1"});
   const Answer imported = http.post("/v1/cluster/import", definitions).value();
   EXPECT_EQ(imported.status, 200) << imported.body;
   EXPECT_THAT(http.get("/v1/topics/t").value().body,
               HasSubstr(R"("fair":true,"max_in_flight_per_key":3,"max_rate_per_key":0.25)"));
+  EXPECT_THAT(http.get("/v1/topics/jobs").value().body,
+              ::testing::Not(ContainsRegex("fair|per_key")));
 }
 
 TEST_F(QueueControl, PrioritiesAndKeys_CountOnlyInAFairTopic) {
@@ -231,8 +234,8 @@ TEST_F(QueueControl, PrioritiesAndKeys_CountOnlyInAFairTopic) {
   Http http(node_.port());
   EXPECT_THAT(admin_.does({"pub", "jobs", "last", "--priority", "5"}), HasSubstr("has no effect"));
   EXPECT_THAT(admin_.fails({"topic", "keys", "jobs"}), HasSubstr("set fair to true"));
-  // An earlier release ignored the parameter. The node generates this message's key.
-  EXPECT_EQ(http.post("/v1/topics/jobs/produce?priority=high", "third").value().status, 202);
+  // The node generates this message's key.
+  EXPECT_EQ(http.post("/v1/topics/jobs/produce", "third").value().status, 202);
   admin_.does({"topic", "edit", "jobs", "--max-in-flight-per-key", "1"});
   EXPECT_EQ(http.post("/v1/topics/jobs/produce?priority=high", "x").value().status, 400);
   EXPECT_EQ(http.post("/v1/topics/jobs/produce/batch?priority=2",

@@ -19,9 +19,10 @@ std::string key_table(const client::KeyList& list) {
   if (list.keys.empty()) return "no keys with unsettled messages\n";
   std::vector<Row> rows;
   for (const client::KeyLoad& load : list.keys) {
-    rows.push_back({cat(load.partition), cat(load.waiting), cat(load.in_flight), cat(load.delayed),
-                    load.limits_reached.empty() ? "-" : printable(joined(load.limits_reached), false),
-                    load.key.empty() ? "(no key)" : printable(load.key, false)});
+    rows.push_back(
+        {cat(load.partition), cat(load.waiting), cat(load.in_flight), cat(load.delayed),
+         load.limits_reached.empty() ? "-" : printable(joined(load.limits_reached), false),
+         load.key.empty() ? "(no key)" : printable(load.key, false)});
   }
   // The key is last, because it may be long and have spaces.
   const std::vector<Column> columns = {{"PARTITION", true}, {"WAITING", true}, {"IN FLIGHT", true},
@@ -50,7 +51,10 @@ std::string key_list_json(const client::KeyList& list) {
   w.member("unscanned_messages", list.unscanned_messages);
   w.key("unavailable_partitions").begin_array();
   for (const client::UnreadPartition& unread : list.unavailable_partitions)
-    w.begin_object().member("partition", unread.partition).member("error", unread.error).end_object();
+    w.begin_object()
+        .member("partition", unread.partition)
+        .member("error", unread.error)
+        .end_object();
   return w.end_array().end_object().take();
 }
 
@@ -64,7 +68,8 @@ Task<Result<int>> list_topic_keys(Session& s) {
   } else {
     print_out(s.terminal, key_table(list));
     if (list.total_keys > list.keys.size())
-      complain(s.terminal, cat("notice: these are ", list.keys.size(), " of ", list.total_keys, " keys"));
+      complain(s.terminal,
+               cat("notice: these are ", list.keys.size(), " of ", list.total_keys, " keys"));
   }
   if (list.unscanned_messages > 0) {
     complain(s.terminal, cat("notice: the keys of ", counted(list.unscanned_messages, "message"),
@@ -72,7 +77,8 @@ Task<Result<int>> list_topic_keys(Session& s) {
   }
   for (const client::UnreadPartition& unread : list.unavailable_partitions) {
     complain(s.terminal, printable(cat("partition ", unread.partition,
-                                       " did not report its keys: ", unread.error), false));
+                                       " did not report its keys: ", unread.error),
+                                   false));
   }
   co_return list.unavailable_partitions.empty() ? 0 : 1;
 }

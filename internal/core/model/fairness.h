@@ -21,6 +21,11 @@ inline constexpr std::int64_t kRateUnit = 1'000'000;
 inline constexpr std::int64_t kRatePerKeyMax = 1'000'000 * kRateUnit;
 inline constexpr std::uint32_t kListedKeysMax = 100;
 
+inline constexpr std::string_view kLimitsNeedFair =
+    "a topic with a limit for each key is fair: set max_in_flight_per_key and max_rate_per_key to "
+    "0 "
+    "too";
+
 // Returns the priority that the text names, if it is one digit from 1 to 5.
 constexpr std::optional<std::uint8_t> parse_priority(std::string_view text) {
   if (text.size() != 1 || text[0] < '0' + kFirstPriority || text[0] > '0' + kLastPriority)
@@ -65,7 +70,9 @@ struct FairOffer {
 // Limits a consume to the messages that no other partition has a better claim than.
 struct FairTerms {
   FairRank worst{kLastPriority, UINT32_MAX};
-  bool oldest_first = false;  // the partition has been passed over; `worst` does not apply
+  // This is the turn of the oldest message, and `worst` is the rank of the key that it passes over.
+  // Under any but the default terms, the caller decides when that turn is due.
+  bool oldest_first = false;
 
   // Leases nothing, and only asks for the offer.
   static constexpr FairTerms probe() { return {{0, 0}}; }

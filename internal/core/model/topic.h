@@ -54,7 +54,7 @@ struct TopicSettings {
   Slot<std::int64_t> max_size_bytes = {};
   // While the topic has children, a message is settled as soon as all of them have it.
   Slot<bool> fanout_only = {};
-  // Keys take turns, and priorities count. Either limit implies it: read it through is_fair().
+  // Keys take turns, and priorities count. Setting either limit sets this too.
   Slot<bool> fair = {};
   Slot<std::int64_t> max_in_flight_per_key = {};  // 0: no limit
   Slot<std::int64_t> max_rate_per_key = {};       // in units of 1 / kRateUnit; 0: no limit

@@ -235,8 +235,9 @@ std::optional<std::string> objection_to_behaviour(const Spelling& name, std::str
                "query of a "
                "single produce, or as a field of each message of a batch");
   }
-  return cat(shown,
-             " is not supported: a producer cannot set a message's expiry, priority or group");
+  if (name.resembles("priority"))
+    return cat(shown, " is not read: write priority=1 in the query, or in each message of a batch");
+  return cat(shown, " is not supported: a producer cannot set a message's expiry or group");
 }
 
 // Returns the reason to refuse a produce because of one of its header fields.

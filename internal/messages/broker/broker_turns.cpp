@@ -106,9 +106,10 @@ Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicR
       more = co_await ask_briefly(owner, std::move(*rest), wait);
       if (answers_soon(owner)) next = turns_of(request).source_of(owner, turn->id).offer;
     }
-    turns_of(request).fair.on_leased(sources, *turn, static_cast<std::uint32_t>(more.size()));
+    turns_of(request).fair.on_leased(*turn, static_cast<std::uint32_t>(more.size()));
     // A source that has refused what it still offers is frozen or failing.
-    source->offer = more.empty() && next.next <= source->offer.next ? FairOffer() : next;
+    const bool refused = more.empty() && !turn->terms.oldest_first;
+    source->offer = refused && next.next <= source->offer.next ? FairOffer() : next;
     std::ranges::move(more, std::back_inserter(found));
   }
   co_return true;

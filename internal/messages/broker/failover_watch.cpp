@@ -15,9 +15,10 @@ Task<void> FailoverWatch::run() {
   const auto wake = [this](const metastore::TopicRow* before, const metastore::TopicRow* now) {
     if (before == nullptr || now == nullptr) return;
     const bool resumed = before->topic.paused && !now->topic.paused;
-    if (resumed || (now->topic.replicated() &&
-                    !std::ranges::equal(before->assignments, now->assignments, {},
-                                        &Assignment::owner_node, &Assignment::owner_node))) {
+    if (resumed || before->topic.fair_rules() != now->topic.fair_rules() ||
+        (now->topic.replicated() &&
+         !std::ranges::equal(before->assignments, now->assignments, {}, &Assignment::owner_node,
+                             &Assignment::owner_node))) {
       partitions_.wake_topic(now->topic.name);
     }
   };

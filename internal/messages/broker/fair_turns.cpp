@@ -18,6 +18,13 @@ FairRank rank_of(const FairTurns::Source& source) {
   return rank;
 }
 
+// Likewise, an owner with consumers must have kept its key waiting clearly longer.
+std::chrono::microseconds idle_of(const FairTurns::Source& source) {
+  const std::chrono::microseconds idle = source.offer.idle;
+  if (!source.attended || idle == std::chrono::microseconds::max()) return idle;
+  return idle / 3 * 2 - std::chrono::milliseconds(2);
+}
+
 }  // namespace
 
 bool is_better(const FairOffer& a, const FairOffer& b) {
@@ -30,23 +37,28 @@ void add_offer(FairOffer& all, const FairOffer& more) {
   all.has_tenants = has_tenants;
 }
 
-std::uint64_t FairTurns::passed_over(const Source& source) const {
-  const auto found = passed_over_.find(source.id);
-  return found == passed_over_.end() ? 0 : found->second;
+FairTurns::Served FairTurns::served(const Source& source) const {
+  const auto found = served_.find(source.id);
+  return found == served_.end() ? Served() : found->second;
 }
 
 std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources,
                                                  const Request& request) const {
-  const auto goes_before = [this](const Source& a, const Source* b) {
-    return b == nullptr || std::tuple(rank_of(a), a.attended, b->offer.idle, passed_over(*b)) <
-                               std::tuple(rank_of(*b), b->attended, a.offer.idle, passed_over(a));
+  const auto claim = [this](const Source& source) {
+    return std::tuple(rank_of(source), -idle_of(source), source.attended, served(source).by_rank);
+  };
+  const auto goes_before = [&claim](const Source& a, const Source* b) {
+    return b == nullptr || claim(a) < claim(*b);
   };
   const Source* best = nullptr;
   const Source* second = nullptr;
+  const Source* by_age = nullptr;
   std::uint32_t ready = 0;
   for (const Source& source : sources) {
     if (!source.offer.next) continue;
     ++ready;
+    if (!source.attended && (by_age == nullptr || served(source).by_age < served(*by_age).by_age))
+      by_age = &source;
     if (goes_before(source, best)) {
       second = std::exchange(best, &source);
     } else if (goes_before(source, second)) {
@@ -54,27 +66,15 @@ std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources
     }
   }
   if (best == nullptr) return std::nullopt;
-  if (!request.terms.oldest_first && rank_of(*best) > request.terms.worst) return std::nullopt;
-
-  // As within a partition, a key that holds its share of the workers is not starving.
-  const Source* starved = nullptr;
-  for (const Source& source : sources) {
-    if (source.offer.next && !source.attended && &source != best &&
-        rank_of(source).leases <= rank_of(*best).leases / 2 &&
-        (starved == nullptr || passed_over(source) > passed_over(*starved)))
-      starved = &source;
-  }
-  if (request.terms.oldest_first) {
-    const bool is_due = starved != nullptr && passed_over(*starved) > passed_over(*best);
-    return Turn{(is_due ? starved : best)->id, request.terms, request.room};
-  }
-  if (starved != nullptr) {
-    const std::uint64_t owed = passed_over(*starved) / ((kOldestEvery - 1) * std::uint64_t{ready - 1});
-    const std::uint32_t share = std::min(request.room, (request.max - 1) / kOldestEvery + 1);
-    if (owed > 0) return Turn{starved->id, {.oldest_first = true}, std::min(capped(owed), share)};
-  }
+  if (request.terms.oldest_first)
+    return Turn{(by_age != nullptr ? by_age : best)->id, request.terms, request.room};
+  if (rank_of(*best) > request.terms.worst) return std::nullopt;
   Turn turn{best->id, request.terms, request.room};
   if (second == nullptr) return turn;
+  turn.counts = request.terms == FairTerms();
+  const std::uint32_t owed = capped(ranked_leases_ / (kOldestEvery - 1));
+  if (turn.counts && owed > 0 && by_age != nullptr)
+    return Turn{by_age->id, {rank_of(*best), true}, std::min(owed, request.room), true};
   // Each source may fill its share of a batch at once, which keeps the calls few.
   FairRank worst = rank_of(*second);
   worst.leases = capped(std::uint64_t{worst.leases} + (request.max - 1) / ready);
@@ -82,12 +82,12 @@ std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources
   return turn;
 }
 
-void FairTurns::on_leased(std::span<const Source> sources, const Turn& turn, std::uint32_t leases) {
-  if (leases == 0) return;
-  for (const Source& source : sources) {
-    std::uint64_t& count = passed_over_[source.id];
-    count = source.id == turn.id || !source.offer.next ? 0 : count + leases;
-  }
+void FairTurns::on_leased(const Turn& turn, std::uint32_t leases) {
+  Served& source = served_[turn.id];
+  (turn.terms.oldest_first ? source.by_age : source.by_rank) = ++turns_;
+  if (!turn.counts) return;
+  ranked_leases_ =
+      turn.terms.oldest_first ? ranked_leases_ % (kOldestEvery - 1) : ranked_leases_ + leases;
 }
 
 }  // namespace narad::broker

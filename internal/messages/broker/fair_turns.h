@@ -1,7 +1,8 @@
 #pragma once
 // FairTurns decides which source of a fair topic serves a consume: which partition of this node, or
-// which owner. The source with the best offer serves until another's is better. One that has been
-// passed over gets one lease in ten, so that its priorities do not starve. Pure.
+// which owner. The source with the best offer serves until another's is better. Every tenth lease
+// goes to the oldest message of each source in turn, so that no priority starves. Only the highest
+// level that has a choice counts those. Pure.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -34,18 +35,24 @@ class FairTurns {
     std::uint32_t id = 0;
     FairTerms terms;
     std::uint32_t max = 1;
+    bool counts = false;  // towards the next turn of the oldest
   };
 
   // Returns nullopt if no source has a message that the request's terms allow.
   std::optional<Turn> choose(std::span<const Source> sources, const Request& request) const;
-  // Call with the sources from which the turn was chosen.
-  void on_leased(std::span<const Source> sources, const Turn& turn, std::uint32_t leases);
+  // Call after each turn. A turn of the oldest may lease nothing although its source has messages.
+  void on_leased(const Turn& turn, std::uint32_t leases);
 
  private:
-  std::uint64_t passed_over(const Source& source) const;
+  struct Served {  // the numbers of a source's last turns
+    std::uint64_t by_rank = 0;
+    std::uint64_t by_age = 0;
+  };
+  Served served(const Source& source) const;
 
-  // The leases that other sources have granted since this one's last, while it had a message.
-  std::map<std::uint32_t, std::uint64_t> passed_over_;
+  std::map<std::uint32_t, Served> served_;
+  std::uint64_t turns_ = 0;
+  std::uint64_t ranked_leases_ = 0;  // that no turn of the oldest has made up for
 };
 
 }  // namespace narad::broker

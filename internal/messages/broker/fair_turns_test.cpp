@@ -10,18 +10,20 @@ namespace {
 
 using namespace std::chrono_literals;
 
-FairTurns::Source fair_source(std::uint32_t id, FairRank rank, std::chrono::microseconds idle = 0us) {
+FairTurns::Source fair_source(std::uint32_t id, FairRank rank,
+                              std::chrono::microseconds idle = 0us) {
   return {id, {rank, idle, true}};
 }
 
-// Returns the sources of that many single leases, while no offer changes.
+// Returns the sources of that many single leases, while no offer changes. A letter is a turn of the
+// oldest.
 std::string turns_of(const std::vector<FairTurns::Source>& sources, int leases) {
   FairTurns turns;
   std::string ids;
   for (; leases > 0; --leases) {
     const FairTurns::Turn turn = turns.choose(sources, {}).value();
-    turns.on_leased(sources, turn, 1);
-    ids += static_cast<char>('0' + turn.id);
+    turns.on_leased(turn, 1);
+    ids += static_cast<char>((turn.terms.oldest_first ? 'a' : '0') + turn.id);
   }
   return ids;
 }
@@ -41,18 +43,20 @@ TEST(FairTurns, EqualRanks_GoByTheLongestWaitAndThenInRounds) {
   EXPECT_EQ(turns_of({fair_source(0, {}), fair_source(1, {}), fair_source(2, {})}, 6), "012012");
 }
 
-TEST(FairTurns, LowPriority_GetsOneLeaseInTenUnlessItHoldsWorkers) {
-  EXPECT_EQ(turns_of({fair_source(0, {1, 0}), fair_source(1, {5, 0})}, 20), "00000000010000000001");
-  EXPECT_EQ(turns_of({fair_source(0, {1, 3}), fair_source(1, {5, 2})}, 20), std::string(20, '0'));
+TEST(FairTurns, EveryTenthLease_GoesToTheOldestOfEachSourceInTurn) {
+  EXPECT_EQ(turns_of({fair_source(0, {1, 0}), fair_source(1, {5, 0})}, 30),
+            "000000000a000000000b000000000a");
+  EXPECT_EQ(turns_of({fair_source(0, {1, 0})}, 20), std::string(20, '0')) << "it counts by itself";
 }
 
 TEST(FairTurns, OwnerWithConsumersOfItsOwn_IsAskedOnlyIfItsClaimIsClearlyBetter) {
-  const auto chosen = [](FairRank there, FairRank here) {
-    FairTurns::Source remote = fair_source(1, there, 1h);
+  const auto chosen = [](FairRank there, FairRank here, std::chrono::microseconds idle = 120ms) {
+    FairTurns::Source remote = fair_source(1, there, idle);
     remote.attended = true;
-    return turns_of({remote, fair_source(0, here)}, 1);
+    return turns_of({remote, fair_source(0, here, 100ms)}, 1);
   };
   EXPECT_EQ(chosen({3, 0}, {3, 0}), "0");
+  EXPECT_EQ(chosen({3, 0}, {3, 0}, 200ms), "1");
   EXPECT_EQ(chosen({3, 16}, {3, 20}), "0");
   EXPECT_EQ(chosen({3, 0}, {3, 1}), "1");
   EXPECT_EQ(chosen({2, 16}, {3, 0}), "1");

@@ -1,4 +1,5 @@
-// The part of LocalBroker that chooses between the partitions of a fair topic, and lists their keys.
+// The part of LocalBroker that chooses between the partitions of a fair topic, and lists their
+// keys.
 #include <algorithm>
 #include <iterator>
 
@@ -74,8 +75,10 @@ Task<void> LocalBroker::consume_by_rank(metastore::TopicRowPtr row, std::uint32_
     const TopicPartition id{row->topic.name, PartitionId(turn->id)};
     auto part = co_await consume_from(id, row, std::move(options));
     const auto leased = static_cast<std::uint32_t>(part ? part.value().size() : 0);
-    turns().on_leased(offers.sources, *turn, leased);
-    const auto open = leased > 0 && leased < room ? partitions_.find_open(id) : nullptr;
+    turns().on_leased(*turn, leased);
+    const bool may_have_more =
+        leased > 0 ? leased < room : turn->counts && turn->terms.oldest_first;
+    const auto open = may_have_more ? partitions_.find_open(id) : nullptr;
     std::ranges::find(offers.sources, turn->id, &FairTurns::Source::id)->offer =
         open ? open->delivery->fair_offer(caps_of(row->topic)) : FairOffer();
     if (leased == 0) continue;
@@ -98,8 +101,8 @@ Task<Result<KeyList>> LocalBroker::keys(wire::KeysCall call) {
   if (!queue.row->topic.is_fair())
     co_return Error(Errc::not_owner, "the owner does not know yet that the topic is fair");
   if (!queue.pin) co_return KeyList();
-  co_return co_await (*queue.pin)->delivery->list_keys(call.most, call.order,
-                                                       Deadline::after(env_, kListTime));
+  co_return co_await (*queue.pin)
+      ->delivery->list_keys(call.most, call.order, Deadline::after(env_, kListTime));
 }
 
 }  // namespace narad::broker

@@ -32,8 +32,8 @@ class FairTopic : public QueueTest {
   }
   void publish(int count, const std::string& key, std::uint32_t partition = 0,
                MessageAttributes attributes = {}) {
-    ASSERT_TRUE(c.on(1, c.broker(1).produce_batch(
-                            jobs(parent, count, key, partition, std::move(attributes)))));
+    ASSERT_TRUE(c.on(
+        1, c.broker(1).produce_batch(jobs(parent, count, key, partition, std::move(attributes)))));
     c.sim.run_for(1s);
   }
   static MessageAttributes priority(int number) {
@@ -75,7 +75,8 @@ TEST_F(FairTopic, QuietKey_IsAmongTheNextDeliveriesWhereverItIs) {
 TEST_F(FairTopic, Priorities_HoldAcrossOwnersForSlowAndQuickWorkersAndNoneStarves) {
   begin_fair(6);
   for (const Nanos job : {Nanos(0), Nanos(500ms)}) {
-    for (std::uint32_t p = 0; p < 5; ++p) publish(30, cat(5 - p), p, priority(5 - static_cast<int>(p)));
+    for (std::uint32_t p = 0; p < 5; ++p)
+      publish(30, cat(5 - p), p, priority(5 - static_cast<int>(p)));
     const std::string served = work(parent, 150, job);
     ASSERT_EQ(served.size(), 150u);
     EXPECT_GE(std::ranges::count(served.substr(0, 30), '1'), 24) << served;
@@ -120,6 +121,20 @@ TEST_F(FairTopic, RateLimit_WakesALongPollOnAnotherNodeForEachToken) {
     ASSERT_EQ(got.value().size(), 1u);
   }
   EXPECT_LT(std::chrono::abs(c.sim.now() - began - 6s), 200ms);
+}
+
+TEST_F(FairTopic, RaisedLimit_WakesALongPollOnAnotherNode) {
+  begin_fair(1);
+  set(parent, &Patch::max_in_flight_per_key, 1);
+  publish(2, "a");
+  ASSERT_EQ(take(parent).size(), 1u);
+  auto got = std::make_shared<std::optional<Result<std::vector<api::LeasedMessage>>>>();
+  c.running(3).tasks.spawn(
+      "poll", keep(c.broker(3).consume({"orders", parent.incarnation, {}, 1, 20s}), got));
+  c.sim.run_for(500ms);
+  set(parent, &Patch::max_in_flight_per_key, 0);
+  ASSERT_TRUE(got->has_value());
+  EXPECT_EQ((*got)->value().size(), 1u);
 }
 
 TEST_F(FairTopic, DelaysDeadLettersRedrivesPausesAndPurges_KeepKeysAndPriorities) {

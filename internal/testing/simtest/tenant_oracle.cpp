@@ -120,11 +120,13 @@ void TenantOracle::check_priority(const Job& job, Time visible, Time now) {
     ++all;
     if (earlier.best_priority > job.priority) ++worse;
   }
-  // A partition, a node and the cluster each give a tenth to those that they have passed over.
-  if (worse > 3 * all / kOldestEvery + setup_.workers + 2)
-    fail(now, cat("lower priorities got ", worse, " of ", all, " responses ahead of job ", job.number));
-  const bool low_waits = std::ranges::any_of(
-      unfinished_, [this](std::uint64_t number) { return jobs_[number].priority == kLastPriority; });
+  // A tenth is theirs. The rest allows for offers that are out of date.
+  if (worse > 2 * all / kOldestEvery + setup_.workers + 2)
+    fail(now,
+         cat("lower priorities got ", worse, " of ", all, " responses ahead of job ", job.number));
+  const bool low_waits = std::ranges::any_of(unfinished_, [this](std::uint64_t number) {
+    return jobs_[number].priority == kLastPriority;
+  });
   since_low_priority_ = low_waits ? since_low_priority_ + 1 : 0;
   if (since_low_priority_ > 100 + 3 * std::uint64_t{setup_.workers} * setup_.batch)
     fail(now, cat("the last priority got none of ", since_low_priority_, " deliveries"));

@@ -123,10 +123,12 @@ Task<void> TenantWorld::work(LightNode& at) {
       reach_.hit("tenants: failing job", fails);
       co_await sleep_for(at.env, slow ? 300ms : 5ms * option("workers"));
       oracle_.ending(jobs[i].number);
-      const Result<void> settled = co_await broker.settle(
-          kTenantTopic, incarnation, got.value()[i].handle, fails ? SettleMode::nack : SettleMode::ack);
+      const Result<void> settled =
+          co_await broker.settle(kTenantTopic, incarnation, got.value()[i].handle,
+                                 fails ? SettleMode::nack : SettleMode::ack);
       // An ack whose response is lost may have worked.
-      if (!fails && (settled || settled.error().code() != Errc::gone || is_already_acked(settled.error())))
+      if (!fails &&
+          (settled || settled.error().code() != Errc::gone || is_already_acked(settled.error())))
         oracle_.acked(jobs[i].number);
     }
   }
@@ -146,9 +148,9 @@ Task<void> TenantWorld::produce(LightNode& at, std::vector<Job> jobs,
     if (job.priority != kDefaultPriority)
       attributes.headers.push_back({std::string(kPriorityHeader), cat(int{job.priority})});
     if (delay > 0s) attributes.delay = {now.plus(delay.count()), delay};
-    messages.push_back(std::make_shared<const Message>(
-        Message{topic.incarnation, topic.name, job.partition, job.key, now, cat(job.number),
-                MessageIdSource(random_.next(), job.number).next(now), encode_attributes(attributes)}));
+    messages.push_back(std::make_shared<const Message>(Message{
+        topic.incarnation, topic.name, job.partition, job.key, now, cat(job.number),
+        MessageIdSource(random_.next(), job.number).next(now), encode_attributes(attributes)}));
   }
   if (!co_await at.node.broker().produce_batch(std::move(messages))) co_return;
   for (const Job& job : jobs) oracle_.accepted(job.number);
@@ -247,7 +249,8 @@ RunResult TenantWorld::run() {
   std::vector<Job> burst;
   for (int i = 0; i < 400; ++i) {
     const std::uint8_t priority = i < 100 ? kLastPriority : kFirstPriority;
-    const std::string key = option("burst_keys") == 0 ? "" : cat('p', int{priority}, i % option("burst_keys"));
+    const std::string key =
+        option("burst_keys") == 0 ? "" : cat('p', int{priority}, i % option("burst_keys"));
     burst.push_back({.key = key, .priority = priority});
   }
   send(std::move(burst));
@@ -270,16 +273,18 @@ sim::Plan tenants_plan_of(std::uint64_t seed) {
     return values.begin()[random.below(values.size())];
   };
   sim::Plan plan{kFairnessScenario, seed, {}, {}};
-  plan.options = {{"nodes", one_of({1, 3, 3, 3})},    {"partitions", one_of({1, 3, 6})},
-                  {"workers", one_of({1, 4, 6, 12})}, {"batch", one_of({1, 1, 5})},
-                  {"spread", one_of({0, 1})},         {"key_leases", one_of({0, 0, 0, 3})},
+  plan.options = {{"nodes", one_of({1, 3, 3, 3})},     {"partitions", one_of({1, 3, 6})},
+                  {"workers", one_of({1, 4, 6, 12})},  {"batch", one_of({1, 1, 5})},
+                  {"spread", one_of({0, 1})},          {"key_leases", one_of({0, 0, 0, 3})},
                   {"key_rate", one_of({0, 0, 0, 20})}, {"fair_later", one_of({0, 1})},
                   {"burst_keys", one_of({0, 1, 4})}};
   std::vector<const char*> kinds = {"clean_restart", "kill9", "power_cut"};
-  if (plan.options["nodes"] > 1) kinds.insert(kinds.end(), {"move", "link", "one_way", "slow_link"});
+  if (plan.options["nodes"] > 1)
+    kinds.insert(kinds.end(), {"move", "link", "one_way", "slow_link"});
   for (std::int64_t at_ms = 1'000, left = one_of({0, 1, 3}); left > 0; --left) {
     at_ms += static_cast<std::int64_t>(random.below(5'000));
-    plan.faults.push_back({at_ms, kinds[random.below(kinds.size())], static_cast<int>(random.below(3)),
+    plan.faults.push_back({at_ms, kinds[random.below(kinds.size())],
+                           static_cast<int>(random.below(3)),
                            200 + static_cast<std::int64_t>(random.below(5'000))});
   }
   return plan;

@@ -184,6 +184,7 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
   row.topic.partitions = c.partitions;
   row.topic.created_at_s = c.created_at_s;
   copy_settings(c, row.topic);
+  row.topic.fair = row.topic.is_fair();
   row.topic.min_in_sync = resolve_min_in_sync(c.min_in_sync, row.topic);
   if (auto problem = settings_problem(state, row.topic); !problem.empty()) return invalid(problem);
   if (c.schema && (c.schema->empty() || c.schema->size() > kSchemaBytesMax)) {
@@ -236,6 +237,8 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
   if (old->topic.incarnation != c.incarnation) return other_incarnation(old->topic);
   TopicRow row = *old;
   copy_settings(c, row.topic);
+  row.topic.fair = row.topic.is_fair();
+  if (c.fair == false && row.topic.fair) return invalid(std::string(kLimitsNeedFair));
   if (c.owner && !c.owner->empty() && !state.users.contains(*c.owner)) {
     return invalid(cat("the new owner ", *c.owner, " is not a user: create it first"));
   }

@@ -78,9 +78,13 @@ void write_topic_definition(json::Writer& w, const metastore::State& state,
   }
   // A pause is left out, or the file would pause the topic again at each import.
   write_last_settings(w, t);
-  // It is written even if it is unset, or an import would give a new topic the default.
-  if (state.feature_level >= kFreeingFeatureLevel)
-    write_settings(w, t, {&topic_setting("keep_acked_ms"), 1});
+  // These are written even if they are off. An import would otherwise give a new topic the default
+  // of keep_acked_ms, and would not remove a limit that was set since.
+  for (const TopicSetting& setting : metastore::appended_settings()) {
+    const bool is_left = setting.kind == metastore::SettingKind::replay || !setting.field.get(t);
+    if (is_left && setting.level >= kFreeingFeatureLevel && state.feature_level >= setting.level)
+      write_settings(w, t, {&setting, 1});
+  }
   write_annotations(w, t.annotations);
   w.end_object();
 }

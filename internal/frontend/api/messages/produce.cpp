@@ -5,7 +5,6 @@
 #include "internal/frontend/api/messages/batch.h"
 #include "internal/frontend/api/messages/destination.h"
 #include "internal/frontend/api/query_fields.h"
-#include "internal/frontend/api/request_check.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "pkg/base/text.h"
@@ -46,21 +45,16 @@ Result<void> check_for_topic(const Context& context, const Destination& to, Batc
   return record.is_delayed() ? check_delay(context, to, record) : ok();
 }
 
-// Gives the query's `priority` to the records that have none. Earlier releases ignored that
-// parameter, so only a fair topic refuses a bad one. Returns whether it is still ignored.
-Result<bool> apply_priority(const http::Request& request, const Destination& to,
-                            std::span<BatchRecord> records) {
+// Gives the query's `priority` to the records that have none.
+Result<void> apply_priority(const http::Request& request, std::span<BatchRecord> records) {
   const http::Query query(request.query());
-  if (query.raw().empty() || query.count("priority") == 0) return false;
-  if (!to.may_be_fair) return true;
-  const std::string text = query.count("priority") == 1 ? query.first("priority").value_or("") : "";
-  bool ignored = false;
+  if (query.raw().empty() || query.count("priority") == 0) return ok();
+  if (query.count("priority") > 1) return bad_input("priority is given more than once");
+  const std::string text = query.first("priority").value_or("");
   for (BatchRecord& record : records) {
-    const Result<void> added = add_priority(record, text);
-    if (!added && to.row->topic.is_fair()) return added.error();
-    ignored = ignored || !added;
+    NARAD_TRY(add_priority(record, text));
   }
-  return ignored;
+  return ok();
 }
 
 // Returns the feature level that the records need, if the cluster is not known to have it.
@@ -195,8 +189,8 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
   if (!permit.granted()) co_return context.produces.refusal();
   const auto valid = co_await check_records(context, to.value(), head, records);
   if (!valid) co_return fail(log, "produce", valid.error());
-  const Result<bool> ignores_priority = apply_priority(request, to.value(), *records);
-  if (!ignores_priority) co_return fail(log, "produce", ignores_priority.error());
+  if (const auto added = apply_priority(request, *records); !added)
+    co_return fail(log, "produce", added.error());
   if (const auto level = level_lacking(to.value(), *records)) {
     if (auto refusal = co_await require_level(context, to.value(), *level))
       co_return std::move(*refusal);
@@ -217,9 +211,7 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
   }
   const auto accepted = co_await accept(context, to.value(), *records, now);
   if (!accepted) co_return accept_failed(log, to.value(), accepted.error());
-  http::Response response = http::json_response(202, accepted_body(to.value(), *records));
-  if (ignores_priority.value()) response.headers.add(kIgnoredParametersHeader, "priority");
-  co_return response;
+  co_return http::json_response(202, accepted_body(to.value(), *records));
 }
 
 // Returns an empty id if the request has none.
@@ -287,8 +279,8 @@ Task<http::Response> produce(Context& context, http::Request request) {
   }
   if (const auto valid = check_for_topic(context, to.value(), record); !valid)
     co_return fail(log, "produce", valid.error());
-  const Result<bool> ignores_priority = apply_priority(request, to.value(), {&record, 1});
-  if (!ignores_priority) co_return fail(log, "produce", ignores_priority.error());
+  if (const auto added = apply_priority(request, {&record, 1}); !added)
+    co_return fail(log, "produce", added.error());
   if (const auto level = level_lacking(to.value(), {&record, 1})) {
     if (auto refusal = co_await require_level(context, to.value(), *level))
       co_return std::move(*refusal);
@@ -307,7 +299,6 @@ Task<http::Response> produce(Context& context, http::Request request) {
   response.headers.add("X-Narad-Partition", std::to_string(record.partition.value_or(0)));
   if (to.value().ordering().deduplicates())
     response.headers.add("X-Narad-Offset", cat(record.offset));
-  if (ignores_priority.value()) response.headers.add(kIgnoredParametersHeader, "priority");
   if (record.duplicate) response.headers.add("X-Narad-Duplicate", "true");
   if (!record.id.empty()) response.headers.add(kMessageIdHeader, to_string(record.id));
   co_return response;

@@ -136,6 +136,8 @@ Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& default
     if (setting.has_default && setting.field.get(patch) == TopicValue())
       setting.field.set(patch, setting.field.get(defaults).value_or(TopicValue()));
   }
+  if (patch.fair == false && (patch.max_in_flight_per_key > 0 || patch.max_rate_per_key > 0))
+    return bad_input(std::string(kLimitsNeedFair));
   if (patch.retention_ms == kKeepForEver) patch.retention_ms = 0;
   return ok();
 }

@@ -78,7 +78,6 @@ void write_fields(json::Writer& w, const Topic& t, std::span<const std::string> 
   if (t.fanout_delay_ms != 0) w.member("fanout_delay_ms", t.fanout_delay_ms);
   if (t.replica) w.member("replica", true);
   if (t.paused) w.member("paused", true);
-  if (t.is_fair() && !t.fair) w.member("fair", true);
   write_last_settings(w, t);
   write_keep_acked_in_effect(w, t);
 }

@@ -75,21 +75,6 @@ std::uint64_t level_without_retries(C command) {
   return metastore::level_of_settings(command);
 }
 
-// Refuses a change that contradicts the settings that it leaves as they are.
-Result<void> check_against_topic(const metastore::TopicPatch& patch, const Topic& old) {
-  const std::uint32_t factor = patch.replication_factor.value_or(old.replication_factor);
-  if (patch.min_in_sync > factor)
-    return bad_input(cat("min_in_sync must not exceed replication_factor, which is ", factor));
-  if (patch.fair == false &&
-      (patch.max_in_flight_per_key.value_or(old.max_in_flight_per_key) != 0 ||
-       patch.max_rate_per_key.value_or(old.max_rate_per_key) != 0)) {
-    return bad_input(
-        "a topic with a limit for each key is fair: set max_in_flight_per_key and "
-        "max_rate_per_key to 0 too");
-  }
-  return ok();
-}
-
 // Applies the settings of a change.
 Task<Result<ChangeReport>> change_settings(Context& context, const Call& call,
                                            metastore::TopicRowPtr old,
@@ -329,8 +314,12 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
   const metastore::TopicRowPtr old = before->topics.get(name);
   if (old == nullptr) co_return topic_not_found_response();
-  if (const auto fits = check_against_topic(change.settings, old->topic); !fits)
-    co_return fail(context.env.log, "alter topic", fits.error());
+  const std::uint32_t factor =
+      change.settings.replication_factor.value_or(old->topic.replication_factor);
+  if (change.settings.min_in_sync > factor) {
+    co_return http::error_response(
+        400, cat("min_in_sync must not exceed replication_factor, which is ", factor));
+  }
   metastore::UpdateTopic update = metastore::update_command(*before, old->topic, change.settings);
   update.ordering = {};  // at no level can it be turned on
   if (const std::uint64_t level = level_without_retries(update); level > kBaseFeatureLevel) {

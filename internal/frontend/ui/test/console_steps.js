@@ -298,7 +298,7 @@ function addConsoleSteps(helpers) {
     await browser.shows('#keys', /5 2 0 leases per key .*quiet \d 0 2 0/);
     await assertNoMarkup();
     await save('fair-keys');
-    await edit({max_in_flight_per_key: ''}, /Fair no/);
+    await edit({max_in_flight_per_key: ''}, /Fair yes .* Leases per key no limit/);
     await browser.goTo('topics/mail/settings');
     await browser.shows('#heading', 'mail');
     await api('DELETE', 'tenants');

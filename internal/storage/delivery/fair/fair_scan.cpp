@@ -13,7 +13,8 @@ namespace {
 constexpr Nanos kScanHeadStart = std::chrono::milliseconds(100);
 // One consume prepares for this long. The next one goes on from there.
 constexpr Nanos kPrepareTime = std::chrono::seconds(1);
-// A partition may use this much even if the node's memory for fair topics is used up.
+// A partition may use this much for records, and again for buckets, even if the node's memory for
+// fair topics is used up.
 constexpr std::uint64_t kOwnMemoryBytes = 256U << 10U;
 // This many records count as unread after a failed scan, and are identified with one read.
 constexpr std::uint32_t kUnreadRecords = 1024;
@@ -22,7 +23,14 @@ constexpr std::uint64_t kUnreadBytes = 1U << 20U;
 }  // namespace
 
 bool FairSelector::has_memory() const {
-  return !keys_ || memory_.left() > 0 || keys_->bytes() < kOwnMemoryBytes;
+  return !keys_ || memory_.left() > 0 || keys_->bytes() - keys_->bucket_bytes() < kOwnMemoryBytes;
+}
+
+// No ack frees the bucket of a key without records, so those must not keep the scan waiting.
+void FairSelector::count_memory() {
+  for (memory_.set(keys_->bytes()); memory_.left() == 0 && keys_->bucket_bytes() > kOwnMemoryBytes;
+       memory_.set(keys_->bytes()))
+    keys_->forget_bucket();
 }
 
 std::uint64_t FairSelector::unscanned() const {
@@ -54,7 +62,7 @@ void FairSelector::accept(const KeyScan& scan) {
   if (!keys_) return;
   keys_->advance(state_.now());
   keys_->add(scan);
-  memory_.set(keys_->bytes());
+  count_memory();
 }
 
 Task<void> FairSelector::scan_disk() {
@@ -118,7 +126,9 @@ Task<Result<void>> FairSelector::identify(Offset from, std::uint32_t records_max
   }
   scan.extend_to(batch.value().next, Tenant());
   state_.follow_changes();
-  if (keys_) keys_->identify(scan);
+  if (!keys_) co_return ok();
+  keys_->identify(scan);
+  count_memory();
   state_.offer_and_arm();
   co_return ok();
 }

@@ -70,7 +70,7 @@ void FairSelector::follow(std::span<const TableChange> changes) {
   if (!keys_ || changes.empty()) return;
   keys_->advance(state_.now());
   keys_->follow(changes);
-  memory_.set(keys_->bytes());
+  count_memory();
 }
 
 void FairSelector::note_held(const StoredRecord& record) {
@@ -121,25 +121,36 @@ std::uint64_t FairSelector::ready() {
   if (!rules_.fair) return by_offset_.ready();
   catch_up();
   if (!keys_) return state_.table.ready(state_.now(), scanned_bounds(), state_.caps);
-  if (blockage()) return next_choice({}) ? std::min<std::uint64_t>(room(), 1) : 0;
+  if (blockage()) return best_choice() ? std::min<std::uint64_t>(room(), 1) : 0;
   return std::min(room(), keys_->ready() + (next_to_identify() ? 1 : 0));
 }
 
-std::optional<FairTable::Choice> FairSelector::next_choice(const FairTerms& terms) {
-  const auto is_allowed = [&terms](const std::optional<FairTable::Choice>& choice) {
-    return choice && (terms.oldest_first || choice->rank <= terms.worst);
-  };
-  if (const auto blocked = blockage(); blocked || state_.table.ack_gaps() >= kGapsOldestFirst) {
-    const auto lowest = keys_->lowest();
-    const bool passes =
-        lowest && (!blocked || lowest->offset == state_.table.frontier() ||
-                   state_.table.came_back(lowest->offset) ||
-                   (blocked == ReserveOutcome::ahead_full &&
-                    lowest->offset == state_.table.lowest_free(scanned_)));
-    return passes && is_allowed(lowest) ? lowest : std::nullopt;
-  }
-  const auto best = keys_->best();
-  return is_allowed(best) ? best : std::nullopt;
+bool FairSelector::goes_by_offset() const {
+  return blockage() || state_.table.ack_gaps() >= kGapsOldestFirst;
+}
+
+std::optional<FairTable::Choice> FairSelector::best_choice() {
+  if (!goes_by_offset()) return keys_->best();
+  const auto lowest = keys_->lowest();
+  const auto blocked = blockage();
+  if (!lowest || !blocked) return lowest;
+  LeaseTable& table = state_.table;
+  const bool passes =
+      lowest->offset == table.frontier() || table.came_back(lowest->offset) ||
+      (blocked == ReserveOutcome::ahead_full && lowest->offset == table.lowest_free(scanned_));
+  return passes ? lowest : std::nullopt;
+}
+
+std::optional<FairTable::Choice> FairSelector::next_choice(const FairTerms& terms, bool by_age) {
+  const auto best = best_choice();
+  if (!best) return std::nullopt;
+  const auto allowed = best->rank <= terms.worst ? best : std::nullopt;
+  if (!by_age) return allowed;
+  if (goes_by_offset()) return best;
+  const auto oldest = allowed ? keys_->oldest(best->rank.leases, best->tenant.key)
+                              : keys_->oldest(terms.worst.leases, std::nullopt);
+  // The search may have changed the best choice.
+  return oldest ? oldest : next_choice(terms, false);
 }
 
 FairOffer FairSelector::offer() {
@@ -149,15 +160,16 @@ FairOffer FairSelector::offer() {
   if (!keys_) {
     if (state_.table.ready(state_.now(), scanned_bounds(), state_.caps) == 0) return offer;
     offer.next = {kDefaultPriority, static_cast<std::uint32_t>(state_.table.in_flight())};
-  } else if (const auto choice = room() > 0 ? next_choice({}) : std::nullopt) {
+  } else if (const auto choice = room() > 0 ? best_choice() : std::nullopt) {
     offer.next = choice->rank;
     served_at = choice->served_at;
   } else {
     return offer;
   }
   using std::chrono::microseconds;
-  offer.idle = served_at ? duration_cast<microseconds>(std::max(state_.now() - *served_at, Nanos(0)))
-                         : microseconds::max();
+  offer.idle = served_at
+                   ? duration_cast<microseconds>(std::max(state_.now() - *served_at, Nanos(0)))
+                   : microseconds::max();
   return offer;
 }
 
@@ -175,10 +187,12 @@ ReserveOutcome FairSelector::select_plain(const ConsumeOptions& options, Selecti
   const FairRank worst = options.fair.worst;
   const std::uint64_t held = state_.table.in_flight();
   std::uint64_t count = options.records_max;
-  if (!options.fair.oldest_first && worst.priority <= kDefaultPriority) {
-    if (worst.priority < kDefaultPriority || held > worst.leases)
+  if (worst.priority <= kDefaultPriority) {
+    const bool has_turn = worst.priority == kDefaultPriority;
+    const std::uint64_t most = has_turn ? worst.leases : worst.leases / 2;
+    if ((!has_turn && !options.fair.oldest_first) || held > most)
       return ReserveOutcome::all_reserved;
-    count = std::min(count, worst.leases - held + 1);
+    count = std::min(count, most - held + 1);
   }
   const ReserveOutcome outcome = state_.table.reserve(state_.now(), scanned_bounds(), state_.caps,
                                                       options.visibility, count, out.leases);
@@ -192,13 +206,13 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
   const Nanos expiry = state_.now() + options.visibility;
   const Offset local = state_.source->bounds().local;
   std::vector<std::uint64_t> parked;
+  const bool counts_turns = options.fair == FairTerms();
   out.keeps_order = true;
   while (out.leases.size() < count && parked.size() < kParkedKeysMax) {
-    std::optional<FairTable::Choice> choice = next_choice(options.fair);
+    const bool by_age =
+        counts_turns ? ranked_leases_ + 1 >= kOldestEvery : options.fair.oldest_first;
+    const std::optional<FairTable::Choice> choice = next_choice(options.fair, by_age);
     if (!choice) break;
-    const bool by_age = options.fair.oldest_first || ranked_leases_ + 1 >= kOldestEvery;
-    if (by_age && !blockage() && state_.table.ack_gaps() < kGapsOldestFirst)
-      choice = keys_->oldest(*choice);
     // A key that waits for the object store holds up no other.
     if (const auto fetched = choice->offset < local ? state_.try_prefetch(choice->offset) : ok();
         !fetched) {
@@ -207,11 +221,11 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
       continue;
     }
     keys_->lease(*choice, expiry, out.leases);
-    ranked_leases_ = by_age ? 0 : ranked_leases_ + 1;
+    if (counts_turns) ranked_leases_ = by_age ? 0 : ranked_leases_ + 1;
   }
   for (const std::uint64_t key : parked) keys_->park(key, false);
   plain_leases_ += out.leases.size();
-  memory_.set(keys_->bytes());
+  count_memory();
   // Tokens may have replaced the leased records in ready(), and must wake further waiters.
   state_.offered -= std::min<std::uint64_t>(state_.offered, out.leases.size());
   if (!out.leases.empty()) return ReserveOutcome::leased;

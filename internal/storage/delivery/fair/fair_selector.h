@@ -42,7 +42,9 @@ class FairSelector final : public Selector {
   LogBounds scanned_bounds() const;
   // Whether the partition is at a limit that only its first free record may pass.
   std::optional<ReserveOutcome> blockage() const;
-  std::optional<FairTable::Choice> next_choice(const FairTerms& terms);
+  bool goes_by_offset() const;
+  std::optional<FairTable::Choice> best_choice();
+  std::optional<FairTable::Choice> next_choice(const FairTerms& terms, bool by_age);
   ReserveOutcome select_plain(const ConsumeOptions& options, Selection& out);
   ReserveOutcome select_by_key(const ConsumeOptions& options, Selection& out);
   void start_table();
@@ -50,6 +52,7 @@ class FairSelector final : public Selector {
 
   // These are in fair_scan.cpp.
   bool has_memory() const;
+  void count_memory();
   void accept(const KeyScan& scan);
   Task<void> scan_disk();
   bool awaits_scan() const;

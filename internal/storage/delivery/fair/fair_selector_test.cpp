@@ -169,6 +169,41 @@ TEST_F(FairDelivery, MemoryIsUsedUp_TheScanWaitsAndEverythingIsDelivered) {
   EXPECT_EQ(delivery->stats().backlog(), 0u);
 }
 
+TEST_F(FairDelivery, BucketsOfFinishedKeysFillTheMemory_NewKeysAreStillServed) {
+  config.fair_memory = std::make_shared<MemoryBudget>(MemoryBudget{400'000});
+  begin({true, 0, 24h});
+  for (int round = 0; round < 30; ++round) {
+    for (int i = 0; i < 500; ++i) commit(1, cat(round, '.', i));
+    const std::vector<Lease> leases = take(500);
+    ASSERT_EQ(leases.size(), 500u) << "round " << round;
+    for (const Lease& lease : leases) ack(lease);
+  }
+  EXPECT_LE(config.fair_memory->used, 400'000u);
+  commit(1, "29.0");
+  EXPECT_EQ(limits(), static_cast<DeliveryLimits>(DeliveryLimit::key_rate));
+}
+
+TEST_F(FairDelivery, TieredFloodUnderALimit_TakesNoMemory) {
+  config.fair_memory = std::make_shared<MemoryBudget>();
+  commit(20'001, "flood");
+  data.bounds.local = Offset(20'000);
+  begin({true, 1});
+  ASSERT_EQ(offsets(2), Offsets{0});
+  ASSERT_EQ(offsets(2), Offsets());
+  EXPECT_EQ(keys(), (KeyList{{{"flood", 20'000, 1, 0, limits()}}, 1, 0}));
+  EXPECT_LT(config.fair_memory->used, 4'096u);
+}
+
+TEST_F(FairDelivery, TurnOfTheOldest_GoesToAKeyWithoutLeasesOrToNone) {
+  begin();
+  commit(5, "busy");
+  (void)one();
+  options.fair = {{kFirstPriority, 0}, true};
+  EXPECT_EQ(offsets(1), Offsets());
+  commit(1, "idle", with_priority("5"));
+  EXPECT_EQ(offsets(1), Offsets{5});
+}
+
 TEST_F(FairDelivery, TieredBacklog_IsNotScannedAndHoldsUpNoLocalKey) {
   commit(3'000, "old");
   commit(2, "new");

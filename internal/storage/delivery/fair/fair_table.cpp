@@ -1,14 +1,15 @@
 #include "internal/storage/delivery/fair/fair_table.h"
 
 #include <algorithm>
+#include <type_traits>
 
 #include "pkg/base/assert.h"
 
 namespace narad::delivery {
 namespace {
 
-// oldest() looks at this many keys.
-constexpr int kOldestKeysMax = 8;
+// One call of oldest() looks at this many keys of an index.
+constexpr int kOldestKeysMax = 64;
 constexpr auto kLeaseLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_in_flight);
 constexpr auto kRateLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_rate);
 
@@ -33,11 +34,20 @@ void lower_to(std::optional<T>& least, const std::optional<T>& other) {
 
 FairTable::Key& FairTable::key_of(std::uint64_t hash) {
   const auto [it, is_new] = keys_.try_emplace(hash);
-  if (is_new) {
-    it->second.hash = hash;
-    it->second.bucket = first_bucket_;
+  Key& key = it->second;
+  if (!is_new) return key;
+  key.hash = hash;
+  key.bucket = first_bucket_;
+  if (const auto spent = spent_.extract(hash)) {
+    key.bucket = spent.mapped();
+    spent_by_time_.erase({key.bucket.full_at, hash});
   }
-  return it->second;
+  return key;
+}
+
+void FairTable::forget_bucket() {
+  spent_.erase(spent_by_time_.begin()->second);
+  spent_by_time_.erase(spent_by_time_.begin());
 }
 
 FairTable::Lane& FairTable::lane_of(Key& key, std::uint8_t priority) {
@@ -48,14 +58,18 @@ FairTable::Lane& FairTable::lane_of(Key& key, std::uint8_t priority) {
 
 void FairTable::enqueue(Tenant tenant, OffsetRun run) {
   Key& key = key_of(tenant.key);
-  OffsetQueue& queue = lane_of(key, tenant.priority).queue;
-  const bool keeps_place = !queue.empty() && key.place && !is_limited(key);
-  queue_bytes_ -= queue.heap_bytes();
-  queue.push(run);
-  queue_bytes_ += queue.heap_bytes();
+  Lane& lane = lane_of(key, tenant.priority);
+  const bool keeps_place = !lane.queue.empty() && key.place && !is_limited(key);
+  push(lane, run);
   if (!keeps_place) return refresh(key);
   key.ready += run.count();
   ready_ += run.count();
+}
+
+void FairTable::push(Lane& lane, OffsetRun run) {
+  queue_bytes_ -= lane.queue.heap_bytes();
+  lane.queue.push(run);
+  queue_bytes_ += lane.queue.heap_bytes();
 }
 
 void FairTable::dequeue_below(Lane& lane, Offset end) {
@@ -104,6 +118,9 @@ void FairTable::identify(const KeyScan& scan) {
       } else if (!is_first) {
         if (!table_.held(at)) continue;
         if (at < end_) changed_.insert(at);  // some queue has it too
+      } else if (Lane& own = lane_of(key, run.tenant.priority); own.queue.takes(at)) {
+        push(own, {at, at.next()});
+        continue;
       }
       track(key, run.tenant.priority, at);
     }
@@ -190,7 +207,10 @@ void FairTable::retrack(Offset offset) {
   const auto it = tracked_.find(offset);
   const Track entry = it->second;
   untrack(it);
-  track(*entry.key, entry.priority, offset);
+  // A message that always fails would otherwise take nearly every delivery.
+  const bool loops = entry.state == State::leased && entry.priority < kDefaultPriority &&
+                     receives_of(offset) >= 2 && !table_.is_waiting(offset);
+  track(*entry.key, loops ? kDefaultPriority : entry.priority, offset);
   refresh(*entry.key);
 }
 
@@ -223,8 +243,9 @@ void FairTable::follow(std::span<const TableChange> changes) {
   }
   if (!changed_.empty()) changed_.erase({Offset(0), table_.frontier()});
   if (many_changed) refresh_all();
-  while (!by_age_.empty() && by_age_.begin()->first < table_.frontier())
-    resolve_fronts(*by_age_.begin()->second);
+  while (!by_age_.empty() && by_age_.begin()->first < table_.frontier() &&
+         resolve_fronts(*by_age_.begin()->second)) {
+  }
 }
 
 bool FairTable::resolve_fronts(Key& key) {
@@ -271,7 +292,8 @@ void FairTable::refresh(Key& key) {
   const std::uint64_t room = room_of(key, limits);
   ready_ += room - std::exchange(key.ready, room);
   const DeliveryLimits before = std::exchange(key.limits, limits);
-  keys_at_lease_limit_ += std::uint64_t{(limits & kLeaseLimit) != 0} - ((before & kLeaseLimit) != 0);
+  keys_at_lease_limit_ +=
+      std::uint64_t{(limits & kLeaseLimit) != 0} - ((before & kLeaseLimit) != 0);
   keys_at_rate_limit_ += std::uint64_t{(limits & kRateLimit) != 0} - ((before & kRateLimit) != 0);
 
   std::optional<Place> place;
@@ -292,14 +314,16 @@ void FairTable::refresh(Key& key) {
   reindex(by_age_, key.first_unseen, unseen, &key);
   reindex(by_return_, key.first_return, returned, &key);
 
-  // A key without records stays until its bucket is as full as that of a new key.
-  const bool is_empty = key.lanes.empty() && key.in_flight == 0 && key.delayed == 0;
   std::optional<std::pair<Nanos, std::uint64_t>> timer;
   if ((limits & kRateLimit) != 0) timer = {key.bucket.next_token(rules_.interval), key.hash};
-  if (is_empty && key.bucket.full_at > std::max(now_, first_bucket_.full_at))
-    timer = {key.bucket.full_at, key.hash};
   reindex(timers_, key.timer, timer, &key);
-  if (is_empty && !timer) keys_.erase(std::uint64_t{key.hash});
+
+  if (!key.lanes.empty() || key.in_flight > 0 || key.delayed > 0) return;
+  if (key.bucket.full_at > std::max(now_, first_bucket_.full_at)) {
+    spent_.emplace(key.hash, key.bucket);
+    spent_by_time_.emplace(key.bucket.full_at, key.hash);
+  }
+  keys_.erase(std::uint64_t{key.hash});
 }
 
 void FairTable::refresh_all() {
@@ -312,6 +336,7 @@ void FairTable::refresh_all() {
 void FairTable::advance(Nanos now) {
   now_ = now;
   while (!timers_.empty() && timers_.begin()->first.first <= now) refresh(*timers_.begin()->second);
+  while (!spent_.empty() && spent_by_time_.begin()->first <= now) forget_bucket();
 }
 
 std::optional<Nanos> FairTable::next_timer() const {
@@ -319,6 +344,7 @@ std::optional<Nanos> FairTable::next_timer() const {
 }
 
 void FairTable::set_rules(FairRules rules, KeyBucket bucket) {
+  while (rules.interval != rules_.interval && !spent_.empty()) forget_bucket();
   rules_ = rules;
   first_bucket_ = bucket;
   for (auto& [hash, key] : keys_) {
@@ -344,7 +370,8 @@ std::optional<Offset> FairTable::first_unseen(const Key& key, const Lane& lane) 
   std::optional<Offset> first;
   if (!lane.queue.empty()) first = lane.queue.front();
   if (lane.unseen > 0)
-    lower_to(first, std::optional(free_.lower_bound({key.hash, lane.priority, 0, Offset(0)})->offset));
+    lower_to(first,
+             std::optional(free_.lower_bound({key.hash, lane.priority, 0, Offset(0)})->offset));
   return first;
 }
 
@@ -380,25 +407,28 @@ std::optional<FairTable::Choice> FairTable::best() {
   return std::nullopt;
 }
 
-FairTable::Choice FairTable::oldest(const Choice& rival) {
-  const auto first_of = [&](const auto& index) -> Key* {
-    auto it = index.begin();
+std::optional<FairTable::Choice> FairTable::oldest(std::uint32_t leases,
+                                                   std::optional<std::uint64_t> exempt) {
+  const auto first_of = [&](const auto& index, auto& cursor) -> Key* {
+    auto it =
+        index.lower_bound(std::exchange(cursor, std::remove_reference_t<decltype(cursor)>(0)));
     for (int n = 0; it != index.end() && n < kOldestKeysMax; ++it, ++n) {
-      if (it->second->hash == rival.tenant.key || it->second->in_flight <= rival.rank.leases / 2)
-        return it->second;
+      if (it->second->hash == exempt || it->second->in_flight <= leases / 2) return it->second;
     }
+    if (it != index.end()) cursor = it->first;
     return nullptr;
   };
   // Retries get every second turn. They are the oldest records, and would otherwise get all.
   oldest_retry_is_next_ = !oldest_retry_is_next_;
   for (;;) {
-    Key* const unseen = first_of(by_age_);
-    Key* const returned = unseen == nullptr || oldest_retry_is_next_ ? first_of(by_return_) : nullptr;
+    Key* const unseen = first_of(by_age_, age_cursor_);
+    Key* const returned =
+        unseen == nullptr || oldest_retry_is_next_ ? first_of(by_return_, return_cursor_) : nullptr;
     Key* const key = returned != nullptr ? returned : unseen;
-    if (key == nullptr) return rival;
+    if (key == nullptr) return std::nullopt;
     if (resolve_fronts(*key)) continue;
-    return choose(*key,
-                  returned != nullptr ? lane_with_first_return(*key) : lane_with_first_unseen(*key));
+    return choose(
+        *key, returned != nullptr ? lane_with_first_return(*key) : lane_with_first_unseen(*key));
   }
 }
 
@@ -446,18 +476,18 @@ DeliveryLimits FairTable::limits() const {
 }
 
 bool FairTable::has_tenants() const {
-  if (keys_.size() != 1) return !keys_.empty();
+  if (keys_.size() != 1 || !spent_.empty()) return !keys_.empty() || !spent_.empty();
   const Key& only = keys_.begin()->second;
   const auto is_plain = [](std::uint8_t priority) { return priority == kDefaultPriority; };
-  return only.hash != Tenant::kNoKey || !std::ranges::all_of(only.lanes, is_plain, &Lane::priority) ||
-         tracked_with_priority_ > 0;
+  return only.hash != Tenant::kNoKey ||
+         !std::ranges::all_of(only.lanes, is_plain, &Lane::priority) || tracked_with_priority_ > 0;
 }
 
 std::uint64_t FairTable::bytes() const {
   // A key has a node of the hash table, a lane, and entries in two B-trees.
   constexpr std::uint64_t kKeyBytes = sizeof(Key) + sizeof(Lane) + 128;
   return kKeyBytes * keys_.size() + queue_bytes_ + 32 * tracked_.size() + 48 * free_.size() +
-         24 * changed_.run_count();
+         24 * changed_.run_count() + bucket_bytes();
 }
 
 }  // namespace narad::delivery

@@ -58,9 +58,9 @@ class FairTable {
   // has waited longest for its turn.
   std::optional<Choice> best();
   // Returns the next record of the lane that has waited longest. It passes over the keys that hold
-  // more than half as many leases as `rival`, so that old and slow jobs cannot take every worker.
-  // REQUIRES: `rival` comes from best().
-  Choice oldest(const Choice& rival);
+  // more than half of `leases`, apart from `exempt`, so that old and slow jobs cannot take every
+  // worker. If many do, it returns nullopt, and the next call looks further.
+  std::optional<Choice> oldest(std::uint32_t leases, std::optional<std::uint64_t> exempt);
   // Returns the record with the lowest offset among those that the limits allow.
   std::optional<Choice> lowest();
   // REQUIRES: the choice is the latest result of those three.
@@ -77,6 +77,10 @@ class FairTable {
   std::uint64_t tracked() const { return tracked_.size(); }
   // An estimate of its memory.
   std::uint64_t bytes() const;
+  // The part of that for the buckets of keys without records.
+  std::uint64_t bucket_bytes() const { return kSpentBytes * spent_.size(); }
+  // Forgets the fullest of those buckets. REQUIRES: there is one.
+  void forget_bucket();
 
   // ---- These are in fair_table_list.cpp.
   struct Listed {
@@ -94,8 +98,10 @@ class FairTable {
   void check_invariants() const;
 
  private:
+  static constexpr std::uint64_t kSpentBytes = 48;
+
   struct Lane {
-    OffsetQueue queue;
+    MergedQueue queue;
     std::uint32_t unseen = 0;    // tracked free records that no consumer has had
     std::uint32_t returned = 0;  // those that have come back
     std::uint8_t priority = kDefaultPriority;
@@ -145,8 +151,11 @@ class FairTable {
 
   Key& key_of(std::uint64_t hash);
   static Lane& lane_of(Key& key, std::uint8_t priority);
-  bool is_limited(const Key& key) const { return rules_.has_limits() && key.hash > Tenant::kUnread; }
+  bool is_limited(const Key& key) const {
+    return rules_.has_limits() && key.hash > Tenant::kUnread;
+  }
   void enqueue(Tenant tenant, OffsetRun run);
+  void push(Lane& lane, OffsetRun run);
   void dequeue_below(Lane& lane, Offset end);
   // Tracks a record that is neither queued nor tracked, unless it is settled. These three leave
   // the key to be refreshed.
@@ -186,6 +195,9 @@ class FairTable {
   absl::btree_map<Offset, Key*> by_age_;
   absl::btree_map<std::uint64_t, Key*> by_return_;
   absl::btree_map<std::pair<Nanos, std::uint64_t>, Key*> timers_;
+  // The buckets of keys without records, until they are as full as that of a new key.
+  absl::btree_map<std::uint64_t, KeyBucket> spent_;
+  absl::btree_set<std::pair<Nanos, std::uint64_t>> spent_by_time_;
 
   std::uint64_t ready_ = 0;
   std::uint64_t identified_leases_ = 0;
@@ -195,6 +207,9 @@ class FairTable {
   std::uint64_t returns_ = 0;
   Nanos last_served_at_{0};  // no two keys have the same time
   bool oldest_retry_is_next_ = false;
+  // Where oldest() begins in `by_age_` and `by_return_`.
+  Offset age_cursor_{0};
+  std::uint64_t return_cursor_ = 0;
 };
 
 }  // namespace narad::delivery

@@ -14,7 +14,8 @@ constexpr std::size_t kCorrectedRunsMax = 200'000;
 // Takes the queued records that were deleted, rescheduled or leased out of the waiting ones.
 void FairTable::correct_waiting(const Key& key, KeyLoad& load, std::size_t& runs_left) const {
   for (const Lane& lane : key.lanes) {
-    if (lane.queue.empty() || (changed_.empty() && lane.queue.front() >= table_.frontier())) continue;
+    if (lane.queue.empty() || (changed_.empty() && lane.queue.front() >= table_.frontier()))
+      continue;
     for (const OffsetRun& run : lane.queue.runs(runs_left)) {
       --runs_left;
       if (run.begin >= table_.frontier() && changed_.count_in(run) == 0) continue;
@@ -24,7 +25,9 @@ void FairTable::correct_waiting(const Key& key, KeyLoad& load, std::size_t& runs
         for (Offset at = table_.next_unsettled(gap.begin); at < gap.end;
              at = table_.next_unsettled(at.next())) {
           if (tracked_.contains(at)) continue;
-          ++(table_.held(at) ? load.in_flight : table_.is_waiting(at) ? load.delayed : load.waiting);
+          ++(table_.held(at)         ? load.in_flight
+             : table_.is_waiting(at) ? load.delayed
+                                     : load.waiting);
         }
       }
     }

@@ -20,7 +20,8 @@ TEST(OffsetQueue, RandomPushesAndPops_MatchAPlainQueue) {
   Offset end(0);
   for (int step = 0; step < 20'000; ++step) {
     if (random.below(100) < (step / 2'000 % 2 == 0 ? 80u : 30u)) {
-      const Offset begin = end.plus(random.below(3) == 0 ? 0 : random.below(1U << random.below(20)));
+      const Offset begin =
+          end.plus(random.below(3) == 0 ? 0 : random.below(1U << random.below(20)));
       end = begin.plus(random.below(4) == 0 ? random.range(2, 5) : 1);
       queue.push({begin, end});
       for (Offset at = begin; at < end; at = at.next()) plain.push_back(at);
@@ -73,9 +74,10 @@ struct FairBench : Bench {
   std::optional<Lease> lease(bool by_age = false) {
     follow();
     auto choice = keys.best();
+    if (choice && by_age) choice = keys.oldest(choice->rank.leases, choice->tenant.key);
     if (!choice) return std::nullopt;
     std::vector<Lease> out;
-    keys.lease(by_age ? keys.oldest(*choice) : *choice, now + kVisibility, out);
+    keys.lease(*choice, now + kVisibility, out);
     return out.at(0);
   }
   // Returns the keys of the next leases, and acks each before the next unless it `holds` them.
@@ -122,6 +124,32 @@ TEST(FairTable, OldestTurn_ServesALowPriorityButNoKeyThatHoldsItsShare) {
   b.commit("hhhh", 1);
   EXPECT_EQ(b.lease(true)->offset, Offset(0));
   EXPECT_EQ(b.lease(true)->offset, Offset(3)) << "s has a lease, and h has none";
+}
+
+TEST(FairTable, OldestTurn_GetsPastAnyNumberOfBusyKeys) {
+  FairBench b;
+  std::string busy;
+  for (char key = 'A'; key < 'A' + 50; ++key)
+    busy += {key, key, static_cast<char>(-key), static_cast<char>(-key)};
+  b.commit(busy);
+  ASSERT_EQ(b.serve(100, true).size(), 100u);
+  b.commit("z", 5);
+  b.commit("0000", 1);
+  EXPECT_FALSE(b.lease(true));
+  EXPECT_EQ(b.lease(true).value().offset, Offset(200));
+}
+
+TEST(FairTable, MessageThatFailsAgainAtOnce_LosesItsHighPriority) {
+  FairBench b;
+  b.commit("hhhh");
+  b.commit("p", 1);
+  std::string served;
+  for (int n = 0; n < 8; ++n) {
+    const Lease one = *b.lease();
+    served += b.log[one.offset.value()];
+    (void)(served.back() == 'p' ? b.table.nack(b.now, one) : b.ack(one));
+  }
+  EXPECT_EQ(served, "pphphphp");
 }
 
 TEST(FairTable, MessageThatAlwaysFails_GetsEverySecondDeliveryOfItsKeyAndOfTheOldestTurns) {
@@ -197,7 +225,8 @@ TEST(FairTable, UnreadRecords_AreOneKeyAndWaitToBeIdentifiedUnderALimit) {
   EXPECT_EQ(b.keys.unidentified_leases(), std::vector{Offset(0)});
   ASSERT_EQ(b.keys.next_to_identify(), Offset(1));
   KeyScan read(Offset(0));
-  for (const char key : std::string_view("bbca")) read.extend_to(read.end().next(), b.tenant_of(key));
+  for (const char key : std::string_view("bbca"))
+    read.extend_to(read.end().next(), b.tenant_of(key));
   b.keys.identify(read);
   EXPECT_EQ(b.lease()->offset, Offset(2));
   EXPECT_FALSE(b.lease());
@@ -269,7 +298,8 @@ TEST(FairTable, RandomChanges_LeaseOnlyFreeRecordsAndLeaveNoneBehind) {
       ASSERT_FALSE(b.table.is_settled(choice->offset) || b.table.is_waiting(choice->offset) ||
                    b.table.held(choice->offset));
       std::vector<Lease> out;
-      b.keys.lease(step % 7 == 3 ? b.keys.oldest(*choice) : *choice, b.now + kVisibility, out);
+      b.keys.lease(step % 7 == 3 ? b.keys.oldest(UINT32_MAX, {}).value() : *choice,
+                   b.now + kVisibility, out);
     }
     b.table.set_rules({});
     for (int round = 0; round < 200 && b.table.frontier() < b.bounds.hwm; ++round) {
