@@ -89,13 +89,15 @@ Result<void> remove_segments(FileSystem& fs, const std::string& directory,
   return ok();
 }
 
-Result<void> remove_cuts_below(FileSystem& fs, const std::string& directory, Offset end) {
+Result<void> remove_cuts_and_marks(FileSystem& fs, const std::string& directory, Offset cuts_end,
+                                   Offset marks_end) {
   NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
   for (const std::string& name : names) {
-    std::optional<Offset> base = parse_cut_file_name(name);
-    if (!base) base = parse_log_file_name(name, kUnreadableSuffix);
-    if (!base || *base >= end) continue;
-    // Proof: the records of its segment have expired, and the segment is gone.
+    if (parse_cut_file_name(name).value_or(cuts_end) >= cuts_end &&
+        parse_log_file_name(name, kUnreadableSuffix).value_or(marks_end) >= marks_end)
+      continue;
+    // Proof: the segment is gone, and its records have expired. Or this is only a mark, and the
+    // owner has freed its record.
     NARAD_TRY(remove_if_there(fs, join_path(directory, name)));
   }
   return ok();
@@ -108,8 +110,9 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
                             RetentionOutcome& outcome, std::optional<Offset> committed) {
   NARAD_TRY(remove_segments(fs, directory, sealed, rule, outcome, committed));
   if (outcome.segments == 0 && !rule.keep_cuts_from) return ok();
-  return remove_cuts_below(fs, directory,
-                           std::min(outcome.oldest, rule.keep_cuts_from.value_or(outcome.oldest)));
+  const Offset expired = std::min(outcome.oldest, rule.keep_cuts_from.value_or(outcome.oldest));
+  return remove_cuts_and_marks(fs, directory, expired,
+                               std::clamp(rule.settled_below, expired, outcome.oldest));
 }
 
 Result<void> mark_settled(FileSystem& fs, const std::string& directory, Offset old, Offset end) {

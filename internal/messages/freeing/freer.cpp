@@ -357,8 +357,14 @@ Task<Result<bool>> Freer::check_inherited(Visit& visit, Entry& entry) {
       const Mutex::Guard turn = co_await checking_.lock();
       NARAD_CO_TRY(const auto unreadable, co_await find_unreadable(env_, owned.log, segment));
       if (owned.log->closed()) co_return Error(Errc::unavailable, "the log has been closed");
-      if (unreadable) co_await owned.log->mark_unreadable(*unreadable);
-      if (!unreadable) entry.checked_below = segment.end;
+      if (unreadable) {
+        // Operator: See [Freeing finished work](operate/disks.md#freeing-finished-work).
+        NARAD_LOG_WARN(env_.log, "finished work is not freed, because a record cannot be read",
+                       {"partition", to_string(visit.id)}, {"offset", unreadable->value()});
+        co_await owned.log->mark_unreadable(*unreadable);
+      } else {
+        entry.checked_below = segment.end;
+      }
     }
     if (entry.checked_below < segment.end) {
       visit.plan.free_below = segment.base;

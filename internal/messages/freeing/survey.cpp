@@ -132,8 +132,10 @@ Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore
   co_return found;
 }
 
-Task<Result<std::optional<Offset>>> find_unreadable(Env& env, std::shared_ptr<Partition> log,
-                                                    seglog::SegmentInfo segment) {
+namespace {
+
+Task<Result<std::optional<Offset>>> find_damage(Env& env, std::shared_ptr<Partition> log,
+                                                seglog::SegmentInfo segment) {
   seglog::ReadRequest request;
   request.from = segment.base;
   request.bytes_soft_max = kCheckedBytesOfJob;
@@ -158,6 +160,17 @@ Task<Result<std::optional<Offset>>> find_unreadable(Env& env, std::shared_ptr<Pa
     request.index = std::move(outcome.index);
   }
   co_return std::optional<Offset>();
+}
+
+}  // namespace
+
+Task<Result<std::optional<Offset>>> find_unreadable(Env& env, std::shared_ptr<Partition> log,
+                                                    seglog::SegmentInfo segment) {
+  NARAD_CO_TRY(const std::optional<Offset> damage, co_await find_damage(env, log, segment));
+  if (!damage) co_return damage;
+  // A consumer's read repairs too, so it skips only what no replica has.
+  NARAD_CO_TRY(co_await log->repair_segment(segment.base));
+  co_return co_await find_damage(env, log, segment);
 }
 
 }  // namespace narad::freeing

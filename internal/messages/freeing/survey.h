@@ -30,8 +30,9 @@ Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gai
 Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore::ViewPtr view,
                             TopicPartition id, std::optional<Terms> deleting);
 
-// Reads a sealed segment in several jobs, and returns its first record that cannot be read. It
-// repairs nothing. Errors: those of the file system that do not come from the segment's file.
+// Reads a sealed segment in several jobs, and returns its first record that cannot be read even
+// after a repair. Errors: those of the repair, and those of the file system that do not come from
+// the segment's file.
 Task<Result<std::optional<Offset>>> find_unreadable(Env& env, std::shared_ptr<Partition> log,
                                                     seglog::SegmentInfo segment);
 

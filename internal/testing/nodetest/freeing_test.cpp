@@ -420,6 +420,20 @@ TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentAfterAFailover) {
   EXPECT_EQ(backlog().held.by, HeldSpace::By::unreadable);
 }
 
+TEST_F(Freeing, DamageThatAReplicaCanRepair_HoldsNothing) {
+  begin_freeing(3, 0);
+  replicate();
+  finish_jobs(3);
+  c.sim.run_for(10s);
+  const int owner = owner_of(c, parent);
+  restart(owner, true, [&] { damage_first_segment(owner); });
+  c.sim.run_for(10s);
+  ASSERT_TRUE(move_to(c, parent, owner));
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  c.sim.run_for(2min);
+  for (int node = 1; node <= 3; ++node) EXPECT_EQ(files(node).oldest().value(), produced);
+}
+
 TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentIfTheTopicBeginsToFreeLater) {
   begin_freeing(1, 0);
   fill(3);
@@ -518,6 +532,10 @@ TEST_F(Freeing, UnreadableRecord_ThatOnlyAFollowerKnowsOfIsMarkedWithThatFollowe
   restart(3, true);
   c.sim.run_for(20s);
   EXPECT_THAT(marks(owner), IsEmpty());
+
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  c.sim.run_for(11min);
+  for (int node = 1; node <= 3; ++node) EXPECT_THAT(marks(node), IsEmpty());
 }
 
 // A record that is skipped while the marks are being read must not be in the copy's position.
