@@ -7,6 +7,8 @@
 namespace narad::broker {
 namespace {
 
+constexpr std::uint32_t kKeysMax = 1 << 16;  // more than any batch
+
 std::uint32_t capped(std::uint64_t number) {
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(number, UINT32_MAX));
 }
@@ -53,10 +55,10 @@ std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources
   const Source* best = nullptr;
   const Source* second = nullptr;
   const Source* by_age = nullptr;
-  std::uint32_t ready = 0;
+  std::uint64_t keys = 0;
   for (const Source& source : sources) {
     if (!source.offer.next) continue;
-    ++ready;
+    keys += served(source).keys;
     if (!source.attended && (by_age == nullptr || served(source).by_age < served(*by_age).by_age))
       by_age = &source;
     if (goes_before(source, best)) {
@@ -75,16 +77,24 @@ std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources
   const std::uint32_t owed = capped(ranked_leases_ / (kOldestEvery - 1));
   if (turn.counts && owed > 0 && by_age != nullptr)
     return Turn{by_age->id, {rank_of(*best), true}, std::min(owed, request.room), true};
-  // Each source may fill its share of a batch at once, which keeps the calls few.
+  // Each key may take its share of a batch at once, which keeps the calls few.
   FairRank worst = rank_of(*second);
-  worst.leases = capped(std::uint64_t{worst.leases} + (request.max - 1) / ready);
+  worst.leases = capped(worst.leases + (request.max - 1) / std::max<std::uint64_t>(keys, 1));
   turn.terms.worst = std::min(worst, request.terms.worst);
+  if (const FairRank first = best->offer.next.value_or(FairRank());
+      first.priority == turn.terms.worst.priority && first <= turn.terms.worst)
+    turn.depth = capped(std::uint64_t{turn.terms.worst.leases} - first.leases + 1);
   return turn;
 }
 
 void FairTurns::on_leased(const Turn& turn, std::uint32_t leases) {
   Served& source = served_[turn.id];
   (turn.terms.oldest_first ? source.by_age : source.by_rank) = ++turns_;
+  if (turn.depth > 0 && leases > 0) {
+    const std::uint32_t keys = (leases - 1) / turn.depth + 1;
+    // A turn that fills the batch shows only a lower limit. The next one is then made shorter.
+    source.keys = leases < turn.max ? keys : std::min(2 * std::max(source.keys, keys), kKeysMax);
+  }
   if (!turn.counts) return;
   ranked_leases_ =
       turn.terms.oldest_first ? ranked_leases_ % (kOldestEvery - 1) : ranked_leases_ + leases;

@@ -35,7 +35,8 @@ class FairTurns {
     std::uint32_t id = 0;
     FairTerms terms;
     std::uint32_t max = 1;
-    bool counts = false;  // towards the next turn of the oldest
+    bool counts = false;      // towards the next turn of the oldest
+    std::uint32_t depth = 0;  // the leases that `terms` allow each key; 0 if they set no limit
   };
 
   // Returns nullopt if no source has a message that the request's terms allow.
@@ -44,9 +45,10 @@ class FairTurns {
   void on_leased(const Turn& turn, std::uint32_t leases);
 
  private:
-  struct Served {  // the numbers of a source's last turns
-    std::uint64_t by_rank = 0;
+  struct Served {
+    std::uint64_t by_rank = 0;  // the numbers of a source's last turns
     std::uint64_t by_age = 0;
+    std::uint32_t keys = 1;  // about how many of its keys shared those turns
   };
   Served served(const Source& source) const;
 

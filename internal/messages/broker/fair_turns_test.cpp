@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -47,6 +48,35 @@ TEST(FairTurns, EveryTenthLease_GoesToTheOldestOfEachSourceInTurn) {
   EXPECT_EQ(turns_of({fair_source(0, {1, 0}), fair_source(1, {5, 0})}, 30),
             "000000000a000000000b000000000a");
   EXPECT_EQ(turns_of({fair_source(0, {1, 0})}, 20), std::string(20, '0')) << "it counts by itself";
+}
+
+TEST(FairTurns, Batches_AreSharedByKeyAndNotBySource) {
+  constexpr std::uint32_t kBatch = 100, kBatches = 100;
+  for (const std::vector<std::uint32_t>& keys :
+       {std::vector{3u, 1u}, std::vector{1u, 4u, 2u}, std::vector{1u, 40u, 1u}}) {
+    FairTurns turns;
+    std::vector<std::uint32_t> total(keys.size());
+    for (std::uint32_t batch = 0; batch < kBatches; ++batch) {
+      std::vector<std::uint32_t> leased(keys.size());
+      for (std::uint32_t room = kBatch; room > 0;) {
+        std::vector<FairTurns::Source> sources;
+        sources.reserve(keys.size());
+        for (std::uint32_t id = 0; id < keys.size(); ++id)
+          sources.push_back(fair_source(id, {3, leased[id] / keys[id]}));
+        const FairTurns::Turn turn = turns.choose(sources, {{}, kBatch, room}).value();
+        const std::uint32_t allowed = (turn.terms.worst.leases + 1) * keys[turn.id];
+        const std::uint32_t leases =
+            turn.terms.oldest_first ? 0 : std::min(turn.max, allowed - leased[turn.id]);
+        turns.on_leased(turn, leases);
+        leased[turn.id] += leases;
+        total[turn.id] += leases;
+        room -= leases;
+      }
+    }
+    for (std::size_t id = 0; id < keys.size(); ++id) total[id] /= keys[id];
+    EXPECT_LE(std::ranges::max(total), 2 * std::ranges::min(total))
+        << testing::PrintToString(total);
+  }
 }
 
 TEST(FairTurns, OwnerWithConsumersOfItsOwn_IsAskedOnlyIfItsClaimIsClearlyBetter) {
