@@ -243,6 +243,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        R"({"mode":"ack","handles":["0:0:1"]})",
        {"consumer"}},
       {"GET /v1/topics/{topic}/messages", "/v1/topics/orders/messages", "", {"consumer"}},
+      {"GET /v1/topics/{topic}/keys", "/v1/topics/orders/keys", "", {"consumer"}},
       {"GET /v1/topics/{topic}/messages/{id}", "/v1/topics/orders/messages/1", "", {"consumer"}},
       {"DELETE /v1/topics/{topic}/messages/{id}", "/v1/topics/orders/messages/1", "", {"consumer"}},
       {"POST /v1/topics/{topic}/messages/{id}/reschedule",
