@@ -124,6 +124,11 @@ Result<void> mark_settled(FileSystem& fs, const std::string& directory, Offset o
 }
 
 Result<void> mark_unreadable(FileSystem& fs, const std::string& directory, Offset offset) {
+  // A follower may be told again of a record that has been freed. Nothing would remove that mark.
+  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
+  for (const std::string& name : names) {
+    if (parse_log_file_name(name, kSettledSuffix) > offset) return ok();
+  }
   NARAD_TRY(
       fs.open(join_path(directory, log_file_name(offset, kUnreadableSuffix)), OpenMode::create));
   return fs.sync_dir(directory);

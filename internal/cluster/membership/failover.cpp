@@ -10,7 +10,7 @@ Failover::Failover(Env& env, Consensus& consensus, const Leadership& leadership,
     : env_(env), consensus_(consensus), leadership_(leadership), options_(options), tasks_(env) {}
 
 Task<void> Failover::run() {
-  for (;;) {
+  for (bool awaited_faults = false;;) {
     const RaftView raft = any_topic_is_replicated() ? consensus_.raft() : RaftView();
     if (!raft.leads) {
       planned_ = {};
@@ -28,6 +28,15 @@ Task<void> Failover::run() {
     planned_ = std::move(basis);
     std::vector<PlannedChange> plan =
         scan_.plan(*consensus_.view(), {planned_.nodes, planned_.drops_absent});
+    // Faults that all nodes have at once are recorded one after another, and need no failover.
+    awaited_faults = !awaited_faults && std::ranges::count(plan, ChangeReason::owner_disk_faulty,
+                                                           &PlannedChange::reason) > 0;
+    if (awaited_faults) {
+      planned_ = {};
+      scan_ = {};
+      co_await sleep_for(env_, options_.look);
+      continue;
+    }
     if (!plan.empty()) {
       dropped_ = dropped_ || std::ranges::count(plan, ChangeReason::follower_absent,
                                                 &PlannedChange::reason) > 0;

@@ -95,6 +95,7 @@ constexpr Row kRows[] = {
     {"storage.cold_retention_walk_ms", "", "300000"},
     {"storage.ingress_wal_prealloc", "", "false"},
     {"storage.padding_bytes", "NARAD_STORAGE_PADDING_BYTES", "268435456"},
+    {"storage.fair_memory_bytes", "NARAD_STORAGE_FAIR_MEMORY_BYTES", "268435456"},
     {"storage.ordering_memory_bytes", "NARAD_STORAGE_ORDERING_MEMORY_BYTES", "536870912"},
     {"tiering.store", "NARAD_TIERING_STORE", ""},
     {"tiering.endpoint", "NARAD_TIERING_ENDPOINT", ""},

@@ -309,8 +309,9 @@ TEST(RequestCheck, DryRunOrFilterInAHeaderField_IsRefused) {
 
 TEST(RequestCheck, ProduceThatAsksForWhatItWouldNotGet_IsRefused) {
   CheckedFixture f;
-  for (const char* name : {"deliver_after", "runAt", "ttl", "Priority", "after", "message_id"})
+  for (const char* name : {"deliver_after", "runAt", "ttl", "after", "message_id"})
     f.expect_refused(cat("POST /v1/topics/t/produce?", name, "=5 {}"), "is not supported");
+  f.expect_refused("POST /v1/topics/t/produce?Priority=5 {}", "write priority");
   f.headers["X-Narad-Delay"] = "5s";
   f.expect_refused("POST /v1/topics/t/produce {}", "write delay=30s");
 }

@@ -534,7 +534,7 @@ TEST_F(Freeing, UnreadableRecord_ThatOnlyAFollowerKnowsOfIsMarkedWithThatFollowe
   EXPECT_THAT(marks(owner), IsEmpty());
 
   set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
-  c.sim.run_for(11min);
+  c.sim.run_for(30s);
   for (int node = 1; node <= 3; ++node) EXPECT_THAT(marks(node), IsEmpty());
 }
 
