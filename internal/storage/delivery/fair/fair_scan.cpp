@@ -137,10 +137,15 @@ bool FairSelector::needs_preparing() {
   if (!rules_.fair) return by_offset_.needs_preparing();
   catch_up();
   return awaits_scan() || next_to_identify() || !unidentified_leases().empty() ||
-         (!keys_ && by_offset_.needs_preparing());
+         (keys_ ? !check_fetched() : by_offset_.needs_preparing());
 }
 
 Task<Result<void>> FairSelector::prepare(std::size_t records_max) {
+  NARAD_CO_TRY(co_await learn_keys(records_max));
+  co_return keys_ && !state_.closing ? check_fetched() : ok();
+}
+
+Task<Result<void>> FairSelector::learn_keys(std::size_t records_max) {
   const Deadline deadline = Deadline::after(state_.env, kPrepareTime);
   while (awaits_scan() && !deadline.passed(state_.env) && !state_.closing)
     (void)co_await scan_advanced_.wait_for(deadline.left(state_.env));

@@ -153,6 +153,22 @@ std::optional<FairTable::Choice> FairSelector::next_choice(const FairTerms& term
   return oldest ? oldest : next_choice(terms, false);
 }
 
+Result<void> FairSelector::check_fetched() {
+  const Offset local = state_.source->bounds().local;
+  if (state_.table.frontier() >= local || room() == 0) return ok();
+  Result<void> fetched = ok();
+  std::vector<std::uint64_t> parked;
+  while (parked.size() < kParkedKeysMax) {
+    const std::optional<FairTable::Choice> choice = best_choice();
+    if (!choice) break;
+    fetched = choice->offset < local ? state_.try_prefetch(choice->offset) : ok();
+    if (fetched) break;
+    keys_->park(parked.emplace_back(choice->tenant.key), true);
+  }
+  for (const std::uint64_t key : parked) keys_->park(key, false);
+  return fetched ? ok() : Result<void>(state_.read_error(fetched.error()));
+}
+
 FairOffer FairSelector::offer() {
   catch_up();
   FairOffer offer{.has_tenants = keys_ != nullptr};
@@ -208,9 +224,9 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
   std::vector<std::uint64_t> parked;
   const bool counts_turns = options.fair == FairTerms();
   out.keeps_order = true;
-  while (out.leases.size() < count && parked.size() < kParkedKeysMax) {
-    const bool by_age =
-        counts_turns ? ranked_leases_ + 1 >= kOldestEvery : options.fair.oldest_first;
+  while (out.leases.size() < count && parked.size() <= kParkedKeysMax) {
+    const bool by_age = counts_turns ? parked.empty() && ranked_leases_ + 1 >= kOldestEvery
+                                     : options.fair.oldest_first;
     const std::optional<FairTable::Choice> choice = next_choice(options.fair, by_age);
     if (!choice) break;
     // A key that waits for the object store holds up no other.

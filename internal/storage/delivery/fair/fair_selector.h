@@ -58,6 +58,10 @@ class FairSelector final : public Selector {
   bool awaits_scan() const;
   std::optional<Offset> next_to_identify() const;
   std::vector<Offset> unidentified_leases() const;
+  // Fails if the next keys all wait for the object store. A selection would then lease nothing, but
+  // wake the waiting consumers, which would try again without end.
+  Result<void> check_fetched();
+  Task<Result<void>> learn_keys(std::size_t records_max);
   Task<Result<void>> identify(Offset from, std::uint32_t records_max);
 
   DeliveryState& state_;
