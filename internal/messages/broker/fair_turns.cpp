@@ -77,6 +77,8 @@ std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources
   const std::uint32_t owed = capped(ranked_leases_ / (kOldestEvery - 1));
   if (turn.counts && owed > 0 && by_age != nullptr)
     return Turn{by_age->id, {rank_of(*best), true}, std::min(owed, request.room), true};
+  if (turn.counts && served(*best).missed_by_age)
+    return Turn{best->id, {best->offer.next.value_or(FairRank()), true}, 1, true, 0, true};
   // Each key may take its share of a batch at once, which keeps the calls few.
   FairRank worst = rank_of(*second);
   worst.leases = capped(worst.leases + (request.max - 1) / std::max<std::uint64_t>(keys, 1));
@@ -89,7 +91,16 @@ std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources
 
 void FairTurns::on_leased(const Turn& turn, std::uint32_t leases) {
   Served& source = served_[turn.id];
-  (turn.terms.oldest_first ? source.by_age : source.by_rank) = ++turns_;
+  if (turn.is_late) {
+    source.missed_by_age = false;
+    return;
+  }
+  if (!turn.terms.oldest_first) {
+    source.by_rank = ++turns_;
+  } else if (leases > 0 || turn.counts) {  // otherwise the next source takes this turn
+    source.by_age = ++turns_;
+    source.missed_by_age = leases == 0;
+  }
   if (turn.depth > 0 && leases > 0) {
     const std::uint32_t keys = (leases - 1) / turn.depth + 1;
     // A turn that fills the batch shows only a lower limit. The next one is then made shorter.

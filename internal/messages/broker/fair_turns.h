@@ -2,7 +2,8 @@
 // FairTurns decides which source of a fair topic serves a consume: which partition of this node, or
 // which owner. The source with the best offer serves until another's is better. Every tenth lease
 // goes to the oldest message of each source in turn, so that no priority starves. Only the highest
-// level that has a choice counts those. Pure.
+// level that has a choice counts those. A source that cannot take that turn gets it with its next
+// turn by rank. Pure.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -37,6 +38,7 @@ class FairTurns {
     std::uint32_t max = 1;
     bool counts = false;      // towards the next turn of the oldest
     std::uint32_t depth = 0;  // the leases that `terms` allow each key; 0 if they set no limit
+    bool is_late = false;     // it is a turn of the oldest that the source has missed
   };
 
   // Returns nullopt if no source has a message that the request's terms allow.
@@ -49,6 +51,7 @@ class FairTurns {
     std::uint64_t by_rank = 0;  // the numbers of a source's last turns
     std::uint64_t by_age = 0;
     std::uint32_t keys = 1;  // about how many of its keys shared those turns
+    bool missed_by_age = false;
   };
   Served served(const Source& source) const;
 

@@ -50,6 +50,22 @@ TEST(FairTurns, EveryTenthLease_GoesToTheOldestOfEachSourceInTurn) {
   EXPECT_EQ(turns_of({fair_source(0, {1, 0})}, 20), std::string(20, '0')) << "it counts by itself";
 }
 
+TEST(FairTurns, TurnOfTheOldest_ThatABusyKeyCannotTake_ComesWithItsNextTurn) {
+  std::vector sources{fair_source(0, {1, 1}), fair_source(1, {1, 0})};
+  FairTurns turns;
+  const auto take = [&](std::uint32_t leases) {
+    const FairTurns::Turn turn = turns.choose(sources, {}).value();
+    turns.on_leased(turn, leases);
+    return static_cast<char>((turn.terms.oldest_first ? 'a' : '0') + turn.id);
+  };
+  EXPECT_EQ(take(kOldestEvery - 1), '1');
+  EXPECT_EQ(take(0), 'a');
+  EXPECT_EQ(take(1), '1');
+  std::swap(sources[0].offer, sources[1].offer);
+  EXPECT_EQ(take(0), 'a');
+  EXPECT_EQ(take(1), '0') << "it is offered once";
+}
+
 TEST(FairTurns, Batches_AreSharedByKeyAndNotBySource) {
   constexpr std::uint32_t kBatch = 100, kBatches = 100;
   for (const std::vector<std::uint32_t>& keys :

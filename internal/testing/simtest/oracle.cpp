@@ -325,13 +325,19 @@ void Oracle::log_read(const LogName& log, Offset oldest, Offset hwm,
   Offset expected = oldest;
   auto& held = held_[log];
   held.clear();
+  std::set<std::pair<std::uint64_t, Offset>> earlier;  // messages, with the next reset after them
+  const std::set<Offset>& resets = resets_[log];
   for (const StoredRecord& record : records) {
     if (!all_rotted(log, expected, record.offset)) {
       violation(cat(name_of(log), " has no record at offset ", expected, " (next is ",
                     record.offset, ")"));
     }
     expected = record.offset.next();
-    if (auto id = id_of(record.payload)) ++held[*id];
+    const auto id = id_of(record.payload);
+    if (!id) continue;
+    const auto reset = resets.upper_bound(record.offset);
+    const bool is_new = earlier.emplace(*id, reset == resets.end() ? hwm : *reset).second;
+    if (++held[*id] > 1 && is_new) --held[*id];
   }
   if (!all_rotted(log, expected, hwm))
     violation(cat(name_of(log), " ends at ", expected, ", not at its HWM ", hwm));

@@ -78,6 +78,9 @@ class Oracle {
   // A force-promote, a reset or a quorum recovery replaced an owner, whose last changes are only in
   // its own copy. The two copies are equal below `hwm`.
   void promoted(const LogName& log, Offset hwm);
+  // The log was reset, and the object store has its records below `end`. Its marks of origins are
+  // lost, so an ingress WAL may store one of those records once more.
+  void reset_from_store(const LogName& log, Offset end) { resets_[log].insert(end); }
   bool contested(const LogName& log) const { return contested_.contains(log); }
 
   // ---- salvage
@@ -224,6 +227,7 @@ class Oracle {
   std::map<LogName, std::set<Offset>> fresh_acks_;
   std::map<IncarnationKey, IncarnationState> incarnations_;
   std::map<LogName, Offset> contested_;  // force-promoted logs, with the lowest HWM at a promotion
+  std::map<LogName, std::set<Offset>> resets_;
   bool clocks_unsure_ = false;
   std::set<std::pair<Incarnation, Incarnation>> links_;  // parent and child
   std::map<LogName, std::set<std::uint64_t>> lost_;      // ids in copies on lost disks

@@ -102,6 +102,18 @@ TEST_F(OracleOfOneLog, Salvage_MayRepeatOnlyWhatLiesAboveThePromotedWatermark) {
                 "message 1 of orders is stored 2 times without a reroute (in orders/0)"});
 }
 
+TEST_F(OracleOfOneLog, ResetFromTheStore_MayRepeatAnEarlierRecordOnce) {
+  std::vector<StoredRecord> records{accept(0), accept(1)};
+  oracle.reset_from_store(log, Offset(1));
+  for (StoredRecord again : {records[0], records[1]}) {
+    again.offset = Offset(records.size());
+    records.push_back(again);
+  }
+  EXPECT_EQ(read_back(records),
+            std::vector<std::string>{
+                "message 2 of orders is stored 2 times without a reroute (in orders/0)"});
+}
+
 // A parent and a child with one partition each. All records have the same key.
 class OracleOfOneLink : public testing::Test {
  protected:

@@ -152,7 +152,8 @@ std::string StoreWatch::prefix_of(const LogName& log, const Assignment& row) con
                                    row.remote);
 }
 
-tiering::Chain StoreWatch::chain_in_store(const LogName& log, const Assignment& row) const {
+std::vector<tiering::RemoteSegment> StoreWatch::segments_in_store(const LogName& log,
+                                                                  const Assignment& row) const {
   const std::string prefix = prefix_of(log, row);
   std::vector<tiering::RemoteSegment> segments;
   for (auto at = bucket_.objects.lower_bound(prefix);
@@ -160,7 +161,7 @@ tiering::Chain StoreWatch::chain_in_store(const LogName& log, const Assignment& 
     const auto segment = tiering::parse_name(at->first.substr(prefix.size()));
     if (segment && segment->object_bytes() == at->second.size()) segments.push_back(*segment);
   }
-  return tiering::chain_of(row.remote, segments);
+  return segments;
 }
 
 void StoreWatch::shown(const metastore::ViewPtr& state, std::optional<UnixMillis> latest_wall) {
@@ -173,6 +174,11 @@ void StoreWatch::shown(const metastore::ViewPtr& state, std::optional<UnixMillis
   if (!state->store_writer.doubt.empty()) reach_.hit("tiering: second writer noticed");
   each_log(state.get(), [&](const LogName& log, const Topic& topic, const Assignment& row) {
     const Assignment* was = before->assignment(log.partition.topic, log.partition.partition);
+    if (was != nullptr && row.reset_id != was->reset_id) {
+      Offset end(0);
+      for (const auto& segment : segments_in_store(log, row)) end = std::max(end, segment.end);
+      oracle_.reset_from_store(log, end);
+    }
     if (!row.remote.active() ||
         (was != nullptr && was->remote == row.remote && was->changed_at == row.changed_at))
       return;

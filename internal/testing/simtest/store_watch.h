@@ -57,7 +57,11 @@ class StoreWatch {
 
  private:
   std::string prefix_of(const LogName& log, const Assignment& row) const;
-  tiering::Chain chain_in_store(const LogName& log, const Assignment& row) const;
+  std::vector<tiering::RemoteSegment> segments_in_store(const LogName& log,
+                                                        const Assignment& row) const;
+  tiering::Chain chain_in_store(const LogName& log, const Assignment& row) const {
+    return tiering::chain_of(row.remote, segments_in_store(log, row));
+  }
   void read_log(const LogName& log, const Assignment& row, const Found& found) const;
   void write_as_rival(Nanos until, bool is_old_release);
   void excuse_forgotten(const metastore::State& recovered);

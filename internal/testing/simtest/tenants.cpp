@@ -37,7 +37,7 @@ class TenantWorld final : public LightWorld {
     return at.node.broker().view()->topics.get(kTenantTopic);
   }
   Task<void> serve(LightNode& at, sim::Machine& machine) override;
-  Task<void> work(LightNode& at);
+  Task<void> work(LightNode& at, std::set<std::uint64_t>& acking);
   Task<void> produce(LightNode& at, std::vector<Job> jobs, std::chrono::milliseconds delay);
   Task<void> turn_on(LightNode& at);
   Task<void> move(LightNode& at, int to, std::uint64_t dice);
@@ -50,6 +50,7 @@ class TenantWorld final : public LightWorld {
   sim::Rng random_ = sim_.stream("tenants");
   TenantOracle oracle_{setup()};
   bool has_topic_ = false, is_fair_ = false, flooding_ = false;
+  std::map<int, std::set<std::uint64_t>> acking_;  // the acks that are under way, by machine
   std::uint64_t quiet_keys_ = 0;
   RaftIndex seen_change_{0};
   Nanos tops_up_at_{0};
@@ -75,9 +76,11 @@ Task<void> TenantWorld::serve(LightNode& at, sim::Machine& machine) {
   if (const Result<void> started = co_await at.node.start(); !started)
     co_return oracle_.fail(sim_.now(), started.error().text());
   at.started = true;
+  // An ack that a crash has interrupted may have worked.
+  for (const std::uint64_t number : std::exchange(acking_[machine.id()], {})) oracle_.acked(number);
   for (std::uint32_t i = 0; i < option("workers"); ++i) {
     if (std::cmp_equal(option("spread") != 0 ? i % machines_.size() : 0, machine.id()))
-      at.clients.spawn("worker", work(at));
+      at.clients.spawn("worker", work(at, acking_[machine.id()]));
   }
   for (; machine.id() == 0 && !has_topic_; co_await sleep_for(at.env, 500ms)) {
     if (at.node.broker().view()->feature_level < kFairTopicsFeatureLevel) continue;
@@ -100,7 +103,7 @@ Task<void> TenantWorld::turn_on(LightNode& at) {
   is_fair_ = true;
 }
 
-Task<void> TenantWorld::work(LightNode& at) {
+Task<void> TenantWorld::work(LightNode& at, std::set<std::uint64_t>& acking) {
   api::Broker& broker = at.node.broker();
   while (!row_at(at)) co_await sleep_for(at.env, 100ms);
   const Incarnation incarnation = row_at(at)->topic.incarnation;
@@ -123,9 +126,11 @@ Task<void> TenantWorld::work(LightNode& at) {
       reach_.hit("tenants: failing job", fails);
       co_await sleep_for(at.env, slow ? 300ms : 5ms * option("workers"));
       oracle_.ending(jobs[i].number);
+      if (!fails) acking.insert(jobs[i].number);
       const Result<void> settled =
           co_await broker.settle(kTenantTopic, incarnation, got.value()[i].handle,
                                  fails ? SettleMode::nack : SettleMode::ack);
+      acking.erase(jobs[i].number);
       // An ack whose response is lost may have worked.
       if (!fails &&
           (settled || settled.error().code() != Errc::gone || is_already_acked(settled.error())))
