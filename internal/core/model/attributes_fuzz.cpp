@@ -1,6 +1,7 @@
 // Any bytes as a message's attributes and as the text of an id. What is understood is written and
 // read back the same.
 #include "internal/core/model/attributes.h"
+#include "internal/core/model/key_scan.h"
 #include "internal/core/model/message_id.h"
 #include "pkg/base/assert.h"
 
@@ -18,6 +19,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   NARAD_ASSERT(!deduplication_id_of(bytes, place).empty());
   NARAD_ASSERT(decode_attributes(attributes_of_copy(bytes, place)).deduplication_id ==
                to_string(place));
+  const Tenant tenant = tenant_of("key-1z", bytes);
+  NARAD_ASSERT(tenant.priority >= kFirstPriority && tenant.priority <= kLastPriority);
   (void)check_headers(attributes.headers);
   if (const auto id = parse_message_id(bytes)) NARAD_ASSERT(parse_message_id(to_string(*id)) == id);
   return 0;
