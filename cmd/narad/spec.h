@@ -63,7 +63,7 @@ struct CommandSpec {
 
 const CommandSpec& root_command();
 
-// Returns the subcommand with that name or alias, or null.
+// Returns the subcommand with that name or alias, or that other tools call so, or null.
 const CommandSpec* find_child(const CommandSpec& group, std::string_view name);
 
 // A command together with the groups that lead to it.

@@ -34,6 +34,15 @@ std::string audit_line(const AuditEvent& e) {
       .member("target", shortened(e.target, kTextMax, "..."));
   w.member("outcome", outcome_of(e)).member("status", e.status);
   if (!e.error.empty()) w.member("error", shortened(e.error, kTextMax, "..."));
+  if (!e.details.empty()) {
+    constexpr std::size_t kDetailsMax = 100;
+    w.key("details").begin_array();
+    for (std::size_t i = 0; i < std::min(e.details.size(), kDetailsMax); ++i)
+      w.value(shortened(e.details[i], kTextMax, "..."));
+    if (e.details.size() > kDetailsMax)
+      w.value(cat("and ", e.details.size() - kDetailsMax, " more"));
+    w.end_array();
+  }
   w.end_object();
   return printable_json(w.take());
 }

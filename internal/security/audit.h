@@ -26,12 +26,13 @@ struct AuditEvent {
   int status = 0;        // HTTP status
   std::string error;     // error text sent to the client; empty on success
   bool unknown = false;  // the write may or may not have been applied
+  std::vector<std::string> details = {};  // what it changes or selects
 };
 
-// Returns {"time":…,"user":…,"remote":…,"action":…,"target":…,"outcome":…,"status":…[,"error":…]}
-// without a newline. `outcome` is done (2xx), refused (4xx), failed (5xx; the write may still have
-// been applied) or unknown (5xx, and the client was told that it may have been applied). `target`
-// and `error` are truncated to 1 KiB. Pure.
+// Returns {"time":…,"user":…,"remote":…,"action":…,"target":…,"outcome":…,"status":…[,"error":…]
+// [,"details":[…]]} without a newline. `outcome` is done (2xx), refused (4xx), failed (5xx; the
+// write may still have been applied) or unknown (5xx, and the client was told that it may have been
+// applied). `target`, `error` and each of up to 100 details are truncated to 1 KiB. Pure.
 std::string audit_line(const AuditEvent& event);
 
 class Audit {

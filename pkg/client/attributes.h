@@ -51,7 +51,7 @@ struct DeadLetter {
   PartitionId partition{0};
   Offset offset{0};
   std::string reason{};  // "max_deliveries" or "rejected"
-  std::string detail{};  // the reason that the consumer gave for a reject; may be empty
+  std::string detail{};  // the reason of the reject or of the last nack; may be empty
   std::uint32_t deliveries = 0;
   std::int64_t produced_at_ms = 0;  // Unix time at which the message was first produced
   friend bool operator==(const DeadLetter&, const DeadLetter&) = default;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
 #include "pkg/http/query.h"
@@ -547,6 +548,17 @@ Task<Result<void>> Client::nack(std::string topic, std::string handle, Nanos del
                     cat("&extend=0&delay=", delay.count(), "ns"));
 }
 
+Task<Result<void>> Client::nack_with(std::string topic, std::string handle,
+                                     client::SettleOptions options) {
+  std::string query = "&extend=0";
+  if (options.delay) query += cat("&delay=", options.delay->count(), "ns");
+  // The server keeps less, and a long URL could make the nack fail.
+  constexpr std::size_t kReasonBytesMax = 1024;
+  if (!options.reason.empty())
+    query += cat("&reason=", encode_component(shortened(options.reason, kReasonBytesMax, "")));
+  return settle_one(std::move(topic), std::move(handle), std::move(query));
+}
+
 Task<Result<void>> Client::ack(std::string topic, std::string handle,
                                client::SettleOptions options) {
   return settle_as_batch(std::move(topic), client::AckMode::ack, std::move(handle),
@@ -559,6 +571,10 @@ Task<Result<void>> Client::extend(std::string topic, std::string handle,
 }
 Task<Result<void>> Client::release(std::string topic, std::string handle) {
   return settle_as_batch(std::move(topic), client::AckMode::release, std::move(handle), {});
+}
+Task<Result<void>> Client::snooze(std::string topic, std::string handle, Nanos delay) {
+  return settle_as_batch(std::move(topic), client::AckMode::release, std::move(handle),
+                         {.delay = delay});
 }
 Task<Result<void>> Client::reject(std::string topic, std::string handle, std::string reason) {
   return settle_as_batch(std::move(topic), client::AckMode::reject, std::move(handle),
@@ -588,6 +604,7 @@ Task<Result<std::vector<client::AckResult>>> Client::settle(std::string topic, c
   w.end_array();
   if (options.visibility != Nanos(0)) w.member("visibility", cat(options.visibility.count(), "ns"));
   if (options.late) w.member("late", true);
+  if (options.delay) w.member("delay", cat(options.delay->count(), "ns"));
   if (!options.reason.empty()) w.member("reason", options.reason);
   http::ClientRequest request =
       request_of(Method::post, topic_target(topic, "/ack:batch"), w.end_object().take(), {});
@@ -625,12 +642,32 @@ Task<Result<client::PeekPage>> Client::peek(std::string topic, client::PeekOptio
   if (!options.page_token.empty()) {
     target += cat("&page_token=", encode_component(options.page_token));
   }
+  target += client::filter_query(options.filter);
   NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, std::move(target)));
   NARAD_CO_TRY(auto page, client::decode_peek_page(std::move(answer.body)));
+  if (!options.filter.empty() && !page.examined)
+    co_return Error(Errc::conflict, "the server is older than 0.14.0, and cannot search messages");
   if (!page.next_page_token.empty() && page.next_page_token == options.page_token) {
     co_return Error(Errc::data_loss, "cannot peek: the server's page token does not advance");
   }
   co_return page;
+}
+
+Task<Result<client::CauseSummary>> Client::causes(std::string topic, client::MessageFilter filter) {
+  client::CauseSummary summary;
+  std::string token;
+  do {
+    std::string target = topic_target(
+        topic, cat("/causes?page_token=", encode_component(token), client::filter_query(filter)));
+    auto answer = co_await call(kOk, Method::get, std::move(target));
+    if (!answer) co_return explain_missing_route(answer.error());
+    NARAD_CO_TRY(const std::string next,
+                 client::add_causes(summary, std::move(answer.value().body)));
+    if (!next.empty() && next == token)
+      co_return Error(Errc::data_loss, "cannot count: the server's page token does not advance");
+    token = next;
+  } while (!token.empty());
+  co_return summary;
 }
 
 Task<Result<client::Peeked>> Client::message(std::string topic, client::MessageId id,
@@ -700,6 +737,14 @@ Task<Result<client::Redrive>> Client::start_redrive(std::string topic,
   NARAD_CO_TRY(auto answer,
                co_await call(kAccepted, Method::post, std::move(target), std::move(body)));
   co_return client::decode_redrive(std::move(answer.body));
+}
+
+Task<Result<client::RedrivePreview>> Client::preview_redrive(std::string topic,
+                                                             client::RedriveOptions options) {
+  std::string target = topic_target(topic, "/redrives?dry_run=1");
+  std::string body = client::encode_redrive(options);
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::post, std::move(target), std::move(body)));
+  co_return client::decode_redrive_preview(std::move(answer.body));
 }
 
 Task<Result<client::Redrive>> Client::redrive(std::string topic, std::uint64_t id) {

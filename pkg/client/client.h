@@ -98,10 +98,14 @@ struct SettleOptions {
   // For an ack or an extend: succeed after the lease has ended, if the message is not settled. An
   // extend also needs that nobody else holds it.
   bool late = false;
-  std::string reason{};  // for a reject: UTF-8 of at most 256 bytes, which the dead letter keeps
+  // For a reject or a nack: UTF-8 of at most 256 bytes, which the dead letter keeps. A server
+  // before release 0.14.0 refuses it in a batch of nacks.
+  std::string reason{};
   // For an extend: receives the Unix time at which the leases end at the earliest, or 0 if the
   // server does not say. May be null.
   std::int64_t* lease_expires_at_ms = nullptr;
+  // For a nack, or from feature level 13 on for a release: the time until the next delivery.
+  std::optional<Nanos> delay{};
 };
 
 // The statuses with which the broker reports the success of one call.
@@ -200,12 +204,18 @@ class Client {
   Task<Result<void>> nack(std::string topic, std::string handle);
   // Like the call above, but `delay` replaces the topic's backoff. An older server ignores it.
   Task<Result<void>> nack(std::string topic, std::string handle, Nanos delay);
+  // The same with a `reason` or a `delay`. The server cuts a long reason, and an older one ignores
+  // it.
+  Task<Result<void>> nack_with(std::string topic, std::string handle,
+                               client::SettleOptions options);
   // Like ack() and extend() above, with options.
   Task<Result<void>> ack(std::string topic, std::string handle, client::SettleOptions options);
   Task<Result<void>> extend(std::string topic, std::string handle, client::SettleOptions options);
   // Gives the message back at once, without counting the delivery. A server before release 0.11.0
   // returns invalid_argument, and a cluster below feature level 5 returns conflict.
   Task<Result<void>> release(std::string topic, std::string handle);
+  // The same, but it is delivered again only after `delay`. Needs feature level 13.
+  Task<Result<void>> snooze(std::string topic, std::string handle, Nanos delay);
   // Sends the message to the dead-letter topic at once. Returns conflict if the topic has none.
   Task<Result<void>> reject(std::string topic, std::string handle, std::string reason = {});
   // Applies `mode` to a batch. Returns one result per handle, in order, or invalid_argument if
@@ -219,6 +229,9 @@ class Client {
   Task<Result<std::vector<client::Backlog>>> backlogs();
   // Lists unsettled messages by partition and offset, without leasing them.
   Task<Result<client::PeekPage>> peek(std::string topic, client::PeekOptions options = {});
+  // Counts the messages that the filter selects by their causes, fetching every page. Needs feature
+  // level 13.
+  Task<Result<client::CauseSummary>> causes(std::string topic, client::MessageFilter filter = {});
   // The next four calls act on the unsettled message with the given id, and need feature level 12.
   // They return not_found if the message is unknown, settled or expired, or if the topic does not
   // exist (with reasons::kTopicNotFound). They return unavailable if the server cannot be certain,
@@ -248,6 +261,9 @@ class Client {
   // conflict while another redrive of the topic runs.
   Task<Result<client::Redrive>> start_redrive(std::string topic,
                                               client::RedriveOptions options = {});
+  // Counts what that call would move. Needs feature level 13.
+  Task<Result<client::RedrivePreview>> preview_redrive(std::string topic,
+                                                       client::RedriveOptions options = {});
   Task<Result<client::Redrive>> redrive(std::string topic, std::uint64_t id);
   // Returns the topic's latest redrives, newest first.
   Task<Result<std::vector<client::Redrive>>> redrives(std::string topic);

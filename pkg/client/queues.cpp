@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "pkg/client/response_json.h"
+#include "pkg/http/query.h"
 #include "pkg/json/writer.h"
 
 namespace narad::client {
@@ -26,6 +27,8 @@ Result<Backlog> read_backlog(json::Value value) {
   r.field("partitions_unavailable", b.partitions_unavailable);
   b.produced_per_second = read_rate(r, "produced_per_second");
   b.settled_per_second = read_rate(r, "settled_per_second");
+  b.failed_per_second = read_rate(r, "failed_per_second");
+  b.dead_lettered_per_second = read_rate(r, "dead_lettered_per_second");
   r.field("consumers", b.consumers).field("paused", b.paused).field("behind_key", b.behind_key);
   r.field("size_bytes", b.size_bytes).field("finished_bytes", b.finished_bytes);
   r.field("full", b.full);
@@ -39,7 +42,16 @@ Result<Peeked> read_peeked(json::Value value) {
   NARAD_TRY(peeked.message, read_received(value));
   json::Fields r(value, kResponse);
   r.field("state", peeked.state).field("ready_at_ms", peeked.ready_at_ms);
-  r.field("behind_key", peeked.behind_key);
+  r.field("behind_key", peeked.behind_key).field("reason", peeked.reason);
+  if (const auto given = r.find("holder", json::Kind::object)) {
+    Holder& who = peeked.holder.emplace();
+    json::Fields h(*given, kResponse);
+    h.field("user", who.user)
+        .field("client", who.client)
+        .field("address", who.address)
+        .field("api", who.api);
+    NARAD_TRY(h.finish());
+  }
   NARAD_TRY(r.finish());
   return peeked;
 }
@@ -63,10 +75,32 @@ Result<Consumer> read_consumer(json::Value value) {
   json::Fields r(value, kResponse);
   r.field("user", c.user).field("client", c.client).field("address", c.address).field("api", c.api);
   r.field("last_poll_at_ms", c.last_poll_at_ms).field("waiting_polls", c.waiting_polls);
-  r.field("deliveries", c.deliveries);
+  r.field("deliveries", c.deliveries).field("in_flight", c.in_flight);
+  c.acks_per_second = read_rate(r, "acks_per_second").value_or(0);
+  c.nacks_per_second = read_rate(r, "nacks_per_second").value_or(0);
+  c.expiries_per_second = read_rate(r, "expiries_per_second").value_or(0);
   NARAD_TRY(r.finish());
   return c;
 }
+
+// A cause of one page, with the pattern that its details share with those of other pages.
+Result<std::pair<Cause, std::string>> read_cause(json::Value value) {
+  Cause c;
+  std::string pattern;
+  json::Fields r(value, kResponse);
+  r.field("id", c.id).field("source", c.source).field("reason", c.reason).field("detail", c.detail);
+  r.field("pattern", pattern).field("messages", c.messages).field("returnable", c.returnable);
+  r.field("first_at_ms", c.first_at_ms).field("last_at_ms", c.last_at_ms);
+  NARAD_TRY(r.finish());
+  return std::pair(std::move(c), std::move(pattern));
+}
+
+constexpr std::pair<const char*, std::string MessageFilter::*> kFilterFields[] = {
+    {"key", &MessageFilter::key},
+    {"source", &MessageFilter::source},
+    {"reason", &MessageFilter::reason},
+    {"contains", &MessageFilter::contains},
+    {"cause", &MessageFilter::cause}};
 
 Result<KeyLoad> read_key_load(json::Value value) {
   KeyLoad load;
@@ -107,6 +141,10 @@ Result<Redrive> read_redrive(json::Value value) {
   r.field("started_at_ms", d.started_at_ms).field("total", d.total).field("moved", d.moved);
   r.field("refused", d.refused).field("skipped", d.skipped).field("problem", d.problem);
   read_names(r, "refusals", d.refusals);
+  if (const auto filter = r.find("filter", json::Kind::object)) {
+    json::Fields f(*filter, kResponse);
+    for (const auto& [name, field] : kFilterFields) f.field(name, d.options.filter.*field);
+  }
   NARAD_TRY(d.unavailable_partitions,
             read_list(r, "unavailable_partitions", read_partition_number));
   NARAD_TRY(auto ids, read_list(r, "ids", read_message_id));
@@ -133,12 +171,30 @@ Backlog backlog_of(const TopicInfo& topic, std::optional<PartitionId> only) {
   return b;
 }
 
+std::string filter_query(const MessageFilter& filter) {
+  std::string query;
+  for (const auto& [name, field] : kFilterFields) {
+    if (!(filter.*field).empty())
+      query += cat('&', name, '=', http::encode_component(filter.*field));
+  }
+  return query;
+}
+
+void write_filter(json::Writer& w, const MessageFilter& filter) {
+  w.begin_object();
+  for (const auto& [name, field] : kFilterFields) {
+    if (!(filter.*field).empty()) w.member(name, filter.*field);
+  }
+  w.end_object();
+}
+
 std::string encode_redrive(const RedriveOptions& options) {
   json::Writer w;
   w.begin_object();
   if (!options.to.empty()) w.member("to", options.to);
   if (options.count != 0) w.member("count", options.count);
   if (options.rate != 0) w.member("rate", options.rate);
+  if (!options.filter.empty()) write_filter(w.key("filter"), options.filter);
   if (options.ids) {
     w.key("ids").begin_array();
     for (const MessageId& id : *options.ids) w.value(id.text());
@@ -170,7 +226,7 @@ Result<PeekPage> decode_peek_page(std::string text) {
   NARAD_TRY(const auto document, parse_response(std::move(text)));
   PeekPage page;
   json::Fields r(document.root(), kResponse);
-  r.field("next_page_token", page.next_page_token);
+  r.field("next_page_token", page.next_page_token).field("examined", page.examined);
   NARAD_TRY(page.messages, read_list(r, "messages", read_peeked));
   NARAD_TRY(page.unavailable_partitions,
             read_list(r, "unavailable_partitions", read_unread_partition));
@@ -204,6 +260,45 @@ Result<KeyList> decode_keys(std::string text) {
             read_list(r, "unavailable_partitions", read_unread_partition));
   if (!r.has("keys")) return malformed("expected a list of keys");
   return list;
+}
+
+Result<std::string> add_causes(CauseSummary& summary, std::string text) {
+  NARAD_TRY(const auto document, parse_response(std::move(text)));
+  std::string next;
+  std::uint64_t others = 0;
+  json::Fields r(document.root(), kResponse);
+  r.field("next_page_token", next).field("other_messages", others);
+  NARAD_TRY(auto causes, read_list(r, "causes", read_cause));
+  NARAD_TRY(auto unread, read_list(r, "unavailable_partitions", read_unread_partition));
+  if (!r.has("causes")) return malformed("expected a list of causes");
+  summary.other_messages += others;
+  std::ranges::move(unread, std::back_inserter(summary.unavailable_partitions));
+  for (auto& [more, pattern] : causes) {
+    const auto known = std::ranges::find(summary.causes, more.id, &Cause::id);
+    if (known == summary.causes.end()) {
+      summary.causes.push_back(std::move(more));
+      continue;
+    }
+    if (known->detail != more.detail) known->detail = pattern;
+    known->messages += more.messages;
+    known->returnable += more.returnable;
+    known->first_at_ms = std::min(known->first_at_ms, more.first_at_ms);
+    known->last_at_ms = std::max(known->last_at_ms, more.last_at_ms);
+  }
+  std::ranges::stable_sort(summary.causes, std::greater(), &Cause::messages);
+  return next;
+}
+
+Result<RedrivePreview> decode_redrive_preview(std::string text) {
+  NARAD_TRY(const auto document, parse_response(std::move(text)));
+  RedrivePreview preview;
+  json::Fields r(document.root(), kResponse);
+  r.field("total", preview.total)
+      .field("movable", preview.movable)
+      .field("complete", preview.complete);
+  NARAD_TRY(preview.missing_ids, read_list(r, "missing_ids", read_message_id));
+  if (!r.has("movable")) return malformed("expected the count of a redrive");
+  return preview;
 }
 
 Result<Purged> decode_purged(std::string text) {

@@ -35,6 +35,9 @@ struct Backlog {
   std::uint64_t size_bytes = 0;
   std::optional<std::uint64_t> finished_bytes{};  // the part that settled messages take, if known
   std::string full{};  // the setting whose limit the topic has reached, or empty
+  // Like the other rates, from feature level 13 on. Failures are nacks, rejects and expiries.
+  std::optional<double> failed_per_second{};
+  std::optional<double> dead_lettered_per_second{};
 
   bool complete() const { return partitions_unavailable == 0; }
 };
@@ -49,11 +52,33 @@ Backlog backlog_of(const TopicInfo& topic, std::optional<PartitionId> only = {})
 
 inline constexpr std::uint32_t kPeekMax = 1'000;
 
+// A message must meet every condition that is not empty. Letter case matters.
+struct MessageFilter {
+  std::string key{};       // in a redrive, it must be UTF-8, like the others
+  std::string source{};    // the topic that a dead letter comes from
+  std::string reason{};    // within its reason, its detail, or the reason of the last nack
+  std::string contains{};  // within the payload
+  std::string cause{};     // Cause::id
+
+  bool empty() const { return *this == MessageFilter(); }
+  friend bool operator==(const MessageFilter&, const MessageFilter&) = default;
+};
+// Returns the parameters, each with a leading '&'.
+std::string filter_query(const MessageFilter& filter);
+// Writes a JSON object.
+void write_filter(json::Writer& w, const MessageFilter& filter);
+
 struct PeekOptions {
   std::optional<PartitionId> partition{};
   std::string state{};        // as in Peeked; empty: any
   std::uint32_t limit = 100;  // up to kPeekMax
   std::string page_token{};
+  MessageFilter filter{};  // Client::peek() returns conflict if the server would ignore it
+};
+
+// The consumer that has a lease. The fields are those of a Consumer.
+struct Holder {
+  std::string user{}, client{}, address{}, api{};
 };
 
 struct Peeked {
@@ -61,6 +86,8 @@ struct Peeked {
   std::string state{};           // "ready", "leased", "delayed" or "exhausted"
   std::int64_t ready_at_ms = 0;  // Unix time at which a delayed message becomes ready
   bool behind_key = false;       // it is ready, but waits for another message of its key
+  std::string reason{};          // of its last nack or reject, if that is known
+  std::optional<Holder> holder{};
 };
 
 struct UnreadPartition {
@@ -73,6 +100,24 @@ struct PeekPage {
   std::vector<Peeked> messages;
   std::string next_page_token;  // empty on the last page
   std::vector<UnreadPartition> unavailable_partitions;
+  std::optional<std::uint64_t> examined{};  // with a filter: the messages that this page has tried
+};
+
+// The dead letters that have one source, one reason and a similar detail. The messages that are no
+// dead letters have a cause with an empty source and reason.
+struct Cause {
+  std::string id{};
+  std::string source{}, reason{};
+  std::string detail{};  // with "*" for the words in which they differ
+  std::uint64_t messages = 0;
+  std::uint64_t returnable = 0;  // ready, and with a source that still exists
+  std::int64_t first_at_ms = 0, last_at_ms = 0;
+};
+
+struct CauseSummary {
+  std::vector<Cause> causes{};       // the most messages first
+  std::uint64_t other_messages = 0;  // whose causes did not fit
+  std::vector<UnreadPartition> unavailable_partitions{};
 };
 
 // Where to look first for the message with a given id. If it is there, other copies with that id
@@ -91,6 +136,9 @@ struct Consumer {
   std::int64_t last_poll_at_ms = 0;
   std::uint64_t waiting_polls = 0;
   std::uint64_t deliveries = 0;  // since the nodes began to remember it
+  // From feature level 13 on. The rates cover up to a minute, and the nacks include rejects.
+  std::optional<std::uint64_t> in_flight{};
+  double acks_per_second = 0, nacks_per_second = 0, expiries_per_second = 0;
 };
 
 struct UnavailableNode {
@@ -146,8 +194,17 @@ struct RedriveOptions {
   // If set, only the messages with these ids are moved. The server refuses an empty list, and more
   // than kRedriveIdsMax. It needs feature level 12, and an older server refuses it.
   std::optional<std::vector<MessageId>> ids{};
+  MessageFilter
+      filter{};  // in place of `ids`; needs feature level 13, and an older server refuses it
 };
 inline constexpr std::size_t kRedriveIdsMax = 1'000;
+
+struct RedrivePreview {
+  std::uint64_t total = 0;    // the messages that are selected
+  std::uint64_t movable = 0;  // those that are ready and have a target, up to the count
+  bool complete = true;       // every partition is counted to its end
+  std::vector<MessageId> missing_ids{};
+};
 
 struct Redrive {
   std::uint64_t id = 0;
@@ -156,7 +213,7 @@ struct Redrive {
   RedriveOptions options{};
   std::string user{};
   std::int64_t started_at_ms = 0;
-  std::uint64_t total = 0;  // the backlog at the start, or the messages that were found by id
+  std::uint64_t total = 0;  // the backlog at the start, or the messages that were selected
   std::uint64_t moved = 0;
   std::uint64_t refused = 0;            // by their target; they stay
   std::uint64_t skipped = 0;            // they were leased, delayed or exhausted; they stay
@@ -188,6 +245,9 @@ Result<PeekPage> decode_peek_page(std::string text);
 Result<Peeked> decode_peeked(std::string text);
 Result<ConsumerList> decode_consumers(std::string text);
 Result<KeyList> decode_keys(std::string text);
+// Adds a page to the summary, and returns the token of the next.
+Result<std::string> add_causes(CauseSummary& summary, std::string text);
+Result<RedrivePreview> decode_redrive_preview(std::string text);
 Result<Purged> decode_purged(std::string text);
 Result<Redrive> decode_redrive(std::string text);
 Result<std::vector<Redrive>> decode_redrives(std::string text);

@@ -214,9 +214,14 @@ std::string encode_batch(const std::vector<BatchRecord>& records) {
   return out;
 }
 
+bool refused_dead_letters(const Error& error) {
+  return error.code() == Errc::invalid_argument &&
+         error.text().find(R"(unknown field "dead_letter")") != std::string::npos;
+}
+
 bool fits_binary_batch(const BatchRecord& record) {
-  return !record.deliver_at && record.deduplication_id.empty() && !are_large(record.headers) &&
-         record.delay <= std::chrono::milliseconds(UINT32_MAX);
+  return record.dead_letters.empty() && !record.deliver_at && record.deduplication_id.empty() &&
+         !are_large(record.headers) && record.delay <= std::chrono::milliseconds(UINT32_MAX);
 }
 
 std::string encode_exact_batch(const std::vector<BatchRecord>& records) {
@@ -240,6 +245,12 @@ std::string encode_text_batch(const std::vector<BatchRecord>& records, Keys keys
       json::Writer headers;
       write_headers(headers, r.headers);
       out += cat(R"(,"headers":)", headers.take());
+    }
+    if (!r.dead_letters.empty()) {
+      json::Writer origins;
+      origins.begin_array();
+      for (const DeadLetter& origin : r.dead_letters) write_dead_letter(origins, origin);
+      out += cat(R"(,"dead_letter":)", origins.end_array().take());
     }
     out += "}\n";
   }

@@ -257,11 +257,16 @@ struct BatchRecord {
   std::optional<UnixMillis> deliver_at{};
   // Only for a topic with a deduplication window. Empty: the text of the id serves.
   std::string deduplication_id{};
+  // For a dead letter that is restored: where it came from, the latest last. A redrive returns it
+  // there only if this user may produce to that topic. See also refused_dead_letters().
+  std::vector<DeadLetter> dead_letters{};
 
   bool has_attributes() const {
     return !headers.empty() || delay != delay.zero() || !id.empty() || deliver_at;
   }
 };
+// Whether a server before release 0.14.0 has refused a batch because of `dead_letters`.
+bool refused_dead_letters(const Error& error);
 inline constexpr std::size_t kBatchRecordsMax = 10'000;
 inline constexpr std::size_t kBatchBytesMax = std::size_t{16} << 20;
 inline constexpr std::size_t kMessageBytesMax = std::size_t{1} << 20;

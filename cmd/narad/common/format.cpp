@@ -143,6 +143,18 @@ std::string short_duration(nanoseconds d) {
   return format_duration(std::chrono::round<microseconds>(d));
 }
 
+std::string readable_duration(std::chrono::milliseconds d) {
+  constexpr std::pair<std::int64_t, std::string_view> kUnits[] = {
+      {86'400'000, "d"}, {3'600'000, "h"}, {60'000, "m"}, {1'000, "s"}, {1, "ms"}};
+  std::string text;
+  std::int64_t left = d.count();
+  for (const auto& [ms, unit] : kUnits) {
+    if (left >= ms) text += cat(left / ms, unit);
+    left %= ms;
+  }
+  return text.empty() ? "0s" : text;
+}
+
 std::string rate_text(std::uint64_t count, nanoseconds d) {
   if (d.count() <= 0) return "0";
   return fixed(static_cast<double>(count) / (static_cast<double>(d.count()) / 1e9), 0);

@@ -40,6 +40,8 @@ std::string hex_dump(std::string_view bytes);
 
 // Returns "1.234s" or "2m3.5s": rounded to milliseconds, or to microseconds below 1ms.
 std::string short_duration(std::chrono::nanoseconds d);
+// Returns "7d", "1h30m" or "250ms", which a flag takes too. REQUIRES: it is not negative.
+std::string readable_duration(std::chrono::milliseconds d);
 // Returns `count` per second as a whole number, or "0" if `d` is not positive.
 std::string rate_text(std::uint64_t count, std::chrono::nanoseconds d);
 // Returns a size in binary units, such as "512B" or "1.5KiB".

@@ -4,9 +4,11 @@
 
 #include "cmd/narad/common/contexts.h"
 #include "cmd/narad/common/fallback.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/outline.h"
 #include "cmd/narad/common/passwords.h"
+#include "cmd/narad/common/readable.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
@@ -165,8 +167,15 @@ void print_json(Terminal& terminal, std::string_view body) {
 }
 
 void print_data(Session& s, std::string_view body) {
-  const bool as_text = s.args.given("output") && s.args.text("output") == "text";
-  const auto text = as_text ? outline(std::string(body)) : std::nullopt;
+  const bool on_terminal = s.terminal.out_is_terminal();
+  const auto& flags = s.args.command().flags;
+  const bool as_text =
+      s.args.given("output")
+          ? s.args.text("output") == "text"
+          : on_terminal && std::ranges::count(flags, kOutput.help, &FlagSpec::help) > 0;
+  const auto text = !as_text      ? std::nullopt
+                    : on_terminal ? readable_outline(std::string(body))
+                                  : outline(std::string(body));
   if (text) return print_out(s.terminal, *text);
   print_json(s.terminal, body);
 }

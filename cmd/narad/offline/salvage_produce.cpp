@@ -110,13 +110,20 @@ class Attempts {
 };
 
 std::vector<client::BatchRecord> batch_records(std::span<const salvage::Record> batch,
-                                               bool with_ids, UnixMillis now) {
+                                               bool with_ids, bool with_origins, UnixMillis now) {
   std::vector<client::BatchRecord> records;
   records.reserve(batch.size());
   for (const salvage::Record& record : batch) {
     client::BatchRecord out{record.key, record.payload};
     if (with_ids) out.id.bytes = record.id.bytes;
-    for (MessageHeader& header : decode_attributes(record.attributes).headers) {
+    MessageAttributes attributes = decode_attributes(record.attributes);
+    if (!with_origins) attributes.origins.clear();
+    for (const DeadLetterOrigin& origin : attributes.origins) {
+      out.dead_letters.push_back({origin.topic, origin.partition, origin.offset,
+                                  std::string(origin.reason()), origin.detail, origin.deliveries,
+                                  origin.produced_at.value()});
+    }
+    for (MessageHeader& header : attributes.headers) {
       out.headers.push_back({std::move(header.name), std::move(header.value), header.binary});
     }
     out.delay = salvage::delay_left(record, now);
@@ -170,16 +177,23 @@ Task<void> produce_records(Session& session, salvage::Outbox& outbox, SalvageRep
     partition = PartitionId(static_cast<std::uint32_t>(session.args.integer("partition")));
   }
   Attempts attempts(session, outbox, report);
-  for (bool with_ids = true;;) {
+  for (bool with_ids = true, with_origins = true;;) {
     // Only this task uses the outbox, so the batch stays valid while it waits.
     const std::span<const salvage::Record> batch = outbox.batch();
     if (interrupt_requested()) co_return;
     if (batch.empty()) break;
-    auto records = batch_records(batch, with_ids, session.env.clock.wall_millis());
+    auto records =
+        batch_records(batch, with_ids, with_ids && with_origins, session.env.clock.wall_millis());
     auto sent = co_await session.client.produce_batch(report.destination, std::move(records),
                                                       partition, client::Keys::exact);
     if (!sent && sent.error().has(reasons::kLevelRising)) {
       sent = Error(Errc::busy, sent.error().text());  // the level is being raised, so keep the ids
+    }
+    if (!sent && client::refused_dead_letters(sent.error()) && std::exchange(with_origins, false)) {
+      complain(session.terminal,
+               "notice: the server is older than 0.14.0, so dead letters are sent without their "
+               "sources, and a redrive of them needs --to");
+      continue;
     }
     // Headers and delays are never left out, so a batch that has them fails the second time too.
     if (!sent && client::refused_attributes(sent.error()) && std::exchange(with_ids, false)) {

@@ -288,7 +288,11 @@ class Parser {
   bool help_ = false;
 };
 
-Parsed parse(const std::vector<std::string>& words) { return Parser(words).run(); }
+Parsed parse(const std::vector<std::string>& words) {
+  std::vector<std::string> spelled = words;
+  if (!words.empty() && words.front() == "--version") spelled.front() = "version";
+  return Parser(spelled).run();
+}
 
 const FlagSpec& Arguments::spec(std::string_view name) const {
   const FlagSpec* found = find_flag(command().flags, name);

@@ -35,8 +35,7 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
 
 // Words that other tools use for one of our commands.
 constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {
-    {"create", "add"},     {"list", "ls"},       {"delete", "rm"},   {"remove", "rm"},
-    {"describe", "info"},  {"produce", "pub"},   {"consume", "sub"}, {"drain", "decommission"},
+    {"remove", "rm"},      {"produce", "pub"},   {"consume", "sub"}, {"drain", "decommission"},
     {"status", "members"}, {"nodes", "members"}, {"cancel", "abort"}};
 
 std::string_view nearest(const CommandSpec& group, std::string_view word) {

@@ -7,6 +7,7 @@
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/topics/commands.h"
+#include "cmd/narad/topics/queue_view.h"
 #include "internal/core/model/fairness.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -49,13 +50,8 @@ std::string key_list_json(const client::KeyList& list) {
   }
   w.end_array().member("total_keys", list.total_keys);
   w.member("unscanned_messages", list.unscanned_messages);
-  w.key("unavailable_partitions").begin_array();
-  for (const client::UnreadPartition& unread : list.unavailable_partitions)
-    w.begin_object()
-        .member("partition", unread.partition)
-        .member("error", unread.error)
-        .end_object();
-  return w.end_array().end_object().take();
+  write_unread_partitions(w.key("unavailable_partitions"), list.unavailable_partitions);
+  return w.end_object().take();
 }
 
 Task<Result<int>> list_topic_keys(Session& s) {

@@ -6,6 +6,7 @@
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/topics/commands.h"
+#include "cmd/narad/topics/filter_flags.h"
 #include "cmd/narad/topics/queue_view.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -33,6 +34,7 @@ class PeekPrinter {
   bool print(const client::PeekPage& page) {
     for (const client::UnreadPartition& p : page.unavailable_partitions)
       unread_[p.partition] = p.error;
+    if (page.examined) examined_ = examined_.value_or(0) + *page.examined;
     std::string out;
     for (const client::Peeked& peeked : page.messages) {
       truncated_ = limit_ != 0 && printed_ == limit_;
@@ -64,7 +66,7 @@ class PeekPrinter {
                                truncated_ ? "true" : "false", R"(,"unavailable_partitions":)",
                                unread.end_array().take(), "}\n"));
     } else {
-      terminal_.err(cat(counted(printed_, "message"),
+      terminal_.err(cat(counted(printed_, "message"), examined_ ? cat(" among ", *examined_) : "",
                         truncated_ ? "; there are more, which --limit 0 lists" : "", "\n"));
     }
     return unread_.empty() ? 0 : 1;
@@ -78,6 +80,7 @@ class PeekPrinter {
   const std::uint64_t limit_;  // 0: none
   const std::int64_t utc_offset_s_ = local_utc_offset_s();
   std::uint64_t printed_ = 0;
+  std::optional<std::uint64_t> examined_;  // by a search
   bool truncated_ = false;
   std::map<PartitionId, std::string> unread_;
 };
@@ -94,6 +97,7 @@ Task<Result<int>> peek_topic(Session& s) {
   if (s.args.given("partition")) {
     options.partition = PartitionId(static_cast<std::uint32_t>(s.args.integer("partition")));
   }
+  NARAD_CO_TRY(options.filter, read_filter_flags(s.args));
   PeekPrinter printer(s);
   do {
     options.limit = printer.page_size();
@@ -170,31 +174,33 @@ int topic_purge(const Arguments& a, Terminal& t) { return run_session(a, t, purg
 
 CommandSpec topic_peek_command() {
   using enum FlagKind;
-  return {
-      .name = "peek",
-      .operands = "NAME",
-      .operands_min = 1,
-      .operands_max = 1,
-      .summary = "List the unacked messages of a topic without leasing them",
-      .details =
-          "Lists the messages by partition and offset, each with its state, deliveries, id and "
-          "headers. A dead letter also shows where it came from and why. Consumers are not "
-          "affected.\n\n"
-          "  narad topic peek orders-dlq\n"
-          "  narad topic peek orders --state delayed --limit 0 -o jsonl\n\n"
-          "A delayed message waits for the end of its delay or of a backoff. An exhausted one "
-          "waits for the dead-letter topic. In an ordered topic, a ready one may be behind its "
-          "key: it waits for another message with that key.\n\n"
-          "The exit status is 1 if a partition cannot be read. The others are still listed.",
-      .flags = {{"partition", 0, integer, "0", "N", "list only this partition (default: all)", 0,
-                 kPartitionMax},
-                {"state", 0, choice, "", "ready|leased|delayed|exhausted",
-                 "list only the messages in this state"},
-                {"limit", 0, integer, "100", "N", "list at most N messages (0 = all)"},
-                {"output", 'o', choice, "text", "text|json|jsonl",
-                 "output format; json prints one document, and jsonl one message on each line"}},
-      .connects = true,
-      .run = topic_peek};
+  return {.name = "peek",
+          .operands = "NAME",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "List the unacked messages of a topic without leasing them",
+          .details =
+              "Lists the messages by partition and offset, each with its state, deliveries, id and "
+              "headers. A dead letter also shows where it came from and why. On a terminal and in "
+              "JSON, "
+              "so do the holder of a lease and the reason of the last nack. Consumers are not "
+              "affected.\n\n"
+              "  narad topic peek orders-dlq --source orders --reason timeout\n"
+              "  narad topic peek orders --state delayed --limit 0 -o jsonl\n\n"
+              "A delayed message waits for the end of its delay or of a backoff. An exhausted one "
+              "waits for the dead-letter topic. In an ordered topic, a ready one may be behind its "
+              "key: it waits for another message with that key.\n\n"
+              "The exit status is 1 if a partition cannot be read. The others are still listed.",
+          .flags = with_filter_flags(
+              {{"partition", 0, integer, "0", "N", "list only this partition (default: all)", 0,
+                kPartitionMax},
+               {"state", 0, choice, "", "ready|leased|delayed|exhausted",
+                "list only the messages in this state"},
+               {"limit", 0, integer, "100", "N", "list at most N messages (0 = all)"},
+               {"output", 'o', choice, "text", "text|json|jsonl",
+                "output format; json prints one document, and jsonl one message on each line"}}),
+          .connects = true,
+          .run = topic_peek};
 }
 
 CommandSpec topic_purge_command() {

@@ -117,7 +117,7 @@ Task<Result<int>> list_topic_consumers(Session& s) {
   if (s.args.text("output") == "json") {
     print_json(s.terminal, consumers_json(list));
   } else {
-    print_out(s.terminal, consumer_table(list));
+    print_out(s.terminal, consumer_table(list, s.terminal.out_is_terminal()));
   }
   for (const std::string& line : consumer_list_gaps(list)) complain(s.terminal, line);
   co_return list.unavailable_nodes.empty() ? 0 : 1;

@@ -9,11 +9,13 @@
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
+#include "cmd/narad/topics/filter_flags.h"
 #include "cmd/narad/topics/queue_view.h"
 #include "internal/core/model/redrive.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
+#include "pkg/json/writer.h"
 #include "pkg/reasons/reasons.h"
 
 namespace narad::cli {
@@ -31,7 +33,8 @@ Result<void> check_redrive_flags(const Arguments& args) {
     return refuse("--status and --cancel cannot be combined");
   }
   if (args.flag("wait") && !args.flag("status")) return refuse("--wait needs --status");
-  for (const char* flag : {"to", "id", "count", "rate", "detach"}) {
+  for (const char* flag : {"to", "id", "count", "rate", "detach", "dry-run", "key", "source",
+                           "reason", "contains", "cause"}) {
     if (!args.given(flag) || !(args.flag("status") || args.flag("cancel"))) continue;
     return refuse(cat("--", flag, " cannot be combined with ",
                       args.flag("status") ? "--status" : "--cancel"));
@@ -46,7 +49,13 @@ Result<void> check_redrive_flags(const Arguments& args) {
 Result<client::RedriveOptions> read_redrive_options(const Arguments& args) {
   client::RedriveOptions options{args.text("to"), static_cast<std::uint64_t>(args.integer("count")),
                                  static_cast<std::uint64_t>(args.integer("rate"))};
+  NARAD_TRY(options.filter, read_filter_flags(args));
+  const client::MessageFilter& f = options.filter;
+  if (!is_utf8(f.key) || !is_utf8(f.source) || !is_utf8(f.reason) || !is_utf8(f.contains))
+    return refuse(
+        "a redrive selects only by UTF-8 text: find the ids with narad topic peek, and give --id");
   if (!args.given("id")) return options;
+  if (!f.empty()) return refuse("--id cannot be combined with another condition");
   options.ids.emplace();
   for (const std::string& text : args.list("id")) {
     NARAD_TRY(const client::MessageId id, message_id_from(text));
@@ -64,6 +73,7 @@ class RedriveCommand {
 
   Task<Result<int>> run() {
     if (s_.args.flag("status") || s_.args.flag("cancel")) co_return co_await act_on_latest();
+    if (s_.args.flag("dry-run")) co_return co_await preview();
     NARAD_CO_TRY(co_await start());
     if (!s_.args.flag("detach")) co_return co_await follow();
     show(*redrive_, cat("started redrive ", redrive_->id, " of ", from_, "\n"));
@@ -98,6 +108,29 @@ class RedriveCommand {
   void show(const client::Redrive& redrive, std::string_view text) {
     if (wants_json()) return print_json(s_.terminal, redrive_json(redrive));
     print_out(s_.terminal, text);
+  }
+
+  Task<Result<int>> preview() {
+    NARAD_CO_TRY(const client::RedriveOptions options, read_redrive_options(s_.args));
+    const auto request = [&] { return s_.client.preview_redrive(from_, options); };
+    NARAD_CO_TRY(const auto found,
+                 co_await despite_rate_limit<client::RedrivePreview>(s_, request));
+    if (wants_json()) {
+      json::Writer w;
+      w.begin_object().member("topic", from_).member("dry_run", true).member("total", found.total);
+      w.member("movable", found.movable).member("complete", found.complete);
+      print_json(s_.terminal, w.end_object().take());
+    } else {
+      print_out(
+          s_.terminal,
+          cat("would move ", found.complete ? "" : "at least ", counted(found.movable, "message"),
+              " from ", from_,
+              found.total > found.movable ? cat(", of ", found.total, " that are selected") : "",
+              "\n"));
+    }
+    for (const client::MessageId& id : found.missing_ids)
+      complain(s_.terminal, cat(from_, " has no unacked message ", id.text()));
+    co_return found.complete&& found.missing_ids.empty() ? 0 : 1;
   }
 
   Task<Result<void>> start() {
@@ -264,6 +297,7 @@ CommandSpec topic_redrive_command() {
           "leaves DLQ only after the target has stored it, so a failure can duplicate a message "
           "but cannot lose it.\n\n"
           "  narad topic redrive orders-dlq\n"
+          "  narad topic redrive orders-dlq --source orders --reason timeout --dry-run\n"
           "  narad topic redrive orders-dlq --id $first --id $second\n"
           "  narad topic redrive orders-dlq --to orders-v2 --count 1000 --rate 50\n\n"
           "A message stays where it is if it is leased or delayed, or if the target refuses it, "
@@ -274,20 +308,21 @@ CommandSpec topic_redrive_command() {
           "fails for a minute. The redrive then continues in the cluster.\n\n"
           "The exit status is 0 if all messages that were asked for were moved, and 1 otherwise, "
           "also if no message has an --id. "
-          "With --detach, --cancel, or --status without --wait, it is 0 if the request succeeded.",
-      .flags = {{"to", 0, text, "", "TOPIC",
-                 "topic that receives the messages (default: the source of each)"},
-                {"id", 0, list, "", "ID", "move only the message with this id; may be repeated"},
-                {"count", 0, integer, "0", "N", "move at most N messages (the default is all)", 1},
-                {"rate", 0, integer, "0", "N", "move N messages per second (0 = no limit)", 0,
-                 static_cast<std::int64_t>(kRedriveRateMax)},
-                {"detach", 0, boolean, "false", "", "start the redrive and exit"},
-                {"status", 0, boolean, "false", "",
-                 "list the latest redrives instead of starting one"},
-                {"wait", 0, boolean, "false", "",
-                 "with --status, follow the latest redrive to its end"},
-                {"cancel", 0, boolean, "false", "", "cancel the running redrive"},
-                kTextOutput},
+          "With --detach, --cancel, or --status without --wait, it is 0 if the request succeeded. "
+          "With --dry-run, it is 0 if the count is complete.",
+      .flags = with_filter_flags(
+          {{"to", 0, text, "", "TOPIC",
+            "topic that receives the messages (default: the source of each)"},
+           {"id", 0, list, "", "ID", "move only the message with this id; may be repeated"},
+           {"count", 0, integer, "0", "N", "move at most N messages (the default is all)", 1},
+           {"rate", 0, integer, "0", "N", "move N messages per second (0 = no limit)", 0,
+            static_cast<std::int64_t>(kRedriveRateMax)},
+           {"dry-run", 0, boolean, "false", "", "only count the messages"},
+           {"detach", 0, boolean, "false", "", "start the redrive and exit"},
+           {"status", 0, boolean, "false", "", "list the latest redrives instead of starting one"},
+           {"wait", 0, boolean, "false", "", "with --status, follow the latest redrive to its end"},
+           {"cancel", 0, boolean, "false", "", "cancel the running redrive"},
+           kTextOutput}),
       .connects = true,
       .run = topic_redrive};
 }

@@ -4,6 +4,7 @@
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
 #include "cmd/narad/topics/loss_questions.h"
@@ -127,14 +128,36 @@ Task<Result<int>> add_topic(Session& s) {
   co_return co_await confirm_strict_schema(s);
 }
 
-std::string role_text(const client::TopicInfo& t) {
-  if (t.replica) return cat("replica of ", t.parent);
-  if (!t.parent.empty()) {
-    if (t.fanout_delay_ms <= 0) return cat("child of ", t.parent);
-    std::string delay = format_duration(std::chrono::milliseconds(t.fanout_delay_ms));
-    return cat("child of ", t.parent, " (delay ", delay, ")");
+std::string role_text(const client::TopicInfo& t, bool for_terminal) {
+  std::string text = t.role == "parent" ? "parent" : "-";
+  if (!t.parent.empty()) text = cat(t.replica ? "replica of " : "child of ", t.parent);
+  if (const std::chrono::milliseconds delay(t.fanout_delay_ms); delay.count() > 0)
+    text += cat(" (delay ", for_terminal ? readable_duration(delay) : format_duration(delay), ")");
+  if (t.deduplication_window_ms != 0) text += t.ordered ? " (ordered)" : " (deduplicated)";
+  return t.paused ? text + " (paused)" : text;
+}
+
+std::vector<std::string> topic_table(const std::vector<client::TopicInfo>& topics,
+                                     std::map<std::string, client::Backlog> sizes) {
+  std::vector<Row> rows;
+  for (const client::TopicInfo& t : topics) {
+    const client::Backlog& size = sizes[t.name];
+    rows.push_back(
+        {cell_of(t.name), cat(t.partitions), cat(std::max<std::int64_t>(t.replication_factor, 1)),
+         t.retention_ms <= 0 ? "forever"
+                             : readable_duration(std::chrono::milliseconds(t.retention_ms)),
+         unfinished_text(size), finished_text(size), cell_of(t.dead_letter_topic),
+         cell_of(role_text(t, true)) + (size.full.empty() ? "" : " (full)")});
   }
-  return t.role == "parent" ? "parent" : "-";
+  return align({{"NAME"},
+                {"PARTITIONS", true},
+                {"COPIES", true},
+                {"RETENTION", true},
+                {"UNFINISHED", true},
+                {"FINISHED", true},
+                {"DEAD LETTERS"},
+                {"ROLE"}},
+               rows);
 }
 
 std::string topic_row(std::string_view name, std::string_view partitions,
@@ -173,11 +196,9 @@ Task<Result<int>> list_backlogs(Session& s) {
   co_return 0;
 }
 
-// Returns the backlogs by topic, or none if the server cannot divide their sizes. Scripts rely on
-// the columns of the list, so only a terminal gets any.
-Task<std::map<std::string, client::Backlog>> sizes_for_terminal(Session& s) {
+// Returns the backlogs by topic, or none if the server cannot divide their sizes.
+Task<std::map<std::string, client::Backlog>> sizes_of_topics(Session& s) {
   std::map<std::string, client::Backlog> sizes;
-  if (!s.terminal.out_is_terminal()) co_return sizes;
   const auto backlogs = co_await s.client.backlogs();
   if (!backlogs) co_return sizes;
   for (const client::Backlog& backlog : backlogs.value()) {
@@ -198,24 +219,18 @@ Task<Result<int>> list_topics(Session& s) {
     s.terminal.out("no topics\n");
     co_return 0;
   }
-  std::map<std::string, client::Backlog> sizes = co_await sizes_for_terminal(s);
-  const auto size_cells = [shown = !sizes.empty()](std::string_view unfinished,
-                                                   std::string_view finished) {
-    return shown ? cat(right(unfinished, 11), ' ', right(finished, 11), "  ") : std::string();
-  };
-  std::string header =
-      topic_row("NAME", "PARTITIONS", "RETENTION", size_cells("UNFINISHED", "FINISHED") + "ROLE");
-  s.terminal.out(cat(s.terminal.faint(header), "\n"));
-  std::string out;
-  for (const client::TopicInfo& t : topics) {
-    const client::Backlog& size = sizes[t.name];
-    const std::string rest = size_cells(unfinished_text(size), finished_text(size)) + role_text(t);
-    out += cat(topic_row(t.name, cat(t.partitions), retention_text(t.retention_ms), rest),
-               t.ordered                        ? " (ordered)"
-               : t.deduplication_window_ms != 0 ? " (deduplicated)"
-                                                : "",
-               t.paused ? " (paused)" : "", size.full.empty() ? "" : " (full)", "\n");
+  if (s.terminal.out_is_terminal()) {
+    const std::vector<std::string> lines = topic_table(topics, co_await sizes_of_topics(s));
+    s.terminal.out(cat(s.terminal.faint(lines.front()), "\n"));
+    print_out(s.terminal, together({lines.begin() + 1, lines.end()}));
+    co_return 0;
   }
+  // Scripts rely on these columns.
+  std::string out = topic_row("NAME", "PARTITIONS", "RETENTION", "ROLE") + '\n';
+  for (const client::TopicInfo& t : topics)
+    out +=
+        topic_row(t.name, cat(t.partitions), retention_text(t.retention_ms), role_text(t, false)) +
+        '\n';
   print_out(s.terminal, out);
   co_return 0;
 }
@@ -387,7 +402,7 @@ CommandSpec topic_add_command() {
       .operands_max = 1,
       .summary = "Create a topic",
       .details =
-          "Prints the new topic as JSON. Settings that you omit take the server's defaults.\n\n"
+          "Prints the new topic. Settings that you omit take the server's defaults.\n\n"
           "  narad topic add orders --partitions 6 --retention 7d\n\n"
           "In a cluster, give --replication-factor 3 so that the topic survives a lost disk. "
           "That is the default in a cluster from narad cluster init.\n\n"
@@ -415,7 +430,7 @@ CommandSpec topic_add_command() {
             "make the child a second copy of its parent, partition by partition"},
            {"if-not-exists", 0, boolean, "false", "",
             "if the topic exists, print it and succeed; its settings are not compared or changed"},
-           kJsonOutput}),
+           kOutput}),
       .connects = true,
       .run = topic_add};
 }
@@ -429,7 +444,7 @@ CommandSpec topic_edit_command() {
       .operands_max = 1,
       .summary = "Change the settings of a topic",
       .details =
-          "Changes only the settings that you give, and prints the topic as JSON. Give at "
+          "Changes only the settings that you give, and prints the topic. Give at "
           "least one. Warnings go to standard error.\n\n"
           "A shorter retention deletes messages, settled or not. A warning says how many unsettled "
           "ones expire. If any do, and standard input and output are terminals, the command asks "
@@ -451,7 +466,7 @@ CommandSpec topic_edit_command() {
            {"dry-run", 0, boolean, "false", "",
             "print the topic as it would be, and the warnings, without changing it"},
            kYes,
-           kJsonOutput}),
+           kOutput}),
       .connects = true,
       .run = topic_edit};
 }
@@ -461,7 +476,8 @@ CommandSpec topic_ls_command() {
   return {.name = "ls",
           .summary = "List topics",
           .details =
-              "In a terminal, the list divides the size of one copy of each topic into unfinished "
+              "In a terminal, the list also shows the copies and the dead-letter topic, and "
+              "divides the size of one copy of each topic into unfinished "
               "and finished work. For a script, use --backlog --output json.",
           .flags =
               {{"backlog", 0, boolean, "false", "",
@@ -494,7 +510,7 @@ CommandSpec topic_info_command() {
           "If the topic has replica children or is one, each partition lists its copies "
           "with their "
           "nodes and lag.",
-      .flags = {kJsonOutput},
+      .flags = {kOutput},
       .connects = true,
       .run = topic_info};
 }
@@ -525,6 +541,7 @@ CommandSpec topic_group() {
       topic_edit_command(),
       topic_schema_command(),
       topic_peek_command(),
+      topic_causes_command(),
       topic_message_command(),
       topic_delete_message_command(),
       topic_reschedule_command(),
@@ -551,10 +568,10 @@ CommandSpec topic_group() {
        .operands_max = 2,
        .summary = "Attach a fan-out child to a topic",
        .details = "Every message that PARENT commits from now on is copied to the existing topic "
-                  "CHILD, at least once. Prints the parent as JSON.\n\n"
+                  "CHILD, at least once. Prints the parent.\n\n"
                   "With --delay, the retention of PARENT must be at least an hour longer than the "
                   "delay, and producers can no longer write to CHILD.",
-       .flags = {kDelay, kFrom, kJsonOutput},
+       .flags = {kDelay, kFrom, kOutput},
        .connects = true,
        .run = topic_attach},
       {.name = "detach",
@@ -571,9 +588,9 @@ CommandSpec topic_group() {
        .operands_min = 1,
        .operands_max = 1,
        .summary = "List the fan-out children of a topic with their lag",
-       .details = "Prints JSON. lag_messages counts the messages that have not been copied yet. "
+       .details = "lag_messages counts the messages that have not been copied yet. "
                   "lag_complete is false while a partition of PARENT has not reported.",
-       .flags = {kJsonOutput},
+       .flags = {kOutput},
        .connects = true,
        .run = topic_children},
   };

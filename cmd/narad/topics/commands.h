@@ -13,6 +13,7 @@ CommandSpec topic_pause_command();
 CommandSpec topic_resume_command();
 CommandSpec topic_consumers_command();
 CommandSpec topic_keys_command();
+CommandSpec topic_causes_command();
 CommandSpec topic_purge_command();
 CommandSpec topic_redrive_command();
 

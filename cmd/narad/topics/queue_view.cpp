@@ -12,11 +12,6 @@
 namespace narad::cli {
 namespace {
 
-std::string time_of_ms(std::int64_t unix_ms) {
-  constexpr std::int64_t kLastSecond = 253'402'300'799;  // of the year 9999
-  return time_text(std::clamp<std::int64_t>(unix_ms / 1000, 0, kLastSecond));
-}
-
 std::string dead_letter_text(const client::DeadLetter& origin) {
   std::string text =
       cat("dead letter of ", origin.topic, " [p", origin.partition, " @", origin.offset,
@@ -32,13 +27,25 @@ std::string per_second_text(std::optional<double> rate) {
   return cat(tenths / 10, '.', tenths % 10);
 }
 
-std::string cell_of(std::string_view text) { return text.empty() ? "-" : printable(text, false); }
-
 std::string size_cell(const client::Backlog& backlog, std::uint64_t bytes) {
   return cat(backlog.complete() ? "" : ">=", format_bytes(bytes));
 }
 
 }  // namespace
+
+std::string time_of_ms(std::int64_t unix_ms) {
+  constexpr std::int64_t kLastSecond = 253'402'300'799;  // of the year 9999
+  return time_text(std::clamp<std::int64_t>(unix_ms / 1000, 0, kLastSecond));
+}
+
+std::string cell_of(std::string_view text) { return text.empty() ? "-" : printable(text, false); }
+
+void write_unread_partitions(json::Writer& w, const std::vector<client::UnreadPartition>& unread) {
+  w.begin_array();
+  for (const client::UnreadPartition& one : unread)
+    w.begin_object().member("partition", one.partition).member("error", one.error).end_object();
+  w.end_array();
+}
 
 std::optional<double> parse_backoff_multiplier(std::string_view text) {
   const std::size_t point = std::min(text.find('.'), text.size());
@@ -93,7 +100,8 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs, bool wit
                     b.consumers ? cat(*b.consumers) : "-", b.paused ? "yes" : "no"});
     if (has_keys) rows.back().push_back(b.behind_key ? cat(*b.behind_key) : "-");
     if (!with_sizes) continue;
-    rows.back().insert(rows.back().end(), {unfinished_text(b), finished_text(b)});
+    rows.back().insert(rows.back().end(), {per_second_text(b.failed_per_second), unfinished_text(b),
+                                           finished_text(b)});
     if (!b.full.empty()) rows.back().front() += " (full)";
   }
   std::vector<Column> columns{{"NAME"},
@@ -108,7 +116,8 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs, bool wit
                               {"CONSUMERS", true},
                               {"PAUSED"}};
   if (has_keys) columns.push_back({"BEHIND KEY", true});
-  if (with_sizes) columns.insert(columns.end(), {{"UNFINISHED", true}, {"FINISHED", true}});
+  if (with_sizes)
+    columns.insert(columns.end(), {{"FAILED/S", true}, {"UNFINISHED", true}, {"FINISHED", true}});
   return together(align(columns, rows));
 }
 
@@ -123,6 +132,9 @@ std::string backlogs_json(const std::vector<client::Backlog>& backlogs) {
     w.member("partitions_unavailable", b.partitions_unavailable).member("complete", b.complete());
     if (b.produced_per_second) w.member("produced_per_second", *b.produced_per_second);
     if (b.settled_per_second) w.member("settled_per_second", *b.settled_per_second);
+    if (b.failed_per_second) w.member("failed_per_second", *b.failed_per_second);
+    if (b.dead_lettered_per_second)
+      w.member("dead_lettered_per_second", *b.dead_lettered_per_second);
     if (b.behind_key) w.member("behind_key", *b.behind_key);
     if (b.consumers) w.member("consumers", *b.consumers);
     w.member("paused", b.paused);
@@ -145,6 +157,11 @@ std::string peeked_text(const client::Peeked& peeked, std::int64_t utc_offset_s,
   add(cat(peeked.state, peeked.behind_key ? ", behind its key" : "",
           until_ms == 0 ? "" : cat(" until ", time_of_ms(until_ms)), ", ",
           counted(m.delivery_count, "delivery", "deliveries"), ", id ", m.id.text()));
+  if (const auto& who = peeked.holder; who && for_terminal) {
+    add(cat("held by ", who->client.empty() ? "a client" : who->client, " at ", who->address,
+            who->user.empty() ? "" : cat(", user ", who->user)));
+  }
+  if (!peeked.reason.empty() && for_terminal) add(cat("last failure: ", peeked.reason));
   for (const client::Header& header : m.headers) {
     add(header.binary ? cat("binary header ", header.name, "=", to_base64(as_bytes(header.value)))
                       : cat("header ", header.name, "=", header.value));
@@ -160,10 +177,15 @@ std::string peeked_json(const client::Peeked& peeked) {
   w.member("state", peeked.state);
   if (peeked.behind_key) w.member("behind_key", true);
   if (peeked.ready_at_ms != 0) w.member("ready_at_ms", peeked.ready_at_ms);
+  if (!peeked.reason.empty()) w.member("reason", peeked.reason);
+  if (const auto& who = peeked.holder) {
+    w.key("holder").begin_object().member("user", who->user).member("client", who->client);
+    w.member("address", who->address).member("api", who->api).end_object();
+  }
   return w.end_object().take();
 }
 
-std::string consumer_table(const client::ConsumerList& list) {
+std::string consumer_table(const client::ConsumerList& list, bool with_leases) {
   if (list.consumers.empty()) {
     return list.unavailable_nodes.empty() ? "no consumers in the last five minutes\n"
                                           : "no consumers on the nodes that reported\n";
@@ -173,11 +195,18 @@ std::string consumer_table(const client::ConsumerList& list) {
     rows.push_back({cell_of(c.user), cell_of(c.address), cell_of(c.api),
                     time_of_ms(c.last_poll_at_ms), cat(c.waiting_polls), cat(c.deliveries),
                     cell_of(c.client)});
+    if (!with_leases) continue;
+    const auto rate = [&c](double value) { return c.in_flight ? per_second_text(value) : "-"; };
+    rows.back().insert(rows.back().end() - 1,
+                       {c.in_flight ? cat(*c.in_flight) : "-", rate(c.acks_per_second),
+                        rate(c.nacks_per_second), rate(c.expiries_per_second)});
   }
   // The client's name is last, because it may be long and have spaces.
-  const std::vector<Column> columns = {{"USER"},      {"ADDRESS"},       {"API"},
-                                       {"LAST POLL"}, {"WAITING", true}, {"DELIVERIES", true},
-                                       {"CLIENT"}};
+  std::vector<Column> columns = {{"USER"},          {"ADDRESS"},          {"API"},   {"LAST POLL"},
+                                 {"WAITING", true}, {"DELIVERIES", true}, {"CLIENT"}};
+  if (with_leases)
+    columns.insert(columns.end() - 1,
+                   {{"HOLDS", true}, {"ACKS/S", true}, {"NACKS/S", true}, {"EXPIRIES/S", true}});
   return together(align(columns, rows));
 }
 
@@ -187,7 +216,13 @@ std::string consumers_json(const client::ConsumerList& list) {
   for (const client::Consumer& c : list.consumers) {
     w.begin_object().member("user", c.user).member("client", c.client).member("address", c.address);
     w.member("api", c.api).member("last_poll_at_ms", c.last_poll_at_ms);
-    w.member("waiting_polls", c.waiting_polls).member("deliveries", c.deliveries).end_object();
+    w.member("waiting_polls", c.waiting_polls).member("deliveries", c.deliveries);
+    if (c.in_flight) {
+      w.member("in_flight", *c.in_flight).member("acks_per_second", c.acks_per_second);
+      w.member("nacks_per_second", c.nacks_per_second)
+          .member("expiries_per_second", c.expiries_per_second);
+    }
+    w.end_object();
   }
   w.end_array().member("truncated", list.truncated).key("unavailable_nodes").begin_array();
   for (const client::UnavailableNode& n : list.unavailable_nodes) {
@@ -258,6 +293,7 @@ std::string redrive_json(const client::Redrive& r) {
   w.begin_object().member("id", r.id).member("topic", r.topic).member("state", r.state);
   w.member("to", r.options.to).member("started_at_ms", r.started_at_ms).member("total", r.total);
   w.member("moved", r.moved).member("refused", r.refused).member("skipped", r.skipped);
+  if (!r.options.filter.empty()) client::write_filter(w.key("filter"), r.options.filter);
   if (r.options.ids) {
     w.key("missing_ids").begin_array();
     for (const client::MessageId& id : r.missing_ids) w.value(id.text());

@@ -12,6 +12,11 @@
 
 namespace narad::cli {
 
+// These two return the text of one cell. The second is "-" if it is empty.
+std::string time_of_ms(std::int64_t unix_ms);
+std::string cell_of(std::string_view text);
+void write_unread_partitions(json::Writer& w, const std::vector<client::UnreadPartition>& unread);
+
 // Accepts a decimal number from 1 to 100 with at most two decimals.
 std::optional<double> parse_backoff_multiplier(std::string_view text);
 std::string topic_warnings(const client::TopicInfo& topic);
@@ -27,12 +32,14 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs, bool wit
 std::string backlogs_json(const std::vector<client::Backlog>& backlogs);
 
 // Returns the line that `sub` prints, followed by indented lines for the state, the headers and the
-// origin. The arguments are those of message_line().
+// origin. The arguments are those of message_line(). Only a terminal gets the holder and the
+// reason.
 std::string peeked_text(const client::Peeked& peeked, std::int64_t utc_offset_s, bool for_terminal);
 // Returns one JSON object with the members of the API, without a newline.
 std::string peeked_json(const client::Peeked& peeked);
 
-std::string consumer_table(const client::ConsumerList& list);
+// Likewise, only a terminal gets the columns of `with_leases`.
+std::string consumer_table(const client::ConsumerList& list, bool with_leases = false);
 // Returns one JSON object, without a newline.
 std::string consumers_json(const client::ConsumerList& list);
 // Returns the reasons why the list may lack consumers, without newlines.

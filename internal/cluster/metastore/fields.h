@@ -61,6 +61,14 @@ inline void describe(Annotation& a, json::Table& f) {
   f("value", a.value);
 }
 
+inline void describe(MessageFilter& m, json::Table& f) {
+  f.base64("key", m.key, kFilterTextBytesMax);
+  f("source", m.source);
+  f("reason", m.reason);
+  f("contains", m.contains);
+  f.hex("cause", m.cause);
+}
+
 inline void describe(RedriveOrder& o, json::Table& f) {
   f("to", o.to);
   f.hex("to_incarnation", o.to_incarnation);
@@ -73,6 +81,7 @@ inline void describe(RedriveOrder& o, json::Table& f) {
   f("unavailable", o.unavailable);
   f.optional("ids", o.ids);
   f.optional("missing_ids", o.missing_ids);
+  if (f.has("filter", !o.filter.empty())) f.object("filter", o.filter, describe);
 }
 
 inline void describe(RedriveTally& t, json::Table& f) {

@@ -1,7 +1,8 @@
 #pragma once
-// A consumer, as the nodes have seen it poll one topic. Pure.
+// A consumer, as the nodes have seen it poll one topic, and as the holder of leases. Pure.
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 namespace narad {
@@ -10,6 +11,36 @@ inline constexpr std::chrono::minutes kConsumerMemory{5};    // since its last p
 inline constexpr std::size_t kConsumersPerNodeMax = 20'000;  // over all topics
 inline constexpr std::size_t kConsumersListedMax = 1'000;    // of one topic
 inline constexpr std::size_t kClientNameBytesMax = 128;
+
+inline constexpr std::size_t kHolderBytesMax = 256;  // of its three texts together
+
+// The fields are those of a SeenConsumer. Leases have one from feature level 13 on.
+struct Holder {
+  std::string user;
+  std::string client;
+  std::string address;
+  bool uses_sqs = false;
+
+  std::size_t bytes() const { return user.size() + client.size() + address.size(); }
+  friend auto operator<=>(const Holder&, const Holder&) = default;
+};
+using HolderPtr = std::shared_ptr<const Holder>;  // null: unknown
+
+// The leases of one holder. The rates are in 1,000 seconds, as measured over up to a minute.
+struct HolderLoad {
+  std::uint64_t in_flight = 0;
+  std::uint64_t acks_per_ks = 0;
+  std::uint64_t nacks_per_ks = 0;  // including rejects
+  std::uint64_t expiries_per_ks = 0;
+
+  void add(const HolderLoad& more) {
+    in_flight += more.in_flight;
+    acks_per_ks += more.acks_per_ks;
+    nacks_per_ks += more.nacks_per_ks;
+    expiries_per_ks += more.expiries_per_ks;
+  }
+  friend bool operator==(const HolderLoad&, const HolderLoad&) = default;
+};
 
 struct SeenConsumer {
   // These three tell consumers apart, so equal workers on one host count as one.
@@ -20,6 +51,7 @@ struct SeenConsumer {
   std::uint64_t waiting_polls = 0;
   std::uint64_t deliveries = 0;
   bool uses_sqs = false;
+  HolderLoad load = {};
   friend bool operator==(const SeenConsumer&, const SeenConsumer&) = default;
 };
 

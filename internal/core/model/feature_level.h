@@ -21,8 +21,8 @@
 //  13  the stored leases of ordinary topics and their revocation, forced reschedules, remembered
 //      deletions, counts of receives, commit times that fall after a clock error, stalled disks,
 //      pulses and positions as new objects, large headers, the purges and late commits of
-//      deduplication windows, the freeing of settled messages, limits on a topic's size, and fair
-//      topics
+//      deduplication windows, the freeing of settled messages, limits on a topic's size, fair
+//      topics, the reasons of nacks, the holders of leases, searches and snoozes
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -52,6 +52,7 @@ inline constexpr std::uint64_t kWindowMarksFeatureLevel = 13;
 inline constexpr std::uint64_t kFreeingFeatureLevel = 13;
 inline constexpr std::uint64_t kPaddingFeatureLevel = 13;
 inline constexpr std::uint64_t kFairTopicsFeatureLevel = 13;
+inline constexpr std::uint64_t kCausesFeatureLevel = 13;
 inline constexpr std::uint64_t kSupportedFeatureLevel = 13;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;

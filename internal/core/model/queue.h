@@ -8,7 +8,9 @@
 #include <vector>
 
 #include <chrono>
+#include "internal/core/model/consumer.h"
 #include "internal/core/model/message.h"
+#include "internal/core/model/message_filter.h"
 #include "pkg/base/error.h"
 
 namespace narad {
@@ -59,6 +61,11 @@ struct PeekRange {
   std::uint32_t records_max = 1;
   std::uint64_t bytes_max = 4 << 20;  // one record may exceed it
   std::optional<MessageState> state = {};
+  // Another node needs feature level 13 for these two.
+  MessageFilter filter = {};
+  bool counts = false;  // the page has the causes of the records, and not the records
+
+  bool is_search() const { return counts || !filter.empty(); }
 };
 
 inline constexpr std::size_t kSearchIdsMax = 1000;
@@ -99,12 +106,18 @@ struct PeekedRecord {
   std::uint32_t deliveries = 0;  // so far, including a live lease
   std::uint64_t wait_ms = 0;     // until its lease or its delay ends
   bool behind_key = false;       // it is ready, but its key is not; needs feature level 13
+  // So do these two.
+  std::string reason = {};  // of its last nack or reject
+  HolderPtr holder = {};
 };
 
 // A page may be empty and still have a successor.
 struct PeekPage {
   std::vector<PeekedRecord> records;
   std::optional<Offset> next;  // unset at the end of the partition
+  // Only a search has these.
+  std::uint64_t examined = 0;  // unsettled records
+  CauseCounts counts = {};
 };
 
 }  // namespace narad

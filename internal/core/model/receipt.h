@@ -38,7 +38,7 @@ enum class SettleMode : std::uint8_t {
   extend,
   nack,
   // Gives the message back. Unlike a nack, the lease does not count as a delivery, and the message
-  // is available again at once.
+  // is available again at once, unless there is a delay.
   release,
   reject,  // sends the message to the dead-letter topic; needs feature level 10
 };
@@ -55,8 +55,8 @@ struct Settlement {
   Settlement(SettleMode m = SettleMode::ack, std::optional<std::chrono::milliseconds> d = {})
       : mode(m), delay(d) {}
   SettleMode mode;
-  // Only for a nack: the wait before the next delivery, 0 to kRedeliveryDelayMax. It replaces the
-  // topic's backoff.
+  // The wait before the next delivery, 0 to kRedeliveryDelayMax. For a nack, it replaces the
+  // topic's backoff. A release needs feature level 13 for it.
   std::optional<std::chrono::milliseconds> delay;
   // The other fields need feature level 10.
   //
@@ -64,8 +64,9 @@ struct Settlement {
   std::optional<std::chrono::milliseconds> visibility;
   // Only for an ack or an extend: it may succeed after the lease has ended.
   bool late = false;
-  std::string reason;  // only for a reject; may be empty
+  std::string reason;  // for a reject, and from feature level 13 on for a nack; may be empty
 
+  bool snoozes() const { return mode == SettleMode::release && delay; }
   bool needs_queue_level() const { return mode == SettleMode::reject || visibility || late; }
 };
 

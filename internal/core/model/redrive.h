@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "internal/core/model/message_filter.h"
 #include "pkg/base/ids.h"
 
 namespace narad {
@@ -32,7 +33,7 @@ struct RedriveOrder {
   std::uint64_t rate = 0;   // messages per second; 0: no limit
   std::string user;         // whose grants and rate limits apply; empty without security
   UnixMillis started_at{0};
-  std::uint64_t total = 0;  // the backlog at the start
+  std::uint64_t total = 0;  // the backlog at the start, or the part that is selected
   // For each partition, the high watermark at the start, or 0 if there is nothing to move.
   std::vector<Offset> ends;
   std::vector<std::uint32_t> unavailable;  // partitions left out because their owners were down
@@ -40,6 +41,7 @@ struct RedriveOrder {
   // forgotten when the topic's next redrive starts. Needs feature level 12.
   std::vector<std::string> ids = {};
   std::vector<std::string> missing_ids = {};  // those of `ids` that were not found at the start
+  MessageFilter filter = {};                  // needs feature level 13
   friend bool operator==(const RedriveOrder&, const RedriveOrder&) = default;
 };
 

@@ -35,6 +35,8 @@ void describe(PartitionBacklog& m, json::Table& t) {
   t.optional("behind_key", m.behind_key);
   t.optional("finished_bytes", m.finished_bytes);
   t.optional("freeable_bytes", m.freeable_bytes);
+  t.optional("failed_per_ks", m.failed_per_ks);
+  t.optional("dead_lettered_per_ks", m.dead_lettered_per_ks);
   if (t.has("growth", m.growth != Growth{})) {
     std::vector<std::uint64_t> growth(m.growth.begin(), m.growth.end());
     if (t.reading()) growth.clear();
@@ -68,6 +70,10 @@ void describe(SeenConsumer& m, json::Table& t) {
   t("waiting_polls", m.waiting_polls);
   t("deliveries", m.deliveries);
   t.optional("sqs", m.uses_sqs);
+  t.optional("in_flight", m.load.in_flight);
+  t.optional("acks_per_ks", m.load.acks_per_ks);
+  t.optional("nacks_per_ks", m.load.nacks_per_ks);
+  t.optional("expiries_per_ks", m.load.expiries_per_ks);
 }
 
 void describe(ConsumerReport& m, json::Table& t) {

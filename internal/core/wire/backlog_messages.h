@@ -44,6 +44,8 @@ struct PartitionBacklog {
   std::uint64_t freeable_bytes = 0;  // the part of that which does not count against a size limit
   HeldSpace held = {};
   Growth growth = {};
+  std::uint64_t failed_per_ks = 0;  // nacks, rejects and expiries
+  std::uint64_t dead_lettered_per_ks = 0;
   friend bool operator==(const PartitionBacklog&, const PartitionBacklog&) = default;
 };
 

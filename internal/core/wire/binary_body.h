@@ -121,4 +121,16 @@ void take_id_and_attributes(In& in, AnyMessage& m) {
   if (m.id.empty() && !m.attributes.empty()) in.fail();
 }
 
+inline void put(Out& out, const Holder& holder) {
+  out.string(holder.user);
+  out.string(holder.client);
+  out.string(holder.address);
+  out.u8(holder.uses_sqs ? 1 : 0);
+}
+inline HolderPtr take_holder(In& in) {
+  Holder holder{in.string(), in.string(), in.string(), in.flag()};
+  if (holder.bytes() > kHolderBytesMax) in.fail();
+  return std::make_shared<const Holder>(std::move(holder));
+}
+
 }  // namespace narad::wire::binary

@@ -31,6 +31,8 @@ constexpr std::uint8_t kSettleWithTerms = 0x80;
 // The byte that may follow the handles of a nack.
 constexpr std::uint8_t kNackUnseen = 1;
 constexpr std::uint8_t kNackDelayed = 2;  // followed by the delay in milliseconds
+// Feature level 13 has this, and a delay after it or after kNackUnseen.
+constexpr std::uint8_t kNackWithReason = 3;
 
 void put(Out& out, const ReceiptHandle& h) {
   out.number(h.partition.value());
@@ -238,11 +240,12 @@ std::string encode(const ConsumeCall& call) {
     out.u8(call.attempt.repeats ? 1 : 0);
   }
   if (call.id != 0) out.number(call.id);
-  const bool has_terms = call.id != 0 && call.fair != FairTerms();
+  const bool has_terms = call.id != 0 && (call.fair != FairTerms() || call.holder);
   if (has_terms || (call.id != 0 && call.takes_exhausted)) out.u8(call.takes_exhausted ? 1 : 0);
   if (has_terms) {
     put(out, call.fair.worst);
     out.u8(call.fair.oldest_first ? 1 : 0);
+    if (call.holder) put(out, *call.holder);
   }
   return out.take();
 }
@@ -263,6 +266,7 @@ Result<ConsumeCall> decode_consume(std::string_view body) {
   if (in.has_trailer()) call.id = in.number();
   call.takes_exhausted = call.id != 0 && in.has_trailer() && in.flag();
   if (call.id != 0 && in.has_trailer()) call.fair = {take_rank(in), in.flag()};
+  if (call.id != 0 && in.has_trailer()) call.holder = take_holder(in);
   NARAD_TRY(in.finish());
   return call;
 }
@@ -343,6 +347,11 @@ std::string encode(const SettleCall& call) {
   }
   if (release) {
     out.u8(kNackUnseen);
+    if (how.delay) put_duration(out, how.delay);
+  } else if (how.mode == SettleMode::nack && !how.reason.empty()) {
+    out.u8(kNackWithReason);
+    out.string(how.reason);
+    if (how.delay) put_duration(out, how.delay);
   } else if (how.mode == SettleMode::nack && how.delay) {
     out.u8(kNackDelayed);
     put_duration(out, how.delay);
@@ -367,11 +376,14 @@ Result<SettleCall> decode_settle(std::string_view body) {
     how.late = in.flag();
     how.visibility = take_visibility(in);
     how.reason = in.string();
-    if (how.reason.size() > kRejectReasonBytesMax || !how.needs_queue_level()) in.fail();
+    if (!how.needs_queue_level()) in.fail();
   }
   const std::uint8_t kind = how.mode == SettleMode::nack && in.has_trailer() ? in.u8() : 0;
   if (kind == kNackUnseen) how.mode = SettleMode::release;
-  if (kind == kNackDelayed) {
+  if (kind == kNackWithReason) how.reason = in.string();
+  if (how.reason.size() > kRejectReasonBytesMax) in.fail();
+  if (kind == kNackDelayed ||
+      ((kind == kNackUnseen || kind == kNackWithReason) && in.has_trailer())) {
     const std::uint64_t delay_ms = in.number();
     if (std::cmp_greater(delay_ms, kRedeliveryDelayMax.count())) in.fail();
     if (in.ok()) how.delay = std::chrono::milliseconds(delay_ms);

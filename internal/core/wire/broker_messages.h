@@ -43,6 +43,7 @@ struct ConsumeCall {
   std::uint64_t id = 0;                                      // level 13; see RevokeCall
   bool takes_exhausted = false;                              // only with an id
   FairTerms fair = {};                                       // likewise
+  HolderPtr holder = {};                                     // likewise
 };
 struct LeasedRecord {
   ReceiptHandle handle;

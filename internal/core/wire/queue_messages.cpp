@@ -38,6 +38,35 @@ MessageId take_wanted_id(binary::In& in) {
   return id;
 }
 
+std::string take_filter_text(binary::In& in) {
+  std::string text = in.string();
+  if (text.size() > kFilterTextBytesMax) in.fail();
+  return text;
+}
+
+void put_cause(binary::Out& out, std::uint64_t id, Incarnation source, const Cause& cause) {
+  out.u64(id);
+  out.u64(source.value());
+  out.string(cause.source);
+  out.u8(cause.rejected ? 1 : 0);
+  out.string(cause.detail);
+  out.u8(cause.varies ? 1 : 0);
+  out.number(cause.messages);
+  out.number(cause.ready);
+  out.u64(static_cast<std::uint64_t>(cause.first_at.value()));
+  out.u64(static_cast<std::uint64_t>(cause.last_at.value()));
+}
+
+void take_cause(binary::In& in, CauseCounts& counts) {
+  const auto take_time = [&in] { return UnixMillis(static_cast<std::int64_t>(in.u64())); };
+  const std::uint64_t id = in.u64();
+  const Incarnation source(in.u64());
+  const Cause cause{in.string(), in.flag(),   in.string(), in.flag(),
+                    in.number(), in.number(), take_time(), take_time()};
+  if (cause.messages == 0 || cause.messages > UINT32_MAX || cause.ready > cause.messages) in.fail();
+  if (in.ok()) counts.add(id, source, cause);
+}
+
 }  // namespace
 
 std::string encode(const PeekCall& call) {
@@ -47,6 +76,12 @@ std::string encode(const PeekCall& call) {
   out.number(call.range.bytes_max);
   out.u8(call.range.state ? 1 : 0);
   if (call.range.state) out.u8(static_cast<std::uint8_t>(*call.range.state));
+  if (!call.range.is_search()) return out.take();
+  const MessageFilter& filter = call.range.filter;
+  for (const std::string* text : {&filter.key, &filter.source, &filter.reason, &filter.contains})
+    out.string(*text);
+  out.u64(filter.cause);
+  out.u8(call.range.counts ? 1 : 0);
   return out.take();
 }
 
@@ -57,6 +92,11 @@ Result<PeekCall> decode_peek(std::string_view body) {
   call.range.records_max = in.u32();
   call.range.bytes_max = in.number();
   if (in.flag()) call.range.state = take_message_state(in);
+  if (in.has_trailer()) {
+    call.range.filter = {take_filter_text(in), take_filter_text(in), take_filter_text(in),
+                         take_filter_text(in), in.u64()};
+    call.range.counts = in.flag();
+  }
   if (call.range.records_max > kPeekRecordsMax || call.range.bytes_max > PeekRange().bytes_max) {
     in.fail();
   }
@@ -76,9 +116,22 @@ std::string encode(const PeekPage& page) {
     out.number(peeked.deliveries);
     out.number(peeked.wait_ms);
   }
-  if (std::ranges::any_of(page.records, &PeekedRecord::behind_key)) {
-    for (const PeekedRecord& peeked : page.records) out.u8(peeked.behind_key ? 1 : 0);
+  // The rest needs feature level 13.
+  const auto has_more = [](const PeekedRecord& r) {
+    return r.behind_key || r.holder || !r.reason.empty();
+  };
+  if (page.examined == 0 && std::ranges::none_of(page.records, has_more)) return out.take();
+  for (const PeekedRecord& peeked : page.records) {
+    out.u8(peeked.behind_key ? 1 : 0);
+    out.string(peeked.reason);
+    out.u8(peeked.holder ? 1 : 0);
+    if (peeked.holder) put(out, *peeked.holder);
   }
+  out.number(page.examined);
+  out.number(page.counts.causes.size() + page.counts.others.size());
+  for (const auto& [name, cause] : page.counts.causes)
+    put_cause(out, name.first, name.second, cause);
+  for (const auto& [source, cause] : page.counts.others) put_cause(out, 0, source, cause);
   return out.take();
 }
 
@@ -95,7 +148,13 @@ Result<PeekPage> decode_peek_page(std::string_view body) {
     peeked.wait_ms = in.number();
   }
   if (in.has_trailer()) {
-    for (PeekedRecord& peeked : page.records) peeked.behind_key = in.flag();
+    for (PeekedRecord& peeked : page.records) {
+      peeked.behind_key = in.flag();
+      peeked.reason = in.string();
+      if (in.flag()) peeked.holder = take_holder(in);
+    }
+    page.examined = in.number();
+    for (std::size_t left = in.count(1); left > 0 && in.ok(); --left) take_cause(in, page.counts);
   }
   NARAD_TRY(in.finish());
   return page;

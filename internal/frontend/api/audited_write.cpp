@@ -32,6 +32,7 @@ Task<http::Response> audited(Context& context, AuditedWrite write, Task<http::Re
   event.unknown = cut_off || write.call->outcome_unknown;
   event.error = error_text(response);
   if (!write.call->target.empty()) event.target = write.call->target;
+  event.details = std::move(write.call->details);
   co_await context.security.audit().record(std::move(event));
   if (cut_off) std::rethrow_exception(cut_off);
   co_return response;

@@ -33,7 +33,8 @@ enum class Right : std::uint8_t {
 struct Call {
   std::optional<security::Authenticator::Claim> claim;  // not verified; unset if there is none
   mutable security::Caller caller;                      // null if security is disabled
-  mutable std::string target;  // audit target, if the path does not name it
+  mutable std::string target;                // audit target, if the path does not name it
+  mutable std::vector<std::string> details;  // for the audit log
   // True if the client was told that the write may or may not have been applied.
   mutable bool outcome_unknown = false;
   mutable std::string ignored_parameters;  // for the response header that names them

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <limits>
+#include <tuple>
 
 #include "internal/core/model/attributes.h"
 #include "pkg/base/rfc3339.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {
@@ -101,7 +103,38 @@ Result<bool> parse_strict_switch(const http::Query& query, std::string_view name
   return bad_input(cat(name, " must be 1 or 0"));
 }
 
+// An earlier release ignored the reason of a nack, so none may make it fail.
+std::string repaired_reason(std::string reason) {
+  if (!is_utf8(reason))
+    std::ranges::replace_if(
+        reason, [](char c) { return static_cast<unsigned char>(c) > 0x7f; }, '?');
+  return shortened(reason, kRejectReasonBytesMax, "");
+}
+
+Result<MessageFilter> parse_filter(const http::Query& query) {
+  return resolve_filter({given(query, "key"), given(query, "source"), given(query, "reason"),
+                         given(query, "contains"), given(query, "cause")});
+}
+
 }  // namespace
+
+Result<MessageFilter> resolve_filter(const FilterFields& fields) {
+  MessageFilter filter;
+  for (const auto& [name, from, to] :
+       {std::tuple("key", &fields.key, &filter.key),
+        std::tuple("source", &fields.source, &filter.source),
+        std::tuple("reason", &fields.reason, &filter.reason),
+        std::tuple("contains", &fields.contains, &filter.contains)}) {
+    if (!*from) continue;
+    *to = **from;
+    if (to->empty() || to->size() > kFilterTextBytesMax)
+      return bad_input(cat(name, " must have 1 to ", kFilterTextBytesMax, " bytes"));
+  }
+  if (!fields.cause) return filter;
+  filter.cause = parse_hex16(*fields.cause).value_or(0);
+  if (filter.cause == 0) return bad_input("cause must be the id of a cause in the topic's summary");
+  return filter;
+}
 
 Result<bool> parse_switch(const http::Query& query, std::string_view name) {
   const std::string text = given(query, name).value_or("0");
@@ -257,8 +290,8 @@ Result<Settlement> resolve_settlement(const SettleFields& fields) {
   const SettleMode mode = fields.mode;
   Settlement out(mode);
   if (fields.delay) {
-    if (mode != SettleMode::nack) {
-      return bad_input("delay is only allowed with a nack (extend=0, or mode nack)");
+    if (mode != SettleMode::nack && mode != SettleMode::release) {
+      return bad_input("delay is only allowed with a nack (extend=0, or mode nack) or a release");
     }
     NARAD_TRY(out.delay,
               parse_bounded("delay", *fields.delay, Nanos(0), kRedeliveryDelayMax, "0s and 12h"));
@@ -274,8 +307,8 @@ Result<Settlement> resolve_settlement(const SettleFields& fields) {
   }
   out.late = fields.late;
   out.reason = fields.reason.value_or("");
-  if (!out.reason.empty() && mode != SettleMode::reject) {
-    return bad_input("reason is only allowed with mode reject");
+  if (!out.reason.empty() && mode != SettleMode::reject && mode != SettleMode::nack) {
+    return bad_input("reason is only allowed with mode reject or nack");
   }
   if (out.reason.size() > kRejectReasonBytesMax || !is_utf8(out.reason)) {
     return bad_input(cat("reason must be UTF-8 text of at most ", kRejectReasonBytesMax, " bytes"));
@@ -305,6 +338,8 @@ Result<Settlement> parse_settlement(const http::Query& query) {
   fields.visibility = given(query, "visibility");
   // An earlier release ignored a reason, so it is read only where it means something.
   if (fields.mode == SettleMode::reject) fields.reason = given(query, "reason");
+  if (fields.mode == SettleMode::nack)
+    fields.reason = repaired_reason(given(query, "reason").value_or(""));
   NARAD_TRY(fields.late, parse_switch(query, "late"));
   return resolve_settlement(fields);
 }
@@ -354,6 +389,7 @@ Result<PeekQuery> parse_peek_query(http::Query query) {
     }
     if (!out.state) return bad_input("state must be ready, leased, delayed or exhausted");
   }
+  NARAD_TRY(out.filter, parse_filter(query));
   NARAD_TRY(out.base64, parse_payload_encoding(query));
   return out;
 }

@@ -73,6 +73,12 @@ Result<Settlement> resolve_settlement(const SettleFields& fields);
 Result<Settlement> parse_settlement(const http::Query& query);
 Result<SettleQuery> parse_settle_query(http::Query query);
 
+// The conditions of a search or a redrive, in the query or in the body.
+struct FilterFields {
+  std::optional<std::string> key = {}, source = {}, reason = {}, contains = {}, cause = {};
+};
+Result<MessageFilter> resolve_filter(const FilterFields& fields);
+
 struct PeekQuery {
   std::uint64_t partition = 0;  // where to begin; not yet checked against the topic
   Offset offset{0};
@@ -80,6 +86,7 @@ struct PeekQuery {
   std::uint32_t limit = 100;  // 1 to kConsumeMax
   std::optional<MessageState> state = {};
   bool base64 = false;
+  MessageFilter filter = {};
 };
 Result<PeekQuery> parse_peek_query(http::Query query);
 

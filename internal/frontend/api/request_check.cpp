@@ -198,9 +198,13 @@ Error not_understood(std::string_view why) {
   return bad_input(cat(why, "; nothing was changed")).with_reason(reasons::kNothingChanged);
 }
 
-// Only a reject reads `reason`. In any other request it is an unknown parameter.
+// Of the settlements, only a reject and a nack read `reason`. In any other it is an unknown
+// parameter.
 bool is_stray_reason(std::string_view name, const http::Request& request) {
-  return name == "reason" && http::Query(request.query()).first("mode") != "reject";
+  if (name != "reason" || request.method == http::Method::get) return false;
+  const http::Query query(request.query());
+  return query.first("mode") != "reject" && query.first("mode") != "nack" &&
+         query.first("extend") != "0";
 }
 
 bool destroys(std::string_view pattern) {
@@ -436,7 +440,9 @@ class RequestCheck::Inspection {
   // Returns the route's query parameter that `name` stands for.
   std::optional<std::string_view> own_parameter(const Spelling& name) const {
     for (const RouteInputs::Parameter& parameter : inputs_.query) {
-      if (name.resembles(parameter.name) && !is_stray_reason(parameter.name, request_))
+      // A nack with a parameter such as `Reason` has always worked.
+      if (name.resembles(parameter.name) &&
+          (parameter.name != "reason" || http::Query(request_.query()).first("mode") == "reject"))
         return parameter.name;
     }
     return std::nullopt;

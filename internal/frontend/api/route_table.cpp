@@ -76,6 +76,7 @@ std::vector<RouteSpec> route_table(const Options& options) {
        Right::manage,
        {},
        kOneMessageFeatureLevel},
+      {"GET /v1/topics/{topic}/causes", list_causes, json, Right::consume, {}, kCausesFeatureLevel},
       {"GET /v1/topics/{topic}/keys", list_keys, json, Right::consume, {}, kFairTopicsFeatureLevel},
       {"POST /v1/topics/{topic}/purge", purge, json, Right::manage, "purge_topic",
        kQueueFeatureLevel},

@@ -69,6 +69,8 @@ Task<http::Response> peek(Context& context, http::Request request);
 Task<http::Response> get_message(Context& context, http::Request request);
 Task<http::Response> delete_message(Context& context, http::Request request);
 Task<http::Response> reschedule_message(Context& context, http::Request request);
+// causes.cpp
+Task<http::Response> list_causes(Context& context, http::Request request);
 // keys.cpp
 Task<http::Response> list_keys(Context& context, http::Request request);
 // consumers.cpp

@@ -82,9 +82,9 @@ interface Figure {
 }
 
 /** The part of a payload that is shown. `size` is that of the whole, in bytes. */
-interface Excerpt { size: number; binary: boolean; text: string; cut: boolean }
+interface Excerpt { size: number; binary: boolean; text: string; cut: boolean; indented?: string }
 interface ListedMessage extends PeekedMessage { excerpt: Excerpt }
-interface MessagePage { messages: ListedMessage[]; unavailable: { partition: number; error: string }[]; next: string; failure?: string }
+interface MessagePage { messages: ListedMessage[]; unavailable: { partition: number; error: string; examined?: number }[]; next: string; failure?: string }
 
 /** One node's copy of a partition. `change` is what a move does to it. */
 interface Copy {
@@ -168,6 +168,7 @@ interface Topic {
   redelivery_backoff_ms?: number; redelivery_backoff_multiplier?: number; redelivery_backoff_max_ms?: number;
   keep_acked_ms?: number; keep_acked_follows_retention?: boolean; max_backlog_messages?: number; max_size_bytes?: number;
   fanout_only?: boolean; fair?: boolean; max_in_flight_per_key?: number; max_rate_per_key?: number;
+  sqs_attributes?: Record<string, string>; tags?: Record<string, string>;
   max_in_flight_per_partition: number; max_acked_ahead_per_partition: number;
 }
 interface PartitionStats {
@@ -182,12 +183,20 @@ interface TopicBacklog {
   name: string; id: string; partitions: number; partitions_unavailable: number;
   backlog: number; in_flight: number; size_bytes: number; oldest_age_seconds: number; oldest_ready_age_seconds?: number;
   ready: number; behind_key?: number; delayed: number; exhausted: number; produced_per_second: number; settled_per_second: number;
-  finished_bytes?: number; full?: string;
+  finished_bytes?: number; full?: string; failed_per_second?: number; dead_lettered_per_second?: number;
   consumers?: number; paused?: boolean; expires_at?: number; dead_letter_link?: string;
 }
 interface Consumers { topic: string; consumers: Consumer[]; truncated: boolean; unavailable_nodes: Unanswered[] }
-interface Consumer {
-  user: string; client: string; address: string; api: string; last_poll_at_ms: number; waiting_polls: number; deliveries: number;
+interface Holder { user: string; client: string; address: string; api: string }
+interface Consumer extends Holder {
+  last_poll_at_ms: number; waiting_polls: number; deliveries: number;
+  in_flight?: number; acks_per_second?: number; nacks_per_second?: number; expiries_per_second?: number;
+}
+interface Causes {
+  causes: Cause[]; other_messages: number; next_page_token: string; unavailable_partitions: { partition: number; error: string }[];
+}
+interface Cause {
+  id: string; source: string; reason: string; detail: string; pattern: string; messages: number; returnable: number; last_at_ms: number;
 }
 interface Keys {
   topic: string; keys: KeyLoad[]; total_keys: number; unscanned_messages: number;
@@ -202,7 +211,7 @@ interface Due { delay_ms?: number; deliver_at?: string }
 interface PeekedMessage {
   id: string; partition: number; offset: number; timestamp: number; state: string; behind_key?: boolean; delivery_count: number;
   key?: string; key_encoding?: string; payload: string; headers?: Record<string, string | { base64: string }>;
-  ready_at_ms?: number; lease_expires_at_ms?: number; dead_letter?: DeadLetter;
+  ready_at_ms?: number; lease_expires_at_ms?: number; dead_letter?: DeadLetter; reason?: string; holder?: Holder;
 }
 interface DeadLetter {
   topic: string; partition: number; offset: number; reason: string; detail?: string; deliveries: number; produced_at_ms: number;

@@ -94,6 +94,8 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.partitions_at_ack_limit += reported->at_ack_limit ? 1 : 0;
     total.produced_per_ks += reported->produced_per_ks;
     total.settled_per_ks += reported->settled_per_ks;
+    total.failed_per_ks += reported->failed_per_ks;
+    total.dead_lettered_per_ks += reported->dead_lettered_per_ks;
     total.ready_age_ms = std::max(total.ready_age_ms, reported->ready_age_ms);
   }
   return total;
@@ -234,7 +236,7 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
            found->oldest_age_ms, figures.delayed, figures.exhausted, found->stored_for_ms, at_limit,
            found->per_ks.produced, found->per_ks.settled, found->ready_age_ms, figures.behind_key,
            figures.finished_bytes, figures.size_bytes - found->counted_bytes, found->held,
-           found->growth});
+           found->growth, found->per_ks.failed, found->per_ks.dead_lettered});
     }
     for (const ConsumerTable::Key key : consumers_.keys_of(env_.clock.mono(), own.incarnation))
       own.consumers.push_back(static_cast<std::uint32_t>(key >> 32));

@@ -38,7 +38,9 @@ BacklogFigures figures_of(const storage::OpenPartition& partition) {
 }
 
 FlowRates::Counts counts_of(const storage::OpenPartition& partition) {
-  return {partition.log->stats().log.records, partition.delivery->stats().settled_total()};
+  const delivery::DeliveryStats consumers = partition.delivery->stats();
+  return {partition.log->stats().log.records, consumers.settled_total(), consumers.failed_total,
+          consumers.dead_lettered_total};
 }
 
 // Returns the first readable record at or above `from`, with its corrected commit time, or nullopt
@@ -135,11 +137,17 @@ std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
     };
     const OldestUnacked& oldest = *entry->oldest;
     found.stored_for_ms = since(oldest.committed);
-    found.oldest_age_ms = since(std::max(oldest.committed, oldest.delayed_until));
+    const auto age_of = [&](const std::optional<Longest>& longest) {
+      std::uint64_t age = longest && longest->waited_until ? since(*longest->waited_until) : 0;
+      const bool is_other = longest && longest->record && longest->record->offset != oldest.offset;
+      const OldestUnacked& record = is_other ? *longest->record : oldest;
+      if (!longest || longest->record || !longest->waited_until)
+        age = std::max(age, since(std::max(record.committed, record.delayed_until)));
+      return age;
+    };
+    found.oldest_age_ms = age_of(entry->longest_due);
     found.oldest_is_due = oldest.offset <= found.figures.first_unacked;
-    const OldestUnacked& ready = entry->oldest_ready ? *entry->oldest_ready : oldest;
-    if (found.ready() > 0)
-      found.ready_age_ms = since(std::max(ready.committed, ready.delayed_until));
+    if (found.ready() > 0) found.ready_age_ms = age_of(entry->longest_ready);
   }
   return found;
 }
@@ -189,7 +197,7 @@ void BacklogTracker::follow_clock() {
     return;
   for (auto& [id, entry] : entries_) {
     entry.oldest.reset();
-    entry.oldest_ready.reset();
+    entry.longest_due = entry.longest_ready = std::nullopt;
     files_changed(id);
   }
 }
@@ -200,9 +208,13 @@ Task<void> BacklogTracker::refresh() {
   follow_log_starts();
   co_await read_closed();
   date_remote_records();
-  co_await read_keys();
+  co_await read_hidden_waits();
   co_await read_open();
-  co_await read_oldest_ready();
+  for (auto& [id, entry] : entries_) {
+    if (!entry.oldest || !find_open(id, entry.row)) continue;
+    co_await read_longest(id, entry, false);
+    co_await read_longest(id, entry, true);
+  }
   co_await scan_closed();
 }
 
@@ -287,6 +299,8 @@ void BacklogTracker::store(const Read& read) {
   entry.complete = read.stored->complete;
   entry.next_due = read.stored->next_due;
   entry.current = !read.closing;
+  if (!entry.oldest || entry.oldest->offset != figures.first_due) entry.longest_due.reset();
+  entry.longest_ready = entry.longest_due;
   if (!figures.first_due) {
     entry.oldest.reset();
   } else if (!entry.oldest || entry.oldest->offset != figures.first_due ||
@@ -312,16 +326,21 @@ Task<void> BacklogTracker::read_closed() {
   if (!batch.empty()) co_await read(std::move(batch), Tail::skip);
 }
 
-// Consumers read only as many keys as they need, which may not show what waits behind them.
-Task<void> BacklogTracker::read_keys() {
+// Consumers read only as many records as they need, which may not show what is delayed, or what
+// waits behind its key.
+Task<void> BacklogTracker::read_hidden_waits() {
   const Deadline end = Deadline::after(env_, std::chrono::milliseconds(200));
   for (const auto& [id, entry] : entries_) {
     std::shared_ptr<delivery::Delivery> consumers;
-    if (const auto open = find_open(id, entry.row); open && open->deduplicator)
+    bool has_keys = false;
+    if (const auto open = find_open(id, entry.row)) {
       consumers = open->delivery;
-    if (!consumers) continue;
+      has_keys = open->deduplicator != nullptr;
+    }
+    if (!consumers || consumers->stats().backlog() == 0) continue;
+    co_await consumers->read_last_due_times(end);
     const delivery::DeliveryStats stats = consumers->stats();
-    if (stats.in_flight + stats.delayed + stats.exhausted == 0) continue;
+    if (!has_keys || stats.in_flight + stats.delayed + stats.exhausted == 0) continue;
     // After a failure the figure is too low, and the next refresh tries again.
     (void)co_await consumers->read_keys(stats.frontier.plus(stats.lag),
                                         delivery::KeyReader::observer, end);
@@ -344,6 +363,7 @@ Task<void> BacklogTracker::read_open() {
     if (!log) continue;
     if (!entry.figures->first_due) {
       entry.oldest.reset();
+      entry.longest_due = entry.longest_ready = std::nullopt;
       continue;
     }
     const Offset first = *entry.figures->first_due;
@@ -376,30 +396,37 @@ Task<void> BacklogTracker::read_open() {
   }
 }
 
-Task<void> BacklogTracker::read_oldest_ready() {
-  for (auto& [id, entry] : entries_) {
-    std::optional<Offset> first;
-    std::shared_ptr<Partition> log;
-    if (const auto open = find_open(id, entry.row)) {
-      first = open->delivery->first_ready();
-      log = open->log;
-    }
-    if (!first || !entry.oldest || entry.oldest->offset == *first) {
-      entry.oldest_ready.reset();
-      continue;
-    }
-    if (entry.oldest_ready && entry.oldest_ready->offset == *first) continue;
-    const auto remote = partitions_.remote_records(id);
-    if (remote && *first < remote->range().value_or(RemoteRange{}).end) {
-      if (const auto committed = uploaded_commit_time(*log, *remote, *first))
-        entry.oldest_ready = OldestUnacked{*first, *committed};
-    } else if (const auto record = co_await first_readable(std::move(log), *first)) {
-      const UnixMillis due =
-          due_time(record->attributes, record->commit_time).value_or(UnixMillis(0));
-      entry.oldest_ready = OldestUnacked{*first, record->commit_time, true, false,
-                                         std::min(due, env_.clock.wall_millis())};
-    }
+Task<void> BacklogTracker::read_longest(const TopicPartition& id, Entry& entry, bool only_ready) {
+  std::optional<Longest>& known = only_ready ? entry.longest_ready : entry.longest_due;
+  delivery::LongestDue found;
+  std::shared_ptr<Partition> log;
+  if (const auto open = find_open(id, entry.row)) {
+    found = open->delivery->longest_due(only_ready);
+    log = open->log;
   }
+  if (!log) co_return;
+  const UnixMillis now = env_.clock.wall_millis();
+  Longest longest;
+  if (found.since)
+    longest.waited_until =
+        now.plus((*found.since - env_.clock.mono()) / std::chrono::milliseconds(1));
+  const auto remote = partitions_.remote_records(id);
+  if (!found.record) {
+    // Every such message has waited, or there is none.
+  } else if (entry.oldest && entry.oldest->offset == *found.record) {
+    longest.record = entry.oldest;
+  } else if (known && known->record && known->record->offset == *found.record) {
+    longest.record = known->record;
+  } else if (remote && *found.record < remote->range().value_or(RemoteRange{}).end) {
+    if (const auto committed = uploaded_commit_time(*log, *remote, *found.record))
+      longest.record = OldestUnacked{*found.record, *committed};
+  } else if (const auto record = co_await first_readable(std::move(log), *found.record)) {
+    const UnixMillis due =
+        due_time(record->attributes, record->commit_time).value_or(UnixMillis(0));
+    longest.record =
+        OldestUnacked{*found.record, record->commit_time, true, false, std::min(due, now)};
+  }
+  known = longest;
 }
 
 // Replaces the upper bounds for records that are only in the object store, once this node knows

@@ -77,6 +77,11 @@ class BacklogTracker {
     bool remote = false;  // the record is only in the object store, so no scan can find it
     UnixMillis delayed_until{0};
   };
+  // The messages that have been due, or ready, for longest.
+  struct Longest {
+    std::optional<OldestUnacked> record;  // delivery::LongestDue::record
+    std::optional<UnixMillis> waited_until;
+  };
   struct Entry {
     Assignment row;                         // the ownership that the rest describes
     std::optional<BacklogFigures> figures;  // as last seen, open or closed
@@ -89,8 +94,8 @@ class BacklogTracker {
     std::optional<UnixMillis> next_due;  // StoredBacklog::next_due, which outdates `figures`
     // Expires once the last opening of the partition has written its final state.
     std::weak_ptr<delivery::Delivery> opening;
-    // Set while the partition is open and its oldest due message is not ready, but another is.
-    std::optional<OldestUnacked> oldest_ready;
+    // As last seen while the partition was open. They replace `oldest` for the ages.
+    std::optional<Longest> longest_due, longest_ready;
     FlowRates rates;                         // of that opening
     std::unique_ptr<GrowthHistory> history;  // null until the partition is written to
 
@@ -105,13 +110,13 @@ class BacklogTracker {
   void follow_assignments();
   void follow_log_starts();
   void follow_clock();
-  Task<void> read_keys();
+  Task<void> read_hidden_waits();
   std::optional<Read> prepare_read(const TopicPartition& id, Entry& entry);
   Task<void> read(std::vector<Read> reads, Tail tail);
   void store(const Read& read);
   Task<void> read_closed();
   Task<void> read_open();
-  Task<void> read_oldest_ready();
+  Task<void> read_longest(const TopicPartition& id, Entry& entry, bool only_ready);
   Task<void> scan_closed();
   void date_remote_records();
 

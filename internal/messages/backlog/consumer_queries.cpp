@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <tuple>
 
+#include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/refusal.h"
+#include "internal/storage/partitions/partitions.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
 
@@ -27,8 +29,19 @@ std::vector<SeenConsumer> merge_sightings(std::vector<SeenConsumer> all) {
     merged.back().idle_ms = std::min(merged.back().idle_ms, next.idle_ms);
     merged.back().waiting_polls += next.waiting_polls;
     merged.back().deliveries += next.deliveries;
+    merged.back().load.add(next.load);
   }
   return merged;
+}
+
+// Keeps those that hold the most leases. Returns whether any were left out.
+bool limit_list(std::vector<SeenConsumer>& consumers) {
+  if (consumers.size() <= kConsumersListedMax) return false;
+  std::ranges::stable_sort(consumers, std::greater(),
+                           [](const SeenConsumer& c) { return c.load.in_flight; });
+  consumers.resize(kConsumersListedMax);
+  std::ranges::sort(consumers, {}, identity_of);
+  return true;
 }
 
 }  // namespace
@@ -51,8 +64,7 @@ Task<messages::ConsumerList> ConsumerQueries::list(Incarnation topic) {
     std::ranges::move(answer.value().consumers, std::back_inserter(out.consumers));
   }
   out.consumers = merge_sightings(std::move(out.consumers));
-  out.truncated = out.truncated || out.consumers.size() > kConsumersListedMax;
-  out.consumers.resize(std::min(out.consumers.size(), kConsumersListedMax));
+  out.truncated = limit_list(out.consumers) || out.truncated;
   co_return out;
 }
 
@@ -83,7 +95,19 @@ Task<http::Response> ConsumerQueries::serve(http::Request request) const {
 
 wire::ConsumerReport ConsumerQueries::report(Incarnation topic) const {
   const Nanos now = env_.clock.mono();
-  return {table_.of(now, topic), table_.is_incomplete(now, topic)};
+  std::vector<SeenConsumer> all = table_.of(now, topic);
+  const metastore::ViewPtr view = metastore_.view();
+  view->topics.for_each([&](const metastore::TopicRowPtr& row) {
+    if (row->topic.incarnation != topic || view->feature_level < kCausesFeatureLevel) return;
+    for (PartitionId p(0); p.value() < row->assignments.size(); p = p.next()) {
+      const auto open = partitions_.find_open({row->topic.name, p});
+      if (open && open->incarnation == topic && row->assignments[p.value()].owner_node == node_id_)
+        std::ranges::move(open->delivery->holders(), std::back_inserter(all));
+    }
+  });
+  all = merge_sightings(std::move(all));
+  const bool truncated = limit_list(all) || table_.is_incomplete(now, topic);
+  return {std::move(all), truncated};
 }
 
 }  // namespace narad::backlog

@@ -1,6 +1,7 @@
 #pragma once
 // ConsumerQueries implements messages::Consumers. It keeps this node's ConsumerTable, merges it
-// with those of the other members, and responds to them. Owned by Monitor; runs on the node's loop.
+// with the holders of its partitions' leases and with the other members' lists, and responds to
+// them. Owned by Monitor; runs on the node's loop.
 #include <string>
 
 #include "internal/cluster/metastore/metastore.h"
@@ -10,23 +11,31 @@
 #include "internal/messages/backlog/consumer_table.h"
 #include "internal/messages/interface/consumers.h"
 
+namespace narad::storage {
+class Partitions;
+}
+
 namespace narad::backlog {
 
 class ConsumerQueries final : public messages::Consumers {
  public:
   // The references must outlive this object. `peers` is null on a node without peers.
   ConsumerQueries(Env& env, std::string node_id, const metastore::Proposer& metastore,
-                  peer::Caller* peers)
-      : env_(env), node_id_(std::move(node_id)), metastore_(metastore), peers_(peers) {}
+                  const storage::Partitions& partitions, peer::Caller* peers)
+      : env_(env),
+        node_id_(std::move(node_id)),
+        metastore_(metastore),
+        partitions_(partitions),
+        peers_(peers) {}
 
   void add_route(peer::Server& server);
   Task<messages::ConsumerList> list(Incarnation topic) override;
   ConsumerTable& table() { return table_; }
 
  private:
-  std::uint64_t begin(Incarnation topic, const messages::Poller& who) override {
+  std::uint64_t begin(Incarnation topic, const messages::Poller& who, HolderPtr& holder) override {
     return table_.begin_poll(env_.clock.mono(), topic, who.user, who.client, who.address,
-                             who.uses_sqs);
+                             who.uses_sqs, &holder);
   }
   void end(Incarnation topic, std::uint64_t key, std::uint64_t deliveries) override {
     table_.end_poll(env_.clock.mono(), topic, key, deliveries);
@@ -38,6 +47,7 @@ class ConsumerQueries final : public messages::Consumers {
   Env& env_;
   const std::string node_id_;
   const metastore::Proposer& metastore_;
+  const storage::Partitions& partitions_;
   peer::Caller* const peers_;
   ConsumerTable table_;
 };

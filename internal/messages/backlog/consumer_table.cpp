@@ -1,5 +1,7 @@
 #include "internal/messages/backlog/consumer_table.h"
 
+#include <utility>
+
 #include "pkg/base/bytes.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -22,7 +24,7 @@ std::string printable_client_name(std::string_view client) {
 
 ConsumerTable::Key ConsumerTable::begin_poll(Time now, Incarnation topic, std::string_view user,
                                              std::string_view client, std::string_view address,
-                                             bool uses_sqs) {
+                                             bool uses_sqs, HolderPtr* holder) {
   client = client.substr(0, kClientNameBytesMax);
   const Key key = xxh3(as_bytes(user), xxh3(as_bytes(client), xxh3(as_bytes(address), 0))) | 1;
   auto entry = entries_.find({topic, key});
@@ -35,8 +37,14 @@ ConsumerTable::Key ConsumerTable::begin_poll(Time now, Incarnation topic, std::s
     const SeenConsumer seen{std::string(user), printable_client_name(client), std::string(address)};
     entry = entries_.emplace(std::pair(topic, key), Entry{seen}).first;
   }
-  ++entry->second.seen.waiting_polls;
-  entry->second.seen.uses_sqs = uses_sqs;
+  SeenConsumer& seen = entry->second.seen;
+  ++seen.waiting_polls;
+  if (std::exchange(seen.uses_sqs, uses_sqs) != uses_sqs || !entry->second.holder) {
+    Holder who{seen.user, seen.client, seen.address, uses_sqs};
+    entry->second.holder =
+        who.bytes() <= kHolderBytesMax ? std::make_shared<const Holder>(std::move(who)) : nullptr;
+  }
+  if (holder != nullptr) *holder = entry->second.holder;
   return key;
 }
 

@@ -19,9 +19,10 @@ class ConsumerTable {
 
   explicit ConsumerTable(std::size_t capacity = kConsumersPerNodeMax) : capacity_(capacity) {}
 
-  // A full table takes no further consumer of a topic, except its first.
+  // A full table takes no further consumer of a topic, except its first. `holder`, which may be
+  // null, receives the consumer if the table has it.
   Key begin_poll(Time now, Incarnation topic, std::string_view user, std::string_view client,
-                 std::string_view address, bool uses_sqs);
+                 std::string_view address, bool uses_sqs, HolderPtr* holder = nullptr);
   void end_poll(Time now, Incarnation topic, Key key, std::uint64_t deliveries);
   void forget_old(Time now);
 
@@ -37,6 +38,7 @@ class ConsumerTable {
   struct Entry {
     SeenConsumer seen;
     Time polled_at{0};
+    HolderPtr holder = {};
     bool is_old(Time now) const {
       return seen.waiting_polls == 0 && now - polled_at > kConsumerMemory;
     }

@@ -14,6 +14,8 @@ class FlowRates {
   struct Counts {
     std::uint64_t produced = 0;
     std::uint64_t settled = 0;
+    std::uint64_t failed = 0;
+    std::uint64_t dead_lettered = 0;
   };
 
   FlowRates() = default;
@@ -31,7 +33,8 @@ class FlowRates {
       return (to - std::min(from, to)) * 1'000'000 / ms;
     };
     return {rate(older_.counts.produced, counts.produced),
-            rate(older_.counts.settled, counts.settled)};
+            rate(older_.counts.settled, counts.settled), rate(older_.counts.failed, counts.failed),
+            rate(older_.counts.dead_lettered, counts.dead_lettered)};
   }
 
  private:

@@ -27,7 +27,7 @@ bool may_have_leased(const Error& error) {
 
 LeaseTerms terms_of(const ConsumeRequest& request) {
   return {request.bytes_max,       request.visibility, request.limits, false, request.attempt, 0,
-          request.takes_exhausted, request.fair};
+          request.takes_exhausted, request.fair,       request.holder};
 }
 
 std::optional<UnixMillis> oldest_of(const Result<std::vector<LeasedMessage>>& found) {
@@ -356,7 +356,8 @@ Task<Result<Broker::Messages>> Broker::call_owner(const std::string& owner,
                          request.attempt,
                          id,
                          request.takes_exhausted,
-                         request.fair};
+                         request.fair,
+                         request.fair == FairTerms::probe() ? nullptr : request.holder};
   if (local_.feature_level() >= kClientsFeatureLevel)
     call.bytes_max = std::min(answer_bytes_max(request.bytes_max), answer_sizes_.limit(owner));
   const Nanos began = env_.clock.mono();

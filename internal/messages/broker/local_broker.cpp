@@ -120,6 +120,7 @@ delivery::ConsumeOptions LocalBroker::options_of(const Topic& topic, const Lease
   delivery::ConsumeOptions options;
   options.visibility = lease_length(topic, terms.visibility);
   options.attempt = terms.attempt;
+  options.holder = terms.holder;
   options.call = std::max(terms.call, delivery::kUnnamedCall);
   return options;
 }
@@ -329,6 +330,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
     message.handle = ReceiptHandle{id.partition, leased.record.offset,
                                    handle_nonce(leased.record, leased.nonce.value())};
     message.rejection = std::move(leased.rejection);
+    message.nack_reason = std::move(leased.nack_reason);
     message.record = std::move(leased.record);
     message.delivery_count = leased.deliveries;
     message.uncounted_receives = leased.uncounted;

@@ -29,6 +29,7 @@ struct LeaseTerms {
   std::uint64_t call = 0;        // see wire::ConsumeCall::id
   bool takes_exhausted = false;  // see ConsumeRequest
   FairTerms fair = {};
+  HolderPtr holder = {};
 };
 
 // Returns the limit on keys and payloads in one response, across partitions, for a request with

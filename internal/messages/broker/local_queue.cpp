@@ -58,6 +58,7 @@ Task<Result<PeekPage>> LocalBroker::peek(TopicPartition id, Incarnation incarnat
   const auto& [topic, pin] = queue;
   if (!pin) co_return PeekPage();
   NARAD_CO_TRY(check(to_settle ? Purpose::change : Purpose::inspect, *topic, *pin));
+  if (range.is_search()) co_return co_await (*pin)->delivery->search(range, search_turns_);
   co_return co_await (*pin)->delivery->peek(range);
 }
 

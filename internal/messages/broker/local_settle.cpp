@@ -18,10 +18,16 @@ namespace {
 constexpr Nanos kJournalWait = std::chrono::seconds(1);
 
 Result<void> outcome_of(delivery::SettleStatus status, const delivery::Delivery& consumers,
-                        Offset offset) {
+                        Offset offset, SettleMode mode) {
   if (status == delivery::SettleStatus::done) return ok();
   if (status == delivery::SettleStatus::stale) {
     return consumers.was_acked(offset) ? already_acked() : lease_lost();
+  }
+  if (mode == SettleMode::release) {
+    return Error(Errc::unavailable,
+                 cat(kDelayedMessagesMax,
+                     " messages of this partition wait or were rescheduled; the lease is "
+                     "unchanged, so try again or release it without a delay"));
   }
   return Error(Errc::unavailable,
                cat(delivery::kRejectionsMax,
@@ -123,7 +129,7 @@ Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,
   const bool is_urgent = stored.take_urgency();
   for (std::size_t k = 0; k < indices.size(); ++k) {
     Result<void>& result = results[indices[k]];
-    result = outcome_of(statuses[k], consumers, leases[k].offset);
+    result = outcome_of(statuses[k], consumers, leases[k].offset, how.mode);
     if (result || !how.late || is_already_acked(result.error())) continue;
     result = co_await settle_late(row, pin, handles[indices[k]], how.mode, visibility);
   }
@@ -153,7 +159,7 @@ Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, cons
   if (records.empty() || !is_handle_of(handle, records.front())) co_return lease_lost();
   const delivery::Lease lease{handle.offset, delivery::LeaseNonce(handle.nonce)};
   const delivery::SettleStatus status = pin->delivery->settle_late(mode, lease, visibility);
-  co_return outcome_of(status, *pin->delivery, handle.offset);
+  co_return outcome_of(status, *pin->delivery, handle.offset, mode);
 }
 
 Task<std::vector<Result<void>>> LocalBroker::revoke(wire::RevokeCall call) {

@@ -36,8 +36,8 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   wire::ConsumeCall& c = call.value();
   std::uint32_t unavailable = 0;
   DeliveryLimits limits = 0;
-  const LeaseTerms terms{c.bytes_max, c.visibility, &limits,           true,
-                         c.attempt,   c.id,         c.takes_exhausted, c.fair};
+  const LeaseTerms terms{c.bytes_max, c.visibility,      &limits, true,    c.attempt,
+                         c.id,        c.takes_exhausted, c.fair,  c.holder};
   auto found =
       co_await local->consume(c.topic, c.incarnation, c.partition, c.max, &unavailable, terms);
   if (!found) co_return refuse(found.error(), unavailable);

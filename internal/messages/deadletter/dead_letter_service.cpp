@@ -196,7 +196,7 @@ Task<Result<bool>> Service::move_batch(Source source) {
                         .incarnation = from.incarnation,
                         .partition = from.id.partition,
                         .rejected = message.rejection.has_value(),
-                        .detail = message.rejection.value_or(""),
+                        .detail = message.rejection > "" ? *message.rejection : message.nack_reason,
                         .deliveries = message.delivery_count,
                         .uncounted_receives = local_.feature_level() >= kMachineFaultsFeatureLevel
                                                   ? message.uncounted_receives

@@ -30,6 +30,8 @@ struct TopicBacklog {
   std::uint64_t partitions_at_ack_limit = 0;
   std::uint64_t produced_per_ks = 0;  // in 1,000 seconds, at the rate of the last few
   std::uint64_t settled_per_ks = 0;
+  std::uint64_t failed_per_ks = 0;  // nacks, rejects and expiries
+  std::uint64_t dead_lettered_per_ks = 0;
   std::uint64_t ready_age_ms = 0;  // the maximum
   // Those of the nodes that have reported. Unset below feature level 12.
   std::optional<std::uint64_t> consumers = {};

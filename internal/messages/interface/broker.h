@@ -44,7 +44,8 @@ struct ConsumeRequest {
   // If an ordered topic's dead-letter topic was deleted, its exhausted messages are delivered again
   // while such requests come. Another node needs feature level 13 for that.
   bool takes_exhausted = false;
-  FairTerms fair = {};  // the broker sets them for its calls to the owners of a fair topic
+  FairTerms fair = {};    // the broker sets them for its calls to the owners of a fair topic
+  HolderPtr holder = {};  // another node needs feature level 13 for it
 };
 
 struct LeasedMessage {
@@ -58,6 +59,7 @@ struct LeasedMessage {
   std::optional<std::string> rejection = {};  // of an exhausted record: the consumer's reason
   // How often consumers have had it without that counting as a delivery. Needs feature level 13.
   std::uint32_t uncounted_receives = 0;
+  std::string nack_reason = {};  // the last one, of an exhausted record
 };
 
 inline std::vector<ReceiptHandle> handles_of(const std::vector<LeasedMessage>& messages) {

@@ -35,18 +35,20 @@ class Consumers {
     Poll(Consumers* consumers, Incarnation topic, const Poller& who) : topic_(topic) {
       if (consumers == nullptr) return;
       consumers_ = consumers->self_;
-      key_ = consumers->begin(topic, who);
+      key_ = consumers->begin(topic, who, holder_);
     }
     Poll(const Poll&) = delete;
     ~Poll() {
       if (const auto consumers = consumers_.lock()) (*consumers)->end(topic_, key_, deliveries_);
     }
+    const HolderPtr& holder() const { return holder_; }
     void delivered(std::uint64_t messages) { deliveries_ = messages; }
 
    private:
     std::weak_ptr<Consumers*> consumers_;
     const Incarnation topic_;
     std::uint64_t key_ = 0;
+    HolderPtr holder_;
     std::uint64_t deliveries_ = 0;
   };
 
@@ -57,7 +59,7 @@ class Consumers {
   virtual Task<ConsumerList> list(Incarnation topic) = 0;
 
  private:
-  virtual std::uint64_t begin(Incarnation topic, const Poller& who) = 0;
+  virtual std::uint64_t begin(Incarnation topic, const Poller& who, HolderPtr& holder) = 0;
   virtual void end(Incarnation topic, std::uint64_t key, std::uint64_t deliveries) = 0;
 
   // A poll may outlive this object.

@@ -25,6 +25,9 @@ struct PeekRequest {
   bool one_partition = false;  // only that of `from`
   std::uint32_t limit = 100;
   std::optional<MessageState> state = {};
+  MessageFilter filter = {};
+  // Counts the causes of the messages for up to this long, and lists none. Needs feature level 13.
+  std::optional<std::chrono::milliseconds> counts_for = {};
 };
 
 using PlacedRecord = std::pair<PartitionId, PeekedRecord>;
@@ -33,6 +36,8 @@ struct PeekedMessages {
   std::vector<PlacedRecord> messages;
   std::optional<PeekPlace> next;
   std::vector<std::pair<PartitionId, std::string>> unavailable;  // with the reason
+  std::uint64_t examined = 0;  // unsettled messages, by a filter or a count
+  CauseCounts counts = {};
 };
 
 struct PurgeRequest {
@@ -63,6 +68,14 @@ struct RedriveRequest {
   std::uint64_t rate = 0;
   std::string user = {};
   std::vector<MessageId> ids = {};  // at most kSearchIdsMax
+  MessageFilter filter = {};        // not together with ids; needs feature level 13
+};
+
+// What a redrive would do now.
+struct RedrivePreview {
+  RedriveOrder order;
+  std::uint64_t movable = 0;  // of the order's total: ready, and with a target that exists
+  bool complete = true;       // the count has covered every message
 };
 
 // Names all unsettled messages that have the id. If there is one at the given place, the rest of
@@ -85,6 +98,9 @@ class Queues {
   // Errors: not_found, invalid_argument, conflict, and those of Proposer::propose.
   virtual Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
                                               RedriveRequest request) = 0;
+  // Changes nothing, and needs feature level 13. It returns within about 20 seconds.
+  virtual Task<Result<RedrivePreview>> preview_redrive(metastore::TopicRowPtr topic,
+                                                       RedriveRequest request) = 0;
   virtual Task<Result<Redrive>> cancel_redrive(metastore::TopicRowPtr topic, RaftIndex id) = 0;
 
   // These need feature level 12. They fail with not_found only if the topic or the message is

@@ -41,6 +41,8 @@ class Service final : public messages::Queues {
                                             messages::PurgeRequest request) override;
   Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
                                       messages::RedriveRequest request) override;
+  Task<Result<messages::RedrivePreview>> preview_redrive(metastore::TopicRowPtr topic,
+                                                         messages::RedriveRequest request) override;
   Task<Result<Redrive>> cancel_redrive(metastore::TopicRowPtr topic, RaftIndex id) override;
   Task<Result<messages::PlacedRecord>> find(metastore::TopicRowPtr topic,
                                             messages::MessageName name) override;
@@ -66,11 +68,16 @@ class Service final : public messages::Queues {
   Result<void> check_reachable(const std::string& node) const;
   // Waits briefly if the error only means that the partition is changing its owner.
   Task<bool> may_retry(const Error& error, Deadline until);
+
+  // This is in peek.cpp.
   Task<Result<PeekPage>> peek_partition(const Topic& topic, PartitionId partition, PeekRange range);
 
   Task<Result<std::uint64_t>> wait_span_of(const Topic& topic, PartitionId partition);
   Task<Result<ExpiringCount>> expiring_at_owner(const Topic& topic, wire::ExpiringCall call);
   Task<Result<ExpiringCount>> expiring_in(const Topic& topic, wire::ExpiringCall call);
+
+  // These are in redrives.cpp.
+  Task<Result<RedriveOrder>> order_of(const Topic& topic, messages::RedriveRequest request);
   // These fill in the order's total, ends and partitions that are left out.
   Task<Result<void>> cover_backlog(const Topic& topic, RedriveOrder& order);
   Task<Result<void>> cover_ids(const Topic& topic, std::vector<MessageId> ids, RedriveOrder& order);

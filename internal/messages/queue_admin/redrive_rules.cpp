@@ -35,6 +35,11 @@ Result<const Topic*> find_redrive_target(const metastore::State& state, const Re
   if (origins.empty()) return bad_input("the message does not record its source: name a target");
   const DeadLetterOrigin& last = origins.back();
   if (const Topic* source = find_incarnation(state, last.topic, last.incarnation)) return source;
+  if (last.incarnation == Incarnation(0)) {
+    return Error(Errc::gone,
+                 cat("it was restored while its source ", last.topic,
+                     " did not exist, or by a user who may not produce to it: name a target"));
+  }
   return Error(Errc::gone, cat("its source ", last.topic, " was deleted: name a target"));
 }
 

@@ -52,7 +52,8 @@ struct Redriver::Step {
   std::optional<Offset> cut_at = {};  // the first record that was read but not examined
 
   // In an ordered topic, a skipped message keeps the later ones of its key with it. One that was
-  // refused or not named does not. In doubt, one that an earlier step has left counts as skipped.
+  // refused or not selected does not. In doubt, one that an earlier step has left counts as
+  // skipped.
   bool may_pass(Offset offset) const {
     if (offset >= redrive.next || redrive.tally.skipped == 0) return true;
     return !redrive.order.ids.empty() && !left.contains(offset);
@@ -129,6 +130,7 @@ Task<Result<void>> Redriver::take_step(Step& step) {
 
   const bool rate_limited = uses_.rates && uses_.rates->limited() && !redrive.order.user.empty();
   PeekRange range{redrive.next, step.looks_ahead ? kRedriveBatchMax : redrive_batch_size(redrive)};
+  range.filter = redrive.order.filter;
   if (rate_limited) {
     co_await wait_for_rate_limits(step);
     range.bytes_max = kRateLimitedBatchBytes;

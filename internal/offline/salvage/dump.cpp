@@ -185,6 +185,8 @@ class Dumper {
                .number("deliveries", lease.deliveries)
                .number("length_ms", lease.length_ms));
     }
+    for (const delivery::Rejection& nack : decoded.state.reasons)
+      emit(line("nack").number("offset", nack.offset.value()).text("reason", nack.reason));
     for (const delivery::StoredDue& due : decoded.state.dues) {
       emit(
           line("rescheduled")

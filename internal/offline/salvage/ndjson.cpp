@@ -4,6 +4,7 @@
 
 #include "internal/core/model/message.h"
 #include "internal/messages/formats/header_formats.h"
+#include "internal/messages/formats/message_json.h"
 #include "internal/offline/salvage/identity.h"
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
@@ -70,10 +71,17 @@ Result<std::string> batch_line(const Record& record, UnixMillis now) {
   }
   write_value(line, record.payload);
   if (!record.id.empty()) line.member("id", narad::to_string(record.id));
-  if (const auto headers = decode_attributes(record.attributes).headers; !headers.empty()) {
+  const MessageAttributes attributes = decode_attributes(record.attributes);
+  if (!attributes.headers.empty()) {
     std::string object;
-    formats::append_json_headers(object, headers);
+    formats::append_json_headers(object, attributes.headers);
     line.key("headers").raw(object);
+  }
+  if (!attributes.origins.empty()) {
+    line.key("dead_letter").begin_array();
+    for (const DeadLetterOrigin& origin : attributes.origins)
+      line.raw(formats::dead_letter_json(origin));
+    line.end_array();
   }
   if (const auto delay = delay_left(record, now); delay.count() > 0)
     line.member("delay_ms", delay.count());

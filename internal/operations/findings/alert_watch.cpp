@@ -416,6 +416,15 @@ const Kind* kind_of_alert(std::string_view name) {
   return rule == kAlertRules.end() ? nullptr : &rule->kind;
 }
 
+bool is_about_topics(std::string_view alert) {
+  constexpr std::string_view kAlerts[] = {
+      "NaradConsumersBehind", "NaradMessagesExpiredUnacked", "NaradRecordsUnreadable",
+      "NaradNewDeadLetters",  "NaradDeadLettersBlocked",     "NaradTopicFull",
+      "NaradFanoutBehind",    "NaradDelayedMessagesLate",    "NaradFanoutDroppedRecords",
+      "NaradUploadsBehind"};
+  return std::ranges::count(kAlerts, alert) > 0;
+}
+
 std::string_view check_of_alert(std::string_view name) {
   if (const Kind* kind = kind_of_alert(name)) return kind->check;
   for (const auto& [alert, check] : kChecksOfOtherAlerts) {

@@ -20,6 +20,8 @@ std::string_view alert_rules();
 
 // Returns the finding for an alert that AlertWatch evaluates, and otherwise null.
 const Kind* kind_of_alert(std::string_view name);
+// Whether the subjects of that alert are the names of topics.
+bool is_about_topics(std::string_view alert);
 // Returns the check that reports the condition of an alert, or "" if there is no such alert.
 std::string_view check_of_alert(std::string_view name);
 

@@ -99,8 +99,13 @@ void check_reports(const MemberFacts& member, Collector& out) {
   }
   for (const std::string& alert : member.alerts) {
     // A later release may report an alert that this one does not know.
-    const Kind* kind = kind_of_alert(std::string_view(alert).substr(0, alert.find(':')));
-    out.add(kind != nullptr ? *kind : kOtherTrouble, cat(member.id, ": ", alert));
+    const std::string_view name = std::string_view(alert).substr(0, alert.find(':'));
+    const Kind* kind = kind_of_alert(name);
+    const std::string_view subject =
+        std::string_view(alert).substr(std::min(alert.size(), name.size() + 2));
+    out.add(kind != nullptr ? *kind : kOtherTrouble,
+            is_about_topics(name) && !subject.empty() ? cat(subject, ": ", name, " on ", member.id)
+                                                      : cat(member.id, ": ", alert));
   }
 }
 

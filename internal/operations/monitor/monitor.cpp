@@ -164,7 +164,7 @@ Monitor::Monitor(Env& env, Parts parts, Options options)
       data_(parts.partitions.data()),
       interval_(options_.scraped ? kInterval : kIntervalWithoutHttp),
       tracker_(env, parts.metastore, parts.partitions),
-      consumers_(env, data_.identity().node_id, parts.metastore, parts.peers),
+      consumers_(env, data_.identity().node_id, parts.metastore, parts.partitions, parts.peers),
       queries_(env, data_.identity().node_id, parts.metastore, tracker_, consumers_.table(),
                parts.peers),
       tasks_(env) {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "internal/core/model/attributes.h"
 #include "internal/core/model/clock_setback.h"
 #include "internal/storage/delivery/delivery_state.h"
 #include "internal/storage/delivery/fair/fair_selector.h"
@@ -161,6 +162,11 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
   DeliveryState& me = *state;
   me.counters.state_unreadable_total = report.unreadable.size() + (history.problem.empty() ? 0 : 1);
   resume_leases(me, result.value().leases);
+  for (const auto& [offset, ago_ms] : history.ended_ms_ago) {
+    const auto ago =
+        std::min<std::uint64_t>(ago_ms, static_cast<std::uint64_t>(kMessageDelayMax.count()));
+    if (offset < hwm) me.table.note_ended_wait(offset, read.mono - std::chrono::milliseconds(ago));
+  }
   std::shared_ptr<Delivery> out(new Delivery(std::move(state)));
   me.tasks.spawn("delivery: save", me.acks.run());
   me.tasks.spawn("delivery: save counts", me.history.run());
@@ -395,12 +401,18 @@ std::optional<Offset> Delivery::first_due() {
   return retained < bounds.hwm ? std::optional(retained) : std::nullopt;
 }
 
-std::optional<Offset> Delivery::first_ready() {
+LongestDue Delivery::longest_due(bool only_ready) {
   DeliveryState& me = *state_;
   me.table.expire(me.now());
   const LogBounds bounds = me.source->bounds();
-  const std::optional<Offset> first = me.table.lowest_free(bounds.hwm);
-  return first && *first < bounds.oldest ? first_due() : first;
+  if (me.table.has_ended_waits()) return me.table.longest_due(bounds, only_ready);
+  const std::optional<Offset> first = only_ready ? me.table.lowest_free(bounds.hwm) : first_due();
+  return {first && *first < bounds.oldest ? first_due() : first, std::nullopt};
+}
+
+std::vector<SeenConsumer> Delivery::holders() {
+  state_->table.expire(state_->now());
+  return state_->table.holders().list(state_->now());
 }
 
 void Delivery::expire_below(Offset end) {
@@ -481,6 +493,7 @@ DeliveryStats Delivery::stats() {
   out.dropped = me.table.dropped_below(std::min(bounds.oldest, bounds.hwm));
   if (me.fair_selector != nullptr) out.unscanned = me.fair_selector->unscanned();
   out.dropped_total = me.table.dropped_total();
+  out.failed_total = me.table.failures_total();
   out.write_failures_total = me.acks.failures();
   out.unsaved_acks = me.acks.unsaved_acks();
   return out;

@@ -74,8 +74,9 @@ struct DeliveryConfig {
   bool replicated = false;  // see LeaseJournal::Options
   // Returns whether the formats of feature level 13 may be written. Empty: they may not.
   std::function<bool()> stores_all_leases;
-  std::shared_ptr<PaddingBudget> padding;     // for the journal of leases; may be null
-  std::shared_ptr<MemoryBudget> fair_memory;  // null: no limit
+  std::shared_ptr<PaddingBudget> padding;       // for the journal of leases; may be null
+  std::shared_ptr<MemoryBudget> fair_memory;    // null: no limit
+  std::shared_ptr<MemoryBudget> reason_memory;  // for the reasons of nacks; likewise
   // These two count only if it is ordered.
   Nanos visibility = std::chrono::seconds(30);  // the topic's
   std::shared_ptr<MemoryBudget> key_memory;     // null: no limit
@@ -96,6 +97,7 @@ struct ConsumeOptions {
   // Receives the leases that the next owner may have even if this call fails. May be null.
   std::vector<Lease>* stranded = nullptr;
   FairTerms fair;  // count only in a fair partition
+  HolderPtr holder;
 };
 
 // An observer reads keys only while that needs neither the object store nor scarce memory.
@@ -109,6 +111,7 @@ struct LeasedRecord {
   std::uint32_t deliveries = 1;               // so far, including this one
   std::optional<std::string> rejection = {};  // of an exhausted record: the consumer's reason
   std::uint32_t uncounted = 0;                // earlier receives that were no deliveries
+  std::string nack_reason = {};               // the last one, of an exhausted record
 };
 
 struct ConsumeResult {
@@ -138,6 +141,7 @@ struct DeliveryStats {
   std::uint64_t acked_total = 0;
   std::uint64_t extended_total = 0;
   std::uint64_t nacked_total = 0;
+  std::uint64_t failed_total = 0;            // nacks, rejects and expiries
   std::uint64_t dead_lettered_total = 0;     // not included in acked_total
   std::uint64_t discarded_total = 0;         // by purges and by change()
   std::uint64_t corrupt_skipped_total = 0;   // unreadable records skipped (data loss)
@@ -222,6 +226,9 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   void rewrite();
   // Lists unsettled records without leasing them. Errors: those of the source.
   Task<Result<PeekPage>> peek(PeekRange range);
+  // Like peek(), for a range that is_search(). It examines a bounded number of records, and ends
+  // after about half a second. Each read takes one of the `turns`.
+  Task<Result<PeekPage>> search(PeekRange range, Turns& turns);
   // Like peek(), by id. A result has the id that clients see. The call ends after about a second,
   // and `next` then says where to go on. Each read takes one of the `turns`.
   Task<Result<PeekPage>> search(IdSearch search, Turns& turns);
@@ -242,8 +249,13 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   void note_due_time(Offset offset, UnixMillis due);
   // Returns the oldest retained record that is neither settled nor delayed.
   std::optional<Offset> first_due();
-  // The same for the records that are also neither leased nor exhausted.
-  std::optional<Offset> first_ready();
+  // Looks at those records, or only at the ones that are also neither leased nor exhausted.
+  LongestDue longest_due(bool only_ready);
+  // Learns the delays of the last records before the opening, which a crash or a failover may have
+  // kept from being stored. It goes on where the last call ended, and is cheap once it is done.
+  Task<void> read_last_due_times(Deadline deadline);
+  // Returns the consumers that hold leases, or have ended some lately.
+  std::vector<SeenConsumer> holders();
   // Drops the records below `end`, as if retention had deleted them. REQUIRES (proof): it may.
   void expire_below(Offset end);
   // Returns true if a consumer is known to have acked the record.

@@ -111,6 +111,7 @@ Result<std::uint64_t> Delivery::change(const MessageChange& change) {
       ++changed;
       if (!change.carried) ++me.counters.discarded_total;
       me.acks.add({offset, offset.next()}, 1);
+      me.reasons.erase({offset, offset.next()});
     }
     if (journals) me.stored_leases->note_changed(offset);
   }

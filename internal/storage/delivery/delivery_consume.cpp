@@ -42,6 +42,7 @@ Task<Result<void>> go_back_to_hwm(DeliveryState& me) {
   if (me.stored_leases->journal().is_in_use()) me.stored_leases->journal().rewrite();
   me.ahead.clear();
   me.ids = {};
+  me.reasons.erase({hwm, Offset(UINT64_MAX)});
   me.acks.rewrite();
   me.note_change();
   co_return co_await me.acks.flush();
@@ -165,7 +166,7 @@ ReserveOutcome ConsumeCall::select() {
   next_ = 0;
   me_.caps = options_.caps;  // another call may have changed them meanwhile
   me_.offer();               // count new records first, because their leases would hide them
-  me_.table.lease_for(options_.call);
+  me_.table.lease_for(options_.call, options_.holder);
   const ReserveOutcome outcome =
       options_.exhausted
           ? me_.table.reserve_exhausted(me_.now(), me_.source->bounds(), options_.visibility,
@@ -201,6 +202,7 @@ void ConsumeCall::hand_out(StoredRecord record) {
           options_.exhausted ? me_.table.rejection(lease.offset) : nullptr) {
     out_.records.back().rejection = *reason;
   }
+  if (options_.exhausted) out_.records.back().nack_reason = me_.reasons.find(lease.offset);
   ++next_;
 }
 

@@ -55,6 +55,11 @@ Task<Result<Offset>> read_due_times(DeliveryState& me, Offset from) {
 
 void DeliveryState::complete(PeekedRecord& found, StoredRecord record) {
   found.record = std::move(record);
+  if (stored_leases->is_extended()) {
+    found.reason = reason_of(found.record.offset);
+  } else {
+    found.holder = nullptr;  // an older node could not read it
+  }
   const std::optional<Nanos> due = wait_of(found.record);
   if (found.state != MessageState::ready) return;
   if (!due) {
@@ -64,6 +69,38 @@ void DeliveryState::complete(PeekedRecord& found, StoredRecord record) {
   }
   found.state = MessageState::delayed;
   found.wait_ms = static_cast<std::uint64_t>((*due - now()) / std::chrono::milliseconds(1));
+}
+
+Task<void> Delivery::read_last_due_times(Deadline deadline) {
+  // Followers get the stored delays within seconds.
+  constexpr std::int64_t kUnstoredMs = 60'000;
+  auto self = shared_from_this();
+  DeliveryState& me = *state_;
+  while (!me.closing && !deadline.passed(me.env)) {
+    const LogBounds bounds = me.source->bounds();
+    const Offset end = std::min(me.last_due_times_from, bounds.hwm);
+    const Offset known =
+        std::max({me.due_times_read, me.table.fresh(), bounds.oldest, bounds.local});
+    if (end <= known) break;
+    const Offset begin(end.value() -
+                       std::min<std::uint64_t>(end.minus(known), kDueTimesBatchRecords));
+    UnixMillis first(INT64_MAX), last(0);
+    for (Offset at = begin; at < end;) {
+      const auto batch = co_await me.source->read(at, static_cast<std::uint32_t>(end.minus(at)),
+                                                  kDueTimesBatchBytes);
+      if (!batch || batch.value().next <= at || me.closing) co_return;
+      for (const StoredRecord& record : batch.value().records) {
+        me.note_due_time(record);
+        first = std::min(first, record.commit_time);
+        last = std::max(last, record.commit_time);
+      }
+      at = batch.value().next;
+    }
+    me.offer_and_arm();
+    if (!me.last_committed_at) me.last_committed_at = last;
+    me.last_due_times_from = first < me.last_committed_at->plus(-kUnstoredMs) ? Offset(0) : begin;
+    co_await yield(me.env);
+  }
 }
 
 Task<Result<PeekPage>> Delivery::peek(PeekRange range) {

@@ -100,9 +100,12 @@ SettleStatus DeliveryState::settle(const Settlement& how, Lease lease, Nanos vis
       break;
     case SettleMode::nack:
       status = table.nack(at, lease, how.delay);
-      if (status == SettleStatus::done) ++counters.nacked_total;
+      if (status != SettleStatus::done) break;
+      ++counters.nacked_total;
+      if (!how.reason.empty()) reasons.put(lease.offset, how.reason);
       break;
     case SettleMode::release:
+      if (how.delay) return table.snooze(at, lease, at + *how.delay);
       // A node releases what it could not pass on, but a repeat may have reached the client.
       if (committed_leases == nullptr || !committed_leases->was_repeated(lease.offset))
         status = table.pass(at, lease);
@@ -115,11 +118,18 @@ SettleStatus DeliveryState::settle(const Settlement& how, Lease lease, Nanos vis
 }
 
 void DeliveryState::note_settled(OffsetRun records, std::uint64_t count) {
+  if (!reasons.empty()) reasons.erase(records);
   note_change();
   acks.add(records, count);
 }
 
+std::string_view DeliveryState::reason_of(Offset offset) const {
+  const std::string* rejection = table.rejection(offset);
+  return rejection != nullptr && !rejection->empty() ? *rejection : reasons.find(offset);
+}
+
 void DeliveryState::note_positions() {
+  reasons.erase({Offset(0), table.frontier()});
   note_change();
   acks.note_unsaved();
 }
@@ -160,6 +170,7 @@ void DeliveryState::log_dropped() {
   const std::uint64_t dropped = table.dropped_total() - dropped_total;
   if (dropped == 0) return;
   dropped_total = table.dropped_total();
+  reasons.erase({Offset(0), table.frontier()});
   // Operator: Raise the topic's retention, or consume faster. After a restore, the backup may
   // instead have [lacked its oldest segments](operate/fsck.md).
   NARAD_LOG_WARN(env.log, "retention deleted records that no consumer had acked",

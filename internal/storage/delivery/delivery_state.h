@@ -10,6 +10,7 @@
 #include "internal/storage/delivery/delivery.h"
 #include "internal/storage/delivery/history_writer.h"
 #include "internal/storage/delivery/leases.h"
+#include "internal/storage/delivery/nack_reasons.h"
 #include "internal/storage/delivery/ordered/committed_leases.h"
 #include "internal/storage/delivery/selector.h"
 #include "pkg/async/timeout.h"
@@ -40,6 +41,7 @@ struct DeliveryState {
   FairSelector* fair_selector = nullptr;  // the same, once the topic has been fair
   const Nanos opened_at = env.clock.mono();
   bool opened_with_deliveries = false;
+  NackReasons reasons{config.reason_memory};
 
   // Storing.
   AckWriter acks;
@@ -54,8 +56,10 @@ struct DeliveryState {
   ReadAhead ahead{config.read_ahead};
   Mutex read_lock{env};
   IdIndex ids;
-  Offset due_times_read{0};   // the table has been told the due times of the records below it
-  std::set<Offset> fetching;  // from the object store, for consumers
+  Offset due_times_read{0};  // the table has been told the due times of the records below it
+  Offset last_due_times_from = source->bounds().hwm;  // likewise, from it up to the opening
+  std::optional<UnixMillis> last_committed_at;        // before the opening, once it has been read
+  std::set<Offset> fetching;                          // from the object store, for consumers
   Event fetch_ended{env};
 
   // Waking.
@@ -114,6 +118,8 @@ struct DeliveryState {
   std::optional<Nanos> wait_of(const StoredRecord& record);
   // Tells the table that due time.
   void note_due_time(const StoredRecord& record);
+  // Returns the reason of the record's reject, or else of its last nack.
+  std::string_view reason_of(Offset offset) const;
   // Adds the content to what the table has said about the record.
   void complete(PeekedRecord& found, StoredRecord record);
 };

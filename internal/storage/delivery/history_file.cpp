@@ -9,11 +9,13 @@ namespace narad::delivery {
 namespace {
 
 // Subtracts the time since the file was written. A clock that went back never lengthens a wait.
-void shorten_waits(DeliveryHistory& history, UnixMillis written_at, UnixMillis now) {
-  if (now <= written_at) return;
+void shorten_waits(LoadedHistory& loaded, UnixMillis now) {
   const std::uint64_t passed_ms =
-      static_cast<std::uint64_t>(now.value()) - static_cast<std::uint64_t>(written_at.value());
-  for (DeliveryCount& count : history.counts) {
+      static_cast<std::uint64_t>(std::max(now, loaded.written_at).value()) -
+      static_cast<std::uint64_t>(loaded.written_at.value());
+  for (DeliveryCount& count : loaded.history.counts) {
+    if (count.wait_ms <= passed_ms && (count.deliveries > 0 || count.rescheduled))
+      loaded.ended_ms_ago.emplace_back(count.offset, passed_ms - count.wait_ms);
     count.wait_ms -= std::min(count.wait_ms, passed_ms);
   }
 }
@@ -48,7 +50,7 @@ Result<LoadedHistory> read_history(FileSystem& fs, const std::string& directory,
   }
   out.history = std::move(decoded.history);
   out.written_at = decoded.written_at;
-  shorten_waits(out.history, decoded.written_at, now);
+  shorten_waits(out, now);
   return out;
 }
 

@@ -5,6 +5,7 @@
 // "frontier" is the lowest offset that is not settled.
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -58,7 +59,8 @@ struct DeliveryCount {
   friend bool operator==(const DeliveryCount&, const DeliveryCount&) = default;
 };
 
-// A record that a consumer has sent to the dead-letter topic, and that is not there yet.
+// A record that a consumer has sent to the dead-letter topic, and that is not there yet. The
+// journal of leases also has one for each nack with a reason.
 struct Rejection {
   Offset offset{0};
   std::string reason;
@@ -112,6 +114,7 @@ struct LeaseMarks {
   bool doubtful = false;
   // An earlier record of its key and batch has failed, so neither its nack nor its expiry counts.
   bool excused = false;
+  std::uint16_t holder = 0;  // a HolderNumber
 };
 
 // The leases that no client has seen: all those of the `calls`, and the listed ones.
@@ -139,8 +142,17 @@ std::string_view to_string(ReserveOutcome outcome);
 
 enum class SettleStatus : std::uint8_t {
   done,
-  stale,    // no live lease of that nonce (410)
-  refused,  // a reject while kRejectionsMax records wait; the lease is still live
+  stale,  // no live lease of that nonce (410)
+  // A reject while kRejectionsMax records wait, or a snooze while kDelayedMessagesMax do. The lease
+  // is still live.
+  refused,
+};
+
+// The records that have been due for longest.
+struct LongestDue {
+  // The lowest one that has not waited for a backoff or a new due time. Its age is in the record.
+  std::optional<Offset> record;
+  std::optional<Nanos> since;  // the earliest end of such a wait
 };
 
 enum class RescheduleStatus : std::uint8_t { done, settled, leased, exhausted, too_many };

@@ -144,7 +144,7 @@ void LeaseTable::follow(Nanos now, LogBounds bounds) {
 ReserveOutcome LeaseTable::check_caps(LogBounds bounds, LeaseCaps caps, Allowance& allowed) {
   if (in_flight() >= caps.in_flight_max) return ReserveOutcome::cap;
   if (frontier_ >= bounds.hwm) return ReserveOutcome::empty;
-  if (caps.in_flight_max == 1 && retries_.backing_off() > 0) return ReserveOutcome::keeping_order;
+  if (caps.in_flight_max == 1 && has_returned_wait()) return ReserveOutcome::keeping_order;
   allowed = {caps.in_flight_max - in_flight(), caps.in_flight_max == 1};
   const std::optional<Offset> lowest = lowest_free(bounds.hwm);
   if (ahead_full(caps)) {
@@ -155,6 +155,18 @@ ReserveOutcome LeaseTable::check_caps(LogBounds bounds, LeaseCaps caps, Allowanc
   }
   if (!lowest) return ReserveOutcome::all_reserved;
   return too_many_wait(*lowest) ? ReserveOutcome::too_many_wait : ReserveOutcome::leased;
+}
+
+bool LeaseTable::has_returned_wait() const {
+  if (retries_.backing_off() > 0) return true;
+  // A snoozed record may have no delivery. With one lease at a time, few are unsettled at once.
+  constexpr int kRecordsMax = 64;
+  auto it = uncounted_.begin();
+  for (int n = 0; retries_.delayed() > 0 && n < kRecordsMax && it != uncounted_.end(); ++n, ++it) {
+    if (is_rescheduled(it->first) && retries_.find(it->first).value_or(RetryIndex::Entry()).due)
+      return true;
+  }
+  return false;
 }
 
 bool LeaseTable::too_many_wait(Offset offset) const {
@@ -207,7 +219,10 @@ void LeaseTable::hold(Offset offset, Nanos expiry, std::uint32_t deliveries,
                       std::vector<Lease>& out) {
   const LeaseNonce nonce = next_nonce_;
   next_nonce_ = next_nonce_.next();
-  const bool fresh = leases_.emplace(offset, Held{nonce, expiry, deliveries, {call_}}).second;
+  if (!holder_) holder_ = holders_.intern(now_, next_holder_);
+  const LeaseMarks marks{.call = call_, .holder = *holder_};
+  holders_.add_lease(marks.holder);
+  const bool fresh = leases_.emplace(offset, Held{nonce, expiry, deliveries, marks}).second;
   NARAD_ASSERT(fresh);
   push_slot(Slot{expiry, offset, nonce});
   out.push_back(Lease{offset, nonce, deliveries});
@@ -225,6 +240,7 @@ SettleStatus LeaseTable::ack(Nanos now, Lease lease) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
   const bool dead_letter = it->second.deliveries == 0;
+  holders_.count(now, it->second.marks.holder, Holders::Ending::ack);
   erase_lease(it);
   note_acked(lease.offset);
   if (dead_letter) {
@@ -244,6 +260,7 @@ void LeaseTable::note_acked(Offset offset) {
   if (offset >= excused_end_) ++counted_acks_;
   if (!rescheduled_.empty()) rescheduled_.erase(offset);
   if (!uncounted_.empty()) uncounted_.erase(offset);
+  if (!ended_waits_.empty()) ended_waits_.erase(offset);
   if (offset == frontier_) {
     frontier_ = frontier_.next();
     absorb();
@@ -269,15 +286,18 @@ bool LeaseTable::discard(Nanos now, Offset offset) {
   return true;
 }
 
+bool LeaseTable::may_reschedule(Offset offset, bool starts_to_wait) const {
+  return (!starts_to_wait || retries_.delayed() + exhausted_.size() < kDelayedMessagesMax) &&
+         (is_rescheduled(offset) || rescheduled_.size() < kDelayedMessagesMax);
+}
+
 RescheduleStatus LeaseTable::reschedule(Nanos now, Offset offset, Nanos due) {
   expire(now);
   if (is_settled(offset)) return RescheduleStatus::settled;
   if (exhausted_.contains(offset)) return RescheduleStatus::exhausted;
   if (leases_.contains(offset)) return RescheduleStatus::leased;
-  const bool starts_to_wait = due > now && !is_waiting(offset);
-  if ((starts_to_wait && retries_.delayed() + exhausted_.size() >= kDelayedMessagesMax) ||
-      (!is_rescheduled(offset) && rescheduled_.size() >= kDelayedMessagesMax))
-    return RescheduleStatus::too_many;
+  if (!may_reschedule(offset, due > now && !is_waiting(offset))) return RescheduleStatus::too_many;
+  if (due <= now && is_waiting(offset)) ended_waits_[offset] = now;
   const std::uint32_t deliveries = stored_deliveries(offset);
   withdraw({offset, offset.next()});
   put_back(offset, deliveries, due > now ? std::optional(due) : std::nullopt);
@@ -295,12 +315,16 @@ SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
   }
   // A forced reschedule has taken the record from its holder.
   if (is_rescheduled(offset) && uncounted(offset) > 0 && !last.ran_out) return SettleStatus::stale;
+  LeaseMarks marks;
+  const auto expired = std::find_if(expired_.rbegin(), expired_.rend(),
+                                    [&](const Expired& one) { return one.lease == lease; });
+  if (expired != expired_.rend()) marks.holder = holders_.intern(now, expired->holder);
   if (!last.ran_out && uncounted(offset) > 0) {
     const auto is_excused = [&](const Expired& one) { return one.lease == lease && !one.counted; };
     if (expired_.remove_if(is_excused) > 0) set_uncounted(offset, uncounted(offset) - 1);
   }
   // A lease that ran out was counted as a failure, and now continues.
-  resume({offset, lease.nonce, last.deliveries + (last.ran_out ? 0 : 1)}, now + visibility);
+  resume({offset, lease.nonce, last.deliveries + (last.ran_out ? 0 : 1)}, now + visibility, marks);
   ++history_version_;
   return SettleStatus::done;
 }
@@ -356,6 +380,14 @@ SettleStatus LeaseTable::pass(Nanos now, Lease lease) {
     returned_.erase(record);
     returned_.insert(record, Returned::Kind::repeated);
   }
+  return SettleStatus::done;
+}
+
+SettleStatus LeaseTable::snooze(Nanos now, Lease lease, Nanos due) {
+  if (!is_live(now, lease)) return SettleStatus::stale;
+  if (due > now && !may_reschedule(lease.offset, true)) return SettleStatus::refused;
+  (void)pass(now, lease);
+  if (due > now) (void)reschedule(now, lease.offset, due);
   return SettleStatus::done;
 }
 
@@ -419,6 +451,7 @@ void LeaseTable::erase_lease(Leases::iterator it) {
     --stored_leases_;
     outdated_.push_back(it->first);
   }
+  holders_.remove_lease(it->second.marks.holder);
   leases_.erase(it);
 }
 
@@ -430,8 +463,10 @@ void LeaseTable::give_back(Leases::iterator it, Nanos at, std::optional<Nanos> d
                        (it->second.marks.excused || (ran_out && it->second.marks.doubtful) ||
                         (is_behind_ && is_behind_(offset)));
   if (excused) set_uncounted(offset, uncounted(offset) + 1);
+  const LeaseMarks marks = it->second.marks;
   if (consumer && ran_out)
-    note_expired({{offset, it->second.nonce}, it->second.marks.call, !excused});
+    note_expired({{offset, it->second.nonce}, marks.call, !excused, holders_.find(marks.holder)});
+  holders_.count(at, marks.holder, ran_out ? Holders::Ending::expiry : Holders::Ending::nack);
   const std::uint32_t deliveries =
       consumer ? it->second.deliveries - (excused ? 1 : 0) : stored_deliveries(offset);
   const Nanos wait =
@@ -441,6 +476,7 @@ void LeaseTable::give_back(Leases::iterator it, Nanos at, std::optional<Nanos> d
            consumer && wait > Nanos(0) ? std::optional(at + wait) : std::nullopt,
            consumer && ran_out && !excused);
   if (!consumer) return;
+  ++failures_total_;
   ++history_version_;
   if (is_exhausted(offset, deliveries)) ++exhausted_total_;
 }
@@ -478,6 +514,8 @@ void LeaseTable::absorb() {
   lost_.erase({Offset(0), frontier_});
   if (!rescheduled_.empty()) rescheduled_.erase({Offset(0), frontier_});
   if (!uncounted_.empty()) uncounted_.erase(uncounted_.begin(), uncounted_.lower_bound(frontier_));
+  if (!ended_waits_.empty())
+    ended_waits_.erase(ended_waits_.begin(), ended_waits_.lower_bound(frontier_));
   while (!expired_.empty() && expired_.front().lease.offset < frontier_) expired_.pop_front();
   fresh_ = std::max(fresh_, frontier_);
 }
@@ -553,6 +591,7 @@ std::uint64_t LeaseTable::mark_lost(OffsetRun range, Offset hwm) {
 // ---- time and the log's bounds ------------------------------------------------------------
 
 std::uint64_t LeaseTable::expire(Nanos now) {
+  now_ = now;
   std::uint64_t expired = 0;
   while (!suspended_at_ && !slots_.empty() && slots_.front().expiry <= now) {
     std::pop_heap(slots_.begin(), slots_.end(), Later{});
@@ -563,8 +602,12 @@ std::uint64_t LeaseTable::expire(Nanos now) {
     ++expired;
   }
   if (expired > 0) compact_slots();
-  while (const std::optional<Offset> due = retries_.pop_due(now)) {
+  for (Nanos ended = retries_.next_due().value_or(now);
+       const std::optional<Offset> due = retries_.pop_due(now);
+       ended = retries_.next_due().value_or(now)) {
     report(Change::other, *due);
+    // The end of a first delay is in the record.
+    if (stored_deliveries(*due) > 0 || is_rescheduled(*due)) ended_waits_[*due] = ended;
     if (*due < fresh_)
       returned_.insert({*due, due->next()}, Returned::after(stored_deliveries(*due)));
   }
@@ -652,6 +695,7 @@ bool LeaseTable::clamp(Offset hwm) {
   not_acked_.erase(beyond);
   rescheduled_.erase(beyond);
   uncounted_.erase(uncounted_.lower_bound(hwm), uncounted_.end());
+  ended_waits_.erase(ended_waits_.lower_bound(hwm), ended_waits_.end());
   expired_.clear();
   ++history_version_;
   compact_slots();

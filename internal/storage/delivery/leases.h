@@ -17,6 +17,7 @@
 #include <vector>
 
 #include <functional>
+#include "internal/storage/delivery/holders.h"
 #include "internal/storage/delivery/offset_set.h"
 #include "internal/storage/delivery/retry_index.h"
 #include "internal/storage/delivery/returned.h"
@@ -91,6 +92,8 @@ class LeaseTable {
   SettleStatus release(Nanos now, Lease lease);
   // The same at a consumer's request. The record takes turns with those that came back.
   SettleStatus pass(Nanos now, Lease lease);
+  // Like pass(), followed by reschedule().
+  SettleStatus snooze(Nanos now, Lease lease, Nanos due);
   // Like release(), for a record that proved not to be due before `due`.
   SettleStatus postpone(Nanos now, Lease lease, Nanos due);
   // Delays a fresh record until `due`. Does nothing for any other, or if too many records wait.
@@ -178,6 +181,10 @@ class LeaseTable {
   std::uint64_t history_version() const { return history_version_; }
   std::uint64_t exhausted_total() const { return exhausted_total_; }
   std::uint64_t dead_lettered_total() const { return dead_lettered_total_; }
+  // Counts the nacks, rejects and expiries of consumers' leases.
+  std::uint64_t failures_total() const { return failures_total_; }
+  Holders& holders() { return holders_; }
+  const Holders& holders() const { return holders_; }
   std::uint64_t acked_ahead() const { return acked_.size(); }
   std::uint64_t lost_ahead() const { return lost_.size(); }
   // Returns the number of unsettled records in [frontier, oldest), which retention deleted before
@@ -195,6 +202,12 @@ class LeaseTable {
   std::optional<Offset> lowest_free(Offset hwm);
   // Returns the lowest record that is neither settled nor delayed.
   std::optional<Offset> first_due(Offset hwm);
+  // Looks at the records within the bounds that are due, or only at the ready ones. It is
+  // approximate if very many have waited. REQUIRES: expire() was called.
+  LongestDue longest_due(LogBounds bounds, bool only_ready) const;
+  // Tells it when the wait of a restored record has ended.
+  void note_ended_wait(Offset offset, Nanos at) { ended_waits_[offset] = at; }
+  bool has_ended_waits() const { return !ended_waits_.empty(); }
   // Returns the first offset from `at` on that is not settled.
   Offset next_unsettled(Offset at) const;
   // Describes a record without its content. REQUIRES: it is not settled; expire(now) was called.
@@ -234,8 +247,12 @@ class LeaseTable {
   };
   // Returns the record's lease, if a consumer holds it.
   std::optional<HeldLease> held(Offset offset) const;
-  // The leases from now on belong to that call.
-  void lease_for(std::uint64_t call) { call_ = call; }
+  // The leases from now on belong to that call and that holder, which may be null.
+  void lease_for(std::uint64_t call, const HolderPtr& holder = nullptr) {
+    call_ = call;
+    next_holder_ = holder;
+    holder_.reset();
+  }
   // REQUIRES of both: a consumer holds the record.
   void mark_stored(Offset offset);
   void forbid_revoking(Offset offset) { leases_.at(offset).marks.call = kIrrevocable; }
@@ -276,6 +293,7 @@ class LeaseTable {
     Lease lease;
     std::uint64_t call;
     bool counted;  // as a delivery
+    HolderPtr holder;
   };
   // An entry of the expiry heap. Extending or settling a lease leaves its old slot in the heap, so
   // a slot is valid only if its nonce and expiry match the lease.
@@ -306,6 +324,9 @@ class LeaseTable {
   std::optional<Offset> first_fresh(Offset hwm);
   // Returns true if leasing this free record could let the waiting records grow without bound.
   bool too_many_wait(Offset offset) const;
+  // Whether a record that a consumer has had waits for its next delivery.
+  bool has_returned_wait() const;
+  bool may_reschedule(Offset offset, bool starts_to_wait) const;
   std::uint32_t stored_deliveries(Offset offset) const {
     return retries_.find(offset).value_or(RetryIndex::Entry()).deliveries;
   }
@@ -369,6 +390,13 @@ class LeaseTable {
   std::uint64_t exhausted_leases_ = 0;
   std::uint64_t stored_leases_ = 0;
   std::uint64_t call_ = kUnnamedCall;
+  Holders holders_;
+  HolderPtr next_holder_;
+  std::optional<HolderNumber> holder_;  // of `next_holder_`, once it has got a lease
+  Nanos now_{0};                        // of the last expire()
+  // When the last backoff, snooze or rescheduled wait of a record has ended.
+  absl::btree_map<Offset, Nanos> ended_waits_;  // may include settled records
+  std::uint64_t failures_total_ = 0;
   std::vector<Offset> outdated_;
   std::list<Expired> expired_;  // the latest, in order
   std::optional<Nanos> suspended_at_;

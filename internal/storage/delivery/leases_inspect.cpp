@@ -132,6 +132,7 @@ PeekedRecord LeaseTable::describe(Nanos now, Offset offset) const {
   } else if (const auto held = leases_.find(offset); held != leases_.end()) {
     out.state = MessageState::leased;
     out.deliveries = held->second.deliveries;
+    out.holder = holders_.find(held->second.marks.holder);
     until = now + time_left(now, held->second.expiry);
   } else if (entry.due) {
     out.state = MessageState::delayed;
@@ -153,6 +154,31 @@ OffsetSet LeaseTable::untouched_in(OffsetRun range) const {
   }
   retries_.for_each(range, [&](Offset offset, RetryIndex::Entry) { untouched.erase(offset); });
   return untouched;
+}
+
+LongestDue LeaseTable::longest_due(LogBounds bounds, bool only_ready) const {
+  constexpr int kStepsMax = 20'000;
+  const auto counts = [&](Offset offset) {
+    if (only_ready) return !is_waiting(offset) && !leases_.contains(offset);
+    return !retries_.find(offset).value_or(RetryIndex::Entry()).due;
+  };
+  LongestDue out;
+  auto wait = ended_waits_.lower_bound(bounds.oldest);
+  for (int step = 0; step < kStepsMax && wait != ended_waits_.end(); ++step, ++wait) {
+    if (!is_settled(wait->first) && counts(wait->first))
+      out.since = std::min(wait->second, out.since.value_or(wait->second));
+  }
+  Offset at = next_unsettled(bounds.oldest);
+  for (int step = 0; step < 2 * kStepsMax && at < bounds.hwm; ++step) {
+    if (counts(at) && !ended_waits_.contains(at)) {
+      out.record = at;
+      break;
+    }
+    // Behind many that have waited, the records that were never delivered are the likely ones.
+    const Offset next = step == kStepsMax ? std::max(at.next(), fresh_) : at.next();
+    at = next_unsettled(retries_.delayed_end(next));
+  }
+  return out;
 }
 
 std::optional<Offset> LeaseTable::first_due(Offset hwm) {

@@ -36,6 +36,8 @@ bool LeaseTable::resume(Lease lease, Nanos expiry, LeaseMarks marks) {
   forget({offset, offset.next()});
   const std::uint32_t deliveries = std::min(lease.deliveries, RetryIndex::kDeliveriesMax);
   leases_.emplace(offset, Held{lease.nonce, expiry, deliveries, marks});
+  holders_.add_lease(marks.holder);
+  holder_.reset();  // its number may have gone to this lease's holder
   if (marks.stored) ++stored_leases_;
   push_slot(Slot{expiry, offset, lease.nonce});
   report(TableChange::Kind::resumed, offset);
@@ -76,7 +78,7 @@ void LeaseTable::resume_expiry(Nanos now) {
 
 void LeaseTable::note_expired(Expired lease) {
   if (expired_.size() == kExpiredLeasesMax) expired_.pop_front();
-  expired_.push_back(lease);
+  expired_.push_back(std::move(lease));
 }
 
 void LeaseTable::revoke(Nanos now, const Revocation& unseen) {

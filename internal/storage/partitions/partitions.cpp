@@ -612,6 +612,7 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
   config.replicated = row.replicated();
   config.key_memory = key_memory_;
   config.fair_memory = fair_memory_;
+  config.reason_memory = reason_memory_;
   config.padding = padding_;
   config.may_store_history = [this] {
     return metastore_.view()->feature_level >= kClientsFeatureLevel;

@@ -72,6 +72,9 @@ bool uses_tiering(const Command& command) {
 
 std::uint64_t level_apart_from_settings(const Command& command) {
   if (is_one_of<RememberDeletion>(command)) return kMachineFaultsFeatureLevel;
+  if (const auto* redrive = std::get_if<StartRedrive>(&command);
+      redrive != nullptr && !redrive->order.filter.empty())
+    return kCausesFeatureLevel;
   const auto* member = std::get_if<RegisterMember>(&command);
   if (member != nullptr && member->outlived != RaftIndex(0)) return kPartialFailuresFeatureLevel;
   if (uses_fair_queue_features(command)) return kFairQueueFeatureLevel;

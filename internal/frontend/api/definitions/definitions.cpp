@@ -30,22 +30,6 @@ constexpr std::size_t kEntryBytesMax = metastore::kTopicSchemaBytesMax + (1 << 2
 constexpr json::Dialect kEntryFields{.wrong_kind = "expected {wanted}",
                                      .not_integer = "expected a whole number"};
 
-// The objects that hold a topic's annotations, with the prefix of their names.
-constexpr std::pair<std::string_view, std::string_view> kAnnotationGroups[] = {
-    {"sqs_attributes", kQueueAttributePrefix}, {"tags", "tag:"}};
-
-void write_annotations(json::Writer& w, const Annotations& annotations) {
-  for (const auto& [group, prefix] : kAnnotationGroups) {
-    bool begun = false;
-    for (const Annotation& annotation : annotations) {
-      if (!annotation.name.starts_with(prefix)) continue;
-      if (!std::exchange(begun, true)) w.key(group).begin_object();
-      w.member(std::string_view(annotation.name).substr(prefix.size()), annotation.value);
-    }
-    if (begun) w.end_object();
-  }
-}
-
 void write_topic_definition(json::Writer& w, const metastore::State& state,
                             const metastore::TopicRow& row,
                             decltype(Options::check_queue_attribute) check) {

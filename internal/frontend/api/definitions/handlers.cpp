@@ -93,6 +93,7 @@ Task<http::Response> import_definitions(Context& context, http::Request request)
       co_await importer.run(wanted.value(), Deadline::after(context.env, kImportTimeMax));
   const std::string made = counted(importer.report().changes.size(), "change");
   call.target = cat("definitions (", made, ")");
+  call.details = importer.report().changes;
   if (done) co_return import_response(importer.report(), false);
   co_return fail_operation(
       context, call, "import",

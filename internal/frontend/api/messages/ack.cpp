@@ -98,6 +98,8 @@ http::Response refuse_single(LogSink& log, SettleMode mode, const Error& error) 
 
 // Returns the feature level that the owner needs for this, if the cluster is below it.
 std::optional<std::uint64_t> level_lacking(const Context& context, const Settlement& how) {
+  if (how.snoozes() && context.broker.view()->feature_level < kCausesFeatureLevel)
+    return kCausesFeatureLevel;
   const bool needs_clients_level = how.delay || how.mode == SettleMode::release;
   if (!needs_clients_level && !how.needs_queue_level()) return std::nullopt;
   const std::uint64_t level = how.needs_queue_level() ? kQueueFeatureLevel : kClientsFeatureLevel;
@@ -108,6 +110,16 @@ std::optional<std::uint64_t> level_lacking(const Context& context, const Settlem
 // So an ordered topic settles only live leases.
 void drop_late_if_ordered(const Topic& topic, Settlement& how) {
   if (topic.ordering.ordered) how.late = false;
+}
+
+// An earlier release ignored the reason of a nack, so the nack must work without the feature level.
+void drop_unknown_reason(const Context& context, const http::Request& request, Settlement& how) {
+  if (how.mode != SettleMode::nack || how.reason.empty() ||
+      context.broker.view()->feature_level >= kCausesFeatureLevel)
+    return;
+  how.reason.clear();
+  std::string& ignored = call_of(request).ignored_parameters;
+  ignored += ignored.empty() ? "reason" : ", reason";
 }
 
 // Returns the end of a lease that is extended from now on, or nullopt for any other mode.
@@ -207,6 +219,7 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
   drop_late_if_ordered(row->topic, batch.how);
+  drop_unknown_reason(context, request, batch.how);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, batch.how);
   HandleList list;
   list.handles.reserve(batch.handles.size());
@@ -293,6 +306,7 @@ Task<http::Response> ack(Context& context, http::Request request) {
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
   drop_late_if_ordered(row->topic, how);
+  drop_unknown_reason(context, request, how);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, how);
   auto settled =
       co_await context.broker.settle(name, row->topic.incarnation, query.value().handle, how);

@@ -3,6 +3,7 @@
 #include <utility>
 #include "internal/core/model/fairness.h"
 #include "internal/core/model/ordering.h"
+#include "internal/frontend/api/messages/origins.h"
 #include "internal/frontend/api/options.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/rfc3339.h"
@@ -52,7 +53,7 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   const json::Value object = document.value().root();
   if (!object.is(json::Kind::object)) return bad_input("invalid json: expected an object");
   std::optional<json::Value> key, key_base64, value, value_base64, headers, delay_ms, deliver_at,
-      id, deduplication_id, priority;
+      id, deduplication_id, priority, dead_letter;
   for (std::size_t i = 0; i < object.size(); ++i) {
     const json::Member m = object.member(i);
     const auto is = [&m](std::string_view name) { return http::equal_ignoring_case(m.name, name); };
@@ -66,6 +67,7 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
                                               : is("id")               ? &id
                                               : is("deduplication_id") ? &deduplication_id
                                               : is("priority")         ? &priority
+                                              : is("dead_letter")      ? &dead_letter
                                                                        : nullptr;
     if (field == nullptr) return unknown_field(m.name);
     if (*field && (*field)->raw() != m.value.raw()) return repeated_field(m.name);
@@ -95,6 +97,9 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
         std::pair(ExtraField::priority, priority)}) {
     if (!given) continue;
     NARAD_TRY(read_extra_field(field, *given, record));
+  }
+  if (dead_letter && !dead_letter->is(json::Kind::null)) {
+    NARAD_TRY(record.origins, parse_origins(*dead_letter));
   }
   return record;
 }
@@ -139,7 +144,7 @@ Error array_instead_of_lines() {
 
 // Whitespace is not counted, and one byte of a string may be written as a six-byte escape.
 Result<void> check_json_size(std::string_view json) {
-  constexpr std::size_t kEnvelopeBytes = 256 + 16 * kHeadersMax;
+  constexpr std::size_t kEnvelopeBytes = 256 + 16 * kHeadersMax + 128 * kOriginsOfMessageMax;
   if (json.size() <= kMessageBytesMax) return ok();
   std::size_t structure = 0, text = 0;
   bool in_string = false, escaped = false;

@@ -19,7 +19,7 @@
 // the payload's JSON text, byte for byte, so a string keeps its quotes.
 //
 // Both JSON formats also take `headers`, `id`, `deduplication_id`, `priority`, and `delay_ms` or
-// `deliver_at`.
+// `deliver_at`. NDJSON also takes `dead_letter` (origins.h).
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -50,18 +50,21 @@ struct BatchRecord {
   std::optional<std::uint64_t> partition{};  // json only; not yet checked against the topic
   MessageHeaders headers = {};
   std::optional<std::chrono::milliseconds> delay = {};
-  MessageId id = {};                          // empty: the node makes one
-  std::optional<UnixMillis> deliver_at = {};  // the handler derives `delay` from it
-  std::string deduplication_id = {};          // empty: the id serves
-  bool id_is_new = false;                     // this node has made it
-  bool chosen_key = false;                    // see MessageAttributes
+  MessageId id = {};                           // empty: the node makes one
+  std::optional<UnixMillis> deliver_at = {};   // the handler derives `delay` from it
+  std::string deduplication_id = {};           // empty: the id serves
+  bool id_is_new = false;                      // this node has made it
+  bool chosen_key = false;                     // see MessageAttributes
+  std::vector<DeadLetterOrigin> origins = {};  // ndjson only
   // What accept() has learned from a topic with a deduplication window.
   bool duplicate = false;
   Offset offset{0};
 
   bool is_delayed() const { return delay && delay->count() > 0; }
   bool has_large_headers() const { return bytes_of(headers) > kHeadersBytesMax; }
-  bool needs_queue_level() const { return !headers.empty() || is_delayed() || !id.empty(); }
+  bool needs_queue_level() const {
+    return !headers.empty() || is_delayed() || !id.empty() || !origins.empty();
+  }
 };
 
 // Fails with too_large if the text cannot be a valid record. Call it before parsing, because the

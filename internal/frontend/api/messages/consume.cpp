@@ -305,6 +305,7 @@ Task<http::Response> consume(Context& context, http::Request request) {
   wanted.limits = &limits;
   messages::Consumers::Poll poll(context.options.consumers, row->topic.incarnation,
                                  poller_of(request, security::name_of(call_of(request).caller)));
+  wanted.holder = poll.holder();
   auto found = co_await context.broker.consume(std::move(wanted));
   if (!found) co_return finished(fail(log, "consume", found.error()), query, acks);
   std::vector<LeasedMessage>& messages = found.value();

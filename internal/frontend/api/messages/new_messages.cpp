@@ -24,10 +24,11 @@ void fill(Message& message, const Topic& topic, BatchRecord& record, UnixMillis 
   message.accepted_at = now;
   message.id = record.id;
   if (record.headers.empty() && !record.is_delayed() && record.deduplication_id.empty() &&
-      !record.chosen_key)
+      !record.chosen_key && record.origins.empty())
     return;
   MessageAttributes attributes{std::move(record.headers)};
   attributes.deduplication_id = record.deduplication_id;
+  attributes.origins = record.origins;
   attributes.chosen_key = record.chosen_key;
   // `now` is rounded down, and a message must not be early.
   if (record.is_delayed())

@@ -4,6 +4,7 @@
 
 #include "internal/frontend/api/messages/batch.h"
 #include "internal/frontend/api/messages/destination.h"
+#include "internal/frontend/api/messages/origins.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
@@ -191,6 +192,7 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
   if (!valid) co_return fail(log, "produce", valid.error());
   if (const auto added = apply_priority(request, *records); !added)
     co_return fail(log, "produce", added.error());
+  bind_origins(*context.broker.view(), call_of(request).caller, *records);
   if (const auto level = level_lacking(to.value(), *records)) {
     if (auto refusal = co_await require_level(context, to.value(), *level))
       co_return std::move(*refusal);

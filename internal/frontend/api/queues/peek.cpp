@@ -3,28 +3,34 @@
 #include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/status.h"
 #include "internal/messages/formats/message_json.h"
+#include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
 
 std::string peeked_body(const Topic& topic, const messages::PeekedMessages& found,
-                        formats::MessageFormat format, UnixMillis now) {
+                        formats::MessageFormat format, bool is_search, UnixMillis now) {
   json::Writer w;
   w.begin_object().key("messages").begin_array();
   for (const messages::PlacedRecord& each : found.messages)
     w.raw(peeked_json(topic, each, format, now));
   w.end_array();
-  w.member("next_page_token",
-           found.next ? cat(found.next->partition, ':', found.next->offset) : "");
-  w.key("unavailable_partitions").begin_array();
-  for (const auto& [partition, error] : found.unavailable) {
-    w.begin_object().member("partition", partition).member("error", error).end_object();
-  }
-  return w.end_array().end_object().take() + '\n';
+  if (is_search) w.member("examined", found.examined);
+  write_page_end(w, found);
+  return w.end_object().take() + '\n';
 }
 
 }  // namespace
+
+void write_page_end(json::Writer& w, const messages::PeekedMessages& page) {
+  w.member("next_page_token", page.next ? cat(page.next->partition, ':', page.next->offset) : "");
+  w.key("unavailable_partitions").begin_array();
+  for (const auto& [partition, error] : page.unavailable) {
+    w.begin_object().member("partition", partition).member("error", error).end_object();
+  }
+  w.end_array();
+}
 
 std::string peeked_json(const Topic& topic, const messages::PlacedRecord& found,
                         formats::MessageFormat format, UnixMillis now) {
@@ -38,6 +44,14 @@ std::string peeked_json(const Topic& topic, const messages::PlacedRecord& found,
   if (peeked.state == MessageState::leased) text += cat(R"(,"lease_expires_at_ms":)", until);
   if (peeked.state == MessageState::delayed) text += cat(R"(,"ready_at_ms":)", until);
   if (peeked.behind_key) text += R"(,"behind_key":true)";
+  if (!peeked.reason.empty()) text += cat(R"(,"reason":)", json::quote(peeked.reason));
+  if (const HolderPtr& who = peeked.holder) {
+    json::Writer w;
+    w.begin_object().member("user", who->user).member("client", who->client);
+    w.member("address", who->address)
+        .member("api", std::string_view(who->uses_sqs ? "sqs" : "native"));
+    text += cat(R"(,"holder":)", w.end_object().take());
+  }
   return text + '}';
 }
 
@@ -54,13 +68,16 @@ Task<http::Response> peek(Context& context, http::Request request) {
 
   const InFlightLimit::Permit permit(context.consumes, request, query.limit);
   if (!permit.granted()) co_return context.consumes.refusal();
-  const messages::PeekRequest wanted{
-      {partition.value(), query.offset}, query.one_partition, query.limit, query.state};
+  const messages::PeekRequest wanted{{partition.value(), query.offset},
+                                     query.one_partition,
+                                     query.limit,
+                                     query.state,
+                                     query.filter};
   const auto found = co_await context.options.queues->peek(row.value(), wanted);
   if (!found) co_return fail(log, "peek", found.error());
   const UnixMillis now = context.env.clock.wall_millis();
-  http::Response response =
-      http::json_response(200, peeked_body(topic, found.value(), {.base64 = query.base64}, now));
+  http::Response response = http::json_response(
+      200, peeked_body(topic, found.value(), {.base64 = query.base64}, !query.filter.empty(), now));
   response.no_store = true;
   co_return response;
 }

@@ -3,6 +3,8 @@
 #include "internal/frontend/api/routes.h"
 #include "internal/messages/formats/message_json.h"
 #include "internal/messages/interface/queues.h"
+#include "pkg/base/text.h"
+#include "pkg/json/writer.h"
 
 namespace narad::api {
 
@@ -16,6 +18,13 @@ inline Result<metastore::TopicRowPtr> find_queue(Context& context, const http::R
     return Error(Errc::unavailable, "this node does not serve peeks, purges and redrives");
   }
   return row;
+}
+
+// Adds next_page_token and unavailable_partitions to an open object.
+void write_page_end(json::Writer& w, const messages::PeekedMessages& page);
+// Returns a rate as a JSON number for each second.
+inline std::string format_rate(std::uint64_t per_ks) {
+  return cat(per_ks / 1000, '.', per_ks / 100 % 10, per_ks / 10 % 10, per_ks % 10);
 }
 
 // Returns the JSON object of a message with its state.

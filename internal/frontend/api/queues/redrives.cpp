@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "internal/core/model/names.h"
+#include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/status.h"
 #include "pkg/base/words.h"
@@ -28,6 +29,49 @@ Result<std::vector<MessageId>> parse_redrive_ids(std::string text) {
   return ids;
 }
 
+// Likewise, a filter must have a condition, and none may be empty or null.
+Result<MessageFilter> parse_redrive_filter(std::string text) {
+  NARAD_TRY(const auto document, json::parse_body(std::move(text)));
+  const json::Value object = document.root();
+  const Error useless = bad_input(
+      "filter must be an object with texts for key, source, reason, contains or cause; leave it "
+      "out to move all messages");
+  if (!object.is(json::Kind::object) || object.size() == 0) return useless;
+  for (std::size_t i = 0; i < object.size(); ++i) {
+    if (!object.member(i).value.is(json::Kind::string)) return useless;
+  }
+  FilterFields fields;
+  json::Decoder d(object, "filter");
+  d.field("key", fields.key).field("source", fields.source).field("reason", fields.reason);
+  d.field("contains", fields.contains).field("cause", fields.cause);
+  NARAD_TRY(d.finish());
+  return resolve_filter(fields);
+}
+
+std::string filter_json(const MessageFilter& filter) {
+  json::Writer w;
+  w.begin_object();
+  if (!filter.key.empty()) w.member("key", filter.key);
+  if (!filter.source.empty()) w.member("source", filter.source);
+  if (!filter.reason.empty()) w.member("reason", filter.reason);
+  if (!filter.contains.empty()) w.member("contains", filter.contains);
+  if (filter.cause != 0) w.member("cause", to_hex16(filter.cause));
+  return w.end_object().take();
+}
+
+std::vector<std::string> audit_details(const messages::RedriveRequest& request) {
+  std::vector<std::string> details;
+  if (!request.filter.empty()) details.push_back(cat("filter ", filter_json(request.filter)));
+  if (request.count != 0) details.push_back(cat("count ", request.count));
+  if (request.rate != 0) details.push_back(cat("rate ", request.rate));
+  constexpr std::size_t kIdsOfDetail = 25;  // they stay within its limit
+  for (std::size_t i = 0; i < request.ids.size(); ++i) {
+    if (i % kIdsOfDetail == 0) details.emplace_back("ids");
+    details.back() += cat(' ', to_string(request.ids[i]));
+  }
+  return details;
+}
+
 Result<messages::RedriveRequest> parse_redrive_request(std::string body) {
   messages::RedriveRequest out;
   if (body.empty()) return out;
@@ -35,9 +79,14 @@ Result<messages::RedriveRequest> parse_redrive_request(std::string body) {
   NARAD_TRY(const auto document, json::parse_body(std::move(body)));
   std::optional<std::string> to;
   json::Decoder d(document.root());
-  std::optional<std::string> ids;
-  d.field("to", to).field("count", count).field("rate", rate).raw("ids", ids);
+  std::optional<std::string> ids, filter;
+  d.field("to", to).field("count", count).field("rate", rate);
+  d.raw("ids", ids).raw("filter", filter);
   NARAD_TRY(d.finish());
+  if (ids && filter) return bad_input("give either ids or filter");
+  if (filter) {
+    NARAD_TRY(out.filter, parse_redrive_filter(std::move(*filter)));
+  }
   if (ids) {
     NARAD_TRY(out.ids, parse_redrive_ids(std::move(*ids)));
   }
@@ -72,6 +121,7 @@ void write_redrive(json::Writer& w, const metastore::State& state, const std::st
   if (!r.order.to.empty()) w.member("to", r.order.to);
   if (r.order.count != 0) w.member("count", r.order.count);
   if (r.order.rate != 0) w.member("rate", r.order.rate);
+  if (!r.order.filter.empty()) w.key("filter").raw(filter_json(r.order.filter));
   if (!r.order.user.empty()) w.member("user", r.order.user);
   w.member("started_at_ms", r.order.started_at).member("total", r.order.total);
   w.member("moved", r.tally.moved)
@@ -105,6 +155,17 @@ http::Response redrive_response(Context& context, int status, const std::string&
   return http::json_response(status, w.take() + '\n');
 }
 
+http::Response preview_response(const std::string& topic, const messages::RedrivePreview& preview) {
+  json::Writer w;
+  w.begin_object().member("topic", topic).member("dry_run", true);
+  w.member("total", preview.order.total).member("movable", preview.movable);
+  w.member("complete", preview.complete).key("unavailable_partitions").begin_array();
+  for (const std::uint32_t partition : preview.order.unavailable) w.value(partition);
+  w.end_array().key("missing_ids").begin_array();
+  for (const std::string& id : preview.order.missing_ids) w.value(id);
+  return http::json_response(200, w.end_array().end_object().take() + '\n');
+}
+
 Result<RaftIndex> redrive_id_of(const http::Request& request) {
   const auto id = parse_number<std::int64_t>(request.match.param("id"));
   if (!id || *id < 1) return bad_input("the id of a redrive is a positive integer");
@@ -117,10 +178,13 @@ Task<http::Response> start_redrive(Context& context, http::Request request) {
   LogSink& log = context.env.log;
   auto wanted = parse_redrive_request(std::move(request.body));
   if (!wanted) co_return fail(log, "redrive", wanted.error());
+  const Result<bool> dry_run = parse_switch(http::Query(request.query()), "dry_run");
+  if (!dry_run) co_return fail(log, "redrive", dry_run.error());
   const auto row = find_queue(context, request);
   if (!row) co_return fail(log, "redrive", row.error());
   const std::string& name = row.value()->topic.name;
   const Call& call = call_of(request);
+  call.details = audit_details(wanted.value());
   if (const std::string& to = wanted.value().to; !to.empty()) {
     call.target = cat(name, " to ", to);
     if (!security::may(call.caller, GrantAction::produce, to)) {
@@ -133,9 +197,23 @@ Task<http::Response> start_redrive(Context& context, http::Request request) {
     if (auto refusal = co_await refuse_below_level(context, kOneMessageFeatureLevel))
       co_return std::move(*refusal);
   }
+  if (dry_run.value()) call.target = cat(call.target.empty() ? name : call.target, " (dry run)");
+  if ((dry_run.value() || !wanted.value().filter.empty()) &&
+      context.broker.view()->feature_level < kCausesFeatureLevel) {
+    if (auto refusal = co_await refuse_below_level(context, kCausesFeatureLevel))
+      co_return std::move(*refusal);
+  }
   wanted.value().user = security::name_of(call.caller);
+  if (dry_run.value()) {
+    const auto preview =
+        co_await context.options.queues->preview_redrive(row.value(), wanted.value());
+    co_return preview ? preview_response(name, preview.value())
+                      : fail(log, "redrive", preview.error());
+  }
   const auto started = co_await context.options.queues->start_redrive(row.value(), wanted.value());
   if (!started) co_return fail_operation(context, call, "redrive", started.error());
+  call.details.push_back(
+      cat("redrive ", started.value().id, " of ", counted(started.value().order.total, "message")));
   co_return redrive_response(context, 202, name, started.value());
 }
 

@@ -7,6 +7,7 @@
 #include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/cluster/findings.h"
 #include "internal/frontend/api/query_fields.h"
+#include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "pkg/http/ascii.h"
@@ -63,10 +64,6 @@ bool is_unattended(const Topic& topic, const messages::TopicBacklog& backlog) {
          std::chrono::milliseconds(backlog.ready_age_ms) > kConsumerMemory;
 }
 
-std::string format_rate(std::uint64_t per_ks) {
-  return cat(per_ks / 1000, '.', per_ks / 100 % 10, per_ks / 10 % 10, per_ks % 10);
-}
-
 // Writes the members that are present only if the topic needs attention.
 void write_risks(json::Writer& w, const findings::QueueFacts& risks) {
   if (risks.partitions_at_ack_limit > 0)
@@ -111,6 +108,10 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
     // Earlier releases report none.
     if (state.feature_level >= kFreeingFeatureLevel)
       w.member("finished_bytes", backlog.finished_bytes);
+    if (state.feature_level >= kCausesFeatureLevel) {
+      w.key("failed_per_second").raw(format_rate(backlog.failed_per_ks));
+      w.key("dead_lettered_per_second").raw(format_rate(backlog.dead_lettered_per_ks));
+    }
     write_risks(w, risks_of(state, rows[i]->topic, backlog, now));
     w.end_object();
   }

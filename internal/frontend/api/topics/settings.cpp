@@ -163,6 +163,27 @@ std::string setting_json(const TopicSetting& setting, const TopicValue& value) {
   }
 }
 
+std::vector<std::string> describe_patch(const Topic& topic, const metastore::TopicPatch& patch) {
+  std::vector<std::string> changes;
+  for (const TopicSetting& setting : topic_settings()) {
+    const std::optional<TopicValue> wanted = setting.field.get(patch);
+    if (!wanted) continue;
+    const TopicValue current = setting.field.get(topic).value_or(TopicValue());
+    changes.push_back(cat(setting.name, ' ', setting_json(setting, current), " to ",
+                          setting_json(setting, *wanted)));
+  }
+  const auto add_annotation = [&](const std::string& name, const std::string& wanted) {
+    const auto old = std::ranges::find(topic.annotations, name, &Annotation::name);
+    changes.push_back(cat(json::quote(name), ' ',
+                          old == topic.annotations.end() ? "null" : json::quote(old->value), " to ",
+                          wanted));
+  };
+  for (const Annotation& one : patch.annotations.set)
+    add_annotation(one.name, json::quote(one.value));
+  for (const std::string& name : patch.annotations.removed) add_annotation(name, "null");
+  return changes;
+}
+
 void write_settings(json::Writer& w, const Topic& topic, std::span<const TopicSetting> settings) {
   for (const TopicSetting& setting : settings) {
     w.key(setting.name).raw(setting_json(setting, setting.field.get(topic).value_or(TopicValue())));
@@ -190,6 +211,18 @@ void write_keep_acked_in_effect(json::Writer& w, const Topic& topic) {
   if (!ms) return;
   w.member("keep_acked_ms", *ms);
   if (topic.keep_acked == kKeepAckedAsRetention) w.member("keep_acked_follows_retention", true);
+}
+
+void write_annotations(json::Writer& w, const Annotations& annotations) {
+  for (const auto& [group, prefix] : kAnnotationGroups) {
+    bool begun = false;
+    for (const Annotation& annotation : annotations) {
+      if (!annotation.name.starts_with(prefix)) continue;
+      if (!std::exchange(begun, true)) w.key(group).begin_object();
+      w.member(std::string_view(annotation.name).substr(prefix.size()), annotation.value);
+    }
+    if (begun) w.end_object();
+  }
 }
 
 }  // namespace narad::api

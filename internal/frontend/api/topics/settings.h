@@ -51,6 +51,9 @@ Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& default
 
 // Returns the value as JSON, in the form that read_setting() takes.
 std::string setting_json(const TopicSetting& setting, const metastore::TopicValue& value);
+// Returns a text such as "retention_ms 86400000 to 3600000" for each setting, tag and attribute
+// that the patch names.
+std::vector<std::string> describe_patch(const Topic& topic, const metastore::TopicPatch& patch);
 // Add members to an open object. The second function leaves out the settings that are zero.
 void write_settings(json::Writer& w, const Topic& topic, std::span<const TopicSetting> settings);
 void write_settings_in_use(json::Writer& w, const Topic& topic,
@@ -58,6 +61,11 @@ void write_settings_in_use(json::Writer& w, const Topic& topic,
 // Adds those with which a topic object ends: deduplication, and the appended settings. The caller
 // writes keep_acked_ms, which differs between a response and a file.
 void write_last_settings(json::Writer& w, const Topic& topic);
+// The objects that hold a topic's annotations, with the prefix of their names.
+inline constexpr std::pair<std::string_view, std::string_view> kAnnotationGroups[] = {
+    {"sqs_attributes", kQueueAttributePrefix}, {"tags", "tag:"}};
+// Adds those of these objects that are not empty.
+void write_annotations(json::Writer& w, const Annotations& annotations);
 // Adds keep_acked_ms as a response shows it: as a number, and only if it has an effect.
 void write_keep_acked_in_effect(json::Writer& w, const Topic& topic);
 

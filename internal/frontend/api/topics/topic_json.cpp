@@ -208,6 +208,7 @@ std::string topic_body(const metastore::State& state, const metastore::TopicRow&
   json::Writer w;
   w.begin_object();
   write_fields(w, row.topic);
+  write_annotations(w, row.topic.annotations);
   w.member("schema_version", row.schemas.size());
   // Versions that earlier releases stored still have their white space.
   if (const auto* s = row.schema()) w.key("schema").raw(json::compact(s->text).value_or("null"));

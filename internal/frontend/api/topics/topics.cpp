@@ -9,6 +9,7 @@
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/api/topics/retry_settings.h"
 #include "internal/frontend/api/topics/schema_routes.h"
+#include "internal/frontend/api/topics/settings.h"
 #include "internal/frontend/api/topics/shorter_retention.h"
 #include "internal/frontend/api/topics/topic_json.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -314,6 +315,11 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
   const metastore::TopicRowPtr old = before->topics.get(name);
   if (old == nullptr) co_return topic_not_found_response();
+  call.details = describe_patch(old->topic, change.settings);
+  if (change.growth.partitions)
+    call.details.push_back(
+        cat("partitions ", old->topic.partitions, " to ", *change.growth.partitions));
+  if (schema) call.details.push_back(cat("schema after version ", old->schemas.size()));
   const std::uint32_t factor =
       change.settings.replication_factor.value_or(old->topic.replication_factor);
   if (change.settings.min_in_sync > factor) {

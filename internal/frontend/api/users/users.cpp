@@ -9,6 +9,17 @@
 namespace narad::api {
 namespace {
 
+// Returns a text such as "produce:a,b consume:a".
+std::string grants_text(const std::vector<Grant>& grants) {
+  std::string text;
+  for (const Grant& grant : grants) {
+    text += cat(text.empty() ? "" : " ", to_string(grant.action));
+    for (const std::string& pattern : grant.patterns)
+      text += cat(&pattern == grant.patterns.data() ? ':' : ',', pattern);
+  }
+  return cat('[', text, ']');
+}
+
 http::Response only_root(const security::Caller& caller) {
   return forbidden(cat("user ", security::name_of(caller),
                        " is not root, and only root can assign admin grants"));
@@ -76,6 +87,8 @@ Task<http::Response> set_user_grants(Context& context, http::Request request) {
     const metastore::UserPtr user = found.value();
     if (user == nullptr) co_return user_not_found();
     if (user->root) co_return forbidden("the root user needs no grants");
+    call_of(request).details = {
+        cat("grants ", grants_text(user->grants), " to ", grants_text(grants.value()))};
     auto changed = co_await context.security.set_grants(user, grants.value());
     if (changed) {
       http::Response response = http::json_response(200, user_body(changed.value()));

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "internal/frontend/api/gate.h"
 #include "internal/frontend/api/status.h"
+#include "internal/frontend/api/topics/settings.h"
 #include "internal/frontend/sqs/names.h"
 
 namespace narad::sqs {
@@ -79,6 +81,7 @@ Task<Result<metastore::TopicRowPtr>> current_queue(const Call& call, std::string
 }
 
 Task<Reply> change_queue(Call& call, metastore::TopicPatch patch) {
+  api::call_of(call.request).details = api::describe_patch(call.topic(), patch);
   NARAD_CO_TRY(co_await call.context.broker.alter_topic(call.topic().name, std::move(patch)));
   co_return empty_reply();
 }

@@ -108,6 +108,7 @@ Task<Reply> receive_message(Call& call) {
   messages::Poller who = api::poller_of(call.request, security::name_of(call.caller()));
   who.uses_sqs = true;
   messages::Consumers::Poll poll(context.options.consumers, call.topic().incarnation, who);
+  receive.consume.holder = poll.holder();
   NARAD_CO_TRY(LeasedMessages messages, co_await lease_messages(call, receive.consume));
   if (messages.empty())
     co_return reply_without_messages(call.topic(), receive.consume.wait, limits);

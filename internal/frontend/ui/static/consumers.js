@@ -1,6 +1,6 @@
 // The consumers of one topic.
 import {h} from './dom.js';
-import {count, seconds} from './format.js';
+import {count, rounded, seconds} from './format.js';
 import {badge, empty, muted, note, section, table, unanswered} from './widgets.js';
 
 /** @param {Page} page @param {Source<Consumers>} source */
@@ -15,6 +15,16 @@ export function consumersSection({now}, source) {
     {title: 'Waiting polls', class: 'number', cell: c => count(c.waiting_polls)},
     {title: 'Deliveries', class: 'number', cell: c => count(c.deliveries)},
   ];
+  /** @type {(rate: number | undefined) => Content} */
+  const perSecond = rate => (rate ? rounded(rate) : muted('0'));
+  /** @type {Column<Consumer>[]} */
+  const leaseColumns = [
+    {title: 'Holds', class: 'number', cell: c => count(c.in_flight || 0)},
+    {title: 'Acks/s', class: 'number', cell: c => perSecond(c.acks_per_second)},
+    {title: 'Nacks/s', class: 'number', cell: c => perSecond(c.nacks_per_second)},
+    {title: 'Expiries/s', class: 'number', cell: c => perSecond(c.expiries_per_second)},
+  ];
+  if (source.data && source.data.consumers.some(c => c.in_flight !== undefined)) columns.push(...leaseColumns);
   return section({id: 'consumers', title: 'Consumers', what: 'the consumers', source}, data => [
     unanswered('consumers', data.unavailable_nodes),
     data.consumers.length === 0

@@ -17,6 +17,8 @@ export const FIGURES = {
   oldest: {title: 'Oldest ready', of: readyAge, text: seconds},
   produced: {title: 'Produced/s', of: s => s.produced_per_second, text: rounded, recent: true},
   settled: {title: 'Settled/s', of: s => s.settled_per_second, text: rounded, recent: true},
+  failed: {title: 'Failed/s', of: s => s.failed_per_second, text: rounded},
+  dead: {title: 'Dead letters/s', of: s => s.dead_lettered_per_second, text: rounded},
   consumers: {title: 'Consumers', of: s => s.consumers, text: count, fromAllNodes: true},
   size: {title: 'Size', of: s => s.size_bytes, text: bytes},
   backlog: {title: 'Backlog', of: s => s.backlog, text: count},

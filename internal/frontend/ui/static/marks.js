@@ -39,6 +39,15 @@ export function isUnattended(queue) {
     !isPaused(queue) && !topic.children && !topic.replica && deadLettersOf.length === 0;
 }
 
+/**
+ * Whether a tenth of the deliveries fail, or one message in a hundred ends as a dead letter.
+ * @param {Queue} queue
+ */
+export function isFailing({stats}) {
+  const {failed_per_second: failed = 0, dead_lettered_per_second: dead = 0, settled_per_second: settled = 0} = stats || {};
+  return (failed > 0 && failed >= (failed + settled) / 10) || (dead > 0 && dead >= settled / 100);
+}
+
 /** @param {Queue} queue */
 export function tags(queue) {
   /** @type {(tone: Tone, text: string) => Content} */
@@ -47,6 +56,7 @@ export function tags(queue) {
   return [
     isPaused(queue) && tag('warn', 'paused'),
     stats && stats.full && tag('bad', 'full'),
+    isFailing(queue) && tag('bad', 'failing'),
     deadLettersOf.length > 0 && tag(stats && stats.backlog > 0 ? 'bad' : 'plain', 'dead letters'),
     isUnattended(queue) && tag('warn', 'no consumers'),
     topic.deduplication_window_ms !== undefined && tag('plain', topic.ordered ? 'ordered' : 'deduplicated'),

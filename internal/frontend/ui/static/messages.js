@@ -3,11 +3,12 @@
 import {h, redraw} from './dom.js';
 import {count, time} from './format.js';
 import {canReschedule, deleteMessages, rescheduleMessages} from './message-actions.js';
-import {MESSAGE_COLUMNS, STATE_TONES, messageDetails} from './message.js';
+import {STATE_TONES, messageColumns, messageDetails} from './message.js';
 import {excerptOf} from './payload.js';
 import {startRedrive} from './redrives.js';
 import {hasQueueControl, mayRedrive} from './rights.js';
 import {address, go} from './route.js';
+import {conditionForm, currentConditions, selectionLine} from './search.js';
 import {messagePath, topicPath} from './sources.js';
 import {button, disclosure, empty, note, panel, readFailure, table} from './widgets.js';
 
@@ -30,11 +31,12 @@ const withExcerpt = message => ({...message, excerpt: excerptOf(message.payload)
 /** @param {Get} get @param {string} topic @param {Record<string, string>} filter @param {string} token @returns {Promise<MessagePage>} */
 async function readPage(get, topic, filter, token) {
   /** @type {MessagePage} */
-  const page = {messages: [], unavailable: [], next: token};
+  const page = {messages: [], unavailable: [], next: token, examined: 0};
   for (let reads = 0; reads < EMPTY_PAGES_MAX; reads++) {
     // Without base64, a JSON payload would be part of the response, and JSON.parse() would round its numbers.
     const query = Object.entries({...filter, encoding: 'base64', limit: String(PAGE_SIZE), page_token: page.next});
-    const found = await get(`${topicPath(topic)}/messages?${new URLSearchParams(query.filter(([, value]) => value))}`);
+    const found = await get(`${topicPath(topic)}/messages?${new URLSearchParams(query.filter(([, value]) => value))}`, SEARCH_TIMEOUT_MS);
+    page.examined = (page.examined || 0) + (found.examined || 0);
     page.messages = found.messages.map(withExcerpt);
     page.unavailable.push(...found.unavailable_partitions);
     page.next = found.next_page_token;
@@ -64,6 +66,8 @@ export class MessageList {
     /** The id that is searched for, or "" for the list. */
     this.id = '';
     this.filter = {state: '', partition: ''};
+    /** Those of the address, as JSON. */
+    this.conditions = '{}';
     /** The tokens of the pages up to the one that is shown. */
     this.tokens = [''];
     /** The place of the message whose details are shown. */
@@ -79,7 +83,8 @@ export class MessageList {
     this.close();
     this.tokens = tokens;
     this.chosen.clear();
-    const {topic, filter, id} = this;
+    const {topic, id} = this;
+    const filter = {...this.filter, ...JSON.parse(this.conditions)};
     this.source = this.poller.add({
       everyMs: Infinity,
       // The messages of a redrive are gone only when it ends.
@@ -176,15 +181,16 @@ export class MessageList {
         this.checkbox(messages, {'name': 'all', 'aria-label': 'Choose all messages of this page', 'disabled': messages.length === 0}),
         `${count(chosen.length)} chosen`),
       action('Reschedule…', chosen.some(canReschedule), () => rescheduleMessages(topic, chosen, report)),
-      mayRedrive(user, topic) && action('Redrive…', chosen.some(m => m.state === 'ready'), () => startRedrive(topic, report, chosen)),
+      mayRedrive(user, topic) && action('Redrive…', chosen.some(m => m.state === 'ready'), () => startRedrive(topic, report, {chosen})),
       action('Delete…', chosen.length > 0, () => deleteMessages(topic, chosen, report)));
   }
 
   /** @param {MessagePage} page */
-  noMessages({next, failure}) {
+  noMessages({next, failure, examined}) {
     if (failure) return note('warn', `Could not search for the message: ${failure}.`);
     if (this.id) return empty('No unsettled message has this id. It is unknown, settled or expired.');
-    return empty(next ? 'No message was found so far. The next page searches further.' : 'No unsettled message was found.');
+    const among = examined ? ` among ${count(examined)}` : '';
+    return empty(next ? `No message was found${among} so far. The next page searches further.` : `No unsettled message was found${among}.`);
   }
 
   /** @param {WhoAmI} user @param {MessagePage} page */
@@ -208,25 +214,29 @@ export class MessageList {
         key: placeOf,
         below: m => (this.id !== '' || this.opened === placeOf(m)) &&
           messageDetails(m, controls && address('topics', this.topic, 'messages', m.id)),
-        columns: [{title: 'Id', class: 'id', cell: idCell}, ...MESSAGE_COLUMNS],
+        columns: [{title: 'Id', class: 'id', cell: idCell}, ...messageColumns(messages)],
       }, messages),
     ];
   }
 
-  /** @param {WhoAmI} user @param {Topic} topic @param {string} id that of the address */
-  view(user, topic, id) {
-    if (!this.source || id !== this.id) {
+  /** @param {WhoAmI} user @param {Topic} topic @param {string} id that of the address @param {Cause[]} causes */
+  view(user, topic, id, causes) {
+    const conditions = JSON.stringify(currentConditions());
+    if (!this.source || id !== this.id || conditions !== this.conditions) {
+      const tokens = conditions === this.conditions ? this.tokens : [''];
       this.id = id;
-      this.load();
+      this.conditions = conditions;
+      this.load(tokens);
     }
     const source = /** @type {Source<MessagePage>} */ (this.source);
     const tools = [
       id ? h('a', {href: address('topics', this.topic, 'messages')}, 'All messages') : this.filters(topic.partitions),
       hasQueueControl(user) && this.searchForm(),
     ];
+    const messages = source.data ? source.data.messages : [];
     return panel({id: 'messages', title: 'Unsettled messages', tools}, h('div', {class: 'stack'},
-      h('div', {key: 'bar', class: 'bar'},
-        hasQueueControl(user) && this.actions(user, source.data ? source.data.messages : []), this.pager(source)),
+      !id && [conditionForm(this.topic), selectionLine({user, topic: this.topic, report: this.report, causes, messages})],
+      h('div', {key: 'bar', class: 'bar'}, hasQueueControl(user) && this.actions(user, messages), this.pager(source)),
       readFailure('the messages', source),
       source.data ? this.rows(user, source.data) : !source.error && empty('Loading…')));
   }

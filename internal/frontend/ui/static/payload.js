@@ -1,7 +1,8 @@
-// Converts between base64, bytes and text. A payload is never parsed, so its numbers keep every digit. Pure.
+// Converts between base64, bytes and text. A payload is shown from its own text, so its numbers keep every digit. Pure.
 
 const TEXT_SHOWN_MAX = 16384;
 const LINES_SHOWN_MAX = 200;
+const INDENT_DEPTH_MAX = 20;
 const BINARY_SHOWN_MAX = 1024;
 
 /**
@@ -35,6 +36,26 @@ function hex(data) {
 }
 
 /**
+ * Returns the start of a JSON object or array with one value on each line, or undefined for any other text.
+ * @param {string} text
+ */
+function indentedJson(text) {
+  try {
+    if (!/^\s*[[{]/.test(text) || JSON.parse(text) === null) return undefined;
+  } catch {
+    return undefined;
+  }
+  let depth = 0;
+  const lineBreak = (/** @type {number} */ step) => `\n${'  '.repeat(Math.min(depth += step, INDENT_DEPTH_MAX))}`;
+  return startOf(text, TEXT_SHOWN_MAX).replace(/"(?:[^"\\]|\\.)*"?|\{\s*\}|\[\s*\]|[[\]{},:]|\s+/g, token => {
+    if (token === '{' || token === '[') return token + lineBreak(1);
+    if (token === '}' || token === ']') return lineBreak(-1) + token;
+    if (token === ',') return token + lineBreak(0);
+    return token === ':' ? ': ' : token.trim() && token;
+  });
+}
+
+/**
  * Returns as much of a value as the page shows: its text if it is UTF-8, and otherwise its bytes in hexadecimal.
  * @param {string} base64
  * @returns {Excerpt}
@@ -45,7 +66,9 @@ export function excerptOf(base64) {
   try {
     const text = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(data);
     const shown = startOf(text, TEXT_SHOWN_MAX).split('\n', LINES_SHOWN_MAX).join('\n');
-    return {size, binary: false, text: shown, cut: shown.length < text.length};
+    const lines = (indentedJson(text) || '').split('\n');
+    const cut = lines.length > 1 ? lines.length > LINES_SHOWN_MAX || text.length > TEXT_SHOWN_MAX : shown.length < text.length;
+    return {size, binary: false, text: shown, indented: lines.length > 1 ? lines.slice(0, LINES_SHOWN_MAX).join('\n') : undefined, cut};
   } catch {
     return {size, binary: true, text: hex(data.subarray(0, BINARY_SHOWN_MAX)), cut: size > BINARY_SHOWN_MAX};
   }

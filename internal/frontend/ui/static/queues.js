@@ -72,7 +72,7 @@ function columnsOf(page) {
   };
   return [
     {name: 'name', title: 'Topic', class: 'topic', cell: queue => [topicLink(queue.topic.name), tags(queue), relations(queue, String)]},
-    ...['produced', 'settled', 'ready', 'leased', 'delayed', 'oldest'].map(figure),
+    ...['produced', 'settled', ...(hasCauses(page.user) ? ['failed'] : []), 'ready', 'leased', 'delayed', 'oldest'].map(figure),
     ...(hasQueueControl(page.user) ? [figure('consumers')] : []),
     {name: 'copies', title: 'Copies', class: 'number', cell: queue => count(copiesOf(queue))},
     {...size, class: 'number optional', cell: sizeCell},

@@ -4,7 +4,6 @@ import {confirm} from './dialog.js';
 import {h} from './dom.js';
 import {field, textInput, textOf} from './form.js';
 import {count, counted, time} from './format.js';
-import {currentRoute, go} from './route.js';
 import {topicPath} from './sources.js';
 import {badge, bar, button, muted, note, section, table} from './widgets.js';
 
@@ -12,34 +11,71 @@ const IDS_NAMED_MAX = 5;
 /** @type {Record<string, Tone>} */
 const REDRIVE_TONES = {running: 'active', done: 'good', cancelled: 'plain', failed: 'bad'};
 
+/** The redrive that was last started on this page, until its end has been reported. */
+let followed = 0;
+
+/** @param {string} topic @param {object} body @param {Report} report */
+async function start(topic, body, report) {
+  const {data} = await request('POST', `${topicPath(topic)}/redrives`, body);
+  followed = data.id;
+  report('good', `Started redrive ${data.id}.`, missingIds(data));
+}
+
+/**
+ * Reports the end of the redrive that was started here, once.
+ * @param {Redrive[]} redrives
+ * @param {Report} report
+ */
+export function reportEnd(redrives, report) {
+  const ended = redrives.find(r => r.id === followed && r.state !== 'running');
+  if (!ended) return;
+  followed = 0;
+  const left = ended.refused + ended.skipped;
+  const whole = ended.state === 'done' && left === 0 && ended.unavailable_partitions.length === 0;
+  const text = `Redrive ${ended.id} moved ${counted(ended.moved, 'message')}${ended.state === 'done' ? '' : `, and is ${ended.state}`}.`;
+  report(whole ? 'good' : 'warn', left > 0 ? `${text} ${counted(left, 'stays', 'stay')} here.` : text,
+    [...ended.refusals.slice(0, 1), ...missingIds(ended)]);
+}
+
+/** @param {string} topic @param {Cause} cause @param {Report} report */
+export function returnCause(topic, {id}, report) {
+  start(topic, {filter: {cause: id}}, report).catch(error => report('bad', `The redrive may not have started: ${error.message}.`));
+}
+
 /**
  * @param {string} topic
  * @param {Report} report
- * @param {PeekedMessage[]} [chosen] by default, all ready messages are moved
+ * @param {{chosen?: PeekedMessage[], conditions?: Record<string, string>}} [selection] by default, all ready messages are moved
  */
-export function startRedrive(topic, report, chosen) {
+export function startRedrive(topic, report, {chosen, conditions} = {}) {
   const needsTarget = chosen !== undefined && chosen.some(message => !message.dead_letter);
   const waiting = chosen ? chosen.filter(message => message.state !== 'ready').length : 0;
   const hint = needsTarget ? 'needed, because not all are dead letters' : 'optional; by default each dead letter returns to its source';
-  const fields = h('div', {class: 'stack'},
-    !chosen && h('p', null, 'The cluster moves the ready messages that the topic holds now, even if you close this page.'),
+  let found = conditions && 'Counting the messages…';
+  const body = () => h('div', {class: 'stack'},
+    h('p', {key: 'about'}, found || (!chosen && 'The cluster moves the ready messages that the topic holds now, even if you close this page.')),
+    fields);
+  const fields = [
     field('Target topic', hint, textInput('to', {autofocus: true, required: needsTarget})),
     waiting > 0 && note('warn', `${counted(waiting, 'is', 'are')} not ready, and will stay here.`),
     !chosen && [
       field('Number of messages', 'optional; by default all', h('input', {type: 'number', name: 'count', min: 1, max: 1e15})),
       field('Messages per second', 'optional; by default no limit', h('input', {type: 'number', name: 'rate', min: 1, max: 1e6})),
-    ]);
-  const title = `Redrive ${chosen ? counted(chosen.length, 'message') : 'the messages'} of ${topic}?`;
-  confirm({title, verb: 'Start redrive', check: 'the redrives', body: () => fields}, async form => {
-    const {data} = await request('POST', `${topicPath(topic)}/redrives`, {
-      to: textOf(form, 'to') || undefined,
-      ids: chosen && [...new Set(chosen.map(message => message.id))],
-      count: Number(form.get('count')) || undefined,
-      rate: Number(form.get('rate')) || undefined,
-    });
-    if (currentRoute().tab !== 'messages') go('topics', topic, 'messages');  // that tab shows the progress
-    report('good', `Started redrive ${data.id}.`, missingIds(data));
-  });
+    ],
+  ];
+  const title = `Redrive ${chosen ? counted(chosen.length, 'message') : `the ${conditions ? 'matching ' : ''}messages`} of ${topic}?`;
+  const draw = confirm({title, verb: 'Start redrive', check: 'the redrives', body}, form => start(topic, {
+    to: textOf(form, 'to') || undefined,
+    ids: chosen && [...new Set(chosen.map(message => message.id))],
+    filter: conditions,
+    count: Number(form.get('count')) || undefined,
+    rate: Number(form.get('rate')) || undefined,
+  }, report));
+  if (!conditions) return;
+  request('POST', `${topicPath(topic)}/redrives?dry_run=true`, {filter: conditions}).then(({data}) => {
+    found = `${data.complete ? '' : 'At least '}${counted(data.total, 'message matches', 'messages match')}, ` +
+      `and ${count(data.movable)} can return to ${data.movable === 1 ? 'its source' : 'their sources'}.`;
+  }, error => { found = `Could not count the messages: ${error.message}.`; }).then(draw);
 }
 
 /** @param {Redrive} redrive @param {Report} report */

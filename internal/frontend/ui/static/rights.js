@@ -4,6 +4,7 @@
 /** The feature levels that the page's actions need. */
 export const LEVEL = {
   retries: 5, replicas: 8, tiering: 9, queues: 10, accessKeys: 11, oneMessage: 12, ordering: 12, freeing: 13, fair: 13,
+  causes: 13,
 };
 
 /**
@@ -63,6 +64,14 @@ export function mayBrowse(user, topic) {
  */
 export function mayManage(user, topic) {
   return user.admin || (topic.owner !== undefined && topic.owner === user.username);
+}
+
+/**
+ * Whether the cluster counts causes and failures, and redrives by a filter.
+ * @param {WhoAmI} user
+ */
+export function hasCauses(user) {
+  return user.feature_level >= LEVEL.causes;
 }
 
 /**

@@ -1,7 +1,9 @@
 // Says which routes the page reads, and how often.
+import {readCauses} from './causes.js';
 import {memoized} from './dom.js';
 import {readKeys} from './keys.js';
-import {hasAccessKeys, hasQueueControl, mayBrowse, mayManage, maySeeCluster} from './rights.js';
+import {queuesOf} from './marks.js';
+import {hasAccessKeys, hasCauses, hasQueueControl, mayBrowse, mayManage, maySeeCluster} from './rights.js';
 import {currentRoute} from './route.js';
 
 export const HISTORY_LIMIT = 200;
@@ -149,15 +151,31 @@ export function addTopicSources(poller, sources, name) {
     enabled: () => !currentRoute().tab && details.data !== undefined && Boolean(details.data.topic.fair) && mayBrowse(user(), name),
     read: get => readKeys(get, path),
   });
+  const queue = () => queuesOf(sources.topics.data, sources.backlog.data).get(name);
+  const hasDeadLetters = () => {
+    const listed = queue();
+    return listed !== undefined && listed.deadLettersOf.length > 0;
+  };
+  /** @type {Source<Causes>} */
+  const causes = poller.add({
+    everyMs: Infinity,
+    enabled: () => currentRoute().tab !== 'settings' && hasDeadLetters() && hasCauses(user()) && mayBrowse(user(), name),
+    // A count reads every message, so a large backlog must change by a few percent first.
+    trigger: () => {
+      const {stats} = queue() || {};
+      return stats ? stats.backlog.toPrecision(2) : '';
+    },
+    read: get => readCauses(get, path),
+  });
   /** @type {Source<Redrive[]>} */
   const redrives = poller.add({
     everyMs: 5000,
-    enabled: () => currentRoute().tab === 'messages' && mayBrowse(user(), name),
+    enabled: () => (currentRoute().tab === 'messages' || hasDeadLetters()) && mayBrowse(user(), name),
     // A running redrive is read every second.
     trigger: () => (!redrives.error && (redrives.data || []).some(r => r.state === 'running') ? String(Math.floor(Date.now() / 1000)) : ''),
     read: async get => (await get(`${path}/redrives`)).redrives,
   });
-  return {details, consumers, keys, redrives};
+  return {details, consumers, keys, causes, redrives};
 }
 
 /**

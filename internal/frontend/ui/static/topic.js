@@ -1,4 +1,5 @@
 // The view of one topic: its heading with the actions, its figures, and the tabs below them.
+import {causesSection} from './causes.js';
 import {charts} from './charts.js';
 import {consumersSection} from './consumers.js';
 import {h} from './dom.js';
@@ -10,15 +11,27 @@ import {MessageList} from './messages.js';
 import {showOutcome} from './outcome.js';
 import {partitionSections} from './partitions.js';
 import {publish, purge} from './queue-actions.js';
-import {redrivesSection, startRedrive} from './redrives.js';
-import {LEVEL, hasQueueControl, hasQueues, may, mayBrowse, mayManage, mayRedrive} from './rights.js';
+import {redrivesSection, reportEnd, startRedrive} from './redrives.js';
+import {LEVEL, hasCauses, hasQueueControl, hasQueues, may, mayBrowse, mayManage, mayRedrive} from './rights.js';
 import {address, currentRoute, tabLink} from './route.js';
 import {settingsList} from './settings.js';
 import {addTopicSources, refreshTopics} from './sources.js';
 import {deleteTopic, editSettings, pauseTopic} from './topic-actions.js';
-import {button, empty, heading, muted, note, panel, readFailure} from './widgets.js';
+import {button, empty, facts, heading, muted, note, panel, readFailure} from './widgets.js';
 
-const FIGURES_SHOWN = ['produced', 'settled', 'ready', 'leased', 'delayed', 'oldest', 'consumers', 'size'];
+const FIGURES_SHOWN = ['produced', 'settled', 'failed', 'dead', 'ready', 'leased', 'delayed', 'oldest', 'consumers', 'size'];
+
+/** @param {string} figure @param {WhoAmI} user @param {Topic} topic */
+function isShown(figure, user, topic) {
+  if (figure === 'failed' || figure === 'dead') return hasCauses(user) && (figure === 'failed' || Boolean(topic.dead_letter_topic));
+  return figure !== 'consumers' || hasQueueControl(user);
+}
+
+/** @param {string} id @param {string} title @param {Record<string, string> | undefined} values */
+function annotations(id, title, values) {
+  return values && panel({id, title}, h('div', {class: 'details'},
+    facts(Object.entries(values).map(([name, value]) => [name, h('code', null, value)]))));
+}
 
 /** @param {WhoAmI} user */
 function levelNote(user) {
@@ -56,15 +69,16 @@ export class TopicView {
     this.messages = null;
   }
 
-  /** @param {WhoAmI} user @param {Topic} topic */
-  actions(user, topic) {
+  /** @param {WhoAmI} user @param {Queue} queue */
+  actions(user, {topic, stats, deadLettersOf}) {
     const {name, report} = this;
     const manages = mayManage(user, topic);
     return h('div', {id: 'topic-actions', class: 'tools'},
       may(user, 'produce', name) && button('Publish…', () => publish(user, name, report), {key: 'publish'}),
       manages && hasQueueControl(user) &&
         button(topic.paused ? 'Resume…' : 'Pause…', () => pauseTopic(name, !topic.paused, report), {key: 'pause'}),
-      mayRedrive(user, name) && button('Redrive all…', () => startRedrive(name, report), {key: 'redrive'}),
+      mayRedrive(user, name) && deadLettersOf.length > 0 && !(stats && stats.ready === 0 && stats.partitions_unavailable === 0) &&
+        button('Redrive all…', () => startRedrive(name, report), {key: 'redrive'}),
       manages && hasQueues(user) && button('Purge…', () => purge(name, report), {key: 'purge'}),
       !may(user, 'produce', name) && !may(user, 'consume', name) &&
         muted('You have no grant to browse or publish the messages of this topic.'));
@@ -73,6 +87,10 @@ export class TopicView {
   /** @param {Page} page @param {Queue} queue @param {TopicDetails} details */
   overviewTab(page, queue, details) {
     return [
+      queue.deadLettersOf.length > 0 && mayBrowse(page.user, this.name) && [
+        hasCauses(page.user) && causesSection(this.name, this.own.causes),
+        redrivesSection(this.own.redrives, this.report),
+      ],
       charts(page.trends.of(queue.topic), !page.sources.backlog.error),
       queue.topic.fair && mayBrowse(page.user, this.name) && keysSection(this.own.keys),
       hasQueueControl(page.user) && mayManage(page.user, queue.topic) && consumersSection(page, this.own.consumers),
@@ -84,7 +102,8 @@ export class TopicView {
   messagesTab({user}, {topic}) {
     this.messages = this.messages || new MessageList(this.poller, this.name, this.own.redrives, this.report);
     const id = hasQueueControl(user) ? currentRoute().id : '';
-    return [this.messages.view(user, topic, id), redrivesSection(this.own.redrives, this.report)];
+    const {causes = []} = this.own.causes.data || {};
+    return [this.messages.view(user, topic, id, causes), redrivesSection(this.own.redrives, this.report)];
   }
 
   /** @param {Page} page @param {Queue} queue */
@@ -94,9 +113,13 @@ export class TopicView {
       button('Edit settings…', () => editSettings(page.user, queue, this.report)),
       button('Delete topic…', () => deleteTopic(page, queue), {class: 'risky'}),
     ];
-    return panel({id: 'settings', title: 'Settings', tools},
-      settingsList(topic),
-      topic.created_at !== undefined && note('plain', `Created at ${time(topic.created_at * 1000)}, with the id ${topic.id}.`));
+    return [
+      panel({id: 'settings', title: 'Settings', tools},
+        settingsList(topic),
+        topic.created_at !== undefined && note('plain', `Created at ${time(topic.created_at * 1000)}, with the id ${topic.id}.`)),
+      annotations('sqs-attributes', 'SQS attributes', topic.sqs_attributes),
+      annotations('tags', 'Tags', topic.tags),
+    ];
   }
 
   /** @param {Page} page */
@@ -118,9 +141,10 @@ export class TopicView {
     // The details are newer than the list of topics.
     const stats = listed && listed.stats && {...listed.stats, paused: topic.paused};
     const queue = {topic, stats, deadLettersOf: listed ? listed.deadLettersOf : []};
-    const figures = FIGURES_SHOWN.filter(figure => figure !== 'consumers' || hasQueueControl(user));
+    const figures = FIGURES_SHOWN.filter(figure => isShown(figure, user, topic));
+    reportEnd(this.own.redrives.data || [], this.report);
     return [
-      heading(['Queues', address('queues')], [name, tags(queue)], this.actions(user, topic)),
+      heading(['Queues', address('queues')], [name, tags(queue)], this.actions(user, queue)),
       h('div', {key: 'about', id: 'about'},
         relations(queue), readFailure(name, this.own.details), !error && readFailure('the backlog', sources.backlog),
         problems(queue), levelNote(user)),

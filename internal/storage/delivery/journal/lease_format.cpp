@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "internal/core/model/receipt.h"
 #include "internal/storage/delivery/offset_set.h"
 #include "internal/storage/delivery/state_frames.h"
 
@@ -12,8 +13,8 @@ namespace {
 
 constexpr std::uint8_t kHeld = 1, kEnded = 2, kSettled = 3, kAcked = 4, kHeldForAttempt = 5;
 constexpr std::uint8_t kHeldExtended = 6, kTime = 7, kFinal = 8, kDue = 9, kBlocked = 10;
-constexpr std::uint8_t kForget = 11, kLate = 12;
-constexpr unsigned kHasKey = 1, kHasAttempt = 2, kIsDoubtful = 4, kIsExcused = 8;
+constexpr std::uint8_t kForget = 11, kLate = 12, kHolder = 13, kReason = 14;
+constexpr unsigned kHasKey = 1, kHasAttempt = 2, kIsDoubtful = 4, kIsExcused = 8, kHasHolder = 16;
 constexpr std::uint32_t kExtendedLeasesVersion = 2;
 constexpr std::uint64_t kTimeMillisMax = 9'000'000'000'000;  // fits in Nanos
 // Topics cap their leases at a century, so that adding one to a clock cannot overflow.
@@ -27,6 +28,7 @@ class Replay {
   bool apply(ByteView operations) {
     ByteReader in(operations);
     is_final_ = false;
+    holders_.clear();
     for (std::uint64_t at = 0; in.ok() && in.remaining() > 0;) {
       const std::uint8_t kind = in.u8();
       const std::uint64_t zigzag = in.varint();
@@ -48,6 +50,9 @@ class Replay {
     for (const auto& [offset, lease] : leases_) {
       if (!settled_.contains(offset)) out.leases.push_back(lease);
     }
+    for (const auto& [offset, reason] : reasons_) {
+      if (!settled_.contains(offset)) out.reasons.push_back({offset, reason});
+    }
     out.positions.frontier = settled_.run_end(Offset(0));
     if (out.positions.frontier > Offset(0)) settled_.erase({Offset(0), out.positions.frontier});
     out.positions.acked_ahead = settled_.runs();
@@ -65,6 +70,10 @@ class Replay {
     return static_cast<std::uint32_t>(at_most(INT32_MAX, in));
   }
 
+  static std::string take_text(std::uint64_t most, ByteReader& in) {
+    return to_text(in.bytes(at_most(most, in)));
+  }
+
   bool apply_held(Offset offset, ByteReader& in) {
     const unsigned flags = in.u8();
     StoredLease lease{.offset = offset, .nonce = in.u32(), .call = in.u64(), .since = time_};
@@ -75,7 +84,11 @@ class Replay {
     if ((flags & kHasAttempt) != 0) lease.attempt = in.u64();
     lease.doubtful = (flags & kIsDoubtful) != 0;
     lease.excused = (flags & kIsExcused) != 0;
-    if (!in.ok() || lease.deliveries == 0 || flags >= 2 * kIsExcused) return false;
+    if ((flags & kHasHolder) != 0) {
+      if (holders_.empty()) return false;
+      lease.holder.who = holders_[at_most(holders_.size() - 1, in)];
+    }
+    if (!in.ok() || lease.deliveries == 0 || flags >= 2 * kHasHolder) return false;
     leases_[offset] = lease;
     return true;
   }
@@ -93,7 +106,14 @@ class Replay {
     if (kind == kForget) window_.merge({offset});
     if (kind == kLate)
       window_.add({offset, offset.plus(at_most(kOffsetEndMax - offset.value(), in)), time_});
-    return in.ok() && kind <= kLate;
+    if (kind == kHolder) {
+      Holder holder{take_text(kHolderBytesMax, in), take_text(kHolderBytesMax, in),
+                    take_text(kHolderBytesMax, in), in.u8() != 0};
+      if (holder.bytes() > kHolderBytesMax) return false;
+      holders_.push_back(std::make_shared<const Holder>(std::move(holder)));
+    }
+    if (kind == kReason) reasons_[offset] = take_text(kRejectReasonBytesMax, in);
+    return in.ok() && kind <= kReason;
   }
 
   bool apply_one(std::uint8_t kind, Offset offset, ByteReader& in) {
@@ -126,10 +146,17 @@ class Replay {
   std::uint64_t blocked_ms_ = 0;
   WindowMarks window_;
   std::map<Offset, StoredDue> dues_;
+  std::map<Offset, std::string> reasons_;
+  std::vector<HolderPtr> holders_;  // of the current entry
   OffsetSet settled_;
   OffsetSet acked_;
   std::map<Offset, StoredLease> leases_;
 };
+
+void put_text(ByteWriter& out, std::string_view text) {
+  out.varint(text.size());
+  out.bytes(as_bytes(text));
+}
 
 void clamp_runs(std::vector<OffsetRun>& runs, Offset hwm) {
   std::erase_if(runs, [hwm](const OffsetRun& run) { return run.begin >= hwm; });
@@ -143,6 +170,7 @@ Offset reach_of(const LeaseState& state) {
   Offset reach = runs.empty() ? state.positions.frontier : runs.back().end;
   reach = std::max(reach, state.window.end());
   if (!state.dues.empty()) reach = std::max(reach, state.dues.back().count.offset.next());
+  if (!state.reasons.empty()) reach = std::max(reach, state.reasons.back().offset.next());
   return state.leases.empty() ? reach : std::max(reach, state.leases.back().offset.next());
 }
 
@@ -151,6 +179,7 @@ void clamp_leases(LeaseState& state, Offset hwm) {
   clamp_runs(state.positions.acked_ahead, hwm);
   clamp_runs(state.acked, hwm);
   state.window.clamp(hwm);
+  std::erase_if(state.reasons, [hwm](const Rejection& nack) { return nack.offset >= hwm; });
   std::erase_if(state.dues, [hwm](const StoredDue& due) { return due.count.offset >= hwm; });
   std::erase_if(state.leases, [hwm](const StoredLease& lease) { return lease.offset >= hwm; });
 }
@@ -178,6 +207,23 @@ void LeaseEntry::due(const StoredDue& due) {
   out.varint(due.count.wait_ms);
 }
 
+std::size_t LeaseEntry::index_of(const Holder& holder) {
+  const auto [it, is_new] = holders_.try_emplace(holder, holders_.size());
+  if (!is_new) return it->second;
+  begin(kHolder, last_);
+  ByteWriter out(bytes_);
+  for (const std::string* text : {&holder.user, &holder.client, &holder.address})
+    put_text(out, *text);
+  out.u8(holder.uses_sqs ? 1 : 0);
+  return it->second;
+}
+
+void LeaseEntry::reason(const Rejection& nack) {
+  begin(kReason, nack.offset);
+  ByteWriter out(bytes_);
+  put_text(out, nack.reason);
+}
+
 void LeaseEntry::mark_final() { begin(kFinal, last_); }
 
 void LeaseEntry::blocked(std::uint64_t ms) {
@@ -189,10 +235,13 @@ void LeaseEntry::held(const StoredLease& lease, bool extended) {
   ByteWriter out(bytes_);
   if (extended) {
     set_time(lease.since);
+    const HolderPtr& holder = lease.holder.who;
+    const std::size_t holder_index = holder ? index_of(*holder) : 0;
     begin(kHeldExtended, lease.offset);
-    out.u8(static_cast<std::uint8_t>(
-        (lease.key != 0 ? kHasKey : 0) | (lease.attempt != 0 ? kHasAttempt : 0) |
-        (lease.doubtful ? kIsDoubtful : 0) | (lease.excused ? kIsExcused : 0)));
+    out.u8(static_cast<std::uint8_t>((lease.key != 0 ? kHasKey : 0) |
+                                     (lease.attempt != 0 ? kHasAttempt : 0) |
+                                     (lease.doubtful ? kIsDoubtful : 0) |
+                                     (lease.excused ? kIsExcused : 0) | (holder ? kHasHolder : 0)));
     out.u32(lease.nonce);
     out.u64(lease.call);
     out.varint(lease.deliveries);
@@ -200,6 +249,7 @@ void LeaseEntry::held(const StoredLease& lease, bool extended) {
     out.varint(lease.length_ms);
     if (lease.key != 0) out.u64(lease.key);
     if (lease.attempt != 0) out.u64(lease.attempt);
+    if (holder) out.varint(holder_index);
     return;
   }
   begin(lease.attempt == 0 ? kHeld : kHeldForAttempt, lease.offset);
@@ -239,6 +289,7 @@ Bytes encode_leases(std::uint64_t identity, LeaseVersion version, const LeaseSta
   for (const OffsetRun& run : state.acked) entry.settled(run, true);
   for (const StoredLease& lease : state.leases) entry.held(lease, state.extended);
   for (const StoredDue& due : state.dues) entry.due(due);
+  for (const Rejection& nack : state.reasons) entry.reason(nack);
   if (state.blocked_ms != 0) entry.blocked(state.blocked_ms);
   if (state.extended) entry.window(state.window);
   if (state.is_final) entry.mark_final();

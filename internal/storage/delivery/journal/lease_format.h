@@ -14,17 +14,22 @@
 //   3 settled: varint number of records, whose leases are over too
 //   4 acked:   the same, and a consumer is known to have acked them
 //   5 held for an attempt: as 1, and then the u64 attempt
-// Version 2, from feature level 13 on, has these in place of 1 and 5. 7, 8 and 10 ignore their
-// offset.
+// Version 2, from feature level 13 on, has these in place of 1 and 5. 7, 8, 10 and 13 ignore
+// their offset.
 //   6 held:    u8 flags, u32 nonce, u64 call, varint deliveries, varint other receives, varint
 //              length in ms, and then the u64 key (flag 1) and the u64 attempt (flag 2). Flag 4:
-//              doubtful. Flag 8: excused. The other flags are free for further fields.
+//              doubtful. Flag 8: excused. Flag 16: the varint index of its holder follows. The
+//              other flags are free for further fields.
 //   7 time:    varint Unix time in ms, from which the following lengths and waits count
 //   8 final:   nothing; the owner settles no lease unless it writes another entry
 //   9 due:     varint deliveries, varint other receives, varint wait in ms, after a reschedule
 //  10 blocked: varint ms for which nothing may be leased, because leases were lost
 //  11 forget:  nothing; the records below the offset are not in the deduplication window
 //  12 late:    varint number of records, which were committed only at the present time (7)
+//  13 holder:  user, client and address, each a varint length and bytes, and u8 1 if it uses SQS.
+//              The holders of an entry are indexed from 0.
+//  14 reason:  varint length and bytes, of the record's last nack; only in the first entry
+#include <map>
 #include <string>
 #include <vector>
 
@@ -53,6 +58,14 @@ struct LeaseUpdate {
   friend bool operator==(const LeaseUpdate&, const LeaseUpdate&) = default;
 };
 
+// Compares the holders, and not the pointers.
+struct SharedHolder {
+  HolderPtr who;
+  friend bool operator==(const SharedHolder& a, const SharedHolder& b) {
+    return a.who && b.who ? *a.who == *b.who : a.who == b.who;
+  }
+};
+
 struct StoredLease {
   Offset offset{0};
   std::uint64_t key = 0;
@@ -66,6 +79,7 @@ struct StoredLease {
   bool doubtful = false;
   UnixMillis since{0};
   bool excused = false;
+  SharedHolder holder = {};
   friend bool operator==(const StoredLease&, const StoredLease&) = default;
 };
 
@@ -84,6 +98,7 @@ struct LeaseState {
   bool is_final = false;
   std::uint64_t blocked_ms = 0;
   WindowMarks window = {};
+  std::vector<Rejection> reasons = {};  // ascending
   friend bool operator==(const LeaseState&, const LeaseState&) = default;
 };
 // Returns the offset after the last record that the state refers to. All below it were committed.
@@ -94,6 +109,7 @@ class LeaseEntry {
  public:
   void held(const StoredLease& lease, bool extended = false);
   void due(const StoredDue& due);
+  void reason(const Rejection& nack);
   void mark_final();
   void blocked(std::uint64_t ms);
   void window(const WindowMarks& marks);
@@ -105,7 +121,9 @@ class LeaseEntry {
  private:
   void begin(std::uint8_t kind, Offset offset);
   void set_time(UnixMillis time);
+  std::size_t index_of(const Holder& holder);
 
+  std::map<Holder, std::size_t> holders_;
   std::optional<UnixMillis> time_;
   Bytes bytes_ = Bytes(kJournalEntryHeaderBytes);
   Offset last_{0};

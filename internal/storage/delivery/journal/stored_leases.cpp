@@ -63,11 +63,17 @@ void StoredLeases::resume(const LeaseState& stored) {
     const Nanos expiry = state_.now() + left.value_or(Nanos(0));
     const Lease resumed{lease.offset, LeaseNonce(lease.nonce), lease.deliveries};
     const bool doubtful = !is_ordered() && (lease.doubtful || !stored.is_final);
-    if (!left || !table_.resume(resumed, expiry, {lease.call, true, doubtful, lease.excused}))
+    if (!left) continue;
+    const HolderNumber holder = table_.holders().intern(state_.now(), lease.holder.who);
+    if (!table_.resume(resumed, expiry, {lease.call, true, doubtful, lease.excused, holder}))
       continue;
     table_.set_uncounted(lease.offset, lease.uncounted);
     on_resumed(lease);
     if (!journal_.has_begun()) resumed_.emplace_back(resumed, expiry);
+  }
+  for (const auto& [offset, reason] : stored.reasons) {
+    if (!table_.is_settled(offset) && state_.reasons.find(offset).empty())
+      state_.reasons.put(offset, reason);
   }
   if (stored.blocked_ms != 0)
     blocked_until_ = state_.now() + std::chrono::milliseconds(stored.blocked_ms);
@@ -142,7 +148,8 @@ StoredLease StoredLeases::describe(const LeaseTable::HeldLease& held) const {
                     .call = held.marks.call,
                     .uncounted = table_.uncounted(held.lease.offset),
                     .doubtful = held.marks.doubtful,
-                    .excused = held.marks.excused};
+                    .excused = held.marks.excused,
+                    .holder = {table_.holders().find(held.marks.holder)}};
   complete(lease);
   return lease;
 }
@@ -164,6 +171,7 @@ LeaseState StoredLeases::describe() {
   }
   window_.clamp(state_.source->bounds().hwm);
   all.window = window_;
+  if (all.extended) all.reasons = state_.reasons.all();
   changed_.erase({state_.source->bounds().hwm, Offset(UINT64_MAX)});
   for (const OffsetRun& run : changed_.runs()) {
     for (Offset at = run.begin; at < run.end;) {
@@ -291,7 +299,7 @@ void StoredLeases::seal() {
   write_outdated();
   store_all();
   is_final_ = table_.stored_leases() > 0;
-  if (is_final_ || blocked_until_) journal_.rewrite();
+  if (is_final_ || blocked_until_ || !state_.reasons.empty()) journal_.rewrite();
 }
 
 void StoredLeases::unseal() {
