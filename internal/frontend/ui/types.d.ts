@@ -84,7 +84,7 @@ interface Figure {
 /** The part of a payload that is shown. `size` is that of the whole, in bytes. */
 interface Excerpt { size: number; binary: boolean; text: string; cut: boolean; indented?: string }
 interface ListedMessage extends PeekedMessage { excerpt: Excerpt }
-interface MessagePage { messages: ListedMessage[]; unavailable: { partition: number; error: string; examined?: number }[]; next: string; failure?: string }
+interface MessagePage { messages: ListedMessage[]; unavailable: { partition: number; error: string }[]; next: string; failure?: string; examined?: number }
 
 /** One node's copy of a partition. `change` is what a move does to it. */
 interface Copy {

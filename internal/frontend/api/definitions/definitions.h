@@ -35,9 +35,6 @@ struct Definitions {
   std::vector<UserDefinition> users;
 };
 
-// The prefix of the annotations that "sqs_attributes" holds.
-inline constexpr std::string_view kQueueAttributePrefix = "sqs:";
-
 // Returns the topic with the settings that a file gives it: a min_in_sync that is still pending,
 // and no dead-letter topic that was deleted.
 Topic as_defined(Topic topic);

@@ -61,6 +61,7 @@ void write_settings_in_use(json::Writer& w, const Topic& topic,
 // Adds those with which a topic object ends: deduplication, and the appended settings. The caller
 // writes keep_acked_ms, which differs between a response and a file.
 void write_last_settings(json::Writer& w, const Topic& topic);
+inline constexpr std::string_view kQueueAttributePrefix = "sqs:";
 // The objects that hold a topic's annotations, with the prefix of their names.
 inline constexpr std::pair<std::string_view, std::string_view> kAnnotationGroups[] = {
     {"sqs_attributes", kQueueAttributePrefix}, {"tags", "tag:"}};
