@@ -285,7 +285,9 @@ Result<std::string> add_causes(CauseSummary& summary, std::string text) {
     known->first_at_ms = std::min(known->first_at_ms, more.first_at_ms);
     known->last_at_ms = std::max(known->last_at_ms, more.last_at_ms);
   }
-  std::ranges::stable_sort(summary.causes, std::greater(), &Cause::messages);
+  std::ranges::sort(summary.causes, [](const Cause& a, const Cause& b) {
+    return a.messages != b.messages ? a.messages > b.messages : a.id < b.id;
+  });
   return next;
 }
 

@@ -16,7 +16,7 @@ using json::Kind;
 
 // The figures of a partition that only a program needs.
 constexpr std::string_view kTechnicalFigures[] = {
-    "segments", "oldest_offset", "next_offset", "oldest_segment_at", "consumer_offset",
+    "segments",    "oldest_offset",  "next_offset",   "oldest_segment_at", "consumer_offset",
     "owner_epoch", "preferred_node", "replica_nodes", "acked_ahead"};
 
 // Returns a text such as "produce:a,b consume:a".
@@ -41,11 +41,14 @@ bool write_quantity(json::Writer& w, std::string_view name, std::int64_t number)
   };
   if (name.ends_with("_at_ms"))
     return write("_ms", time_text(std::clamp<std::int64_t>(number / 1000, 0, kLastSecond)));
-  if (name.ends_with("_at")) return write("", time_text(std::clamp<std::int64_t>(number, 0, kLastSecond)));
+  if (name.ends_with("_at"))
+    return write("", time_text(std::clamp<std::int64_t>(number, 0, kLastSecond)));
   if (name == "retention_ms" && number <= 0) return write("_ms", "forever");
   if (number < 0) return false;
-  if (name.ends_with("_ms")) return write("_ms", readable_duration(std::chrono::milliseconds(number)));
-  return name.ends_with("_bytes") && write("_bytes", format_bytes(static_cast<std::uint64_t>(number)));
+  if (name.ends_with("_ms"))
+    return write("_ms", readable_duration(std::chrono::milliseconds(number)));
+  return name.ends_with("_bytes") &&
+         write("_bytes", format_bytes(static_cast<std::uint64_t>(number)));
 }
 
 // The parser bounds the depth of the recursion.
@@ -53,7 +56,8 @@ bool write_quantity(json::Writer& w, std::string_view name, std::int64_t number)
 void write_readable(json::Writer& w, json::Value value, bool is_partition) {
   if (value.is(Kind::array)) {
     w.begin_array();
-    for (std::size_t i = 0; i < value.size(); ++i) write_readable(w, value.element(i), is_partition);
+    for (std::size_t i = 0; i < value.size(); ++i)
+      write_readable(w, value.element(i), is_partition);
     w.end_array();
     return;
   }

@@ -98,6 +98,29 @@ TEST(QueueControlInACluster, MessageAndConsumers_AreFoundThroughAnyNode) {
   EXPECT_THAT(c.does({"topic", "ls", "--backlog", "-o", "json"}), HasSubstr(R"("consumers":2,)"));
 }
 
+TEST_F(QueueControl, HoldersFiltersAndChanges_AreShownAndAudited) {
+  ASSERT_NO_FATAL_FAILURE(start({{"NARAD_AUDIT_FILE", directory_ / "audit.log"}}));
+  admin_.does({"topic", "create", "other"});
+  admin_.does({"pub", "jobs", "wanted"});
+  admin_.does({"sub", "jobs", "--count", "1", "--no-ack"});
+  admin_.does({"pub", "jobs", "another"});
+  EXPECT_THAT(admin_.does({"topic", "peek", "jobs", "--contains", "want", "-o", "jsonl"}),
+              HasSubstr(R"("holder":{"user":"","client":"narad-cli","address":"127.0.0.1")"));
+  EXPECT_THAT(admin_.does({"topic", "consumers", "jobs", "-o", "json"}),
+              ContainsRegex(R"("in_flight": ?1,)"));
+  EXPECT_THAT(admin_.exits(2, {"topic", "redrive", "jobs", "--key", ""}), HasSubstr("is empty"));
+  for (const char* body : {R"({"filter":{}})", R"({"filter":{"key":""}})", R"({"filter":null})",
+                           R"({"filter":{"keys":"a"}})", R"({"filter":{"cause":"x"}})"}) {
+    EXPECT_EQ(node_.client().post("/v1/topics/jobs/redrives", body).value().status, 400) << body;
+  }
+  admin_.does({"topic", "redrive", "jobs", "--to", "other", "--contains", "none"});
+  admin_.does({"topic", "edit", "jobs", "--retention", "2d"});
+  const std::string audit = run({"/bin/cat", directory_ / "audit.log"}).out;
+  EXPECT_THAT(audit, HasSubstr(R"(filter {\"contains\":\"none\"})"));
+  EXPECT_THAT(audit, ContainsRegex("retention_ms [-0-9]+ to 172800000"));
+  EXPECT_EQ(admin_.does({"--version"}), admin_.does({"version"}));
+}
+
 TEST_F(QueueControl, DistantSchedules_AreKeptAndWarnAboutAShorterRetention) {
   ASSERT_NO_FATAL_FAILURE(start());
   const auto now = std::chrono::system_clock::now().time_since_epoch();

@@ -54,16 +54,23 @@ Task<Result<int>> list_topic_causes(Session& s) {
   } else {
     print_out(s.terminal, cause_table(summary.causes));
     if (summary.other_messages > 0)
-      complain(s.terminal, cat("notice: other causes have ", counted(summary.other_messages, "message")));
-    const auto first = std::ranges::find_if(summary.causes, [](const auto& c) { return c.returnable > 0; });
+      complain(s.terminal,
+               cat("notice: other causes have ", counted(summary.other_messages, "message")));
+    const auto first =
+        std::ranges::find_if(summary.causes, [](const auto& c) { return c.returnable > 0; });
     if (first != summary.causes.end() && filter.empty() && s.terminal.out_is_terminal()) {
-      print_err(s.terminal,
-                cat("note: send one cause back with ",
-                    printable(shell_command("narad topic redrive", {name}, cat("--cause ", first->id)), false), "\n"));
+      print_err(
+          s.terminal,
+          cat("note: send one cause back with ",
+              printable(shell_command("narad topic redrive", {name}, cat("--cause ", first->id)),
+                        false),
+              "\n"));
     }
   }
   for (const client::UnreadPartition& unread : summary.unavailable_partitions)
-    complain(s.terminal, printable(cat("partition ", unread.partition, " cannot be read: ", unread.error), false));
+    complain(
+        s.terminal,
+        printable(cat("partition ", unread.partition, " cannot be read: ", unread.error), false));
   co_return summary.unavailable_partitions.empty() ? 0 : 1;
 }
 
@@ -85,8 +92,9 @@ CommandSpec topic_causes_command() {
               "  narad topic peek orders-dlq --cause $cause\n"
               "  narad topic redrive orders-dlq --cause $cause\n\n"
               "The exit status is 1 if a partition cannot be read. The others are still counted.",
-          .flags = with_filter_flags({{"limit", 0, FlagKind::integer, "20", "N", "list at most N causes (0 = all)"},
-                                      kTextOutput}),
+          .flags = with_filter_flags(
+              {{"limit", 0, FlagKind::integer, "20", "N", "list at most N causes (0 = all)"},
+               kTextOutput}),
           .connects = true,
           .run = topic_causes};
 }

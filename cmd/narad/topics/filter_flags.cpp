@@ -10,7 +10,8 @@ std::vector<FlagSpec> with_filter_flags(std::vector<FlagSpec> others) {
       others.begin(),
       {{"key", 0, text, "", "KEY", "only the messages with this key"},
        {"source", 0, text, "", "TOPIC", "only the dead letters that come from this topic"},
-       {"reason", 0, text, "", "TEXT", "only the messages with this text in the reason of their failure"},
+       {"reason", 0, text, "", "TEXT",
+        "only the messages with this text in the reason of their failure"},
        {"contains", 0, text, "", "TEXT", "only the messages with this text in their payload"},
        {"cause", 0, text, "", "ID", "only the messages of this cause; see narad topic causes"}});
   return others;

@@ -41,6 +41,41 @@ TEST(QueueMessages, IdsAndAttributes_TravelInEveryBodyWithRecords) {
   EXPECT_EQ(page.next, Offset(9));
 }
 
+TEST(QueueMessages, FiltersReasonsAndHolders_ComeBack) {
+  const Holder who{"ann", "sdk/1", "10.0.0.7", true};
+  const auto holder = std::make_shared<const Holder>(who);
+  const ConsumeCall consume{.topic = "t", .partition = {}, .id = 7, .holder = holder};
+  EXPECT_EQ(*decode_consume(encode(consume)).value().holder, who);
+
+  PeekCall call{{"t", PartitionId(2)}, Incarnation(9), {}};
+  call.range.filter = {"k", "s", "r", "c", 5};
+  EXPECT_EQ(decode_peek(encode(call)).value().range.filter, call.range.filter);
+  call.range.filter.contains.resize(kFilterTextBytesMax + 1);
+  EXPECT_FALSE(decode_peek(encode(call)));
+
+  PeekPage page{{{record_with_id(), MessageState::leased, 2, 900, false, "why", holder}}, {}, 3};
+  page.counts.add(5, Incarnation(4), {"s", true, "d", true, 2, 1, UnixMillis(6), UnixMillis(7)});
+  page.counts.add(0, Incarnation(4), {"", false, "", false, 1});
+  const PeekPage read = decode_peek_page(encode(page)).value();
+  EXPECT_EQ(read.counts, page.counts);
+  EXPECT_EQ(read.examined, 3U);
+  EXPECT_EQ(read.records.at(0).reason, "why");
+  EXPECT_EQ(*read.records.at(0).holder, who);
+}
+
+TEST(QueueMessages, SnoozeAndReasonOfANack_ComeBack) {
+  Settlement snooze(SettleMode::release, std::chrono::seconds(3)), nack(SettleMode::nack);
+  nack.reason = "why";
+  Settlement later = nack;
+  later.delay = snooze.delay;
+  for (const Settlement& how : {snooze, nack, later}) {
+    const SettleCall call{"t", Incarnation(1), how, {{PartitionId(0), Offset(1), 2}}};
+    const Settlement read = decode_settle(encode(call)).value().how;
+    EXPECT_EQ(std::tie(read.mode, read.delay, read.reason),
+              std::tie(how.mode, how.delay, how.reason));
+  }
+}
+
 TEST(QueueMessages, SearchAndChange_RoundTripWithinTheirLimits) {
   const MessageId id = record_with_id().id;
   SearchCall search{

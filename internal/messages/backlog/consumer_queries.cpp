@@ -37,8 +37,8 @@ std::vector<SeenConsumer> merge_sightings(std::vector<SeenConsumer> all) {
 // Keeps those that hold the most leases. Returns whether any were left out.
 bool limit_list(std::vector<SeenConsumer>& consumers) {
   if (consumers.size() <= kConsumersListedMax) return false;
-  std::ranges::stable_sort(consumers, std::greater(),
-                           [](const SeenConsumer& c) { return c.load.in_flight; });
+  std::ranges::sort(consumers, std::greater(),
+                    [](const SeenConsumer& c) { return c.load.in_flight; });
   consumers.resize(kConsumersListedMax);
   std::ranges::sort(consumers, {}, identity_of);
   return true;

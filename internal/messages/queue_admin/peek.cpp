@@ -49,7 +49,8 @@ Task<Result<PeekPage>> Service::peek_partition(const Topic& topic, PartitionId p
     wire::PeekCall call{{topic.name, partition}, topic.incarnation, range};
     const bool filters_here = range.is_search() && row.owner_node != node_id_ &&
                               uses_.metastore.view()->feature_level < kCausesFeatureLevel;
-    if (filters_here) call.range = {range.from, wire::kPeekRecordsMax, range.bytes_max, range.state};
+    if (filters_here)
+      call.range = {range.from, wire::kPeekRecordsMax, range.bytes_max, range.state};
     auto asking = row.owner_node == node_id_
                       ? uses_.local.peek(call.partition, call.incarnation, range)
                       : uses_.remote->peek(row.owner_node, call);
@@ -70,8 +71,9 @@ Task<Result<messages::PeekedMessages>> Service::peek(metastore::TopicRowPtr topi
   const std::uint32_t first = request.from.partition.value();
   const std::uint32_t end = request.one_partition ? first + 1 : topic->topic.partitions;
   std::map<std::string, std::string> silent;  // owners that did not respond, with the error
-  const Deadline short_page = Deadline::after(
-      env_, request.counts_for ? *request.counts_for : range.is_search() ? kSearchPageTime : kPageTime);
+  const Deadline short_page = Deadline::after(env_, request.counts_for  ? *request.counts_for
+                                                    : range.is_search() ? kSearchPageTime
+                                                                        : kPageTime);
   for (std::uint32_t p = first; p < end && !out.next; ++p, range.from = Offset(0)) {
     const PartitionId partition(p);
     const bool is_late =

@@ -70,7 +70,8 @@ Task<Result<Redrive>> Service::start_redrive(metastore::TopicRowPtr topic,
   NARAD_CO_TRY(RedriveOrder order, co_await order_of(from, std::move(request)));
   if (!order.filter.empty()) {
     // If the count takes too long, the backlog stands in for it.
-    const messages::PeekRequest all{.from = {}, .filter = order.filter, .counts_for = kStartCountTime};
+    const messages::PeekRequest all{
+        .from = {}, .filter = order.filter, .counts_for = kStartCountTime};
     NARAD_CO_TRY(const auto found, co_await peek(topic, all));
     if (!found.next) order.total = sum_of(found.counts, [](Incarnation) { return true; }).messages;
   }
@@ -89,17 +90,20 @@ Task<Result<messages::RedrivePreview>> Service::preview_redrive(metastore::Topic
   RedriveOrder& order = preview.order;
   preview.movable = order.total;
   if (order.ids.empty() && order.missing_ids.empty()) {
-    const messages::PeekRequest all{.from = {}, .filter = order.filter, .counts_for = kPreviewCountTime};
+    const messages::PeekRequest all{
+        .from = {}, .filter = order.filter, .counts_for = kPreviewCountTime};
     NARAD_CO_TRY(const auto found, co_await peek(topic, all));
     std::set<Incarnation> topics;
-    uses_.metastore.view()->topics.for_each([&](const auto& row) { topics.insert(row->topic.incarnation); });
+    uses_.metastore.view()->topics.for_each(
+        [&](const auto& row) { topics.insert(row->topic.incarnation); });
     const Cause sum = sum_of(found.counts, [&](Incarnation source) {
       return !order.to.empty() || topics.contains(source);
     });
     order.total = sum.messages;
     preview.movable = sum.ready;
     order.unavailable.clear();
-    for (const auto& [partition, why] : found.unavailable) order.unavailable.push_back(partition.value());
+    for (const auto& [partition, why] : found.unavailable)
+      order.unavailable.push_back(partition.value());
     preview.complete = !found.next;
   }
   preview.complete = preview.complete && order.unavailable.empty();

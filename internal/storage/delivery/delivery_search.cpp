@@ -82,7 +82,8 @@ Task<Result<PeekPage>> Delivery::search(PeekRange range, Turns& turns) {
       co_return std::move(found.page);
     }
     const Mutex::Guard turn = co_await turns.take();
-    const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(end.minus(at), kIdRangeRecords));
+    const auto count =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(end.minus(at), kIdRangeRecords));
     auto read = co_await me.source->read(at, count, kIdRangeBytes);
     if (!read && read.error().code() == Errc::gone && me.source->bounds().oldest > at) continue;
     if (!read) co_return me.read_error(read.error());

@@ -22,6 +22,7 @@ namespace {
 constexpr std::uint32_t kLeasePartitions = 2;
 constexpr std::chrono::milliseconds kLeaseTraffic = 50s;
 constexpr Nanos kLeaseRecovery = 3s;  // for the nodes to notice that a fault has ended
+constexpr std::chrono::milliseconds kSnooze = 500ms;
 
 class LeaseWorld final : public LightWorld {
  public:
@@ -36,10 +37,12 @@ class LeaseWorld final : public LightWorld {
     std::size_t lease = 0;
     ReceiptHandle handle;
     Nanos received_at{0};
+    std::size_t message = 0;
   };
   // Holds one batch. It extends the leases until it is done.
   struct Worker {
     bool ordered = false;
+    std::string name;  // as a holder, and as the reason of its nack
     std::vector<Job> jobs = {};
     Nanos extends_at{0}, done_at{0};
     std::optional<SettleMode> ending = SettleMode::ack;  // unset: it dies
@@ -61,6 +64,7 @@ class LeaseWorld final : public LightWorld {
   Task<void> consume(LightNode& at, bool ordered);
   Task<void> consume_briefly(LightNode& at, bool ordered);
   Task<void> settle(LightNode& at, Worker& worker, Pending pending);
+  Task<void> inspect(LightNode& at, bool ordered, std::string holder, Job job, Nanos extended_at);
   Task<void> change(LightNode& at, Produced message);
   Task<void> move(LightNode& at, int to, std::uint64_t dice);
   Task<void> list_unsettled(LightNode& at);
@@ -91,6 +95,10 @@ class LeaseWorld final : public LightWorld {
   std::vector<std::size_t> accepted_;     // the messages that may still be in a WAL
   std::vector<Produced> unchanged_;       // accepted, and neither deleted nor rescheduled
   std::optional<std::string> unsettled_;  // the result of list_unsettled()
+  std::uint64_t consumes_ = 0;
+  std::set<std::pair<std::size_t, std::string>> reasons_;  // of nacks, by message
+  std::set<std::size_t> changed_;                          // the messages given to change()
+  std::map<std::pair<std::size_t, Offset>, Nanos> snoozed_at_;
 };
 
 Task<void> LeaseWorld::serve(LightNode& at, sim::Machine& machine) {
@@ -151,6 +159,8 @@ Task<void> LeaseWorld::consume(LightNode& at, bool ordered) {
   for (bool first = true;; first = false) {
     api::ConsumeRequest request{topic.name, topic.incarnation, {}, max};
     if (first && random_.below(4) == 0) request.wait = 300ms;
+    const std::string name = cat("worker ", ++consumes_);
+    request.holder = std::make_shared<const Holder>(Holder{"", name, "outside"});
     const Nanos asked = sim_.now();
     const auto got = co_await at.node.broker().consume(std::move(request));
     if (!got || got.value().empty()) co_return;
@@ -166,9 +176,18 @@ Task<void> LeaseWorld::consume(LightNode& at, bool ordered) {
                      {"handle", to_string(job.handle)}, {"time", format_duration(sim_.now())});
     }
     std::size_t lease = oracle_.received(batch, {asked, sim_.now()});
-    Worker& worker = workers_.emplace_back(Worker{ordered});
-    for (const api::LeasedMessage& job : got.value())
-      worker.jobs.push_back({lease++, job.handle, sim_.now()});
+    Worker& worker = workers_.emplace_back(Worker{ordered, name});
+    for (const api::LeasedMessage& job : got.value()) {
+      const std::size_t message = batch[worker.jobs.size()].message;
+      worker.jobs.push_back({lease++, job.handle, sim_.now(), message});
+      const auto snoozed = snoozed_at_.find({message, job.handle.offset});
+      if (snoozed == snoozed_at_.end() || changed_.contains(message) ||
+          oracle_.calm_since() >= snoozed->second)
+        continue;
+      reach_.hit("leases: snoozed job received");
+      if (sim_.now() < snoozed->second + kSnooze)
+        oracle_.fail(sim_.now(), cat("message ", message, " has come before its snooze ended"));
+    }
     draw_fate(worker);
   }
 }
@@ -195,7 +214,11 @@ Task<void> LeaseWorld::settle(LightNode& at, Worker& worker, Pending /*pending*/
   const Topic topic = row_at(at, worker.ordered)->topic;
   const Nanos asked = sim_.now();
   Settlement how(asked >= worker.done_at && worker.ending ? *worker.ending : SettleMode::extend);
-  if (how.mode == SettleMode::nack) how.delay = 0ms;
+  if (how.mode == SettleMode::nack) {
+    how.delay = 0ms;
+    how.reason = worker.name;
+  }
+  if (how.mode == SettleMode::release && worker.jobs.front().lease % 2 == 0) how.delay = kSnooze;
   const bool extends = how.mode == SettleMode::extend;
   std::vector<Job> jobs = worker.jobs;
   if (stage_ == Stage::mixed_jobs && how.mode == SettleMode::ack && random_.below(2) == 0)
@@ -204,6 +227,7 @@ Task<void> LeaseWorld::settle(LightNode& at, Worker& worker, Pending /*pending*/
   for (const Job& job : jobs) {
     handles.push_back(job.handle);
     oracle_.settling(job.lease, how.mode, asked);
+    if (!how.reason.empty()) reasons_.emplace(job.message, how.reason);
   }
   const auto results =
       co_await at.node.broker().settle_batch(topic.name, topic.incarnation, handles, how);
@@ -217,6 +241,8 @@ Task<void> LeaseWorld::settle(LightNode& at, Worker& worker, Pending /*pending*/
                    {"handle", to_string(job.handle)}, {"mode", cat(static_cast<int>(how.mode))},
                    {"reply", results[i] ? std::string("ok") : results[i].error().text()});
     oracle_.settled(job.lease, how.mode, reply, {asked, sim_.now()});
+    if (reply == Reply::done && how.snoozes())
+      snoozed_at_[{job.message, job.handle.offset}] = asked;
     if (reply == Reply::unknown) {
       worker.extends_at = sim_.now();
       reach_.hit("leases: settlement repeated");
@@ -228,6 +254,28 @@ Task<void> LeaseWorld::settle(LightNode& at, Worker& worker, Pending /*pending*/
         reach_.hit(cat("leases: ", topic.name, " held across a ", event));
     }
   }
+  if (extends && results.front())
+    co_await inspect(at, worker.ordered, worker.name, jobs.front(), asked);
+}
+
+// The worker has just extended the job's lease, and does nothing else meanwhile.
+Task<void> LeaseWorld::inspect(LightNode& at, bool ordered, std::string holder, Job job,
+                               Nanos extended_at) {
+  const messages::PeekRequest one{{job.handle.partition, job.handle.offset}, true, 1};
+  const auto page = co_await at.node.queues().peek(row_at(at, ordered), one);
+  watch();
+  if (!page || page.value().messages.empty()) co_return;
+  const PeekedRecord& shown = page.value().messages.front().second;
+  if (shown.record.offset != job.handle.offset) co_return;
+  if (!shown.reason.empty()) {
+    reach_.hit("leases: reason shown");
+    if (!reasons_.contains({job.message, shown.reason}))
+      oracle_.fail(sim_.now(), cat("message ", job.message, " has the reason ", shown.reason));
+  }
+  if (oracle_.calm_since() >= extended_at) co_return;
+  reach_.hit("leases: holder shown");
+  if (!shown.holder || shown.holder->client != holder)
+    oracle_.fail(sim_.now(), cat("message ", job.message, " is not shown as held by ", holder));
 }
 
 // A reschedule names one copy, because a mirror may commit another one later.
@@ -245,6 +293,7 @@ Task<void> LeaseWorld::change(LightNode& at, Produced message) {
   }
   const Nanos asked = sim_.now();
   oracle_.changing(message.number, delay, asked);
+  changed_.insert(message.number);
   if (!co_await at.node.queues().change(row, name, delay)) co_return;
   oracle_.changed(message.number, place, {asked, sim_.now()});
   reach_.hit(delay ? "leases: message rescheduled" : "leases: message deleted");
@@ -501,7 +550,8 @@ std::vector<std::string> leases_marks() {
   std::vector<std::string> marks = {"leases: consume cancelled", "leases: settlement repeated",
                                     "leases: uncounted receive", "leases: worker died",
                                     "leases: message deleted",   "leases: message rescheduled",
-                                    "leases: journals compared"};
+                                    "leases: journals compared", "leases: snoozed job received",
+                                    "leases: reason shown",      "leases: holder shown"};
   for (const bool ordered : {false, true}) {
     for (const char* event : {"restart", "move", "hand-over", "crash", "failover"})
       marks.push_back(cat("leases: ", LeaseOracle::topic_of(ordered), " held across a ", event));

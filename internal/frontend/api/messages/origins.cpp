@@ -12,7 +12,9 @@ Result<DeadLetterOrigin> parse_origin(json::Value value) {
   std::string reason;
   std::int64_t produced_at_ms = 0;
   json::Decoder d(value, "dead_letter");
-  d.field("topic", origin.topic).field("partition", origin.partition).field("offset", origin.offset);
+  d.field("topic", origin.topic)
+      .field("partition", origin.partition)
+      .field("offset", origin.offset);
   d.field("reason", reason).field("detail", origin.detail).field("deliveries", origin.deliveries);
   d.field("produced_at_ms", produced_at_ms);
   NARAD_TRY(d.finish());

@@ -202,7 +202,7 @@ TEST(QueueFields, SettleOptions_AreRefusedWithTheWrongMode) {
   QueueFixture f;
   const std::string base = "/v1/topics/jobs/ack?receipt_handle=0:0:1&";
   for (const char* query :
-       {"mode=release&delay=1s", "visibility=1s", "mode=nack&late=true", "mode=reject&extend=0",
+       {"mode=reject&delay=1s", "visibility=1s", "mode=nack&late=true", "mode=reject&extend=0",
         "mode=extend&visibility=13h", "mode=extend&visibility=0s", "mode=drop", "reason=failed"}) {
     EXPECT_EQ(f.post(base + query).status, 400) << query;
   }
@@ -213,6 +213,34 @@ TEST(QueueFields, SettleOptions_AreRefusedWithTheWrongMode) {
   EXPECT_EQ(f.post(base + "extend=true&visibility=2h&late=true")
                 .headers.get("X-Narad-Lease-Expires-At-Ms"),
             cat(now.plus(7'200'000)));
+}
+
+TEST(QueueFields, SnoozeNeedsItsLevel_ButNoReasonMakesANackFail) {
+  const std::string base = "/v1/topics/jobs/ack?receipt_handle=0:0:1&";
+  for (const std::uint64_t level : {kCausesFeatureLevel - 1, kCausesFeatureLevel}) {
+    QueueFixture f(level);
+    EXPECT_EQ(f.post(base + "mode=release&delay=1s").status,
+              level == kCausesFeatureLevel ? 204 : 409);
+    for (const std::string& query :
+         {cat("mode=nack&reason=", std::string(300, 'x')), std::string("extend=0&reason=%ff"),
+          std::string("extend=0&Reason=x")})
+      EXPECT_EQ(f.post(base + query).status, 204) << query;
+  }
+}
+
+TEST(QueueFields, DeadLetterInABatch_IsBoundOnlyToATopicThatExists) {
+  QueueFixture f;
+  f.headers["Content-Type"] = "application/x-ndjson";
+  const auto send = [&](std::string_view origin) {
+    return f.produce(":batch", cat(R"({"value":1,"dead_letter":)", origin, "}")).status;
+  };
+  ASSERT_EQ(send(R"({"topic":"jobs","reason":"rejected","detail":"d"})"), 202);
+  ASSERT_EQ(send(R"([{"topic":"gone","reason":"max_deliveries"}])"), 202);
+  EXPECT_EQ(f.attributes(0).origins.at(0).incarnation, f.broker.produced[0]->incarnation);
+  EXPECT_EQ(f.attributes(0).origins.at(0).detail, "d");
+  EXPECT_EQ(f.attributes(1).origins.at(0).incarnation, Incarnation(0));
+  for (const char* bad : {"7", R"({"topic":"jobs"})", R"({"topic":"a b","reason":"rejected"})"})
+    EXPECT_EQ(send(bad), 400) << bad;
 }
 
 TEST(QueueFields, AckWithTheConsumedMessageAsItsBody_IsStillAnAck) {

@@ -22,7 +22,8 @@ std::vector<std::pair<std::uint64_t, Cause>> by_size(const metastore::State& sta
     joined[name.first].add(cause);
   }
   std::vector<std::pair<std::uint64_t, Cause>> causes(joined.begin(), joined.end());
-  std::ranges::stable_sort(causes, std::greater(), [](const auto& one) { return one.second.messages; });
+  std::ranges::sort(causes, std::greater(),
+                    [](const auto& one) { return std::pair(one.second.messages, ~one.first); });
   return causes;
 }
 
@@ -32,8 +33,13 @@ std::string causes_body(const metastore::State& state, const Topic& topic,
   w.begin_object().member("topic", topic.name).key("causes").begin_array();
   for (const auto& [id, cause] : by_size(state, found.counts)) {
     const std::string pattern = pattern_of(cause.detail);
-    const std::string_view reason = cause.source.empty() ? "" : cause.rejected ? "rejected" : "max_deliveries";
-    w.begin_object().member("id", to_hex16(id)).member("source", cause.source).member("reason", reason);
+    const std::string_view reason = cause.source.empty() ? ""
+                                    : cause.rejected     ? "rejected"
+                                                         : "max_deliveries";
+    w.begin_object()
+        .member("id", to_hex16(id))
+        .member("source", cause.source)
+        .member("reason", reason);
     w.member("detail", cause.varies ? pattern : cause.detail).member("pattern", pattern);
     w.member("messages", cause.messages).member("returnable", cause.ready);
     w.member("first_at_ms", cause.first_at).member("last_at_ms", cause.last_at).end_object();
@@ -59,8 +65,12 @@ Task<http::Response> list_causes(Context& context, http::Request request) {
 
   const InFlightLimit::Permit permit(context.consumes, request, query.limit);
   if (!permit.granted()) co_return context.consumes.refusal();
-  const messages::PeekRequest wanted{{partition.value(), query.offset}, query.one_partition,
-                                     query.limit, query.state, query.filter, kCausesPageTime};
+  const messages::PeekRequest wanted{{partition.value(), query.offset},
+                                     query.one_partition,
+                                     query.limit,
+                                     query.state,
+                                     query.filter,
+                                     kCausesPageTime};
   const auto found = co_await context.options.queues->peek(row.value(), wanted);
   if (!found) co_return fail(log, "count causes", found.error());
   http::Response response = http::json_response(

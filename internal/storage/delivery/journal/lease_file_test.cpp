@@ -62,6 +62,9 @@ TEST(LeaseFormat, SecondVersion_KeepsEveryFieldAndIsFinalOnlyAtItsEnd) {
   state.leases[0] = {Offset(2), 0, 21, 2, 30'000, 0, 99, 4, true, UnixMillis(5)};
   state.dues = {{{Offset(12), 1, 700, true, 2}, UnixMillis(6)}};
   state.blocked_ms = 8;
+  for (StoredLease& lease : state.leases)
+    lease.holder.who = std::make_shared<const Holder>(Holder{"ann", "sdk/1", "10.0.0.7", true});
+  state.reasons = {{Offset(3), "timeout"}};
   const Bytes file = encode_leases(kLeasesIdentity, {3, 10}, state);
   EXPECT_EQ(decode_leases(file, 0).state, state);
   EXPECT_EQ(reach_of(state), Offset(13));
