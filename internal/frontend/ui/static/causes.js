@@ -65,7 +65,8 @@ export function causesSection(topic, source) {
   return section({id: 'causes', title: 'Causes', what: 'the causes', source, tools}, data => [
     data.unavailable_partitions.length > 0 &&
       note('warn', `These partitions are not counted: ${data.unavailable_partitions.map(p => p.partition).join(', ')}.`),
-    data.causes.length === 0 ? empty('There are no dead letters.') : table({name: `causes of ${topic}`, key: c => c.id, columns}, data.causes),
+    data.causes.length === 0 ? empty('There are no dead letters.')
+      : table({name: `causes of ${topic}`, key: c => c.id, columns}, data.causes),
     data.other_messages > 0 && note('plain', `${counted(data.other_messages, 'message has', 'messages have')} other causes.`),
   ]);
 }

@@ -57,7 +57,9 @@ export function messageDetails(message, href) {
   const {excerpt, ready_at_ms: readyAt, lease_expires_at_ms: leasedUntil} = message;
   /** @type {[string, Content][]} */
   const about = [
-    ['Committed', time(message.timestamp * 1000)], ['Place', `partition ${message.partition}, offset ${message.offset}`], ['Key', keyOf(message)],
+    ['Committed', time(message.timestamp * 1000)],
+    ['Place', `partition ${message.partition}, offset ${message.offset}`],
+    ['Key', keyOf(message)],
   ];
   if (readyAt) about.push(['Ready at', time(readyAt)]);
   if (leasedUntil) about.push(['Lease ends', time(leasedUntil)]);

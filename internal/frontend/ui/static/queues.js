@@ -5,7 +5,7 @@ import {FIGURES, figureOf, figureTiles, partsOfSize} from './figures.js';
 import {findings} from './findings.js';
 import {count} from './format.js';
 import {isPaused, isUnattended, problems, queuesOf, relations, tags} from './marks.js';
-import {LEVEL, hasQueueControl, mayOnSomeTopic, maySeeCluster} from './rights.js';
+import {LEVEL, hasCauses, hasQueueControl, mayOnSomeTopic, maySeeCluster} from './rights.js';
 import {currentRoute, go, setParameter, topicLink} from './route.js';
 import {createTopic} from './topic-actions.js';
 import {button, empty, note, readFailure, section, showFirstPage, table, unanswered} from './widgets.js';

@@ -47,13 +47,15 @@ export function returnCause(topic, {id}, report) {
  * @param {Report} report
  * @param {{chosen?: PeekedMessage[], conditions?: Record<string, string>}} [selection] by default, all ready messages are moved
  */
-export function startRedrive(topic, report, {chosen, conditions} = {}) {
+export function startRedrive(topic, report, selection = {}) {
+  const {chosen, conditions} = selection;
   const needsTarget = chosen !== undefined && chosen.some(message => !message.dead_letter);
   const waiting = chosen ? chosen.filter(message => message.state !== 'ready').length : 0;
   const hint = needsTarget ? 'needed, because not all are dead letters' : 'optional; by default each dead letter returns to its source';
   let found = conditions && 'Counting the messages…';
   const body = () => h('div', {class: 'stack'},
-    h('p', {key: 'about'}, found || (!chosen && 'The cluster moves the ready messages that the topic holds now, even if you close this page.')),
+    h('p', {key: 'about'},
+      found || (!chosen && 'The cluster moves the ready messages that the topic holds now, even if you close this page.')),
     fields);
   const fields = [
     field('Target topic', hint, textInput('to', {autofocus: true, required: needsTarget})),

@@ -52,11 +52,13 @@ export function selectionLine({user, topic, report, causes, messages}) {
   if (Object.keys(conditions).length === 0) return null;
   return h('div', {key: 'selection', id: 'selection', class: 'bar'},
     h('p', null,
-      cause ? [h('code', null, causeText(cause)), muted(`${cause.source && ` from ${cause.source}`}, ${counted(cause.messages, 'message')}. `)]
+      cause
+        ? [h('code', null, causeText(cause)), muted(`${cause.source && ` from ${cause.source}`}, ${counted(cause.messages, 'message')}. `)]
         : id && 'One cause. ',
       Object.entries(others).map(([name, text]) => [`${CONDITIONS[name]} `, h('code', null, text), '. ']),
       h('a', {href: address('topics', topic, 'messages')}, 'All messages')),
     redrives && (isWholeCause && cause.returnable > 0
       ? button(`Send ${count(cause.returnable)} back to ${cause.source}`, () => returnCause(topic, cause, report), {class: 'primary'})
-      : messages.some(m => m.state === 'ready' && m.dead_letter) && button('Redrive these…', () => startRedrive(topic, report, {conditions}))));
+      : messages.some(m => m.state === 'ready' && m.dead_letter) &&
+        button('Redrive these…', () => startRedrive(topic, report, {conditions}))));
 }

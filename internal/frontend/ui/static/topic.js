@@ -102,7 +102,7 @@ export class TopicView {
   messagesTab({user}, {topic}) {
     this.messages = this.messages || new MessageList(this.poller, this.name, this.own.redrives, this.report);
     const id = hasQueueControl(user) ? currentRoute().id : '';
-    const {causes = []} = this.own.causes.data || {};
+    const causes = this.own.causes.data ? this.own.causes.data.causes : [];
     return [this.messages.view(user, topic, id, causes), redrivesSection(this.own.redrives, this.report)];
   }
 

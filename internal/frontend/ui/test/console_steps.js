@@ -86,8 +86,8 @@ function addConsoleSteps(helpers) {
 
   step('the queues show figures and marks, and their filter and order are in the address', async () => {
     await browser.goTo('queues');
-    await browser.shows(row('topics', 'mail'), /^mail dead letters go to mail-dead \S+ \S+ 6 1 0 (\d+ \w+ )+2 3 .* 7$/);
-    await browser.shows(row('topics', 'mail-dead'), /^mail-dead dead letters dead letters of mail \S+ 0 3 0 0 (\d+ \w+ )+0 3 /);
+    await browser.shows(row('topics', 'mail'), /^mail dead letters go to mail-dead \S+ \S+ \S+ 6 1 0 (\d+ \w+ )+2 3 .* 7$/);
+    await browser.shows(row('topics', 'mail-dead'), /^mail-dead dead letters dead letters of mail \S+ 0 0 3 0 0 (\d+ \w+ )+0 3 /);
     await browser.click('#topics thead button', 'Topic');
     await topicsAre('mail-dead mail');
     await browser.click('#topics thead button', 'Ready');

@@ -112,7 +112,7 @@ step('the Content-Security-Policy refuses markup', async () => {
 
 step('topics show their backlog and children', async () => {
   await browser.click('.top a', 'Queues');
-  await browser.shows(row('topics', 'orders'), /children: orders-later \S+ 0 4,500 0 0 .* MiB 4,500/);
+  await browser.shows(row('topics', 'orders'), /children: orders-later \S+ 0 0 4,500 0 0 .* MiB 4,500/);
   await browser.shows(row('topics', 'orders-later'), 'delay child (1 min) of orders');
   await browser.click('#topics a', 'orders');
   await browser.shows('[aria-label="children of orders"]', 'orders-later delay child (1 min) 0');
@@ -350,7 +350,7 @@ step('with http.contract 3, an admin can act and other users see only their topi
   await browser.shows('main', /^Only admins may see members and moves on this cluster\. ?$/);
   await browser.click('.top a', 'Queues');
   await browser.shows('#topics-only', 'Only admins');
-  await browser.shows(row('topics', 'orders'), 'orders 0 0 0 0 0 –');
+  await browser.shows(row('topics', 'orders'), 'orders 0 0 0 0 0 0 –');
   assert.doesNotMatch(await browser.text('body'), /salaries|Quarantine|Cluster|Users/);
   assert.equal(await browser.count('#findings'), 0);
 });

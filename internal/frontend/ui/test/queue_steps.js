@@ -74,7 +74,7 @@ function addQueueSteps(helpers) {
   });
 
   step('topics show their ready, leased and delayed messages, and their warnings', async () => {
-    await browser.shows(row('topics', 'jobs'), /dead letters go to jobs-dead \S+ 0 24 1 1 .* 26$/);
+    await browser.shows(row('topics', 'jobs'), /dead letters go to jobs-dead \S+ 0 0 24 1 1 .* 26$/);
     await browser.shows(row('topics', 'slow'), 'raise the retention, or shorten the backoff');
     await produce('busy', [message('for the step that checks the charts')]);
   });
@@ -83,7 +83,7 @@ function addQueueSteps(helpers) {
     await open('jobs');
     await browse();
     await listed(20);
-    await browser.shows(row('messages', '0:0'), 'leased 0 0 1 – leased');
+    await browser.shows(row('messages', '0:0'), /leased .* at 127.0.0.1 0 0 1 – leased/);
     await browser.click('[aria-label="Next page of messages"]');
     await listed(6);
     assert.ok(await browser.hasFocus('[aria-label="Next page of messages"][aria-disabled=true]'));
@@ -228,7 +228,57 @@ function addQueueSteps(helpers) {
     await open('accounts');
     await browser.shows('main', '2 ready messages wait behind another of the same key.');
     await browse();
-    await browser.shows('#messages tbody .state', /^leased behind its key ready behind its key$/);
+    await browser.shows('#messages tbody .state', /^leased .* behind its key ready behind its key$/);
+  });
+
+  step('a failing queue is marked, and two clicks send one cause of its dead letters back', async () => {
+    await call(node, 'POST', '/v1/topics', {name: 'pay-dead', partitions: 3});
+    await call(node, 'POST', '/v1/topics',
+      {name: 'pay', partitions: 1, max_deliveries: 1, dead_letter_topic: 'pay-dead', visibility_timeout_ms: 3600000});
+    const fail = async (payload, reason) => {
+      await produce('pay', [message(payload)]);
+      const {receipt_handle: handle} = await api('GET', 'pay/consume?wait=10s');
+      await api('POST', `pay/ack?mode=nack&reason=${encodeURIComponent(reason)}&receipt_handle=${handle}`);
+    };
+    await produce('pay', [message('held')]);
+    await api('GET', 'pay/consume?wait=10s');
+    for (let i = 0; i < 3; i++) await fail(BIG_NUMBERS, `no account ${70000 + i}`);
+    await open('pay');
+    await until('the mark', async () => {
+      await fail('hostile', MARKUP);
+      return /failing/.test(await browser.text('#heading'));
+    });
+    await browser.shows('#consumers', /Holds Acks\/s Nacks\/s Expiries\/s .* 1 0 [\d.]+ 0$/);
+    await save('failing');
+    assert.doesNotMatch(await browser.text('#topic-actions'), /Redrive/);
+
+    await open('pay-dead');
+    await browser.shows('#causes', 'no account * 3 pay max deliveries');
+    await browser.shows('#causes', MARKUP);
+    await assertNoMarkup();
+    await save('causes');
+    await browser.click('#causes a', 'no account *');
+    await listed(3);
+    await browser.shows('#messages', /Source Cause Time .* pay no account 7000/);
+    await browser.click('#messages .disclosure');
+    await browser.shows('.message pre', '{ "id": 12345678901234567890, "price": 1.10 }');
+    await save('cause');
+    await browser.click('#selection button', 'Send 3 back to pay');
+    await browser.shows('#outcome', /Redrive \d+ moved 3 messages\./);
+    assert.equal((await peek('pay')).length, 4);
+  });
+
+  step('a search is in the address, and a redrive of it counts first', async () => {
+    await browser.click('#selection a', 'All messages');
+    await browser.click('#conditions [name=text]');
+    await browser.press(`hostile${Key.enter}`);
+    await browser.shows('#selection', 'Payload contains hostile');
+    await reload();
+    await browser.click('#selection button', 'Redrive these…');
+    await browser.shows('dialog[open]', /\d+ messages? match(es)?, and \d+ can return/);
+    await confirm('Start redrive');
+    await browser.shows('#messages', 'No unsettled message was found');
+    assert.deepEqual(await peek('pay-dead'), []);
   });
 
   step('a user is offered only what its grants allow', async () => {
@@ -331,11 +381,11 @@ function addQueueSteps(helpers) {
     await browser.shows(row('topics', 'unused'), 'unused ≥ 0 ≥ 0 0 0 0 – 1 0 B');
     assert.doesNotMatch(await browser.text('#topics thead, #topics select'), /consumers|Paused/i);
     await open('orders');
-    await browser.shows('#topic-actions, #level', /^Publish… Redrive all… Purge… Pausing, .* need feature level 12\. .* 11\.$/);
+    await browser.shows('#topic-actions, #level', /^Publish… Purge… Pausing, .* need feature level 12\. .* 11\.$/);
     assert.equal(await browser.count('#consumers'), 0);
     await browse();
     await listed(1);
-    assert.equal(await browser.count('#message-actions, #messages [type=checkbox], #messages [type=search]'), 0);
+    assert.equal(await browser.count('#message-actions, #messages [type=checkbox], #messages [name=message]'), 0);
     await act('Publish…');
     await fill({payload: 'x', due: 'delay', delay: '8', delay_unit: '86400000'});
     await browser.click('dialog[open] button', 'Publish');
