@@ -37,6 +37,9 @@ if(prefix STREQUAL "/usr")
   if(NOT EXISTS "$ENV{DESTDIR}/etc/default/narad")
     install_as("${here}/narad.default" /etc/default/narad)
   endif()
+  if(NOT EXISTS "$ENV{DESTDIR}/etc/logrotate.d/narad")
+    install_as("${here}/narad.logrotate" /etc/logrotate.d/narad)
+  endif()
 endif()
 
 # ---- manual pages and completions

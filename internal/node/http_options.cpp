@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "internal/core/config/defaults.h"
 #include "internal/frontend/api/http_metrics.h"
 #include "internal/frontend/api/readiness_gate.h"
 #include "internal/frontend/sqs/queue_attributes.h"
@@ -40,6 +41,8 @@ api::Options api_options(const Config& config, const NodeOptions& node) {
   options.trusted_origins = config.http.trusted_origins;
   options.local_hosts_only = config.http.local_hosts_only;
   options.contract_3 = config.http.contract == 3;
+  options.defaults = config.defaults;
+  options.job_defaults = selects_job_defaults(config.defaults);
   options.metrics_on_api_port = config.http.metrics_addr.empty();
   options.metrics_unauthenticated = config.http.metrics_unauthenticated;
   options.max_consumes_in_flight = consume_limit(config);

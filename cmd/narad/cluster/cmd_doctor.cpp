@@ -6,8 +6,11 @@
 #include "cmd/narad/cluster/proxy_certificate.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
+#include "internal/core/config/defaults.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
+#include "pkg/json/decode.h"
+#include "pkg/json/fields.h"
 
 namespace narad::cli {
 namespace {
@@ -43,6 +46,23 @@ Task<Result<std::vector<doctor::Finding>>> fetch_findings(Session& s) {
   co_return findings::diagnose(facts);
 }
 
+// It is no finding, because scripts rely on those and on the exit status.
+Task<void> note_missing_defaults(Session& s) {
+  auto answer = co_await s.client.call(client::kOk, http::Method::get, "/v1/whoami");
+  if (!answer) co_return;
+  const auto document = json::parse_body(std::move(answer.value().body));
+  if (!document) co_return;
+  json::Fields fields(document.value().root());
+  if (!fields.has("defaults")) co_return;  // a node before 0.14.0
+  std::string defaults;
+  std::int64_t contract = 0;
+  fields.field("defaults", defaults).field("contract", contract);
+  if (selects_job_defaults(defaults)) co_return;
+  complain(s.terminal,
+           cat("notice: without the setting defaults=", kLatestDefaults, ", ",
+               missing_defaults(contract == 3), "; the upgrade guide says how to adopt it"));
+}
+
 Task<Result<int>> examine_cluster(Session& s) {
   const std::vector<std::string> ignored = s.args.list("ignore");
   for (const std::string& check : ignored) {
@@ -56,6 +76,7 @@ Task<Result<int>> examine_cluster(Session& s) {
   std::erase_if(found, [&](const auto& f) { return std::ranges::count(ignored, f.check) != 0; });
   if (wants_text(s)) {
     print_out(s.terminal, doctor::findings_text(found));
+    co_await note_missing_defaults(s);
   } else {
     print_json(s.terminal, findings::findings_json(found));
   }

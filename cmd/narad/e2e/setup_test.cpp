@@ -116,6 +116,15 @@ TEST_F(ClusterSetup, LaterRun_IsCompleteAndKeepsTheDescriptionAndTheContexts) {
               AllOf(HasSubstr(R"("n4")"), Not(HasSubstr(R"("n3")")), Not(HasSubstr(password))));
 }
 
+TEST_F(ClusterSetup, LatestDefaults_AreWrittenAsTheNumberOfThisRelease) {
+  succeeds(update({"--defaults", "latest"}));
+  const std::string version = narad({"version"}).out;  // "narad 1.2.3 (commit ...)"
+  const std::string minor = version.substr(6, version.rfind('.', version.find(" (")) - 6);
+  EXPECT_THAT(read_text(dir_ / "prod/current/n1/narad.json"),
+              ::testing::AllOf(::testing::HasSubstr(R"("defaults": ")" + minor + ".0"),
+                               ::testing::HasSubstr(R"("metrics_unauthenticated": true)")));
+}
+
 TEST_F(ClusterSetup, ChangedDescription_IsInstalledBesideTheOperatorsSettings) {
   const auto installs = [this](const char* said) {
     EXPECT_THAT(narad(install("prod/current/n1")).out, ::testing::HasSubstr(said));

@@ -17,6 +17,7 @@
 #include "cmd/narad/serve/commands.h"
 #include "cmd/narad/serve/node_settings.h"
 #include "internal/core/config/config.h"
+#include "internal/core/config/defaults.h"
 #include "internal/core/config/names.h"
 #include "internal/node/node.h"
 #include "internal/operations/monitor/loop_watch.h"
@@ -354,11 +355,13 @@ int server_start(const Arguments& args, Terminal& terminal) {
     flags.emplace_back("http.addr", cat(":", port));
   }
   if (!data_dir.empty()) flags.emplace_back("storage.data_dir", data_dir);
+  if (args.given("defaults"))
+    flags.emplace_back("defaults", defaults_of_flag(args.text("defaults")));
   int status = run_node(std::move(sources), terminal, kExitFailure, std::move(greeting));
   if (status != kExitOk && !args.flag("dev")) {
     terminal.err(
         "narad: for a local development broker without authentication, run narad server start "
-        "--dev\n");
+        "--dev --defaults latest\n");
   }
   return status;
 }
@@ -418,14 +421,18 @@ CommandSpec server_group() {
       {.name = "start",
        .summary = "Start a broker in the foreground",
        .details = "With --dev, the broker listens only on 127.0.0.1, needs no login, and stores "
-                  "its data in ~/.narad/data unless you give --data-dir.\n\n"
+                  "its data in ~/.narad/data unless you give --data-dir. Give it the --defaults of "
+                  "your cluster, so that both answer alike.\n\n"
+                  "  narad server start --dev --defaults latest\n\n"
                   "Without --dev, it uses the same defaults and NARAD_* environment variables as "
                   "narad serve.",
        .flags = {{"dev", 0, boolean, "false", "",
                   "development mode: loopback only, no authentication"},
                  {"port", 0, integer, "7942", "N", "HTTP port to listen on; 0 picks a free port", 0,
                   kPortMax},
-                 {"data-dir", 0, text, "", "DIR", "directory to store data in"}},
+                 {"data-dir", 0, text, "", "DIR", "directory to store data in"},
+                 {"defaults", 0, text, "", "RELEASE",
+                  "use the defaults of this release, or latest"}},
        .run = server_start},
       server_report_command(),
   };

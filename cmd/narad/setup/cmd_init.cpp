@@ -8,6 +8,7 @@
 #include "cmd/narad/setup/cluster_directory.h"
 #include "cmd/narad/setup/commands.h"
 #include "cmd/narad/setup/generated_files.h"
+#include "internal/core/config/defaults.h"
 #include "internal/operations/findings/alert_watch.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -57,7 +58,7 @@ Result<InitRun> read_init_arguments(const Arguments& args) {
     run.mode = mode;
   }
   if (run.mode == InitMode::create && !args.given("node") &&
-      (args.given("set") || args.given("unset") || args.given("sqs")))
+      (args.given("set") || args.given("unset") || args.given("sqs") || args.given("defaults")))
     run.mode = InitMode::change;
   run.out = args.text("out");
   if (run.out.empty()) return refuse("--out is required: name the directory for the files");
@@ -228,6 +229,9 @@ std::string init_summary(const InitRun& run) {
 Result<void> apply_settings(Description& cluster, const Arguments& args) {
   if (args.given("sqs")) cluster.sqs = args.flag("sqs");
   if (args.given("days")) cluster.days = static_cast<std::uint32_t>(args.integer("days"));
+  if (args.given("defaults")) {
+    NARAD_TRY(set_setting(cluster, cat("defaults=", defaults_of_flag(args.text("defaults")))));
+  }
   for (const std::string& key : args.list("unset")) {
     NARAD_TRY(unset_setting(cluster, key));
   }
@@ -276,6 +280,11 @@ int cluster_init(const Arguments& args, Terminal& terminal) {
   }
   if (const std::string warning = zone_warning(run.state.description); !warning.empty())
     complain(terminal, cat("warning: ", warning));
+  if (auto settings = run.state.description.settings;
+      run.mode == InitMode::create && !selects_job_defaults(settings["defaults"])) {
+    complain(terminal, cat("notice: without --defaults latest, ",
+                           missing_defaults(settings["http.contract"] == "3")));
+  }
   if (args.given("proxy") && run.state.description.trusted_proxies.empty()) {
     complain(terminal,
              "notice: the nodes will see the proxy's address instead of each client's, because its "
@@ -296,8 +305,8 @@ CommandSpec cluster_init_command() {
               "each node, which narad config install puts in place. It also writes contexts for "
               "the CLI, and configurations for HAProxy and Prometheus. New topics of the cluster "
               "get three copies.\n\n"
-              "  narad cluster init --out prod --node n1=10.0.0.1 \\\n"
-              "    --node n2=10.0.0.2 --node n3=10.0.0.3\n\n"
+              "  narad cluster init --out prod --defaults latest \\\n"
+              "    --node n1=10.0.0.1 --node n2=10.0.0.2 --node n3=10.0.0.3\n\n"
               "HOST is the name or the IP address at which clients and other nodes reach the node. "
               "Write HOST:PORT, or [IPV6]:PORT, for another port than 7942. These options may "
               "follow, each after a comma:\n\n"
@@ -306,7 +315,8 @@ CommandSpec cluster_init_command() {
               "- sqs-port=PORT: the port for SQS. The default is the one after the cluster port.\n"
               "- name=HOST: a further name or address for its certificate. It can be repeated.\n\n"
               "No file is ever replaced. A later run with the same --out, and with --add, "
-              "--remove, --renew, --rotate-secret, --finish-rotation, --sqs, --set or --unset, "
+              "--remove, --renew, --rotate-secret, --finish-rotation, --sqs, --defaults, --set or "
+              "--unset, "
               "writes a complete set to a new directory in it: update-1, update-2 and so on. The "
               "link current names the newest. "
               "A later run keeps the passwords and contexts that you have saved. The CA's key is "
@@ -323,6 +333,9 @@ CommandSpec cluster_init_command() {
                     {"sqs", 0, boolean, "false", "",
                      "serve SQS on every node, and on the port after that of the proxy; later runs "
                      "keep this until --sqs=false"},
+                    {"defaults", 0, text, "", "RELEASE",
+                     "use the defaults of this release; latest is written as its number, and later "
+                     "runs keep it"},
                     {"set", 0, list, "", "KEY=VALUE",
                      "give every node this setting; later runs keep it"},
                     {"unset", 0, list, "", "KEY", "remove a setting of an earlier --set"},

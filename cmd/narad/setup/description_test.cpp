@@ -126,6 +126,13 @@ TEST(GeneratedConfig, EverySettingThatMayBeSet_KeepsItsValue) {
   }
 }
 
+TEST(GeneratedProxyConfig, OnlyANodeWithAName_GetsABackupThatAsksTheNameServer) {
+  const std::string text = haproxy_config(described({"a=f.test", "b=10.0.0.2", "c=10.0.0.3"}));
+  EXPECT_NE(text.find("server a:dns f.test:7942 backup resolvers narad"), std::string::npos);
+  EXPECT_EQ(text.find("b:dns"), std::string::npos);
+  EXPECT_EQ(haproxy_config(described({"a=10.0.0.1"})).find("resolvers"), std::string::npos);
+}
+
 TEST(ClusterDescription, FewerThanThreeZones_AreWarnedOf) {
   EXPECT_EQ(zone_warning(described({"a=f", "b=g", "c=h,zone=x"})), "");
   EXPECT_THAT(zone_warning(described({"a=f,zone=y", "b=g,zone=y", "c=h"})), HasSubstr("zone y"));

@@ -4,6 +4,8 @@
 #include <ranges>
 
 #include "internal/core/config/config.h"
+#include "internal/core/config/defaults.h"
+#include "pkg/base/ip_address.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
@@ -62,6 +64,17 @@ std::string json_value(const SettingInfo& setting, const std::string& value) {
   return is_number && number ? cat(*number) : json_string(value);
 }
 
+std::string defaults_of(const Description& cluster) {
+  const auto given = cluster.settings.find("defaults");
+  return given == cluster.settings.end() ? "" : given->second;
+}
+
+bool serves_contract_3(const Description& cluster) {
+  const auto given = cluster.settings.find("http.contract");
+  return given == cluster.settings.end() ? selects_job_defaults(defaults_of(cluster))
+                                         : given->second == "3";
+}
+
 // Returns the description's settings, with those that a new cluster gets unless it names them.
 std::map<std::string, std::string> settings_of(const Description& cluster) {
   std::map<std::string, std::string> settings = cluster.settings;
@@ -71,8 +84,7 @@ std::map<std::string, std::string> settings_of(const Description& cluster) {
                    {"log.level", "info"},
                    {"log.format", "text"}});
   // Prometheus needs no login under either contract, and the proxy does not pass /metrics on.
-  if (settings.contains("http.contract") && settings["http.contract"] == "3")
-    settings.emplace("http.metrics_unauthenticated", "true");
+  if (serves_contract_3(cluster)) settings.emplace("http.metrics_unauthenticated", "true");
   return settings;
 }
 
@@ -96,7 +108,7 @@ std::string other_sections(const Description& cluster, const NodeDescription& no
     sections["sqs"] = cat("    \"addr\": ", json_string(listen_address(node.sqs())), ",\n");
   std::vector<std::string> texts;
   for (auto& [section, lines] : sections) {
-    if (section == "http" || section == "security") continue;
+    if (section == "defaults" || section == "http" || section == "security") continue;
     lines += setting_lines(cluster, section);
     texts.push_back(
         cat("  ", json_string(section), ": {\n", lines.substr(0, lines.size() - 2), "\n  }"));
@@ -107,6 +119,33 @@ std::string other_sections(const Description& cluster, const NodeDescription& no
 std::string bind_address(const HostPort& at) {
   const bool ipv6 = !at.is_loopback() && at.host.find(':') != std::string::npos;
   return ipv6 ? cat("[::]:", at.port, " v4v6") : listen_address(at);
+}
+
+bool needs_name_server(const NodeDescription& node) {
+  return !parse_ip_address(node.http.host) && !node.http.is_loopback();
+}
+
+// Every request goes to the name that all nodes' certificates have, whatever its Host is.
+std::string tls_to_nodes() {
+  return cat("ssl verify required ca-file narad-ca.pem sni str(", kCommonNodeName, ") verifyhost ",
+             kCommonNodeName);
+}
+
+// HAProxy asks the system for a name only once. Its own resolver keeps asking, but does not know
+// /etc/hosts or search domains. So a node with a name gets a line for each.
+std::string server_lines(const Description& cluster, bool for_sqs) {
+  std::string text;
+  for (const bool by_dns : {false, true}) {
+    for (const NodeDescription& node : cluster.nodes) {
+      if (by_dns && !needs_name_server(node)) continue;
+      const std::string name = cat(node.id, by_dns ? ":dns" : "");
+      text += cat("    server ", name, ' ', for_sqs ? node.sqs().text() : node.http.text(),
+                  for_sqs ? cat(" track narad_nodes/", name) : "",
+                  by_dns ? " backup resolvers narad resolve-prefer ipv4 resolve-opts allow-dup-ip\n"
+                         : "\n");
+    }
+  }
+  return text;
 }
 
 std::vector<std::string> without_repeats(const std::vector<std::string>& hosts) {
@@ -132,7 +171,7 @@ std::vector<std::string> proxy_hosts(const Description& cluster) {
 
 // clang-format off
 static std::string haproxy_sqs_config(const Description& cluster) {
-  std::string text = cat(R"(
+  return cat(R"(
 # SQS requests are signed, so their Host and path must stay as they are.
 frontend narad_sqs
     bind )", bind_address(cluster.sqs_proxy()), R"( ssl crt narad-proxy.pem
@@ -141,19 +180,18 @@ frontend narad_sqs
 
 backend narad_sqs_nodes
     balance roundrobin
-    default-server init-addr libc,none ssl verify required ca-file narad-ca.pem verifyhost )", kCommonNodeName, "\n");
-  for (const NodeDescription& node : cluster.nodes) {
-    text += cat("    server ", node.id, ' ', node.sqs().text(), " track narad_nodes/", node.id, '\n');
-  }
-  return text;
+    option allbackups
+    default-server init-addr libc,none on-marked-down shutdown-sessions )", tls_to_nodes(), "\n", server_lines(cluster, true));
 }
 
 std::string node_config(const Description& cluster, const NodeDescription& node) {
+  const std::string defaults = defaults_of(cluster);
   return cat(
 R"(// The configuration of a Narad node. `man narad.json` lists every setting.
 // Check your changes with: narad config check --config FILE
 {
-  "http": {
+)", defaults.empty() ? "" : cat("  \"defaults\": ", json_string(defaults), ",\n"),
+R"(  "http": {
     "addr": )", json_string(listen_address(node.http)), R"(,
     "trusted_proxies": )", json_strings(cluster.trusted_proxies), ",\n", setting_lines(cluster, "http"),
 R"(    "tls_cert_file": "/etc/narad/node.pem",
@@ -198,7 +236,7 @@ defaults
     mode http
     log global
     timeout connect 2s
-    timeout check 5s
+    timeout check 2s
     timeout http-request 10s
     # These two must be longer than a long poll (http.max_consume_wait).
     timeout client )", minutes, R"(m
@@ -226,11 +264,18 @@ backend narad_nodes
     balance roundrobin
     # Before a planned stop, a node fails this check, and then serves for three more seconds.
     option httpchk GET /readyz?for=proxy
-    default-server check inter 1s fastinter 250ms fall 2 rise 1 init-addr libc,none ssl verify required ca-file narad-ca.pem verifyhost )",
-    kCommonNodeName, "\n");
-  for (const NodeDescription& node : cluster.nodes) {
-    text += cat("    server ", node.id, ' ', node.http.text(), '\n');
-  }
+    # Such a node finishes its requests. The requests of a node that does not respond are ended.
+    http-check expect status 200 error-status L7OKC
+    option allbackups
+    default-server check check-sni )", kCommonNodeName, R"( inter 1s fastinter 250ms fall 2 rise 1 on-marked-down shutdown-sessions
+    default-server init-addr libc,none )", tls_to_nodes(), "\n", server_lines(cluster, false));
+  if (std::ranges::any_of(cluster.nodes, needs_name_server)) text += R"(
+# The backup servers take over if the names could not be resolved at the start, or have new addresses.
+resolvers narad
+    parse-resolv-conf
+    accepted_payload_size 4096
+    timeout resolve 5s
+)";
   return cluster.sqs ? text + haproxy_sqs_config(cluster) : text;
 }
 
@@ -238,9 +283,14 @@ std::string prometheus_config(const Description& cluster) {
   std::map<std::string, std::string> settings = settings_of(cluster);
   const std::string& own_listener = settings["http.metrics_addr"];
   const auto port = parse_number<std::uint16_t>(own_listener.substr(own_listener.rfind(':') + 1));
-  const bool login = !port && settings["http.contract"] == "3" && settings["http.metrics_unauthenticated"] != "true";
+  const bool login = !port && serves_contract_3(cluster) && settings["http.metrics_unauthenticated"] != "true";
   std::string text = cat(
 R"(# Scrapes a Narad cluster. Keep narad-ca.pem and narad-alerts.yml beside this file.
+# Alerts reach nobody unless an Alertmanager runs at this address, and has a receiver.
+alerting:
+  alertmanagers:
+    - static_configs:
+        - targets: ["localhost:9093"]
 rule_files:
   - narad-alerts.yml
 scrape_configs:

@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "internal/core/config/defaults.h"
 #include "internal/core/config/meanings.h"
 #include "internal/core/config/names.h"
 #include "internal/core/config/validate.h"
@@ -26,6 +27,7 @@ struct Setting {
   std::function<Result<void>(std::string_view)> from_text;
   std::function<Result<void>(json::Value)> from_json;
   std::string source;  // where it was last set; empty if it has its default
+  bool is_duration = false;
 };
 
 Error wrong(std::string_view expected) {
@@ -64,6 +66,7 @@ class Schema {
  public:
   explicit Schema(Config& config) {
     auto& c = config;
+    text("defaults", "NARAD_DEFAULTS", c.defaults);
     text("http.addr", "NARAD_HTTP_ADDR", c.http.addr);
     text("http.pprof_addr", "NARAD_HTTP_PPROF_ADDR", c.http.pprof_addr);
     duration("http.read_timeout", "NARAD_HTTP_READ_TIMEOUT", c.http.read_timeout);
@@ -325,6 +328,7 @@ class Schema {
   template <class T>
   void duration(std::string_view path, std::string_view env, T& out, Nanos value) {
     Setting& s = add(path, env, format_duration(value));
+    s.is_duration = true;
     s.from_text = [&out](std::string_view v) -> Result<void> {
       NARAD_TRY(out, parse_duration(v));
       return ok();
@@ -430,6 +434,7 @@ class Loader {
       NARAD_ASSERT(setting != nullptr, path);
       apply_text(*setting, value, "flag");
     }
+    apply_defaults();
     config_.cluster.bootstrap = input_.bootstrap;
     config_.http.local_hosts_only = input_.dev;
     config_.cluster.secret = secret(kClusterSecret, config_.cluster.secret_file);
@@ -510,6 +515,10 @@ class Loader {
         if (unset || (setting->path == "storage.data_dir" && member.value.raw() == R"("")"))
           continue;
         setting->source = where();
+        if (setting->is_duration && member.value.is(json::Kind::number) &&
+            member.value.raw() != "0")
+          without_unit_.push_back(cat(setting->path, ": a duration needs a unit, as in \"10s\" (",
+                                      setting->source, ")"));
         if (auto r = setting->from_json(member.value); !r) {
           problems_.push_back(
               cat(setting->path, ": ", r.error().text(), " (", setting->source, ")"));
@@ -523,6 +532,15 @@ class Loader {
         problems_.push_back(cat(path, ": expected an object (", where(), ")"));
       }
     }
+  }
+
+  void apply_defaults() {
+    if (const auto valid = check_defaults(config_.defaults); !valid)
+      return problems_.push_back(located(cat("defaults: ", valid.error().text())));
+    if (!selects_job_defaults(config_.defaults)) return;
+    problems_.insert(problems_.end(), without_unit_.begin(), without_unit_.end());
+    Setting& contract = *schema_.find("http.contract");
+    if (contract.source.empty()) apply_text(contract, "3", cat("defaults ", config_.defaults));
   }
 
   void apply_text(Setting& setting, std::string_view value, std::string_view source) {
@@ -603,6 +621,7 @@ class Loader {
   Config& config_;
   Schema schema_;
   Problems problems_;
+  Problems without_unit_;                // they count only with the defaults that refuse them
   std::vector<SettingValue> variables_;  // those that have no key in the file
 };
 

@@ -29,6 +29,7 @@ struct ClusterPeer {
 
 // meanings.cpp describes each setting. The defaults are part of the public interface.
 struct Config {
+  std::string defaults;  // see defaults.h
   struct Http {
     std::string addr = ":7942";
     std::string pprof_addr;  // ignored

@@ -11,6 +11,10 @@ struct Meaning {
 };
 
 constexpr Meaning kMeanings[] = {
+    {"defaults",
+     "The release whose defaults apply, such as 0.14.0. Settings that you give still win. From "
+     "0.14.0, http.contract is 3, new topics get a backoff and free finished work after an hour, "
+     "and ambiguous acks and durations without a unit are refused."},
     {"http.addr",
      "Address of the HTTP API, as host:port. Without a host, the node listens on all interfaces."},
     {"http.read_timeout", "Time limit for receiving one request."},

@@ -8,7 +8,8 @@ namespace narad {
 namespace {
 
 // An entry that ends with a dot stands for its section.
-constexpr std::string_view kSharedKeys[] = {"http.contract",
+constexpr std::string_view kSharedKeys[] = {"defaults",
+                                            "http.contract",
                                             "http.max_consume_wait",
                                             "http.max_batch_bytes",
                                             "http.trusted_origins",

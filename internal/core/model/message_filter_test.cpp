@@ -52,7 +52,8 @@ TEST(CauseCounts, DetailsWithOnePattern_AreOneCause) {
     if (cause.source != "mails") continue;
     EXPECT_EQ(cause,
               (Cause{"mails", false, "no user 40213", true, 2, 1, UnixMillis(4), UnixMillis(9)}));
-    EXPECT_TRUE(MessageFilter{.cause = name.first}.matches(letter_from("mails", "no user 1234"), ""));
+    EXPECT_TRUE(
+        MessageFilter{.cause = name.first}.matches(letter_from("mails", "no user 1234"), ""));
   }
 }
 

@@ -45,6 +45,8 @@ struct Options {
   bool local_hosts_only = false;             // apply check_host(), for a development broker
   // http.contract is 3: every request gets the answers of contract 3, and its access rules apply.
   bool contract_3 = false;
+  std::string defaults;                  // the setting
+  bool job_defaults = false;             // it selects those of 0.14.0, for new topics and for acks
   bool metrics_on_api_port = true;       // false if /metrics has a listener of its own
   bool metrics_unauthenticated = false;  // with contract 3, /metrics needs no login
   // Limits for each user, or for each client address if security is off. 0: no limit.

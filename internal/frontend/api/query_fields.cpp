@@ -344,6 +344,20 @@ Result<Settlement> parse_settlement(const http::Query& query) {
   return resolve_settlement(fields);
 }
 
+Result<void> check_clear_outcome(const http::Query& query) {
+  if (query.raw().starts_with("receipt_handle=") && query.raw().find('&') == std::string_view::npos)
+    return ok();
+  const std::optional<std::string> mode = query.first("mode"), extend = query.first("extend");
+  if (mode == "" || (!mode && extend == ""))
+    return bad_input(
+        "mode is empty, so nothing was settled: give ack, extend, nack, release or reject");
+  const bool acks = mode ? mode == "ack" : extend.value_or("false") == "false";
+  if (acks && given(query, "reason"))
+    return bad_input(
+        "an ack takes no reason, so nothing was settled: add mode=nack or mode=reject");
+  return ok();
+}
+
 Result<SettleQuery> parse_settle_query(http::Query query) {
   SettleQuery out;
   if (auto handle = only_value(query, "receipt_handle=")) {

@@ -72,6 +72,8 @@ Result<Settlement> resolve_settlement(const SettleFields& fields);
 // Parses `mode` or `extend`, and the other SettleFields.
 Result<Settlement> parse_settlement(const http::Query& query);
 Result<SettleQuery> parse_settle_query(http::Query query);
+// Refuses a query that would ack although its sender may have meant a failure.
+Result<void> check_clear_outcome(const http::Query& query);
 
 // The conditions of a search or a redrive, in the query or in the body.
 struct FilterFields {

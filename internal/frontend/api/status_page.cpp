@@ -80,6 +80,7 @@ Task<http::Response> whoami(Context& context, http::Request request) {
   w.member("contract", context.options.contract_3 ? 3 : 2);
   w.member("time_ms", context.env.clock.wall_millis());
   w.member("feature_level", context.broker.view()->feature_level);
+  w.member("defaults", context.options.defaults);
   if (caller != nullptr) write_grants(w, caller->grants);
   w.end_object();
   co_return http::json_response(200, w.take() + "\n");

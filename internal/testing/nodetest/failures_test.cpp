@@ -15,7 +15,8 @@ class Failures : public QueueTest {
     place(dead, 3);
     set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, max_deliveries, "dead"});
   }
-  void nack(const api::LeasedMessage& job, std::string reason, std::chrono::milliseconds delay = 0s) {
+  void nack(const api::LeasedMessage& job, std::string reason,
+            std::chrono::milliseconds delay = 0s) {
     Settlement how(SettleMode::nack, delay);
     how.reason = std::move(reason);
     ASSERT_TRUE(settle(parent, job, how));

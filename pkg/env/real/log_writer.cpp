@@ -2,10 +2,12 @@
 
 #include <limits.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 
 #include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
@@ -17,6 +19,14 @@ namespace {
 
 // A field may hold text that a client or a peer has sent.
 constexpr std::size_t kFieldBytesMax = 4096;
+
+// systemd names its stream by device and inode, because a child may inherit only the variable.
+bool is_journal(int fd) {
+  const char* stream = std::getenv("JOURNAL_STREAM");
+  struct stat file{};
+  return stream != nullptr && ::fstat(fd, &file) == 0 &&
+         cat(file.st_dev, ':', file.st_ino) == stream;
+}
 
 std::string_view name_of(LogLevel level) {
   switch (level) {
@@ -108,6 +118,7 @@ std::string format_log_line(const LogRecord& record, LogOptions::Format format, 
 
 LogWriter::LogWriter(const LogOptions& options, const Clock& clock)
     : fd_(options.fd),
+      to_journal_(is_journal(fd_)),
       format_(options.format),
       queue_bytes_max_(options.queue_bytes_max),
       clock_(clock),
@@ -125,8 +136,16 @@ LogWriter::~LogWriter() {
   thread_.join();
 }
 
+std::string LogWriter::line_of(const LogRecord& record) const {
+  std::string line = format_log_line(record, format_, clock_.wall_millis());
+  // A line without a priority gets that of information, as debug lines always have.
+  if (to_journal_ && record.level >= LogLevel::warn)
+    line.insert(0, record.level == LogLevel::warn ? "<4>" : "<3>");
+  return line;
+}
+
 void LogWriter::write(const LogRecord& record) {
-  const std::string line = format_log_line(record, format_, clock_.wall_millis());
+  const std::string line = line_of(record);
   const std::lock_guard lock(mutex_);
   if (queue_.size() + line.size() > queue_bytes_max_) {
     ++dropped_;
@@ -147,7 +166,7 @@ void LogWriter::append_dropped_notice() {
                          {{"count", dropped_ - reported_}},
                          __FILE__,
                          __LINE__};
-  const std::string line = format_log_line(notice, format_, clock_.wall_millis());
+  const std::string line = line_of(notice);
   reported_ = dropped_;
   queue_ += line;
   queued_bytes_ += line.size();

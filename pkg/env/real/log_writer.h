@@ -39,11 +39,13 @@ class LogWriter final : public LogSink {
   std::uint64_t dropped() const;
 
  private:
+  std::string line_of(const LogRecord& record) const;
   void work();
   void write_out(std::string_view text);
   void append_dropped_notice();  // REQUIRES: mutex_ held
 
   const int fd_;
+  const bool to_journal_;  // each line begins with its syslog priority
   const LogOptions::Format format_;
   const std::size_t queue_bytes_max_;
   const Clock& clock_;

@@ -1,6 +1,7 @@
 #include "pkg/env/real/log_writer.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <limits>
@@ -102,6 +103,23 @@ TEST(LogWriter, Lines_AppearInOrderAboveTheLevel) {
     ASSERT_NE(at, std::string::npos) << i;
   }
   EXPECT_EQ(writer.dropped(), 0u);
+}
+
+TEST(LogWriter, Warning_HasItsPriorityOnlyInTheJournal) {
+  Pipe journal, other;
+  struct stat file{};
+  ASSERT_EQ(::fstat(journal.write_end(), &file), 0);
+  ::setenv("JOURNAL_STREAM",
+           (std::to_string(file.st_dev) + ':' + std::to_string(file.st_ino)).c_str(), 1);
+  RealClock clock;
+  for (Pipe* pipe : {&journal, &other}) {
+    LogOptions options;
+    options.fd = pipe->write_end();
+    LogWriter writer(options, clock);
+    NARAD_LOG_WARN(writer, "last");
+    EXPECT_TRUE(pipe->read_until("last").starts_with(pipe == &journal ? "<4>{" : "{"));
+  }
+  ::unsetenv("JOURNAL_STREAM");
 }
 
 TEST(LogWriter, ReaderThatStops_CostsLinesNotTime) {

@@ -246,6 +246,7 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
   if (wanted.replica) body.settings.ordering = {};
   body.settings.retries.max_deliveries.reset();
   body.settings.retries.dead_letter_topic.reset();
+  add_default_backoff(context_.options, *view(), body.settings.retries);
   NARAD_TRY(metastore::ChildSpec resolved,
             resolve_create(std::move(body), context_.options, kDefinitions));
   metastore::TopicSpec spec = std::move(resolved.topic);
@@ -258,8 +259,8 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
   spec.check_letter_case = context_.options.contract_3;
   if (!wanted.settings.keep_acked) {
     const auto original = wanted.replica ? view()->topics.get(wanted.parent) : nullptr;
-    spec.keep_acked =
-        metastore::default_keep_acked(*view(), spec, original ? &original->topic : nullptr);
+    spec.keep_acked = original ? metastore::default_keep_acked(*view(), spec, &original->topic)
+                               : default_keep_acked(context_.options, *view(), spec);
   }
   return spec;
 }

@@ -291,6 +291,10 @@ Task<AckReport> apply_acks(Context& context, const Topic& topic, HandleList list
 
 Task<http::Response> ack(Context& context, http::Request request) {
   LogSink& log = context.env.log;
+  if (context.options.job_defaults) {
+    const Result<void> clear = check_clear_outcome(http::Query(request.query()));
+    if (!clear) co_return fail(log, "ack", clear.error());
+  }
   if (!request.body.empty() && http::Query(request.query()).count("receipt_handle") == 0) {
     if (request.body.size() > kListBytesMax) co_return too_large();
     co_return co_await settle_each(context, request, Form::list);

@@ -142,6 +142,25 @@ Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& default
   return ok();
 }
 
+void add_default_backoff(const Options& options, const metastore::State& state,
+                         metastore::RetryPatch& retries) {
+  constexpr Backoff kUsual{1'000, 200, 300'000};
+  if (!options.job_defaults || retries.redelivery_backoff_ms ||
+      state.feature_level < kQueueFeatureLevel)
+    return;
+  const std::int64_t most = retries.redelivery_backoff_max_ms.value_or(kUsual.max_ms);
+  retries.redelivery_backoff_ms = most > 0 ? std::min(kUsual.first_ms, most) : kUsual.first_ms;
+  retries.redelivery_backoff_percent = retries.redelivery_backoff_percent.value_or(kUsual.percent);
+  retries.redelivery_backoff_max_ms = most;
+}
+
+std::int64_t default_keep_acked(const Options& options, const metastore::State& state,
+                                const metastore::TopicSpec& spec) {
+  constexpr std::int64_t kHourMs = 3'600'000;
+  const std::int64_t kept = metastore::default_keep_acked(state, spec);
+  return options.job_defaults && kept != 0 && spec.retention_ms > kHourMs ? kHourMs : kept;
+}
+
 std::string setting_json(const TopicSetting& setting, const TopicValue& value) {
   switch (setting.kind) {
     case SettingKind::count:

@@ -49,6 +49,13 @@ Result<void> check_setting(const TopicSetting& setting, const metastore::TopicPa
 Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& defaults,
                               const Entrance& entrance);
 
+// These two give a new topic the defaults that depend on the feature level. The first does nothing
+// if a backoff is named. The second is like metastore::default_keep_acked().
+void add_default_backoff(const Options& options, const metastore::State& state,
+                         metastore::RetryPatch& retries);
+std::int64_t default_keep_acked(const Options& options, const metastore::State& state,
+                                const metastore::TopicSpec& spec);
+
 // Returns the value as JSON, in the form that read_setting() takes.
 std::string setting_json(const TopicSetting& setting, const metastore::TopicValue& value);
 // Returns a text such as "retention_ms 86400000 to 3600000" for each setting, tag and attribute

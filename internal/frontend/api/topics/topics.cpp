@@ -203,6 +203,7 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   const Inherited inherited{replica && !body.value().settings.retention_ms,
                             replica && !body.value().settings.local_retention_ms,
                             replica && !names_keep_acked};
+  add_default_backoff(context.options, *context.broker.view(), body.value().settings.retries);
   auto spec = resolve_create(std::move(body.value()), context.options, entrance);
   if (!spec) co_return fail(context.env.log, "create topic", spec.error());
   metastore::TopicSpec& settings = spec.value().topic;
@@ -228,7 +229,7 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
     if (parent != nullptr) inherited.copy(*context.broker.view(), parent->topic, settings);
   }
   if (!replica && !names_keep_acked)
-    settings.keep_acked = metastore::default_keep_acked(*context.broker.view(), settings);
+    settings.keep_acked = default_keep_acked(context.options, *context.broker.view(), settings);
   if (!spec.value().link.parent.empty()) {
     co_return co_await create_child(context, call, std::move(spec.value()));
   }

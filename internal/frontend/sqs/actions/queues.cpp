@@ -4,6 +4,7 @@
 
 #include "internal/cluster/metastore/rules/topic_rules.h"
 #include "internal/core/model/feature_level.h"
+#include "internal/frontend/api/topics/settings.h"
 #include "internal/frontend/api/topics/topic_json.h"
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/limits.h"
@@ -97,7 +98,7 @@ Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view na
   metastore::TopicSpec spec = std::move(resolved.topic);
   spec.owner = security::name_of(call.caller());
   spec.check_letter_case = options.contract_3;
-  spec.keep_acked = metastore::default_keep_acked(*call.context.broker.view(), spec);
+  spec.keep_acked = api::default_keep_acked(options, *call.context.broker.view(), spec);
   spec.fair = !spec.ordering.ordered &&
               call.context.broker.view()->feature_level >= kFairTopicsFeatureLevel;
   raise_delivery_limits(spec);

@@ -1,0 +1,56 @@
+// What the setting `defaults` changes for new topics and for acks.
+#include <gtest/gtest.h>
+
+#include "internal/frontend/api/api_for_test.h"
+
+namespace narad::api {
+namespace {
+
+struct DefaultsFixture : Fixture {
+  static Options with_job_defaults() {
+    Options options;
+    options.job_defaults = true;
+    return options;
+  }
+  explicit DefaultsFixture(std::uint64_t level) : Fixture(with_job_defaults()) {
+    if (level > kBaseFeatureLevel)
+      broker.apply(metastore::RaiseFeatureLevel{level, broker.view()->versions.members});
+  }
+  Topic created(const std::string& name, std::string more = {}) {
+    topic(name, std::move(more));
+    return broker.view()->topics.get(name)->topic;
+  }
+};
+
+TEST(JobDefaults, NewTopic_BacksOffAndFreesUnlessTheRequestSaysOtherwise) {
+  DefaultsFixture f(kFreeingFeatureLevel);
+  const Topic usual = f.created("usual");
+  EXPECT_EQ(usual.backoff(), (Backoff{1'000, 200, 300'000}));
+  EXPECT_EQ(usual.keep_acked, 3'600'000);
+  const Topic off = f.created("off", R"(,"redelivery_backoff_ms":0,"keep_acked_ms":null)");
+  EXPECT_EQ(off.backoff(), Backoff());
+  EXPECT_EQ(off.keep_acked, 0);
+  EXPECT_EQ(f.created("even", R"(,"redelivery_backoff_ms":5000)").backoff(), (Backoff{5'000}));
+  EXPECT_EQ(f.created("brief", R"(,"redelivery_backoff_max_ms":500)").backoff(), (Backoff{500, 200, 500}));
+  EXPECT_EQ(f.created("forever", R"(,"retention_ms":-1)").keep_acked, 0);
+}
+
+TEST(JobDefaults, BelowTheirFeatureLevels_ATopicIsStillCreated) {
+  const Topic topic = DefaultsFixture(kBaseFeatureLevel).created("t");
+  EXPECT_EQ(topic.backoff(), Backoff());
+  EXPECT_EQ(topic.keep_acked, 0);
+}
+
+TEST(JobDefaults, AckThatMayHaveMeantAFailure_IsRefused) {
+  DefaultsFixture f(kFreeingFeatureLevel);
+  f.topic("t");
+  const std::string base = "/v1/topics/t/ack?receipt_handle=0:0:1";
+  for (const char* query : {"&mode=", "&extend=", "&reason=x", "&mode=ack&reason=x"})
+    EXPECT_EQ(f.post(base + query).status, 400) << query;
+  EXPECT_TRUE(f.broker.settled.empty());
+  for (const char* query : {"", "&mode=ack", "&extend=0&reason=x", "&mode=nack&reason="})
+    EXPECT_EQ(f.post(base + query).status, 204) << query;
+}
+
+}  // namespace
+}  // namespace narad::api
