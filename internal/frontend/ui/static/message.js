@@ -97,9 +97,9 @@ const PLACE_COLUMNS = [
 ];
 /** @type {Column<ListedMessage>[]} */
 const ORIGIN_COLUMNS = [
-  {title: 'Source', cell: m => (m.dead_letter ? m.dead_letter.topic : muted('–'))},
+  {title: 'Source', class: 'source', cell: m => (m.dead_letter ? m.dead_letter.topic : muted('–'))},
   {title: 'Cause', class: 'cause', cell: m => (m.dead_letter ? preview(causeText(m.dead_letter)) : muted('–'))},
-  {title: 'Time', cell: m => time(m.timestamp * 1000)},
+  {title: 'Time', class: 'time', cell: m => time(m.timestamp * 1000)},
 ];
 /** @type {Column<ListedMessage>[]} */
 const CONTENT_COLUMNS = [
