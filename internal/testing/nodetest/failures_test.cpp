@@ -1,4 +1,6 @@
 // Reasons, holders, searches and snoozes on whole nodes.
+#include "internal/messages/interface/backlogs.h"
+#include "internal/messages/interface/consumers.h"
 #include "internal/testing/nodetest/queue_for_test.h"
 
 namespace narad::node {
