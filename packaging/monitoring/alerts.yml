@@ -150,7 +150,7 @@ groups:
           summary: "Messages of {{ $labels.topic }} went to its dead-letter topic."
           description: >-
             They used up their deliveries, or were rejected. `narad topic info TOPIC` names the dead-letter topic, and
-            `narad topic peek` shows the reasons. Fix the cause, and redrive or purge them before they expire. The alert
+            `narad topic causes` counts them. Fix the cause, and redrive or purge them before they expire. The alert
             ends ten minutes after the last one, even if they remain.
           # See: [Sending messages back](retries.md#sending-messages-back)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradnewdeadletters

@@ -128,7 +128,7 @@ TEST(GeneratedConfig, EverySettingThatMayBeSet_KeepsItsValue) {
 
 TEST(GeneratedProxyConfig, OnlyANodeWithAName_GetsABackupThatAsksTheNameServer) {
   const std::string text = haproxy_config(described({"a=f.test", "b=10.0.0.2", "c=10.0.0.3"}));
-  EXPECT_NE(text.find("server a:dns f.test:7942 backup resolvers narad"), std::string::npos);
+  EXPECT_NE(text.find("server a:dns f.test:7942 backup resolvers names"), std::string::npos);
   EXPECT_EQ(text.find("b:dns"), std::string::npos);
   EXPECT_EQ(haproxy_config(described({"a=10.0.0.1"})).find("resolvers"), std::string::npos);
 }

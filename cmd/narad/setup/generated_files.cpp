@@ -141,7 +141,7 @@ std::string server_lines(const Description& cluster, bool for_sqs) {
       const std::string name = cat(node.id, by_dns ? ":dns" : "");
       text += cat("    server ", name, ' ', for_sqs ? node.sqs().text() : node.http.text(),
                   for_sqs ? cat(" track narad_nodes/", name) : "",
-                  by_dns ? " backup resolvers narad resolve-prefer ipv4 resolve-opts allow-dup-ip\n"
+                  by_dns ? " backup resolvers names resolve-prefer ipv4 resolve-opts allow-dup-ip\n"
                          : "\n");
     }
   }
@@ -271,7 +271,7 @@ backend narad_nodes
     default-server init-addr libc,none )", tls_to_nodes(), "\n", server_lines(cluster, false));
   if (std::ranges::any_of(cluster.nodes, needs_name_server)) text += R"(
 # The backup servers take over if the names could not be resolved at the start, or have new addresses.
-resolvers narad
+resolvers names
     parse-resolv-conf
     accepted_payload_size 4096
     timeout resolve 5s

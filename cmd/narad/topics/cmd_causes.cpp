@@ -21,7 +21,10 @@ std::string cause_table(const std::vector<client::Cause>& causes) {
   rows.reserve(causes.size());
   for (const client::Cause& c : causes) {
     rows.push_back({cat(c.messages), cell_of(c.source), cell_of(c.reason), time_of_ms(c.last_at_ms),
-                    cell_of(c.id), c.source.empty() ? "(no dead letters)" : cell_of(c.detail)});
+                    cell_of(c.id),
+                    c.source.empty()   ? "(not dead letters)"
+                    : c.detail.empty() ? "(no reason given)"
+                                       : cell_of(c.detail)});
   }
   // The detail is last, because it may be long and have spaces.
   return together(
@@ -41,6 +44,13 @@ std::string causes_json(const client::CauseSummary& summary) {
   return w.end_object().take();
 }
 
+Task<void> point_to_dead_letters(Session& s, std::string name) {
+  const auto topic = co_await s.client.topic(name);
+  if (!topic || topic.value().dead_letter_topic.empty()) co_return;
+  complain(s.terminal, cat("notice: the dead letters of ", name, " are in ",
+                           cell_of(topic.value().dead_letter_topic)));
+}
+
 Task<Result<int>> list_topic_causes(Session& s) {
   const std::string& name = s.args.operand(0);
   NARAD_CO_TRY(const client::MessageFilter filter, read_filter_flags(s.args));
@@ -52,7 +62,10 @@ Task<Result<int>> list_topic_causes(Session& s) {
   if (s.args.text("output") == "json") {
     print_json(s.terminal, causes_json(summary));
   } else {
-    print_out(s.terminal, cause_table(summary.causes));
+    if (!summary.causes.empty() || summary.unavailable_partitions.empty())
+      print_out(s.terminal, cause_table(summary.causes));
+    if (std::ranges::all_of(summary.causes, [](const auto& c) { return c.source.empty(); }))
+      co_await point_to_dead_letters(s, name);
     if (summary.other_messages > 0)
       complain(s.terminal,
                cat("notice: other causes have ", counted(summary.other_messages, "message")));
@@ -87,7 +100,7 @@ CommandSpec topic_causes_command() {
           .details =
               "A cause is a source, a reason, and the text that a consumer gave with its reject or "
               "its last nack. Texts that differ only in words with four or more digits count as "
-              "one, and show * for those.\n\n"
+              "one, and show * for those. Error codes stay apart.\n\n"
               "  narad topic causes orders-dlq\n"
               "  narad topic peek orders-dlq --cause $cause\n"
               "  narad topic redrive orders-dlq --cause $cause\n\n"

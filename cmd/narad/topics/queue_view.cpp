@@ -158,7 +158,8 @@ std::string peeked_text(const client::Peeked& peeked, std::int64_t utc_offset_s,
           until_ms == 0 ? "" : cat(" until ", time_of_ms(until_ms)), ", ",
           counted(m.delivery_count, "delivery", "deliveries"), ", id ", m.id.text()));
   if (const auto& who = peeked.holder; who && for_terminal) {
-    add(cat("held by ", who->client.empty() ? "a client" : who->client, " at ", who->address,
+    add(cat("held by ", who->client.empty() ? "a client" : who->client,
+            who->address.empty() ? "" : " at ", who->address,
             who->user.empty() ? "" : cat(", user ", who->user)));
   }
   if (!peeked.reason.empty() && for_terminal) add(cat("last failure: ", peeked.reason));
@@ -193,8 +194,8 @@ std::string consumer_table(const client::ConsumerList& list, bool with_leases) {
   std::vector<Row> rows;
   for (const client::Consumer& c : list.consumers) {
     rows.push_back({cell_of(c.user), cell_of(c.address), cell_of(c.api),
-                    time_of_ms(c.last_poll_at_ms), cat(c.waiting_polls), cat(c.deliveries),
-                    cell_of(c.client)});
+                    c.last_poll_at_ms == 0 ? "unknown" : time_of_ms(c.last_poll_at_ms),
+                    cat(c.waiting_polls), cat(c.deliveries), cell_of(c.client)});
     if (!with_leases) continue;
     const auto rate = [&c](double value) { return c.in_flight ? per_second_text(value) : "-"; };
     rows.back().insert(rows.back().end() - 1,

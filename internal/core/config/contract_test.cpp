@@ -14,6 +14,7 @@ struct Row {
   const char* default_value;
 };
 constexpr Row kRows[] = {
+    {"defaults", "NARAD_DEFAULTS", ""},
     {"http.addr", "NARAD_HTTP_ADDR", ":7942"},
     {"http.pprof_addr", "NARAD_HTTP_PPROF_ADDR", ""},
     {"http.read_timeout", "NARAD_HTTP_READ_TIMEOUT", "10s"},

@@ -47,7 +47,9 @@ std::string defaults_of_flag(std::string_view text) {
 }
 
 std::string missing_defaults(bool has_contract_3) {
-  return cat(has_contract_3 ? "" : "the API has contract 2, in which any login can read all topics' settings, ",
+  return cat(has_contract_3
+                 ? ""
+                 : "the API has contract 2, in which any login can read all topics' settings, ",
              "new topics retry without a backoff and keep finished work for their retention, and "
              "an empty mode acks");
 }

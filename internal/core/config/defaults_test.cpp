@@ -18,7 +18,8 @@ TEST(Defaults, OfThisRelease_ApplyUnlessASettingIsGiven) {
   EXPECT_EQ(config_in_file("{}").value().http.contract, 2U);
   EXPECT_EQ(config_in_file(R"({"defaults":"0.13.0"})").value().http.contract, 2U);
   EXPECT_EQ(config_in_file(R"({"defaults":"0.14"})").value().http.contract, 3U);
-  EXPECT_EQ(config_in_file(R"({"http":{"contract":2},"defaults":"0.14.0"})").value().http.contract, 2U);
+  EXPECT_EQ(config_in_file(R"({"http":{"contract":2},"defaults":"0.14.0"})").value().http.contract,
+            2U);
 }
 
 TEST(Defaults, ValueThatIsNoKnownRelease_IsRefused) {

@@ -12,7 +12,8 @@ inline constexpr std::size_t kConsumersPerNodeMax = 20'000;  // over all topics
 inline constexpr std::size_t kConsumersListedMax = 1'000;    // of one topic
 inline constexpr std::size_t kClientNameBytesMax = 128;
 
-inline constexpr std::size_t kHolderBytesMax = 256;  // of its three texts together
+inline constexpr std::uint64_t kIdleUnknown = UINT32_MAX;  // as SeenConsumer::idle_ms
+inline constexpr std::size_t kHolderBytesMax = 256;        // of its three texts together
 
 // The fields are those of a SeenConsumer. Leases have one from feature level 13 on.
 struct Holder {

@@ -32,6 +32,7 @@ struct MessageFilter {
 };
 
 // Replaces each word that has four or more digits with "*", because it is usually an id or a time.
+// It keeps what looks like an error code.
 std::string pattern_of(std::string_view detail);
 // Identifies the source, the reason and the pattern of the detail. It is never 0.
 std::uint64_t cause_id(const DeadLetterOrigin* origin);
@@ -53,13 +54,18 @@ struct Cause {
 struct CauseCounts {
   // By cause_id(), and by the incarnation of the source. At most kCausesMax.
   std::map<std::pair<std::uint64_t, Incarnation>, Cause> causes;
-  // Those beyond that limit, by the incarnation of the source. They have only their counts.
+  // The small ones that have made room for others, by the incarnation of the source. They have only
+  // their counts.
   std::map<Incarnation, Cause> others;
 
   void count(const StoredRecord& record, bool is_ready);
   void add(std::uint64_t id, Incarnation source, const Cause& cause);
   void add(const CauseCounts& more);
   friend bool operator==(const CauseCounts&, const CauseCounts&) = default;
+
+ private:
+  void add_to_others(Incarnation source, const Cause& cause);
+  void drop_smaller_half();
 };
 
 }  // namespace narad

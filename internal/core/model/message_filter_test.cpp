@@ -38,6 +38,11 @@ TEST(MessageFilter, EveryCondition_MustHoldForTheLastOrigin) {
 TEST(MessageFilter, Pattern_HidesIdsAndTimesButNotStatusCodes) {
   EXPECT_EQ(pattern_of("HTTP 503 for user 40213."), "HTTP 503 for user *.");
   EXPECT_EQ(pattern_of("job 0190abcd-0000-7000 at 10.0.0.7:80, no"), "job * at *, no");
+  for (const char* code :
+       {"ORA-00001", "SQLSTATE 23505", "errno=1001:disk_full", "E1001 at", "1062"})
+    EXPECT_EQ(pattern_of(code), code);
+  EXPECT_EQ(pattern_of("ERROR 1062 for ID 40213 order_12345:bad"),
+            "ERROR 1062 for ID * order_*:bad");
   EXPECT_EQ(pattern_of("\xc3\xa4-"), "\xc3\xa4-");
 }
 
@@ -57,11 +62,20 @@ TEST(CauseCounts, DetailsWithOnePattern_AreOneCause) {
   }
 }
 
-TEST(CauseCounts, BeyondTheLimit_MessagesAreStillCounted) {
+TEST(CauseCounts, LargeCauseBehindManySmallOnes_IsKeptAndEveryMessageCounts) {
   CauseCounts counts;
-  for (std::size_t i = 0; i < kCausesMax + 7; ++i) counts.count(letter_from(cat('t', i), ""), true);
-  EXPECT_EQ(counts.causes.size(), kCausesMax);
-  EXPECT_EQ(counts.others.at(Incarnation(2)).ready, 7U);
+  for (std::size_t i = 0; i < 3 * kCausesMax; ++i) {
+    counts.count(letter_from(cat('t', i), ""), true);
+    if (i >= 2 * kCausesMax) counts.count(letter_from("mails", "db down"), true);
+  }
+  EXPECT_LE(counts.causes.size(), kCausesMax);
+  std::uint64_t all = counts.others.at(Incarnation(2)).ready, most = 0;
+  for (const auto& [name, cause] : counts.causes) {
+    all += cause.messages;
+    most = std::max(most, cause.messages);
+  }
+  EXPECT_EQ(all, 4 * kCausesMax);
+  EXPECT_GE(most, kCausesMax - 1);
 }
 
 }  // namespace

@@ -77,7 +77,7 @@ struct IdSearch {
   Offset end{UINT64_MAX};
   std::uint32_t records_max = 1000;
   std::uint64_t bytes_max = 4 << 20;  // one record may exceed it
-  bool with_content = false;          // otherwise a result has only its offset, id and commit time
+  bool with_content = false;  // otherwise a result has only its offset, id, commit time and origins
 };
 
 // Settles some records of one partition, or gives them a new due time.

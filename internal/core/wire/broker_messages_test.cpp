@@ -194,7 +194,7 @@ TEST(BrokerMessages, RetryFields_FollowTheFieldsThatEveryReleaseReads) {
   EXPECT_EQ(decode_settle(encode(call)).value().how.delay, call.how.delay);
   call.how.delay = kRedeliveryDelayMax + std::chrono::milliseconds(1);
   EXPECT_FALSE(decode_settle(encode(call)));
-  call.how.mode = SettleMode::release;
+  call.how = SettleMode::release;
   EXPECT_EQ(encode(call), nack + "\x01");
   EXPECT_EQ(decode_settle(encode(call)).value().how.mode, SettleMode::release);
 

@@ -243,6 +243,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        R"({"mode":"ack","handles":["0:0:1"]})",
        {"consumer"}},
       {"GET /v1/topics/{topic}/messages", "/v1/topics/orders/messages", "", {"consumer"}},
+      {"GET /v1/topics/{topic}/causes", "/v1/topics/orders/causes", "", {"consumer"}},
       {"GET /v1/topics/{topic}/keys", "/v1/topics/orders/keys", "", {"consumer"}},
       {"GET /v1/topics/{topic}/messages/{id}", "/v1/topics/orders/messages/1", "", {"consumer"}},
       {"DELETE /v1/topics/{topic}/messages/{id}", "/v1/topics/orders/messages/1", "", {"consumer"}},
@@ -656,9 +657,11 @@ TEST(Record, AdministrativeWrites_LeaveOneLineEach) {
   const std::string svc = R"({"user":"svc","remote":"127.0.0.1:4242","action":)";
   const std::vector<std::string> expected{
       admin + R"("create_topic","target":"orders","outcome":"done","status":201})",
-      admin + R"("change_topic","target":"orders","outcome":"done","status":200})",
+      admin + R"("change_topic","target":"orders","outcome":"done","status":200,)"
+              R"("details":["partitions 3 to 9"]})",
       admin + R"("create_user","target":"svc","outcome":"done","status":201})",
-      admin + R"("set_grants","target":"svc","outcome":"done","status":200})",
+      admin + R"("set_grants","target":"svc","outcome":"done","status":200,)"
+              R"("details":["grants [] to [produce:*]"]})",
       admin + R"("set_password","target":"svc","outcome":"done","status":204})",
       svc + R"("delete_topic","target":"orders","outcome":"refused","status":403,)" +
           R"("error":"forbidden: user svc neither owns orders nor has an admin grant"})",

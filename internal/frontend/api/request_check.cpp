@@ -442,7 +442,8 @@ class RequestCheck::Inspection {
     for (const RouteInputs::Parameter& parameter : inputs_.query) {
       // A nack with a parameter such as `Reason` has always worked.
       if (name.resembles(parameter.name) &&
-          (parameter.name != "reason" || http::Query(request_.query()).first("mode") == "reject"))
+          (parameter.name != "reason" || effect_ != RouteEffect::settle ||
+           http::Query(request_.query()).first("mode") == "reject"))
         return parameter.name;
     }
     return std::nullopt;

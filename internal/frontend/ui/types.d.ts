@@ -220,5 +220,5 @@ interface Purge { messages: number; complete: boolean; obstacles: string[] }
 interface Redrive {
   id: number; topic: string; state: string; to?: string; count?: number; rate?: number; user?: string; started_at_ms: number;
   total: number; moved: number; refused: number; skipped: number; refusals: string[]; unavailable_partitions: number[]; problem?: string;
-  missing_ids?: string[];
+  missing_ids?: string[]; filter?: Record<string, string>;
 }

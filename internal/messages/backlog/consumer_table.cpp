@@ -4,6 +4,7 @@
 
 #include "pkg/base/bytes.h"
 #include "pkg/base/checksum.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 
 namespace narad::backlog {
@@ -25,7 +26,10 @@ std::string printable_client_name(std::string_view client) {
 ConsumerTable::Key ConsumerTable::begin_poll(Time now, Incarnation topic, std::string_view user,
                                              std::string_view client, std::string_view address,
                                              bool uses_sqs, HolderPtr* holder) {
-  client = client.substr(0, kClientNameBytesMax);
+  // An AWS SDK puts the name of its application at the end.
+  std::string brief;
+  if (client.size() > kClientNameBytesMax)
+    client = brief = abridged(client, kClientNameBytesMax - 4);
   const Key key = xxh3(as_bytes(user), xxh3(as_bytes(client), xxh3(as_bytes(address), 0))) | 1;
   auto entry = entries_.find({topic, key});
   if (entry == entries_.end()) {

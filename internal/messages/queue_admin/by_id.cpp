@@ -298,7 +298,7 @@ Task<Result<void>> Service::change_located(const Topic& topic, const Located& fo
 }
 
 Task<Result<void>> Service::cover_ids(const Topic& topic, std::vector<MessageId> ids,
-                                      RedriveOrder& order) {
+                                      RedriveOrder& order, CauseCounts& named) {
   std::set<MessageId> missing(ids.begin(), ids.end());
   for (const MessageId& id : missing) order.ids.push_back(to_string(id));
   IdSearch search{std::move(ids)};
@@ -307,7 +307,10 @@ Task<Result<void>> Service::cover_ids(const Topic& topic, std::vector<MessageId>
   for (const auto& [partition, records] : found.records) {
     order.ends.resize(partition.value());
     order.ends.push_back(records.back().record.offset.next());
-    for (const PeekedRecord& each : records) missing.erase(each.record.id);
+    for (const PeekedRecord& each : records) {
+      missing.erase(each.record.id);
+      named.count(each.record, each.state == MessageState::ready);
+    }
   }
   for (const auto& [partition, why] : found.unsearched)
     order.unavailable.push_back(partition.value());

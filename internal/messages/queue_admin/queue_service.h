@@ -77,10 +77,13 @@ class Service final : public messages::Queues {
   Task<Result<ExpiringCount>> expiring_in(const Topic& topic, wire::ExpiringCall call);
 
   // These are in redrives.cpp.
-  Task<Result<RedriveOrder>> order_of(const Topic& topic, messages::RedriveRequest request);
+  // `named` receives the messages that the request names by their ids.
+  Task<Result<RedriveOrder>> order_of(const Topic& topic, messages::RedriveRequest request,
+                                      CauseCounts& named);
   // These fill in the order's total, ends and partitions that are left out.
   Task<Result<void>> cover_backlog(const Topic& topic, RedriveOrder& order);
-  Task<Result<void>> cover_ids(const Topic& topic, std::vector<MessageId> ids, RedriveOrder& order);
+  Task<Result<void>> cover_ids(const Topic& topic, std::vector<MessageId> ids, RedriveOrder& order,
+                               CauseCounts& named);
 
   // These are in keys.cpp.
   Task<Result<KeyList>> keys_at_owner(const Topic& topic, wire::KeysCall call);

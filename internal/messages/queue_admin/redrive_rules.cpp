@@ -83,7 +83,9 @@ Result<Message> redriven_message(const metastore::State& state, const Topic& fro
                                      "messages that came from it"));
   }
   PartitionId home(static_cast<std::uint32_t>(record.offset.value() % to->partitions));
-  if (attributes.returned && origin->partition.value() < to->partitions) {
+  // A restored dead letter may come from a topic with other partitions.
+  const bool follows_key = to->ordering.ordered && !record.key.empty();
+  if (attributes.returned && !follows_key && origin->partition.value() < to->partitions) {
     home = origin->partition;
   } else if (!record.key.empty()) {
     home = partition_of_key(record.key, to->partitions);

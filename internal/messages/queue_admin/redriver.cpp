@@ -22,6 +22,22 @@ constexpr Nanos kRedriveHold = 1h;  // longer than any step
 
 std::string stored_text(std::string_view text) { return abridged(text, kRedriveTextBytesMax); }
 
+// The records that this node's steps have skipped in [from, to) of a redrive's present partition.
+struct SkippedRecords {
+  RaftIndex redrive{0};
+  std::uint32_t partition = 0;
+  Offset from{0}, to{0};
+  std::set<Offset> offsets = {};
+
+  // Starts again unless the next step continues the earlier ones.
+  void follow(const Redrive& now) {
+    constexpr std::size_t kSkippedMax = 100'000;
+    if (now.id != redrive || now.partition != partition || now.next > to ||
+        offsets.size() > kSkippedMax)
+      *this = {now.id, now.partition, now.next, now.next};
+  }
+};
+
 }  // namespace
 
 struct Redriver::Schemas {
@@ -41,6 +57,7 @@ struct Redriver::Step {
   const metastore::TopicRowPtr row;
   const Redrive& redrive;  // in `row`
   metastore::AdvanceRedrive report;
+  SkippedRecords& skipped;
   std::map<TopicPartition, Part> parts = {};
   std::uint64_t bytes = 0;  // of the parts
   RedriveTally staying = {};
@@ -56,7 +73,8 @@ struct Redriver::Step {
   // skipped.
   bool may_pass(Offset offset) const {
     if (offset >= redrive.next || redrive.tally.skipped == 0) return true;
-    return !redrive.order.ids.empty() && !left.contains(offset);
+    if (!redrive.order.ids.empty()) return !left.contains(offset);
+    return offset >= skipped.from && !skipped.offsets.contains(offset);
   }
   TopicPartition source() const { return {row->topic.name, PartitionId(redrive.partition)}; }
 };
@@ -90,6 +108,7 @@ Task<void> Redriver::watch() {
 
 Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
   bool some_stayed = false;
+  SkippedRecords skipped;
   for (Nanos pause = kRedrivePauseMin;;) {
     const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(topic);
     const bool same_topic = row && row->topic.incarnation == incarnation;
@@ -101,11 +120,14 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
       continue;
     }
     const Nanos began = env_.clock.mono();
-    Step step{row, *redrive, {topic, incarnation, redrive->id, redrive->steps, redrive->next}};
+    skipped.follow(*redrive);
+    Step step{
+        row, *redrive, {topic, incarnation, redrive->id, redrive->steps, redrive->next}, skipped};
     step.looks_ahead = some_stayed;
     const Result<void> taken = co_await take_step(step);
     if (step.consumers) std::exchange(step.consumers, nullptr)->revoke(step.held);
     some_stayed = step.report.tally.refused + step.report.tally.skipped > 0;
+    skipped.to = std::max(skipped.to, step.report.next);
     const std::uint64_t moved = step.report.tally.moved;
     if (!taken) step.report.problem = stored_text(taken.error().text());
     if (taken || moved > 0 || step.report.failed || step.report.problem != redrive->problem) {
@@ -176,7 +198,7 @@ Task<void> Redriver::wait_for_rate_limits(const Step& step) {
   }
 }
 
-// Nothing is remembered between steps, because the next may run at another owner.
+// The named records are searched again, because the earlier steps may have run at another owner.
 Task<Result<void>> Redriver::read_order(Step& step, IdSearch search, Offset last) {
   for (bool done = false; !done;) {
     NARAD_CO_TRY(done, co_await step.consumers->read_keys(last.next(), delivery::KeyReader::redrive,
@@ -215,7 +237,10 @@ Task<Result<void>> Redriver::sort_out(Step& step, std::vector<PeekedRecord> reco
                            ? step.consumers->hold(peeked.record, kRedriveHold, may_pass)
                            : std::nullopt;
     if (!lease) {
-      if (step.row->topic.ordering.ordered && !key.empty()) skipped_keys.insert(key);
+      if (step.row->topic.ordering.ordered && !key.empty()) {
+        skipped_keys.insert(key);
+        step.skipped.offsets.insert(peeked.record.offset);
+      }
       ++step.staying.skipped;
       continue;
     }

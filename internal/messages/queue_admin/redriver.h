@@ -1,6 +1,6 @@
 #pragma once
 // Redriver carries out the redrives whose current partition this node owns. Each step reads a batch
-// without leasing it, commits it to its targets, settles it, and reports to the metastore. So a
+// and holds it, commits it to its targets, settles it, and reports to the metastore. So a
 // failure at any point may duplicate the batch, but cannot lose a message or use up a delivery.
 // Owned by the node; runs on its loop. It stores nothing itself.
 #include <memory>

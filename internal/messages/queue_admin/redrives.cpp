@@ -44,7 +44,8 @@ Task<Result<void>> Service::cover_backlog(const Topic& topic, RedriveOrder& orde
   co_return ok();
 }
 
-Task<Result<RedriveOrder>> Service::order_of(const Topic& topic, messages::RedriveRequest request) {
+Task<Result<RedriveOrder>> Service::order_of(const Topic& topic, messages::RedriveRequest request,
+                                             CauseCounts& named) {
   RedriveOrder order;
   if (!request.to.empty()) {
     NARAD_CO_TRY(co_await uses_.broker.catch_up());
@@ -59,7 +60,7 @@ Task<Result<RedriveOrder>> Service::order_of(const Topic& topic, messages::Redri
   order.filter = std::move(request.filter);
   order.started_at = env_.clock.wall_millis();
   auto covering = request.ids.empty() ? cover_backlog(topic, order)
-                                      : cover_ids(topic, std::move(request.ids), order);
+                                      : cover_ids(topic, std::move(request.ids), order, named);
   NARAD_CO_TRY(co_await std::move(covering));
   co_return order;
 }
@@ -67,13 +68,15 @@ Task<Result<RedriveOrder>> Service::order_of(const Topic& topic, messages::Redri
 Task<Result<Redrive>> Service::start_redrive(metastore::TopicRowPtr topic,
                                              messages::RedriveRequest request) {
   const Topic& from = topic->topic;
-  NARAD_CO_TRY(RedriveOrder order, co_await order_of(from, std::move(request)));
+  CauseCounts named;
+  NARAD_CO_TRY(RedriveOrder order, co_await order_of(from, std::move(request), named));
   if (!order.filter.empty()) {
-    // If the count takes too long, the backlog stands in for it.
+    // If the count is incomplete, the backlog stands in for it.
     const messages::PeekRequest all{
         .from = {}, .filter = order.filter, .counts_for = kStartCountTime};
     NARAD_CO_TRY(const auto found, co_await peek(topic, all));
-    if (!found.next) order.total = sum_of(found.counts, [](Incarnation) { return true; }).messages;
+    if (!found.next && found.unavailable.empty())
+      order.total = sum_of(found.counts, [](Incarnation) { return true; }).messages;
   }
   metastore::Command start = metastore::StartRedrive{from.name, from.incarnation, std::move(order)};
   NARAD_CO_TRY(const Topic changed,
@@ -86,26 +89,26 @@ Task<Result<messages::RedrivePreview>> Service::preview_redrive(metastore::Topic
   if (request.to == topic->topic.name)
     co_return bad_input("a redrive cannot move messages to their own topic");
   messages::RedrivePreview preview;
-  NARAD_CO_TRY(preview.order, co_await order_of(topic->topic, std::move(request)));
+  CauseCounts selected;
+  NARAD_CO_TRY(preview.order, co_await order_of(topic->topic, std::move(request), selected));
   RedriveOrder& order = preview.order;
-  preview.movable = order.total;
-  if (order.ids.empty() && order.missing_ids.empty()) {
+  if (order.ids.empty()) {
     const messages::PeekRequest all{
         .from = {}, .filter = order.filter, .counts_for = kPreviewCountTime};
-    NARAD_CO_TRY(const auto found, co_await peek(topic, all));
-    std::set<Incarnation> topics;
-    uses_.metastore.view()->topics.for_each(
-        [&](const auto& row) { topics.insert(row->topic.incarnation); });
-    const Cause sum = sum_of(found.counts, [&](Incarnation source) {
-      return !order.to.empty() || topics.contains(source);
-    });
-    order.total = sum.messages;
-    preview.movable = sum.ready;
+    NARAD_CO_TRY(auto found, co_await peek(topic, all));
+    selected = std::move(found.counts);
     order.unavailable.clear();
     for (const auto& [partition, why] : found.unavailable)
       order.unavailable.push_back(partition.value());
     preview.complete = !found.next;
   }
+  std::set<Incarnation> topics;
+  uses_.metastore.view()->topics.for_each(
+      [&](const auto& row) { topics.insert(row->topic.incarnation); });
+  const Cause sum = sum_of(
+      selected, [&](Incarnation source) { return !order.to.empty() || topics.contains(source); });
+  order.total = sum.messages;
+  preview.movable = sum.ready;
   preview.complete = preview.complete && order.unavailable.empty();
   if (order.count != 0) preview.movable = std::min(preview.movable, order.count);
   co_return preview;

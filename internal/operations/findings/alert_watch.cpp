@@ -206,7 +206,8 @@ const std::vector<AlertRule> kAlertRules = {
      0s,
      {Severity::warning, "new_dead_letters",
       "Messages went to a dead-letter topic within the last ten minutes.",
-      "Look at them with narad topic peek, fix the cause, and run narad topic redrive."}},
+      "Run narad topic causes on the dead-letter topic, which narad topic info names. Fix a cause, "
+      "and send its messages back with narad topic redrive --cause."}},
     {"NaradDeadLettersBlocked",
      sum("narad_dead_letter_blocked_messages", "topic"),
      Test::above,

@@ -197,7 +197,7 @@ TEST(Doctor, EveryTroubleAndAlertOfANode_IsAFinding) {
   EXPECT_THAT(diagnosis(facts),
               ElementsAre("node_trouble [n1: NaradOfALaterRelease]", "broken_link [x]",
                           HasSubstr("node_held [n3: until 1970"),
-                          "dead_letters_stuck [n1: NaradDeadLettersBlocked: jobs]"));
+                          "dead_letters_stuck [jobs: NaradDeadLettersBlocked on n1]"));
 }
 
 TEST(Doctor, SettingsThatDiffer_AreNamedWithTheirNodes) {

@@ -1,4 +1,5 @@
 // The part of Delivery that finds records by their ids, and deletes or reschedules them.
+#include "internal/core/model/attributes.h"
 #include "internal/storage/delivery/delivery_state.h"
 
 namespace narad::delivery {
@@ -35,8 +36,11 @@ Offset take_matches(DeliveryState& me, Offset from, ReadBatch batch, const IdSea
     if (is_full(page, search)) return record.offset;
     PeekedRecord& found = page.records.emplace_back(me.table.describe(at, record.offset));
     me.complete(found, std::move(record));
-    if (!search.with_content)
-      found.record = {found.record.offset, found.record.commit_time, {}, {}, found.record.id};
+    if (search.with_content) continue;
+    MessageAttributes kept;
+    kept.origins = decode_attributes(found.record.attributes).origins;
+    found.record = {found.record.offset, found.record.commit_time, {}, {},
+                    found.record.id,     encode_attributes(kept)};
   }
   // Damaged records may yet be repaired.
   if (batch.lost.empty()) me.ids.add({from, batch.next}, summary);

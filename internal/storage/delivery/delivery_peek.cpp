@@ -51,6 +51,24 @@ Task<Result<Offset>> read_due_times(DeliveryState& me, Offset from) {
   co_return at < end ? at : me.source->bounds().hwm;
 }
 
+Task<void> read_inherited_due_times(DeliveryState& me, Deadline deadline) {
+  constexpr std::int64_t kClockErrorMs = 2'000;
+  while (me.inherited_from && !me.closing && !deadline.passed(me.env)) {
+    const LogBounds bounds = me.source->bounds();
+    const Offset at = std::max({*me.inherited_from, me.table.fresh(), bounds.oldest, bounds.local});
+    if (at >= bounds.hwm) break;
+    const auto batch = co_await me.source->read(at, kDueTimesBatchRecords, kDueTimesBatchBytes);
+    if (!batch || batch.value().next <= at || me.closing) break;
+    me.inherited_from = batch.value().next;
+    for (const StoredRecord& record : batch.value().records) {
+      me.note_due_time(record);
+      if (record.commit_time > me.opened_at_wall.plus(kClockErrorMs)) me.inherited_from.reset();
+    }
+    me.offer_and_arm();
+    co_await yield(me.env);
+  }
+}
+
 }  // namespace
 
 void DeliveryState::complete(PeekedRecord& found, StoredRecord record) {
@@ -76,6 +94,7 @@ Task<void> Delivery::read_last_due_times(Deadline deadline) {
   constexpr std::int64_t kUnstoredMs = 60'000;
   auto self = shared_from_this();
   DeliveryState& me = *state_;
+  co_await read_inherited_due_times(me, deadline);
   while (!me.closing && !deadline.passed(me.env)) {
     const LogBounds bounds = me.source->bounds();
     const Offset end = std::min(me.last_due_times_from, bounds.hwm);

@@ -1,4 +1,6 @@
 // The part of Delivery that searches and counts unsettled records by their content.
+#include <set>
+
 #include "internal/storage/delivery/delivery_state.h"
 
 namespace narad::delivery {
@@ -23,12 +25,13 @@ class FilteredPage {
       bytes_read_ += record.bytes();
       if (me_.table.is_settled(record.offset)) continue;
       ++page.examined;
+      const bool is_free = note_key(record, now);
       if (!range_.filter.matches(record, me_.reason_of(record.offset))) continue;
       PeekedRecord found = me_.table.describe(now, record.offset);
       me_.complete(found, std::move(record));
       if (found.state != range_.state.value_or(found.state)) continue;
       if (range_.counts) {
-        page.counts.count(found.record, found.state == MessageState::ready);
+        page.counts.count(found.record, is_free && found.state == MessageState::ready);
       } else {
         bytes_ += found.record.bytes();
         page.records.push_back(std::move(found));
@@ -44,6 +47,14 @@ class FilteredPage {
   PeekPage page;
 
  private:
+  // Returns false if this or an earlier record of the page holds the key of an ordered topic.
+  bool note_key(const StoredRecord& record, Nanos now) {
+    if (!range_.counts || me_.committed_leases == nullptr || record.key.empty()) return true;
+    if (me_.table.describe(now, record.offset).state != MessageState::ready)
+      held_keys_.insert(record.key);
+    return !held_keys_.contains(record.key);
+  }
+
   bool is_full() const {
     return !page.records.empty() &&
            (page.records.size() >= range_.records_max || bytes_ >= range_.bytes_max);
@@ -51,6 +62,7 @@ class FilteredPage {
 
   DeliveryState& me_;
   const PeekRange& range_;
+  std::set<std::string> held_keys_;
   std::uint64_t bytes_ = 0;  // of the page
   std::uint64_t records_read_ = 0, bytes_read_ = 0;
 };

@@ -59,7 +59,10 @@ struct DeliveryState {
   Offset due_times_read{0};  // the table has been told the due times of the records below it
   Offset last_due_times_from = source->bounds().hwm;  // likewise, from it up to the opening
   std::optional<UnixMillis> last_committed_at;        // before the opening, once it has been read
-  std::set<Offset> fetching;                          // from the object store, for consumers
+  // A new owner commits the end of its log only after the opening. Unset once that has been read.
+  std::optional<Offset> inherited_from = last_due_times_from;
+  const UnixMillis opened_at_wall = env.clock.wall_millis();
+  std::set<Offset> fetching;  // from the object store, for consumers
   Event fetch_ended{env};
 
   // Waking.

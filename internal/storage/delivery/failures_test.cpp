@@ -54,18 +54,22 @@ TEST(Holders, BeyondTheLimit_ALeaseHasNoHolderAndNoneGetsAnotherOne) {
   }
 }
 
-TEST(NackReasons, BeyondTheLimits_TheOldestAreForgotten) {
+TEST(NackReasons, EqualTextsTakeLittleRoom_AndBeyondTheLimitsTheOldestAreForgotten) {
+  constexpr std::uint64_t kJobs = 30'000;
   const auto budget = std::make_shared<MemoryBudget>(MemoryBudget{1});
-  NackReasons unlimited(nullptr), limited(budget);
-  for (std::uint64_t i = NackReasons::kReasonsMax + 1; i > 0; --i) {
-    unlimited.put(Offset(i), cat(i));
-    limited.put(Offset(i), cat(i));
+  NackReasons equal(nullptr), distinct(nullptr), limited(budget);
+  const std::string text(240, 'x');
+  for (std::uint64_t i = 0; i < kJobs; ++i) {
+    equal.put(Offset(i), text);
+    distinct.put(Offset(i), cat(text, i));
+    limited.put(Offset(i), text);
   }
-  EXPECT_EQ(unlimited.find(Offset(NackReasons::kReasonsMax + 1)), "");
-  EXPECT_EQ(unlimited.all().size(), NackReasons::kReasonsMax);
+  EXPECT_EQ(equal.all().size(), kJobs);
+  EXPECT_EQ(distinct.find(Offset(0)), "");
+  EXPECT_EQ(distinct.find(Offset(10'000)), text + "10000");
   EXPECT_EQ(limited.all().size(), NackReasons::kOwnReasons);
-  limited.put(Offset(1), "again");
-  EXPECT_EQ(limited.find(Offset(1)), "again");
+  limited.put(Offset(kJobs - 1), "again");
+  EXPECT_EQ(limited.find(Offset(kJobs - 1)), "again");
   limited.erase({Offset(0), Offset(UINT64_MAX)});
   EXPECT_EQ(budget->used, 0U);
 }

@@ -40,14 +40,17 @@ HolderNumber Holders::free_number(Time now) {
 
 HolderNumber Holders::intern(Time now, const HolderPtr& holder) {
   if (!holder) return 0;
-  if (const auto known = numbers_.find(*holder); known != numbers_.end()) {
-    entries_[known->second - 1].leased_at = now;
-    return known->second;
-  }
+  if (const auto known = numbers_.find(*holder); known != numbers_.end()) return known->second;
   const HolderNumber number = free_number(now);
   if (number == 0) return 0;
-  entries_[number - 1] = {holder, 0, now, now, now};
+  entries_[number - 1] = {holder, 0, std::nullopt, now, now};
   numbers_.emplace(*holder, number);
+  return number;
+}
+
+HolderNumber Holders::intern_poller(Time now, const HolderPtr& holder) {
+  const HolderNumber number = intern(now, holder);
+  if (number != 0) entries_[number - 1].leased_at = now;
   return number;
 }
 
@@ -84,14 +87,15 @@ std::vector<SeenConsumer> Holders::list(Time now) const {
              millis(std::max(now - entry.counted_from, kRateSpanMin));
     };
     const Holder& who = *entry.holder;
-    all.push_back({who.user,
-                   who.client,
-                   who.address,
-                   std::min<std::uint64_t>(millis(now - entry.leased_at), UINT32_MAX),
-                   0,
-                   0,
-                   who.uses_sqs,
-                   {entry.leases, rate(Ending::ack), rate(Ending::nack), rate(Ending::expiry)}});
+    all.push_back(
+        {who.user,
+         who.client,
+         who.address,
+         entry.leased_at ? std::min(millis(now - *entry.leased_at), kIdleUnknown) : kIdleUnknown,
+         0,
+         0,
+         who.uses_sqs,
+         {entry.leases, rate(Ending::ack), rate(Ending::nack), rate(Ending::expiry)}});
   }
   return all;
 }

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "internal/core/model/consumer.h"
@@ -22,13 +23,16 @@ class Holders {
   // Returns 0 for null, and while kHoldersMax others have leases. The number is valid until the
   // next call, or while it has leases.
   HolderNumber intern(Time now, const HolderPtr& holder);
+  // Like intern(), for a consume.
+  HolderNumber intern_poller(Time now, const HolderPtr& holder);
   HolderPtr find(HolderNumber number) const;
   // These ignore 0.
   void add_lease(HolderNumber number);
   void remove_lease(HolderNumber number);
   void count(Time now, HolderNumber number, Ending ending);
 
-  // Returns those that have leases or rates. `idle_ms` counts from their last consume here.
+  // Returns those that have leases or rates. `idle_ms` counts from their last consume here, and
+  // is kIdleUnknown if they have only leases from an earlier owner.
   std::vector<SeenConsumer> list(Time now) const;
 
  private:
@@ -36,7 +40,7 @@ class Holders {
   struct Entry {
     HolderPtr holder;
     std::uint64_t leases = 0;
-    Time leased_at{0};
+    std::optional<Time> leased_at;
     // A rate covers the step that begins at `step_at`, and the one before it from `counted_from`.
     Time step_at{0}, counted_from{0};
     Counts older = {}, newer = {};

@@ -219,7 +219,7 @@ void LeaseTable::hold(Offset offset, Nanos expiry, std::uint32_t deliveries,
                       std::vector<Lease>& out) {
   const LeaseNonce nonce = next_nonce_;
   next_nonce_ = next_nonce_.next();
-  if (!holder_) holder_ = holders_.intern(now_, next_holder_);
+  if (!holder_) holder_ = holders_.intern_poller(now_, next_holder_);
   const LeaseMarks marks{.call = call_, .holder = *holder_};
   holders_.add_lease(marks.holder);
   const bool fresh = leases_.emplace(offset, Held{nonce, expiry, deliveries, marks}).second;

@@ -1,6 +1,9 @@
 #pragma once
-// NackReasons keeps the reason of the last nack of a partition's unsettled records. Beyond its
-// limits it forgets the oldest reasons. Pure.
+// NackReasons keeps the reason of the last nack of a partition's unsettled records. Equal texts are
+// kept once, because an outage fails very many jobs alike. Beyond its limits it forgets the reasons
+// of the oldest records. Pure.
+#include <absl/container/btree_map.h>
+
 #include <cstdint>
 #include <map>
 #include <string>
@@ -14,7 +17,7 @@ namespace narad::delivery {
 
 class NackReasons {
  public:
-  static constexpr std::size_t kReasonsMax = 8192;
+  static constexpr std::uint64_t kBytesMax = 8U << 20U;
   // A partition keeps this many even if the budget is used up.
   static constexpr std::size_t kOwnReasons = 128;
 
@@ -30,14 +33,10 @@ class NackReasons {
   std::vector<Rejection> all() const;
 
  private:
-  struct Entry {
-    std::uint64_t number = 0;  // its place in `by_age_`
-    std::string text;
-  };
+  using Texts = std::map<std::string, std::uint64_t, std::less<>>;  // with their numbers of records
 
-  std::map<Offset, Entry> reasons_;
-  std::map<std::uint64_t, Offset> by_age_;
-  std::uint64_t numbers_ = 0;
+  Texts texts_;
+  absl::btree_map<Offset, Texts::iterator> reasons_;
   std::uint64_t bytes_ = 0;
   MemoryShare memory_;
 };

@@ -416,7 +416,7 @@ class Partitions {
   const std::shared_ptr<MemoryBudget> fair_memory_ =
       std::make_shared<MemoryBudget>(MemoryBudget{options_.fair_bytes});
   const std::shared_ptr<MemoryBudget> reason_memory_ =
-      std::make_shared<MemoryBudget>(MemoryBudget{32U << 20U});
+      std::make_shared<MemoryBudget>(MemoryBudget{64U << 20U});
   std::map<TopicPartition, std::shared_ptr<OpenPartition>> open_;
   std::map<std::string, std::shared_ptr<TopicSlot>> topics_;
   std::size_t forget_at_ = kTopicsKept;

@@ -10,10 +10,13 @@ using namespace std::chrono_literals;
 
 class Failures : public QueueTest {
  protected:
-  void begin_with_dead_letters(std::uint32_t max_deliveries) {
+  void begin_with_dead_letters(std::uint32_t max_deliveries, bool ordered = false) {
+    options.serve_http = true;  // for the ages of backlogs
     begin(3);
     wait_until([&] { return c.broker(1).view()->feature_level >= kCausesFeatureLevel; });
-    dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))).value();
+    metastore::TopicSpec spec = topic_spec("dead", 1);
+    if (ordered) spec.ordering = {.window_ms = 60'000, .ordered = true};
+    dead = c.on(1, c.broker(1).create_topic(spec)).value();
     place(dead, 3);
     set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, max_deliveries, "dead"});
   }
@@ -22,6 +25,12 @@ class Failures : public QueueTest {
     Settlement how(SettleMode::nack, delay);
     how.reason = std::move(reason);
     ASSERT_TRUE(settle(parent, job, how));
+  }
+  void fail_all(const std::function<std::string(std::uint64_t offset)>& reason) {
+    for (auto jobs = take(parent); !jobs.empty(); jobs = take(parent)) {
+      for (const api::LeasedMessage& job : jobs) nack(job, reason(job.record.offset.value()));
+    }
+    c.sim.run_for(3s);
   }
   messages::TopicBacklog backlog() {
     c.sim.run_for(5s);
@@ -71,7 +80,8 @@ TEST_F(Failures, SnoozedJob_WaitsThroughEveryChangeAndUsesNoDelivery) {
   begin_with_dead_letters(1);
   accept(parent, 1);
   ASSERT_TRUE(settle(parent, take(parent).at(0), {SettleMode::release, 5min}));
-  through_every_change([&] { EXPECT_TRUE(take(parent).empty()); });
+  through_every_change(
+      [&] { EXPECT_EQ(peek(parent).messages.at(0).second.state, MessageState::delayed); });
   c.sim.run_for(5min);
   EXPECT_LT(backlog().ready_age_ms, 240'000U) << "the snooze is no part of its age";
   EXPECT_EQ(take(parent).at(0).delivery_count, 1U);
@@ -80,11 +90,8 @@ TEST_F(Failures, SnoozedJob_WaitsThroughEveryChangeAndUsesNoDelivery) {
 TEST_F(Failures, FilteredRedrive_MovesExactlyWhatItsDryRunCounts) {
   begin_with_dead_letters(1);
   accept(parent, 900);
-  for (const api::LeasedMessage& job : take(parent)) {
-    const std::uint64_t at = job.record.offset.value();
-    nack(job, at % 300 == 0 ? cat("no user ", 10'000 + at) : "timeout");
-  }
-  c.sim.run_for(3s);
+  fail_all(
+      [](std::uint64_t at) { return at % 300 == 0 ? cat("no user ", 10'000 + at) : "timeout"; });
   const messages::PeekedMessages all = peek(dead, {.from = {}, .counts_for = 2s});
   EXPECT_EQ(all.examined, 900U);
   EXPECT_EQ(all.counts.causes.size(), 2U);
@@ -96,7 +103,31 @@ TEST_F(Failures, FilteredRedrive_MovesExactlyWhatItsDryRunCounts) {
   wait_until([&] { return !row_of(dead)->topic.redrives.back().running(); });
   EXPECT_EQ(row_of(dead)->topic.redrives.back().tally, (RedriveTally{3, 0, 0, {}}));
   EXPECT_EQ(take(parent).size(), 3U);
-  EXPECT_EQ(take(dead).size(), 897U);
+  EXPECT_EQ(progress(dead).backlog, 897U);
+}
+
+TEST_F(Failures, FilteredRedriveOfAnOrderedTopic_LeavesOnlyTheKeyThatIsHeld) {
+  begin_with_dead_letters(1, true);
+  // Each key has two messages, and only the second is selected.
+  constexpr std::uint64_t kKeys = 1200;
+  std::vector<MessagePtr> jobs;
+  for (std::uint64_t n = 0; n < 2 * kKeys; ++n) {
+    jobs.push_back(std::make_shared<const Message>(
+        Message{parent.incarnation, parent.name, PartitionId(0), cat('k', n % kKeys),
+                c.machine(1).clock().wall_millis(), "job"}));
+  }
+  ASSERT_TRUE(c.on(1, c.broker(1).produce_batch(jobs)));
+  fail_all([](std::uint64_t at) { return at < kKeys ? "first" : "second"; });
+  const api::LeasedMessage held = take(dead, 1).at(0);
+
+  const messages::RedriveRequest later{.to = "", .filter = {.reason = "second"}};
+  EXPECT_EQ(c.on(1, queues().preview_redrive(row_of(dead), later)).value().movable, kKeys - 1);
+  const messages::RedriveRequest named{
+      .to = "", .ids = {held.record.id, peek(dead).messages.at(1).second.record.id}};
+  EXPECT_EQ(c.on(1, queues().preview_redrive(row_of(dead), named)).value().movable, 1U);
+  ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(dead), later)));
+  wait_until([&] { return !row_of(dead)->topic.redrives.back().running(); });
+  EXPECT_EQ(row_of(dead)->topic.redrives.back().tally, (RedriveTally{kKeys - 1, 0, 1, {}}));
 }
 
 TEST_F(Failures, SearchOfALongBacklog_TakesSeveralPagesAndMissesNothing) {

@@ -48,7 +48,8 @@ void bind_origins(const metastore::State& state, const security::Caller& caller,
   for (BatchRecord& record : records) {
     for (DeadLetterOrigin& origin : record.origins) {
       const metastore::TopicRow* source = state.topics.find(origin.topic);
-      if (source != nullptr && security::may(caller, GrantAction::produce, origin.topic))
+      if (source != nullptr && security::may_manage(caller, &source->topic) &&
+          security::may(caller, GrantAction::produce, origin.topic))
         origin.incarnation = source->topic.incarnation;
     }
   }

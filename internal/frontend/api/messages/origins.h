@@ -12,8 +12,9 @@ namespace narad::api {
 // no incarnation.
 Result<std::vector<DeadLetterOrigin>> parse_origins(json::Value value);
 
-// Binds each origin to the topic that has its name now, if the caller may produce to that topic. A
-// redrive sends a message only to a source that is bound, so nobody can forge a way into a topic.
+// Binds each origin to the topic that has its name now, if the caller may manage that topic and
+// produce to it. A message returns only to a source that is bound, and then bypasses its children
+// and its delay.
 void bind_origins(const metastore::State& state, const security::Caller& caller,
                   std::span<BatchRecord> records);
 

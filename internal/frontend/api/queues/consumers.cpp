@@ -29,7 +29,8 @@ Task<http::Response> list_consumers(Context& context, http::Request request) {
   for (const SeenConsumer& c : list.consumers) {
     w.begin_object().member("user", c.user).member("client", c.client).member("address", c.address);
     w.member("api", std::string_view(c.uses_sqs ? "sqs" : "native"));
-    w.member("last_poll_at_ms", now - static_cast<std::int64_t>(c.idle_ms));
+    w.member("last_poll_at_ms",
+             c.idle_ms >= kIdleUnknown ? 0 : now - static_cast<std::int64_t>(c.idle_ms));
     w.member("waiting_polls", c.waiting_polls).member("deliveries", c.deliveries);
     if (has_loads) {
       w.member("in_flight", c.load.in_flight);

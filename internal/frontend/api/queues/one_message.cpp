@@ -78,8 +78,9 @@ Task<http::Response> get_message(Context& context, http::Request request) {
   const auto found = co_await context.options.queues->find(row, name);
   const UnixMillis now = context.env.clock.wall_millis();
   http::Response response =
-      found ? http::json_response(
-                  200, peeked_json(row->topic, found.value(), {.base64 = base64}, now) + '\n')
+      found ? http::json_response(200, peeked_json(call_of(request).caller, row->topic,
+                                                   found.value(), {.base64 = base64}, now) +
+                                           '\n')
             : fail(context.env.log, "get message", found.error());
   response.no_store = true;
   co_return response;

@@ -9,12 +9,13 @@
 namespace narad::api {
 namespace {
 
-std::string peeked_body(const Topic& topic, const messages::PeekedMessages& found,
-                        formats::MessageFormat format, bool is_search, UnixMillis now) {
+std::string peeked_body(const security::Caller& caller, const Topic& topic,
+                        const messages::PeekedMessages& found, formats::MessageFormat format,
+                        bool is_search, UnixMillis now) {
   json::Writer w;
   w.begin_object().key("messages").begin_array();
   for (const messages::PlacedRecord& each : found.messages)
-    w.raw(peeked_json(topic, each, format, now));
+    w.raw(peeked_json(caller, topic, each, format, now));
   w.end_array();
   if (is_search) w.member("examined", found.examined);
   write_page_end(w, found);
@@ -32,8 +33,9 @@ void write_page_end(json::Writer& w, const messages::PeekedMessages& page) {
   w.end_array();
 }
 
-std::string peeked_json(const Topic& topic, const messages::PlacedRecord& found,
-                        formats::MessageFormat format, UnixMillis now) {
+std::string peeked_json(const security::Caller& caller, const Topic& topic,
+                        const messages::PlacedRecord& found, formats::MessageFormat format,
+                        UnixMillis now) {
   const auto& [partition, peeked] = found;
   std::string text;
   formats::append_message(text, topic, partition, peeked.record, nullptr, format);
@@ -46,9 +48,11 @@ std::string peeked_json(const Topic& topic, const messages::PlacedRecord& found,
   if (peeked.behind_key) text += R"(,"behind_key":true)";
   if (!peeked.reason.empty()) text += cat(R"(,"reason":)", json::quote(peeked.reason));
   if (const HolderPtr& who = peeked.holder) {
+    // As in the list of consumers, only they may see who and where the others are.
+    const bool manages = security::may_manage(caller, &topic);
     json::Writer w;
-    w.begin_object().member("user", who->user).member("client", who->client);
-    w.member("address", who->address)
+    w.begin_object().member("user", manages ? who->user : "").member("client", who->client);
+    w.member("address", manages ? who->address : "")
         .member("api", std::string_view(who->uses_sqs ? "sqs" : "native"));
     text += cat(R"(,"holder":)", w.end_object().take());
   }
@@ -76,8 +80,9 @@ Task<http::Response> peek(Context& context, http::Request request) {
   const auto found = co_await context.options.queues->peek(row.value(), wanted);
   if (!found) co_return fail(log, "peek", found.error());
   const UnixMillis now = context.env.clock.wall_millis();
-  http::Response response = http::json_response(
-      200, peeked_body(topic, found.value(), {.base64 = query.base64}, !query.filter.empty(), now));
+  http::Response response =
+      http::json_response(200, peeked_body(call_of(request).caller, topic, found.value(),
+                                           {.base64 = query.base64}, !query.filter.empty(), now));
   response.no_store = true;
   co_return response;
 }

@@ -28,7 +28,8 @@ inline std::string format_rate(std::uint64_t per_ks) {
 }
 
 // Returns the JSON object of a message with its state.
-std::string peeked_json(const Topic& topic, const messages::PlacedRecord& found,
-                        formats::MessageFormat format, UnixMillis now);
+std::string peeked_json(const security::Caller& caller, const Topic& topic,
+                        const messages::PlacedRecord& found, formats::MessageFormat format,
+                        UnixMillis now);
 
 }  // namespace narad::api

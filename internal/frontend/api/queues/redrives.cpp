@@ -185,8 +185,10 @@ Task<http::Response> start_redrive(Context& context, http::Request request) {
   const std::string& name = row.value()->topic.name;
   const Call& call = call_of(request);
   call.details = audit_details(wanted.value());
+  const std::string_view remark = dry_run.value() ? " (dry run)" : "";
+  call.target = cat(name, remark);
   if (const std::string& to = wanted.value().to; !to.empty()) {
-    call.target = cat(name, " to ", to);
+    call.target = cat(name, " to ", to, remark);
     if (!security::may(call.caller, GrantAction::produce, to)) {
       co_return forbidden(
           cat("user ", security::name_of(call.caller), " has no produce grant that matches ", to));
@@ -197,7 +199,6 @@ Task<http::Response> start_redrive(Context& context, http::Request request) {
     if (auto refusal = co_await refuse_below_level(context, kOneMessageFeatureLevel))
       co_return std::move(*refusal);
   }
-  if (dry_run.value()) call.target = cat(call.target.empty() ? name : call.target, " (dry run)");
   if ((dry_run.value() || !wanted.value().filter.empty()) &&
       context.broker.view()->feature_level < kCausesFeatureLevel) {
     if (auto refusal = co_await refuse_below_level(context, kCausesFeatureLevel))
@@ -205,6 +206,8 @@ Task<http::Response> start_redrive(Context& context, http::Request request) {
   }
   wanted.value().user = security::name_of(call.caller);
   if (dry_run.value()) {
+    const InFlightLimit::Permit permit(context.consumes, request, 1);
+    if (!permit.granted()) co_return context.consumes.refusal();
     const auto preview =
         co_await context.options.queues->preview_redrive(row.value(), wanted.value());
     co_return preview ? preview_response(name, preview.value())

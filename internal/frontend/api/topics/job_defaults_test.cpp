@@ -31,7 +31,8 @@ TEST(JobDefaults, NewTopic_BacksOffAndFreesUnlessTheRequestSaysOtherwise) {
   EXPECT_EQ(off.backoff(), Backoff());
   EXPECT_EQ(off.keep_acked, 0);
   EXPECT_EQ(f.created("even", R"(,"redelivery_backoff_ms":5000)").backoff(), (Backoff{5'000}));
-  EXPECT_EQ(f.created("brief", R"(,"redelivery_backoff_max_ms":500)").backoff(), (Backoff{500, 200, 500}));
+  EXPECT_EQ(f.created("brief", R"(,"redelivery_backoff_max_ms":500)").backoff(),
+            (Backoff{500, 200, 500}));
   EXPECT_EQ(f.created("forever", R"(,"retention_ms":-1)").keep_acked, 0);
 }
 

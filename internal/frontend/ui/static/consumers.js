@@ -11,7 +11,11 @@ export function consumersSection({now}, source) {
     {title: 'User', cell: c => c.user || muted('–')},
     {title: 'Address', class: 'address', cell: c => h('code', null, c.address)},
     {title: 'API', cell: c => (c.api === 'sqs' ? 'SQS' : c.api)},
-    {title: 'Last poll', cell: c => (c.waiting_polls > 0 ? badge('good', 'now') : `${seconds((now - c.last_poll_at_ms) / 1000)} ago`)},
+    {
+      title: 'Last poll',
+      cell: ({waiting_polls: waiting, last_poll_at_ms: at}) =>
+        (waiting > 0 ? badge('good', 'now') : at ? `${seconds((now - at) / 1000)} ago` : muted('unknown')),
+    },
     {title: 'Waiting polls', class: 'number', cell: c => count(c.waiting_polls)},
     {title: 'Deliveries', class: 'number', cell: c => count(c.deliveries)},
   ];

@@ -31,7 +31,7 @@ function keyOf({key, key_encoding: encoding}, shorten = text => text) {
 }
 
 /** @param {Holder} holder */
-const holderName = ({client, address}) => `${client || 'a client'} at ${address}`;
+const holderName = ({client, address}) => `${client || 'a client'}${address && ` at ${address}`}`;
 
 /** @param {PeekedMessage} message */
 function download(message) {

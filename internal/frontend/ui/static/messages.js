@@ -224,6 +224,7 @@ export class MessageList {
     const conditions = JSON.stringify(currentConditions());
     if (!this.source || id !== this.id || conditions !== this.conditions) {
       const tokens = conditions === this.conditions ? this.tokens : [''];
+      if (conditions !== this.conditions) this.filter = {state: '', partition: ''};
       this.id = id;
       this.conditions = conditions;
       this.load(tokens);
@@ -234,8 +235,9 @@ export class MessageList {
       hasQueueControl(user) && this.searchForm(),
     ];
     const messages = source.data ? source.data.messages : [];
+    const isNarrowed = Boolean(this.filter.state || this.filter.partition);
     return panel({id: 'messages', title: 'Unsettled messages', tools}, h('div', {class: 'stack'},
-      !id && [conditionForm(this.topic), selectionLine({user, topic: this.topic, report: this.report, causes, messages})],
+      !id && [conditionForm(this.topic), selectionLine({user, topic: this.topic, report: this.report, causes, messages, isNarrowed})],
       h('div', {key: 'bar', class: 'bar'}, hasQueueControl(user) && this.actions(user, messages), this.pager(source)),
       readFailure('the messages', source),
       source.data ? this.rows(user, source.data) : !source.error && empty('Loading…')));

@@ -80,6 +80,11 @@ export function startRedrive(topic, report, selection = {}) {
   }, error => { found = `Could not count the messages: ${error.message}.`; }).then(draw);
 }
 
+/** @param {Redrive} redrive */
+function filterNote({filter}) {
+  return filter && note('plain', `Only ${Object.entries(filter).map(([name, text]) => `${name} ${text}`).join(', ')}`);
+}
+
 /** @param {Redrive} redrive @param {Report} report */
 function cancelRedrive({topic, id}, report) {
   const body = () => h('p', null, `Messages that were moved, or are on their way, stay moved. The others stay in ${topic}.`);
@@ -124,7 +129,7 @@ export function redrivesSection(source, report) {
     name: `redrives of ${redrives[0].topic}`,
     pageSize: 3,
     key: r => r.id,
-    below: r => [redriveNotes(r), missingIds(r).map(text => note('warn', text))],
+    below: r => [filterNote(r), redriveNotes(r), missingIds(r).map(text => note('warn', text))],
     columns: [
       {title: 'Redrive', cell: r => r.id},
       {title: 'State', cell: r => badge(REDRIVE_TONES[r.state] || 'plain', r.state)},

@@ -3,7 +3,7 @@ import {causeText} from './causes.js';
 import {h} from './dom.js';
 import {count, counted} from './format.js';
 import {returnCause, startRedrive} from './redrives.js';
-import {hasCauses, mayRedrive} from './rights.js';
+import {hasCauses, may, mayRedrive} from './rights.js';
 import {address, currentRoute} from './route.js';
 import {button, muted} from './widgets.js';
 
@@ -40,24 +40,24 @@ export function conditionForm(topic) {
 }
 
 /**
- * Names the conditions, and offers to send their messages back.
- * @param {{user: WhoAmI, topic: string, report: Report, causes: Cause[], messages: PeekedMessage[]}} about
+ * Names the conditions, and offers to send their messages back, unless the list shows only one state or partition.
+ * @param {{user: WhoAmI, topic: string, report: Report, causes: Cause[], messages: PeekedMessage[], isNarrowed: boolean}} about
  */
-export function selectionLine({user, topic, report, causes, messages}) {
+export function selectionLine({user, topic, report, causes, messages, isNarrowed}) {
   const conditions = currentConditions();
   const {cause: id, ...others} = conditions;
   const cause = causes.find(one => one.id === id);
   const isWholeCause = cause !== undefined && Object.keys(others).length === 0;
-  const redrives = hasCauses(user) && mayRedrive(user, topic);
+  const redrives = hasCauses(user) && mayRedrive(user, topic) && !isNarrowed;
   if (Object.keys(conditions).length === 0) return null;
   return h('div', {key: 'selection', id: 'selection', class: 'bar'},
     h('p', null,
       cause
         ? [h('code', null, causeText(cause)), muted(`${cause.source && ` from ${cause.source}`}, ${counted(cause.messages, 'message')}. `)]
-        : id && 'One cause. ',
+        : id && (messages.length > 0 ? 'One cause. ' : 'This cause has no messages now. '),
       Object.entries(others).map(([name, text]) => [`${CONDITIONS[name]} `, h('code', null, text), '. ']),
       h('a', {href: address('topics', topic, 'messages')}, 'All messages')),
-    redrives && (isWholeCause && cause.returnable > 0
+    redrives && (isWholeCause && cause.returnable > 0 && may(user, 'produce', cause.source)
       ? button(`Send ${count(cause.returnable)} back to ${cause.source}`, () => returnCause(topic, cause, report), {class: 'primary'})
       : messages.some(m => m.state === 'ready' && m.dead_letter) &&
         button('Redrive these…', () => startRedrive(topic, report, {conditions}))));

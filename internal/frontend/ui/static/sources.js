@@ -152,10 +152,20 @@ export function addTopicSources(poller, sources, name) {
     read: get => readKeys(get, path),
   });
   const queue = () => queuesOf(sources.topics.data, sources.backlog.data).get(name);
-  const hasDeadLetters = () => {
+  const hasSources = () => {
     const listed = queue();
     return listed !== undefined && listed.deadLettersOf.length > 0;
   };
+  /** @type {Source<boolean>} A source may be deleted, or hidden from the user. */
+  const startsWithDeadLetter = poller.add({
+    everyMs: Infinity,
+    enabled: () => {
+      const {stats} = queue() || {};
+      return stats !== undefined && stats.backlog > 0 && !hasSources() && hasCauses(user()) && mayBrowse(user(), name);
+    },
+    read: async get => (await get(`${path}/messages?limit=1`)).messages.some((/** @type {PeekedMessage} */ m) => m.dead_letter),
+  });
+  const hasDeadLetters = () => hasSources() || startsWithDeadLetter.data === true;
   /** @type {Source<Causes>} */
   const causes = poller.add({
     everyMs: Infinity,
@@ -175,7 +185,7 @@ export function addTopicSources(poller, sources, name) {
     trigger: () => (!redrives.error && (redrives.data || []).some(r => r.state === 'running') ? String(Math.floor(Date.now() / 1000)) : ''),
     read: async get => (await get(`${path}/redrives`)).redrives,
   });
-  return {details, consumers, keys, causes, redrives};
+  return {details, consumers, keys, startsWithDeadLetter, causes, redrives};
 }
 
 /**

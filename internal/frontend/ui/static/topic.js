@@ -69,15 +69,21 @@ export class TopicView {
     this.messages = null;
   }
 
+  /** @param {Queue} queue */
+  hasDeadLetters({deadLettersOf}) {
+    return deadLettersOf.length > 0 || this.own.startsWithDeadLetter.data === true;
+  }
+
   /** @param {WhoAmI} user @param {Queue} queue */
-  actions(user, {topic, stats, deadLettersOf}) {
+  actions(user, queue) {
+    const {topic, stats} = queue;
     const {name, report} = this;
     const manages = mayManage(user, topic);
     return h('div', {id: 'topic-actions', class: 'tools'},
       may(user, 'produce', name) && button('Publish…', () => publish(user, name, report), {key: 'publish'}),
       manages && hasQueueControl(user) &&
         button(topic.paused ? 'Resume…' : 'Pause…', () => pauseTopic(name, !topic.paused, report), {key: 'pause'}),
-      mayRedrive(user, name) && deadLettersOf.length > 0 && !(stats && stats.ready === 0 && stats.partitions_unavailable === 0) &&
+      mayRedrive(user, name) && this.hasDeadLetters(queue) && !(stats && stats.ready === 0 && stats.partitions_unavailable === 0) &&
         button('Redrive all…', () => startRedrive(name, report), {key: 'redrive'}),
       manages && hasQueues(user) && button('Purge…', () => purge(name, report), {key: 'purge'}),
       !may(user, 'produce', name) && !may(user, 'consume', name) &&
@@ -87,7 +93,7 @@ export class TopicView {
   /** @param {Page} page @param {Queue} queue @param {TopicDetails} details */
   overviewTab(page, queue, details) {
     return [
-      queue.deadLettersOf.length > 0 && mayBrowse(page.user, this.name) && [
+      this.hasDeadLetters(queue) && mayBrowse(page.user, this.name) && [
         hasCauses(page.user) && causesSection(this.name, this.own.causes),
         redrivesSection(this.own.redrives, this.report),
       ],

@@ -263,6 +263,9 @@ function addQueueSteps(helpers) {
     await browser.click('#messages .disclosure');
     await browser.shows('.message pre', '{ "id": 12345678901234567890, "price": 1.10 }');
     await save('cause');
+    await browser.click('#messages option', 'delayed');
+    await until('a narrowed list without the button', async () => await browser.count('#selection button') === 0);
+    await browser.click('#messages option', 'All states');
     await browser.click('#selection button', 'Send 3 back to pay');
     await browser.shows('#outcome', /Redrive \d+ moved 3 messages\./);
     assert.equal((await peek('pay')).length, 4);
@@ -279,6 +282,17 @@ function addQueueSteps(helpers) {
     await confirm('Start redrive');
     await browser.shows('#messages', 'No unsettled message was found');
     assert.deepEqual(await peek('pay-dead'), []);
+  });
+
+  step('dead letters whose source is gone still show their causes', async () => {
+    const {receipt_handle: handle} = await api('GET', 'pay/consume?wait=10s');
+    await api('POST', `pay/ack?mode=reject&reason=orphaned&receipt_handle=${handle}`);
+    await until('the dead letter', async () => (await peek('pay-dead')).length === 1);
+    await browser.click('.top a', 'Queues');
+    await api('DELETE', 'pay');
+    await until('the list without it', async () => await browser.count(row('topics', 'pay')) === 0);
+    await open('pay-dead');
+    await browser.shows('#causes', 'orphaned 1 pay rejected');
   });
 
   step('a user is offered only what its grants allow', async () => {

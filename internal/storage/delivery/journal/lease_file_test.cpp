@@ -64,7 +64,7 @@ TEST(LeaseFormat, SecondVersion_KeepsEveryFieldAndIsFinalOnlyAtItsEnd) {
   state.blocked_ms = 8;
   for (StoredLease& lease : state.leases)
     lease.holder.who = std::make_shared<const Holder>(Holder{"ann", "sdk/1", "10.0.0.7", true});
-  state.reasons = {{Offset(3), "timeout"}};
+  state.reasons = {{Offset(3), "timeout"}, {Offset(4), "busy"}, {Offset(8), "timeout"}};
   const Bytes file = encode_leases(kLeasesIdentity, {3, 10}, state);
   EXPECT_EQ(decode_leases(file, 0).state, state);
   EXPECT_EQ(reach_of(state), Offset(13));

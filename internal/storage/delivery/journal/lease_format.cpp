@@ -29,6 +29,7 @@ class Replay {
     ByteReader in(operations);
     is_final_ = false;
     holders_.clear();
+    texts_.clear();
     for (std::uint64_t at = 0; in.ok() && in.remaining() > 0;) {
       const std::uint8_t kind = in.u8();
       const std::uint64_t zigzag = in.varint();
@@ -112,7 +113,11 @@ class Replay {
       if (holder.bytes() > kHolderBytesMax) return false;
       holders_.push_back(std::make_shared<const Holder>(std::move(holder)));
     }
-    if (kind == kReason) reasons_[offset] = take_text(kRejectReasonBytesMax, in);
+    if (kind == kReason) {
+      const std::uint64_t index = at_most(texts_.size(), in);
+      if (index == texts_.size()) texts_.push_back(take_text(kRejectReasonBytesMax, in));
+      reasons_[offset] = texts_[index];
+    }
     return in.ok() && kind <= kReason;
   }
 
@@ -148,6 +153,7 @@ class Replay {
   std::map<Offset, StoredDue> dues_;
   std::map<Offset, std::string> reasons_;
   std::vector<HolderPtr> holders_;  // of the current entry
+  std::vector<std::string> texts_;  // likewise, of reasons
   OffsetSet settled_;
   OffsetSet acked_;
   std::map<Offset, StoredLease> leases_;
@@ -221,7 +227,9 @@ std::size_t LeaseEntry::index_of(const Holder& holder) {
 void LeaseEntry::reason(const Rejection& nack) {
   begin(kReason, nack.offset);
   ByteWriter out(bytes_);
-  put_text(out, nack.reason);
+  const auto [text, is_new] = reasons_.try_emplace(nack.reason, reasons_.size());
+  out.varint(text->second);
+  if (is_new) put_text(out, nack.reason);
 }
 
 void LeaseEntry::mark_final() { begin(kFinal, last_); }

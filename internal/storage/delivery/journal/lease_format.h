@@ -28,7 +28,8 @@
 //  12 late:    varint number of records, which were committed only at the present time (7)
 //  13 holder:  user, client and address, each a varint length and bytes, and u8 1 if it uses SQS.
 //              The holders of an entry are indexed from 0.
-//  14 reason:  varint length and bytes, of the record's last nack; only in the first entry
+//  14 reason:  varint index of the text of the record's last nack, and for the entry's next index
+//              a varint length and bytes; only in the first entry
 #include <map>
 #include <string>
 #include <vector>
@@ -124,6 +125,7 @@ class LeaseEntry {
   std::size_t index_of(const Holder& holder);
 
   std::map<Holder, std::size_t> holders_;
+  std::map<std::string, std::size_t> reasons_;
   std::optional<UnixMillis> time_;
   Bytes bytes_ = Bytes(kJournalEntryHeaderBytes);
   Offset last_{0};
