@@ -124,7 +124,7 @@ TEST(ReplicaRecovery, EveryCommandOfThePage_BringsBackTheLostPartition) {
   PageOptions options;
   options.setup = kLostDisk;
   options.sections = {"Carry on from a replica topic"};
-  const Ran ran = run_on_manual_cluster("docs/operate/recovery.md", options);
+  const Ran ran = run_on_manual_cluster("docs/operate/one-copy.md", options);
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   for (const char* expected :
        {"orders-replica/2 on n", "no more messages", "order 2-1", "order 2-2", "order 2-3",

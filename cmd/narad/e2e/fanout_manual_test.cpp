@@ -28,7 +28,9 @@ TEST(FanoutPage, EveryCommand_Works) {
 }
 
 TEST(OneCopyPage, CommandsForAReplicaTopic_Work) {
-  const Ran ran = run_on_manual_cluster("docs/operate/one-copy.md");
+  PageOptions options;
+  options.sections = {"Replica topics"};
+  const Ran ran = run_on_manual_cluster("docs/operate/one-copy.md", options);
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, first_is("notes-copy", "note", "1"));
   EXPECT_THAT(ran.out, HasSubstr("replica of notes"));

@@ -1,4 +1,4 @@
-// Runs the commands of docs/operate/recovery.md for a lost quorum and a partial copy.
+// Runs the commands of the manual for a lost quorum and a partial copy.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -134,7 +134,7 @@ TEST(DisasterRecovery, TopicWithOneCopy_IsResetOrPromotedFromAPartialCopy) {
                  {"NARAD_TIMING_DEAD_AFTER", "4s"},
                  {"NARAD_TIMING_JOIN_RETRY", "300ms"}};
   options.sections = {"Promote a partial copy"};
-  const Ran ran = run_page("docs/operate/recovery.md", options);
+  const Ran ran = run_page("docs/operate/one-copy.md", options);
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.err, HasSubstr("run the command again with --yes"));
   EXPECT_THAT(ran.out,
