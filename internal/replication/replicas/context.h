@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -150,6 +151,8 @@ class Context {
   HangWatch hangs;
   Event changed;  // notified when the first barrier has completed, and after each new view
   Stats stats;
+  // The closed partitions whose hand-over is being proposed. `changed` is notified of a removal.
+  std::multiset<TopicPartition> given_away;
   // Called by hand_over() before its proposal.
   std::function<void(const TopicPartition&, Incarnation)> handing_over = [](const TopicPartition&,
                                                                             Incarnation) {};

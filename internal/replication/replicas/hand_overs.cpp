@@ -19,6 +19,25 @@ constexpr std::size_t kChangesPerEntry = 500;
 // A hand-over fails if the assignment changes meanwhile, so a stop tries more than once.
 constexpr int kStopRounds = 3;
 
+// Keeps partitions in Context::given_away, also if its task is cancelled.
+class GivenAway {
+ public:
+  explicit GivenAway(Context& context) : context_(context) {}
+  GivenAway(const GivenAway&) = delete;
+  ~GivenAway() { clear(); }
+
+  void add(const TopicPartition& id) { marks_.push_back(context_.given_away.insert(id)); }
+  void clear() {
+    if (marks_.empty()) return;
+    for (const auto& mark : std::exchange(marks_, {})) context_.given_away.erase(mark);
+    context_.changed.notify_all();
+  }
+
+ private:
+  Context& context_;
+  std::vector<std::multiset<TopicPartition>::iterator> marks_;
+};
+
 }  // namespace
 
 Task<void> HandOvers::run() {
@@ -118,11 +137,12 @@ Task<void> HandOvers::give_all_away() {
   }
 }
 
-// A closed partition has no lease and no write in progress, so it needs only the entry. So does one
-// that keeps its owner.
+// A closed partition has no lease and no write in progress, so it needs only the entry, and must
+// not serve if it opens meanwhile. One that keeps its owner needs only the entry too.
 Task<void> HandOvers::carry_out(std::vector<Order> orders, std::string_view why) {
   std::vector<std::shared_ptr<Owner>> owners;
   std::vector<metastore::ChangeReplicas> entries;
+  GivenAway closed(context_);
   for (const Order& order : orders) {
     const auto open = context_.partitions.find_open(order.id);
     if (open && order.successors.front().node != context_.node_id) {
@@ -132,6 +152,7 @@ Task<void> HandOvers::carry_out(std::vector<Order> orders, std::string_view why)
       owners.push_back(owner);
       continue;
     }
+    if (order.successors.front().node != context_.node_id) closed.add(order.id);
     if (entries.empty() || entries.back().changes.size() == kChangesPerEntry)
       entries.emplace_back();
     entries.back().changes.push_back(planned_hand_over(*context_.metastore.view(), order.id,
@@ -141,6 +162,7 @@ Task<void> HandOvers::carry_out(std::vector<Order> orders, std::string_view why)
     (void)co_await context_.propose_all(
         std::move(entry));  // the next look repeats what was refused
   }
+  closed.clear();
   for (const std::shared_ptr<Owner>& owner : owners) co_await owner->hand_over_ended();
 
   std::erase_if(orders, [this](const Order& order) {

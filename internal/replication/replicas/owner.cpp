@@ -43,6 +43,12 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
   tasks_.spawn("replica owner: watch", watch());
   tasks_.spawn("replica owner: consumer state", capture_consumers());
   if (lacks_acks_) tasks_.spawn("replica owner: await acks", await_acks());
+  if (context_.given_away.contains(id_)) {
+    // The successor would not learn of a lease or a settlement.
+    core_.set_handing(Handing::settling);
+    stored_leases_.seal();
+    tasks_.spawn("replica owner: await hand-over", await_hand_over());
+  }
   follow_move();
 }
 

@@ -102,6 +102,7 @@ class Owner final : public storage::ReplicaRole,
   // Lets consumers settle their leases, and then holds commits, until resume_serving().
   Task<void> suspend_serving();
   void resume_serving();
+  Task<void> await_hand_over();
   // Whether no write is running in the row's epoch, and the last acks have been captured.
   bool is_quiet(const Assignment& row) const;
 

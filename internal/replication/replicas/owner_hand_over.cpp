@@ -46,6 +46,11 @@ void Owner::resume_serving() {
   if (current()) context_.partitions.wake_topic(id_.topic);
 }
 
+Task<void> Owner::await_hand_over() {
+  while (context_.given_away.contains(id_)) co_await context_.changed.wait();
+  resume_serving();
+}
+
 bool Owner::is_quiet(const Assignment& row) const {
   return core_.epoch() == row.owner_epoch && !log_->writing_since() && capture_.is_current() &&
          leases_.has_begun() && (!leases_.is_awaited() || leases_.all_committed());
