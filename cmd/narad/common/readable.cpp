@@ -68,7 +68,7 @@ void write_readable(json::Writer& w, json::Value value, bool is_partition) {
   w.begin_object();
   for (std::size_t i = 0; i < value.size(); ++i) {
     const auto [name, member] = value.member(i);
-    if (member.is(Kind::null) || member.raw() == R"("")" ||
+    if (member.is(Kind::null) || member.raw() == R"("")" || name == "warnings" ||
         (is_partition && std::ranges::count(kTechnicalFigures, name) > 0))
       continue;
     const auto number = json::as<std::int64_t>(member);

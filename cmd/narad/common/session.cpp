@@ -167,14 +167,13 @@ void print_json(Terminal& terminal, std::string_view body) {
 }
 
 void print_data(Session& s, std::string_view body) {
-  const bool on_terminal = s.terminal.out_is_terminal();
-  const auto& flags = s.args.command().flags;
-  const bool as_text =
-      s.args.given("output")
-          ? s.args.text("output") == "text"
-          : on_terminal && std::ranges::count(flags, kOutput.help, &FlagSpec::help) > 0;
+  // A schema or a plan is shown as it is, even on a terminal.
+  const bool is_readable =
+      s.terminal.out_is_terminal() &&
+      std::ranges::count(s.args.command().flags, kOutput.help, &FlagSpec::help) > 0;
+  const bool as_text = s.args.given("output") ? s.args.text("output") == "text" : is_readable;
   const auto text = !as_text      ? std::nullopt
-                    : on_terminal ? readable_outline(std::string(body))
+                    : is_readable ? readable_outline(std::string(body))
                                   : outline(std::string(body));
   if (text) return print_out(s.terminal, *text);
   print_json(s.terminal, body);

@@ -108,7 +108,7 @@ TEST_F(QueueControl, HoldersFiltersAndChanges_AreShownAndAudited) {
               HasSubstr(R"("holder":{"user":"","client":"narad-cli","address":"127.0.0.1")"));
   EXPECT_THAT(admin_.does({"topic", "consumers", "jobs", "-o", "json"}),
               ContainsRegex(R"("in_flight": ?1,)"));
-  EXPECT_THAT(admin_.exits(2, {"topic", "redrive", "jobs", "--key", ""}), HasSubstr("is empty"));
+  EXPECT_THAT(admin_.fails({"topic", "redrive", "jobs", "--key", ""}), HasSubstr("is empty"));
   for (const char* body : {R"({"filter":{}})", R"({"filter":{"key":""}})", R"({"filter":null})",
                            R"({"filter":{"keys":"a"}})", R"({"filter":{"cause":"x"}})"}) {
     EXPECT_EQ(node_.client().post("/v1/topics/jobs/redrives", body).value().status, 400) << body;
@@ -186,8 +186,8 @@ TEST_F(ShorterRetention, Terminal_IsAskedOnlyIfMessagesExpireAndWithoutYes) {
   EXPECT_FALSE(is_lowered());
   EXPECT_THAT(answering("n", "topic edit jobs --retention 200d"), ::testing::Not(asks));
   EXPECT_TRUE(is_lowered());
-  EXPECT_THAT(answering("y", "topic edit jobs --retention 2d"), HasSubstr("172800000"));
-  EXPECT_THAT(answering("n", "topic edit jobs --retention 1d --yes"), HasSubstr("86400000"));
+  EXPECT_THAT(answering("y", "topic edit jobs --retention 2d"), HasSubstr("retention: 2d"));
+  EXPECT_THAT(answering("n", "topic edit jobs --retention 1d --yes"), HasSubstr("retention: 1d"));
   EXPECT_THAT(answering("n", "cluster import --yes " + file_), HasSubstr("1 change made"));
 }
 

@@ -26,10 +26,11 @@ TEST(ConsumerTable, EverNewNames_FillItWithoutHidingOtherTopics) {
 
 TEST(ConsumerTable, ClientName_IsShortenedAndMadePrintable) {
   ConsumerTable table;
-  table.end_poll(2s, kPolled,
-                 table.begin_poll(1s, kPolled, "", "a\t\xff" + std::string(500, 'x'), "h", false),
-                 3);
-  const SeenConsumer expected{"", "a??" + std::string(125, 'x'), "h", 1000, 0, 3};
+  table.end_poll(
+      2s, kPolled,
+      table.begin_poll(1s, kPolled, "", "a\t\xff" + std::string(500, 'x') + "app", "h", false), 3);
+  const SeenConsumer expected{
+      "", "a??" + std::string(59, 'x') + "..." + std::string(59, 'x') + "app", "h", 1000, 0, 3};
   EXPECT_EQ(table.of(3s, kPolled), std::vector{expected});
 }
 

@@ -138,7 +138,8 @@ void count_delayed(FileSystem& fs, const std::string& directory, Incarnation top
   for (const delivery::DeliveryCount& count : decoded.history.counts) {
     const UnixMillis due =
         std::min(decoded.written_at, now).plus(static_cast<std::int64_t>(count.wait_ms));
-    if (count.offset == first_due && due <= now) stored.delayed_until = due;
+    const bool has_waited = count.deliveries == 0 || count.wait_ms > 0 || count.rescheduled;
+    if (count.offset == first_due && due <= now && has_waited) stored.delayed_until = due;
     if (due <= now || count.offset < figures.first_unacked) continue;
     figures.delayed = std::min(figures.delayed + 1, figures.backlog);
     stored.next_due = std::min(due, stored.next_due.value_or(due));

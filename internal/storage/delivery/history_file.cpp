@@ -14,7 +14,8 @@ void shorten_waits(LoadedHistory& loaded, UnixMillis now) {
       static_cast<std::uint64_t>(std::max(now, loaded.written_at).value()) -
       static_cast<std::uint64_t>(loaded.written_at.value());
   for (DeliveryCount& count : loaded.history.counts) {
-    if (count.wait_ms <= passed_ms && (count.deliveries > 0 || count.rescheduled))
+    if (count.wait_ms <= passed_ms &&
+        (count.rescheduled || (count.deliveries > 0 && count.wait_ms > 0)))
       loaded.ended_ms_ago.emplace_back(count.offset, passed_ms - count.wait_ms);
     count.wait_ms -= std::min(count.wait_ms, passed_ms);
   }

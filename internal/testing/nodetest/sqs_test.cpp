@@ -161,10 +161,10 @@ TEST(SqsNodes, FullTopic_RefusesEveryWayToProduceUntilThereIsRoom) {
   EXPECT_EQ(post("/other/produce", "1").status, 202);
   c.sim.run_for(3s);
   EXPECT_THAT(c.native(1, http::Method::get, "/v1/backlog").body,
-              HasSubstr(R"("finished_bytes":0,"full":"max_backlog_messages"})"));
+              HasSubstr(R"("dead_lettered_per_second":0.000,"full":"max_backlog_messages"})"));
   EXPECT_THAT(c.native(1, http::Method::get, "/v1/cluster/findings").body,
               testing::AllOf(HasSubstr("q: max_backlog_messages is reached"),
-                             HasSubstr("n3: NaradTopicFull: q")));
+                             HasSubstr("q: NaradTopicFull on n3")));
 
   ASSERT_EQ(c.settle(1, c.sqs(1, "ReceiveMessage", R"("WaitTimeSeconds":5)")).code(), "ok");
   c.sim.run_for(1s);
