@@ -18,8 +18,8 @@ struct LoadedHistory {
   bool file_exists = false;
   std::string problem;  // why the file must be rewritten; empty if it need not be
   UnixMillis written_at{0};
-  // The records whose backoffs or new due times are over, with the time since then. Of those that
-  // were over when the file was written, a due time counts as then, and a backoff is unknown.
+  // The records whose backoffs or new due times are over, with the time since then. A wait that was
+  // over when the file was written counts as having ended then.
   std::vector<std::pair<Offset, std::uint64_t>> ended_ms_ago = {};
 };
 

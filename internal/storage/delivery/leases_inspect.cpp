@@ -44,7 +44,11 @@ DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {
     }
     if (entry.deliveries == 0 && !full) return;
     const Nanos wait = std::clamp<Nanos>(entry.due.value_or(now) - now, Nanos(0), wait_max);
-    const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(wait).count();
+    // A millisecond tells the next owner that the record's age does not count from its commit.
+    const bool has_waited =
+        !entry.due && !exhausted_.contains(offset) && ended_waits_.contains(offset);
+    const auto wait_ms =
+        has_waited ? 1 : std::chrono::ceil<std::chrono::milliseconds>(wait).count();
     out.counts.push_back({offset, entry.deliveries, static_cast<std::uint64_t>(wait_ms)});
   });
   out.counts.insert(out.counts.end(), leased.rbegin(), leased.rend());
