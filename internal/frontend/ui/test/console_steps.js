@@ -124,7 +124,7 @@ function addConsoleSteps(helpers) {
     await enter('#topic-tabs a[href$=messages]');
     await listed(7);
     await browser.press(`/${ids[4]}${Key.enter}`);
-    await browser.shows('.message pre', '"i":4');
+    await browser.shows('.message pre', '"i": 4');
     assert.equal(await hash(), `#/topics/mail/messages/${ids[4]}`);
     await save('found');
     await enter('#message-actions button:last-child');
