@@ -11,7 +11,12 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS
   "systemd | systemd-standalone-sysusers | systemd-sysusers, systemd | systemd-standalone-tmpfiles | systemd-tmpfiles")
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "ca-certificates, logrotate")
+include(${here}/linked-libraries.cmake)
+linked_libraries(sources)
+list(TRANSFORM sources REPLACE "^[^ ]+ [^ ]+ ([^ ]+) (.*)" "\\1 (= \\2)")
+list(JOIN sources ", " sources)
+# CPack has no variable for the second field.
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "ca-certificates, logrotate\nStatic-Built-Using: ${sources}")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${here}/deb/conffiles ${here}/deb/postinst ${here}/deb/prerm ${here}/deb/postrm)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 

@@ -80,6 +80,10 @@ foreach(name BSD GPL-2 GPL-3 LGPL-2.1)
   endif()
 endforeach()
 
+include("${here}/linked-libraries.cmake")
+write_sbom("${work}/sbom.cdx.json" "${NARAD_VERSION}")
+install_as("${work}/sbom.cdx.json" "${prefix}/share/narad/sbom.cdx.json")
+
 # ---- what Debian's policy adds
 if(NARAD_FORMAT STREQUAL "DEB")
   set(ENV{LC_ALL} C)

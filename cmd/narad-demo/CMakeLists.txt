@@ -1,5 +1,5 @@
 narad_directory(
-  DEPS pkg/base pkg/async pkg/env/real pkg/client cmd/flags cmd/narad cmd/narad/e2e
+  DEPS pkg/base pkg/async pkg/env/real pkg/client internal/core/config cmd/flags cmd/narad cmd/narad/e2e
   EXCLUDE main.cpp)
 
 add_executable(narad-demo main.cpp)

@@ -10,6 +10,8 @@ namespace narad::cli {
 std::string version_text();
 // Returns the Git commit that this binary was built from, or "unknown". The build generates it.
 const char* build_commit();
+// Likewise, a line with the source package and the version of each library in this binary.
+const char* linked_libraries();
 
 CommandSpec version_command();
 
