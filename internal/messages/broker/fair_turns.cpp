@@ -45,7 +45,7 @@ FairTurns::Served FairTurns::served(const Source& source) const {
 }
 
 std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources,
-                                                 const Request& request) const {
+                                                 const Request& request) {
   const auto claim = [this](const Source& source) {
     return std::tuple(rank_of(source), -idle_of(source), source.attended, served(source).by_rank);
   };
@@ -75,9 +75,12 @@ std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources
   if (second == nullptr) return turn;
   turn.counts = request.terms == FairTerms();
   const std::uint32_t owed = capped(ranked_leases_ / (kOldestEvery - 1));
-  if (turn.counts && owed > 0 && by_age != nullptr)
+  if (turn.counts && owed > 0 && by_age != nullptr) {
+    ranked_leases_ %= kOldestEvery - 1;
+    served_[by_age->id].by_age = ++turns_;
     return Turn{by_age->id, {rank_of(*best), true}, std::min(owed, request.room), true};
-  if (turn.counts && served(*best).missed_by_age)
+  }
+  if (turn.counts && std::exchange(served_[best->id].missed_by_age, false))
     return Turn{best->id, {best->offer.next.value_or(FairRank()), true}, 1, true, 0, true};
   // Each key may take its share of a batch at once, which keeps the calls few.
   FairRank worst = rank_of(*second);
@@ -90,11 +93,8 @@ std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources
 }
 
 void FairTurns::on_leased(const Turn& turn, std::uint32_t leases) {
+  if (turn.is_late) return;
   Served& source = served_[turn.id];
-  if (turn.is_late) {
-    source.missed_by_age = false;
-    return;
-  }
   if (!turn.terms.oldest_first) {
     source.by_rank = ++turns_;
   } else if (leases > 0 || turn.counts) {  // otherwise the next source takes this turn
@@ -106,9 +106,7 @@ void FairTurns::on_leased(const Turn& turn, std::uint32_t leases) {
     // A turn that fills the batch shows only a lower limit. The next one is then made shorter.
     source.keys = leases < turn.max ? keys : std::min(2 * std::max(source.keys, keys), kKeysMax);
   }
-  if (!turn.counts) return;
-  ranked_leases_ =
-      turn.terms.oldest_first ? ranked_leases_ % (kOldestEvery - 1) : ranked_leases_ + leases;
+  if (turn.counts && !turn.terms.oldest_first) ranked_leases_ += leases;
 }
 
 }  // namespace narad::broker

@@ -41,8 +41,9 @@ class FairTurns {
     bool is_late = false;     // it is a turn of the oldest that the source has missed
   };
 
-  // Returns nullopt if no source has a message that the request's terms allow.
-  std::optional<Turn> choose(std::span<const Source> sources, const Request& request) const;
+  // Returns nullopt if no source has a message that the request's terms allow. A turn of the oldest
+  // is given once, so that concurrent requests do not all take it.
+  std::optional<Turn> choose(std::span<const Source> sources, const Request& request);
   // Call after each turn. A turn of the oldest may lease nothing although its source has messages.
   void on_leased(const Turn& turn, std::uint32_t leases);
 

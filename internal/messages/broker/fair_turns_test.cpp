@@ -66,6 +66,14 @@ TEST(FairTurns, TurnOfTheOldest_ThatABusyKeyCannotTake_ComesWithItsNextTurn) {
   EXPECT_EQ(take(1), '0') << "it is offered once";
 }
 
+TEST(FairTurns, TurnOfTheOldest_GoesToOneOfTheConcurrentRequests) {
+  const std::vector sources{fair_source(0, {1, 0}), fair_source(1, {5, 0})};
+  FairTurns turns;
+  turns.on_leased(turns.choose(sources, {}).value(), kOldestEvery - 1);
+  EXPECT_TRUE(turns.choose(sources, {}).value().terms.oldest_first);
+  EXPECT_FALSE(turns.choose(sources, {}).value().terms.oldest_first);
+}
+
 TEST(FairTurns, Batches_AreSharedByKeyAndNotBySource) {
   constexpr std::uint32_t kBatch = 100, kBatches = 100;
   for (const std::vector<std::uint32_t>& keys :
