@@ -20,13 +20,34 @@ void RevokedCalls::add(std::uint64_t call, Nanos now) {
 }
 
 void Revocations::add(Pending revocation) {
-  if (pending_.size() == kPendingMax) pending_.erase(pending_.begin());
+  auto& expendable = confirmed_.empty() ? pending_ : confirmed_;
+  if (pending_.size() + confirmed_.size() == kPendingMax) expendable.erase(expendable.begin());
   pending_.emplace(++added_, std::move(revocation));
+}
+
+void Revocations::reopen_changed(const metastore::TopicRow& row) {
+  std::set<PartitionId> changed;
+  const RaftIndex seen = changed_at_;
+  for (PartitionId p(0); p.value() < row.assignments.size(); p = p.next()) {
+    const RaftIndex at = row.assignments[p.value()].changed_at;
+    if (at > seen) changed.insert(p);
+    changed_at_ = std::max(changed_at_, at);
+  }
+  if (changed.empty()) return;
+  pending_.merge(confirmed_);
+  for (auto& [number, one] : pending_) {
+    if (one.call != 0) {
+      one.partitions.insert(changed.begin(), changed.end());
+    } else if (changed.contains(one.handles.front().partition)) {
+      one.partitions.insert(one.handles.front().partition);
+    }
+  }
 }
 
 // The callee may have known of a change of owner earlier or later than this node.
 void Revocations::add_call(const metastore::TopicRow& row, const std::string& callee,
                            std::uint64_t call, RaftIndex since, Nanos now) {
+  reopen_changed(row);
   Pending revocation{callee, now, call};
   for (PartitionId p(0); p.value() < row.assignments.size(); p = p.next()) {
     const Assignment& a = row.assignments[p.value()];
@@ -39,30 +60,36 @@ void Revocations::add_call(const metastore::TopicRow& row, const std::string& ca
 
 void Revocations::add_handles(const metastore::TopicRow& row,
                               const std::vector<ReceiptHandle>& handles, Nanos now) {
+  reopen_changed(row);
   std::map<PartitionId, std::vector<ReceiptHandle>> by_partition;
   for (const ReceiptHandle& handle : handles) by_partition[handle.partition].push_back(handle);
   for (auto& [partition, part] : by_partition)
     add({owner_in(row, partition), now, 0, std::move(part), {partition}});
 }
 
-std::set<std::string> Revocations::nodes(const metastore::TopicRow& row, Nanos now) {
+std::set<std::string> Revocations::nodes(const metastore::TopicRow& row, bool is_current,
+                                         Nanos now) {
+  reopen_changed(row);
   std::set<std::string> nodes;
-  for (auto& [number, one] : pending_) {
+  for (auto at = pending_.begin(); at != pending_.end();) {
+    Pending& one = at->second;
     if (now - one.added_at > kCallDelayMax || (one.call == 0 && one.partitions.empty()))
       one.lessor.clear();
     nodes.insert(one.lessor);
     for (const PartitionId partition : one.partitions) nodes.insert(owner_in(row, partition));
+    const auto visited = at++;
+    if (one.lessor.empty() && one.partitions.empty()) confirmed_.insert(pending_.extract(visited));
   }
-  std::erase_if(pending_, [](const auto& item) {
-    return item.second.lessor.empty() && item.second.partitions.empty();
-  });
+  while (is_current && !confirmed_.empty() &&
+         now - confirmed_.begin()->second.added_at > kCallDelayMax)
+    confirmed_.erase(confirmed_.begin());
   nodes.erase("");
   return nodes;
 }
 
 Revocations::Batch Revocations::batch_for(const metastore::TopicRow& row,
                                           const std::string& node) const {
-  Batch batch{{row.topic.name, row.topic.incarnation}};
+  Batch batch{{row.topic.name, row.topic.incarnation}, changed_at_};
   std::set<PartitionId> partitions;
   bool is_callee = false;
   for (const auto& [number, one] : pending_) {
@@ -96,7 +123,7 @@ void Revocations::on_answer(const std::string& node, const Batch& batch,
     Pending& one = found->second;
     for (std::size_t i = 0; i < outcomes.size(); ++i) {
       if (outcomes[i]) {
-        one.partitions.erase(batch.call.partitions[i]);
+        if (batch.changed_at == changed_at_) one.partitions.erase(batch.call.partitions[i]);
       } else if (one.lessor == node && one.call != 0) {
         one.partitions.insert(batch.call.partitions[i]);
       }

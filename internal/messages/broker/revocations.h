@@ -28,7 +28,8 @@ class RevokedCalls {
   std::deque<std::pair<Nanos, std::uint64_t>> by_age_;
 };
 
-// The revocations of one topic that some owner has not confirmed yet.
+// The recent revocations of one topic. The owner that confirms one may already have been replaced,
+// or the call may reach its successor later. So a partition that changes is asked again.
 class Revocations {
  public:
   // Beyond this many, the leases of the oldest run out instead.
@@ -40,10 +41,11 @@ class Revocations {
   void add_handles(const metastore::TopicRow& row, const std::vector<ReceiptHandle>& handles,
                    Nanos now);
 
-  // Returns the nodes that must be asked, and forgets the revocations that are complete.
-  std::set<std::string> nodes(const metastore::TopicRow& row, Nanos now);
+  // Returns the nodes that must be asked. Old revocations are forgotten only if `row` is current.
+  std::set<std::string> nodes(const metastore::TopicRow& row, bool is_current, Nanos now);
   struct Batch {
     wire::RevokeCall call;
+    RaftIndex changed_at{0};
     std::vector<std::uint64_t> numbers = {};  // of its revocations
   };
   Batch batch_for(const metastore::TopicRow& row, const std::string& node) const;
@@ -53,7 +55,7 @@ class Revocations {
   // Whether the node that has granted some of the leases has not answered yet.
   bool awaits(const std::string& node) const;
   bool awaits_owners() const;
-  bool empty() const { return pending_.empty(); }
+  bool empty() const { return pending_.empty() && confirmed_.empty(); }
 
  private:
   struct Pending {
@@ -64,9 +66,11 @@ class Revocations {
     std::set<PartitionId> partitions = {};  // whose owners have not confirmed it
   };
   void add(Pending revocation);
+  void reopen_changed(const metastore::TopicRow& row);
 
-  std::map<std::uint64_t, Pending> pending_;  // by number
+  std::map<std::uint64_t, Pending> pending_, confirmed_;  // by number
   std::uint64_t added_ = 0;
+  RaftIndex changed_at_{0};  // the latest change of a partition that has been seen
 };
 
 }  // namespace narad::broker

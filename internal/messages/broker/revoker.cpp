@@ -88,8 +88,9 @@ Task<void> Revoker::run() {
   for (;; (void)co_await changed_.wait_for(kRevocationRetry)) {
     for (auto at = topics_.begin(); at != topics_.end();) {
       const metastore::TopicRowPtr row = row_of(at->first);
-      for (const std::string& node :
-           row ? at->second.nodes(*row, env_.clock.mono()) : std::set<std::string>()) {
+      std::set<std::string> nodes;
+      if (row) nodes = at->second.nodes(*row, metastore_.caught_up(), env_.clock.mono());
+      for (const std::string& node : nodes) {
         if (asking_.emplace(at->first, node).second)
           tasks_.spawn("revoke leases", ask(at->first, node));
       }
