@@ -2,9 +2,7 @@
 #include <algorithm>
 #include <map>
 
-#include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/queues/queue_routes.h"
-#include "internal/frontend/api/status.h"
 
 namespace narad::api {
 namespace {
@@ -27,11 +25,11 @@ std::vector<std::pair<std::uint64_t, Cause>> by_size(const metastore::State& sta
   return causes;
 }
 
-std::string causes_body(const metastore::State& state, const Topic& topic,
-                        const messages::PeekedMessages& found) {
+std::string causes_body(Context& context, const http::Request& /*request*/, const Topic& topic,
+                        const PeekQuery& /*query*/, const messages::PeekedMessages& found) {
   json::Writer w;
   w.begin_object().member("topic", topic.name).key("causes").begin_array();
-  for (const auto& [id, cause] : by_size(state, found.counts)) {
+  for (const auto& [id, cause] : by_size(*context.broker.view(), found.counts)) {
     const std::string pattern = pattern_of(cause.detail);
     const std::string_view reason = cause.source.empty() ? ""
                                     : cause.rejected     ? "rejected"
@@ -54,29 +52,7 @@ std::string causes_body(const metastore::State& state, const Topic& topic,
 }  // namespace
 
 Task<http::Response> list_causes(Context& context, http::Request request) {
-  LogSink& log = context.env.log;
-  const auto parsed = parse_peek_query(http::Query(request.query()));
-  if (!parsed) co_return fail(log, "count causes", parsed.error());
-  const PeekQuery& query = parsed.value();
-  const auto row = find_queue(context, request);
-  if (!row) co_return fail(log, "count causes", row.error());
-  const auto partition = partition_in(row.value()->topic, query.partition);
-  if (!partition) co_return fail(log, "count causes", partition.error());
-
-  const InFlightLimit::Permit permit(context.consumes, request, query.limit);
-  if (!permit.granted()) co_return context.consumes.refusal();
-  const messages::PeekRequest wanted{{partition.value(), query.offset},
-                                     query.one_partition,
-                                     query.limit,
-                                     query.state,
-                                     query.filter,
-                                     kCausesPageTime};
-  const auto found = co_await context.options.queues->peek(row.value(), wanted);
-  if (!found) co_return fail(log, "count causes", found.error());
-  http::Response response = http::json_response(
-      200, causes_body(*context.broker.view(), row.value()->topic, found.value()));
-  response.no_store = true;
-  co_return response;
+  return serve_page(context, std::move(request), "count causes", kCausesPageTime, causes_body);
 }
 
 }  // namespace narad::api

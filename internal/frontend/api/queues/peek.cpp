@@ -1,5 +1,4 @@
 // GET /v1/topics/{topic}/messages: the unsettled messages of a topic, without leasing them.
-#include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/status.h"
 #include "internal/messages/formats/message_json.h"
@@ -9,15 +8,15 @@
 namespace narad::api {
 namespace {
 
-std::string peeked_body(const security::Caller& caller, const Topic& topic,
-                        const messages::PeekedMessages& found, formats::MessageFormat format,
-                        bool is_search, UnixMillis now) {
+std::string peeked_body(Context& context, const http::Request& request, const Topic& topic,
+                        const PeekQuery& query, const messages::PeekedMessages& found) {
+  const UnixMillis now = context.env.clock.wall_millis();
   json::Writer w;
   w.begin_object().key("messages").begin_array();
   for (const messages::PlacedRecord& each : found.messages)
-    w.raw(peeked_json(caller, topic, each, format, now));
+    w.raw(peeked_json(call_of(request).caller, topic, each, {.base64 = query.base64}, now));
   w.end_array();
-  if (is_search) w.member("examined", found.examined);
+  if (!query.filter.empty()) w.member("examined", found.examined);
   write_page_end(w, found);
   return w.end_object().take() + '\n';
 }
@@ -59,16 +58,18 @@ std::string peeked_json(const security::Caller& caller, const Topic& topic,
   return text + '}';
 }
 
-Task<http::Response> peek(Context& context, http::Request request) {
+Task<http::Response> serve_page(Context& context, http::Request request, const char* action,
+                                std::optional<std::chrono::milliseconds> counts_for,
+                                PageBody body) {
   LogSink& log = context.env.log;
   const auto parsed = parse_peek_query(http::Query(request.query()));
-  if (!parsed) co_return fail(log, "peek", parsed.error());
+  if (!parsed) co_return fail(log, action, parsed.error());
   const PeekQuery& query = parsed.value();
   const auto row = find_queue(context, request);
-  if (!row) co_return fail(log, "peek", row.error());
+  if (!row) co_return fail(log, action, row.error());
   const Topic& topic = row.value()->topic;
   const auto partition = partition_in(topic, query.partition);
-  if (!partition) co_return fail(log, "peek", partition.error());
+  if (!partition) co_return fail(log, action, partition.error());
 
   const InFlightLimit::Permit permit(context.consumes, request, query.limit);
   if (!permit.granted()) co_return context.consumes.refusal();
@@ -76,15 +77,18 @@ Task<http::Response> peek(Context& context, http::Request request) {
                                      query.one_partition,
                                      query.limit,
                                      query.state,
-                                     query.filter};
+                                     query.filter,
+                                     counts_for};
   const auto found = co_await context.options.queues->peek(row.value(), wanted);
-  if (!found) co_return fail(log, "peek", found.error());
-  const UnixMillis now = context.env.clock.wall_millis();
+  if (!found) co_return fail(log, action, found.error());
   http::Response response =
-      http::json_response(200, peeked_body(call_of(request).caller, topic, found.value(),
-                                           {.base64 = query.base64}, !query.filter.empty(), now));
+      http::json_response(200, body(context, request, topic, query, found.value()));
   response.no_store = true;
   co_return response;
+}
+
+Task<http::Response> peek(Context& context, http::Request request) {
+  return serve_page(context, std::move(request), "peek", std::nullopt, peeked_body);
 }
 
 }  // namespace narad::api

@@ -1,5 +1,6 @@
 #pragma once
 // What the handlers in this directory share.
+#include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/messages/formats/message_json.h"
 #include "internal/messages/interface/queues.h"
@@ -20,6 +21,11 @@ inline Result<metastore::TopicRowPtr> find_queue(Context& context, const http::R
   return row;
 }
 
+// Reads the page that the request's query names, and responds with its `body`.
+using PageBody = std::string (*)(Context&, const http::Request&, const Topic&, const PeekQuery&,
+                                 const messages::PeekedMessages&);
+Task<http::Response> serve_page(Context& context, http::Request request, const char* action,
+                                std::optional<std::chrono::milliseconds> counts_for, PageBody body);
 // Adds next_page_token and unavailable_partitions to an open object.
 void write_page_end(json::Writer& w, const messages::PeekedMessages& page);
 // Returns a rate as a JSON number for each second.
