@@ -1,10 +1,12 @@
 // Fuzzes the decoders of a consume response. A decoded batch must account for every byte of the
-// input. The input is also read as the two ack headers, which a space separates.
+// input. The input is also read as the two ack headers, which a space separates, and as the
+// responses that describe a queue.
 #include <algorithm>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/client/consumed.h"
+#include "pkg/client/queues.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace narad;
@@ -27,5 +29,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::size_t failed = consumed.failed_acks().size();
   NARAD_ASSERT(failed == 9 || parse_number<std::size_t>(acked) == 9 - failed);
   NARAD_ASSERT(consumed.acks_to_retry().size() <= failed);
+  const auto check = [](const auto& result) {
+    NARAD_ASSERT(result || !result.error().text().empty());
+  };
+  const std::string text(input);
+  client::CauseSummary summary;
+  check(client::add_causes(summary, text));
+  check(client::decode_peek_page(text));
+  check(client::decode_consumers(text));
+  check(client::decode_keys(text));
+  check(client::decode_redrive_preview(text));
   return 0;
 }

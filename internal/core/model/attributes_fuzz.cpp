@@ -1,7 +1,8 @@
-// Any bytes as a message's attributes and as the text of an id. What is understood is written and
-// read back the same.
+// Any bytes as a message's attributes, as the text of an id and as a failure's detail. What is
+// understood is written and read back the same.
 #include "internal/core/model/attributes.h"
 #include "internal/core/model/key_scan.h"
+#include "internal/core/model/message_filter.h"
 #include "internal/core/model/message_id.h"
 #include "pkg/base/assert.h"
 
@@ -23,5 +24,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   NARAD_ASSERT(tenant.priority >= kFirstPriority && tenant.priority <= kLastPriority);
   (void)check_headers(attributes.headers);
   if (const auto id = parse_message_id(bytes)) NARAD_ASSERT(parse_message_id(to_string(*id)) == id);
+  NARAD_ASSERT(pattern_of(bytes).size() <= size);
   return 0;
 }

@@ -1,10 +1,12 @@
-// Arbitrary bytes as `remote.list`, and its words as the names of segments and of proofs.
+// Arbitrary bytes as `remote.list`, and its words as the names of objects in the store.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
 #include "internal/storage/tiering/format/chain.h"
 #include "internal/storage/tiering/format/list_file.h"
+#include "internal/storage/tiering/format/position.h"
+#include "internal/storage/tiering/format/pulse.h"
 #include "internal/storage/tiering/format/settled.h"
 #include "pkg/base/assert.h"
 
@@ -14,16 +16,23 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   std::vector<RemoteSegment> segments = decode_list(text).segments;
   std::vector<SettledProof> proofs;
+  std::vector<Pulse> pulses;
   // The fuzzer cannot guess a line's checksum, so every word is also tried as a name.
   for (std::size_t at = 0; at < size;) {
     const std::string_view word = text.substr(at, text.find_first_of(" \n", at) - at);
     at += word.size() + 1;
     if (const auto proof = parse_settled_name(word)) proofs.push_back(*proof);
+    if (const auto pulse = parse_pulse_name(word)) {
+      NARAD_ASSERT(pulse_name(*pulse) == word);
+      pulses.push_back(*pulse);
+    }
+    NARAD_ASSERT(!offset_in_position_name(word) || word.starts_with(kPositionNameStart));
     const std::optional<RemoteSegment> segment = parse_name(word);
     if (!segment) continue;
     NARAD_ASSERT(end_in_name(word) == segment->end);
     segments.push_back(*segment);
   }
+  NARAD_ASSERT(newest_pulses(pulses, decode_pulse(text).value_or(Pulse())).size() <= kPulsesRead);
   const ListFile again = decode_list(encode_list(segments));
   NARAD_ASSERT(again.segments == segments && again.damaged_lines == 0);
   if (segments.empty()) return 0;
