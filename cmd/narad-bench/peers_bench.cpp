@@ -1,5 +1,5 @@
 // Compares this build with Redis, NATS and another Narad binary, in interleaved runs.
-// docs/benchmarks.md describes the method.
+// peers.md describes the method.
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
@@ -23,6 +23,7 @@ namespace fs = std::filesystem;
 
 constexpr const char* kPage = "docs/benchmarks.md";
 constexpr const char* kChart = "docs/benchmarks.svg";
+constexpr const char* kTargetsPage = "cmd/narad-bench/peers.md";
 
 // Set by SIGINT, SIGTERM and SIGHUP. The benchmark then stops with an exception, which releases its
 // storage.
@@ -68,7 +69,8 @@ std::optional<int> parse_options(int argc, char** argv, Options& options) {
   flags.flag("--no-nats", no_nats, "do not run NATS");
   flags.flag("--no-verify", no_verify, "do not read the messages back");
   flags.flag("--verbose", options.verbose, "print every run, with its CPU time for each message");
-  flags.flag("--write", options.write, "update the tables and the chart of docs/benchmarks.md");
+  flags.flag("--write", options.write,
+             "update docs/benchmarks.md, its chart, and cmd/narad-bench/peers.md");
   if (const auto status = flags.parse(argc, argv)) return status;
   if (cloud_disks) options.disks = Disks::cloud;
   options.cases = all_cases(options.disks);
@@ -85,9 +87,11 @@ std::optional<int> parse_options(int argc, char** argv, Options& options) {
     throw std::runtime_error(
         "--write needs a full run: give no --only, --no-redis, --no-nats or --no-verify");
   }
-  if (options.write && !replace_section(read_text(kPage), options.section(), "")) {
-    throw std::runtime_error(
-        cat(kPage, " is missing or has no generated section; run from the repository's root"));
+  for (const char* page : {kPage, kTargetsPage}) {
+    if (options.write && !replace_section(read_text(page), options.section(), "")) {
+      throw std::runtime_error(
+          cat(page, " is missing or has no generated section; run from the repository's root"));
+    }
   }
   return std::nullopt;
 }
@@ -199,9 +203,8 @@ class Benchmark {
       std::printf("\n%s", tables().c_str());  // the rows that have finished
       throw;
     }
-    const std::string text = tables() + setup;
-    std::printf("\n%s", text.c_str());
-    if (options_.write) write_page(text, results);
+    std::printf("\n%s%s", tables().c_str(), setup.c_str());
+    if (options_.write) write_pages(results, tables(), setup);
     return missed ? 1 : 0;
   }
 
@@ -286,16 +289,21 @@ class Benchmark {
   }
 
   // Only the results on the local disk have a chart.
-  void write_page(std::string text, const std::vector<Comparison>& results) const {
+  void write_pages(const std::vector<Comparison>& results, const std::string& with_targets,
+                   const std::string& setup) const {
     const auto write = [](const char* path, const std::string& content) {
       write_text(path, content);
       if (read_text(path) != content) throw std::runtime_error(cat("cannot write ", path));
       std::printf("Wrote %s.\n", path);
     };
+    write(
+        kTargetsPage,
+        replace_section(read_text(kTargetsPage), options_.section(), with_targets + setup).value());
+    std::string text = render_manual_tables(results) + setup;
     if (options_.disks == Disks::local) {
       write(kChart, render_chart(results));
-      text = cat("![A bar chart of the tables below](", fs::path(kChart).filename().string(),
-                 ")\n\n", text);
+      text = cat("![A bar chart of the comparisons with Redis and NATS](",
+                 fs::path(kChart).filename().string(), ")\n\n", text);
     }
     write(kPage, replace_section(read_text(kPage), options_.section(), text).value());
   }

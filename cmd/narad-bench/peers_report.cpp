@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
+#include <set>
 
 #include "pkg/base/text.h"
 
@@ -12,8 +13,11 @@ namespace {
 constexpr std::array<const char*, kSides> kReferenceNames = {
     "",         "Redis", "NATS", "baseline", "no I/O threads", "6 partitions", "an ordinary topic",
     "a produce"};
-constexpr std::array<const char*, kSides> kColours = {"#0969da", "#d1600a", "#1a7f37", "#8c959f",
-                                                      "#8c959f", "#8c959f", "#8c959f", "#1a7f37"};
+// The names and colours of this build and its peers in the manual.
+constexpr std::array<const char*, kNats + 1> kBrokerNames = {"Narad", "Redis", "NATS"};
+constexpr std::array<const char*, kNats + 1> kColours = {"#0969da", "#d1600a", "#1a7f37"};
+
+using Cells = std::vector<std::string>;
 
 double median(std::vector<double> values) {
   std::sort(values.begin(), values.end());
@@ -54,16 +58,26 @@ std::string format_disk_writes(const Comparison& comparison) {
   return text;
 }
 
-std::vector<std::string> cells_of(const Comparison& comparison) {
-  std::vector<std::string> cells{comparison.label};
-  for (const auto& runs : comparison.runs) {
-    cells.push_back(runs.empty() ? "" : format_value(median(runs), comparison.unit));
-  }
+bool has_peer(const Comparison& comparison) {
+  return comparison.reference == kRedis || comparison.reference == kNats;
+}
+
+std::string median_cell(const std::vector<double>& runs, Unit unit) {
+  return runs.empty() ? "" : format_value(median(runs), unit);
+}
+
+std::string ratio_cell(const std::optional<Ratio>& ratio) {
+  if (!ratio) return "";
+  return cat(format_ratio(ratio->median), " (", format_ratio(ratio->lowest), " to ",
+             format_ratio(ratio->highest), ")");
+}
+
+Cells cells_of(const Comparison& comparison) {
+  Cells cells{comparison.label};
+  for (const auto& runs : comparison.runs) cells.push_back(median_cell(runs, comparison.unit));
   cells.push_back(format_disk_writes(comparison));
   const auto ratio = ratio_of(comparison);
-  cells.push_back(!ratio ? ""
-                         : cat(format_ratio(ratio->median), " (", format_ratio(ratio->lowest),
-                               " to ", format_ratio(ratio->highest), ")"));
+  cells.push_back(ratio_cell(ratio));
   if (!comparison.target) {
     cells.insert(cells.end(), {"none", ""});
     return cells;
@@ -72,6 +86,40 @@ std::vector<std::string> cells_of(const Comparison& comparison) {
                       " × ", kReferenceNames[comparison.reference]));
   cells.emplace_back(!ratio ? "not compared" : ratio->met ? "met" : "**missed**");
   return cells;
+}
+
+Cells manual_cells_of(Comparison comparison) {
+  comparison.runs[kBaseline].clear();
+  comparison.disk_writes[kBaseline].clear();
+  std::string other = median_cell(comparison.runs[comparison.reference], comparison.unit);
+  if (!other.empty() && !has_peer(comparison)) {
+    other = cat(kReferenceNames[comparison.reference], ": ", other);
+  }
+  return {comparison.label, median_cell(comparison.runs[kThisBuild], comparison.unit), other,
+          ratio_cell(ratio_of(comparison)), format_disk_writes(comparison)};
+}
+
+// Returns a Markdown table with the headings in `lines[0]`, without its empty columns.
+std::string aligned_table(const std::vector<Cells>& lines) {
+  std::vector<std::string> text(lines.size(), "|");
+  std::string rule = "|";
+  for (std::size_t column = 0; column < lines[0].size(); ++column) {
+    std::size_t width = 0;
+    for (std::size_t i = 1; i < lines.size(); ++i) {
+      width = std::max(width, width_of(lines[i][column]));
+    }
+    if (width == 0) continue;  // no row has a value in this column
+    width = std::max(width, width_of(lines[0][column]));
+    for (std::size_t i = 0; i < lines.size(); ++i) {
+      const std::string& cell = lines[i][column];
+      text[i] += cat(" ", cell, std::string(width - width_of(cell), ' '), " |");
+    }
+    rule += std::string(width + 2, '-') + "|";
+  }
+  text.insert(text.begin() + 1, rule);
+  std::string table;
+  for (const std::string& line : text) table += line + "\n";
+  return table;
 }
 
 }  // namespace
@@ -101,30 +149,33 @@ std::string format_value(double value, Unit unit) {
 }
 
 std::string render_table(const std::vector<Comparison>& comparisons) {
-  std::vector<std::vector<std::string>> lines{{"Measurement"}};
+  std::vector<Cells> lines{{"Measurement"}};
   lines[0].insert(lines[0].end(), kSideNames.begin(), kSideNames.end());
   lines[0].insert(lines[0].end(), {"Disk writes per message", "Ratio (range)", "Target", "Result"});
   for (const Comparison& comparison : comparisons) lines.push_back(cells_of(comparison));
+  return aligned_table(lines);
+}
 
-  std::vector<std::string> text(lines.size(), "|");
-  std::string rule = "|";
-  for (std::size_t column = 0; column < lines[0].size(); ++column) {
-    std::size_t width = 0;
-    for (std::size_t i = 1; i < lines.size(); ++i) {
-      width = std::max(width, width_of(lines[i][column]));
+std::string render_manual_tables(const std::vector<Comparison>& comparisons) {
+  std::array<std::vector<Cells>, 3> tables;  // Redis, NATS and the rest
+  std::set<std::string> labels;
+  for (const Comparison& comparison : comparisons) {
+    // A label is repeated only to compare the same runs with the baseline.
+    if (comparison.reference == kNoIoThreads || !labels.insert(comparison.label).second) continue;
+    const bool peer = has_peer(comparison);
+    std::vector<Cells>& lines = tables[peer ? comparison.reference - kRedis : 2];
+    if (lines.empty()) {
+      lines.push_back({"Measurement", kBrokerNames[kThisBuild],
+                       peer ? kBrokerNames[comparison.reference] : "Compared with", "Ratio (range)",
+                       "Disk writes per message"});
     }
-    if (width == 0) continue;  // no row has a value in this column
-    width = std::max(width, width_of(lines[0][column]));
-    for (std::size_t i = 0; i < lines.size(); ++i) {
-      const std::string& cell = lines[i][column];
-      text[i] += cat(" ", cell, std::string(width - width_of(cell), ' '), " |");
-    }
-    rule += std::string(width + 2, '-') + "|";
+    lines.push_back(manual_cells_of(comparison));
   }
-  text.insert(text.begin() + 1, rule);
-  std::string table;
-  for (const std::string& line : text) table += line + "\n";
-  return table;
+  std::string text;
+  for (const std::vector<Cells>& lines : tables) {
+    if (!lines.empty()) text += aligned_table(lines) + "\n";
+  }
+  return text;
 }
 
 std::string render_chart(const std::vector<Comparison>& comparisons) {
@@ -135,18 +186,21 @@ std::string render_chart(const std::vector<Comparison>& comparisons) {
     shapes += cat("<text x='", x, "' y='", y + 13, "'", attributes, ">", text, "</text>\n");
   };
   for (const Comparison& comparison : comparisons) {
+    if (!has_peer(comparison)) continue;
+    const std::array sides = {kThisBuild, comparison.reference};
     add_text(kMargin, cat(comparison.label, more_is_better(comparison) ? "" : " (less is better)"),
              " font-weight='bold'");
     y += kLine + 2;
     double longest = 0;
-    for (const auto& runs : comparison.runs) {
+    for (const Side side : sides) {
+      const std::vector<double>& runs = comparison.runs[side];
       if (!runs.empty()) longest = std::max(longest, median(runs));
     }
-    for (std::size_t side = 0; side < kSides; ++side) {
+    for (const Side side : sides) {
       if (comparison.runs[side].empty()) continue;
       const double value = median(comparison.runs[side]);
       const long length = std::lround(value / longest * kBarMax);
-      add_text(kMargin, kSideNames[side]);
+      add_text(kMargin, kBrokerNames[side]);
       shapes += cat("<rect x='", kBarStart, "' y='", y, "' width='", length, "' height='16' fill='",
                     kColours[side], "'/>\n");
       add_text(kBarStart + length + 6, format_value(value, comparison.unit));

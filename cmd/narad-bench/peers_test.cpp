@@ -404,6 +404,36 @@ TEST(PeersReport, DiskWrites_AreTheMediansOfEachSide) {
 )");
 }
 
+TEST(PeersReport, ManualTables_ShowPeersAndCostsWithoutTargetsOrBaseline) {
+  std::vector<Comparison> rows = example();
+  rows.back().runs[kBaseline] = {1e6};
+  rows.push_back({"Rate", Unit::messages_per_second, kBaseline, 1, {{{3e3}}}});
+  rows.push_back({"Threads", Unit::messages_per_second, kNoIoThreads, 1, {{{3e3}}}});
+  rows.push_back({"Failover", Unit::elapsed_ms, kNats, {}, {{{12}, {}, {24}}}});
+  rows.push_back({"Delivery", Unit::p50_ms, kProduce, 2, {{{3}}}});
+  rows.back().runs[kProduce] = {2};
+  EXPECT_EQ(render_manual_tables(rows),
+            R"(| Measurement | Narad    | Redis    | Ratio (range)       |
+|-------------|----------|----------|---------------------|
+| Rate        | 3,000/s  | 2,000/s  | 2.00 (0.50 to 3.00) |
+| Time        | 0.300 ms | 0.250 ms | 1.20 (1.20 to 1.20) |
+
+| Measurement | Narad   | NATS    | Ratio (range)       |
+|-------------|---------|---------|---------------------|
+| Failover    | 12.0 ms | 24.0 ms | 0.50 (0.50 to 0.50) |
+
+| Measurement | Narad       | Compared with      | Ratio (range)       |
+|-------------|-------------|--------------------|---------------------|
+| Alone       | 1,230,000/s |                    |                     |
+| Delivery    | 3.00 ms     | a produce: 2.00 ms | 1.50 (1.50 to 1.50) |
+
+)");
+}
+
+TEST(PeersReport, Chart_LeavesOutRowsWithoutAPeer) {
+  EXPECT_EQ(render_chart(example()).find("Alone"), std::string::npos);
+}
+
 TEST(PeersReport, Chart_ScalesTheBarsOfEachRowFromZero) {
   const std::string chart = render_chart(example());
   std::size_t at = 0;
@@ -431,8 +461,10 @@ TEST(PeersReport, Page_ChangesOnlyBetweenItsMarkers) {
             cat(local, kCloudSectionBegin, "\nnew\n\n", kSectionEnd, "z\n"));
   EXPECT_FALSE(replace_section(cat(kSectionBegin, "old\n"), kSectionBegin, "new\n"));
   EXPECT_FALSE(replace_section(cloud, kSectionBegin, "new\n"));
-  for (const std::string_view opening : {kSectionBegin, kCloudSectionBegin})
-    EXPECT_TRUE(replace_section(read_text("docs/benchmarks.md"), opening, "new\n"));
+  for (const char* page : {"docs/benchmarks.md", "cmd/narad-bench/peers.md"}) {
+    for (const std::string_view opening : {kSectionBegin, kCloudSectionBegin})
+      EXPECT_TRUE(replace_section(read_text(page), opening, "new\n")) << page;
+  }
 }
 
 }  // namespace
