@@ -14,8 +14,9 @@ using cli::CommandPath;
 using cli::CommandSpec;
 using cli::FlagSpec;
 
-// A command refers to an earlier one for the flags that they share, if there are this many.
-constexpr std::size_t kSharedFlagsMin = 3;
+// A command refers to an earlier one for the flags that they share, if that replaces descriptions
+// of this many characters.
+constexpr std::size_t kSharedHelpMin = 64;
 
 bool same_flag(const FlagSpec& a, const FlagSpec& b) {
   return cli::flag_column(a) == cli::flag_column(b) && cli::flag_help(a) == cli::flag_help(b);
@@ -25,8 +26,10 @@ bool has_flag(const std::vector<FlagSpec>& flags, const FlagSpec& flag) {
   return std::ranges::any_of(flags, [&](const FlagSpec& other) { return same_flag(other, flag); });
 }
 
-// Returns how a usage line shows one of the common forms of -o, or nothing for any other flag.
-std::string_view output_usage(const FlagSpec& flag) {
+// Returns how a usage line shows a flag that the page's introduction explains: -y, or a common form
+// of -o. Returns nothing for any other flag.
+std::string_view usage_of(const FlagSpec& flag) {
+  if (same_flag(flag, cli::kYes)) return " [-y]";
   if (same_flag(flag, cli::kTextOutput)) return " [-o text|json]";
   if (same_flag(flag, cli::kJsonOutput)) return " [-o json|text]";
   return same_flag(flag, cli::kOutput) ? " [-o FORMAT]" : "";
@@ -61,14 +64,17 @@ std::string flags_of(const CommandPath& path, std::vector<FlagSpec> flags) {
   for (const CommandSpec& sibling : path.steps[path.steps.size() - 2]->children) {
     if (&sibling == &path.leaf()) break;
     std::vector<std::string> shared;
+    std::size_t help_size = 0;
     for (const FlagSpec& flag : flags) {
-      if (has_flag(sibling.flags, flag)) shared.push_back(cat("`--", flag.name, "`"));
+      if (!has_flag(sibling.flags, flag)) continue;
+      shared.push_back(cat("`--", flag.name, "`"));
+      help_size += cli::flag_help(flag).size();
     }
-    if (shared.size() < kSharedFlagsMin) continue;
+    if (help_size < kSharedHelpMin) continue;
     std::erase_if(flags, [&](const FlagSpec& flag) { return has_flag(sibling.flags, flag); });
     earlier.steps.back() = &sibling;
-    return cat(flag_list(flags), "\nAlso takes ", joined(shared), ", as ",
-               link_to(earlier, earlier.text()), " does.\n");
+    return cat(flag_list(flags), flags.empty() ? "\nTakes " : "\nAlso takes ", joined(shared),
+               ", as ", link_to(earlier, earlier.text()), " does.\n");
   }
   return flag_list(flags);
 }
@@ -101,20 +107,17 @@ std::string details_of(std::string_view text) {
 
 std::string command_section(const CommandPath& path) {
   const CommandSpec& command = path.leaf();
-  std::string_view output;
+  std::string usage = command.operands.empty() ? "" : cat(" ", command.operands);
   std::vector<FlagSpec> flags;
   for (const FlagSpec& flag : command.flags) {
-    if (const std::string_view usage = output_usage(flag); !usage.empty()) {
-      output = usage;
+    if (const std::string_view shown = usage_of(flag); !shown.empty()) {
+      usage += shown;
     } else {
       flags.push_back(flag);
     }
   }
   std::string out = cat("\n## ", path.text(), "\n");
-  if (command.run != nullptr) {
-    out += cat("\n`", path.text(), command.operands.empty() ? "" : " ", command.operands,
-               flags.empty() ? "" : " [flags]", output, "`\n");
-  }
+  if (command.run != nullptr && !usage.empty()) out += cat("\n`", path.text(), usage, "`\n");
   out += cat("\n", escape_markdown(command.summary), ".");
   if (!command.alias.empty()) out += cat(" Alias: `", command.alias, "`.");
   return cat(out, "\n", details_of(command.details), flags_of(path, std::move(flags)));

@@ -58,14 +58,21 @@ std::size_t subject_of(const std::vector<Subject>& all, std::string_view path) {
 
 std::string log_messages_reference(const tidy::Tree& sources) {
   const std::vector<Subject> all = subjects();
-  std::map<std::size_t, std::set<std::string>> entries;  // by subject, in alphabetical order
+  // The messages, by subject and explanation. Those with the same explanation share an entry.
+  std::map<std::size_t, std::map<std::string, std::set<std::string>>> messages;
   for (const tidy::LogCall& call : tidy::log_calls_of(sources)) {
     if (call.explanation.empty()) continue;
-    entries[subject_of(all, call.path)].insert(
-        cat("- `", call.message, "` (", call.level, "): ", call.explanation, "\n"));
+    messages[subject_of(all, call.path)][call.explanation].insert(
+        cat("`", call.message, "`", call.level == "WARN" ? "" : cat(" (", call.level, ")")));
   }
   std::string out;
-  for (const auto& [subject, lines] : entries) {
+  for (const auto& [subject, explained] : messages) {
+    std::set<std::string> lines;  // in alphabetical order
+    for (const auto& [explanation, group] : explained) {
+      std::string names;
+      for (const std::string& name : group) names += cat(names.empty() ? "" : ",\n  ", name);
+      lines.insert(cat("- ", names, ": ", explanation, "\n"));
+    }
     out += cat("\n## ", all[subject].heading, "\n\n");
     for (const std::string& line : lines) out += line;
   }

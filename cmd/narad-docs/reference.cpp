@@ -15,34 +15,40 @@
 namespace narad::docs {
 namespace {
 
-std::string code_cell(std::string_view text) {
-  if (text.empty()) return "";
-  std::string out = "`";
-  for (const char c : text) out += c == '|' ? std::string("\\|") : std::string(1, c);
-  return out + "`";
-}
+std::string code(std::string_view text) { return cat("`", text, "`"); }
 
 std::string settings_reference() {
   std::string out;
   std::string section;
   std::vector<std::string> ignored;
+  std::vector<std::string> for_tests;
   for (const SettingInfo& setting : describe_settings()) {
     if (is_ignored_setting(setting.path)) {
-      ignored.push_back(code_cell(setting.path));
+      ignored.push_back(code(setting.path));
+      continue;
+    }
+    if (setting.path.starts_with("timing.")) {
+      for_tests.push_back(code(setting.path));
       continue;
     }
     if (const std::string own = setting.path.substr(0, setting.path.find('.')); own != section) {
       section = own;
-      out += cat("\n## ", section, "\n\n| Key and variable | Default | Meaning |\n|---|---|---|\n");
+      out += cat("\n## ", section, "\n\n");
     }
-    out += cat("| ", code_cell(setting.path), setting.env.empty() ? "" : "<br>",
-               code_cell(setting.env), " | ", code_cell(setting.default_value), " | ",
-               escape_markdown(setting.meaning), " |\n");
+    std::vector<std::string> details;
+    if (!setting.env.empty()) details.push_back(code(setting.env));
+    if (!setting.default_value.empty()) details.push_back("default " + code(setting.default_value));
+    out += cat("- ", code(setting.path), details.empty() ? "" : cat(" (", joined(details), ")"),
+               ": ", escape_markdown(setting.meaning), "\n");
   }
-  return cat(out,
-             "\n## Ignored settings\n\nThese settings and their variables are accepted for "
-             "compatibility and ignored, with a warning:\n",
-             joined(ignored), ".\n");
+  return cat(
+      out,
+      "\n## timing\n\nThese settings are for tests. The node refuses them unless it runs with "
+      "`--dev` or `NARAD_TESTING=1`, and `man narad.json` describes them:\n",
+      joined(for_tests), ".\n",
+      "\n## Ignored settings\n\nThese settings and their variables are accepted for "
+      "compatibility and ignored, with a warning:\n",
+      joined(ignored), ".\n");
 }
 
 std::string_view name_of(metrics::Type type) {
@@ -53,14 +59,14 @@ std::string_view name_of(metrics::Type type) {
 std::string metrics_reference() {
   std::vector<metrics::Family> families = metrics::narad_families();
   std::ranges::sort(families, {}, &metrics::Family::name);
-  std::string out = "\n| Metric | Type | Labels | Meaning |\n|---|---|---|---|\n";
+  std::string out = "\n";
   for (const metrics::Family& family : families) {
     std::string labels;
     for (const std::string_view label : family.labels) {
-      labels += cat(labels.empty() ? "" : ", ", code_cell(label));
+      labels += cat(labels.empty() ? "{" : ",", label);
     }
-    out += cat("| ", code_cell(family.name), " | ", name_of(family.type), " | ", labels, " | ",
-               escape_markdown(family.help), " |\n");
+    out += cat("- `", family.name, labels, labels.empty() ? "" : "}", "` (", name_of(family.type),
+               "): ", escape_markdown(family.help), "\n");
   }
   return out;
 }

@@ -60,8 +60,15 @@ TEST(Reference, LogMessages_AreListedOnceUnderTheClosestSubject) {
       {{"internal/new/x.cpp", "// Operator: B.\nNARAD_LOG_ERROR(log, \"odd\");\n" + call},
        {"internal/storage/partitions/clock_watch.cpp", "// Operator: A.\n" + call}});
   EXPECT_EQ(page,
-            "\n## Clocks\n\n- `late` (WARN): A.\n"
+            "\n## Clocks\n\n- `late`: A.\n"
             "\n## Other errors\n\n- `odd` (ERROR): B.\n");
+}
+
+TEST(Reference, LogMessagesWithOneExplanation_ShareAnEntry) {
+  const std::string page = log_messages_reference(
+      {{"internal/new/x.cpp", "// Operator: A.\nNARAD_LOG_ERROR(log, \"odd\");\n"},
+       {"internal/new/y.cpp", "// Operator: A.\nNARAD_LOG_WARN(log, \"late\");\n"}});
+  EXPECT_EQ(page, "\n## Other errors\n\n- `late`,\n  `odd` (ERROR): A.\n");
 }
 
 TEST(Reference, AlertRule_BecomesASection) {
@@ -91,10 +98,12 @@ TEST(Reference, AlertRule_BecomesASection) {
 int run_nothing(const cli::Arguments&, cli::Terminal&) { return 0; }
 
 TEST(Reference, SharedFlags_AreExplainedOnceAndNamedEverywhere) {
+  const std::string long_help(64, 'C');
   const std::vector<cli::FlagSpec> flags = {
       {.name = "a", .kind = cli::FlagKind::boolean, .help = "A"},
       {.name = "b", .kind = cli::FlagKind::boolean, .help = "B"},
-      {.name = "c", .kind = cli::FlagKind::boolean, .help = "C"},
+      {.name = "c", .kind = cli::FlagKind::boolean, .help = long_help},
+      cli::kYes,
       cli::kJsonOutput};
   const cli::CommandSpec root = {
       .name = "x",
@@ -102,8 +111,8 @@ TEST(Reference, SharedFlags_AreExplainedOnceAndNamedEverywhere) {
           {.name = "add", .summary = "Add", .flags = flags, .connects = true, .run = run_nothing},
           {.name = "edit", .summary = "Edit", .flags = flags, .run = run_nothing}}};
   const std::string page = commands_reference(root);
-  EXPECT_THAT(page, HasSubstr("\n`x add [flags] [-o json|text]`\n"));
-  EXPECT_THAT(page, HasSubstr("Also takes `--a`, `--b`, `--c`, as [x add](#x-add) does."));
+  EXPECT_THAT(page, HasSubstr("\n`x add [-y] [-o json|text]`\n"));
+  EXPECT_THAT(page, HasSubstr("Takes `--a`, `--b`, `--c`, as [x add](#x-add) does."));
   EXPECT_THAT(page, HasSubstr("- `--a`: A\n"));
   EXPECT_EQ(page.find("- `--a`: A\n"), page.rfind("- `--a`: A\n"));
   EXPECT_THAT(page, HasSubstr("except `edit`."));

@@ -85,7 +85,7 @@ groups:
           summary: "{{ $value }} messages of {{ $labels.topic }} are ready, and no consumer polls it."
           description: >-
             Start the consumers, and check their logins and grants: a refused request is not a poll. Topics with leased
-            messages, paused topics, dead-letter topics, parents and replica children are left out.
+            messages, paused topics, dead-letter topics, parents and replica topics are left out.
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradnoconsumers
       - alert: NaradMessagesExpiringSoon
         expr: max by (job, topic) (narad_retention_used_ratio) > 0.8

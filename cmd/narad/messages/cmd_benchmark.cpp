@@ -204,7 +204,7 @@ CommandSpec bench_command() {
           "loop). With --rate, requests follow a fixed schedule and latency is measured from the "
           "scheduled time, so a broker stall shows up in the results.\n\n"
           "With --verify, each message carries a unique id, and the report counts lost, duplicated "
-          "and damaged messages. The topic must have no unconsumed messages.\n\n"
+          "and damaged messages. The topic must have no unacked messages.\n\n"
           "Exit status:\n\n"
           "- 0: the run finished. Without --verify, this includes runs in which requests failed.\n"
           "- 1: the run could not start, or --verify found a lost or damaged message, or --verify "

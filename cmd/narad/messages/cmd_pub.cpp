@@ -133,8 +133,9 @@ CommandSpec pub_command() {
       .details =
           "Sends MESSAGE, or the contents of --file. If MESSAGE is "
           "omitted or is \"-\", all of standard input is sent as one message.\n\n"
-          "When the command prints \"accepted\", the broker has synced the message to disk. "
-          "For a single message, that line also has the message's id.\n\n"
+          "When the command prints \"accepted\", the message is synced to disk, on two nodes "
+          "if the topic has three copies. For a single message, that line also has the message's "
+          "id.\n\n"
           "  narad pub orders --key customer-42 '{\"order\":1}'\n"
           "  narad pub reminders --delay 10m --header tenant=acme 'call back'\n"
           "  narad pub reminders --deliver-at 2027-03-01T09:00:00+01:00 'renew'\n\n"

@@ -159,7 +159,7 @@ Task<Result<std::optional<plans::PlanCheck>>> check_plan(Session& s, Loaded& pla
   const plans::PlanRequest& request = plan.resolved.request;
   if (request.entries.size() > plans::kEntriesMax) {
     co_return Error(Errc::too_large,
-                    "with its replicas, the plan places more than 1,000,000 "
+                    "with its replica topics, the plan places more than 1,000,000 "
                     "partitions; split it into several plans");
   }
   plans::PlanCheck checked;

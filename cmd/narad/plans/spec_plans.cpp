@@ -27,7 +27,7 @@ constexpr FlagSpec kReplicate = {
     FlagKind::boolean,
     "false",
     "",
-    "like --change-replicas, but a topic with one copy gets real replicas instead of child topics"};
+    "like --change-replicas, but a topic with one copy gets replicas instead of replica topics"};
 constexpr FlagSpec kAllRows = {"all",   0,  FlagKind::boolean,
                                "false", "", "list every partition, not only the first 20"};
 constexpr FlagSpec kWait = {"wait",  0,  FlagKind::boolean,
@@ -39,10 +39,10 @@ CommandSpec plan_generate_command() {
       .name = "generate",
       .summary = "Print a plan that spreads partitions evenly",
       .details =
-          "Spreads the partitions of the selected topics, and of their replicas, over the nodes "
-          "that can receive partitions. It changes nothing. By count, the plan has as few moves "
-          "as possible, and among such plans it spreads each topic most evenly, and then the "
-          "bytes. It does not put two copies of a partition on one node while another "
+          "Spreads the partitions of the selected topics, and of their replica topics, over "
+          "the nodes that can receive partitions. It changes nothing. By count, the plan has as "
+          "few moves as possible, and among such plans it spreads each topic most evenly, and then "
+          "the bytes. It does not put two copies of a partition on one node while another "
           "node can take one.\n\n"
           "The replicas of a replicated topic are spread over zones first, then evened out, and "
           "then their owners.\n\n"

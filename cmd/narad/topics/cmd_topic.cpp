@@ -130,7 +130,7 @@ Task<Result<int>> add_topic(Session& s) {
 
 std::string role_text(const client::TopicInfo& t, bool for_terminal) {
   std::string text = t.role == "parent" ? "parent" : "-";
-  if (!t.parent.empty()) text = cat(t.replica ? "replica of " : "child of ", t.parent);
+  if (!t.parent.empty()) text = cat(t.replica ? "replica topic of " : "child of ", t.parent);
   if (const std::chrono::milliseconds delay(t.fanout_delay_ms); delay.count() > 0)
     text += cat(" (delay ", for_terminal ? readable_duration(delay) : format_duration(delay), ")");
   if (t.deduplication_window_ms != 0) text += t.ordered ? " (ordered)" : " (deduplicated)";
@@ -427,7 +427,7 @@ CommandSpec topic_add_command() {
            kDelay,
            kFrom,
            {"replica", 0, boolean, "false", "",
-            "make the child a second copy of its parent, partition by partition"},
+            "make the child a replica topic, which copies its parent partition by partition"},
            {"if-not-exists", 0, boolean, "false", "",
             "if the topic exists, print it and succeed; its settings are not compared or changed"},
            kOutput}),
@@ -507,8 +507,7 @@ CommandSpec topic_info_command() {
           "In a tiered topic, size_bytes counts the local segments and remote_bytes those in "
           "the object store. upload_lag_bytes and upload_lag_ms describe the sealed segments "
           "that are not uploaded yet. The totals go to standard error.\n\n"
-          "If the topic has replica children or is one, each partition lists its copies "
-          "with their "
+          "If the topic has replica topics or is one, each partition lists its copies with their "
           "nodes and lag.",
       .flags = {kOutput},
       .connects = true,
@@ -556,9 +555,10 @@ CommandSpec topic_group() {
        .operands_min = 1,
        .operands_max = 1,
        .summary = "Delete a topic and all its messages",
-       .details = "Before it asks, the command names the topic's children, the topic of which it "
-                  "is a replica, and the topics that send their dead letters to it. The question "
-                  "names the server, and counts the unsettled messages.",
+       .details =
+           "Before it asks, the command names the topic's children, its parent if it "
+           "is a replica topic, and the topics that send their dead letters to it. The question "
+           "names the server, and counts the unsettled messages.",
        .flags = {kYes, kForceAsYes},
        .connects = true,
        .run = topic_rm},

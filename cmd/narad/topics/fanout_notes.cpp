@@ -24,8 +24,8 @@ std::string late_replica_note(std::string replica_json) {
   const auto offsets = document.value().root().find("attach_offsets");
   for (std::size_t i = 0; offsets && offsets->is(json::Kind::array) && i < offsets->size(); ++i) {
     if (offsets->element(i).raw() == "0") continue;
-    return "note: the replica does not get the messages that the parent already has. To copy those "
-           "too, delete it and create it again with --from earliest\n";
+    return "note: the replica topic does not get the messages that the parent already has. To copy "
+           "those too, delete it and create it again with --from earliest\n";
   }
   return {};
 }
@@ -42,7 +42,7 @@ Task<std::string> shorter_replicas_note(Client& client, std::string topic_json) 
   for (const client::TopicInfo& t : topics.value()) {
     if (!t.replica || t.parent != name || t.retention_ms == 0) continue;
     if (parent->retention_ms != 0 && t.retention_ms >= parent->retention_ms) continue;
-    note += cat("note: the replica ", printable(t.name, false), " keeps messages for only ",
+    note += cat("note: the replica topic ", printable(t.name, false), " keeps messages for only ",
                 retention_text(t.retention_ms), ", and its parent's retention is ",
                 retention_text(parent->retention_ms), "\n");
   }
@@ -69,7 +69,7 @@ Task<std::string> dependants_note(Client& client, std::string topic) {
   std::string note;
   for (const client::TopicInfo& t : topics.value()) {
     if (t.name == topic && t.replica) {
-      note += cat("note: it is a replica, so ", printable(t.parent, false),
+      note += cat("note: it is a replica topic, so ", printable(t.parent, false),
                   " loses this second copy\n");
     }
     if (t.dead_letter_topic != topic) continue;

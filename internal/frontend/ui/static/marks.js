@@ -67,7 +67,7 @@ export function tags(queue) {
 
 /** @param {{replica?: boolean}} child @param {number | undefined} delayMs */
 export function kindOfChild({replica}, delayMs) {
-  if (replica) return 'replica';
+  if (replica) return 'replica topic';
   return delayMs ? `delay child (${millis(delayMs)})` : 'child';
 }
 
