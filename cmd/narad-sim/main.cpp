@@ -1,5 +1,5 @@
-// narad-sim runs whole nodes in the simulator. docs/internals/simulation.md describes the
-// scenarios.
+// narad-sim runs whole nodes in the simulator. docs/internals/simulation.md describes a run, and
+// internal/testing/simtest/scenarios.md the scenarios.
 #include <sys/wait.h>
 #include <unistd.h>
 

@@ -135,6 +135,23 @@ std::optional<std::string> resolved(std::string_view directory, std::string_view
   return path;
 }
 
+// The packages install these files, and no others of the source tree beside them.
+bool is_in_manual(std::string_view path) {
+  return path == "README.md" || path == "docs" || path.starts_with("docs/");
+}
+
+// Returns the paths of Markdown files in the source tree that a line has as code spans.
+std::vector<std::string_view> source_pages_in(std::string_view line) {
+  std::vector<std::string_view> pages;
+  for (std::size_t end = line.find(".md`"); end != kNowhere; end = line.find(".md`", end + 1)) {
+    const std::size_t begin = line.rfind('`', end) + 1;
+    const std::string_view path = line.substr(begin, end + 3 - begin);
+    if (path.find('/') == kNowhere || path.starts_with('/') || is_in_manual(path)) continue;
+    if (path.find(' ') == kNowhere) pages.push_back(path);
+  }
+  return pages;
+}
+
 // Returns what is wrong with a link in the file `from`, or nothing.
 std::string_view problem_of_link(const LinkTargets& targets, std::string_view from,
                                  std::string_view link) {
@@ -144,6 +161,9 @@ std::string_view problem_of_link(const LinkTargets& targets, std::string_view fr
       file.empty() ? std::string(from) : resolved(directory_of(from), file);
   const auto target = path ? targets.find(*path) : targets.end();
   if (target == targets.end()) return "no such file";
+  if (is_in_manual(from) && !is_in_manual(target->first)) {
+    return "the installed manual lacks this file; write its path as code";
+  }
   const std::string anchor(link.substr(std::min(file.size() + 1, link.size())));
   if (anchor.empty() || !target->first.ends_with(".md")) return {};
   return target->second.contains(anchor) ? "" : "no such heading";
@@ -165,6 +185,8 @@ void check_links_of(const SourceFile& file, const LinkTargets& targets, Findings
       const auto is_page = [page](const std::string& link) { return link.ends_with(page); };
       if (std::ranges::none_of(links, is_page)) check("", page);
     }
+    if (prose.empty() || !is_in_manual(file.path)) continue;
+    for (const std::string_view page : source_pages_in(prose[i])) check("", page);
   }
 }
 

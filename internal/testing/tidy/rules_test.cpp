@@ -320,6 +320,18 @@ TEST(Links, MentionOfAMissingPage_IsFound) {
   EXPECT_THAT(lines(check_links(tree)), ElementsAre(2, 3, 1));
 }
 
+TEST(Links, FromTheManualIntoTheSources_AreFound) {
+  const std::string manual = "docs/";  // apart, so that this file passes the rule
+  const std::string page =
+      "[a](../README.md) `x/README.md` `README.md`\n"
+      "[b](../x/README.md)\n"
+      "`gone/README.md`\n";
+  const Tree tree{{manual + "a.md", page},
+                  {"README.md", "[a](" + manual + "a.md)\n\n\n[b](x)\n"},
+                  {"x/README.md", "[a](../" + manual + "a.md)\n"}};
+  EXPECT_THAT(lines(check_links(tree)), ElementsAre(2, 3, 4));
+}
+
 TEST(Requirements, IdsInTestNames_AreHeldAgainstTheList) {
   Tree tree = {{"internal/a/a_test.cpp",
                 "TEST(Freeze, FRZ_1_arms_one_partition) {}\n"

@@ -115,8 +115,10 @@ Findings check_log_lines(const Tree& tree);
 
 // Every relative link in a Markdown file names an existing file or directory, and its anchor names
 // a heading by GitHub's rules. Fenced code and code spans have no links. The same holds for each
-// path of a page under docs/ that a file mentions. REQUIRES: `tree` lists every file that may be
-// linked to; the text of a file that is not to be checked may be empty.
+// path of a page under docs/ that a file mentions. The manual is installed without the sources, so
+// it links only to its own files, and names the sources' Markdown files by paths, which must exist.
+// REQUIRES: `tree` lists every file that may be linked to; the text of a file that is not to be
+// checked may be empty.
 Findings check_links(const Tree& tree);
 
 // Every metric family declared in internal/core/metrics/narad_metrics.cpp must be updated: outside
