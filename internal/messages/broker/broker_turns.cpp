@@ -56,7 +56,7 @@ Task<void> Broker::probe_owners(const ConsumeRequest& request, std::vector<std::
   probe.fair = FairTerms::probe();
   ConcurrentTasks calls(env_);
   for (const std::string& owner : owners)
-    calls.add(ask_briefly(owner, probe, turns_of(request).patience(owner)));
+    calls.add(ask_briefly(owner, probe, turns_of(request).probe_patience(owner)));
   co_await calls.run();
 }
 

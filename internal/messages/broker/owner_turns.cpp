@@ -44,7 +44,14 @@ bool OwnerTurns::take_fill(const std::string& node, Time now) {
   return true;
 }
 
+// An empty answer says nothing about the time that large messages or a slow disk need.
 OwnerTurns::Time OwnerTurns::patience(const std::string& node) const {
+  const auto owner = owners_.find(node);
+  if (owner == owners_.end()) return kAskEvery;
+  return std::max(probe_patience(node), 4 * owner->second.messages_took);
+}
+
+OwnerTurns::Time OwnerTurns::probe_patience(const std::string& node) const {
   const auto owner = owners_.find(node);
   return owner == owners_.end() ? kAskEvery : std::max(kAskEvery, 4 * owner->second.took);
 }
@@ -57,7 +64,10 @@ void OwnerTurns::on_local(std::optional<UnixMillis> oldest) {
 void OwnerTurns::on_answer(const std::string& node, const Answer& answer, Time now,
                            UnixMillis wall) {
   Owner& owner = owners_[node];
-  if (answer.oldest) ++turns_;
+  if (answer.oldest) {
+    ++turns_;
+    owner.messages_took = std::max(answer.took, owner.messages_took * 7 / 8);
+  }
   note_asked(owner, now);
   on_probed(node, answer, now);
   const auto age_ms = [wall](std::optional<UnixMillis> at) {

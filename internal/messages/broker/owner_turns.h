@@ -38,8 +38,9 @@ class OwnerTurns {
                                        const Usable& usable);
   // Returns whether the owner is worth asking for the rest of a batch, and if so notes that it is.
   bool take_fill(const std::string& owner, Time now);
-  // Returns how long a turn waits for the owner.
+  // Return how long a turn and a probe wait for the owner.
   Time patience(const std::string& owner) const;
+  Time probe_patience(const std::string& owner) const;
 
   // `oldest` is the commit time of the first message, if there was one.
   void on_local(std::optional<UnixMillis> oldest);
@@ -72,6 +73,7 @@ class OwnerTurns {
     bool behind = false;
     bool attended = false;
     Time took{0};
+    Time messages_took{0};  // the longest of the recent answers that had some
     FairOffer offer;
     std::optional<Time> offered_at;  // or probed, if that is later
   };

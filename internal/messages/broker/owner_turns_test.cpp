@@ -67,5 +67,17 @@ TEST(OwnerTurns, SlowOwner_FillsNoBatchForAWhile) {
   EXPECT_EQ(turns.patience("b"), 200ms);
 }
 
+TEST(OwnerPatience, OutlastsTheAnswersWithMessages_HoweverQuickTheEmptyOnesAre) {
+  OwnerTurns turns;
+  turns.on_answer("b", {.oldest = UnixMillis(1), .took = 300ms}, 1s, UnixMillis(1));
+  turns.on_probed("b", {.oldest = {}, .took = 1ms}, 2s);
+  turns.on_answer("b", {.oldest = {}, .took = 1ms}, 3s, UnixMillis(1));
+  EXPECT_EQ(turns.patience("b"), 1200ms);
+  EXPECT_EQ(turns.probe_patience("b"), OwnerTurns::kAskEvery);
+  for (int i = 0; i < 20; ++i)
+    turns.on_answer("b", {.oldest = UnixMillis(1), .took = 1ms}, 4s, UnixMillis(1));
+  EXPECT_EQ(turns.patience("b"), OwnerTurns::kAskEvery);
+}
+
 }  // namespace
 }  // namespace narad::broker

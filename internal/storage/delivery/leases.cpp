@@ -364,7 +364,7 @@ SettleStatus LeaseTable::nack(Nanos now, Lease lease, std::optional<Nanos> delay
 SettleStatus LeaseTable::release(Nanos now, Lease lease) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
-  if (take_back(it, std::nullopt)) {
+  if (take_back(it, std::nullopt, true)) {
     returned_.erase({lease.offset, lease.offset.next()});
     returned_.put_in_front(lease.offset, Returned::after(stored_deliveries(lease.offset)));
   }
@@ -375,7 +375,7 @@ SettleStatus LeaseTable::pass(Nanos now, Lease lease) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
   if (it->second.deliveries > 0) set_uncounted(lease.offset, uncounted(lease.offset) + 1);
-  if (take_back(it, std::nullopt)) {
+  if (take_back(it, std::nullopt, false)) {
     const OffsetRun record{lease.offset, lease.offset.next()};
     returned_.erase(record);
     returned_.insert(record, Returned::Kind::repeated);
@@ -394,16 +394,16 @@ SettleStatus LeaseTable::snooze(Nanos now, Lease lease, Nanos due) {
 SettleStatus LeaseTable::postpone(Nanos now, Lease lease, Nanos due) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
-  take_back(it, due);
+  take_back(it, due, true);
   ++history_version_;
   return SettleStatus::done;
 }
 
-bool LeaseTable::take_back(Leases::iterator it, std::optional<Nanos> due) {
+bool LeaseTable::take_back(Leases::iterator it, std::optional<Nanos> due, bool unseen) {
   const Offset offset = it->first;
   const std::uint32_t held = it->second.deliveries;
   const std::uint32_t deliveries = held == 0 ? stored_deliveries(offset) : held - 1;
-  erase_lease(it);
+  erase_lease(it, unseen);
   put_back(offset, deliveries, due);
   compact_slots();
   return offset < fresh_ && !is_waiting(offset);
@@ -441,8 +441,9 @@ const std::string* LeaseTable::rejection(Offset offset) const {
   return it == rejected_.end() ? nullptr : &it->second;
 }
 
-void LeaseTable::erase_lease(Leases::iterator it) {
-  if (it->second.deliveries > 0) report(Change::lease_ended, it->first);
+void LeaseTable::erase_lease(Leases::iterator it, bool unseen) {
+  if (it->second.deliveries > 0 && changes_ != nullptr)
+    changes_->push_back({Change::lease_ended, {it->first, it->first.next()}, unseen});
   if (it->second.deliveries == 0) {
     withdraw({it->first, it->first.next()});
     --exhausted_leases_;

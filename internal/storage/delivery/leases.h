@@ -36,6 +36,7 @@ struct TableChange {
   };
   Kind kind = Kind::other;
   OffsetRun records;
+  bool unseen = false;  // with lease_ended: no consumer has seen the lease
 };
 
 class LeaseTable {
@@ -339,12 +340,12 @@ class LeaseTable {
   void note_expired(Expired lease);
   void undo(const Expired& expired);
   // Ends a lease without counting it. Returns true if the record is now a returned one.
-  bool take_back(Leases::iterator it, std::optional<Nanos> due);
+  bool take_back(Leases::iterator it, std::optional<Nanos> due, bool unseen);
   void lease(Offset offset, Nanos expiry, std::vector<Lease>& out);
   void hold(Offset offset, Nanos expiry, std::uint32_t deliveries, std::vector<Lease>& out);
   Leases::iterator find_live(Nanos now, Lease lease);
   // Removes the lease, and leaves its record in no state.
-  void erase_lease(Leases::iterator it);
+  void erase_lease(Leases::iterator it, bool unseen = false);
   // Ends a lease without an ack, at time `at`. Without a `delay`, the backoff applies.
   void give_back(Leases::iterator it, Nanos at, std::optional<Nanos> delay, bool ran_out = false);
   // Makes a record that is in no state exhausted, delayed until `due`, or free.

@@ -13,8 +13,8 @@ namespace {
 constexpr Nanos kScanHeadStart = std::chrono::milliseconds(100);
 // One consume prepares for this long. The next one goes on from there.
 constexpr Nanos kPrepareTime = std::chrono::seconds(1);
-// A partition may use this much for records, and again for buckets, even if the node's memory for
-// fair topics is used up.
+// A partition may use this much for ready records, and again for waiting ones and for buckets, even
+// if the node's memory for fair topics is used up.
 constexpr std::uint64_t kOwnMemoryBytes = 256U << 10U;
 // This many records count as unread after a failed scan, and are identified with one read.
 constexpr std::uint32_t kUnreadRecords = 1024;
@@ -23,7 +23,7 @@ constexpr std::uint64_t kUnreadBytes = 1U << 20U;
 }  // namespace
 
 bool FairSelector::has_memory() const {
-  return !keys_ || memory_.left() > 0 || keys_->bytes() - keys_->bucket_bytes() < kOwnMemoryBytes;
+  return !keys_ || memory_.left() > 0 || keys_->active_bytes() < kOwnMemoryBytes;
 }
 
 // No ack frees the bucket of a key without records, so those must not keep the scan waiting.
@@ -31,6 +31,7 @@ void FairSelector::count_memory() {
   for (memory_.set(keys_->bytes()); memory_.left() == 0 && keys_->bucket_bytes() > kOwnMemoryBytes;
        memory_.set(keys_->bytes()))
     keys_->forget_bucket();
+  keys_->save_memory(memory_.left() == 0 && keys_->bytes() > 2 * kOwnMemoryBytes);
 }
 
 std::uint64_t FairSelector::unscanned() const {

@@ -51,6 +51,7 @@ void FairSelector::forget_log() {
 void FairSelector::start_table() {
   keys_ = std::make_unique<FairTable>(state_.table, rules_, first_bucket_);
   keys_->advance(state_.now());
+  keys_->keep_order(state_.caps.in_flight_max == 1);
   state_.table.report_to(&state_.table_changes);
   KeyScan plain(std::min(state_.table.frontier(), scanned_));
   plain.extend_to(scanned_, Tenant());
@@ -88,6 +89,7 @@ void FairSelector::catch_up() {
   state_.follow_changes();
   if (keys_) {
     keys_->advance(now);
+    keys_->keep_order(state_.caps.in_flight_max == 1);
     if (keys_->has_tenants()) {
       plain_leases_ = 0;
     } else if (state_.table.frontier() >= scanned_ ||

@@ -23,8 +23,10 @@ class FairDelivery : public DeliveryTest {
   }
   void commit(std::size_t count, const std::string& key, const MessageAttributes& attributes = {}) {
     for (std::size_t i = 0; i < count; ++i) {
-      data.special[data.payloads.size() + i] = {
-          .key = key, .payload = {}, .attributes = encode_attributes(attributes)};
+      data.special[data.payloads.size() + i] = {.commit_time = world.env.clock.wall_millis(),
+                                                .key = key,
+                                                .payload = {},
+                                                .attributes = encode_attributes(attributes)};
     }
     log->commit(count);
     world.settle();
@@ -260,6 +262,72 @@ TEST_F(FairDelivery, Terms_LeaseOnlyWhileTheRankIsGoodEnough) {
   options.fair = {{kDefaultPriority, 1}};
   EXPECT_EQ(offsets(5), (Offsets{0, 1}));
   EXPECT_EQ(delivery->fair_offer({}).next, (FairRank{kDefaultPriority, 2}));
+}
+
+class FairDeliveryWithoutMemory : public FairDelivery,
+                                  public ::testing::WithParamInterface<std::uint64_t> {
+ protected:
+  static constexpr std::uint64_t kKeys = 6'000;
+  void SetUp() override {
+    FairDelivery::SetUp();
+    config.fair_memory = std::make_shared<MemoryBudget>(MemoryBudget{1});
+    begin({true, GetParam()});
+  }
+  void expect_ready_work_and_then_all_to_be_served() {
+    commit(100, "flood");
+    commit(1, "urgent", with_priority("1"));
+    const Lease first = one();
+    EXPECT_EQ(first.offset, Offset(kKeys + 100));
+    EXPECT_LT(config.fair_memory->used, 1U << 20U);
+    ack(first);
+    world.advance(2h);
+    for (int round = 0; round < 200; ++round) {
+      for (const Lease& lease : take(500)) ack(lease);
+      EXPECT_LT(config.fair_memory->used, 2U << 20U);
+    }
+    EXPECT_EQ(delivery->stats().backlog(), 0u);
+  }
+};
+INSTANTIATE_TEST_SUITE_P(LeasesOfAKey, FairDeliveryWithoutMemory, ::testing::Values(0, 1));
+
+TEST_P(FairDeliveryWithoutMemory, DelayedRecordsOfManyKeys_HoldUpNoReadyOne) {
+  MessageAttributes later;
+  later.delay = {world.env.clock.wall_millis().plus(3'600'000), 1h};
+  for (std::uint64_t i = 0; i < kKeys; ++i) commit(1, cat(i), later);
+  expect_ready_work_and_then_all_to_be_served();
+}
+
+TEST_P(FairDeliveryWithoutMemory, BackoffsOfManyKeys_HoldUpNoReadyOne) {
+  for (std::uint64_t i = 0; i < kKeys; ++i) {
+    commit(1, cat(i));
+    const Lease lease = one();
+    (void)delivery->settle_many({SettleMode::nack, 1h}, {lease}, 0s);
+  }
+  expect_ready_work_and_then_all_to_be_served();
+}
+
+TEST_F(FairDelivery, OneLeaseAtATime_KeepsTheOrderOfAKeyThroughRetries) {
+  options.caps.in_flight_max = 1;
+  begin();
+  commit(3, "a", with_priority("1"));
+  for (int failures = 0; failures < 3; ++failures) {
+    const Lease lease = one();
+    ASSERT_EQ(lease.offset, Offset(0));
+    delivery->nack(lease);
+  }
+  for (const SettleMode mode : {SettleMode::nack, SettleMode::release}) {
+    const Lease lease = one();
+    ASSERT_EQ(lease.offset, Offset(0));
+    (void)delivery->settle_many({mode, 5s}, {lease}, 0s);
+    commit(1, "b");
+    const Lease other = one();
+    EXPECT_GE(other.offset, Offset(3));
+    ack(other);
+    EXPECT_EQ(offsets(1), Offsets());
+    world.advance(5s);
+  }
+  ack(one());
+  EXPECT_EQ(offsets(1), Offsets{1});
 }
 
 }  // namespace

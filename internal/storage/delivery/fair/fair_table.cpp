@@ -160,6 +160,13 @@ void FairTable::track(Key& key, std::uint8_t priority, Offset offset) {
     entry.state = State::leased;
   } else if (table_.is_waiting(offset)) {
     entry.state = State::waiting;
+    entry.number =
+        receives_of(offset) > 0 && table_.retry_of(offset).value_or(RetryIndex::Entry()).due ? 1
+                                                                                             : 0;
+    const auto is_empty = [](const Lane& lane) { return lane.size() == 0; };
+    if (saves_memory_ && key.hash != Tenant::kNoKey && key.in_flight + key.delayed == 0 &&
+        std::ranges::all_of(key.lanes, is_empty) && !(keeps_order_ && entry.number > 0))
+      entry = {&key_of(Tenant::kUnread), 0, State::waiting, priority};
   } else if (receives_of(offset) > 0) {
     entry.number = ++returns_;
   }
@@ -175,6 +182,7 @@ void FairTable::insert_track(Offset offset, Track entry) {
     if (key.hash != Tenant::kUnread) ++identified_leases_;
   } else if (entry.state == State::waiting) {
     ++key.delayed;
+    key.retrying += entry.number;
   } else {
     Lane& lane = lane_of(key, entry.priority);
     ++(entry.number > 0 ? lane.returned : lane.unseen);
@@ -190,12 +198,9 @@ void FairTable::untrack(Tracks::iterator it) {
   if (entry.state == State::leased) {
     --key.in_flight;
     if (key.hash != Tenant::kUnread) --identified_leases_;
-    // No consumer has seen the lease, so it does not count against the rate.
-    if (entry.number > 0 && !table_.is_settled(offset) && !table_.held(offset) &&
-        receives_of(offset) < entry.number)
-      key.bucket.refund(rules_.interval);
   } else if (entry.state == State::waiting) {
     --key.delayed;
+    key.retrying -= entry.number;
   } else {
     Lane& lane = lane_of(key, entry.priority);
     --(entry.number > 0 ? lane.returned : lane.unseen);
@@ -203,12 +208,14 @@ void FairTable::untrack(Tracks::iterator it) {
   }
 }
 
-void FairTable::retrack(Offset offset) {
+void FairTable::retrack(Offset offset, bool unseen) {
   const auto it = tracked_.find(offset);
   const Track entry = it->second;
   untrack(it);
+  const bool was_leased = entry.state == State::leased;
+  if (was_leased && unseen && entry.number > 0) entry.key->bucket.refund(rules_.interval);
   // A message that always fails would otherwise take nearly every delivery.
-  const bool loops = entry.state == State::leased && entry.priority < kDefaultPriority &&
+  const bool loops = was_leased && !unseen && !keeps_order_ && entry.priority < kDefaultPriority &&
                      receives_of(offset) >= 2 && !table_.is_waiting(offset);
   track(*entry.key, loops ? kDefaultPriority : entry.priority, offset);
   refresh(*entry.key);
@@ -230,7 +237,7 @@ void FairTable::follow(std::span<const TableChange> changes) {
     for (auto it = tracked_.lower_bound(records.begin);
          it != tracked_.end() && it->first < records.end;) {
       const Offset offset = it->first;
-      retrack(offset);
+      retrack(offset, change.unseen);
       if (++known == records.count()) break;
       it = tracked_.upper_bound(offset);
     }
@@ -273,6 +280,7 @@ std::uint64_t FairTable::room_of(const Key& key, DeliveryLimits& limits) const {
   std::uint64_t room = 0;
   for (const Lane& lane : key.lanes) room += lane.size();
   if (room == 0 || key.parked || (key.hash == Tenant::kUnread && rules_.has_limits())) return 0;
+  if (keeps_order_ && key.retrying > 0) return 0;
   if (!is_limited(key)) return room;
   if (const std::uint64_t most = rules_.in_flight_max; most != 0) {
     room = std::min(room, most - std::min<std::uint64_t>(most, key.in_flight));
@@ -318,7 +326,10 @@ void FairTable::refresh(Key& key) {
   if ((limits & kRateLimit) != 0) timer = {key.bucket.next_token(rules_.interval), key.hash};
   reindex(timers_, key.timer, timer, &key);
 
-  if (!key.lanes.empty() || key.in_flight > 0 || key.delayed > 0) return;
+  const bool is_active = !key.lanes.empty() || key.in_flight > 0;
+  const bool dormant = !is_active && key.delayed > 0;
+  dormant_keys_ += std::uint64_t{dormant} - std::exchange(key.dormant, dormant);
+  if (is_active || dormant) return;
   if (key.bucket.full_at > std::max(now_, first_bucket_.full_at)) {
     spent_.emplace(key.hash, key.bucket);
     spent_by_time_.emplace(key.bucket.full_at, key.hash);
@@ -327,6 +338,7 @@ void FairTable::refresh(Key& key) {
 }
 
 void FairTable::refresh_all() {
+  keys_.reserve(keys_.size() + 1);  // adding the unread key must not move the iterator
   for (auto it = keys_.begin(); it != keys_.end();) {
     Key& key = (it++)->second;
     if (!resolve_fronts(key)) refresh(key);
@@ -357,6 +369,10 @@ void FairTable::set_rules(FairRules rules, KeyBucket bucket) {
   refresh_all();
 }
 
+void FairTable::keep_order(bool keeps) {
+  if (std::exchange(keeps_order_, keeps) != keeps) refresh_all();
+}
+
 void FairTable::park(std::uint64_t hash, bool parked) {
   const auto found = keys_.find(hash);
   if (found == keys_.end()) return;
@@ -381,7 +397,7 @@ const FairTable::Free& FairTable::first_returned(const Key& key, const Lane& lan
 
 FairTable::Choice FairTable::choose(const Key& key, const Lane& lane) const {
   const std::optional<Offset> unseen = first_unseen(key, lane);
-  const bool takes_unseen = unseen && (lane.returned == 0 || !lane.retry_is_next);
+  const bool takes_unseen = unseen && (lane.returned == 0 || !(lane.retry_is_next || keeps_order_));
   return {takes_unseen ? *unseen : first_returned(key, lane).offset,
           {key.hash, lane.priority},
           {lane.priority, key.in_flight},
@@ -464,7 +480,7 @@ void FairTable::lease(const Choice& choice, Nanos expiry, std::vector<Lease>& ou
   Track entry{&key, 0, State::leased, choice.tenant.priority};
   if (is_limited(key) && rules_.interval > Nanos(0)) {
     key.bucket.take(now_, rules_.interval);
-    entry.number = out.back().deliveries + table_.uncounted(choice.offset);
+    entry.number = 1;
   }
   insert_track(choice.offset, entry);
   key.served_at = last_served_at_ = std::max(now_, last_served_at_ + Nanos(1));
@@ -484,10 +500,18 @@ bool FairTable::has_tenants() const {
 }
 
 std::uint64_t FairTable::bytes() const {
-  // A key has a node of the hash table, a lane, and entries in two B-trees.
-  constexpr std::uint64_t kKeyBytes = sizeof(Key) + sizeof(Lane) + 128;
-  return kKeyBytes * keys_.size() + queue_bytes_ + 32 * tracked_.size() + 48 * free_.size() +
-         24 * changed_.run_count() + bucket_bytes();
+  return kKeyBytes * keys_.size() + queue_bytes_ + kTrackBytes * tracked_.size() +
+         kFreeBytes * free_.size() + 24 * changed_.run_count() + bucket_bytes();
+}
+
+std::uint64_t FairTable::active_bytes() const {
+  std::uint64_t free = free_.size();
+  if (const auto unread = keys_.find(Tenant::kUnread);
+      unread != keys_.end() && rules_.has_limits()) {
+    for (const Lane& lane : unread->second.lanes) free -= lane.unseen + lane.returned;
+  }
+  return kKeyBytes * (keys_.size() - dormant_keys_) + queue_bytes_ +
+         kTrackBytes * (free + identified_leases_) + kFreeBytes * free;
 }
 
 }  // namespace narad::delivery

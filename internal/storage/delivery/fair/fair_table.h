@@ -35,6 +35,11 @@ class FairTable {
   // Returns when advance() should be called, because a key gets a token.
   std::optional<Nanos> next_timer() const;
   void set_rules(FairRules rules, KeyBucket bucket);
+  // While this is set, a key's next record waits until those that came back are settled.
+  void keep_order(bool keeps);
+  // While this is set, a record that begins to wait counts as unread, unless its key is known
+  // anyway.
+  void save_memory(bool saves) { saves_memory_ = saves; }
 
   // REQUIRES: the scan begins where the last one ended, or later.
   void add(const KeyScan& scan);
@@ -77,7 +82,10 @@ class FairTable {
   std::uint64_t tracked() const { return tracked_.size(); }
   // An estimate of its memory.
   std::uint64_t bytes() const;
-  // The part of that for the buckets of keys without records.
+  // The part of that which deliveries can free now. That leaves out buckets, waiting records, and
+  // unread records that a limit holds back.
+  std::uint64_t active_bytes() const;
+  // The part for the buckets of keys without records.
   std::uint64_t bucket_bytes() const { return kSpentBytes * spent_.size(); }
   // Forgets the fullest of those buckets. REQUIRES: there is one.
   void forget_bucket();
@@ -98,7 +106,7 @@ class FairTable {
   void check_invariants() const;
 
  private:
-  static constexpr std::uint64_t kSpentBytes = 48;
+  static constexpr std::uint64_t kSpentBytes = 48, kTrackBytes = 32, kFreeBytes = 48;
 
   struct Lane {
     MergedQueue queue;
@@ -119,6 +127,7 @@ class FairTable {
     std::vector<Lane> lanes;  // by priority
     std::uint32_t in_flight = 0;
     std::uint32_t delayed = 0;
+    std::uint32_t retrying = 0;  // those of the delayed records that a consumer has had
     std::optional<Nanos> served_at;
     KeyBucket bucket;
     bool parked = false;
@@ -131,11 +140,14 @@ class FairTable {
     std::optional<std::pair<Nanos, std::uint64_t>> timer;
     std::uint64_t ready = 0;
     DeliveryLimits limits = 0;
+    bool dormant = false;  // all its records wait
   };
+  // A key has a node of the hash table, a lane, and entries in two B-trees.
+  static constexpr std::uint64_t kKeyBytes = sizeof(Key) + sizeof(Lane) + 128;
   enum class State : std::uint8_t { leased, waiting, free };
   struct Track {
     Key* key;
-    // If free, Free::turn. If leased for a token, how often it has been received, including now.
+    // If free, Free::turn. 1 if it was leased for a token, or counts as `retrying`.
     std::uint64_t number : 48;
     State state : 8;
     std::uint8_t priority : 8;
@@ -162,7 +174,7 @@ class FairTable {
   void track(Key& key, std::uint8_t priority, Offset offset);
   void insert_track(Offset offset, Track entry);
   void untrack(Tracks::iterator it);
-  void retrack(Offset offset);
+  void retrack(Offset offset, bool unseen);
   std::uint64_t receives_of(Offset offset) const;
   // Resolves the changed records at the front of the key's queues. Returns whether there were any,
   // and the key may then be gone.
@@ -201,12 +213,14 @@ class FairTable {
 
   std::uint64_t ready_ = 0;
   std::uint64_t identified_leases_ = 0;
+  std::uint64_t dormant_keys_ = 0;
   std::uint64_t tracked_with_priority_ = 0;  // other than the default
   std::uint64_t keys_at_lease_limit_ = 0, keys_at_rate_limit_ = 0;
   std::uint64_t queue_bytes_ = 0;
   std::uint64_t returns_ = 0;
   Nanos last_served_at_{0};  // no two keys have the same time
   bool oldest_retry_is_next_ = false;
+  bool keeps_order_ = false, saves_memory_ = false;
   // Where oldest() begins in `by_age_` and `by_return_`.
   Offset age_cursor_{0};
   std::uint64_t return_cursor_ = 0;

@@ -313,5 +313,15 @@ TEST(FairTable, RandomChanges_LeaseOnlyFreeRecordsAndLeaveNoneBehind) {
   }
 }
 
+TEST(FairTable, Token_ReturnsOnlyIfNoConsumerHasSeenTheLease) {
+  FairBench b({true, 0, 1s});
+  // The table counts the releases of no further records.
+  for (std::uint64_t i = 0; i < 262'144; ++i) b.table.set_uncounted(Offset(10 + i), 1);
+  b.commit("aa");
+  ASSERT_EQ(b.table.release(b.now, b.lease().value()), SettleStatus::done);
+  ASSERT_EQ(b.table.snooze(b.now, b.lease().value(), b.now + 1h), SettleStatus::done);
+  EXPECT_EQ(b.serve(1), "");
+}
+
 }  // namespace
 }  // namespace narad::delivery
