@@ -138,7 +138,7 @@ CommandSpec pub_command() {
           "id.\n\n"
           "  narad pub orders --key customer-42 '{\"order\":1}'\n"
           "  narad pub reminders --delay 10m --header tenant=acme 'call back'\n"
-          "  narad pub reminders --deliver-at 2027-03-01T09:00:00+01:00 'renew'\n\n"
+          "  narad pub reminders --deliver-at \"$(date -Is -d tomorrow)\" 'renew'\n\n"
           "A message may have 64 headers, with 32 KiB of names and values in all. The headers and "
           "the schedule apply to every message that the command sends. A message must be due "
           "before the topic's retention deletes it.\n\n"

@@ -196,7 +196,7 @@ CommandSpec topic_reschedule_command() {
               "With --force, it may also be leased. The lease ends without counting as a "
               "delivery. Its consumer is not stopped, so the job may run twice.\n\n"
               "  narad topic reschedule jobs $id --delay 0\n"
-              "  narad topic reschedule jobs $id --deliver-at 2027-03-01T09:00:00Z\n\n"
+              "  narad topic reschedule jobs $id --deliver-at \"$(date -Is -d tomorrow)\"\n\n"
               "The exit status is 1 if the message is unknown, settled or expired (http "
               "404), if it is exhausted, or leased without --force (http 409), or if the "
               "result is not certain (http 503).",

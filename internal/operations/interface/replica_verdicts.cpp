@@ -113,6 +113,12 @@ PromotionVerdict judge_promotion(const Assignment& row, const ReplicaSurvey& sur
       verdict.unchecked.push_back(member.node);
     }
   }
+  // A replica that has left the set may hold the only copy of what such a member had.
+  for (const PartitionReplica& replica : row.replicas) {
+    if (!verdict.unchecked.empty() && survey.log_on(replica.node) == nullptr &&
+        std::ranges::count(verdict.unchecked, replica.node) == 0)
+      verdict.unchecked.push_back(replica.node);
+  }
   return verdict;
 }
 

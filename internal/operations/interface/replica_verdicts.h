@@ -42,8 +42,8 @@ struct PromotionVerdict {
   Offset end{0};  // of the promoted replica's log
   // The committed records that the replicas which responded know of, and that `to` lacks.
   std::uint64_t lost_at_least = 0;
-  // The members of the in-sync set that showed no log. They may have committed more. After a quorum
-  // recovery, every replica counts as a member.
+  // The members of the in-sync set that showed no log. They may have committed more. If there are
+  // any, or after a quorum recovery, the other replicas without a log are here too.
   std::vector<std::string> unchecked = {};
 
   bool allowed() const { return rule.empty(); }

@@ -214,6 +214,14 @@ TEST(PromotionVerdict, MemberOnALostDisk_IsUncheckedAlthoughItsNodeResponds) {
   EXPECT_THAT(operations::judge_promotion(row, survey, "").unchecked, ElementsAre("a", "b"));
 }
 
+TEST(PromotionVerdict, SilentReplicaOutOfSync_IsNamedOnlyIfAMemberIsUnchecked) {
+  Assignment row = row_with_c_behind();
+  row.in_sync = {{"b", ""}};
+  EXPECT_THAT(operations::judge_promotion(row, {{{"c", log_until(5, 2)}}, ""}, "").unchecked,
+              ElementsAre("b", "a"));
+  EXPECT_EQ(operations::judge_promotion(row, {{{"b", log_until(5, 2)}}, ""}, "").unchecked.size(), 0U);
+}
+
 TEST(PromotionVerdict, AfterAQuorumRecovery_EvenARunningOwnerIsPromoted) {
   Assignment row = row_with_c_behind();
   row.in_sync.clear();
