@@ -299,6 +299,9 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   };
   partition_options.retained = [this](const auto&... what) { monitor->retained(what...); };
   partition_options.retention_failed = [this](const auto& id) { monitor->retention_failed(id); };
+  partition_options.is_confirmed = [this](const TopicPartition& id, Incarnation incarnation) {
+    return moves->source().state_of(id, incarnation) != storage::MoveState::unconfirmed;
+  };
   partition_options.gate = [this](const TopicPartition& id, const Assignment& row) {
     return moves->gate(id, row);
   };

@@ -21,6 +21,7 @@ Task<void> Node::Impl::stop() {
   if (replicas) co_await replicas->hand_over_all();
   if (broker) broker->end_waits();  // long polls would delay the stop for their whole wait
   if (plane) co_await plane->transfer_leadership();
+  if (partitions) partitions->leave_service();
   if (listeners) co_await listeners->stop(config.http.shutdown_grace);
   co_await tasks.stop();
   co_await close_parts();

@@ -175,6 +175,9 @@ class LocalBroker {
   Task<Result<std::vector<LeasedMessage>>> take_exhausted(TopicPartition id,
                                                           Incarnation incarnation,
                                                           std::uint32_t max, Nanos hold);
+  // Returns once no other replica can resume the leases that have ended here. A replaced owner
+  // fails, because it sees leases run out that are being extended at its successor.
+  Task<Result<void>> commit_ended_leases(TopicPartition id);
 
  private:
   // How long a consume that has found messages keeps filling its response from other partitions.

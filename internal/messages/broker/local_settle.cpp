@@ -162,6 +162,15 @@ Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, cons
   co_return outcome_of(status, *pin->delivery, handle.offset, mode);
 }
 
+Task<Result<void>> LocalBroker::commit_ended_leases(TopicPartition id) {
+  const auto open = partitions_.find_open(id);
+  if (!open) co_return storage::changing_owner();
+  delivery::StoredLeases& leases = open->delivery->stored_leases();
+  if (!open->role || !leases.journal().is_awaited()) co_return ok();
+  leases.journal().entry();
+  co_return co_await leases.commit(Deadline::after(env_, delivery::kLeaseCommitTimeout));
+}
+
 Task<std::vector<Result<void>>> LocalBroker::revoke(wire::RevokeCall call) {
   std::erase_if(call.calls, [](std::uint64_t id) { return id <= delivery::kUnnamedCall; });
   std::ranges::sort(call.calls);

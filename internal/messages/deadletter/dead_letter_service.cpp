@@ -176,7 +176,9 @@ Task<Result<bool>> Service::move_batch(Source source) {
                co_await local_.take_exhausted(source.id, source.incarnation, wanted, kHold));
   // A node that is not caught up may refuse to lease, so finding nothing proves nothing there.
   if (taken.empty() && metastore_.caught_up()) co_return false;
-  Result<Target> target = current_target(source);
+  Result<void> owned = ok();
+  if (!taken.empty()) owned = co_await local_.commit_ended_leases(source.id);
+  Result<Target> target = owned ? current_target(source) : owned.error();
   if (!target) {
     std::vector<ReceiptHandle> handles;
     for (const broker::LeasedMessage& message : taken) handles.push_back(message.handle);

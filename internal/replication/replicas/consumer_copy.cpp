@@ -107,7 +107,8 @@ Task<Result<std::string>> ConsumerCapture::capture() {
 
   auto& runs = copy.positions.acked_ahead;
   runs.resize(std::min(runs.size(), kCopiedAckRunsMax));
-  if (copy == ConsumerCopy{}) co_return std::string();
+  // A state that has become empty again must replace the one that the followers have.
+  if (copy == ConsumerCopy{} && changes == delivery::StateChanges()) co_return std::string();
   if (!copy.history.counts.empty()) copy.taken_at = taken_at;
   co_return encode_consumer_copy(copy, opened->incarnation);
 }

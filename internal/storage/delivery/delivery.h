@@ -74,6 +74,9 @@ struct DeliveryConfig {
   bool replicated = false;  // see LeaseJournal::Options
   // Returns whether the formats of feature level 13 may be written. Empty: they may not.
   std::function<bool()> stores_all_leases;
+  // Returns false while the node is starting or stopping, and takes no settlements. Empty: never.
+  std::function<bool()> is_in_service;
+  Backoff backoff;                              // until set_retry_rules() is called
   std::shared_ptr<PaddingBudget> padding;       // for the journal of leases; may be null
   std::shared_ptr<MemoryBudget> fair_memory;    // null: no limit
   std::shared_ptr<MemoryBudget> reason_memory;  // for the reasons of nacks; likewise

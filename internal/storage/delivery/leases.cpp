@@ -313,18 +313,21 @@ SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
   if (is_settled(offset) || leases_.contains(offset) || (is_waiting(offset) && !last.ran_out)) {
     return SettleStatus::stale;
   }
-  // A forced reschedule has taken the record from its holder.
-  if (is_rescheduled(offset) && uncounted(offset) > 0 && !last.ran_out) return SettleStatus::stale;
-  LeaseMarks marks;
   const auto expired = std::find_if(expired_.rbegin(), expired_.rend(),
                                     [&](const Expired& one) { return one.lease == lease; });
-  if (expired != expired_.rend()) marks.holder = holders_.intern(now, expired->holder);
-  if (!last.ran_out && uncounted(offset) > 0) {
-    const auto is_excused = [&](const Expired& one) { return one.lease == lease && !one.counted; };
-    if (expired_.remove_if(is_excused) > 0) set_uncounted(offset, uncounted(offset) - 1);
+  const bool has_run_out = expired != expired_.rend();
+  // A forced reschedule or a snooze may have taken the record from this holder.
+  if (is_rescheduled(offset) && uncounted(offset) > 0 && !has_run_out) return SettleStatus::stale;
+  LeaseMarks marks;
+  if (has_run_out) marks.holder = holders_.intern(now, expired->holder);
+  // The lease continues a delivery. In doubt, that has been counted.
+  std::uint32_t deliveries = std::max(last.deliveries, 1U);
+  if (has_run_out && !expired->counted && !last.ran_out && uncounted(offset) > 0) {
+    expired_.erase(std::next(expired).base());
+    set_uncounted(offset, uncounted(offset) - 1);
+    deliveries = last.deliveries + 1;
   }
-  // A lease that ran out was counted as a failure, and now continues.
-  resume({offset, lease.nonce, last.deliveries + (last.ran_out ? 0 : 1)}, now + visibility, marks);
+  resume({offset, lease.nonce, deliveries}, now + visibility, marks);
   ++history_version_;
   return SettleStatus::done;
 }

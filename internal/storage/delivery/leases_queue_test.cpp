@@ -92,6 +92,9 @@ TEST(LeaseTable, LateExtend_UndoesAnExpiryButNeverANack) {
   b.now += 60s;
   ASSERT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::done);
   ASSERT_EQ(b.table.nack(b.now, lease), SettleStatus::done);
+  ASSERT_EQ(b.table.exhausted(), 0u) << "it was delivered once";
+  b.now += 60s;
+  ASSERT_EQ(b.table.nack(b.now, b.one()), SettleStatus::done);
   EXPECT_EQ(b.table.exhausted(), 1u);
   EXPECT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::stale);
 }
@@ -179,7 +182,7 @@ class QueueModel {
       const bool may = !cell.settled && !live && !cell.rejected && cell.due <= b_.now;
       const Lease lease{at, LeaseNonce(++late_nonces_)};
       ASSERT_EQ(b_.table.extend_late(b_.now, lease, 2s) == SettleStatus::done, may);
-      if (may) cell = {lease, b_.now + 2s, cell.deliveries + (cell.leased_until > 0s ? 0 : 1)};
+      if (may) cell = {lease, b_.now + 2s, std::max<std::uint32_t>(cell.deliveries, 1)};
     } else if (dice < 98) {
       b_.table.expire(b_.now);
       reopen_table(b_);

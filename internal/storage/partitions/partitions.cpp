@@ -633,8 +633,17 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
   if (const auto topic = metastore_.view()->topics.get(id.topic)) {
     config.visibility =
         std::min(std::chrono::milliseconds(topic->topic.visibility_timeout_ms), kVisibilityMax);
+    config.backoff = topic->topic.backoff();
   }
+  config.is_in_service = [this, id, incarnation = row.incarnation] {
+    return in_service_ && (!options_.is_confirmed || options_.is_confirmed(id, incarnation));
+  };
   return config;
+}
+
+void Partitions::leave_service() {
+  in_service_ = false;
+  for (const auto& opened : open_now()) opened->delivery->stored_leases().update_expiry();
 }
 
 Task<void> Partitions::close(std::shared_ptr<OpenPartition> partition) {

@@ -130,6 +130,8 @@ struct PartitionsOptions {
   // Whether the node's time may still jump to the cluster's. An owner's open waits for that,
   // because it turns stored times into waits. May be empty.
   std::function<bool()> awaits_time;
+  // Whether this process has confirmed the ownership with the leader. Empty: it has.
+  std::function<bool(const TopicPartition&, Incarnation)> is_confirmed;
   // PartitionOptions::segment_is_old for that partition. May be empty.
   std::function<bool(const TopicPartition&, UnixMillis active_since)> segment_is_old;
   // Returns the end of the records that have expired while the partition was closed. Called before
@@ -313,6 +315,8 @@ class Partitions {
   // Closes idle partitions, least recently used first, until `wanted` more can be opened. Returns
   // false if too few are idle.
   Task<bool> close_idle_to_fit(std::size_t wanted);
+  // Lets no lease expire from now on, because the node is about to refuse its clients.
+  void leave_service();
   Task<void> close_all();
 
   // ---- files that have vanished (storage_watch.h)
@@ -431,6 +435,7 @@ class Partitions {
   std::map<std::string, std::string> vanished_;
   std::map<TopicPartition, Assignment> missing_;
   bool closing_ = false;
+  bool in_service_ = true;
   std::function<void(const TopicPartition&)> on_exhausted_;
   Shield shield_;
 };

@@ -67,6 +67,55 @@ TEST_F(RunningJob, NackJustBeforeAFailover_DoesNotBringTheLeaseBack) {
   EXPECT_THAT(take(parent), SizeIs(1));
 }
 
+TEST_F(RunningJob, LateExtendBeforeAnyAck_OutlastsItsOwner) {
+  begin(3);
+  replicate();
+  produce(1);
+  const auto held = take(parent, 1, 1s);
+  c.sim.run_for(3s);
+  Settlement extend(SettleMode::extend);
+  extend.late = true;
+  extend.visibility = 1h;
+  ASSERT_TRUE(settle(parent, held.at(0), extend));
+  c.sim.run_for(3s);
+  lose_owner();
+  EXPECT_TRUE(settle(parent, held[0], SettleMode::ack));
+}
+
+TEST_F(RunningJob, OwnerStartsLongBeforeALeaderExists_TheLeaseCanBeExtended) {
+  begin(3);
+  produce(1);
+  const auto held = take(parent, 1, 10s);
+  c.sim.run_for(2s);
+  for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  c.machine(2).boot();
+  c.sim.run_for(70s);
+  ASSERT_TRUE(c.on(2, c.running(2).node.partitions().open(
+                          {"orders", PartitionId(0)}, parent.incarnation, storage::OpenFor::read)));
+  c.sim.run_for(30s);
+  for (const int node : {1, 3}) c.machine(node).boot();
+  wait_until([&] { return c.ready(1) && c.ready(2); });
+  EXPECT_TRUE(settle(parent, held.at(0), SettleMode::extend));
+}
+
+TEST_F(RunningJob, LeaseRunsOutAtAnOwnerThatIsBeingReplaced_ItMakesNoDeadLetter) {
+  begin(3);
+  replicate();
+  const Topic dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))).value();
+  place(dead, 1);
+  set(parent, &metastore::TopicPatch::retries,
+      metastore::RetryPatch{.max_deliveries = 1, .dead_letter_topic = "dead"});
+  produce(1);
+  const auto held = take(parent, 1, 3s);
+  c.sim.run_for(2900ms);
+  cut_off(2);
+  wait_until([&] { return owner_of(c, parent) != 2; });
+  ASSERT_TRUE(settle(parent, held.at(0), SettleMode::ack));
+  c.net.heal();
+  c.sim.run_for(20s);
+  EXPECT_THAT(take(dead), IsEmpty());
+}
+
 TEST_F(RunningJob, LeasesOfAnOwnerThatWasCutOff_DoNotReturnWithIt) {
   begin(3);
   replicate();

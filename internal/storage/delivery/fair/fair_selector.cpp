@@ -56,6 +56,7 @@ void FairSelector::start_table() {
   KeyScan plain(std::min(state_.table.frontier(), scanned_));
   plain.extend_to(scanned_, Tenant());
   keys_->add(plain);
+  table_began_at_ = state_.now();
   plain_leases_ = 0;
 }
 

@@ -82,6 +82,7 @@ class FairSelector final : public Selector {
   std::optional<Nanos> scanning_since_;
   Event scan_advanced_;
   Mutex identifying_;
+  Nanos table_began_at_{0};
   Nanos identifies_leases_at_{0};  // not before, because a read has failed
 };
 

@@ -148,6 +148,18 @@ TEST_F(FairDelivery, ResumedLease_CountsForItsKeyBeforeTheScanReachesIt) {
   EXPECT_GT(delivery->stats().unscanned, 0u);
 }
 
+TEST_F(FairDelivery, ResumedLeaseInTheStore_IsFetchedBeforeItsKeyGetsAnother) {
+  begin({true, 1});
+  commit(2, "a");
+  ASSERT_EQ(offsets(2), Offsets{0});
+  data.bounds.local = Offset(1);
+  data.fetched_at = world.env.clock.mono() + 2s;
+  reopen();
+  EXPECT_EQ(try_consume().error().code(), Errc::busy);
+  world.advance(2s);
+  EXPECT_EQ(offsets(2), Offsets());
+}
+
 TEST_F(FairDelivery, SlowScan_DeliversWhatItHasReached) {
   commit(20'000, "flood");
   commit(1, "quiet");

@@ -8,6 +8,8 @@
 namespace narad::delivery {
 namespace {
 
+constexpr Nanos kServicePoll = std::chrono::milliseconds(250);
+
 std::uint64_t whole_millis(Nanos time) {
   return static_cast<std::uint64_t>(
       std::chrono::ceil<std::chrono::milliseconds>(std::max(time, Nanos(0))).count());
@@ -37,6 +39,7 @@ bool StoredLeases::is_extended() {
 
 void StoredLeases::start(const DecodedLeases& stored) {
   update_expiry();
+  if (!is_in_service()) state_.tasks.spawn("delivery: await service", await_service());
   resume(stored.state);
   if (stored.state.is_final) journal_.rewrite();
   if (stored.readability == Readability::intact) return;
@@ -280,8 +283,17 @@ void StoredLeases::forget_changes(std::uint64_t store) {
 
 // ---- changing the owner ------------------------------------------------------------------------
 
+bool StoredLeases::is_in_service() const {
+  return !state_.config.is_in_service || state_.config.is_in_service();
+}
+
+Task<void> StoredLeases::await_service() {
+  while (!is_in_service()) co_await sleep_for(state_.env, kServicePoll);
+  update_expiry();
+}
+
 void StoredLeases::update_expiry() {
-  const bool suspends = sealed_ || (is_ordered() && !journal_.is_ready());
+  const bool suspends = sealed_ || !is_in_service() || (is_ordered() && !journal_.is_ready());
   if (state_.closing || std::exchange(expiry_suspended_, suspends) == suspends) return;
   if (suspends) {
     table_.suspend_expiry(state_.now());

@@ -34,6 +34,9 @@ class StoredLeases {
   // Returns true, once, if a consumer has given back or shortened a stored lease.
   bool take_urgency() { return std::exchange(urgent_, false); }
 
+  // Lets no lease expire while its holder cannot extend it. Call when the node leaves service.
+  void update_expiry();
+
   // ---- A planned change of owner
 
   // Stores every lease in a final entry. Until unseal(), none expires, and none may be settled.
@@ -108,8 +111,8 @@ class StoredLeases {
 
   void resume(const LeaseState& stored);
   void give_up_lost_leases();
-  // Lets no lease expire while its holder cannot extend it.
-  void update_expiry();
+  bool is_in_service() const;
+  Task<void> await_service();
   void note_clock();
   LeaseState describe();
   StoredLease describe(const LeaseTable::HeldLease& held) const;

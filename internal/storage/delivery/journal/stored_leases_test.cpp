@@ -206,6 +206,39 @@ TEST_F(LastingLeases, ForcedReschedule_CannotBeUndoneByALateExtend) {
   restart();
   EXPECT_EQ(delivery->settle_late(SettleMode::extend, held, 1h), SettleStatus::stale);
   EXPECT_EQ(counts(), (Numbers{1, 1}));
+  world.advance(1h);
+  EXPECT_EQ(delivery->settle_late(SettleMode::extend, held, 1h), SettleStatus::stale)
+      << "after the next lease has run out";
+}
+
+TEST_F(LastingLeases, OutOfService_NoLeaseExpires) {
+  bool serves = true;
+  config.is_in_service = [&serves] { return serves; };
+  begin(1);
+  const Lease held = one();
+  serves = false;
+  delivery->stored_leases().update_expiry();
+  world.advance(1h);
+  restart();
+  world.advance(1h);
+  serves = true;
+  world.advance(4s);
+  EXPECT_EQ(delivery->extend(held, 1s), SettleStatus::done);
+  world.advance(2s);
+  EXPECT_EQ(counts(), (Numbers{2, 0}));
+  ASSERT_TRUE(close());
+  config.is_in_service = {};
+}
+
+TEST_F(LastingLeases, ResumedLeaseRunsOutBeforeAnyCall_ItsBackoffApplies) {
+  config.backoff = {600'000};
+  begin(1);
+  (void)one();
+  restart();
+  world.advance(5min);
+  EXPECT_EQ(offsets(1), Numbers{});
+  world.advance(10min);
+  EXPECT_EQ(offsets(1), Numbers{0});
 }
 
 TEST_F(LastingLeases, LateExtendAfterAnExcusedExpiry_IsNoFurtherReceive) {
