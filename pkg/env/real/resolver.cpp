@@ -1,5 +1,7 @@
 #include "pkg/env/real/resolver.h"
 
+// c-ares 1.18 has no replacements for the functions that later versions deprecate.
+#define CARES_NO_DEPRECATED
 #include <ares.h>
 #include <arpa/inet.h>
 #include <arpa/nameser.h>
@@ -20,6 +22,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/env/real/search_list.h"
 #include "pkg/env/real/thread.h"
 
 namespace narad {
@@ -56,23 +59,6 @@ bool is_absent(int status) {
 Error lookup_error(const std::string& name, int status) {
   return {is_absent(status) ? Errc::not_found : Errc::unavailable,
           cat("look up \"", name, "\": ", ares_strerror(status))};
-}
-
-// Returns the names to query, in the order that resolv.conf(5) describes.
-std::deque<std::string> names_to_query(const std::string& name,
-                                       const std::vector<std::string>& domains, int ndots) {
-  if (name.ends_with('.')) return {name};
-  std::deque<std::string> names;
-  const auto add = [&](std::string full) {
-    if (std::ranges::find(names, full) == names.end()) names.push_back(std::move(full));
-  };
-  if (std::ranges::count(name, '.') >= ndots) add(name);
-  for (std::string_view domain : domains) {
-    while (domain.starts_with('.')) domain.remove_prefix(1);
-    add(domain.empty() ? name : cat(name, ".", domain));
-  }
-  add(name);
-  return names;
 }
 
 // The outcome of one A or AAAA query. c-ares may report it after its lookup has ended.
@@ -317,16 +303,8 @@ struct Resolver::Burst {
   int configure() {
     AresChannel all;
     if (const int opened = open_ares_channel(options, all); opened != ARES_SUCCESS) return opened;
-    ares_options read{};
-    int mask = 0;
-    int result = ares_save_options(all.get(), &read, &mask);
-    if (result == ARES_SUCCESS) {
-      domains.assign(read.domains, read.domains + read.ndomains);
-      ndots = read.ndots;
-    }
-    ares_destroy_options(&read);
     ares_addr_port_node* listed = nullptr;
-    if (result == ARES_SUCCESS) result = ares_get_servers_ports(all.get(), &listed);
+    int result = ares_get_servers_ports(all.get(), &listed);
     for (const auto* node = listed; node != nullptr && result == ARES_SUCCESS; node = node->next) {
       ares_addr_port_node only = *node;
       only.next = nullptr;
@@ -343,7 +321,7 @@ struct Resolver::Burst {
       Addresses listed = from_hosts_file(servers.front().get(), lookup.name);
       if (!listed.empty()) return lookup.answer(std::move(listed));
     }
-    const std::deque<std::string> names = names_to_query(lookup.name, domains, ndots);
+    const std::deque<std::string> names = search_list.names_to_query(lookup.name);
     std::deque<Search> searches;
     for (const AresChannel& server : servers) searches.emplace_back(server.get(), names);
     races.emplace_back(std::move(lookup.name), std::move(searches),
@@ -387,8 +365,7 @@ struct Resolver::Burst {
   const ResolverOptions& options;
   int status = ARES_SUCCESS;
   std::vector<AresChannel> servers;
-  std::vector<std::string> domains;  // the search list
-  int ndots = 1;
+  SearchList search_list = SearchList::read(options.resolv_conf);
   std::list<ServerRace> races;
 };
 
