@@ -73,6 +73,15 @@ TEST(JsonCheck, InvalidText_IsRefused) {
   }
 }
 
+TEST(JsonCheck, Exponent_MustFitAnInt) {
+  for (const char* text : {"1e2147483647", "1E-2147483647", "1e+000000000001", "0.12345678901234",
+                           "[123456789012345678901234,-123456789012345678901234]"}) {
+    EXPECT_TRUE(is_payload(text)) << text;
+  }
+  for (const char* text : {"1e2147483648", "[0E-2147483648]", "{\"a\":-1.5e+99999999999 }"})
+    EXPECT_FALSE(is_payload(text)) << text;
+}
+
 TEST(JsonCheck, NestingOfAThousand_IsAPayload_OneMoreIsText) {
   EXPECT_TRUE(is_payload(nested(1000)));
   EXPECT_FALSE(is_payload(nested(1001)));

@@ -6,9 +6,11 @@
 #include <limits>
 #include <string_view>
 
+#include "pkg/base/text.h"
+
 namespace narad::json {
 
-// Accepts every event: basic_parser alone decides what is JSON.
+// Leaves it to basic_parser to decide what is JSON, apart from one limit on numbers.
 struct NullHandler {
   using error_code = boost::system::error_code;
   static constexpr std::size_t max_object_size = std::numeric_limits<std::size_t>::max();
@@ -28,7 +30,17 @@ struct NullHandler {
   bool on_number_part(std::string_view, error_code&) { return true; }
   bool on_int64(std::int64_t, std::string_view, error_code&) { return true; }
   bool on_uint64(std::uint64_t, std::string_view, error_code&) { return true; }
-  bool on_double(double, std::string_view, error_code&) { return true; }
+  // Refuses an exponent that overflows an int. Boost 1.81 does so itself, but 1.83 does not, and
+  // nodes must agree on what is JSON.
+  bool on_double(double, std::string_view number, error_code& ec) {
+    const std::size_t last = number.size() - 1;
+    std::size_t at = last;  // of the last character that is no digit
+    while (at > 0 && number[at] >= '0' && number[at] <= '9') --at;
+    if (last - at < 10 || number[at] == '.' || at == 0) return true;
+    if (parse_number<int>(number.substr(at + 1))) return true;
+    ec = boost::json::error::exponent_overflow;
+    return false;
+  }
   bool on_bool(bool, error_code&) { return true; }
   bool on_null(error_code&) { return true; }
   bool on_comment_part(std::string_view, error_code&) { return true; }
