@@ -93,11 +93,14 @@ void watch_searches() {
   (void)kWatching;
 }
 
+// Later versions of RE2 take Abseil's string view, to which the standard one does not convert.
+re2::StringPiece piece(std::string_view text) { return {text.data(), text.size()}; }
+
 std::optional<bool> match_within(const RE2& re, std::string_view text, Search limits) {
   std::optional<bool> found;
   search = &limits;
   try {
-    found = RE2::PartialMatch(text, re);
+    found = RE2::PartialMatch(piece(text), re);
   } catch (const SearchCancelled&) {
     found = std::nullopt;
   }
@@ -431,7 +434,8 @@ Result<void> Pattern::compile_automaton(std::string_view text, const std::string
     memory_ += kClassMemory;
     pay(budget, kInstructionPrice, static_cast<std::uint64_t>(re->ProgramSize()));
     budget.hold(kPatternPrice.bytes);
-    return Automaton::CharacterTest([re](std::string_view c) { return RE2::FullMatch(c, *re); });
+    return Automaton::CharacterTest(
+        [re](std::string_view c) { return RE2::FullMatch(piece(c), *re); });
   };
   auto automaton = Automaton::compile(spelled, compile_class);
   if (!automaton) {
@@ -501,7 +505,7 @@ std::optional<bool> Pattern::found_in(std::string_view text, Budget& budget) con
 }
 
 bool Pattern::found_without_limit(std::string_view text) const {
-  if (!automaton_) return RE2::PartialMatch(text, impl_->re);
+  if (!automaton_) return RE2::PartialMatch(piece(text), impl_->re);
   std::uint64_t work = 0;
   return automaton_->found_in(text, work, Budget::kUnlimited) == true;
 }
