@@ -251,6 +251,12 @@ Task<Broker::Routed<std::optional<StoredRecord>>> Broker::replay_at_owner(Replay
   co_return routed(*topic.value(), std::move(record));
 }
 
+Result<void> Broker::check_in_service(const std::string& topic, std::string_view verb) const {
+  const std::string why = excluded_ ? excluded_() : std::string();
+  if (why.empty() || !failovers_.is_replicated(topic)) return ok();
+  return Error(Errc::unavailable, cat(why, ": ", verb, " through another node"));
+}
+
 Task<Result<void>> Broker::settle(std::string topic, Incarnation incarnation, ReceiptHandle handle,
                                   Settlement how) {
   const Deadline until = retry_deadline();
@@ -382,6 +388,8 @@ Task<std::vector<Result<void>>> Broker::settle_at(std::string owner, std::string
                                                   std::vector<ReceiptHandle> handles,
                                                   Settlement how) {
   if (owner == node_id_) {
+    if (const Result<void> serves = check_in_service(topic, "settle"); !serves)
+      co_return std::vector(handles.size(), serves);
     co_return co_await local_.settle(std::move(topic), incarnation, std::move(handles), how);
   }
   const std::size_t count = handles.size();

@@ -176,6 +176,8 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   // Returns the request for what `found` has room for, without its outputs.
   static std::optional<ConsumeRequest> rest_of(const ConsumeRequest& request,
                                                const Messages& found);
+  // Fails if other nodes have taken over this one's partitions, which it may not know yet.
+  Result<void> check_in_service(const std::string& topic, std::string_view verb) const;
   bool answers_soon(const std::string& owner) const;
   Task<Messages> poll_in_turn(const ConsumeRequest& request);
   // Takes their place in a fair topic. Returns false if no owner has tenants, and leases nothing.

@@ -163,11 +163,7 @@ Result<void> Broker::check_available(const ConsumeRequest& request,
 Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
                                             delivery::Waiters::Ticket& ticket,
                                             Unavailable& unavailable, bool first) {
-  // Other nodes have taken over this one's partitions, and deliver the same messages.
-  if (const std::string why = excluded_ ? excluded_() : std::string();
-      !why.empty() && failovers_.is_replicated(request.topic)) {
-    co_return Error(Errc::unavailable, cat(why, ": consume through another node"));
-  }
+  NARAD_CO_TRY(check_in_service(request.topic, "consume"));
   if (request.partition) {
     auto found = co_await poll_pinned(request);
     if (found && (!found.value().empty() || ticket.woken_for_its_partition())) ticket.used();

@@ -194,7 +194,8 @@ Task<Result<void>> Context::hand_over(TopicPartition id, Row row, PartitionRepli
   co_return co_await propose(std::move(change));
 }
 
-Task<Result<void>> Context::resign(TopicPartition id, Row row, std::string why) {
+Task<Result<void>> Context::resign(TopicPartition id, Row row, std::string why,
+                                   std::function<void()> proposing) {
   const std::vector<MemberAnswer> answers = co_await ask_in_sync(id, row, [] {});
   const MemberAnswer* best = nullptr;
   for (const MemberAnswer& answer : answers) {
@@ -203,6 +204,7 @@ Task<Result<void>> Context::resign(TopicPartition id, Row row, std::string why) 
     if (best == nullptr || is_ahead(*answer.state, *best->state)) best = &answer;
   }
   if (best == nullptr) co_return Error(Errc::unavailable, "no in-sync follower can take over");
+  proposing();
   co_return co_await hand_over(std::move(id), std::move(row), best->replica, true, std::move(why));
 }
 

@@ -131,7 +131,9 @@ class Context {
   Task<Result<void>> hand_over(TopicPartition id, Row row, PartitionReplica successor, bool leave,
                                std::string why);
   // Hands the partition over to the healthy member that is furthest ahead. Fails if there is none.
-  Task<Result<void>> resign(TopicPartition id, Row row, std::string why);
+  // Calls `proposing` before the change can take effect.
+  Task<Result<void>> resign(
+      TopicPartition id, Row row, std::string why, std::function<void()> proposing = [] {});
 
   // ---- catching up
   // Returns the lock that lets one partition at a time send older bytes to the node.

@@ -405,10 +405,24 @@ bool Owner::check_delays(Nanos awake_since) {
   return log_->busy() || writing_since || core_.has_delays();
 }
 
+// The stalled disk may keep this node from learning that it was replaced. So it confirms no
+// settlement from its proposal on, until a current view shows that the proposal has failed.
 Task<void> Owner::resign_while_hung() {
-  const Row row = current();
-  if (row && !co_await context_.resign(id_, row, "a write to its log does not return")) {
+  bool proposed = false;
+  const auto seal = [this, &proposed] {
+    proposed = true;
+    stored_leases_.seal();
+  };
+  for (Row row = current(); row; row = current()) {
+    const bool hangs = log_->writing_since() || leases_.writing_since();
+    if (hangs && co_await context_.resign(id_, row, "a write to its log does not return", seal))
+      break;
     co_await sleep_for(context_.env, kRetryAfterFailure);
+    if (!proposed) break;
+    if (!co_await context_.metastore.barrier(kRetryAfterFailure)) continue;
+    if (current() && core_.handing() == Handing::no) stored_leases_.unseal();
+    context_.partitions.wake_topic(id_.topic);
+    break;
   }
   resigning_ = false;
 }

@@ -374,10 +374,11 @@ bool Delivery::adopt(const ConsumerPositions& positions, const DeliveryHistory& 
   DeliveryState& me = *state_;
   if (me.closing) return false;
   const bool takes_acks = me.adopt(positions);
-  const bool takes_counts = me.counters.state_unreadable_total > 0 &&
-                            (me.table.is_untouched() || me.counters.delivered_total == 0) &&
-                            !history.counts.empty();
-  if (takes_counts) me.table.restore(me.now(), history);
+  const bool was_damaged =
+      me.counters.state_unreadable_total > 0 && me.counters.delivered_total == 0;
+  // The own file may also be missing or old, as after a revert to a snapshot.
+  const bool takes_counts = me.table.restore(me.now(), history, was_damaged);
+  if (takes_counts) me.history.note_unsaved();
   if (!takes_acks && !takes_counts) return false;
   me.note_positions();
   me.offer_and_arm();

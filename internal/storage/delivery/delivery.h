@@ -222,8 +222,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Settles every record below `end` in memory, and returns how many were not settled. Fails with
   // unavailable when closing.
   Result<std::uint64_t> purge(Offset end);
-  // Takes over what another replica of the same log knows: its acks, and its delivery counts if the
-  // stored ones were unusable. Returns whether any of that was news.
+  // Takes over what another replica of the same log knows: its acks, and its later delivery
+  // counts and waits. Returns whether any of that was news.
   bool adopt(const ConsumerPositions& positions, const DeliveryHistory& history);
   // Writes the stored state again, because it was found damaged.
   void rewrite();

@@ -44,9 +44,10 @@ class LeaseTable {
   // Nonces count up from `first_nonce` (see first_nonce()). `start` is normalised: runs below or
   // adjacent to the frontier are merged into it.
   LeaseTable(const ConsumerPositions& start, LeaseNonce first_nonce);
-  // Adopts a stored history, and ignores its counts of records that are settled or leased, or have
-  // a count. REQUIRES: its offsets are below the HWM.
-  void restore(Nanos now, const DeliveryHistory& history);
+  // Adopts a stored history for the free and waiting records that it knows more receives or a new
+  // due time of. With `first_delays`, also for those that were never received. Returns whether
+  // there were any. REQUIRES: its offsets are below the HWM.
+  bool restore(Nanos now, const DeliveryHistory& history, bool first_delays = true);
   // A live lease is not counted: if it is lost with the table, its consumer has not failed.
   DeliveryHistory history(Nanos now, HistoryScope scope) const;
 

@@ -8,13 +8,20 @@
 
 namespace narad::delivery {
 
-void LeaseTable::restore(Nanos now, const DeliveryHistory& history) {
+bool LeaseTable::restore(Nanos now, const DeliveryHistory& history, bool first_delays) {
+  bool any = false;
   add_known_acks(history.acked);
   for (const DeliveryCount& count : history.counts) {
-    if (is_settled(count.offset) || is_rescheduled(count.offset)) continue;
+    if (is_settled(count.offset)) continue;
+    const std::uint32_t known = stored_deliveries(count.offset) + uncounted(count.offset);
+    const std::uint32_t told = count.deliveries + count.uncounted;
+    const bool adds_wait =
+        !is_rescheduled(count.offset) && (count.rescheduled || (first_delays && known == 0));
     if (count.rescheduled) rescheduled_.insert(count.offset);
-    if (leases_.contains(count.offset) || stored_deliveries(count.offset) > 0) continue;
+    if (leases_.contains(count.offset) || told < known || (told == known && !adds_wait)) continue;
+    any = true;
     withdraw({count.offset, count.offset.next()});
+    uncounted_.erase(count.offset);
     if (count.uncounted != 0) uncounted_[count.offset] = count.uncounted;
     const auto& all = history.rejections;
     const auto rejection = std::ranges::lower_bound(all, count.offset, {}, &Rejection::offset);
@@ -24,6 +31,7 @@ void LeaseTable::restore(Nanos now, const DeliveryHistory& history) {
     const Nanos due = now + std::chrono::milliseconds(count.wait_ms);
     put_back(count.offset, count.deliveries, due > now ? std::optional(due) : std::nullopt);
   }
+  return any;
 }
 
 DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {

@@ -13,6 +13,7 @@ namespace {
 
 // A stall is found within 6 s. If this node leads, Raft needs 3 s more to replace it.
 constexpr Nanos kStallTick = std::chrono::milliseconds(500);
+constexpr Nanos kVolumeSearchInterval = std::chrono::seconds(30);
 
 // Makes a write that needs no space and leaves no file. Returns the directory's volume. An error
 // is a response too; DiskHealth finds the disks that return errors.
@@ -23,6 +24,24 @@ std::optional<std::uint64_t> touch_directory(FileSystem& fs, const std::string& 
   (void)fs.set_mtime(path, now);
   (void)fs.sync_dir(path);
   return stat.value().volume;
+}
+
+// Returns the entries of `topics` that are on other volumes. It looks only at those that are not in
+// `seen`, and replaces that list.
+std::vector<std::string> new_volumes_in(FileSystem& fs, const std::string& topics,
+                                        std::vector<std::string>& seen) {
+  std::vector<std::string> found;
+  const Result<FileStat> own = fs.stat(topics);
+  Result<std::vector<std::string>> names = fs.list(topics);
+  if (!own || !names) return found;
+  std::ranges::sort(names.value());
+  for (const std::string& name : names.value()) {
+    if (std::ranges::binary_search(seen, name)) continue;
+    const Result<FileStat> stat = fs.stat(join_path(topics, name));
+    if (stat && stat.value().volume != own.value().volume) found.push_back(name);
+  }
+  seen = std::move(names).value();
+  return found;
 }
 
 }  // namespace
@@ -42,6 +61,30 @@ StallWatch::StallWatch(Env& env, Partitions& partitions, metastore::Proposer& me
   }
 }
 
+void StallWatch::start() {
+  tasks_.spawn("stall watch", run());
+  tasks_.spawn("stall watch: find volumes", find_topic_volumes());
+}
+
+Task<void> StallWatch::find_topic_volumes() {
+  std::map<std::string, std::shared_ptr<std::vector<std::string>>> seen;  // by disk
+  for (;; co_await sleep_for(env_, kVolumeSearchInterval)) {
+    for (const datadir::Disk& disk : std::vector(partitions_.data().disks())) {
+      if (!disk.missing.empty()) continue;
+      const std::string topics = join_path(disk.path, datadir::kTopicsName);
+      auto& names = seen[disk.id];
+      if (!names) names = std::make_shared<std::vector<std::string>>();
+      auto job = [&fs = env_.fs, topics, names] { return new_volumes_in(fs, topics, *names); };
+      const auto found = co_await blocking(env_, "find volumes", std::move(job));
+      for (const std::string& topic : found) {
+        if (!topic_volumes_.try_emplace({disk.id, topic}, directories_.size()).second) continue;
+        directories_.push_back({join_path(topics, topic), disk.id});
+        detector_.add();
+      }
+    }
+  }
+}
+
 // A running node may take a disk back (own_disks.h).
 void StallWatch::add_new_directories() {
   for (const datadir::Disk& disk : partitions_.data().disks()) {
@@ -56,7 +99,12 @@ void StallWatch::on_wal_written() { detector_.on_written(wal_); }
 
 void StallWatch::on_committed(const TopicPartition& partition) {
   const auto open = partitions_.find_replica(partition);
-  for (std::size_t i = 0; open && i < directories_.size(); ++i) {
+  if (!open) return;
+  if (!topic_volumes_.empty()) {
+    const auto own = topic_volumes_.find({open->disk, partition.topic});
+    if (own != topic_volumes_.end()) return detector_.on_written(own->second);
+  }
+  for (std::size_t i = 0; i < directories_.size(); ++i) {
     // The first directory of each disk is its `topics/`.
     if (directories_[i].disk == open->disk) return detector_.on_written(i);
   }

@@ -1,13 +1,14 @@
 #pragma once
 // StallWatch finds the disks that have stopped finishing writes, and tells DiskHealth. The other
 // checks cannot, because they hang too. It runs StallDetector for `topics/` of each disk, the
-// ingress WAL and the metastore, each of which may be a volume of its own. Owned by the node; runs
-// on its event loop. Nothing here survives a restart.
+// ingress WAL, the metastore, and each topic whose directory is a volume of its own. Owned by the
+// node; runs on its event loop. Nothing here survives a restart.
 //
 // One stalled disk takes the whole node out of service. A job that hangs on it cannot be cancelled,
 // and its task holds locks that the partitions on the other disks need too.
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,7 +26,7 @@ class StallWatch {
   // ends.
   StallWatch(Env& env, Partitions& partitions, metastore::Proposer& metastore,
              std::function<void()> on_change);
-  void start() { tasks_.spawn("stall watch", run()); }
+  void start();
   Task<void> stop() { return tasks_.stop(); }
 
   // A finished write shows that its volume is at most busy, and saves a probe.
@@ -50,6 +51,7 @@ class StallWatch {
   };
   Task<void> run();
   Task<void> probe(std::size_t index);
+  Task<void> find_topic_volumes();
   void add_new_directories();
   void publish();
   bool others_can_serve() const;
@@ -60,6 +62,8 @@ class StallWatch {
   const std::function<void()> on_change_;
   std::vector<Directory> directories_;  // in the order of detector_
   std::size_t wal_ = 0;                 // its index
+  // The indexes of the topics' own volumes, by disk and topic.
+  std::map<std::pair<std::string, std::string>, std::size_t> topic_volumes_;
   StallDetector detector_;
   std::optional<Nanos> responded_at_;  // the first end of a probe in the present or the last stall
   bool responds_ = false;              // that is of the present stall

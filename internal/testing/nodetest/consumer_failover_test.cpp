@@ -91,6 +91,24 @@ TEST_F(ConsumerFailover, AcksCountsAndDelays_SurviveAndOnlyLiveLeasesAreRepeated
   EXPECT_EQ(deliveries(), (Counts{{3, 2}}));
 }
 
+TEST_F(ConsumerFailover, OwnersCountsAreOld_ThoseOfItsFollowersApply) {
+  const std::string path = "/data/topics/orders/p00000/consumer.deliveries";
+  produce(2);
+  for (const auto& job : lease()) settle(job, {SettleMode::nack, 0ms});
+  c.sim.run_for(3s);
+  const Bytes old = c.machine(2).disk().seen_bytes(path).value();
+  for (const auto& job : lease()) settle(job, {SettleMode::nack, 5min});
+  c.sim.run_for(5s);
+  for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  ASSERT_TRUE(replace_file(c.machine(2).disk(), path, old));
+  for (const int node : {1, 2, 3}) c.machine(node).boot();
+  wait_until([&] { return c.all_ready(); });
+  ASSERT_EQ(owner_of(c, parent), 2);
+  EXPECT_EQ(deliveries(), Counts{});
+  c.sim.run_for(5min);
+  EXPECT_EQ(deliveries(), (Counts{{0, 3}, {1, 3}}));
+}
+
 TEST_F(ConsumerFailover, FollowerWasDownDuringTheAcks_GetsThemWhenItReturns) {
   produce(3);
   restart(3, false, [&] { EXPECT_EQ(consume_all(c, 2, parent).size(), 3u); });

@@ -78,6 +78,50 @@ TEST_P(StalledDisk, IdleNode_LosesUsedUnusedAndNewPartitionsWithinTenSeconds) {
   for (const Topic& topic : {used, unused, create("new")}) expect_service(well, topic);
 }
 
+TEST_P(StalledDisk, VolumeOfOneTopic_IsWatchedToo) {
+  sim::SimFs& disk = c.machine(sick).disk();
+  ASSERT_TRUE(disk.mkdir("/data/topics/unused"));
+  disk.make_mount_point("/data/topics/unused");
+  c.sim.run_for(31s);
+  stall("/data/topics/unused");
+  c.sim.run_for(10s);
+  EXPECT_EQ(fault(0), disk_fault::kFailing);
+  expect_service(well, unused);
+}
+
+TEST_P(StalledDisk, NodeThatMayHaveBeenReplaced_ConfirmsNoAckThatIsLost) {
+  produce(well, used);
+  c.sim.run_for(1s);
+  const auto before = c.broker(sick).view()->topics.get("used");
+  std::vector<api::LeasedMessage> held;
+  for (std::uint32_t p = 0; p < kPartitions; ++p) {
+    if (before->assignments[p].owner_node != cat("n", sick)) continue;
+    const api::ConsumeRequest one{.topic = "used",
+                                  .incarnation = used.incarnation,
+                                  .partition = PartitionId(p),
+                                  .max = 1,
+                                  .visibility = 1h};
+    held.push_back(c.on(sick, c.broker(sick).consume(one)).value().at(0));
+  }
+  ASSERT_EQ(held.size(), 2u);
+  c.sim.run_for(2s);
+  const auto settle = [&](int node, const api::LeasedMessage& job, SettleMode mode) {
+    return c.on(node, c.broker(node).settle("used", used.incarnation, job.handle, mode));
+  };
+  stall("/");
+  ASSERT_TRUE(settle(sick, held[0], SettleMode::extend));  // its write hangs
+  for (const api::LeasedMessage& job : held) {
+    ASSERT_TRUE(c.sim.run_until(
+        [&] {
+          return c.broker(well).view()->assignment("used", job.handle.partition)->owner_node !=
+                 cat("n", sick);
+        },
+        10s));
+    const bool confirmed = settle(sick, job, SettleMode::ack).has_value();
+    EXPECT_NE(confirmed, settle(well, job, SettleMode::ack).has_value());
+  }
+}
+
 TEST_P(StalledDisk, NoFreeThread_AcceptedMessagesAreDeliveredAndTheNodeReturnsByItself) {
   produce(sick, unused);
   c.machine(sick).blocking().latency_min = 30s;
