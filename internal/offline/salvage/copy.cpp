@@ -7,6 +7,7 @@
 #include "internal/storage/datadir/data_dir.h"
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/delivery/consumer_files.h"
+#include "internal/storage/delivery/journal/due_times.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/hwm.h"
@@ -45,6 +46,7 @@ class Describer {
     sort_files();
     identify_partition();
     read_acks();
+    read_due_times();
     find_end();
     find_missing_segments();
     return std::move(copy_);
@@ -284,6 +286,41 @@ class Describer {
     copy_.acks = Acks{stored.value().frontier, {}};
     for (const delivery::OffsetRun& run : stored.value().acked_ahead) {
       copy_.acks->ahead.push_back({run.begin.value(), run.end.value()});
+    }
+  }
+
+  // Returns whether a file with due times is usable, and otherwise adds a remark.
+  template <class Decoded>
+  bool has_due_times(std::string_view name, const Decoded& file) {
+    const bool intact = file.readability == delivery::Readability::intact;
+    const bool ours = !copy_.incarnation || copy_.incarnation->value() == file.identity;
+    if (!intact || !ours) {
+      remark(path_of(name),
+             cat(intact ? "belongs to a different incarnation of the topic" : file.problem,
+                 "; rescheduled records may get their earlier due times"));
+    }
+    return ours;  // a damaged file yields only what verifies
+  }
+
+  void read_due_times() {
+    delivery::DecodedHistory stored;
+    if (const auto bytes = small_file(delivery::kHistoryFileName, delivery::kHistoryFileBytesMax)) {
+      stored = delivery::decode_history(*bytes);
+      if (!has_due_times(delivery::kHistoryFileName, stored) ||
+          stored.readability != delivery::Readability::intact)
+        stored = {};
+    }
+    if (const auto bytes = small_file(delivery::kLeasesFileName, delivery::kConsumerFileBytesMax)) {
+      const delivery::DecodedLeases journal = delivery::decode_leases(*bytes, 0);
+      // With this present time, all waits count from `written_at`.
+      if (has_due_times(delivery::kLeasesFileName, journal))
+        delivery::add_due_times(stored.history, stored.written_at, journal.state.dues,
+                                UnixMillis(0));
+    }
+    for (const delivery::DeliveryCount& count : stored.history.counts) {
+      if (!count.rescheduled) continue;
+      copy_.rescheduled[count.offset] = {
+          stored.written_at, stored.written_at.plus(static_cast<std::int64_t>(count.wait_ms))};
     }
   }
 

@@ -5,6 +5,7 @@
 // The *log* of a copy is what a node would serve after opening it. It includes whole frames above
 // the stored high watermark, because that file lags behind commits. Every other file or tail that
 // can hold frames is *detached*.
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -73,6 +74,8 @@ struct Copy {
   // From the consumer files, or for an unfinished copy from the source's last listing. Nothing if
   // there is no usable position.
   std::optional<Acks> acks;
+  // From `consumer.deliveries` and `consumer.leases`.
+  std::map<Offset, NewDueTime> rescheduled;
   // From staging.json or move.marker, else from the names of the directory and its parents. A
   // relative path reveals only the names that it contains.
   std::string topic;  // empty if unknown

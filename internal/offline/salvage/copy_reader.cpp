@@ -155,6 +155,9 @@ class CopyReader final : public Reader {
     record.attributes = view.value()->attributes;
     record.detached = part_ != 0;
     record.log = current_log();
+    // The offset of a detached record may have been used again.
+    const auto due = copy_.rescheduled.find(Offset(record.number));
+    if (!record.detached && due != copy_.rescheduled.end()) record.rescheduled = due->second;
     if (frame.numbers.count() == 0) frame_.reset();
     return record;
   }

@@ -299,7 +299,7 @@ class Dumper {
 
   static void add_attributes(DumpLine& out, const Record& found) {
     const MessageAttributes attributes = decode_attributes(found.attributes);
-    if (const auto due = due_time(found.attributes, found.time)) out.time("due", *due);
+    if (const auto due = due_time_of(found)) out.time("due", *due);
     if (!attributes.headers.empty()) {
       std::string headers;
       formats::append_json_headers(headers, attributes.headers);

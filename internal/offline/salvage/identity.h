@@ -2,6 +2,7 @@
 // The id and the remaining delay of a record, which a salvage keeps and a dump shows. Pure.
 #include <chrono>
 #include <optional>
+#include <string>
 
 #include "internal/offline/salvage/record.h"
 
@@ -25,7 +26,11 @@ class RecordIds {
   std::optional<PartitionId> partition_;
 };
 
-// Returns how much longer the record has to wait, which is never more than its whole delay.
+// Returns when the record may be delivered, if it was delayed or rescheduled.
+std::optional<UnixMillis> due_time_of(const Record& record);
+// Returns how much longer the record has to wait. A slow clock never lengthens a stored wait.
 std::chrono::milliseconds delay_left(const Record& record, UnixMillis now);
+// Returns the record's attributes, with the delay that is left after a reschedule.
+std::string attributes_with_due_time(const Record& record, UnixMillis now);
 
 }  // namespace narad::salvage

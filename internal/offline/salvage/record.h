@@ -33,6 +33,12 @@ struct Position {
   friend auto operator<=>(const Position&, const Position&) = default;
 };
 
+// The due time that a reschedule has given a record.
+struct NewDueTime {
+  UnixMillis stored_at{0};  // the wait counts from this time
+  UnixMillis due{0};
+};
+
 // A record whose checksum has been verified.
 struct Record {
   Position position;
@@ -54,6 +60,8 @@ struct Record {
 
   MessageId id = {};            // empty if it was stored without one
   std::string attributes = {};  // encoded (internal/core/model/attributes.h)
+  // It replaces the delay in the attributes. Only a record in a partition's log can have one.
+  std::optional<NewDueTime> rescheduled = {};
 };
 
 // Bytes or records that a reader could not return.

@@ -1,6 +1,8 @@
 // Tests of the selection, the two ways out (a file and an outbox), and the dump.
 #include <gtest/gtest.h>
 
+#include <map>
+
 #include "internal/cluster/raftnode/log_store.h"
 #include "internal/core/model/attributes.h"
 #include "internal/core/model/message.h"
@@ -281,6 +283,59 @@ TEST(BatchLine, IdHeadersAndTheRestOfTheDelay_ComeBackFromTheBatchParser) {
   EXPECT_EQ(parsed_at(4000).delay, milliseconds(2000));
   EXPECT_EQ(parsed_at(0).delay, milliseconds(5000)) << "a slow clock does not lengthen the delay";
   EXPECT_FALSE(parsed_at(6000).delay);
+}
+
+// Returns the milliseconds that each waiting record of kCopy has left.
+std::map<std::uint64_t, std::int64_t> waits_at(FileSystem& fs, UnixMillis now) {
+  std::map<std::uint64_t, std::int64_t> waits;
+  for (const Record& record : Read(read_copy(fs, must(describe_copy(fs, kCopy)))).records) {
+    if (const auto left = delay_left(record, now).count(); left > 0) waits[record.number] += left;
+  }
+  return waits;
+}
+
+TEST(DueTimes, HistoryAndJournalWithoutAcks_TheLaterOneCountsForTheLogOnly) {
+  using Waits = std::map<std::uint64_t, std::int64_t>;
+  sim::SimFs fs;
+  fill_copy(fs);
+  put(fs, kCopy + "/00000000000000000000.cut",
+      get(fs, segment(0)).substr(kControlBytes, kFrameBytes));
+  const UnixMillis written(1'700'000'100'000);
+  delivery::DeliveryHistory history;
+  history.counts = {{Offset(1), 0, 5000, true},
+                    {Offset(2), 0, 5000, true},
+                    {Offset(3), 2, 5000, true},
+                    {Offset(4), 1, 5000, false}};
+  put(fs, kCopy + "/consumer.deliveries",
+      to_text(delivery::encode_history(kIncarnation.value(), written, history)));
+  delivery::LeaseState journal;
+  journal.extended = true;
+  journal.dues = {{{Offset(2), 0, 0, true}, written.plus(500)},
+                  {{Offset(3), 1, 90'000, true}, written.plus(-500)},
+                  {{Offset(7), 0, 9000, true}, written.plus(500)}};
+  put(fs, kCopy + "/consumer.leases",
+      to_text(delivery::encode_leases(kIncarnation.value(), {1, 1}, journal)));
+  EXPECT_EQ(waits_at(fs, written.plus(1000)), (Waits{{1, 4000}, {3, 4000}, {7, 8500}}));
+
+  put(fs, kCopy + "/consumer.deliveries", "damaged");
+  EXPECT_EQ(waits_at(fs, written.plus(1000)), (Waits{{3, 88'500}, {7, 8500}}));
+  EXPECT_EQ(must(describe_copy(fs, kCopy)).remarks.size(), 1u);
+  put(fs, "/data/topics/orders/topic.incarnation", "0000000000000def\n");
+  EXPECT_EQ(waits_at(fs, written), Waits()) << "the files belong to another incarnation";
+}
+
+TEST(DueTimes, RescheduledRecord_LosesItsFirstDelayInALineAndInItsAttributes) {
+  using std::chrono::milliseconds;
+  Record record = record_of("k", "v");
+  record.attributes = encode_attributes({{}, MessageDelay{UnixMillis(6000), milliseconds(6000)}});
+  record.rescheduled = {UnixMillis(1000), UnixMillis(2000)};
+  const auto delay_at = [&](std::int64_t now_ms) {
+    return decode_attributes(attributes_with_due_time(record, UnixMillis(now_ms))).delay;
+  };
+  EXPECT_EQ(must(api::parse_ndjson_batch(must(batch_line(record, UnixMillis(1500))))).at(0).delay,
+            milliseconds(500));
+  EXPECT_EQ(delay_at(0), (MessageDelay{UnixMillis(2000), milliseconds(1000)}));
+  EXPECT_FALSE(delay_at(2000));
 }
 
 TEST(RecordIds, RecordWithoutAnId_GetsTheDerivedOneOnlyIfItsPlaceIsKnown) {

@@ -6,6 +6,7 @@
 #include "internal/core/model/attributes.h"
 #include "internal/core/model/data_missing.h"
 #include "internal/offline/salvage/copy_reader.h"
+#include "internal/offline/salvage/identity.h"
 #include "internal/operations/quarantine/copy_files.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
@@ -247,6 +248,7 @@ std::vector<CommitRecord> PartScan::classify(Batch& batch,
       const MessageId place =
           derived_id(order_.to.incarnation, home.partition, Offset(record.number), record.time);
       if (record.id.empty() && order_.stores_ids) record.id = place;
+      record.attributes = salvage::attributes_with_due_time(record, env_.clock.wall_millis());
       if (order_.deduplicated) record.attributes = attributes_of_copy(record.attributes, place);
       stranded.push_back(
           {offset ? Sequence(record.number + 1) : kNoSequence,

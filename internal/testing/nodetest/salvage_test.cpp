@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "internal/storage/datadir/quarantine.h"
+#include "internal/storage/delivery/consumer_state.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 
 namespace narad::node {
@@ -218,6 +219,19 @@ TEST_F(Salvage, RecordsThatTheCopyShowsAsAcked_AreReportedAndNotSent) {
   const CopyReport report = salvage();
   EXPECT_EQ(report.parts.at(0).acked, 10u);
   EXPECT_EQ(consume(), copied + later + Payloads(stranded.begin() + 10, stranded.end()));
+}
+
+TEST_F(Salvage, RecordThatTheCopyShowsAsPostponed_KeepsWaiting) {
+  ASSERT_NO_FATAL_FAILURE(strand(2));
+  delivery::DeliveryHistory history;
+  history.counts = {{Offset(copied.size()), 0, 1'800'000, true}};
+  const UnixMillis now = c.machine(holder).env().clock.wall_millis();
+  ASSERT_TRUE(replace_file(disk(), join_path(path, delivery::kHistoryFileName),
+                           delivery::encode_history(topic.incarnation.value(), now, history)));
+  EXPECT_EQ(salvage().sent, 2u);
+  EXPECT_EQ(consume(), copied + later + Payloads{stranded[1]});
+  c.sim.run_for(30min);
+  EXPECT_EQ(consume(), Payloads{stranded[0]});
 }
 
 TEST_F(Salvage, PowerCutsThroughout_LoseAndRepeatNothing) {
