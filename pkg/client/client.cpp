@@ -408,6 +408,17 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
   co_return client::decode_accepted(std::move(body), ids);
 }
 
+Task<Result<client::Accepted>> Client::produce_salvaged(std::string topic,
+                                                        std::vector<client::BatchRecord> records,
+                                                        client::SalvageOptions options) {
+  NARAD_CO_TRY(std::string body, co_await post_batch(std::move(topic), records, options.partition,
+                                                     client::Keys::exact));
+  client::Sent sent;
+  NARAD_CO_TRY(const std::uint64_t count,
+               client::decode_accepted(std::move(body), &sent.ids, &sent.duplicates));
+  co_return client::Accepted{count, sent.duplicates.size()};
+}
+
 Task<Result<std::string>> Client::post_batch(std::string topic,
                                              const std::vector<client::BatchRecord>& records,
                                              std::optional<PartitionId> partition,

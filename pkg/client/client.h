@@ -77,6 +77,15 @@ struct Sent {
   std::vector<std::size_t> duplicates;
 };
 
+struct SalvageOptions {
+  std::optional<PartitionId> partition{};
+};
+
+struct Accepted {
+  std::uint64_t records = 0;
+  std::uint64_t duplicates = 0;  // those among them that the topic's window held already
+};
+
 struct ConsumeOptions {
   std::uint32_t max = 1;  // up to kConsumeMax; above 1 the response is a batch
   Nanos wait{0};          // long-poll time; the server clamps it (10 s by default)
@@ -172,6 +181,10 @@ class Client {
                                             std::optional<PartitionId> partition = {},
                                             client::Keys keys = client::Keys::generate_missing,
                                             std::vector<client::MessageId>* ids = nullptr);
+  // Like produce_batch() with Keys::exact, for records that a broker has stored before.
+  Task<Result<client::Accepted>> produce_salvaged(std::string topic,
+                                                  std::vector<client::BatchRecord> records,
+                                                  client::SalvageOptions options);
   // Like produce_batch(), but gives an id to each record that has none. If the topic has a
   // deduplication window, it then repeats a request whose outcome is unknown, and each record is
   // stored once. In any other topic, the first failure is returned.

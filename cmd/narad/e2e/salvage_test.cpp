@@ -102,6 +102,37 @@ TEST(SalvageProduce, SchemaRefusal_StopsInOrderAndASecondRunContinues) {
   }
 }
 
+// Starts a node, and defines functions that add a topic, send NDJSON and wait for an offset.
+constexpr const char* kOneNode = R"sh(
+mkdir -p /tmp/narad-tour && cd /tmp/narad-tour
+narad server start --dev --port 7942 --data-dir "$PWD/n1" >n1.log 2>&1 &
+until curl -sf http://127.0.0.1:7942/readyz >/dev/null; do sleep 0.05; done
+topics=http://127.0.0.1:7942/v1/topics
+add() { curl -sf $topics -H 'Content-Type: application/json' -d "{\"partitions\":1,$1}" >/dev/null; }
+lines() { curl -sf $topics/$1/produce:batch -H 'Content-Type: application/x-ndjson' --data-binary @-; }
+await() { until curl -sf "$topics/$1/consume?partition=0&offset=$2" | grep -q payload; do sleep 0.05; done; }
+)sh";
+
+TEST(SalvageProduce, MessagesThatShareAnId_AllReturnOnceFromAnyCopy) {
+  const Ran ran = run_with_own_ports(std::string(kOneNode) + R"sh(
+add '"name":"source","ordered":true'; add '"name":"rescued","ordered":true'; add '"name":"plain"'
+for event in created paid shipped; do
+  echo '{"key":"k","value":1,"id":"11111111-1111-4111-8111-111111111111","deduplication_id":"'$event'"}'
+done | lines source
+cp -a n1/topics/source/p00000 elsewhere
+narad fsck salvage n1/topics/source/p00000 --produce --topic rescued --progress first -o json
+narad fsck salvage elsewhere --produce --topic rescued --progress second -o text
+narad fsck salvage elsewhere --to file
+lines rescued <file
+lines plain <file
+)sh");
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out,
+              HasSubstr(R"("records":3,"sent_earlier":0,"possibly_repeated":0,"duplicates":0)"));
+  EXPECT_THAT(ran.out, HasSubstr("The topic dropped 3 records"));
+  EXPECT_THAT(ran.out, HasSubstr(R"("duplicates":[0,1,2])"));
+}
+
 TEST(SalvageProduce, TopicWasCreatedAgain_EarlierProgressDoesNotCount) {
   const TempDir directory;
   Broker broker(directory / "data");

@@ -102,6 +102,7 @@ class Salvage {
       return ok();
     };
     std::uint64_t records = 0;
+    bool has_deduplication_ids = false;
     while (const std::optional<salvage::Record> record = next_record()) {
       const auto line = salvage::batch_line(*record, wall_clock_now());
       if (!line) {
@@ -112,6 +113,7 @@ class Salvage {
       }
       buffer += line.value();
       ++records;
+      has_deduplication_ids = has_deduplication_ids || !record->deduplication_id.empty();
       if (buffer.size() >= kFlushBytes) {
         NARAD_TRY(flush());
       }
@@ -120,6 +122,10 @@ class Salvage {
     NARAD_TRY(flush());
     if (file) {
       NARAD_TRY(file->finish());
+    }
+    if (has_deduplication_ids) {
+      say("notice: some lines have a deduplication_id, which a server before 0.14.0 refuses in a "
+          "topic without a window; use --produce there");
     }
     report_.records = records;
     report_.complete = true;
@@ -162,9 +168,10 @@ class Salvage {
  private:
   void say(std::string_view text) { complain(terminal_, printable(text, false)); }
 
-  // Returns the next selected record, with the id that it is to keep.
+  // Returns the next selected record, with the ids that it is to be sent with.
   std::optional<salvage::Record> next_record() {
     std::optional<salvage::Record> record = selection_->next();
+    if (record && keeps_ids_) record->deduplication_id = salvage::deduplication_id_for(*record);
     if (record) record->id = keeps_ids_ ? ids_.of(*record) : MessageId();
     return record;
   }

@@ -53,9 +53,10 @@ class Attempts {
   Attempts(Session& session, salvage::Outbox& outbox, SalvageReport& report)
       : session_(session), outbox_(outbox), report_(report) {}
 
-  bool accepted(std::uint64_t records) {
-    report_.records += records;
-    if (in_doubt_) report_.possibly_repeated += records;
+  bool accepted(client::Accepted batch) {
+    report_.records += batch.records;
+    report_.duplicates += batch.duplicates;
+    if (in_doubt_) report_.possibly_repeated += batch.records;
     retries_ = {};
     in_doubt_ = false;
     return stored(outbox_.accepted());
@@ -109,15 +110,23 @@ class Attempts {
   bool in_doubt_ = false;  // a failed attempt may have stored the current batch
 };
 
+// The fields that the server takes.
+struct SentFields {
+  bool ids = true;
+  bool origins = true;
+  bool deduplication_ids = true;
+};
+
 std::vector<client::BatchRecord> batch_records(std::span<const salvage::Record> batch,
-                                               bool with_ids, bool with_origins, UnixMillis now) {
+                                               SentFields with, UnixMillis now) {
   std::vector<client::BatchRecord> records;
   records.reserve(batch.size());
   for (const salvage::Record& record : batch) {
     client::BatchRecord out{record.key, record.payload};
-    if (with_ids) out.id.bytes = record.id.bytes;
+    if (with.ids) out.id.bytes = record.id.bytes;
+    if (with.ids && with.deduplication_ids) out.deduplication_id = record.deduplication_id;
     MessageAttributes attributes = decode_attributes(record.attributes);
-    if (!with_origins) attributes.origins.clear();
+    if (!with.ids || !with.origins) attributes.origins.clear();
     for (const DeadLetterOrigin& origin : attributes.origins) {
       out.dead_letters.push_back({origin.topic, origin.partition, origin.offset,
                                   std::string(origin.reason()), origin.detail, origin.deliveries,
@@ -147,7 +156,10 @@ Task<Result<client::TopicInfo>> find_topic(Session& session, std::string name) {
 Task<std::optional<std::string>> identify_topic(Session& session, SalvageReport& report) {
   for (Retries retries; !interrupt_requested();) {
     const auto topic = co_await find_topic(session, report.destination);
-    if (topic) co_return topic.value().id;
+    if (topic) {
+      report.may_have_window = topic.value().deduplication_window_ms > 0;
+      co_return topic.value().id;
+    }
     const Error& error = topic.error();
     if (error.code() == Errc::unauthenticated) {
       complain(session.terminal, printable(error.text(), false));
@@ -172,41 +184,40 @@ Task<void> confirm_topic(Session& session, std::string id, SalvageReport& report
 }
 
 Task<void> produce_records(Session& session, salvage::Outbox& outbox, SalvageReport& report) {
-  std::optional<PartitionId> partition;
+  client::SalvageOptions options;
   if (session.args.given("partition")) {
-    partition = PartitionId(static_cast<std::uint32_t>(session.args.integer("partition")));
+    options.partition = PartitionId(static_cast<std::uint32_t>(session.args.integer("partition")));
   }
   Attempts attempts(session, outbox, report);
-  for (bool with_ids = true, with_origins = true;;) {
+  for (SentFields with{.deduplication_ids = report.may_have_window};;) {
     // Only this task uses the outbox, so the batch stays valid while it waits.
     const std::span<const salvage::Record> batch = outbox.batch();
     if (interrupt_requested()) co_return;
     if (batch.empty()) break;
-    auto records =
-        batch_records(batch, with_ids, with_ids && with_origins, session.env.clock.wall_millis());
-    auto sent = co_await session.client.produce_batch(report.destination, std::move(records),
-                                                      partition, client::Keys::exact);
+    auto records = batch_records(batch, with, session.env.clock.wall_millis());
+    auto sent =
+        co_await session.client.produce_salvaged(report.destination, std::move(records), options);
     if (!sent && sent.error().has(reasons::kLevelRising)) {
       sent = Error(Errc::busy, sent.error().text());  // the level is being raised, so keep the ids
     }
-    if (!sent && client::refused_dead_letters(sent.error()) && std::exchange(with_origins, false)) {
+    if (!sent && client::refused_dead_letters(sent.error()) && std::exchange(with.origins, false)) {
       complain(session.terminal,
                "notice: the server is older than 0.14.0, so dead letters are sent without their "
                "sources, and a redrive of them needs --to");
       continue;
     }
     // Headers and delays are never left out, so a batch that has them fails the second time too.
-    if (!sent && client::refused_attributes(sent.error()) && std::exchange(with_ids, false)) {
+    if (!sent && client::refused_attributes(sent.error()) && std::exchange(with.ids, false)) {
       complain(
           session.terminal,
           "notice: the cluster is below feature level 10, so the records are sent without ids");
       continue;
     }
-    if (sent && sent.value() != batch.size()) {
-      sent = Error(Errc::data_loss, cat("the server accepted ", sent.value(), " of ", batch.size(),
-                                        " records; check its address"));
+    if (sent && sent.value().records != batch.size()) {
+      sent = Error(Errc::data_loss, cat("the server accepted ", sent.value().records, " of ",
+                                        batch.size(), " records; check its address"));
     }
-    if (!(sent ? attempts.accepted(batch.size())
+    if (!(sent ? attempts.accepted(sent.value())
                : attempts.rejected(sent.error(), batch.front()))) {
       co_return;
     }

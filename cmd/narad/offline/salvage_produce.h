@@ -11,7 +11,8 @@ namespace narad::cli {
 
 // Returns the id of the topic that --topic names, which changes if the topic is created again. The
 // id is empty if the server does not show the topic; sending to it then reports the cause. Returns
-// nothing after an interruption, or after a failure, which it prints and adds to `report`.
+// nothing after an interruption, or after a failure, which it prints and adds to `report`. Also
+// notes there whether the topic has a deduplication window.
 Task<std::optional<std::string>> identify_topic(Session& session, SalvageReport& report);
 
 // Makes a complete report incomplete unless the topic still has this id.

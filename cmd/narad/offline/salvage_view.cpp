@@ -153,6 +153,7 @@ std::string SalvageReport::text() const {
   };
   add(sent_earlier, "Skipped ", " that an earlier run had sent");
   add(possibly_repeated, "Sent ", " again after a failed attempt, which may have stored them too");
+  add(duplicates, "The topic dropped ", " that its deduplication window held already");
   if (!complete) {
     if (!produce) return out;
     return cat(out, "The salvage is not complete. Run the same command again to continue.\n");
@@ -190,7 +191,7 @@ std::string SalvageReport::json() const {
   w.member(produce ? "topic" : "file", destination).member("records", records);
   if (produce) {
     w.member("sent_earlier", sent_earlier).member("possibly_repeated", possibly_repeated);
-    w.member("progress_file", progress_file);
+    w.member("duplicates", duplicates).member("progress_file", progress_file);
   }
   w.key("left_out").begin_object().member("held", tally.held).member("acked", tally.acked);
   w.member("other_topics", tally.other_topics).member("refused", refused).end_object();

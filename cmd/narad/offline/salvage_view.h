@@ -42,7 +42,8 @@ struct SalvageReport {
 
   bool wal = false;
   bool produce = false;
-  std::string destination;  // the file, or the topic
+  std::string destination;      // the file, or the topic
+  bool may_have_window = true;  // false if the topic is known not to deduplicate
   std::string progress_file;
   salvage::Tally tally;
   std::vector<salvage::Gap> gaps;  // the first kGapsMax
@@ -51,6 +52,7 @@ struct SalvageReport {
   std::uint64_t sent_earlier = 0;
   std::uint64_t refused = 0;            // including those of earlier runs
   std::uint64_t possibly_repeated = 0;  // sent again after an attempt with an unknown outcome
+  std::uint64_t duplicates = 0;         // sent by this run, and dropped by the topic's window
   bool complete = false;                // every selected record has been handled
   int failure = 0;                      // fsck's status bits for whatever ended the run early
 

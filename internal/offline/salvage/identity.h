@@ -1,5 +1,5 @@
 #pragma once
-// The id and the remaining delay of a record, which a salvage keeps and a dump shows. Pure.
+// The ids and the remaining delay of a record, which a salvage keeps and a dump shows. Pure.
 #include <chrono>
 #include <optional>
 #include <string>
@@ -25,6 +25,11 @@ class RecordIds {
   std::optional<Incarnation> incarnation_;
   std::optional<PartitionId> partition_;
 };
+
+// Returns the deduplication id that keeps the stored record apart from other messages with its id,
+// or an empty text if its id does that. The result is the same in every copy of the record,
+// wherever that copy is.
+std::string deduplication_id_for(const Record& record);
 
 // Returns when the record may be delivered, if it was delayed or rescheduled.
 std::optional<UnixMillis> due_time_of(const Record& record);

@@ -71,6 +71,7 @@ Result<std::string> batch_line(const Record& record, UnixMillis now) {
   }
   write_value(line, record.payload);
   if (!record.id.empty()) line.member("id", narad::to_string(record.id));
+  if (!record.deduplication_id.empty()) line.member("deduplication_id", record.deduplication_id);
   const MessageAttributes attributes = decode_attributes(record.attributes);
   if (!attributes.headers.empty()) {
     std::string object;

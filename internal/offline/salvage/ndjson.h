@@ -19,7 +19,7 @@ void write_value(json::Writer& object, std::string_view payload);
 
 // Returns the record's line, including the newline. Fails if a broker would refuse the record: with
 // too_large for a payload over the limit, and otherwise with invalid_argument.
-// The line has the record's id and headers, and the part of its delay that is left at `now`.
+// The line has the record's ids and headers, and the part of its delay that is left at `now`.
 Result<std::string> batch_line(const Record& record, UnixMillis now = UnixMillis(0));
 
 // A new file that gets its name only when it is complete and durable. Until then it is

@@ -62,6 +62,7 @@ struct Record {
   std::string attributes = {};  // encoded (internal/core/model/attributes.h)
   // It replaces the delay in the attributes. Only a record in a partition's log can have one.
   std::optional<NewDueTime> rescheduled = {};
+  std::string deduplication_id = {};  // to send it with (identity.h); the readers leave it empty
 };
 
 // Bytes or records that a reader could not return.

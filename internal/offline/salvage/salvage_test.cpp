@@ -2,10 +2,12 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 
 #include "internal/cluster/raftnode/log_store.h"
 #include "internal/core/model/attributes.h"
 #include "internal/core/model/message.h"
+#include "internal/core/model/ordering.h"
 #include "internal/core/model/topic.h"
 #include "internal/frontend/api/messages/batch.h"
 #include "internal/offline/salvage/identity.h"
@@ -336,6 +338,47 @@ TEST(DueTimes, RescheduledRecord_LosesItsFirstDelayInALineAndInItsAttributes) {
             milliseconds(500));
   EXPECT_EQ(delay_at(0), (MessageDelay{UnixMillis(2000), milliseconds(1000)}));
   EXPECT_FALSE(delay_at(2000));
+}
+
+Record record_with_new_id() {
+  Record record = record_of("k", "v", 7);
+  record.time = UnixMillis(1'700'000'000'000);
+  record.id = MessageIdSource(1, 2).next(record.time);
+  return record;
+}
+
+TEST(DeduplicationId, MessagesThatShareAnId_AreKeptApart) {
+  std::vector<Record> records(8, record_with_new_id());
+  records[1].attributes = encode_attributes({.headers = {}, .deduplication_id = "created"});
+  records[2].attributes = encode_attributes({.headers = {}, .deduplication_id = "paid"});
+  records[3].time = records[0].time.plus(kWindowMillisMin);
+  records[4].time = records[5].time = records[0].time.plus(2 * kWindowMillisMin);
+  records[5].number = 8;
+  DeadLetterOrigin child;
+  for (const std::size_t i : {6u, 7u}) {
+    child.incarnation = Incarnation(i);
+    records[i].attributes = encode_attributes({.headers = {}, .origins = {child}});
+  }
+  std::set<std::string> ids;
+  for (const Record& record : records) ids.insert(deduplication_id_for(record));
+  EXPECT_EQ(ids.size(), records.size());
+}
+
+TEST(DeduplicationId, SameMessageAtAnotherPlace_IsStillADuplicate) {
+  Record repeated = record_with_new_id();
+  repeated.number = 9;
+  repeated.time = repeated.time.plus(2000);
+  EXPECT_EQ(deduplication_id_for(repeated), "") << "its id serves, as for its producer";
+
+  Record original = record_with_new_id();
+  original.id = MessageId::from_bytes("0123456789abcdef");
+  Record carried = original;
+  carried.number = 900;
+  carried.time = original.time.plus(3'600'000);
+  carried.attributes =
+      encode_attributes({.headers = {}, .carried = CarriedFrom{Offset(7), original.time}});
+  EXPECT_NE(deduplication_id_for(original), "");
+  EXPECT_EQ(deduplication_id_for(carried), deduplication_id_for(original));
 }
 
 TEST(RecordIds, RecordWithoutAnId_GetsTheDerivedOneOnlyIfItsPlaceIsKnown) {

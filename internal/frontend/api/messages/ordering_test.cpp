@@ -137,6 +137,16 @@ TEST(ProduceOnce, RequestThatWouldBreakAPromise_IsRefused) {
   EXPECT_TRUE(f.broker.produced.empty());
 }
 
+TEST(ProduceOnce, SalvagedIdInATopicWithoutAWindow_IsIgnored) {
+  OrderingFixture f;
+  f.headers["Content-Type"] = "application/x-ndjson";
+  EXPECT_EQ(f.produce("plain/produce:batch", R"({"value":1,"deduplication_id":"x"})").status, 400);
+  ASSERT_EQ(
+      f.produce("plain/produce:batch", R"({"value":1,"deduplication_id":"salvaged-1"})").status,
+      202);
+  EXPECT_EQ(decode_attributes(f.broker.produced.at(0)->attributes).deduplication_id, "");
+}
+
 TEST(ProduceOnce, Failure_HasACodeAndAsksForARepeat) {
   OrderingFixture f;
   f.broker.refuse_produce = Error(Errc::unknown_outcome, "maybe");

@@ -8,6 +8,7 @@
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/messages/formats/salvaged.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 #include "pkg/reasons/reasons.h"
@@ -135,6 +136,11 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
   const auto about = [&](std::size_t index, const Error& error) {
     return about_record(error, head.format, index, (*records)[index].line);
   };
+  for (BatchRecord& record : *records) {
+    if (!to.ordering().deduplicates() &&
+        record.deduplication_id.starts_with(formats::kSalvagedPrefix))
+      record.deduplication_id.clear();
+  }
   Result<void> in_range = ok();
   std::size_t count = 0;
   while (count < records->size() && in_range)
