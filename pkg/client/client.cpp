@@ -412,7 +412,7 @@ Task<Result<client::Accepted>> Client::produce_salvaged(std::string topic,
                                                         std::vector<client::BatchRecord> records,
                                                         client::SalvageOptions options) {
   NARAD_CO_TRY(std::string body, co_await post_batch(std::move(topic), records, options.partition,
-                                                     client::Keys::exact));
+                                                     client::Keys::exact, options.restore));
   client::Sent sent;
   NARAD_CO_TRY(const std::uint64_t count,
                client::decode_accepted(std::move(body), &sent.ids, &sent.duplicates));
@@ -422,7 +422,7 @@ Task<Result<client::Accepted>> Client::produce_salvaged(std::string topic,
 Task<Result<std::string>> Client::post_batch(std::string topic,
                                              const std::vector<client::BatchRecord>& records,
                                              std::optional<PartitionId> partition,
-                                             client::Keys keys) {
+                                             client::Keys keys, bool restore) {
   if (records.empty() || records.size() > client::kBatchRecordsMax) {
     co_return Error(Errc::invalid_argument,
                     cat("a batch must have 1 to ", client::kBatchRecordsMax, " records"));
@@ -434,6 +434,7 @@ Task<Result<std::string>> Client::post_batch(std::string topic,
   }
   std::string target = topic_target(topic, "/produce:batch");
   if (partition) target += cat("?partition=", *partition);
+  if (restore) target += partition ? "&restore=true" : "?restore=true";
   if (!std::ranges::all_of(records, client::fits_binary_batch)) {
     std::string lines = client::encode_text_batch(records, keys);
     auto sent =

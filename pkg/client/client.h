@@ -79,6 +79,9 @@ struct Sent {
 
 struct SalvageOptions {
   std::optional<PartitionId> partition{};
+  // Skips the topic's schema and its need for keys, if this user may manage the topic. A server
+  // before release 0.14.0 ignores it.
+  bool restore = false;
 };
 
 struct Accepted {
@@ -319,7 +322,8 @@ class Client {
   // Sends a batch once, and returns the body of the response.
   Task<Result<std::string>> post_batch(std::string topic,
                                        const std::vector<client::BatchRecord>& records,
-                                       std::optional<PartitionId> partition, client::Keys keys);
+                                       std::optional<PartitionId> partition, client::Keys keys,
+                                       bool restore = false);
   // Produces one message as a batch. HTTP fields would change the case of header names and cannot
   // hold every text, and an older server would ignore them and the delay.
   Task<Result<void>> produce_as_batch(std::string topic, std::string payload,

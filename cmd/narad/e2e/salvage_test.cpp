@@ -133,6 +133,23 @@ lines plain <file
   EXPECT_THAT(ran.out, HasSubstr(R"("duplicates":[0,1,2])"));
 }
 
+TEST(SalvageProduce, OrderedChildWithAKeylessMessage_IsRestoredToItsOwnTopicOrOnRequest) {
+  const Ran ran = run_with_own_ports(std::string(kOneNode) + R"sh(
+add '"name":"parent"'; add '"name":"child","parent":"parent","ordered":true'
+add '"name":"other","ordered":true'
+echo '{"key_base64":"","value":1}' | lines parent
+await child 0
+salvage() { narad fsck salvage n1/topics/child/p00000 --produce --progress "to-$1" --topic "$@"; }
+salvage other || echo "refused with $?"
+salvage other --restore
+await other 0
+salvage child
+)sh");
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out, HasSubstr("refused with 4"));
+  EXPECT_THAT(ran.out, HasSubstr("Sent 1 record to topic child."));
+}
+
 TEST(SalvageProduce, TopicWasCreatedAgain_EarlierProgressDoesNotCount) {
   const TempDir directory;
   Broker broker(directory / "data");

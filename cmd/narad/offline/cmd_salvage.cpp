@@ -39,7 +39,8 @@ Result<void> check_flags(const Arguments& args) {
     if (args.given(name) && args.text(name).empty()) return misuse(cat("--", name, " is empty"));
   }
   if (produce) return args.given("topic") ? Result<void>(ok()) : misuse("--produce needs --topic");
-  for (const char* name : {"partition", "progress", "skip-refused", "retry-for", "server"}) {
+  for (const char* name :
+       {"partition", "progress", "skip-refused", "restore", "retry-for", "server"}) {
     if (args.given(name)) return misuse(cat("--", name, " needs --produce"));
   }
   if (args.given("topic") && args.given("from-topic")) return misuse("--topic needs --produce");
@@ -79,6 +80,9 @@ class Salvage {
       say(cat(gap.path, ": ", describe(gap, unit)));
       if (report_.gaps.size() < SalvageReport::kGapsMax) report_.gaps.push_back(gap);
     };
+    // The checks of another topic still apply, because they may reveal a wrong --topic.
+    const std::string& own_topic = source.copy ? source.copy->topic : options.topic;
+    report_.restores = args_.flag("restore") || own_topic == args_.text("topic");
     ids_ = salvage::RecordIds(source);
     selection_.emplace(fs_, std::move(source), std::move(options));
     return ok();
@@ -344,6 +348,8 @@ CommandSpec fsck_salvage_command() {
                  "send every record to this partition (default: chosen by key)", 0, kPartitionMax},
                 {"progress", 0, text, "", "FILE",
                  "the progress file (default: one in the salvage directory beside contexts.json)"},
+                {"restore", 0, boolean, "false", "",
+                 "skip the schema and key checks, as for the records' own topic"},
                 {"skip-refused", 0, boolean, "false", "",
                  "continue after a record that the broker refuses"},
                 {"retry-for", 0, duration, "30s", "DURATION",

@@ -76,7 +76,13 @@ class Attempts {
         cat("the broker refused the record at ", report_.wal ? "sequence " : "offset ",
             first.number, ": ", error.text());
     if (!session_.args.flag("skip-refused")) {
-      return stop(bits::kProblems, cat(what, ". Remove the cause, or add --skip-refused"));
+      return stop(
+          bits::kProblems,
+          cat(what, ". Remove the cause, or add --skip-refused. ",
+              report_.restores
+                  ? "A record without a required key, or against the schema, is restored only "
+                    "for an admin or the topic's owner, by a server from 0.14.0 on"
+                  : "With --restore, the schema and the need for keys are not checked"));
     }
     say(what);
     ++report_.refused;
@@ -184,7 +190,7 @@ Task<void> confirm_topic(Session& session, std::string id, SalvageReport& report
 }
 
 Task<void> produce_records(Session& session, salvage::Outbox& outbox, SalvageReport& report) {
-  client::SalvageOptions options;
+  client::SalvageOptions options{.restore = report.restores};
   if (session.args.given("partition")) {
     options.partition = PartitionId(static_cast<std::uint32_t>(session.args.integer("partition")));
   }

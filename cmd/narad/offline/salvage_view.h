@@ -44,6 +44,7 @@ struct SalvageReport {
   bool produce = false;
   std::string destination;      // the file, or the topic
   bool may_have_window = true;  // false if the topic is known not to deduplicate
+  bool restores = false;        // the broker is asked not to check the records
   std::string progress_file;
   salvage::Tally tally;
   std::vector<salvage::Gap> gaps;  // the first kGapsMax

@@ -71,6 +71,21 @@ TEST(Login, NoOrWrongCredentials_Are401AndRevealNoUserNames) {
   EXPECT_EQ(f.get("/v1/topics").status, 200);
 }
 
+TEST(Restore, ProducerWhoDoesNotOwnTheTopic_IsStillChecked) {
+  Secured f;
+  for (const char* user : {"owner", "producer"}) f.add(user, {{GrantAction::produce, {"orders"}}});
+  f.as("admin");
+  f.topic("orders", R"(,"schema":{"type":"object"})");
+  f.edit_owner("orders", "owner");
+  f.headers["Content-Type"] = "application/x-ndjson";
+  const auto status_of = [&](const std::string& user) {
+    f.as(user);
+    return f.post("/v1/topics/orders/produce:batch?restore=true", R"({"value":1})").status;
+  };
+  EXPECT_EQ(status_of("producer"), 400);
+  EXPECT_EQ(status_of("owner"), 202);
+}
+
 TEST(Login, UnknownPathsAndMethods_Need401First) {
   Secured f;
   EXPECT_EQ(f.get("/nothing").status, 401);

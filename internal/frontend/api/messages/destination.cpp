@@ -116,6 +116,7 @@ Result<void> check_delay(const Context& context, const Destination& to, const Ba
                          "raise retention_ms"));
   };
   NARAD_TRY(check(to.row->topic));
+  if (to.restores) return ok();
   const metastore::ViewPtr view = context.broker.view();
   for (const std::string& name : to.row->topic.children) {
     if (const metastore::TopicRow* child = view->topics.find(name)) {
@@ -137,7 +138,7 @@ Result<void> check_ordering_rules(const Destination& to, const BatchRecord& reco
         "a topic with a deduplication window chooses the partition itself, so that a repeat meets "
         "its original: leave out partition");
   }
-  if (ordering.ordered && record.key.empty())
+  if (ordering.ordered && record.key.empty() && !to.restores)
     return bad_input("an ordered topic keeps the order within each key: give the message a key");
   return ok();
 }

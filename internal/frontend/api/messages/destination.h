@@ -14,9 +14,12 @@ struct Destination {
   // Whether all members support KeyRule::exact. An older owner refuses to commit a message without
   // a key, and an older node gives consumers U+FFFD for the bytes of a key that are not UTF-8.
   bool exact_keys = false;
-  bool stores_ids = false;        // and headers and delays
-  bool long_delays = false;       // beyond kShortDelayMax
-  bool may_be_fair = false;       // the cluster has the feature level of fair topics
+  bool stores_ids = false;   // and headers and delays
+  bool long_delays = false;  // beyond kShortDelayMax
+  bool may_be_fair = false;  // the cluster has the feature level of fair topics
+  // The topic has held the records before. Fan-out and dead letters bypass the checks of a produce,
+  // so its schema, its need for keys and the retention of its children do not apply.
+  bool restores = false;
   std::uint32_t keyless_run = 1;  // this many messages without a key go to one partition in a row
 
   const Ordering& ordering() const { return row->topic.ordering; }

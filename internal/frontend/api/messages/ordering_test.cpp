@@ -147,6 +147,22 @@ TEST(ProduceOnce, SalvagedIdInATopicWithoutAWindow_IsIgnored) {
   EXPECT_EQ(decode_attributes(f.broker.produced.at(0)->attributes).deduplication_id, "");
 }
 
+TEST(Restore, KeyAndSchema_AreSkippedOnlyOnRequest) {
+  OrderingFixture f;
+  f.topic("objects", R"(,"schema":{"type":"object"})");
+  f.headers["Content-Type"] = "application/x-ndjson";
+  for (const char* topic : {"ordered", "objects"}) {
+    const auto status = [&](std::string_view query) {
+      return f.produce(cat(topic, "/produce:batch", query), R"({"key_base64":"","value":1})")
+          .status;
+    };
+    EXPECT_EQ(status(""), 400);
+    EXPECT_EQ(status("?restore=perhaps"), 400);
+    EXPECT_EQ(status("?restore=true"), 202);
+    EXPECT_EQ(f.broker.produced.back()->key, "");
+  }
+}
+
 TEST(ProduceOnce, Failure_HasACodeAndAsksForARepeat) {
   OrderingFixture f;
   f.broker.refuse_produce = Error(Errc::unknown_outcome, "maybe");

@@ -9,6 +9,7 @@
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "internal/messages/formats/salvaged.h"
+#include "internal/security/rights.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 #include "pkg/reasons/reasons.h"
@@ -120,6 +121,7 @@ struct BatchHead {
   BatchFormat format = BatchFormat::json;
   KeyRule key_rule = KeyRule::exact;
   std::optional<std::uint64_t> partition;  // for all records
+  bool restore = false;
 };
 
 Result<Records> parse_batch(const BatchHead& head, std::string_view body) {
@@ -145,7 +147,7 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
   std::size_t count = 0;
   while (count < records->size() && in_range)
     in_range = check_for_topic(context, to, (*records)[count++]);
-  if (to.row->schema() != nullptr) {
+  if (to.row->schema() != nullptr && !to.restores) {
     NARAD_CO_TRY(const auto invalid,
                  co_await check_schema(context, to, std::span(*records).first(count), records));
     if (invalid) co_return about(invalid->index, invalid->error);
@@ -192,6 +194,8 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
   }
   auto to = find_destination(context, std::string(request.match.param("topic")));
   if (!to) co_return fail(log, "produce", to.error());
+  to.value().restores =
+      head.restore && security::may_manage(call_of(request).caller, &to.value().row->topic);
   const InFlightLimit::Permit permit(context.produces, request, records->size());
   if (!permit.granted()) co_return context.produces.refusal();
   const auto valid = co_await check_records(context, to.value(), head, records);
@@ -315,6 +319,8 @@ Task<http::Response> produce(Context& context, http::Request request) {
 Task<http::Response> produce_batch(Context& context, http::Request request) {
   const auto partition = parse_batch_query(http::Query(request.query()));
   if (!partition) co_return fail(context.env.log, "produce", partition.error());
+  const auto restore = parse_switch(http::Query(request.query()), "restore");
+  if (!restore) co_return fail(context.env.log, "produce", restore.error());
   const std::string type = media_type(request.headers.get("Content-Type").value_or(""));
   const bool binary = type == "application/vnd.narad.batch";
   if (!binary && type != "application/x-ndjson") {
@@ -322,7 +328,7 @@ Task<http::Response> produce_batch(Context& context, http::Request request) {
         415, "Content-Type must be application/vnd.narad.batch or application/x-ndjson");
   }
   const BatchHead head{binary ? BatchFormat::binary : BatchFormat::ndjson,
-                       key_rule_of(context, request), partition.value()};
+                       key_rule_of(context, request), partition.value(), restore.value()};
   co_return co_await accept_batch(context, request, head);
 }
 
