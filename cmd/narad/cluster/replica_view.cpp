@@ -38,8 +38,9 @@ std::string promotion_consequences(const Fields& f) {
   }
   if (const std::vector<std::string> unchecked = f.texts("unchecked"); !unchecked.empty()) {
     out += cat("The logs on ", joined(unchecked), " could not be checked. Any message that ",
-               "they have from offset ", end, " on is given up, and its offset is used again.\n"
- "If one of those nodes still has its disk, start it instead.\n");
+               "they have from offset ", end,
+               " on is given up, and its offset is used again.\n"
+               "If one of those nodes still has its disk, start it instead.\n");
   } else if (lost == 0) {
     out += "No committed message is given up.\n";
   }

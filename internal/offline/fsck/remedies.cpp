@@ -44,7 +44,8 @@ void refer_to_replicas(Report& report) {
       return;
     finding.remedy =
         "check the disk, and start the node: the running cluster restores this replica from the "
-        "others. Do not edit its files, and stop no other node until narad cluster verify finds no difference";
+        "others. Do not edit its files, and stop no other node until narad cluster verify finds no "
+        "difference";
   });
 }
 

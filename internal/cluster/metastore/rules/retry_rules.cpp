@@ -74,7 +74,8 @@ Result<void> check_settings(const Topic& t) {
   if (backoff.max_ms != 0 &&
       (backoff.max_ms < backoff.first_ms || backoff.max_ms > kRedeliveryBackoffMillisMax)) {
     return bad_input(cat("redelivery_backoff_max_ms must be between redelivery_backoff_ms (",
-                         backoff.first_ms, ") and ", kRedeliveryBackoffMillisMax, ", or 0, but is ", backoff.max_ms, "; set both"));
+                         backoff.first_ms, ") and ", kRedeliveryBackoffMillisMax, ", or 0, but is ",
+                         backoff.max_ms, "; set both"));
   }
   if (backoff.first_ms == 0 && backoff != Backoff()) {
     return bad_input("a multiplier or a maximum of the backoff needs a redelivery_backoff_ms");

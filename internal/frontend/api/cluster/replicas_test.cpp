@@ -219,7 +219,8 @@ TEST(PromotionVerdict, SilentReplicaOutOfSync_IsNamedOnlyIfAMemberIsUnchecked) {
   row.in_sync = {{"b", ""}};
   EXPECT_THAT(operations::judge_promotion(row, {{{"c", log_until(5, 2)}}, ""}, "").unchecked,
               ElementsAre("b", "a"));
-  EXPECT_EQ(operations::judge_promotion(row, {{{"b", log_until(5, 2)}}, ""}, "").unchecked.size(), 0U);
+  EXPECT_EQ(operations::judge_promotion(row, {{{"b", log_until(5, 2)}}, ""}, "").unchecked.size(),
+            0U);
 }
 
 TEST(PromotionVerdict, AfterAQuorumRecovery_EvenARunningOwnerIsPromoted) {
