@@ -119,7 +119,12 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
   add_leases(follower, call);
   core_.complete_call(follower, call, *view, own_log(), kCallContentBytesMax, began);
   if (!call.throttled) activity_.notify_all();
-  const auto on_progress = [this, follower] {
+  const auto on_progress = [this, follower, &replica] {
+    // A node with a stalled disk answers other calls, which says nothing about this one.
+    const metastore::ViewPtr now = context_.metastore.view();
+    const metastore::Member* member = now->members.find(replica.node);
+    const std::string_view fault = member != nullptr ? member->fault_of(replica.disk) : "";
+    if (fault == disk_fault::kFailing || fault == disk_fault::kNodeFailing) return;
     core_.on_call_progress(follower, context_.env.clock.mono());
   };
   NARAD_CO_TRY(
