@@ -23,6 +23,7 @@
 #include "internal/messages/broker/possible_duplicates.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/broker/revoker.h"
+#include "internal/messages/broker/space_gauge.h"
 #include "internal/messages/dispatch/target.h"
 #include "internal/messages/ingress/ingress.h"
 #include "internal/messages/interface/broker.h"
@@ -57,7 +58,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
     // Makes the cluster ready for a tiered topic, or says why it cannot have one. May be empty.
     std::function<Task<Result<void>>()> prepare_tiering = {};
     PossibleDuplicates::Observer on_duplicates = {};
-    // Called when the WAL has refused a message of the topic. It succeeds if it has freed space on
+    // Called when a message of the topic has been refused. It succeeds if it has freed space on
     // a full disk. Otherwise it returns the refusal, with advice if it has any. May be empty.
     std::function<Task<Result<void>>(std::string topic, Error refusal)> make_room = {};
   };
@@ -200,6 +201,8 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   void set_lease_ends(const ConsumeRequest& request, UnixMillis began, Messages& found) const;
   // Frees space if the WAL lacks it, and then tries again.
   Task<Result<void>> produce_again(std::vector<MessagePtr> messages, Error refusal);
+  // Fails with unavailable if the first disk has no room for that many bytes, even after freeing.
+  Task<Result<void>> find_room(std::string topic, std::uint64_t bytes);
   Task<Result<void>> prepare_for(std::int64_t local_retention_ms);
   // Fails with unavailable if every partition that the request may read is unavailable.
   Result<void> check_available(const ConsumeRequest& request, Unavailable& unavailable) const;
@@ -258,6 +261,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   Lessors lessors_;
   std::set<std::string> slow_owners_;  // whose next consume call gets the long deadline
   AnswerSizes answer_sizes_;
+  SpaceGauge space_;
   bool waits_ended_ = false;
   PerTopic<OwnerTurns> turns_;
   std::multiset<std::string> overdue_;  // the owners of calls that ask_briefly() has given up on

@@ -5,6 +5,7 @@
 
 #include "internal/messages/broker/broker.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/env/blocking.h"
 #include "pkg/reasons/reasons.h"
 
 namespace narad::broker {
@@ -12,6 +13,8 @@ namespace {
 
 // Long enough for a failover, or for the freeze of a move.
 constexpr Nanos kSendPatience = std::chrono::seconds(5);
+constexpr Nanos kMeasurePatience = std::chrono::seconds(1);
+constexpr Nanos kMeasureAgainAfter = std::chrono::milliseconds(100);
 constexpr std::size_t kPartRecordsMax = 4096;
 constexpr std::size_t kPartBytesMax = 4U << 20U;
 
@@ -20,10 +23,28 @@ bool is_final(const Error& error) {
          error.code() == Errc::too_large;
 }
 
+struct SpaceMeasurement {
+  explicit SpaceMeasurement(Env& env) : ended(env) {}
+  std::optional<DiskSpace> space;
+  Event ended;
+};
+
+Task<void> measure_space(Env& env, std::string directory, std::shared_ptr<SpaceMeasurement> out) {
+  auto job = [&fs = env.fs, directory = std::move(directory)] { return fs.space(directory); };
+  const Result<DiskSpace> space = co_await blocking(env, "send: disk space", std::move(job));
+  if (space) out->space = space.value();
+  out->ended.notify_all();
+}
+
 }  // namespace
 
 Task<Result<std::vector<Placement>>> Broker::send(std::vector<MessagePtr> messages) {
   NARAD_CO_TRY(const Drain::Admitted admitted, admit());
+  std::uint64_t bytes = 0;
+  for (const MessagePtr& message : messages) bytes += message->bytes();
+  if (!messages.empty() && !space_.admit(bytes, env_.clock.mono())) {
+    NARAD_CO_TRY(co_await find_room(messages.front()->topic, bytes));
+  }
   std::map<PartitionId, std::vector<std::size_t>> by_partition;
   for (std::size_t i = 0; i < messages.size(); ++i)
     by_partition[messages[i]->partition].push_back(i);
@@ -42,6 +63,30 @@ Task<Result<std::vector<Placement>>> Broker::send(std::vector<MessagePtr> messag
     NARAD_CO_TRY(result->value());
   }
   co_return places;
+}
+
+Task<Result<void>> Broker::find_room(std::string topic, std::uint64_t bytes) {
+  const std::string directory = partitions_.data().ingress_path();
+  for (const Deadline until = Deadline::after(env_, kSendPatience);;) {
+    // A job cannot be cancelled, and a stalled disk must not hold the request.
+    const auto measured = std::make_shared<SpaceMeasurement>(env_);
+    tasks_.spawn("measure disk space", measure_space(env_, directory, measured));
+    if (!measured->space) (void)co_await measured->ended.wait_for(kMeasurePatience);
+    // The messages may not need this disk, and other checks notice if it fails.
+    if (!measured->space) co_return ok();
+    const auto [total, available] = std::pair(measured->space->total, measured->space->available);
+    if (space_.admit(bytes, env_.clock.mono(), {total, available})) co_return ok();
+    const Error refusal(
+        Errc::unavailable,
+        cat("the disk of ", directory, " is nearly full: ", format_bytes(available), " left of ",
+            format_bytes(total), ", and the last ", kKeptFreePercent, " % are kept free"));
+    if (!make_room_ || until.passed(env_)) co_return refusal;
+    auto making = make_room_(topic, refusal);
+    const auto made = co_await with_timeout(env_, until.left(env_), std::move(making));
+    if (!made) co_return refusal;
+    NARAD_CO_TRY(*made);
+    co_await sleep_for(env_, kMeasureAgainAfter);
+  }
 }
 
 // The parts go one after another, which keeps their order.
