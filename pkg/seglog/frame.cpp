@@ -8,6 +8,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
+#include "pkg/seglog/full_disk.h"
 
 namespace narad::seglog {
 namespace {
@@ -83,6 +84,17 @@ void encode_header(const FrameHeader& header, LogId seed, std::span<std::byte> o
   store_le(to + kSequenceAt, header.last_sequence.value());
   store_le(to + kPayloadChecksumAt, header.payload_checksum);
   store_le(to + kChecksumAt, xxh3_low(ByteView(to, kHeaderBytes), seed.value()));
+}
+
+bool are_control_frames(ByteView bytes) {
+  while (bytes.size() >= kHeaderBytes && load_le<std::uint32_t>(bytes.data()) == kFrameMagic &&
+         (load_le<std::uint16_t>(bytes.data() + kFlagsAt) & kFlagControl) != 0) {
+    const std::uint64_t size =
+        kHeaderBytes + std::uint64_t{load_le<std::uint32_t>(bytes.data() + kStoredAt)};
+    if (size >= bytes.size()) return size == bytes.size();
+    bytes = bytes.subspan(size);
+  }
+  return false;
 }
 
 HeaderCheck decode_header(ByteView bytes, LogId seed) {

@@ -1,6 +1,7 @@
 #include "pkg/seglog/replica.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <functional>
 
 #include "pkg/base/assert.h"
@@ -8,6 +9,7 @@
 #include "pkg/seglog/copied_file.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/fresh_copy.h"
+#include "pkg/seglog/full_disk.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/log.h"
 #include "pkg/seglog/names.h"
@@ -174,6 +176,40 @@ Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at) 
   return file->datasync();
 }
 
+Result<void> withdraw_tail(FileSystem& fs, const std::string& directory, SegmentedLog& log,
+                           Position at) {
+  const LogViewPtr view = log.view();
+  if (log.committed() != at.offset || at >= view->end() || view->markers->empty() ||
+      view->markers->back().at >= at)
+    return Error(Errc::conflict, cat(directory, " has no tail to withdraw at ", at.offset));
+  // This succeeds only if all bytes of the log are known to be synced.
+  NARAD_TRY(log.close());
+  const std::string hwm_path = join_path(directory, kHwmName);
+  NARAD_TRY(const Bytes stored, read_file(fs, hwm_path, 1u << 20));
+  const HwmState state = decode_hwm_file(stored);
+  if (!state.value) return Error(Errc::unavailable, cat(hwm_path, " cannot be read"));
+  const std::string last = file_of(directory, at.segment, kSegmentSuffix);
+  NARAD_TRY(const FileStat before, fs.stat(last));
+
+  NARAD_TRY(std::vector<std::string> names, fs.list(directory));
+  std::ranges::reverse(names);  // newest first, so that a crash leaves no gap
+  for (const std::string& name : names) {
+    const auto base = parse_log_file_name(name, kSegmentSuffix);
+    if (!base || *base <= at.segment) continue;
+    NARAD_TRY(remove_sum(fs, directory, *base));
+    // Proof: the caller's, that these records were never committed.
+    NARAD_TRY(fs.remove(join_path(directory, name)));
+    NARAD_TRY(fs.sync_dir(directory));
+  }
+  NARAD_TRY(remove_sum(fs, directory, at.segment));
+  NARAD_TRY(auto file, fs.open(last, OpenMode::read_write));
+  NARAD_TRY(file->truncate(at.byte));  // Proof: the same.
+  backdate(fs, last, before.mtime);
+  NARAD_TRY(file->sync());
+  const HwmValue closed{at.offset, view->log, true};
+  return replace_file(fs, hwm_path, encode_hwm_file(state.sequence + 1, closed));
+}
+
 // ---- the members of SegmentedLog that only replicas use ----------------------------------------
 
 Result<void> SegmentedLog::check_writable() const {
@@ -216,6 +252,17 @@ Result<void> SegmentedLog::append_chunk(const Chunk& chunk) {
     frames.push_back(item);
     return ok();
   }));
+  // A new segment may draw on the node's reserve, which is not for records. Its control frame alone
+  // seals the previous segment, so that this can be freed.
+  if (starts_segment && !chunk.damaged && chunk.end > from.offset) {
+    if (const auto space = fs_.space(directory_);
+        space && space.value().available < chunk.bytes.size()) {
+      const ByteView control = ByteView(chunk.bytes).first(frames.front().bytes);
+      NARAD_TRY(append_chunk(
+          {from, from.offset, false, Bytes(control.begin(), control.end()), chunk.modified}));
+      return Error::system(ENOSPC, cat("append to ", path(from.segment, kSegmentSuffix)));
+    }
+  }
   if (clean_on_disk_) {
     NARAD_TRY(write_hwm(false));
   }

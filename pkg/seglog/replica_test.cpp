@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/seglog/full_disk.h"
 #include "pkg/seglog/sums.h"
 #include "pkg/seglog/test_log.h"
 
@@ -170,6 +171,25 @@ TEST_F(ReplicatedLog, Cut_RollsBackOriginsAndMarkersAndKeepsTheBytes) {
   EXPECT_EQ(owner.log->view()->markers->size(), 1u);
   EXPECT_FALSE(owner.log->origins().known(OriginId(2), Sequence(1)));
   EXPECT_EQ(size_of(owner.files()) + size_of(owner.files(kCutSuffix)), before);
+}
+
+TEST_F(ReplicatedLog, Withdrawal_TakesOnlyWhatIsUncommittedAndLeavesACleanLog) {
+  const Position before = owner.log->view()->end();
+  store_committed(before.offset);
+  ASSERT_TRUE(testing::append(*owner.log, testing::recs(3, 1, 3)));
+  const Position committed = owner.log->view()->end();
+  store_committed(committed.offset);
+  ASSERT_TRUE(testing::append(*owner.log, testing::recs(4, 1, 3)));
+  ASSERT_TRUE(owner.log->seal());
+  ASSERT_TRUE(testing::append(*owner.log, testing::recs(4, 4, 6)));
+  const Result<void> refused = withdraw_tail(*owner.fs, testing::kDir, *owner.log, before);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code(), Errc::conflict);
+  ASSERT_TRUE(withdraw_tail(*owner.fs, testing::kDir, *owner.log, committed));
+  ASSERT_TRUE(owner.open());
+  EXPECT_TRUE(owner.log->open_report().clean);
+  EXPECT_EQ(owner.log->view()->end(), committed);
+  EXPECT_FALSE(owner.log->origins().known(OriginId(4), Sequence(1)));
 }
 
 TEST_F(ReplicatedLog, DamageAboveTheWatermark_IsCutAlthoughASyncHeadFollows) {

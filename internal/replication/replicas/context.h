@@ -155,6 +155,8 @@ class Context {
   Stats stats;
   // The closed partitions whose hand-over is being proposed. `changed` is notified of a removal.
   std::multiset<TopicPartition> given_away;
+  // The partitions whose owner has withdrawn a tail. Their next epoch begins with a seal.
+  std::set<TopicPartition> to_seal;
   // Called by hand_over() before its proposal.
   std::function<void(const TopicPartition&, Incarnation)> handing_over = [](const TopicPartition&,
                                                                             Incarnation) {};

@@ -5,6 +5,7 @@
 
 #include "internal/core/model/data_missing.h"
 #include "internal/core/model/disk_space.h"
+#include "internal/core/model/feature_level.h"
 #include "internal/replication/replicas/follower_expiry.h"
 #include "internal/replication/replicas/replica_files.h"
 #include "internal/storage/delivery/journal/lease_journal.h"
@@ -412,7 +413,14 @@ Task<Result<void>> Followers::take_records(const std::string& caller, AppendCall
   if (appended) co_return ok();
   if (!pin->log->closed()) context_.note_write_failure(call.to.id);
   if (*must_reopen) co_await context_.partitions.close_vanished(pin.shared());
-  co_return appended;
+  // Only the rest of the call can lead to free space. The answer's end shows that the records are
+  // missing. An owner of an earlier release would send them again without a pause.
+  const ReplicaState own = state_now(*pin.shared());
+  const bool goes_on = is_disk_full(appended.error()) && !*must_reopen && !pin->log->latched() &&
+                       own.last_epoch == call.to.epoch && own.end.offset >= call.committed &&
+                       context_.metastore.view()->feature_level >= kFreeingFeatureLevel;
+  if (!goes_on) co_return appended;
+  co_return ok();
 }
 
 Task<Result<HeldLeases>> Followers::take_leases(const std::string& caller, AppendCall& call,

@@ -93,7 +93,8 @@ class Followers {
                                                   const AppendCall& call);
   Task<Result<void>> cut(const std::string& caller, const ReplicaRef& ref, seglog::Position at);
   Task<Result<void>> replace(const std::string& caller, const AppendCall& call, OldFiles old);
-  // Appends the call's chunk, which continues the log.
+  // Appends the call's chunk, which continues the log. On a full disk, it succeeds without the
+  // chunk if the log has the epoch's marker and every committed record.
   Task<Result<void>> take_records(const std::string& caller, AppendCall& call,
                                   const storage::Pin& pin);
   Task<Result<HeldLeases>> take_leases(const std::string& caller, AppendCall& call,

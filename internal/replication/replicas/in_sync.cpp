@@ -1,6 +1,7 @@
 #include "internal/replication/replicas/in_sync.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "pkg/base/text.h"
 
@@ -55,6 +56,17 @@ std::vector<PartitionReplica> InSync::wanted(const Assignment& row, Offset commi
       members.push_back(follower.replica);
     }
   }
+  // A full follower can take the place of a member that stores nothing at all.
+  const auto stores_state = [&](const PartitionReplica& member) {
+    const FollowerProgress* follower = find(member);
+    return follower != nullptr ? !follower->failing || follower->full : member == row.owner();
+  };
+  for (const FollowerProgress& follower : followers_) {
+    if (follower.stores_only_state(committed) && follower.leases >= leases_required_ &&
+        !row.is_in_sync(follower.replica) &&
+        std::cmp_less(std::ranges::count_if(members, stores_state), min_in_sync_))
+      members.push_back(follower.replica);
+  }
   const auto drop = [&](const PartitionReplica& member) {
     if (members.size() > min_in_sync_) std::erase(members, member);
   };
@@ -62,10 +74,14 @@ std::vector<PartitionReplica> InSync::wanted(const Assignment& row, Offset commi
     if (std::ranges::find(row.replicas, member) == row.replicas.end()) drop(member);
   }
   for (const FollowerProgress& follower : followers_) {
+    if (follower.stores_only_state(committed)) continue;
     // A member that is behind the high watermark has lost records.
     if (follower.failing || (follower.confirmed && *follower.confirmed < committed)) {
       drop(follower.replica);
     }
+  }
+  for (const FollowerProgress& follower : followers_) {
+    if (follower.stores_only_state(committed)) drop(follower.replica);
   }
   // The leader would add it to an unused partition again, whose first use would then start over.
   for (const FollowerProgress& follower : followers_) {
@@ -101,6 +117,14 @@ std::vector<PartitionReplica> InSync::blockers(const Assignment& row, Offset com
     return follower != nullptr ? !follower->failing : member == row.owner();
   });
   return members;
+}
+
+bool InSync::store_only_state(const std::vector<PartitionReplica>& replicas,
+                              Offset committed) const {
+  return std::ranges::all_of(replicas, [&](const PartitionReplica& replica) {
+    const FollowerProgress* follower = find(replica);
+    return follower != nullptr && follower->stores_only_state(committed);
+  });
 }
 
 std::string nodes_of(const std::vector<PartitionReplica>& replicas) {

@@ -25,6 +25,11 @@ struct FollowerProgress {
   // Its call is taking long to arrive, while another follower is ahead. It is dropped if
   // min_in_sync allows that, but commits are never refused because of it.
   bool slow = false;
+  // It is failing only because it has no space for records. It has the epoch's marker, and still
+  // stores leases and consumer state.
+  bool full = false;
+
+  bool stores_only_state(Offset committed) const { return full && confirmed >= committed; }
 };
 
 class InSync {
@@ -56,6 +61,8 @@ class InSync {
 
   // Returns the members that commits need, that cannot confirm, and that cannot be dropped.
   std::vector<PartitionReplica> blockers(const Assignment& row, Offset committed) const;
+  // Whether each of these replicas is a follower that stores only state.
+  bool store_only_state(const std::vector<PartitionReplica>& replicas, Offset committed) const;
 
  private:
   const FollowerProgress* find(const PartitionReplica& replica) const;

@@ -54,6 +54,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
 
 Task<void> Owner::stop() {
   if (std::exchange(stopped_, true)) co_return;
+  core_.refuse(core_.refusal());  // for leases and purges too
   refuse_commits(
       Error(refusal_code(), cat("partition ", to_string(id_), " is closing on this node")));
   progress_.notify_all();
@@ -62,6 +63,10 @@ Task<void> Owner::stop() {
   log_->observe_writes(nullptr);
   leases_.observe(nullptr);
   if (has_led_) context_.note_complete(id_, own_state());
+  if (const std::optional<seglog::Position> tail = core_.stuck_tail()) {
+    core_.end_epoch(context_.env.clock.mono());  // the tail's offsets will be used again
+    co_return co_await withdraw(*tail);
+  }
   // Followers may have a write that this node has not synced. If that fails, its numbers must not
   // be used again in this epoch.
   const bool all_synced = !log_->writing_since() && !leases_.unsynced_entry();
@@ -92,7 +97,7 @@ bool Owner::busy() const { return changing_disks_ || core_.busy(own_log()); }
 Task<Result<void>> Owner::wait_until_shared() {
   while (!stopped_ && core_.refusal().empty() && !log_->accepts_commits())
     co_await progress_.wait();
-  if (log_->accepts_commits()) co_return ok();
+  if (log_->accepts_commits() || core_.refuses_only_records()) co_return ok();
   co_return Error(Errc::unavailable, cat("partition ", to_string(id_), " takes no commits: ",
                                          stopped_ ? "it is closing" : core_.refusal()));
 }
@@ -157,9 +162,11 @@ Task<Result<bool>> Owner::begin_epoch(Row row) {
   };
   if (const auto marked = co_await log_->with_log("replica marker", std::move(append)); !marked) {
     if (*must_reopen) reopen_();
-    write_failed(marked.error());
+    fail_epoch(marked.error());
     co_return marked.error();
   }
+  // After a failure, the next write or seal tries again.
+  if (context_.to_seal.erase(id_) > 0) (void)co_await log_->seal();
   ++context_.stats.epochs_begun;
   const Row now = current();
   co_return now && now->owner_epoch == number;
@@ -309,6 +316,12 @@ void Owner::end_round_if_committed() {
 }
 
 void Owner::write_failed(const Error& why) {
+  const bool was_sent = own_log().syncing_end.has_value();
+  if (is_disk_full(why) && !log_->latched() && !was_sent) return go_on_without_space(why);
+  fail_epoch(why);
+}
+
+void Owner::fail_epoch(const Error& why) {
   recent_.clear();
   context_.note_write_failure(id_);
   core_.on_write_failed(why);
@@ -317,21 +330,23 @@ void Owner::write_failed(const Error& why) {
   decide_.notify_all();
 }
 
-void Owner::refuse(std::string why) {
-  if (stopped_ || why == core_.refusal()) return;
+void Owner::refuse(std::string why, bool only_records) {
+  if (stopped_ || (why == core_.refusal() && only_records == core_.refuses_only_records())) return;
   if (core_.refusal().empty() && current()) {
     // Operator: New messages are rerouted, or wait in the ingress WAL. Start the node in `why`, or
     // check its disk and network.
     NARAD_LOG_WARN(context_.env.log, "commits to a replicated partition wait",
                    {"partition", to_string(id_)}, {"why", why});
   }
-  core_.refuse(std::move(why));
+  core_.refuse(std::move(why), only_records);
   refuse_commits(Error(refusal_code(),
                        cat("partition ", to_string(id_), " takes no commits: ", core_.refusal())));
+  if (only_records) leases_.accept();
   progress_.notify_all();
 }
 
 void Owner::hold_commits() {
+  if (core_.refuses_only_records()) refuse(core_.refusal());
   if (!core_.refusal().empty()) return;
   log_->hold_commits();
   leases_.hold();
@@ -360,7 +375,7 @@ void Owner::update() {
   end_round_if_committed();
   if (todo.began_waiting) activity_.notify_all();
   if (todo.proposes) decide_.notify_all();
-  if (!todo.refusal.empty()) refuse(std::move(todo.refusal));
+  if (!todo.refusal.empty()) refuse(std::move(todo.refusal), todo.only_records);
   if (todo.accept) {
     if (!core_.refusal().empty()) {
       NARAD_LOG_INFO(context_.env.log, "a replicated partition takes commits again",
@@ -402,6 +417,9 @@ bool Owner::check_delays(Nanos awake_since) {
                ? "its in-sync replicas have not confirmed in time"
                : "its in-sync set cannot be confirmed or changed without a metastore leader");
   }
+  if (core_.must_withdraw(now) && context_.metastore.caught_up() &&
+      !std::exchange(withdrawing_, true))
+    tasks_.spawn("replica owner: withdraw", close_to_withdraw());
   return log_->busy() || writing_since || core_.has_delays();
 }
 

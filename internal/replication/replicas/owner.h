@@ -6,7 +6,7 @@
 //
 // owner.cpp has the epochs and the proposals, owner_sending.cpp the calls to the followers,
 // owner_consumers.cpp the consumer state, owner_leases.cpp the journal of leases,
-// owner_hand_over.cpp the planned change of owner, and
+// owner_hand_over.cpp the planned change of owner, owner_space.cpp its answers to full disks, and
 // owner_move.cpp its part in a move.
 #include <deque>
 #include <memory>
@@ -70,7 +70,7 @@ class Owner final : public storage::ReplicaRole,
   void write_failed(const Error& why) override;
   void leases_writing() override;
   void leases_written() override;
-  void leases_failed(const Error& why) override { write_failed(why); }
+  void leases_failed(const Error& why) override { fail_epoch(why); }
 
   // Returns an empty row once this ownership has ended.
   Row current() const;
@@ -87,7 +87,8 @@ class Owner final : public storage::ReplicaRole,
   // Applies what has become known: commits records, and lets new ones in or not.
   void update();
   void end_round_if_committed();
-  void refuse(std::string why);
+  void fail_epoch(const Error& why);
+  void refuse(std::string why, bool only_records = false);
   // These apply to the log, and to the journal of leases.
   void hold_commits();
   void refuse_commits(const Error& why);
@@ -97,6 +98,13 @@ class Owner final : public storage::ReplicaRole,
   Task<void> watch();
   bool check_delays(Nanos awake_since);
   Task<void> resign_while_hung();
+
+  // Keeps the epoch after a write has found no space, and looks for a successor.
+  void go_on_without_space(const Error& why);
+  Task<void> resign_while_full(std::string why);
+  Task<void> close_to_withdraw();
+  // Removes OwnerCore::stuck_tail() from the log, which is closed afterwards. REQUIRES: stopped_.
+  Task<void> withdraw(seglog::Position from);
 
   Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
   // Lets consumers settle their leases, and then holds commits, until resume_serving().
@@ -162,6 +170,8 @@ class Owner final : public storage::ReplicaRole,
   RaftIndex seen_version_{0};
   bool has_led_ = false;  // since the partition was opened, so its log is complete
   bool resigning_ = false;
+  bool seeking_space_ = false;  // resign_while_full() is running
+  bool withdrawing_ = false;
   bool changing_disks_ = false;
   std::unique_ptr<MoveProgress> move_;  // null until the partition first moves
   bool stopped_ = false;

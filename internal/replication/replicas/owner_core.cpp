@@ -9,6 +9,8 @@
 namespace narad::replication {
 namespace {
 
+constexpr Nanos kFullFollowerRest = std::chrono::seconds(1);
+
 bool is_overdue(const std::optional<Nanos>& since, Nanos limit, Nanos now, Nanos awake_since) {
   return since && now - std::max(*since, awake_since) > limit;
 }
@@ -35,6 +37,7 @@ bool OwnerCore::may_drop_silent(Nanos asked_at, Nanos now) {
 void OwnerCore::begin_epoch(const Assignment& row, std::uint32_t min_in_sync) {
   Epoch& epoch = epoch_.emplace(Epoch{row.owner_epoch, InSync(row, min_in_sync)});
   epoch.links.resize(epoch.in_sync.followers().size());
+  stuck_.reset();
 }
 
 void OwnerCore::end_epoch(Nanos now) {
@@ -83,12 +86,46 @@ OwnerCore::Update OwnerCore::update(const Assignment& row, std::uint32_t min_in_
   const Offset committed = todo.commit.value_or(log.committed);
   todo.proposes = in_sync.proposal(row, committed).has_value();
   if (const auto blockers = in_sync.blockers(row, committed); !blockers.empty()) {
+    const bool full = in_sync.store_only_state(blockers, committed);
     todo.refusal = cat("min_in_sync is ", min_in_sync, ", and the replica on ", nodes_of(blockers),
-                       " is not available");
+                       full ? " has a full disk" : " is not available");
+    todo.only_records = full && confirmed && handing_ != Handing::flushing && !current().fenced;
   } else if (handing_ != Handing::flushing && !current().fenced) {
     todo.accept = all_confirmed && !log.accepts_commits;
   }
+  const auto tail = todo.only_records ? end_of_full_members(row, committed) : std::nullopt;
+  if (!tail) stuck_.reset();
+  if (tail && (!stuck_ || stuck_->from != *tail)) stuck_ = StuckTail{*tail, now};
   return todo;
+}
+
+void OwnerCore::refuse(std::string why, bool only_records) {
+  refusal_ = std::move(why);
+  only_records_ = only_records;
+}
+
+// ---- a tail that no in-sync follower has space for ---------------------------------------------
+
+// A member with a part of the tail would be ahead after the withdrawal, and would take over.
+std::optional<seglog::Position> OwnerCore::end_of_full_members(const Assignment& row,
+                                                               Offset committed) const {
+  if (current().in_sync.admission_pending(row)) return std::nullopt;
+  std::optional<seglog::Position> end;
+  for (std::size_t i = 0; i < followers(); ++i) {
+    if (!row.is_in_sync(follower(i).replica)) continue;
+    if (!follower(i).full || follower(i).confirmed != committed || (end && end != end_of(i)))
+      return std::nullopt;
+    end = end_of(i);
+  }
+  return end;
+}
+
+std::optional<seglog::Position> OwnerCore::stuck_tail() const {
+  return stuck_ && !failure_ ? std::optional(stuck_->from) : std::nullopt;
+}
+
+bool OwnerCore::must_withdraw(Nanos now) const {
+  return only_records_ && stuck_ && stuck_->shares_segment() && now - stuck_->since > 2 * silence_;
 }
 
 // ---- the in-sync set ---------------------------------------------------------------------------
@@ -123,11 +160,12 @@ std::optional<std::vector<PartitionReplica>> OwnerCore::next_proposal(const Assi
 
 OwnerCore::News OwnerCore::news_for(std::size_t i, const OwnLog& log) const {
   const Link& link = current().links[i];
-  if (link.call_due || link.end != log.sent_end() || !link.has_offered || lacks_consumers(link) ||
-      owes_storage(link) || follower(i).leases < log.sent_leases())
+  const bool full = follower(i).stores_only_state(log.committed);
+  if (link.call_due || (link.end != log.sent_end() && !full) || !link.has_offered ||
+      lacks_consumers(link) || owes_storage(link) || follower(i).leases < log.sent_leases())
     return News::urgent;
   if (link.committed == log.committed)
-    return link.stored < link.consumers ? News::storage : News::none;
+    return link.stored < link.consumers || full ? News::storage : News::none;
   return handing_ == Handing::flushing ? News::urgent : News::watermark;
 }
 
@@ -140,9 +178,10 @@ void OwnerCore::call_all() {
   }
 }
 
-bool OwnerCore::begin_call(std::size_t i, const OwnLog& log) {
+bool OwnerCore::begin_call(std::size_t i, const OwnLog& log, Nanos now) {
   Link& link = current().links[i];
   link.call_due = false;
+  if (follower(i).stores_only_state(log.committed) && now < link.rests_until) return false;
   return link.needs_new_log || (link.end && *link.end != log.sent_end());
 }
 
@@ -194,7 +233,9 @@ void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::Log
                consumers_version_,
                call.committed,
                view.end(),
-               lease_bytes > 0 && call.leases->after == 0};
+               lease_bytes > 0 && call.leases->after == 0,
+               call.chunk.has_value(),
+               now};
   if (!call.throttled) link.called_at = now;
 }
 
@@ -229,6 +270,8 @@ Result<void> OwnerCore::on_answer(std::size_t i, const ReplicaState& state, cons
   progress.confirmed = state.matched ? state.end.offset : Offset(0);
   // A follower whose writes fail still answers, so it must show that it can write again.
   progress.failing = state.failing && !wrote && state.end < sent.own_end;
+  progress.full = progress.failing && progress.has_marker && (sent.has_chunk || progress.full);
+  if (sent.has_chunk) link.rests_until = sent.at + kFullFollowerRest;
   // With every committed record it is admitted, so its next call must not be a throttled one:
   // commits would wait for that, and see no progress.
   const bool caught_up = progress.has_marker && (progress.joining || state.end >= sent.own_end ||
@@ -254,7 +297,7 @@ void OwnerCore::on_call_failed(std::size_t i) {
   current().links[i] = {};
   FollowerProgress& progress = current().in_sync.followers()[i];
   progress.failing = true;
-  progress.joining = false;
+  progress.joining = progress.full = false;
 }
 
 // ---- the consumer state ------------------------------------------------------------------------
@@ -319,6 +362,7 @@ bool OwnerCore::has_delays() const {
   for (std::size_t i = 0; i < followers(); ++i) {
     if (!follower(i).failing && current().links[i].called_at) return true;
   }
+  if (only_records_) return stuck_ && stuck_->shares_segment();
   return refusal_.empty() && waiting_since_.has_value();
 }
 
@@ -357,6 +401,7 @@ void OwnerCore::check_invariants() const {
     NARAD_ASSERT(link.stored <= link.consumers && link.consumers <= consumers_version_);
     NARAD_ASSERT(!link.needs_new_log || !link.end, "only a log that is of use has an end");
     NARAD_ASSERT(!follower(i).joining || follower(i).has_marker);
+    NARAD_ASSERT(!follower(i).full || (follower(i).failing && follower(i).has_marker));
   }
 }
 

@@ -76,6 +76,7 @@ class OwnerCore {
   struct Update {
     std::optional<Offset> commit = {};  // the new high watermark
     std::string refusal = {};           // if it is not empty, pass it to refuse()
+    bool only_records = false;          // that refusal does not apply to leases and purges
     bool accept = false;                // let new commits in again, and call on_accepting()
     bool proposes = false;              // next_proposal() has one
     bool began_waiting = false;         // commits_overdue() has something to time
@@ -83,10 +84,21 @@ class OwnerCore {
   };
   // Applies what has become known.
   Update update(const Assignment& row, std::uint32_t min_in_sync, const OwnLog& log, Nanos now);
-  void refuse(std::string why) { refusal_ = std::move(why); }
-  void on_accepting() { refusal_.clear(); }
+  void refuse(std::string why, bool only_records = false);
+  void on_accepting() { refuse({}); }
   // Returns why commits are refused, or an empty string.
   const std::string& refusal() const { return refusal_; }
+  // Whether that is only for lack of space on followers. The high watermark is then current, and
+  // leases and consumer state are committed as usual.
+  bool refuses_only_records() const { return only_records_; }
+
+  // ---- A tail that no in-sync follower has space for
+
+  // Returns where it begins. This owner has written it in its last epoch, and has not committed it.
+  std::optional<seglog::Position> stuck_tail() const;
+  // Whether it has lasted long enough to withdraw it, because it keeps committed records of its
+  // segment from being freed.
+  bool must_withdraw(Nanos now) const;
 
   // ---- The in-sync set. These two require leads(row).
 
@@ -105,7 +117,7 @@ class OwnerCore {
 
   enum class News : std::uint8_t {
     none,
-    storage,    // only the question whether it has stored the consumer state by now
+    storage,    // only the question whether it has stored the consumer state, or has space, by now
     watermark,  // only a new high watermark, which may wait for bytes to travel with
     urgent,
   };
@@ -113,7 +125,7 @@ class OwnerCore {
   // Makes a call to every follower due, even without news, and compares the consumer state again.
   void call_all();
   // Starts a call. Returns whether it carries bytes of the log, which then begin at send_from().
-  bool begin_call(std::size_t i, const OwnLog& log);
+  bool begin_call(std::size_t i, const OwnLog& log, Nanos now);
   // Whether such bytes are throttled, because no commit waits for the follower.
   bool catches_up(std::size_t i, const Assignment& row) const;
   seglog::Position send_from(std::size_t i, const seglog::LogView& view) const;
@@ -158,7 +170,7 @@ class OwnerCore {
   // Marks the followers whose calls are overdue as failing or slow. Returns true if there were any.
   bool fail_overdue_calls(Nanos now, Nanos awake_since);
   bool commits_overdue(Nanos now, Nanos awake_since) const;
-  // Whether one of those two can become true without another event.
+  // Whether one of those two, or must_withdraw(), can become true without another event.
   bool has_delays() const;
 
   // ---- Hand-overs
@@ -187,6 +199,8 @@ class OwnerCore {
     Offset committed{0};
     seglog::Position own_end = {};  // where the owner's log ended when the call was prepared
     bool all_leases = false;        // the call carried the whole journal of leases
+    bool has_chunk = false;
+    Nanos at{0};
   };
   // The calls to one follower.
   struct Link {
@@ -200,6 +214,7 @@ class OwnerCore {
     bool has_offered = false;             // its own consumer state
     std::optional<Nanos> called_at = {};  // while a call that is not throttled is in flight
     Nanos progress_at{0};                 // when a call was last known to be on its way
+    Nanos rests_until{0};                 // a full follower is sent no bytes of the log before it
     Sent sent = {};
 
     bool starts_anew(const seglog::LogView& view) const {
@@ -215,6 +230,16 @@ class OwnerCore {
     std::uint64_t leases = 1;  // an entry of the journal of leases that includes all committed ones
   };
 
+  struct StuckTail {
+    seglog::Position from;
+    Nanos since{0};
+
+    bool shares_segment() const { return from.offset > from.segment; }
+  };
+
+  // Returns the end that the logs of all in-sync followers have, if they are all full.
+  std::optional<seglog::Position> end_of_full_members(const Assignment& row,
+                                                      Offset committed) const;
   Epoch& current();
   const Epoch& current() const;
   bool lacks_consumers(const Link& link) const {
@@ -230,6 +255,8 @@ class OwnerCore {
   std::optional<Epoch> epoch_;
   std::optional<Error> failure_;
   std::string refusal_;
+  bool only_records_ = false;
+  std::optional<StuckTail> stuck_;
   std::optional<Nanos> waiting_since_;  // for the epoch to begin, or the high watermark to advance
   std::optional<Nanos> silent_since_;   // since when comparisons have found silent members
   Handing handing_ = Handing::no;

@@ -39,7 +39,7 @@ class SteppedOwner : public ::testing::Test {
     const OwnerCore::Update todo = core.update(row, 2, log, now);
     core.check_invariants();
     log.committed = todo.commit.value_or(log.committed);
-    if (!todo.refusal.empty()) core.refuse(todo.refusal);
+    if (!todo.refusal.empty()) core.refuse(todo.refusal, todo.only_records);
     if (todo.accept) core.on_accepting();
     log.accepts_commits = todo.accept || (log.accepts_commits && core.refusal().empty());
   }
@@ -51,7 +51,7 @@ class SteppedOwner : public ::testing::Test {
   }
   AppendCall call(std::size_t i, std::size_t content_bytes_max = 100) {
     AppendCall out;
-    if (core.begin_call(i, log)) {
+    if (core.begin_call(i, log, now)) {
       out.chunk = seglog::Chunk{core.send_from(i, view), view.hwm, false, {}};
       out.throttled = core.catches_up(i, row);
     }
@@ -81,6 +81,18 @@ class SteppedOwner : public ::testing::Test {
     now += 2s;
     core.on_call_progress(kB, now);
     EXPECT_TRUE(core.fail_overdue_calls(now, 0s));
+  }
+  // The follower has no space for the bytes after `end`, and takes the rest of the call.
+  void refuse_chunk(std::size_t i, std::uint64_t end) {
+    EXPECT_TRUE(call(i).chunk);
+    ReplicaState state = holding(end);
+    state.failing = true;
+    EXPECT_TRUE(answer(i, state));
+  }
+  void let_followers_fill_up() {
+    confirm_all(2);
+    write_up_to(5);
+    for (const std::size_t i : {kB, kC}) refuse_chunk(i, 2);
   }
   void apply_in_sync(std::vector<PartitionReplica> members) {
     row.in_sync = std::move(members);
@@ -177,6 +189,37 @@ TEST_F(SteppedOwner, TooFewWorkingReplicas_RefuseCommitsUntilOneAnswers) {
   EXPECT_EQ(core.next_proposal(row, log.committed), std::nullopt);
   confirm(kB, 2);
   EXPECT_TRUE(log.accepts_commits);
+}
+
+TEST_F(SteppedOwner, FullFollowers_StopOnlyRecordsAndAreSentThemOnceASecond) {
+  let_followers_fill_up();
+  EXPECT_EQ(core.refusal(), "min_in_sync is 2, and the replica on c has a full disk");
+  EXPECT_TRUE(core.refuses_only_records());
+  EXPECT_EQ(core.news_for(kC, log), OwnerCore::News::storage);
+  core.set_consumers("acks");
+  const AppendCall next = call(kC);
+  EXPECT_TRUE(!next.chunk && next.consumers == "acks");
+  now += 1s;
+  EXPECT_TRUE(call(kC).chunk);
+}
+
+TEST_F(SteppedOwner, FullFollower_TakesThePlaceOfOneThatFails) {
+  let_followers_fill_up();
+  apply_in_sync({on("a"), on("c")});
+  core.on_call_failed(kC);
+  EXPECT_EQ(core.next_proposal(row, log.committed), (std::vector{on("a"), on("b")}));
+}
+
+TEST_F(SteppedOwner, StuckTail_IsWithdrawnOnlyWhileNoMemberHasAPartOfIt) {
+  let_followers_fill_up();
+  EXPECT_EQ(core.stuck_tail(), at(2));
+  EXPECT_FALSE(core.must_withdraw(now + 2s));
+  now += 3s;
+  EXPECT_TRUE(core.must_withdraw(now));
+  confirm(kB, 3);
+  refuse_chunk(kB, 3);
+  EXPECT_TRUE(core.refuses_only_records());
+  EXPECT_EQ(core.stuck_tail(), std::nullopt);
 }
 
 TEST_F(SteppedOwner, FollowerDroppedByTheLeader_MustAnswerBeforeItIsAdmittedAgain) {

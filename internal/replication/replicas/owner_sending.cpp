@@ -96,7 +96,7 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
 
   AppendCall call;
   call.to = {id_, incarnation_, replica.disk};
-  const bool has_bytes = core_.begin_call(follower, own_log());
+  const bool has_bytes = core_.begin_call(follower, own_log(), context_.env.clock.mono());
   call.throttled = has_bytes && core_.catches_up(follower, *row);
   const bool is_added = is_adding(*row, replica.node);
   row = {};  // the wait for a turn can be long

@@ -1,12 +1,14 @@
 #include "internal/storage/datadir/disk_reserve.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <set>
 #include <utility>
 
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/datadir/work_directories.h"
 #include "pkg/base/text.h"
+#include "pkg/seglog/full_disk.h"
 #include "pkg/seglog/names.h"
 
 namespace narad::datadir {
@@ -47,7 +49,7 @@ auto DiskReserve::with_reserve(const std::string& path, F call) -> decltype(call
   }
 }
 
-class DiskReserve::ReservedFile final : public File {
+class DiskReserve::ReservedFile : public File {
  public:
   ReservedFile(DiskReserve& reserve, std::string path, std::unique_ptr<File> file)
       : reserve_(reserve), path_(std::move(path)), file_(std::move(file)) {}
@@ -79,16 +81,42 @@ class DiskReserve::ReservedFile final : public File {
   }
   void drop_cache() override { file_->drop_cache(); }
 
- private:
+ protected:
   DiskReserve& reserve_;
   const std::string path_;
   const std::unique_ptr<File> file_;
+};
+
+// Without a marker no epoch begins, and a replicated partition can then free nothing.
+class DiskReserve::SegmentFile final : public ReservedFile {
+ public:
+  using ReservedFile::ReservedFile;
+
+  Result<std::size_t> pwrite(ByteView bytes, std::uint64_t offset) override {
+    if (!seglog::are_control_frames(bytes)) {
+      NARAD_TRY(reserve_.check_room_for_records(path_, bytes.size()));
+      return file_->pwrite(bytes, offset);
+    }
+    // The rest of a short write would not be recognised.
+    NARAD_TRY(reserve_.with_reserve(path_, [&] { return write_all(*file_, bytes, offset); }));
+    return bytes.size();
+  }
+  Result<std::size_t> pwritev(std::span<const ByteView> parts, std::uint64_t offset) override {
+    return file_->pwritev(parts, offset);
+  }
+  Result<void> truncate(std::uint64_t size) override { return file_->truncate(size); }
+  Result<void> allocate(std::uint64_t size) override { return file_->allocate(size); }
 };
 
 DiskReserve::DiskReserve(FileSystem& inner, std::vector<std::string> disks, std::uint64_t bytes)
     : inner_(inner), disks_(std::move(disks)), bytes_(bytes) {}
 
 Result<std::unique_ptr<File>> DiskReserve::open(const std::string& path, OpenMode mode) {
+  if (mode == OpenMode::read_write && path.ends_with(seglog::kSegmentSuffix) &&
+      !holds_messages(parent_path(path))) {
+    NARAD_TRY(auto file, inner_.open(path, mode));
+    return std::unique_ptr<File>(std::make_unique<SegmentFile>(*this, path, std::move(file)));
+  }
   if (mode == OpenMode::read || holds_messages(path)) return inner_.open(path, mode);
   NARAD_TRY(auto file, with_reserve(path, [&] { return inner_.open(path, mode); }));
   return std::unique_ptr<File>(std::make_unique<ReservedFile>(*this, path, std::move(file)));
@@ -103,7 +131,20 @@ Result<void> DiskReserve::mkdir(const std::string& path) {
   return with_reserve(path, [&] { return inner_.mkdir(path); });
 }
 
+std::uint64_t DiskReserve::piece_bytes(const DiskSpace& space) const {
+  return std::min(bytes_, space.total / kShareOfVolume) / kPieces;
+}
+
+// Records would otherwise take the rest of each piece, until the reserve is used up.
+Result<void> DiskReserve::check_room_for_records(const std::string& path, std::uint64_t bytes) {
+  if (!in_use_) return ok();
+  const auto space = inner_.space(parent_path(path));
+  if (!space || space.value().available >= bytes + 2 * piece_bytes(space.value())) return ok();
+  return Error::system(ENOSPC, cat("write ", path));
+}
+
 bool DiskReserve::release_for(const std::string& path) {
+  in_use_ = true;
   const auto full = inner_.stat(parent_path(path));
   if (!full) return false;
   for (const std::string& disk : disks_) {
@@ -141,6 +182,7 @@ DiskReserve::Level DiskReserve::refill(const std::vector<std::string>& disks) {
       }
     }
   }
+  in_use_ = sum.held < sum.wanted;
   return sum;
 }
 
@@ -157,7 +199,7 @@ Result<std::uint64_t> DiskReserve::held(const std::string& disk) {
 
 Result<DiskReserve::Level> DiskReserve::refill_directory(const std::string& directory) {
   NARAD_TRY(DiskSpace space, inner_.space(parent_path(directory)));
-  const std::uint64_t piece = std::min(bytes_, space.total / kShareOfVolume) / kPieces;
+  const std::uint64_t piece = piece_bytes(space);
   Level level{0, piece * kPieces};
   NARAD_TRY(const bool there, exists(inner_, directory));
   if (!there && (piece == 0 || space.available <= level.wanted)) return level;

@@ -5,7 +5,10 @@
 // The reserve is a directory of allocated files on each volume. DiskReserve wraps the node's file
 // system: when a write fails with ENOSPC it deletes one of those files and tries again at once, so
 // that another program has no time to take the space. Message data (WAL and log segments, staged
-// copies) never draws on the reserve. Thread-safe, like every FileSystem. Calls block.
+// copies) never draws on the reserve, and segments leave its released files' space to other writes.
+// The markers of a replicated log are no message data. Thread-safe, like every FileSystem. Calls
+// block.
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -52,6 +55,10 @@ class DiskReserve final : public FileSystem {
 
  private:
   class ReservedFile;
+  class SegmentFile;
+  std::uint64_t piece_bytes(const DiskSpace& space) const;
+  // Fails with ENOSPC if records of that size could take space that the reserve has released.
+  Result<void> check_room_for_records(const std::string& path, std::uint64_t bytes);
   // Repeats `call` while it fails with a full disk and part of the reserve can be released.
   template <class F>
   auto with_reserve(const std::string& path, F call) -> decltype(call());
@@ -61,6 +68,7 @@ class DiskReserve final : public FileSystem {
   FileSystem& inner_;
   const std::vector<std::string> disks_;
   const std::uint64_t bytes_;
+  std::atomic<bool> in_use_{false};  // the reserve of some volume is incomplete
 };
 
 }  // namespace narad::datadir

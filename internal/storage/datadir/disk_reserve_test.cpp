@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/seglog/control.h"
 #include "pkg/sim/solo.h"
 
 namespace narad::datadir {
@@ -37,6 +38,23 @@ TEST_F(Reserve, DiskIsFull_BookkeepingGetsAPieceAndMessageDataNone) {
   }
   EXPECT_TRUE(replace_file(reserve, "/data/state", as_bytes("x")));
   EXPECT_EQ(reserve.refill({"/data"}).held, kReserve - kReserve / 32);
+}
+
+TEST_F(Reserve, DiskIsFull_MarkerGetsAPieceAndRecordsNotItsRest) {
+  ASSERT_EQ(reserve.refill({"/data"}).held, kReserve);
+  ASSERT_TRUE(fs.open("/data/topics/0.log", OpenMode::create));
+  fill_up(fs);
+  const auto segment = reserve.open("/data/topics/0.log", OpenMode::read_write);
+  Bytes marker;
+  seglog::Control control;
+  control.log = LogId(1);
+  seglog::append_control_frame(marker, control);
+  ASSERT_TRUE(write_all(*segment.value(), marker, 0));
+  const Result<void> written = write_all(*segment.value(), as_bytes("x"), marker.size());
+  ASSERT_FALSE(written);
+  EXPECT_TRUE(is_disk_full(written.error()));
+  ASSERT_TRUE(fs.remove("/other"));
+  EXPECT_TRUE(write_all(*segment.value(), as_bytes("x"), marker.size()));
 }
 
 TEST_F(Reserve, UsedUp_WritesFailAndItReturnsWhenThereIsRoom) {

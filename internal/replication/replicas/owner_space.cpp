@@ -1,0 +1,55 @@
+// The owner's answers to full disks. Only acks can make room, so leases, purges and freeing must go
+// on while records cannot be written.
+#include <utility>
+
+#include "internal/replication/replicas/owner.h"
+#include "pkg/seglog/full_disk.h"
+
+namespace narad::replication {
+namespace {
+
+constexpr Nanos kResignWhileFullInterval = std::chrono::seconds(2);
+constexpr Nanos kFlushBeforeWithdrawal = std::chrono::milliseconds(500);
+
+}  // namespace
+
+// The write was rolled back before any follower saw it, so its offsets may be used again.
+void Owner::go_on_without_space(const Error& why) {
+  context_.note_write_failure(id_);
+  news_.notify_all();  // it may have begun a segment
+  wrote_nothing();
+  const Row row = current();
+  if (row && row->in_sync.size() > row.min_in_sync && !std::exchange(seeking_space_, true))
+    tasks_.spawn("replica owner: resign", resign_while_full(std::string(why.text())));
+}
+
+Task<void> Owner::resign_while_full(std::string why) {
+  if (const Row row = current()) (void)co_await context_.resign(id_, row, std::move(why));
+  co_await sleep_for(context_.env, kResignWhileFullInterval);
+  seeking_space_ = false;
+}
+
+// stop() does the rest.
+Task<void> Owner::close_to_withdraw() {
+  co_await yield(context_.env);  // the closing cancels this task, and the one that has spawned it
+  co_await flush(Deadline::after(context_.env, kFlushBeforeWithdrawal));
+  reopen_();
+}
+
+Task<void> Owner::withdraw(seglog::Position from) {
+  ReplicaState shorter = own_state();
+  shorter.end = from;
+  // Proof: these records follow the marker of an epoch in which only this owner commits, and it has
+  // stopped without committing them. So their senders still have them.
+  Partition::LogJob job = [&fs = context_.env.fs, directory = log_->directory(),
+                           from](seglog::SegmentedLog& log) {
+    return seglog::withdraw_tail(fs, directory, log, from);
+  };
+  if (!co_await log_->with_log("replica withdrawal", std::move(job))) co_return;
+  context_.note_complete(id_, shorter);
+  context_.to_seal.insert(id_);
+  NARAD_LOG_INFO(context_.env.log, "withdrew uncommitted records that no follower has space for",
+                 {"partition", to_string(id_)}, {"offset", from.offset});
+}
+
+}  // namespace narad::replication

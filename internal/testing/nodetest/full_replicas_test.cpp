@@ -1,0 +1,176 @@
+// A replicated partition gets out of full disks by itself. Node 2 owns it.
+#include "internal/storage/datadir/disk_reserve.h"
+#include "internal/testing/nodetest/queue_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+
+constexpr std::uint64_t kReplicaDiskBytes = 64U << 20U;
+constexpr std::size_t kLargeJobBytes = 100'000;
+constexpr const char* kTailWithdrawn =
+    "withdrew uncommitted records that no follower has space for";
+
+// A member on a DiskReserve, as `narad serve` has it.
+struct MemberWithReserve {
+  MemberWithReserve(Env& plain, Config config, NodeOptions how)
+      : reserve(plain.fs, {"/data"}, kReplicaDiskBytes / 32),
+        env(with_fs(plain, reserve)),
+        running(env, std::move(config), with_reserve(std::move(how))) {}
+  NodeOptions with_reserve(NodeOptions how) {
+    how.reserve = &reserve;
+    return how;
+  }
+  datadir::DiskReserve reserve;
+  Env env;
+  Running running;
+};
+
+class FullReplicas : public QueueTest {
+ protected:
+  void begin_with_reserves(Ordering ordering) {
+    for (int i = 1; i <= 3; ++i) {
+      c.machine(i).disk().faults.capacity_bytes = kReplicaDiskBytes;
+      c.machine(i).boot([i, how = options](Env& env) {
+        const auto whole =
+            std::make_shared<MemberWithReserve>(env, cluster_config(cat("n", i), 3), how);
+        return std::shared_ptr<void>(whole, &whole->running);
+      });
+    }
+    wait_until(
+        [&] { return c.all_ready() && c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
+    metastore::TopicSpec spec = topic_spec("orders", 1);
+    spec.ordering = ordering;
+    parent = c.on(1, c.broker(1).create_topic(spec)).value();
+    place(parent, 2);
+    replicate();
+    set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+  }
+  // Another program leaves that many bytes of the node's disk.
+  void leave_free(int node, std::uint64_t bytes) {
+    sim::SimFs& disk = c.machine(node).disk();
+    const auto file = disk.open("/other", OpenMode::create);
+    ASSERT_TRUE(file.value()->allocate(kReplicaDiskBytes - disk.used_bytes() - bytes));
+    ASSERT_TRUE(file.value()->sync() && disk.sync_dir("/"));
+  }
+  // Returns the next jobs, each with a key of its own.
+  std::vector<MessagePtr> large_jobs(int count) {
+    const UnixMillis now = c.machine(1).clock().wall_millis();
+    std::vector<MessagePtr> jobs;
+    for (; count > 0; --count, ++produced) {
+      jobs.push_back(std::make_shared<const Message>(
+          Message{parent.incarnation, parent.name, PartitionId(0), cat("k", produced), now,
+                  cat(produced, std::string(kLargeJobBytes, ' ')), job_ids_.next(now), ""}));
+    }
+    return jobs;
+  }
+  bool submit(int count) { return commit(large_jobs(count)); }
+  // Commits as a dispatcher does, so a repeat is stored once.
+  bool commit(const std::vector<MessagePtr>& jobs) {
+    CommitBatch batch{parent.incarnation, row(parent).changed_at, OriginId(77), false, {}};
+    for (const MessagePtr& job : jobs)
+      batch.records.push_back({Sequence(std::stoul(std::string(job->payload)) + 1), job});
+    auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(2));
+    return c.on(2, target.commit({parent.name, PartitionId(0)}, std::move(batch))).has_value();
+  }
+  // Commits 20 jobs, and has the owner write 5 for which its followers have no space.
+  void leave_a_tail(Ordering ordering) {
+    begin_with_reserves(ordering);
+    for (int i = 0; i < 4; ++i) ASSERT_TRUE(submit(5));
+    c.sim.run_for(2s);
+    for (const int node : {1, 3}) leave_free(node, 0);
+    tail = large_jobs(5);
+    for (int attempt = 0; attempt < 3; ++attempt) {
+      ASSERT_FALSE(commit(tail));
+      c.sim.run_for(5s);
+    }
+    ASSERT_EQ(owner_of(c, parent), 2);
+  }
+  std::set<int> finish_all() {
+    std::set<int> done;
+    for (auto jobs = take(parent); !jobs.empty(); jobs = take(parent)) {
+      for (const api::LeasedMessage& job : jobs) {
+        EXPECT_TRUE(settle(parent, job, SettleMode::ack));
+        done.insert(std::stoi(job.record.payload));
+      }
+    }
+    return done;
+  }
+
+  static constexpr Ordering kOrderedJobs{.window_ms = 60'000, .ordered = true};
+  std::vector<MessagePtr> tail;
+
+ private:
+  MessageIdSource job_ids_{3, 4};
+};
+
+TEST_F(FullReplicas, OrderedTopic_IsRefusedAtTheLastFivePercent) {
+  begin_with_reserves(kOrderedJobs);
+  leave_free(1, kReplicaDiskBytes / 20 + 10 * kLargeJobBytes);
+  Result<std::vector<Placement>> sent = std::vector<Placement>();
+  while (sent && produced < 20) sent = c.on(1, c.broker(1).send(large_jobs(1)));
+  ASSERT_FALSE(sent);
+  EXPECT_EQ(sent.error().code(), Errc::unavailable);
+  EXPECT_THAT(sent.error().text(), HasSubstr("the last 5 % are kept free"));
+  EXPECT_EQ(finish_all().size(), produced - 1);
+  c.sim.run_for(70s);
+  EXPECT_TRUE(c.on(1, c.broker(1).send(large_jobs(1))));
+}
+
+TEST_F(FullReplicas, FollowersLackSpace_OrderedTopicIsConsumedAndThenTakesMessagesAgain) {
+  leave_a_tail(kOrderedJobs);
+  EXPECT_EQ(finish_all().size(), 20U);
+  c.sim.run_for(100s);
+  EXPECT_TRUE(submit(5));
+}
+
+TEST_F(FullReplicas, FollowersLackSpace_PurgeSucceeds) {
+  leave_a_tail(kOrderedJobs);
+  const auto purged = c.on(1, queues().purge(row_of(parent), {}));
+  ASSERT_TRUE(purged) << purged.error().text();
+  EXPECT_TRUE(take(parent).empty());
+}
+
+TEST_F(FullReplicas, FollowersLackSpace_OwnerRestartsAndServes) {
+  leave_a_tail(kOrderedJobs);
+  restart(2, true);
+  c.sim.run_for(15s);
+  EXPECT_EQ(finish_all().size(), 20U);
+}
+
+TEST_F(FullReplicas, FollowersLackSpace_AcksFreeTheSegmentAndTheTailIsCommitted) {
+  leave_a_tail({});
+  EXPECT_EQ(c.machine(2).log().count(kTailWithdrawn), 1U);
+  EXPECT_EQ(finish_all().size(), 20U);
+  c.sim.run_for(30s);
+  EXPECT_TRUE(commit(tail));
+  EXPECT_EQ(finish_all(), (std::set{20, 21, 22, 23, 24}));
+  EXPECT_EQ(row(parent).in_sync.size(), 3U);
+}
+
+TEST_F(FullReplicas, TailBeginsASegment_FollowersSealAndFreeThePreviousOne) {
+  options.log.segment_bytes = 22 * kLargeJobBytes;
+  leave_a_tail({});
+  EXPECT_EQ(c.machine(2).log().count(kTailWithdrawn), 0U);
+  EXPECT_EQ(finish_all().size(), 20U);
+  c.sim.run_for(30s);
+  EXPECT_TRUE(commit(tail));
+  EXPECT_EQ(finish_all(), (std::set{20, 21, 22, 23, 24}));
+}
+
+TEST_F(FullReplicas, EveryDiskIsFull_CommitsThatFailStopNoConsumer) {
+  begin_with_reserves(kOrderedJobs);
+  ASSERT_TRUE(submit(10));
+  for (int node = 1; node <= 3; ++node) leave_free(node, 0);
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_FALSE(submit(1));
+    const auto jobs = take(parent, 1);
+    ASSERT_EQ(jobs.size(), 1U) << i;
+    ASSERT_TRUE(settle(parent, jobs.front(), SettleMode::ack));
+  }
+}
+
+}  // namespace
+}  // namespace narad::node
