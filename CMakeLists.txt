@@ -35,6 +35,10 @@ add_compile_definitions(
 # and falls back to aligned_alloc, which is slow in tcmalloc. This also lets sanitizers see every free.
 add_compile_definitions(
   BOOST_ASIO_DISABLE_AWAITABLE_FRAME_RECYCLING BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC BOOST_ASIO_DISABLE_BOOST_ALIGN)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+  # Compute as on x86-64, where all the tests run: `char` is signed, and a product is rounded before it is added.
+  add_compile_options(-fsigned-char -ffp-contract=off)
+endif()
 add_link_options(-fuse-ld=lld)
 include_directories(${CMAKE_SOURCE_DIR})
 
@@ -69,6 +73,8 @@ endif()
 
 # ---- third party ---------------------------------------------------------------------------
 find_package(Threads REQUIRED)
+# pkg-config knows what the static OpenSSL and RE2 need, which differs between their versions.
+find_package(PkgConfig REQUIRED)
 set(Boost_USE_STATIC_LIBS ON)
 find_package(Boost 1.81 REQUIRED CONFIG COMPONENTS json)
 if(NARAD_STATIC)
@@ -89,6 +95,13 @@ foreach(lib sqlite3 z zstd xxhash re2 cares crypt expat absl)
 endforeach()
 target_link_libraries(ext_sqlite3 INTERFACE m ${CMAKE_DL_LIBS} Threads::Threads)
 target_link_libraries(ext_re2 INTERFACE Threads::Threads)
+pkg_check_modules(RE2 REQUIRED re2)
+foreach(lib ${RE2_STATIC_LIBRARIES})
+  if(lib MATCHES "^absl_")
+    find_library(LIB_${lib} lib${lib}.a REQUIRED)
+    target_link_libraries(ext_re2 INTERFACE ${LIB_${lib}})
+  endif()
+endforeach()
 add_library(ext_json INTERFACE)
 if(NARAD_SANITIZE STREQUAL "asan")
   # Boost.JSON parses client input, so compile it with sanitizer and fuzzer instrumentation.
@@ -119,6 +132,7 @@ enable_testing()
 include(packaging/cmake/precompiled-headers.cmake)
 include(packaging/cmake/unity-build.cmake)
 include(packaging/cmake/directory.cmake)
+include(packaging/cmake/linked-packages.cmake)
 
 # These directories do no work for each message. Release builds optimise them for size, which takes
 # less time to compile.

@@ -11,6 +11,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS
   "systemd | systemd-standalone-sysusers | systemd-sysusers, systemd | systemd-standalone-tmpfiles | systemd-tmpfiles")
+set(NARAD_BUILD ${CPACK_NARAD_BUILD})
 include(${here}/linked-libraries.cmake)
 linked_libraries(sources)
 list(TRANSFORM sources REPLACE "^[^ ]+ [^ ]+ ([^ ]+) (.*)" "\\1 (= \\2)")

@@ -1,9 +1,11 @@
-# Sets `out` to an item for each installed package of linked-libraries.txt. An item has the package, its
+# Describes the libraries in the binary. NARAD_BUILD is the build directory.
+include("${NARAD_BUILD}/linked-packages.cmake")
+
+# Sets `out` to an item for each installed package of NARAD_LINKED_PACKAGES. An item has the package, its
 # version, its source package and that one's version, with spaces between them. It is empty without dpkg.
 function(linked_libraries out)
-  file(STRINGS "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/linked-libraries.txt" packages REGEX "^[^#]")
-  list(TRANSFORM packages REPLACE " .*" "")
-  execute_process(COMMAND dpkg-query -W -f [[${Package} ${Version} ${source:Package} ${source:Version}\n]] ${packages}
+  execute_process(COMMAND dpkg-query "--admindir=${NARAD_SYSROOT}/var/lib/dpkg" -W
+    -f [[${Package} ${Version} ${source:Package} ${source:Version}\n]] ${NARAD_LINKED_PACKAGES}
     OUTPUT_VARIABLE lines ERROR_QUIET)
   string(REGEX MATCHALL "[^ \n]+ [^ \n]+ [^ \n]+ [^ \n]+" found "${lines}")
   list(REMOVE_DUPLICATES found)

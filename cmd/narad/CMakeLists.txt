@@ -10,7 +10,7 @@ narad_directory(
   ALONE cmd_version.cpp)
 set_source_files_properties(cmd_version.cpp PROPERTIES COMPILE_DEFINITIONS NARAD_VERSION="${NARAD_VERSION}")
 add_custom_target(narad_commit_source BYPRODUCTS commit.cpp VERBATIM
-  COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/commit.cpp
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DNARAD_BUILD=${CMAKE_BINARY_DIR} -DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/commit.cpp
     -P ${CMAKE_SOURCE_DIR}/packaging/write-commit.cmake)
 add_library(narad_commit STATIC ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp)
 target_link_libraries(cmd_narad PRIVATE narad_commit)
