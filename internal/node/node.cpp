@@ -403,8 +403,10 @@ void Node::Impl::open_freeing() {
   freer = std::make_unique<freeing::Freer>(env, uses);
   relief = std::make_unique<freeing::Relief>(env, uses, *freer);
   if (plane) relief->add_route(plane->server());
-  monitor->tracker().ask_about_freeing([this](const TopicPartition& id) {
-    return backlog::BacklogTracker::Freeing{freer->held(id), freer->kept_bytes(id)};
+  monitor->tracker().ask_about_freeing([this](const TopicPartition& id, const auto& figures) {
+    const freeing::SegmentSizes sizes(figures.divided, freer->measures(id));
+    return backlog::BacklogTracker::Freeing{freer->held(id), freer->kept_bytes(id),
+                                            sizes.below(figures.first_unacked)};
   });
 }
 

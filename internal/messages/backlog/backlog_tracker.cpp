@@ -156,7 +156,8 @@ std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
 void BacklogTracker::count_bytes(const TopicPartition& id, const Topic& topic,
                                  PartitionBacklog& found) const {
   if (!freeing_ || !topic.freed_after_ms()) return;
-  Freeing freeing = freeing_(id);
+  Freeing freeing = freeing_(id, found.figures);
+  correct_division(found.figures, freeing.passed_bytes);
   found.counted_bytes =
       std::min(found.counted_bytes, found.figures.frontier_bytes + freeing.kept_bytes);
   found.held = std::move(freeing.held);

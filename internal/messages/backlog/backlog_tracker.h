@@ -59,11 +59,11 @@ class BacklogTracker {
   // What the freeing of settled messages knows about an owned partition.
   struct Freeing {
     HeldSpace held;
-    std::uint64_t kept_bytes = 0;  // below the consumer position, and yet not to be freed
+    std::uint64_t kept_bytes = 0;    // below the consumer position, and yet not to be freed
+    std::uint64_t passed_bytes = 0;  // see correct_division()
   };
-  void ask_about_freeing(std::function<Freeing(const TopicPartition&)> ask) {
-    freeing_ = std::move(ask);
-  }
+  using AskAboutFreeing = std::function<Freeing(const TopicPartition&, const BacklogFigures&)>;
+  void ask_about_freeing(AskAboutFreeing ask) { freeing_ = std::move(ask); }
 
   // Call these when a partition has been opened, and when its files have changed or vanished.
   void opened(const storage::OpenPartition& partition);
@@ -124,7 +124,7 @@ class BacklogTracker {
   Nanos clock_offset_ = env_.clock.wall() - env_.clock.boot();  // at the last refresh
   const metastore::Proposer& metastore_;
   const storage::Partitions& partitions_;
-  std::function<Freeing(const TopicPartition&)> freeing_;  // may be empty
+  AskAboutFreeing freeing_;  // may be empty
   metastore::Selection used_{[](const Topic&, const Assignment& a) { return a.used; }};
   // Only refresh() erases entries, so its iterators stay valid while it is suspended.
   std::map<TopicPartition, Entry> entries_;

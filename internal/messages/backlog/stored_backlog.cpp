@@ -9,6 +9,7 @@
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/read.h"
 
 namespace narad::backlog {
 namespace {
@@ -148,19 +149,35 @@ void count_delayed(FileSystem& fs, const std::string& directory, Incarnation top
   if (figures.delayed == figures.backlog) figures.first_due.reset();
 }
 
-}  // namespace
-
-void divide_size(BacklogFigures& figures, const seglog::LogView& view, Offset end) {
-  figures.frontier_bytes = std::min(view.bytes_from(figures.first_unacked), figures.size_bytes);
-  // A log without records has neither kind.
-  if (end <= view.oldest()) return;
-  const std::uint64_t records = end.minus(std::min(figures.first_unacked, end));
+// `records` is the number of those from `first_unacked` on.
+void estimate_finished(BacklogFigures& figures, std::uint64_t records) {
   const double unfinished = figures.backlog >= records ? 1
                                                        : static_cast<double>(figures.backlog) /
                                                              static_cast<double>(records);
   figures.finished_bytes =
       figures.size_bytes -
       static_cast<std::uint64_t>(unfinished * static_cast<double>(figures.frontier_bytes));
+}
+
+}  // namespace
+
+void divide_size(BacklogFigures& figures, const seglog::LogView& view, Offset end) {
+  figures.frontier_bytes = std::min(view.bytes_from(figures.first_unacked), figures.size_bytes);
+  // A log without records has neither kind.
+  if (end <= view.oldest()) return;
+  estimate_finished(figures, end.minus(std::min(figures.first_unacked, end)));
+  if (figures.first_unacked <= view.oldest() || figures.first_unacked >= end) return;
+  figures.divided = seglog::segment_of(view, figures.first_unacked);
+  figures.later_bytes =
+      figures.divided.base == view.active.base ? 0 : view.bytes_from(figures.divided.end);
+}
+
+void correct_division(BacklogFigures& figures, std::uint64_t passed_bytes) {
+  if (figures.divided.bytes == 0) return;
+  const std::uint64_t rest = figures.divided.bytes - std::min(figures.divided.bytes, passed_bytes);
+  figures.frontier_bytes = std::min(rest + figures.later_bytes, figures.size_bytes);
+  // From `first_unacked` on, the lag has only the backlog and acked records.
+  estimate_finished(figures, figures.lag - std::min(figures.lag, figures.dropped));
 }
 
 Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,

@@ -28,10 +28,16 @@ struct BacklogFigures {
   std::uint64_t behind_key = 0;      // 0 for a closed partition
   std::uint64_t frontier_bytes = 0;  // the part of `size_bytes` from `first_unacked` on
   std::uint64_t finished_bytes = 0;  // the part that settled messages take; an estimate
+  // The segment with records on both sides of `first_unacked`, if there is one, and the size of the
+  // later ones.
+  seglog::SegmentInfo divided = {};
+  std::uint64_t later_bytes = 0;
 };
 
-// Sets the last two figures from the others. `end` is the high watermark.
+// Sets the last four figures from the others. `end` is the high watermark.
 void divide_size(BacklogFigures& figures, const seglog::LogView& view, Offset end);
+// Corrects them with the number of bytes that `figures.divided` has below `first_unacked`.
+void correct_division(BacklogFigures& figures, std::uint64_t passed_bytes);
 
 struct StoredBacklog {
   BacklogFigures figures;

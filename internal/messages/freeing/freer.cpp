@@ -25,6 +25,9 @@ constexpr std::size_t kVisitsMax = 16;
 constexpr int kStepsOfVisitMax = 16;
 // A step frees what it has checked, so that space comes back during a long check.
 constexpr std::uint64_t kCheckedBytesOfStep = 64U << 20U;
+constexpr int kMeasuredSegmentsOfStep = 4;
+// Limit how often a segment that changes is measured again: 16 MB a second, and 64 MB for the node.
+constexpr Nanos kMeasureRestPerByte = 64ns, kNodeMeasureRestPerByte = 16ns;
 
 // A topic whose settled messages stay as long as its others has work only if space is short.
 bool needs_visits(const Topic& topic) {
@@ -209,6 +212,12 @@ std::uint64_t Freer::kept_bytes(const TopicPartition& id) const {
   return entry != nullptr ? entry->kept_bytes : 0;
 }
 
+const Measures& Freer::measures(const TopicPartition& id) const {
+  static const Measures kNone;
+  const Entry* entry = find_recent(id);
+  return entry != nullptr ? entry->measures : kNone;
+}
+
 // ---- one step ----------------------------------------------------------------------------------
 
 Terms Freer::terms_for(const Topic& topic, const Entry& entry, Offset wanted) const {
@@ -252,8 +261,14 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   if (std::exchange(entry.examined_with, examined_with) != examined_with)
     entry.examined = Offset(0);
 
-  if (std::exchange(entry.owned_by_move, row->owned_by_move) != row->owned_by_move)
+  if (std::exchange(entry.owned_by_move, row->owned_by_move) != row->owned_by_move) {
     entry.copies_end = kUnknownEnd;
+    entry.measures.clear();
+  }
+  entry.measures.erase(entry.measures.begin(), entry.measures.lower_bound(log.oldest()));
+  entry.measure_after.erase(entry.measure_after.begin(),
+                            entry.measure_after.lower_bound(log.oldest()));
+  log.measures = entry.measures;
   if (found.owned) entry.copies_end = std::min(entry.copies_end, found.owned->log->view()->hwm);
   if (row->remote.active()) {
     co_await add_objects(id, log);
@@ -261,6 +276,11 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   }
 
   Plan planned = plan_freeing(log, terms);
+  // Freeing goes first, and its end brings another visit.
+  if (planned.free_below <= log.oldest() && !planned.to_measure.empty()) {
+    const bool measured = co_await measure(std::move(planned.to_measure), found, entry);
+    if (measured) planned = plan_freeing(log, terms);
+  }
   Visit visit{id, std::move(view), topic, *row, std::move(found), std::move(planned)};
   Plan& plan = visit.plan;
   if (plan.copied <= entry.examined) plan.copied = Offset(0);
@@ -281,6 +301,29 @@ Task<void> Freer::add_objects(TopicPartition id, LogFacts& log) {
   std::erase_if(objects, [&](const auto& object) { return object.end > log.oldest(); });
   log.objects = objects.size();
   log.segments.insert(log.segments.begin(), objects.begin(), objects.end());
+}
+
+Task<bool> Freer::measure(std::vector<seglog::SegmentInfo> segments, Survey& found, Entry& entry) {
+  int count = 0;
+  for (const seglog::SegmentInfo& segment : segments) {
+    const Nanos after = entry.measure_after[segment.base];
+    if (env_.clock.mono() < after || count == kMeasuredSegmentsOfStep) {
+      entry.due = std::min(entry.due, after);
+      continue;
+    }
+    ++count;
+    const Mutex::Guard turn = co_await checking_.lock();
+    auto pieces = co_await measure_segment(env_, found, segment);
+    const Nanos now = env_.clock.mono();
+    const auto bytes = static_cast<std::int64_t>(segment.bytes);
+    measured_until_ = std::max(measured_until_, now) + bytes * kNodeMeasureRestPerByte;
+    // The estimate serves for a segment that cannot be read.
+    const Nanos rest = pieces ? bytes * kMeasureRestPerByte : kFindingsLast;
+    entry.measure_after[segment.base] = std::max(now + rest, measured_until_);
+    if (pieces) entry.measures[segment.base] = std::move(pieces).value();
+  }
+  found.log.measures = entry.measures;
+  co_return count > 0;
 }
 
 void Freer::schedule_next_visit(const Visit& visit, const Terms& terms, Entry& entry) const {

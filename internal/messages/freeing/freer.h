@@ -30,6 +30,7 @@ class Freer {
   // Return the findings of the last visit to an owned partition (Plan).
   HeldSpace held(const TopicPartition& id) const;
   std::uint64_t kept_bytes(const TopicPartition& id) const;
+  const Measures& measures(const TopicPartition& id) const;
 
  private:
   static constexpr Offset kNoFollower{UINT64_MAX};
@@ -68,6 +69,8 @@ class Freer {
     Offset checked_below{0};
     // The marks that visits have found. They stay here when an operator removes their files.
     std::set<Offset> marks = {};
+    Measures measures = {};
+    std::map<Offset, Nanos> measure_after = {};  // for each segment that has been measured
     HeldSpace held = {};
     std::uint64_t kept_bytes = 0;
     Nanos visited_at{0};
@@ -86,6 +89,8 @@ class Freer {
   Task<Result<Visit>> make_plan(const TopicPartition& id, Entry& entry, Offset wanted);
   Terms terms_for(const Topic& topic, const Entry& entry, Offset wanted) const;
   Task<void> add_objects(TopicPartition id, LogFacts& log);
+  // Measures some of the segments, and updates `found`. Returns whether it has.
+  Task<bool> measure(std::vector<seglog::SegmentInfo> segments, Survey& found, Entry& entry);
   void schedule_next_visit(const Visit& visit, const Terms& terms, Entry& entry) const;
   Task<Result<void>> replace_lost_offsets(const Visit& visit);
   // Lowers the plan's `free_below` to the end of the segments that are known to hold no unreadable
@@ -104,6 +109,7 @@ class Freer {
   Nanos earliest_{0};                                        // no entry is due before it
   std::deque<std::pair<TopicPartition, EntryPtr>> waiting_;  // all of them are busy
   std::size_t workers_ = 0;
+  Nanos measured_until_{0};  // when the measurements so far are within the node's rate
   Event visit_ended_;
   Mutex checking_;  // one segment at a time, so that commits find free threads
   TaskGroup tasks_;

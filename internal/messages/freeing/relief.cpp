@@ -170,11 +170,12 @@ Task<void> Relief::survey_replicas(metastore::ViewPtr view) {
   for (auto& [id, replica] : replicas_) {
     const bool open = uses_.partitions.find_replica(id) != nullptr;
     if (!open && env_.clock.mono() < replica.valid_until) continue;
-    const Result<Survey> found = co_await survey(env_, uses_.partitions, view, id, std::nullopt);
+    Result<Survey> found = co_await survey(env_, uses_.partitions, view, id, std::nullopt);
     replica.valid_until = env_.clock.mono() + (open ? Nanos(0) : kClosedSurveyLasts);
     replica.offers.clear();
     replica.finished_bytes = 0;
     if (!found) continue;
+    found.value().log.measures = freer_.measures(id);
     const Topic& topic = view->topics.find(id.topic)->topic;
     replica.volume = found.value().volume;
     replica.oldest = found.value().log.oldest();
@@ -308,8 +309,11 @@ Task<void> Relief::enforce_limit(metastore::TopicRowPtr topic, std::vector<Parti
   std::vector<Offer> offers;
   for (const PartitionId p : owned) {
     const TopicPartition id{name, p};
-    if (const auto found = co_await survey(env_, uses_.partitions, view, id, std::nullopt))
-      add_offers(found.value().log, terms, p.value(), offers);
+    Result<Survey> found = co_await survey(env_, uses_.partitions, view, id, std::nullopt);
+    if (!found) continue;
+    LogFacts& log = found.value().log;
+    log.measures = freer_.measures(id);
+    add_offers(log, terms, p.value(), offers);
   }
   std::uint64_t own = 0;
   for (const Offer& offer : offers) own += offer.bytes;

@@ -16,29 +16,21 @@ constexpr std::uint64_t kCarryGainPercent = 400;
 constexpr std::uint64_t kCarryGainPercentIfShort = 125;
 // WALs and mirrors leave a share of a disk free. Freeing begins as much earlier, within this.
 constexpr std::uint64_t kLeadBytesMax = std::uint64_t{2} << 30;
+// An estimate for a segment below this part of a size limit is close enough.
+constexpr std::uint64_t kMeasuredPartsOfLimit = 16;
 
 std::uint64_t records_of(const SegmentInfo& segment) { return segment.end.minus(segment.base); }
 
-std::uint64_t bytes_for(const SegmentInfo& segment, std::uint64_t records) {
-  if (records == 0) return 0;
-  return static_cast<std::uint64_t>(static_cast<double>(segment.bytes) *
-                                    static_cast<double>(records) /
-                                    static_cast<double>(records_of(segment)));
+std::uint64_t bytes_below(const SegmentInfo& segment, const LogFacts& log, Offset end) {
+  return end <= segment.base ? 0 : SegmentSizes(segment, log.measures).below(end);
 }
 
-std::uint64_t records_below(const SegmentInfo& segment, Offset end) {
-  return std::clamp(end, segment.base, segment.end).minus(segment.base);
+std::uint64_t settled_in(const SegmentInfo& segment, const LogFacts& log) {
+  return settled_records(log.acks, {segment.base, segment.end});
 }
 
-std::uint64_t settled_in(const SegmentInfo& segment, const LogFacts& log, Offset frontier) {
-  std::uint64_t settled = records_below(segment, frontier);
-  const auto& runs = log.acks.acked_ahead;
-  for (auto run = std::ranges::upper_bound(runs, segment.base, {}, &delivery::OffsetRun::end);
-       run != runs.end() && run->begin < segment.end; ++run) {
-    settled += records_below(segment, std::max(run->end, frontier)) -
-               records_below(segment, std::max(run->begin, frontier));
-  }
-  return settled;
+std::uint64_t settled_bytes_in(const SegmentInfo& segment, const LogFacts& log) {
+  return SegmentSizes(segment, log.measures).settled_below(segment.end, log.acks);
 }
 
 Offset frontier_of(const LogFacts& log) { return std::min(log.acks.frontier, log.end()); }
@@ -47,6 +39,11 @@ Offset frontier_of(const LogFacts& log) { return std::min(log.acks.frontier, log
 Offset needed_from(const LogFacts& log) {
   const Offset uncopied = log.slowest_child ? log.slowest_child->next : log.end();
   return std::min({uncopied, log.unreadable.value_or(log.end()), log.end()});
+}
+
+// Returns the offset at which a carry must stop.
+Offset carry_limit_of(const LogFacts& log) {
+  return std::min(needed_from(log), log.uncarried.value_or(log.end()));
 }
 
 bool is_in_window(const SegmentInfo& segment, const LogFacts& log, const Terms& terms) {
@@ -65,24 +62,31 @@ bool is_ripe(const LogFacts& log, const Terms& terms) {
 }
 
 // Whether nearly all of the segment lies below `end`. The rest is usually in flight.
-bool is_mostly_below(const SegmentInfo& segment, Offset end) {
-  return records_of(segment) > 0 && records_below(segment, end) * 4 >= records_of(segment) * 3;
+bool is_mostly_below(const SegmentInfo& segment, const LogFacts& log, Offset end) {
+  return records_of(segment) > 0 &&
+         bytes_below(segment, log, end) * 4 >= bytes_below(segment, log, segment.end) * 3;
 }
 
 void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan& plan) {
   const Offset frontier = frontier_of(log);
-  const Offset limit = std::min(needed_from(log), log.uncarried.value_or(log.end()));
+  const Offset limit = carry_limit_of(log);
   std::uint64_t freed = 0, written = 0;
   for (std::size_t i = first; i < log.segments.size() && frontier < limit; ++i) {
     SegmentInfo segment = log.segments[i];
     const bool active = i + 1 == log.segments.size();
-    if (active ? !is_ripe(log, terms) || !is_mostly_below(segment, limit)
-               : !is_old_enough(segment, log, terms) || segment.end > limit)
+    if (active ? !is_ripe(log, terms) : !is_old_enough(segment, log, terms) || segment.end > limit)
       break;
-    segment.bytes = bytes_for(segment, records_below(segment, limit));
+    const SegmentSizes sizes(segment, log.measures);
+    const bool known = sizes.knows_position(limit) && sizes.knows_settled(log.acks);
+    if (!known && i >= log.objects && (!active || freed + segment.bytes >= terms.gain_min))
+      plan.to_measure.push_back(segment);
+    if (active && !is_mostly_below(segment, log, limit)) break;
+    segment.bytes = sizes.below(limit);
     segment.end = std::min(segment.end, limit);
-    const std::uint64_t unsettled = records_of(segment) - settled_in(segment, log, frontier);
-    written += std::max(bytes_for(segment, unsettled), unsettled * terms.carried_bytes);
+    const std::uint64_t unsettled = records_of(segment) - settled_in(segment, log);
+    const std::uint64_t by_last_carry =
+        known || sizes.is_measured() ? 0 : unsettled * terms.carried_bytes;
+    written += std::max(segment.bytes - sizes.settled_below(limit, log.acks), by_last_carry);
     // A segment goes only after all of its copies are written.
     if (written - std::min(written, freed) > terms.room) break;
     freed += segment.bytes;
@@ -94,16 +98,28 @@ void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan
     plan.carry_below = segment.end;
     plan.seal = active;
   }
+  if (plan.carry_below > Offset(0)) plan.to_measure.clear();
+}
+
+// A size limit counts the bytes from the floor on.
+void measure_for_limit(const LogFacts& log, const Terms& terms, Plan& plan) {
+  for (std::size_t i = log.objects; i < log.segments.size(); ++i) {
+    const SegmentInfo& segment = log.segments[i];
+    if (segment.base >= frontier_of(log)) break;
+    if (segment.end <= plan.floor || segment.bytes < terms.limit / kMeasuredPartsOfLimit) continue;
+    const SegmentSizes sizes(segment, log.measures);
+    if (!sizes.knows_position(plan.floor) || !sizes.knows_position(frontier_of(log)))
+      plan.to_measure.push_back(segment);
+  }
 }
 
 HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, Offset floor) {
   HeldSpace held{.offset = floor};
-  const Offset frontier = frontier_of(log);
   for (std::size_t i = first; i < log.segments.size() && floor < log.end(); ++i) {
     if (!is_old_enough(log.segments[i], log, terms)) break;
     // The active segment would stay without the obstacle too, while it is being written.
     if (i + 1 == log.segments.size() && !is_ripe(log, terms)) break;
-    held.bytes += bytes_for(log.segments[i], settled_in(log.segments[i], log, frontier));
+    held.bytes += settled_bytes_in(log.segments[i], log);
   }
   if (held.bytes == 0) return {};
   if (log.unreadable == floor) {
@@ -120,6 +136,8 @@ HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, 
 }  // namespace
 
 Offset floor_of(const LogFacts& log) { return std::min(frontier_of(log), needed_from(log)); }
+
+std::vector<Offset> cuts_of(const LogFacts& log) { return {floor_of(log), carry_limit_of(log)}; }
 
 bool is_old_enough(const SegmentInfo& segment, const LogFacts& log, const Terms& terms) {
   return (segment.mtime <= terms.kept_after || segment.base < terms.wanted) &&
@@ -140,10 +158,11 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
     // An object makes no room on a disk, so it goes early only with a local segment.
     if (next >= log.objects || segment.mtime <= terms.kept_after) plan.free_below = segment.end;
   }
-  plan.seal =
-      active.bytes >= terms.gain_min && is_mostly_below(active, plan.floor) && is_ripe(log, terms);
+  plan.seal = active.bytes >= terms.gain_min && is_mostly_below(active, log, plan.floor) &&
+              is_ripe(log, terms);
   if (!plan.seal && terms.may_carry) plan_carry(log, terms, next, plan);
   if (plan.carry_below == Offset(0)) plan.held = find_held(log, terms, next, plan.floor);
+  measure_for_limit(log, terms, plan);
   // An object stays until the store has the copies of its messages, which a restore would lack.
   plan.awaits_upload = frontier < log.awaited_end && terms.wanted == Offset(0) &&
                        std::max(plan.free_below, plan.carry_below) > Offset(0);
@@ -156,11 +175,10 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
     const SegmentInfo& segment = log.segments[i];
     const bool in_window = is_in_window(segment, log, terms);
     const Offset from = in_window ? segment.base : plan.floor;
-    const std::uint64_t settled = i < log.objects ? 0 : records_below(segment, log.acks.frontier);
+    const std::uint64_t settled = i < log.objects ? 0 : bytes_below(segment, log, frontier);
     if (in_window && settled > 0 && !plan.in_window) plan.in_window = segment.mtime;
-    plan.kept_bytes +=
-        bytes_for(segment, settled - std::min(settled, records_below(segment, from)));
-    if (plan.waits_for || settled_in(segment, log, frontier) == 0) continue;
+    plan.kept_bytes += settled - std::min(settled, bytes_below(segment, log, from));
+    if (plan.waits_for || settled_in(segment, log) == 0) continue;
     if (&segment != &active && !is_old_enough(segment, log, terms)) {
       plan.waits_for = segment.mtime;
     } else if (&segment == &active && active.bytes >= terms.gain_min && !is_ripe(log, terms)) {
@@ -184,15 +202,15 @@ std::vector<SegmentInfo> segments_in_doubt(const LogFacts& log, delivery::Offset
 
 void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vector<Offer>& offers) {
   terms.wanted = log.end();
-  const Offset floor = floor_of(log), frontier = frontier_of(log);
+  const Offset floor = floor_of(log);
   UnixMillis written = kNoTime;
   for (const SegmentInfo& segment : log.segments) {
     if (is_in_window(segment, log, terms)) break;
     const bool active = &segment == &log.segments.back();
-    const std::uint64_t bytes = bytes_for(segment, settled_in(segment, log, frontier));
+    const std::uint64_t bytes = settled_bytes_in(segment, log);
     written = std::max(written, segment.mtime);
     if (bytes == 0 || (active && bytes < terms.gain_min)) continue;
-    const bool certain = active ? is_mostly_below(segment, floor) : segment.end <= floor;
+    const bool certain = active ? is_mostly_below(segment, log, floor) : segment.end <= floor;
     offers.push_back({replica, segment.end, written, bytes, certain});
   }
 }

@@ -9,6 +9,7 @@
 
 #include "internal/core/model/held_space.h"
 #include "internal/core/model/window_marks.h"
+#include "internal/messages/freeing/sizes.h"
 #include "internal/storage/delivery/lease_types.h"
 #include "pkg/seglog/view.h"
 
@@ -38,6 +39,7 @@ struct LogFacts {
   std::vector<LateCommit> late_commits = {};
   std::size_t objects = 0;  // so many of the first segments are only in the object store
   Offset awaited_end{0};    // the store may lack carried copies below it; or 0
+  Measures measures = {};
 
   Offset oldest() const { return segments.front().base; }
   Offset end() const { return segments.back().end; }
@@ -51,9 +53,10 @@ struct Terms {
   Offset wanted{0};                    // space is short: segments that begin below it go at any age
   bool fanout_only = false;
   bool may_carry = false;
-  std::uint64_t gain_min = 0;       // bytes that are worth a seal or a carry
-  std::uint64_t carried_bytes = 0;  // of each record of the last carry
-  std::uint64_t room = UINT64_MAX;  // by how many bytes a carry may fill the disk for a moment
+  std::uint64_t gain_min = 0;        // bytes that are worth a seal or a carry
+  std::uint64_t carried_bytes = 0;   // of each record of the last carry
+  std::uint64_t room = UINT64_MAX;   // by how many bytes a carry may fill the disk for a moment
+  std::uint64_t limit = UINT64_MAX;  // the partition's share of the topic's size limit
 };
 
 struct Plan {
@@ -69,9 +72,13 @@ struct Plan {
   std::optional<UnixMillis> waits_for = {};
   // `kept_bytes` falls once a segment of this time has left the deduplication window.
   std::optional<UnixMillis> in_window = {};
+  // The local segments whose estimated sizes may mislead this plan, or the topic's size limit.
+  std::vector<seglog::SegmentInfo> to_measure = {};
 };
 
 Offset floor_of(const LogFacts& log);
+// Returns the offsets whose positions in their segments matter to a plan.
+std::vector<Offset> cuts_of(const LogFacts& log);
 bool is_old_enough(const seglog::SegmentInfo& segment, const LogFacts& log, const Terms& terms);
 Plan plan_freeing(const LogFacts& log, const Terms& terms);
 

@@ -159,6 +159,54 @@ TEST(FreeingRules, Carry_MustFreeFourTimesWhatItWrites) {
   EXPECT_EQ(plan_freeing(all_acked_but(10, 11), large).carry_below, Offset(0));
 }
 
+TEST(FreeingRules, CarryThatTheEstimateRejects_AsksForAMeasurementAndFollowsIt) {
+  LogFacts log = acked_below(0);
+  log.segments.resize(2);
+  log.acks.acked_ahead = {{Offset(90), Offset(100)}};
+  Terms terms = kWithCarries;
+  terms.carried_bytes = 1000;
+  const Plan estimated = plan_freeing(log, terms);
+  EXPECT_EQ(estimated.carry_below, Offset(0));
+  ASSERT_EQ(estimated.to_measure.size(), 1U);
+  EXPECT_EQ(estimated.to_measure[0].base, Offset(0));
+  log.measures[Offset(0)] = {{{Offset(0), Offset(100)}, 1000, 10, 750}};
+  EXPECT_EQ(plan_freeing(log, terms).carry_below, Offset(100));
+  log.measures[Offset(0)][0].settled_bytes = 749;
+  EXPECT_EQ(plan_freeing(log, terms).carry_below, Offset(0));
+  EXPECT_TRUE(plan_freeing(log, terms).to_measure.empty());
+}
+
+TEST(FreeingRules, SegmentWithTheFloor_IsMeasuredOnlyIfItMattersToALimit) {
+  LogFacts log = acked_below(310);
+  Terms terms = kAtOnce;
+  EXPECT_TRUE(plan_freeing(log, terms).to_measure.empty());
+  terms.limit = 16'000;
+  ASSERT_EQ(plan_freeing(log, terms).to_measure.size(), 1U);
+  EXPECT_FALSE(plan_freeing(log, terms).seal);
+  log.measures[Offset(300)] = {{{Offset(300), Offset(310)}, 900, 10, 900}};
+  EXPECT_TRUE(plan_freeing(log, terms).to_measure.empty());
+  EXPECT_TRUE(plan_freeing(log, terms).seal);
+}
+
+TEST(SegmentSizes, FrameWithBothKindsOfRecords_IsDividedByTheirSizes) {
+  const seglog::SegmentInfo segment{Offset(10), Offset(20), 3000};
+  delivery::ConsumerPositions acks{Offset(11), {{Offset(13), Offset(15)}}};
+  PieceBuilder builder(segment, acks, {});
+  EXPECT_EQ(builder.end(), Offset(15));
+  ASSERT_TRUE(builder.divides({Offset(10), Offset(14)}));
+  builder.add({Offset(10), Offset(14)}, 1024, std::vector<std::uint64_t>{500, 8, 8, 508});
+  ASSERT_FALSE(builder.divides({Offset(14), Offset(15)}));
+  builder.add({Offset(14), Offset(15)}, 976, {});
+  const SegmentSizes sizes(segment, {{segment.base, builder.pieces()}});
+  EXPECT_EQ(sizes.below(Offset(11)), 500U);
+  EXPECT_EQ(sizes.below(Offset(16)), 2200U);
+  EXPECT_EQ(sizes.settled_below(segment.end, acks), 1984U);
+  EXPECT_TRUE(sizes.knows_settled(acks));
+  acks.frontier = Offset(12);
+  EXPECT_EQ(sizes.settled_below(segment.end, acks), 1992U);
+  EXPECT_FALSE(sizes.knows_settled(acks));
+}
+
 TEST(FreeingRules, CarryOnAFullDisk_TakesASmallGainButNeedsRoomForItsCopies) {
   LogFacts log = all_acked_but(0, 300);
   log.uncarried = Offset(400);

@@ -8,6 +8,8 @@
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "pkg/seglog/closed_log.h"
+#include "pkg/seglog/file_source.h"
+#include "pkg/seglog/names.h"
 #include "pkg/seglog/read.h"
 #include "pkg/seglog/retention.h"
 
@@ -84,13 +86,54 @@ Result<void> check_ages(FileSystem& fs, const std::string& directory, const Term
   return ok();
 }
 
+// Returns the uncompressed size of each record of a frame, or nothing if it is damaged.
+Result<std::vector<std::uint64_t>> record_sizes(seglog::ByteSource& source, LogId log,
+                                                const seglog::ScanItem& frame) {
+  NARAD_TRY(const ByteView bytes, source.at(frame.at, frame.bytes, true));
+  seglog::ReadRequest request;
+  request.from = frame.from;
+  std::vector<std::uint64_t> sizes;
+  const auto sink = [&sizes](Offset, UnixMillis, const seglog::RecordView& record) {
+    sizes.push_back(seglog::record_bytes(record));
+  };
+  NARAD_TRY(seglog::read_frames(bytes.first(std::min<std::size_t>(bytes.size(), frame.bytes)), log,
+                                {frame.from, frame.to}, request, sink));
+  return sizes;
+}
+
+Result<std::vector<Piece>> read_pieces(FileSystem& fs, const std::string& path,
+                                       const seglog::SegmentInfo& segment, PieceBuilder builder) {
+  NARAD_TRY(const seglog::ControlCheck control, seglog::read_control(fs, path));
+  if (control.status != seglog::HeaderStatus::good)
+    return Error(Errc::data_loss, "the segment has no valid control frame");
+  NARAD_TRY(const auto file, fs.open(path, OpenMode::read));
+  seglog::FileSource source(*file, seglog::kScanWindow, segment.bytes);
+  const LogId log = control.control.log;
+  seglog::SegmentScanner scanner(
+      source, {log, 0, segment.base, segment.bytes, segment.end, seglog::kNoOffset, path});
+  for (std::uint64_t begin = 0; scanner.expected() < builder.end();) {
+    NARAD_TRY(const bool more, scanner.next());
+    if (!more) break;
+    const seglog::ScanItem& item = scanner.item();
+    if (item.to <= item.from) continue;
+    std::vector<std::uint64_t> sizes;
+    if (item.kind == seglog::ScanItem::Kind::frame && builder.divides({item.from, item.to})) {
+      NARAD_TRY(sizes, record_sizes(source, log, item));
+    }
+    builder.add({item.from, item.to}, scanner.position() - begin, sizes);
+    begin = scanner.position();
+  }
+  return builder.pieces();
+}
+
 }  // namespace
 
 Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gain_min) {
+  Terms terms{.fanout_only = topic.fanout_only};
+  if (topic.max_size_bytes > 0)
+    terms.limit = static_cast<std::uint64_t>(topic.max_size_bytes) / topic.partitions;
   // What the partitions keep for being small must not add up to the topic's limit.
-  if (const auto limit = static_cast<std::uint64_t>(topic.max_size_bytes); limit > 0)
-    gain_min = std::min(gain_min, limit / 4 / topic.partitions + 1);
-  Terms terms{.fanout_only = topic.fanout_only, .gain_min = gain_min};
+  terms.gain_min = std::min(gain_min, terms.limit / 4 + 1);
   if (const std::optional<std::int64_t> kept_ms = topic.freed_after_ms()) {
     terms.kept_after = time_before(clock, *kept_ms);
     terms.may_carry = !topic.ordering.deduplicates() && clock.trusted();
@@ -115,6 +158,7 @@ Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore
               unmarked = owned ? owned->log->unmarked() : std::set<Offset>(),
               now = env.clock.wall_millis()]() -> Result<Survey> {
     Survey found;
+    found.directory = directory;
     found.marks = unmarked;
     NARAD_TRY(found.log, known ? Result<LogFacts>(*known) : facts_in_files(fs, directory, topic));
     found.log.acks.frontier = std::max(found.log.acks.frontier, found.log.settled_below);
@@ -130,6 +174,15 @@ Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore
   NARAD_CO_TRY(Survey found, co_await blocking(env, "freeing: survey", std::move(job)));
   found.owned = std::move(owned);
   co_return found;
+}
+
+Task<Result<std::vector<Piece>>> measure_segment(Env& env, const Survey& found,
+                                                 seglog::SegmentInfo segment) {
+  auto job = [&fs = env.fs, path = join_path(found.directory, seglog::segment_name(segment.base)),
+              segment, acks = found.log.acks, cuts = cuts_of(found.log)] {
+    return read_pieces(fs, path, segment, PieceBuilder(segment, acks, cuts));
+  };
+  co_return co_await blocking(env, "freeing: measure a segment", std::move(job));
 }
 
 namespace {

@@ -4,6 +4,8 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
+#include <vector>
 
 #include "internal/cluster/metastore/state.h"
 #include "internal/messages/freeing/rules.h"
@@ -19,6 +21,7 @@ struct Survey {
   std::set<Offset> marks;       // of unreadable records, including those that are not stored yet
   std::uint64_t volume = 0;     // FileStat::volume
   std::uint64_t available = 0;  // bytes on it
+  std::string directory;
 };
 
 // Returns what the topic's settings allow at this moment. `gain_min` is the lowest of the node's
@@ -29,6 +32,11 @@ Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gai
 // Errors: those of the file system, and unavailable if the disk cannot be used.
 Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore::ViewPtr view,
                             TopicPartition id, std::optional<Terms> deleting);
+
+// Reads the segment's frames as far as it has settled records or cuts_of(log), and returns their
+// sizes. Errors: those of the file system, and data_loss if the file has no valid beginning.
+Task<Result<std::vector<Piece>>> measure_segment(Env& env, const Survey& found,
+                                                 seglog::SegmentInfo segment);
 
 // Reads a sealed segment in several jobs, and returns its first record that cannot be read even
 // after a repair. Errors: those of the repair, and those of the file system that do not come from

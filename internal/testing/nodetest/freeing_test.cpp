@@ -630,6 +630,37 @@ TEST_F(Freeing, Reminder_HoldsNoFinishedJobsAndKeepsItsIdAndTimes) {
   EXPECT_EQ(due[0].delivery_count, 1U);
 }
 
+TEST_F(Freeing, ManySmallReminders_HoldNoLargeJobs) {
+  begin_freeing(1);
+  for (int i = 0; i < 10; ++i) {
+    padding = 0;
+    accept(parent, 5, delayed_by(24h));
+    padding = 3000;
+    produce(1);
+    ack_all();
+  }
+  c.sim.run_for(40s);
+  EXPECT_LT(bytes(1), 15'000U);
+  EXPECT_EQ(peek(parent).messages.size(), 50U);
+}
+
+TEST_F(Freeing, SmallJobsBehindALargeAckedOne_CountWithTheirOwnSizeAlsoWhenClosed) {
+  options.serve_http = true;  // only such a node reads the files of closed partitions
+  begin_freeing(1, 3'600'000);
+  padding = 6000;
+  produce(1);
+  ack_all();
+  padding = 0;
+  produce(10);
+  set(parent, &metastore::TopicPatch::max_size_bytes, 4000);
+  for (int round = 0; round < 2; ++round) {
+    const messages::TopicBacklog total = backlog();
+    EXPECT_GT(total.size_bytes, 6000U);
+    EXPECT_LT(total.size_bytes - total.freeable_bytes, 2000U);
+    restart(1, true);
+  }
+}
+
 TEST_F(Freeing, CarriedReminder_IsFoundAtItsOldOffsetAndKeepsANewDueTime) {
   begin_freeing(1);
   const MessageId moved = accept(parent, 1, delayed_by(1h))->id;

@@ -101,6 +101,8 @@ class FreeingWorld final : public LightWorld {
   const bool limited_ = plan_.option("limited", 0) != 0;
   const bool late_child_ = plan_.option("late_child", 0) != 0;  // that is "feed"
   const bool tiered_ = plan_.option("tiered", 0) != 0;          // that is "jobs"
+  // Then "jobs" has as many small reminders as large jobs.
+  const bool large_jobs_ = plan_.option("large_jobs", 0) != 0;
   objstore::sim::Bucket bucket_;
   std::optional<sim::Machine> store_;
   bool created_ = false, sends_ = true;
@@ -193,13 +195,16 @@ Task<void> FreeingWorld::send(LightNode& at, std::string topic) {
     std::chrono::milliseconds delay{0};
     if (topic == "jobs" && random_.below(30) == 0) delay = random_.below(2) == 0 ? 24h : 110s;
     if (topic == "relay" && !row_at(at, "feed") && random_.below(30) == 0) delay = 110s;
+    const bool mixed = large_jobs_ && topic == "jobs";
+    if (mixed && delay == 0s && random_.below(2) == 0) delay = 24h;
+    const std::size_t padding = !mixed ? 200 : delay == 0s ? 4'000 : 0;
     const std::size_t number = oracle().sending(topic, sim_.now() + delay);
     MessageAttributes attributes;
     if (delay > 0s) attributes.delay = {now.plus(delay.count()), delay};
     sent.push_back({number, MessageIdSource(random_.next(), number).next(now)});
     messages.push_back(std::make_shared<const Message>(Message{
         row_at(at, topic)->topic.incarnation, topic, PartitionId(0), cat('k', number % 16), now,
-        cat(number, std::string(200, ' ')), sent.back().id, encode_attributes(attributes)}));
+        cat(number, std::string(padding, ' ')), sent.back().id, encode_attributes(attributes)}));
   }
   if (topic == "fifo") {
     if (!co_await at.node.broker().send(messages)) co_return;
@@ -557,6 +562,7 @@ sim::Plan freeing_plan_of(std::uint64_t seed) {
   plan.options["limited"] = limited ? 1 : 0;
   plan.options["late_child"] = seed % 11 % 2 == 0 ? 1 : 0;
   plan.options["tiered"] = !limited && seed % 13 % 3 == 2 ? 1 : 0;
+  if (seed % 17 == 16 && !limited && plan.options["tiered"] == 0) plan.options["large_jobs"] = 1;
   plan.options["keep_acked_ms"] = limited ? 3'600'000 : seed % 3 == 0 ? 20'000 : 0;
   plan.options["delay_ms"] = 1'000 + below(8'000);
   std::vector<const char*> kinds = {"clean_restart", "short_disk"};
