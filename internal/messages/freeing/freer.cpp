@@ -240,6 +240,7 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   Terms terms = terms_for(topic, entry, wanted);
   NARAD_CO_TRY(Survey found, co_await survey(env_, uses_.partitions, view, id, terms));
   terms.room = found.available / 2;
+  terms.spare = found.spare;
   LogFacts& log = found.log;
   // A mark that is not stored is lost when the log closes, and only a check can find it again.
   for (const Offset mark : found.marks) {

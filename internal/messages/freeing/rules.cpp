@@ -18,6 +18,9 @@ constexpr std::uint64_t kCarryGainPercentIfShort = 125;
 constexpr std::uint64_t kLeadBytesMax = std::uint64_t{2} << 30;
 // An estimate for a segment below this part of a size limit is close enough.
 constexpr std::uint64_t kMeasuredPartsOfLimit = 16;
+// A deduplication window may hold this part of a size limit, or of a disk's spare bytes, in records
+// that have left it. Many partitions share the disk.
+constexpr std::uint64_t kWindowPartsOfLimit = 8, kWindowPartsOfSpare = 256;
 
 std::uint64_t records_of(const SegmentInfo& segment) { return segment.end.minus(segment.base); }
 
@@ -59,6 +62,16 @@ bool is_ripe(const LogFacts& log, const Terms& terms) {
   first_part.mtime = log.active_since;
   return is_old_enough(first_part, log, terms) &&
          (first_part.base < terms.wanted || log.active_since <= terms.sealed_until);
+}
+
+// A segment stays for a whole window after its last commit, so a seal comes too late once space is
+// short.
+bool is_too_large_for_window(const LogFacts& log, const Terms& terms) {
+  const SegmentInfo& active = log.segments.back();
+  const std::uint64_t most = std::min(terms.limit / kWindowPartsOfLimit,
+                                      std::max(terms.spare / kWindowPartsOfSpare, terms.gain_min));
+  return terms.frees && records_of(active) > 0 && active.bytes >= most &&
+         active.mtime > terms.window_after;
 }
 
 // Whether nearly all of the segment lies below `end`. The rest is usually in flight.
@@ -160,6 +173,7 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
   }
   plan.seal = active.bytes >= terms.gain_min && is_mostly_below(active, log, plan.floor) &&
               is_ripe(log, terms);
+  plan.seal = plan.seal || is_too_large_for_window(log, terms);
   if (!plan.seal && terms.may_carry) plan_carry(log, terms, next, plan);
   if (plan.carry_below == Offset(0)) plan.held = find_held(log, terms, next, plan.floor);
   measure_for_limit(log, terms, plan);
@@ -205,8 +219,13 @@ void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vect
   const Offset floor = floor_of(log);
   UnixMillis written = kNoTime;
   for (const SegmentInfo& segment : log.segments) {
-    if (is_in_window(segment, log, terms)) break;
     const bool active = &segment == &log.segments.back();
+    if (is_in_window(segment, log, terms)) {
+      // It brings nothing yet, but without a seal it may never leave the window.
+      if (active && settled_bytes_in(segment, log) >= terms.gain_min)
+        offers.push_back({.replica = replica, .end = segment.end, .written = kAnyTime});
+      break;
+    }
     const std::uint64_t bytes = settled_bytes_in(segment, log);
     written = std::max(written, segment.mtime);
     if (bytes == 0 || (active && bytes < terms.gain_min)) continue;

@@ -52,11 +52,13 @@ struct Terms {
   UnixMillis sealed_until = kAnyTime;  // an active segment that began after it is not sealed yet
   Offset wanted{0};                    // space is short: segments that begin below it go at any age
   bool fanout_only = false;
+  bool frees = false;  // by the topic's settings
   bool may_carry = false;
   std::uint64_t gain_min = 0;        // bytes that are worth a seal or a carry
   std::uint64_t carried_bytes = 0;   // of each record of the last carry
   std::uint64_t room = UINT64_MAX;   // by how many bytes a carry may fill the disk for a moment
   std::uint64_t limit = UINT64_MAX;  // the partition's share of the topic's size limit
+  std::uint64_t spare = UINT64_MAX;  // the bytes that the disk takes before it refuses messages
 };
 
 struct Plan {

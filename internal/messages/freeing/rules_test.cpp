@@ -81,6 +81,24 @@ TEST(FreeingRules, Window_HoldsItsSegmentsEvenIfSpaceIsShort) {
   EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(100));
 }
 
+TEST(FreeingRules, ActiveSegmentInAWindow_IsSealedBeforeSpaceIsShort) {
+  LogFacts log = acked_below(400);
+  Terms terms{.window_after = UnixMillis(34), .frees = true, .gain_min = 500};
+  EXPECT_FALSE(plan_freeing(log, terms).seal);
+  terms.limit = 8000;
+  EXPECT_TRUE(plan_freeing(log, terms).seal);
+  terms.limit = 8008;
+  EXPECT_FALSE(plan_freeing(log, terms).seal);
+  terms.spare = 256'000;
+  EXPECT_TRUE(plan_freeing(log, terms).seal);
+  std::vector<Offer> offers;
+  add_offers(log, terms, 0, offers);
+  ASSERT_EQ(offers.size(), 4U);
+  EXPECT_FALSE(offers.back().certain);
+  terms.window_after = kAnyTime;
+  EXPECT_FALSE(plan_freeing(log, terms).seal);
+}
+
 TEST(FreeingRules, YoungSegments_StayUnlessTheirSpaceIsWanted) {
   Terms terms{.kept_after = UnixMillis(19)};
   const Plan plan = plan_freeing(acked_below(400), terms);

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "internal/core/model/disk_space.h"
 #include "internal/storage/delivery/consumer_files.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/fanout_cursors/link_files.h"
@@ -135,6 +136,7 @@ Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gai
   // What the partitions keep for being small must not add up to the topic's limit.
   terms.gain_min = std::min(gain_min, terms.limit / 4 + 1);
   if (const std::optional<std::int64_t> kept_ms = topic.freed_after_ms()) {
+    terms.frees = true;
     terms.kept_after = time_before(clock, *kept_ms);
     terms.may_carry = !topic.ordering.deduplicates() && clock.trusted();
   }
@@ -168,7 +170,11 @@ Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore
     }
     NARAD_TRY(const FileStat stat, fs.stat(directory));
     found.volume = stat.volume;
-    if (const auto space = fs.space(directory)) found.available = space.value().available;
+    if (const auto space = fs.space(directory)) {
+      found.available = space.value().available;
+      found.spare =
+          found.available - std::min(found.available, kept_free_bytes(space.value().total));
+    }
     return found;
   };
   NARAD_CO_TRY(Survey found, co_await blocking(env, "freeing: survey", std::move(job)));

@@ -21,6 +21,7 @@ struct Survey {
   std::set<Offset> marks;       // of unreadable records, including those that are not stored yet
   std::uint64_t volume = 0;     // FileStat::volume
   std::uint64_t available = 0;  // bytes on it
+  std::uint64_t spare = UINT64_MAX;  // Terms::spare
   std::string directory;
 };
 

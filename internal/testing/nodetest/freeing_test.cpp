@@ -354,6 +354,25 @@ TEST_F(Freeing, SmallTopicWithAWindow_IsNotFullOnceTheWindowHasPassed) {
   EXPECT_LT(summary.topics.at(0).size_bytes, 500U);
 }
 
+TEST_F(Freeing, WindowThatHoldsHalfOfTheLimit_NeverFillsTheTopic) {
+  begin_freeing(1);
+  metastore::TopicSpec spec = topic_spec("fifo", 1);
+  spec.ordering = {.window_ms = 30'000, .ordered = true};
+  spec.keep_acked = 3'600'000;
+  spec.max_size_bytes = 6000;
+  const Topic fifo = c.on(1, c.broker(1).create_topic(spec)).value();
+  MessageIdSource ids(3, 4);
+  for (int n = 0; n < 30; ++n, c.sim.run_for(6s)) {
+    Message message = *message_for(fifo, PartitionId(0), std::string(400, 'x'));
+    message.id = ids.next(UnixMillis(1));
+    ASSERT_TRUE(c.on(1, c.broker(1).send({std::make_shared<const Message>(std::move(message))})));
+    for (const api::LeasedMessage& job : take(fifo))
+      ASSERT_TRUE(settle(fifo, job, SettleMode::ack));
+    const auto summary = c.on(1, c.running(1).node.backlogs().summarize({row_of(fifo)}));
+    ASSERT_LT(summary.topics.at(0).size_bytes - summary.topics.at(0).freeable_bytes, 6000U) << n;
+  }
+}
+
 TEST_F(Freeing, Window_OutlastsTheAcksAndARestart) {
   begin_freeing(1);
   metastore::TopicSpec spec = topic_spec("fifo", 1);
