@@ -248,6 +248,9 @@ class LocalBroker {
                                std::vector<Result<void>>& results);
   Task<Result<void>> settle_late(const metastore::TopicRow& row, const storage::Pin& pin,
                                  ReceiptHandle handle, SettleMode mode, Nanos visibility);
+  // Acks a message whose own record is settled or gone, if it has been carried.
+  Task<Result<void>> ack_carried(const metastore::TopicRow& row, const storage::Pin& pin,
+                                 ReceiptHandle handle, Deadline deadline);
   Task<Result<PartitionStat>> stat(TopicPartition id, metastore::TopicRowPtr row);
 
   Env& env_;

@@ -11,6 +11,7 @@ namespace {
 // A message that is due sooner could be leased while its copy is being committed.
 constexpr std::uint64_t kCarriedWaitMsMin = 60'000;
 constexpr std::uint32_t kCarriedRecordsMax = 1000;
+constexpr std::size_t kCarriedAgainMax = 10'000;
 // A due time that differs by more from the one in the record was rescheduled.
 constexpr std::int64_t kSameDueTimeMs = 1'000;
 constexpr Nanos kFindCarriedTimeMax = std::chrono::seconds(3);
@@ -176,6 +177,13 @@ Task<Result<LocalBroker::Carried>> LocalBroker::carry(TopicPartition id, Incarna
                            now.plus(static_cast<std::int64_t>(found.wait_ms)));
     originals.push_back(record.offset);
     state.in_doubt.emplace(attributes.carried->offset, record.offset);
+    // A copy that has kept its due time was never delivered, and so has no handle.
+    if (carried_from(record.attributes) &&
+        attributes.delay != decode_attributes(record.attributes).delay) {
+      state.carried_again[record.offset] = attributes.carried->offset;
+      if (state.carried_again.size() > kCarriedAgainMax)
+        state.carried_again.erase(state.carried_again.begin());
+    }
     carried.bytes += record.bytes();
     const MessageId message_id = record.id_at(incarnation, id.partition);
     batch.records.push_back(

@@ -1,5 +1,6 @@
 // The part of LocalBroker that lists, finds, changes and purges the messages of a partition.
 #include "internal/core/model/attributes.h"
+#include "internal/messages/broker/carried_copies.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/partitions/carry_state.h"
@@ -18,12 +19,6 @@ Task<Result<void>> store_acks_of(const storage::Pin& pin) {
   const auto role = pin->role;
   if (!role) co_return ok();
   co_return co_await role->share_consumers(kShareTimeout);
-}
-
-// Whether messages may have been carried, also under earlier settings.
-bool may_have_carried(const Topic& topic, const storage::Pin& pin) {
-  return !topic.ordering.deduplicates() &&
-         (topic.freed_after_ms() || pin->log->settled_below() > Offset(0));
 }
 
 Task<Result<void>> store_all_of(const storage::Pin& pin) {

@@ -3,7 +3,9 @@
 #include <map>
 #include <utility>
 
+#include "internal/core/model/attributes.h"
 #include "internal/core/model/feature_level.h"
+#include "internal/messages/broker/carried_copies.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -132,6 +134,9 @@ Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,
     result = outcome_of(statuses[k], consumers, leases[k].offset, how.mode);
     if (result || !how.late || is_already_acked(result.error())) continue;
     result = co_await settle_late(row, pin, handles[indices[k]], how.mode, visibility);
+    if (!result && result.error().code() == Errc::gone && !is_already_acked(result.error()) &&
+        how.mode == SettleMode::ack && may_have_carried(row.topic, pin))
+      result = co_await ack_carried(row, pin, handles[indices[k]], deadline);
   }
   if (!stored.is_ordered()) {
     // A crash would otherwise bring the longer lease back. That is no reason to fail.
@@ -152,6 +157,10 @@ Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, cons
                                             Nanos visibility) {
   const auto read = co_await pin->log->read(handle.offset, 1, 0);
   if (!read && read.error().code() == Errc::gone) co_return lease_lost();
+  // A running carry would leave a copy of the acked record.
+  if (pin->carry && mode == SettleMode::ack) {
+    NARAD_CO_TRY(co_await hold_offsets(row.topic, pin));
+  }
   NARAD_CO_TRY(check_settling(row, pin));
   if (!read) co_return read.error();
   // Proof for an ack without a lease: the handle was made for the record that has its offset now.
@@ -160,6 +169,38 @@ Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, cons
   const delivery::Lease lease{handle.offset, delivery::LeaseNonce(handle.nonce)};
   const delivery::SettleStatus status = pin->delivery->settle_late(mode, lease, visibility);
   co_return outcome_of(status, *pin->delivery, handle.offset, mode);
+}
+
+Task<Result<void>> LocalBroker::ack_carried(const metastore::TopicRow& row, const storage::Pin& pin,
+                                            ReceiptHandle handle, Deadline deadline) {
+  if (deadline.passed(env_))
+    co_return Error(Errc::unavailable, "the search for the message has not begun yet; try again");
+  NARAD_CO_TRY(const Mutex::Guard offsets_held, co_await hold_offsets(row.topic, pin));
+  auto read = co_await pin->log->read(handle.offset, 1, 0);
+  if (!read && read.error().code() != Errc::gone) co_return read.error();
+  std::optional<StoredRecord> record;
+  if (read && !read.value().records.empty() && is_handle_of(handle, read.value().records.front())) {
+    record = std::move(read.value().records.front());
+  } else if (!read && handle.offset < pin->log->settled_below()) {
+    NARAD_CO_TRY(record, co_await find_copy(env_, pin, handle, search_turns_, deadline));
+  }
+  if (!record) co_return lease_lost();
+  const Offset first = first_offset(record->attributes, record->offset);
+  std::vector<Offset> named{first};
+  NARAD_CO_TRY(const PeekPage same,
+               co_await find_carried(pin, record->id_at(pin->incarnation, pin->id.partition),
+                                     std::move(named)));
+  NARAD_CO_TRY(check_settling(row, pin));
+  Result<void> result = lease_lost();
+  for (const PeekedRecord& found : same.records) {
+    // Proof: the record has the id and the first offset of the one that the handle was made for.
+    if (first_offset(found.record.attributes, found.record.offset) != first) continue;
+    const delivery::Lease lease{found.record.offset, delivery::LeaseNonce(handle.nonce)};
+    if (pin->delivery->settle_late(SettleMode::ack, lease, Nanos(0)) ==
+        delivery::SettleStatus::done)
+      result = ok();
+  }
+  co_return result;
 }
 
 Task<Result<void>> LocalBroker::commit_ended_leases(TopicPartition id) {

@@ -17,6 +17,12 @@ struct CarryState {
   // The originals of copies that may be committed from `copies_from` on, by CarriedFrom::offset.
   std::multimap<Offset, Offset> in_doubt;
   Offset copies_from{0};
+
+  // For late acks: the last copy of each first offset, among the unsettled records of this range.
+  std::map<Offset, Offset> copies;
+  Offset listed_from{0}, listed_below{0};
+  // The first offsets of the last copies that were postponed and carried again. No record has this.
+  std::map<Offset, Offset> carried_again;
 };
 
 }  // namespace narad::storage

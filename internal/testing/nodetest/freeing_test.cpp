@@ -771,6 +771,72 @@ TEST_F(Freeing, ReminderThatWasDueSoon_IsCarriedOnceItIsRescheduled) {
   EXPECT_GT(files(1).oldest(), Offset(0));
 }
 
+class CarriedJob : public Freeing {
+ protected:
+  // Takes the only ready job, snoozes it, and lets it be carried and its record be freed.
+  api::LeasedMessage snooze_and_carry() {
+    const api::LeasedMessage job = take(parent).at(0);
+    EXPECT_TRUE(settle(parent, job, {SettleMode::release, 10min}));
+    finish_jobs(2);
+    c.sim.run_for(40s);
+    EXPECT_GT(files(1).oldest(), job.handle.offset);
+    return job;
+  }
+  Result<void> ack_late(const api::LeasedMessage& job) {
+    Settlement late;
+    late.late = true;
+    return settle(parent, job, late);
+  }
+};
+
+TEST_F(CarriedJob, LateAck_FinishesItAfterARestartAndOnlyWithItsOwnHandle) {
+  begin_freeing(1);
+  for (const bool has_id : {true, false}) {
+    has_id ? void(accept(parent, 1)) : void(produce(1));
+    c.sim.run_for(1s);
+    const api::LeasedMessage job = snooze_and_carry();
+    restart(1, true);
+    api::LeasedMessage other = job;
+    other.handle.nonce ^= std::uint64_t{1} << 40U;
+    EXPECT_EQ(ack_late(other).error().code(), Errc::gone);
+    EXPECT_TRUE(ack_late(job));
+    EXPECT_THAT(peek(parent).messages, IsEmpty());
+  }
+}
+
+TEST_F(CarriedJob, LateAckOfACopy_FinishesTheNextCopy) {
+  begin_freeing(1);
+  accept(parent, 1);
+  c.sim.run_for(1s);
+  snooze_and_carry();
+  c.sim.run_for(10min);
+  EXPECT_TRUE(ack_late(snooze_and_carry()));
+  EXPECT_THAT(peek(parent).messages, IsEmpty());
+}
+
+// The ack begins at every moment of a carry that a slow disk draws out.
+TEST_F(CarriedJob, LateAckThatRacesWithTheCarry_Holds) {
+  begin_freeing(1);
+  for (int step = 0; step < 24; ++step) {
+    SCOPED_TRACE(step);
+    set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+    accept(parent, 1);
+    c.sim.run_for(1s);
+    const api::LeasedMessage job = take(parent).at(0);
+    ASSERT_TRUE(settle(parent, job, {SettleMode::release, 1h}));
+    finish_jobs(2);
+    c.machine(1).blocking().latency_min = 100ms;
+    metastore::TopicPatch patch;
+    patch.keep_acked = kKeepAckedNone;
+    ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
+    c.sim.run_for(step * 150ms);
+    ASSERT_TRUE(ack_late(job));
+    c.machine(1).blocking().latency_min = 0ms;
+    c.sim.run_for(5s);
+    ASSERT_THAT(peek(parent).messages, IsEmpty());
+  }
+}
+
 TEST_F(Freeing, MessageInABackoff_IsNotCarriedAndIsNamed) {
   begin_freeing(1);
   produce(1);
