@@ -62,9 +62,16 @@ void write_retry_fields(json::Writer& w, const Topic& topic,
         "a message that always fails is delivered again at once and holds back its key until "
         "retention ends: set max_deliveries with a dead_letter_topic, or redelivery_backoff_ms";
   }
-  if (!own.empty() || !warnings.empty()) {
+  const bool frees_nothing = topic.keep_acked == kKeepAckedAsRetention && !topic.freed_after_ms();
+  if (!own.empty() || frees_nothing || !warnings.empty()) {
     w.key("warnings").begin_array();
     if (!own.empty()) w.value(own);
+    if (frees_nothing) {
+      w.value(
+          "acked messages are not freed, even if space is short, because a topic that is "
+          "tiered or keeps messages forever cannot free them by its retention: set "
+          "keep_acked_ms to a time, or turn it off");
+    }
     for (const std::string& warning : warnings) w.value(warning);
     w.end_array();
   }

@@ -29,7 +29,9 @@ TEST(KeepAcked, NewTopic_FollowsItsRetentionUnlessThatIsForeverOrTheRequestSaysO
   EXPECT_THAT(f.create("t", R"(,"retention_ms":7200000)").body,
               HasSubstr(R"("keep_acked_ms":7200000,"keep_acked_follows_retention":true)"));
   EXPECT_THAT(f.changed(R"({"retention_ms":9000000})"), HasSubstr(R"("keep_acked_ms":9000000,)"));
-  EXPECT_THAT(f.changed(R"({"retention_ms":-1})"), Not(HasSubstr("keep_acked")));
+  EXPECT_THAT(f.changed(R"({"retention_ms":-1})"),
+              AllOf(Not(HasSubstr(R"("keep_acked)")),
+                    HasSubstr(R"("warnings":["acked messages are not freed)")));
   EXPECT_EQ(f.kept("t"), kKeepAckedAsRetention);
   ASSERT_EQ(f.create("forever", R"(,"retention_ms":-1)").status, 201);
   EXPECT_EQ(f.kept("forever"), 0);
