@@ -306,12 +306,18 @@ Task<void> Relief::enforce_limit(metastore::TopicRowPtr topic, std::vector<Parti
   if (total.size_bytes <= limit || total.finished_bytes == 0) co_return;
   const metastore::ViewPtr view = uses_.metastore.view();
   const Terms terms = terms_of(topic->topic, uses_.clock, uses_.gain_min_if_short());
+  const bool is_full = total.size_bytes >= limit + total.freeable_bytes;
   std::vector<Offer> offers;
   for (const PartitionId p : owned) {
     const TopicPartition id{name, p};
     Result<Survey> found = co_await survey(env_, uses_.partitions, view, id, std::nullopt);
     if (!found) continue;
     LogFacts& log = found.value().log;
+    // A local segment takes all earlier objects with it, which are no part of the excess. That is
+    // worth it only if producers are refused, and it can end that.
+    const RemoteLog& remote = view->assignment(name, p)->remote;
+    const bool has_objects = remote.active() && remote.start < log.oldest();
+    if (has_objects && !(is_full && may_gain_by_carry(log))) continue;
     log.measures = freer_.measures(id);
     add_offers(log, terms, p.value(), offers);
   }

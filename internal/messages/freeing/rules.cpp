@@ -246,6 +246,11 @@ std::vector<Offer> choose_offers(std::vector<Offer> offers, std::uint64_t bytes)
   return offers;
 }
 
+bool may_gain_by_carry(const LogFacts& log) {
+  const Offset limit = carry_limit_of(log);
+  return settled_records(log.acks, {std::max(frontier_of(log), log.oldest()), limit}) > 0;
+}
+
 std::uint64_t shortfall(std::uint64_t total, std::uint64_t available) {
   const std::uint64_t kept = kept_free_bytes(total), lead = std::min(kept, kLeadBytesMax);
   // Freeing half a lead more leaves time until the next round.

@@ -102,6 +102,9 @@ void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vect
 // Returns the oldest offers that make up `bytes`, and uncertain ones only if the others do not.
 std::vector<Offer> choose_offers(std::vector<Offer> offers, std::uint64_t bytes);
 
+// Whether a full topic may count fewer bytes against its size limit after a carry in this log.
+bool may_gain_by_carry(const LogFacts& log);
+
 // Returns how many bytes a disk should free. It is 0 until the disk is about to refuse messages.
 std::uint64_t shortfall(std::uint64_t total, std::uint64_t available);
 // Whether a WAL on that disk may be refusing messages for lack of space.

@@ -970,6 +970,26 @@ TEST_F(TieredNodes, AckedMessages_AreFreedInTheStoreAndOnEveryReplica) {
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
 }
 
+TEST_F(TieredNodes, BurstAboveTheSizeLimit_LeavesTheAckedMessagesInTheStore) {
+  fill({"n2", "n3", "n4"});
+  upload();
+  ASSERT_EQ(consume_all(*this, 1, topic), sent);
+  metastore::TopicPatch patch;
+  patch.keep_acked = 300'000;
+  patch.local_retention_ms = 200'000;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  for (int i = 0; i < 60; ++i) {
+    const std::string payload = cat("burst", i, std::string(200, 'x'));
+    ASSERT_TRUE(on(1, broker(1).produce(message_for(topic, id.partition, payload))));
+  }
+  patch.max_size_bytes = 2000;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  sim.run_for(10s);
+  ASSERT_EQ(consume_all(*this, 1, topic).size(), 60U);
+  sim.run_for(20s);
+  EXPECT_EQ(row().remote.start, Offset(0));
+}
+
 class TieredReminder : public TieredNodes {
  protected:
   // Puts a reminder and 90 jobs into the log, and uploads its sealed segments.
