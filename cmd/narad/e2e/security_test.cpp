@@ -222,6 +222,8 @@ TEST_F(Security, Record_HasALineForEachAdministrativeWriteAndRotates) {
   const std::string file = directory_ / "audit.jsonl";
   BrokerOptions options = secured();
   options.env["NARAD_AUDIT_FILE"] = file;
+  options.args = {"--config", directory_ / "c.json"};
+  write_text(options.args.back(), "{}");
   Broker broker(data_, options);
   start(broker);
   User admin(broker, "admin", "first");
@@ -246,6 +248,12 @@ TEST_F(Security, Record_HasALineForEachAdministrativeWriteAndRotates) {
   ASSERT_EQ(admin.status("DELETE", "/v1/users/svc"), 204);
   EXPECT_EQ(read_text(file + ".1"), text);
   EXPECT_THAT(read_text(file), HasSubstr(R"("action":"delete_user")"));
+
+  write_text(options.args.back(), "not JSON");
+  std::filesystem::rename(file, file + ".2");
+  broker.child().signal(SIGHUP);
+  ASSERT_TRUE(broker.child().line_with("reload failed", std::chrono::seconds(10)));
+  EXPECT_TRUE(std::filesystem::exists(file));
 }
 
 TEST_F(Security, AuditFileThatCannotBeOpened_RefusesTheStart) {

@@ -95,6 +95,14 @@ TEST(Service, BadConfiguration_FailsTheCheckAndExits78OnlyWithSysexits) {
   }
 }
 
+TEST(Service, BadConfiguration_IsAnErrorInTheJournal) {
+  const TempDir directory;
+  write_text(directory / "c.json", R"({"http": {"adr": ""}})");
+  (void)shell(directory,
+              ": >log; JOURNAL_STREAM=$(stat -c %d:%i log) $0 serve --config c.json 2>log");
+  EXPECT_EQ(read_text(directory / "log").substr(0, 3), "<3>");
+}
+
 TEST(Service, ConfigCheck_WarnsOfWhatIsProbablyNotMeant) {
   const TempDir directory;
   write_text(directory / "c.json",

@@ -26,6 +26,7 @@
 #include "pkg/base/text.h"
 #include "pkg/env/io_loops.h"
 #include "pkg/env/real/cgroup.h"
+#include "pkg/env/real/log_writer.h"
 #include "pkg/env/real/real_fs.h"
 #include "pkg/env/real/runtime.h"
 #include "pkg/env/real/service_manager.h"
@@ -171,6 +172,12 @@ Task<void> stop_node(Serving& s) {
 }
 
 Task<void> reload(Serving& s) {
+  // This reopens the audit log, whose rotation must not depend on the configuration file.
+  if (auto reloaded = co_await s.node.reload(); !reloaded) {
+    // Operator: The audit log or the object store's CA file could not be opened again. Fix `error`
+    // and send SIGHUP again.
+    NARAD_LOG_ERROR(s.env.log, "reload is incomplete", {"error", reloaded.error()});
+  }
   auto fresh = s.sources.load();
   if (!fresh) {
     // Operator: Correct the configuration and send SIGHUP again.
@@ -181,11 +188,6 @@ Task<void> reload(Serving& s) {
   s.runtime.set_log_level(level_of(fresh.value().log.level));
   co_await s.certificates.reload(fresh.value());
   if (auto reloaded = co_await s.store_env.reload(fresh.value()); !reloaded) {
-    // Operator: The audit log or the object store's CA file could not be opened again. Fix `error`
-    // and send SIGHUP again.
-    NARAD_LOG_ERROR(s.env.log, "reload is incomplete", {"error", reloaded.error()});
-  }
-  if (auto reloaded = co_await s.node.reload(); !reloaded) {
     NARAD_LOG_ERROR(s.env.log, "reload is incomplete", {"error", reloaded.error()});
   }
   const std::vector<std::string> unapplied =
@@ -268,11 +270,18 @@ node::NodeOptions options_for_this_host(Env& env) {
   return options;
 }
 
+void print_failure(Terminal& terminal, std::string_view text) {
+  const std::string_view priority = is_journal(STDERR_FILENO) ? "<3>" : "";
+  std::string lines(priority);
+  for (const char c : text) lines += c == '\n' ? cat(c, priority) : std::string(1, c);
+  terminal.err(lines + '\n');
+}
+
 int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
              Greeting greeting = {}) {
   auto config = sources.load();
   if (!config) {
-    terminal.err(cat(config.error().text(), "\n"));
+    print_failure(terminal, config.error().text());
     return bad_config_status;
   }
   raise_file_limit();
@@ -307,7 +316,7 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   Result<void> opened = certificates.open(config.value());
   if (opened) opened = store_env.open(config.value());
   if (!opened) {
-    terminal.err(cat("narad: ", opened.error().text(), "\n"));
+    print_failure(terminal, cat("narad: ", opened.error().text()));
     return bad_config_status;
   }
   node_options.http_env = certificates.http_env();

@@ -24,6 +24,9 @@ std::int64_t default_keep_acked(const State& state, const TopicSpec& spec, const
   if (state.feature_level < kFreeingFeatureLevel) return 0;
   const bool tiered = spec.local_retention_ms != 0;
   if (original == nullptr) return spec.retention_ms == 0 || tiered ? 0 : kKeepAckedAsRetention;
+  // Only the replica is an archive.
+  if ((tiered && !original->tiered()) || (spec.retention_ms == 0 && original->retention_ms != 0))
+    return 0;
   // A tiered replica cannot keep messages beyond its own retention.
   const bool too_long =
       original->keep_acked == kKeepAckedForever || original->keep_acked > spec.retention_ms;

@@ -412,6 +412,21 @@ TEST(SqsNodes, ClientAtTheOtherPort_IsToldSo) {
   EXPECT_THAT(c.send(1, {http::Method::get, "/v1/topics"}).body, HasSubstr("http.addr"));
 }
 
+TEST(SqsNodes, RetentionBelowTheDefaultHour_AlsoLimitsAckedMessages) {
+  SqsCluster c;
+  ASSERT_EQ(c.native(1, http::Method::put, "/v1/users/app/grants",
+                     R"({"grants":[{"action":"create","patterns":["*"]}]})")
+                .status,
+            200);
+  ASSERT_EQ(c.sqs(1, "CreateQueue", R"("QueueName":"q")").code(), "ok");
+  ASSERT_EQ(c.native(1, http::Method::patch, "/v1/topics/q", R"({"keep_acked_ms":3600000})").status,
+            200);
+  ASSERT_EQ(
+      c.sqs(1, "SetQueueAttributes", R"("Attributes":{"MessageRetentionPeriod":"60"})").code(),
+      "ok");
+  EXPECT_EQ(c.broker(1).view()->topics.get("q")->topic.freed_after_ms(), 60'000);
+}
+
 TEST(SqsNodes, Key_HasTheGrantsThatItsUserHasNow) {
   SqsCluster c;
   EXPECT_EQ(c.sqs(1, "CreateQueue", R"("QueueName":"other")").code(), "AccessDenied");

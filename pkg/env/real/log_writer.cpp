@@ -20,14 +20,6 @@ namespace {
 // A field may hold text that a client or a peer has sent.
 constexpr std::size_t kFieldBytesMax = 4096;
 
-// systemd names its stream by device and inode, because a child may inherit only the variable.
-bool is_journal(int fd) {
-  const char* stream = std::getenv("JOURNAL_STREAM");
-  struct stat file{};
-  return stream != nullptr && ::fstat(fd, &file) == 0 &&
-         cat(file.st_dev, ':', file.st_ino) == stream;
-}
-
 std::string_view name_of(LogLevel level) {
   switch (level) {
     case LogLevel::debug:
@@ -109,6 +101,14 @@ std::string format_text(const LogRecord& record, const std::string& time) {
 }
 
 }  // namespace
+
+// systemd names its stream by device and inode, because a child may inherit only the variable.
+bool is_journal(int fd) {
+  const char* stream = std::getenv("JOURNAL_STREAM");
+  struct stat file{};
+  return stream != nullptr && ::fstat(fd, &file) == 0 &&
+         cat(file.st_dev, ':', file.st_ino) == stream;
+}
 
 std::string format_log_line(const LogRecord& record, LogOptions::Format format, UnixMillis now) {
   const std::string time = format_rfc3339(now);

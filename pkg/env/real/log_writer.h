@@ -17,6 +17,9 @@
 
 namespace narad {
 
+// Whether the descriptor leads to systemd's journal, which reads a priority from each line.
+bool is_journal(int fd);
+
 // Formats one log line, including the newline, in one of these two forms:
 //   {"time":"2026-01-02T03:04:05.678Z","level":"INFO","source":{"file":"pkg/x.cpp","line":7},
 //    "msg":"partition opened","topic":"orders","partition":3}

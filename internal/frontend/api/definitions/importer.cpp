@@ -268,6 +268,11 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
 Task<Result<void>> Importer::create_plain(const TopicDefinition& wanted) {
   if (wanted.replica || view()->topics.contains(wanted.name)) co_return ok();
   NARAD_CO_TRY(metastore::TopicSpec spec, spec_of(wanted));
+  if (!wanted.settings.keep_acked && spec.keep_acked == kDefaultKeepAckedMs) {
+    report_.notes.push_back(cat("topic ", wanted.name,
+                                " has no keep_acked_ms, so it frees acked messages after an hour; "
+                                "turn that off if you replay them"));
+  }
   auto creation = rehearsal_ ? metastore::create_topic(context_.env, *rehearsal_, std::move(spec))
                              : context_.broker.create_topic(std::move(spec));
   NARAD_CO_TRY(co_await std::move(creation));
@@ -340,6 +345,7 @@ Task<Result<void>> Importer::match_settings(const TopicDefinition& wanted) {
   NARAD_CO_TRY(metastore::TopicPatch patch, patch_of(wanted));
   patch.retries.max_deliveries.reset();
   patch.retries.dead_letter_topic.reset();
+  keep_archive(t, patch);
   if (std::string changes = reduce_to_changes(patch, t); !changes.empty()) {
     // A new factor would otherwise choose its own.
     if (patch.replication_factor) patch.min_in_sync = wanted.settings.min_in_sync;

@@ -36,6 +36,25 @@ TEST(JobDefaults, NewTopic_BacksOffAndFreesUnlessTheRequestSaysOtherwise) {
   EXPECT_EQ(f.created("forever", R"(,"retention_ms":-1)").keep_acked, 0);
 }
 
+TEST(JobDefaults, TopicThatBecomesAnArchive_KeepsItsAckedMessages) {
+  DefaultsFixture f(kFreeingFeatureLevel);
+  const auto after_edit = [&f](const std::string& name, std::string more, std::string change) {
+    (void)f.created(name, std::move(more));
+    EXPECT_EQ(f.patch("/v1/topics/" + name, std::move(change)).status, 200) << name;
+    return f.broker.view()->topics.get(name)->topic.keep_acked;
+  };
+  EXPECT_EQ(after_edit("forever", "", R"({"retention_ms":-1})"), 0);
+  EXPECT_EQ(after_edit("named", "", R"({"retention_ms":-1,"keep_acked_ms":3600000})"), 3'600'000);
+  EXPECT_EQ(after_edit("own", R"(,"keep_acked_ms":5000)", R"({"retention_ms":-1})"), 5'000);
+  const Topic usual = f.created("usual");
+  metastore::TopicPatch tiering;
+  tiering.local_retention_ms = 1'000;
+  keep_archive(usual, tiering);
+  EXPECT_EQ(tiering.keep_acked, 0);
+  EXPECT_EQ(f.created("copy", R"(,"parent":"usual","replica":true,"retention_ms":-1)").keep_acked,
+            0);
+}
+
 TEST(JobDefaults, BelowTheirFeatureLevels_ATopicIsStillCreated) {
   const Topic topic = DefaultsFixture(kBaseFeatureLevel).created("t");
   EXPECT_EQ(topic.backoff(), Backoff());

@@ -156,9 +156,17 @@ void add_default_backoff(const Options& options, const metastore::State& state,
 
 std::int64_t default_keep_acked(const Options& options, const metastore::State& state,
                                 const metastore::TopicSpec& spec) {
-  constexpr std::int64_t kHourMs = 3'600'000;
   const std::int64_t kept = metastore::default_keep_acked(state, spec);
-  return options.job_defaults && kept != 0 && spec.retention_ms > kHourMs ? kHourMs : kept;
+  return options.job_defaults && kept != 0 && spec.retention_ms > kDefaultKeepAckedMs
+             ? kDefaultKeepAckedMs
+             : kept;
+}
+
+void keep_archive(const Topic& topic, metastore::TopicPatch& patch) {
+  const bool archives = (!topic.tiered() && patch.local_retention_ms.value_or(0) != 0) ||
+                        (topic.retention_ms != 0 && patch.retention_ms == 0);
+  if (archives && !patch.keep_acked && topic.keep_acked == kDefaultKeepAckedMs)
+    patch.keep_acked = 0;
 }
 
 std::string setting_json(const TopicSetting& setting, const TopicValue& value) {

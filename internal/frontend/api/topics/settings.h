@@ -55,6 +55,9 @@ void add_default_backoff(const Options& options, const metastore::State& state,
                          metastore::RetryPatch& retries);
 std::int64_t default_keep_acked(const Options& options, const metastore::State& state,
                                 const metastore::TopicSpec& spec);
+inline constexpr std::int64_t kDefaultKeepAckedMs = 3'600'000;  // with Options::job_defaults
+// A topic that becomes an archive gives up that default, as if it had been created as one.
+void keep_archive(const Topic& topic, metastore::TopicPatch& patch);
 
 // Returns the value as JSON, in the form that read_setting() takes.
 std::string setting_json(const TopicSetting& setting, const metastore::TopicValue& value);

@@ -316,6 +316,7 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
   const metastore::TopicRowPtr old = before->topics.get(name);
   if (old == nullptr) co_return topic_not_found_response();
+  keep_archive(old->topic, change.settings);
   call.details = describe_patch(old->topic, change.settings);
   if (change.growth.partitions)
     call.details.push_back(

@@ -251,6 +251,10 @@ Task<Reply> set_queue_attributes(Call& call) {
   NARAD_CO_TRY(auto patch,
                patch_for_attributes(topic, attributes, call.context.env.clock.wall_millis()));
   NARAD_CO_TRY(check_dead_letter_queue(call, topic.name, topic.ordering.ordered, patch.retries));
+  // An SQS client cannot see this setting, and expects no message to outlast the retention.
+  if (topic.keep_acked == api::kDefaultKeepAckedMs && patch.retention_ms > 0 &&
+      patch.retention_ms < topic.keep_acked)
+    patch.keep_acked = kKeepAckedAsRetention;
   co_return co_await change_queue(call, std::move(patch));
 }
 
