@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/frontend/api/api_for_test.h"
+#include "internal/frontend/api/topics/settings.h"
 
 namespace narad::api {
 namespace {
