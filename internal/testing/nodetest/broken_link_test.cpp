@@ -73,7 +73,8 @@ TEST_F(BrokenLink, OwnerLosesLargePackets_ItIsExcludedAndSaysSoUntilTheyPass) {
     net.limit_chunks(at(node), at(2), 1'000);
     net.limit_chunks(at(2), at(node), 1'000);
   }
-  ASSERT_TRUE(sim.run_until([&] { return row().owner_node != "n2"; }, 5s));
+  // A member that does not call the node probes it only every 5 s.
+  ASSERT_TRUE(sim.run_until([&] { return row().owner_node != "n2"; }, 8s));
   sim.run_for(1s);
   EXPECT_FALSE(broker(2).readiness().ready);
   EXPECT_EQ(produce_through(2, "refused").error().code(), Errc::unavailable);
