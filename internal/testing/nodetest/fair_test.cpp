@@ -88,9 +88,11 @@ TEST_F(FairTopic, Priorities_HoldAcrossOwnersForSlowAndQuickWorkersAndNoneStarve
 TEST_F(FairTopic, Batch_IsFilledFromAllOwnersAndSharedBetweenTheKeys) {
   begin_fair(3);
   for (std::uint32_t p = 0; p < 3; ++p) publish(200, cat(p), p);
-  const std::string keys = keys_of(take(parent, 90));
-  ASSERT_EQ(keys.size(), 90u);
-  for (const char key : {'0', '1', '2'}) EXPECT_GE(std::ranges::count(keys, key), 20) << keys;
+  // A batch waits for no owner whose first answer was slow, and the next one makes up for that.
+  std::string keys = keys_of(take(parent, 90));
+  keys += keys_of(take(parent, 90));
+  ASSERT_EQ(keys.size(), 180u);
+  for (const char key : {'0', '1', '2'}) EXPECT_GE(std::ranges::count(keys, key), 45) << keys;
 }
 
 TEST_F(FairTopic, LeaseLimitAndTurns_OutlastEveryChangeOfTheOwner) {

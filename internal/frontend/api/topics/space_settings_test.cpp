@@ -46,6 +46,9 @@ TEST(KeepAcked, TieredTopic_GetsNoDefaultAndInheritsNothingBeyondItsRetention) {
   spec.local_retention_ms = 1000;
   EXPECT_EQ(metastore::default_keep_acked(*f.broker.view(), spec), 0);
   Topic parent;
+  parent.keep_acked = 5000;
+  EXPECT_EQ(metastore::default_keep_acked(*f.broker.view(), spec, &parent), 0);
+  parent.local_retention_ms = 1000;
   for (const auto& [own, inherited] : {std::pair(5000, 5000), {5001, 0}, {-1, 0}}) {
     parent.keep_acked = own;
     EXPECT_EQ(metastore::default_keep_acked(*f.broker.view(), spec, &parent), inherited);
