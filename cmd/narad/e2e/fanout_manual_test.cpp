@@ -33,7 +33,7 @@ TEST(OneCopyPage, CommandsForAReplicaTopic_Work) {
   const Ran ran = run_on_manual_cluster("docs/operate/one-copy.md", options);
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, first_is("notes-copy", "note", "1"));
-  EXPECT_THAT(ran.out, HasSubstr("replica topic of notes"));
+  EXPECT_THAT(ran.out, HasSubstr("replica of notes"));
   EXPECT_THAT(ran.out, HasSubstr("copies"));
   EXPECT_THAT(ran.err, HasSubstr("the replica topic notes-copy keeps messages for only 168h"));
 }

@@ -45,7 +45,7 @@ std::string place_text(const plans::Layout& layout, const plans::Placement& plac
 
 std::string_view remark_on(const MoveCost& move) {
   if (move.kind == MoveKind::reassign) return "never used; no copy";
-  if (move.kind == MoveKind::new_replica) return "new replica topic";
+  if (move.kind == MoveKind::new_replica) return "new replica";
   if (move.kind == MoveKind::hand_over) return "hand-over; no copy";
   if (move.kind == MoveKind::removal) return "replica removed";
   return move.converges ? "" : "will not converge";
@@ -188,7 +188,7 @@ std::string preview_page(const PlanPreview& p, std::size_t rows_max) {
                '\n');
   }
   if (p.cost.replica_bytes > 0) {
-    out += cat("new replica topics: ", short_bytes(p.cost.replica_bytes),
+    out += cat("new replicas: ", short_bytes(p.cost.replica_bytes),
                ", copied in the background and not limited by --max-rate; the table counts only "
                "the partitions in the file\n");
   }

@@ -130,7 +130,8 @@ Task<Result<int>> add_topic(Session& s) {
 
 std::string role_text(const client::TopicInfo& t, bool for_terminal) {
   std::string text = t.role == "parent" ? "parent" : "-";
-  if (!t.parent.empty()) text = cat(t.replica ? "replica topic of " : "child of ", t.parent);
+  const std::string_view replica = for_terminal ? "replica topic of " : "replica of ";
+  if (!t.parent.empty()) text = cat(t.replica ? replica : "child of ", t.parent);
   if (const std::chrono::milliseconds delay(t.fanout_delay_ms); delay.count() > 0)
     text += cat(" (delay ", for_terminal ? readable_duration(delay) : format_duration(delay), ")");
   if (t.deduplication_window_ms != 0) text += t.ordered ? " (ordered)" : " (deduplicated)";
