@@ -18,10 +18,10 @@ class SegmentedLog;
 // no checksum.
 bool are_control_frames(ByteView bytes);
 
-// Closes the log, and removes everything from `at` on. Unlike cut_log(), it copies nothing, and
-// neither does the next opening. After a crash, the log ends at `at` or later. Blocks.
-// REQUIRES (proof): the records from `at` on were never committed.
-// Errors: conflict (`at` is not the high watermark, or a marker follows it), and the disk's.
+// Closes the log, and removes everything from `at` on. Unlike cut_log(), it copies nothing. Nor
+// does the next opening, if `at` is the high watermark. After a crash, the log ends at `at` or
+// later. Blocks. REQUIRES (proof): the records from `at` on were never committed. Errors: conflict
+// (`at` is below the high watermark, or no marker precedes it), and the disk's.
 Result<void> withdraw_tail(FileSystem& fs, const std::string& directory, SegmentedLog& log,
                            Position at);
 

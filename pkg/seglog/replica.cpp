@@ -179,8 +179,8 @@ Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at) 
 Result<void> withdraw_tail(FileSystem& fs, const std::string& directory, SegmentedLog& log,
                            Position at) {
   const LogViewPtr view = log.view();
-  if (log.committed() != at.offset || at >= view->end() || view->markers->empty() ||
-      view->markers->back().at >= at)
+  if (log.committed() > at.offset || at >= view->end() || view->markers->empty() ||
+      view->markers->front().at >= at)
     return Error(Errc::conflict, cat(directory, " has no tail to withdraw at ", at.offset));
   // This succeeds only if all bytes of the log are known to be synced.
   NARAD_TRY(log.close());
@@ -206,6 +206,7 @@ Result<void> withdraw_tail(FileSystem& fs, const std::string& directory, Segment
   NARAD_TRY(file->truncate(at.byte));  // Proof: the same.
   backdate(fs, last, before.mtime);
   NARAD_TRY(file->sync());
+  if (log.committed() < at.offset) return ok();
   const HwmValue closed{at.offset, view->log, true};
   return replace_file(fs, hwm_path, encode_hwm_file(state.sequence + 1, closed));
 }

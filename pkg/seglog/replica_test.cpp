@@ -192,6 +192,21 @@ TEST_F(ReplicatedLog, Withdrawal_TakesOnlyWhatIsUncommittedAndLeavesACleanLog) {
   EXPECT_FALSE(owner.log->origins().known(OriginId(4), Sequence(1)));
 }
 
+TEST_F(ReplicatedLog, Withdrawal_TakesTheMarkersThatFollowAndCommitsNothing) {
+  const Offset committed = owner.log->view()->end().offset;
+  store_committed(committed);
+  ASSERT_TRUE(testing::append(*owner.log, testing::recs(3, 1, 3)));
+  const Position kept = owner.log->view()->end();
+  const Markers markers = *owner.log->view()->markers;
+  ASSERT_TRUE(testing::append(*owner.log, testing::recs(4, 1, 3)));
+  ASSERT_TRUE(owner.log->append_marker(RaftIndex(99)));
+  ASSERT_TRUE(withdraw_tail(*owner.fs, testing::kDir, *owner.log, kept));
+  ASSERT_TRUE(owner.open());
+  EXPECT_EQ(owner.log->view()->end(), kept);
+  EXPECT_EQ(*owner.log->view()->markers, markers);
+  EXPECT_EQ(owner.log->committed(), committed);
+}
+
 TEST_F(ReplicatedLog, DamageAboveTheWatermark_IsCutAlthoughASyncHeadFollows) {
   store_committed(second_epoch.offset);
   damage(second_epoch.byte + 70);

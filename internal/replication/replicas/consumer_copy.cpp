@@ -74,6 +74,13 @@ bool ConsumerCapture::is_current() const {
   return opened && captured_ == opened->delivery->changes();
 }
 
+bool ConsumerCapture::include_empty_state() {
+  includes_empty_ = true;
+  if (!std::exchange(was_left_out_, false)) return false;
+  captured_.reset();
+  return true;
+}
+
 Task<Result<std::string>> ConsumerCapture::capture() {
   const auto opened = opened_.lock();
   if (!opened) co_return Error(Errc::unavailable, "the partition has been closed");
@@ -108,9 +115,15 @@ Task<Result<std::string>> ConsumerCapture::capture() {
   auto& runs = copy.positions.acked_ahead;
   runs.resize(std::min(runs.size(), kCopiedAckRunsMax));
   // A state that has become empty again must replace the one that the followers have.
-  if (copy == ConsumerCopy{} && changes == delivery::StateChanges()) co_return std::string();
+  was_left_out_ = copy == ConsumerCopy{} && changes == delivery::StateChanges() && !includes_empty_;
+  if (was_left_out_) co_return std::string();
   if (!copy.history.counts.empty()) copy.taken_at = taken_at;
   co_return encode_consumer_copy(copy, opened->incarnation);
+}
+
+void forget_counts(ConsumerCopy& copy) {
+  copy.history.counts.clear();
+  copy.history.rejections.clear();
 }
 
 Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,

@@ -37,6 +37,8 @@ class ConsumerCapture {
   }
   // Returns the changes so far.
   delivery::StateChanges changes() const;
+  // Makes capture() return a copy even of an empty state. Returns true if another one is then due.
+  bool include_empty_state();
   // Returns the encoded copy, or an empty string if there is no state yet. Errors: a disk error
   // from reading the cursors; unavailable if the partition has been closed.
   Task<Result<std::string>> capture();
@@ -48,7 +50,12 @@ class ConsumerCapture {
   // As of `captured_`.
   std::vector<fanout::FanoutCursor> cursors_;
   std::vector<Offset> unreadable_;
+  bool includes_empty_ = false;
+  bool was_left_out_ = false;  // the last state, because it was empty
 };
+
+// Removes the delivery counts, waits and rejections.
+void forget_counts(ConsumerCopy& copy);
 
 // Durably stores a copy in a follower's directory, and rewrites only the files that differ. Cursors
 // and marks that the copy lacks are kept. Blocking. REQUIRES: the log holds every record that was

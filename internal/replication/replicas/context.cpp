@@ -120,6 +120,10 @@ void Context::prune() {
     partitions.confirmed_leases().forget_if(is_gone);
     prune_complete_at_ = 2 * complete_.size();
   }
+  std::erase_if(replaced, [&](const TopicPartition& id) {
+    const Assignment* row = view->assignment(id.topic, id.partition);
+    return row == nullptr || row->replica_on(node_id) == nullptr;
+  });
   const Nanos since = env.clock.mono() - kFailureMemory;
   std::erase_if(failed_at_, [&](const auto& item) { return item.second < since; });
 }

@@ -157,6 +157,9 @@ class Context {
   std::multiset<TopicPartition> given_away;
   // The partitions whose owner has withdrawn a tail. Their next epoch begins with a seal.
   std::set<TopicPartition> to_seal;
+  // The partitions that this process has lost without a hand-over, until a successor has sent its
+  // consumer state. Their delivery counts may be from after the change of owner.
+  std::set<TopicPartition> replaced;
   // Called by hand_over() before its proposal.
   std::function<void(const TopicPartition&, Incarnation)> handing_over = [](const TopicPartition&,
                                                                             Incarnation) {};

@@ -12,6 +12,7 @@
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::replication {
 namespace {
@@ -372,6 +373,11 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
   if (const auto role = role_of(pin); role && call.asks_consumers) {
     NARAD_CO_TRY(offered, co_await role->offer());
     NARAD_CO_TRY(check(caller, call.to));
+    if (!offered.empty() && context_.replaced.contains(call.to.id)) {
+      NARAD_CO_TRY(ConsumerCopy copy, decode_consumer_copy(offered, call.to.incarnation));
+      forget_counts(copy);
+      offered = encode_consumer_copy(copy, call.to.incarnation);
+    }
   }
   log->commit_up_to(call.committed);
   // This also comes first, because the append may need the space.
@@ -416,11 +422,15 @@ Task<Result<void>> Followers::take_records(const std::string& caller, AppendCall
   // Only the rest of the call can lead to free space. The answer's end shows that the records are
   // missing. An owner of an earlier release would send them again without a pause.
   const ReplicaState own = state_now(*pin.shared());
-  const bool goes_on = is_disk_full(appended.error()) && !*must_reopen && !pin->log->latched() &&
-                       own.last_epoch == call.to.epoch && own.end.offset >= call.committed &&
-                       context_.metastore.view()->feature_level >= kFreeingFeatureLevel;
-  if (!goes_on) co_return appended;
-  co_return ok();
+  const bool only_full = is_disk_full(appended.error()) && !*must_reopen && !pin->log->latched() &&
+                         own.end.offset >= call.committed &&
+                         context_.metastore.view()->feature_level >= kFreeingFeatureLevel;
+  if (!only_full) co_return appended;
+  if (own.last_epoch == call.to.epoch) co_return ok();
+  NARAD_CO_TRY(const Row row, check(caller, call.to));
+  if (row->promoted_epoch > own.last_epoch || !context_.is_complete(call.to.id, own))
+    co_return appended;
+  co_return appended.error().with_reason(reasons::kCompleteButFull);
 }
 
 Task<Result<HeldLeases>> Followers::take_leases(const std::string& caller, AppendCall& call,
@@ -459,6 +469,7 @@ Task<Result<void>> Followers::take_consumers(AppendCall& call, const storage::Pi
   // The consumer state refers to records up to the caller's high watermark.
   if (!call.consumers.empty() && state.end.offset >= call.committed) {
     role->keep(std::move(call.consumers));
+    context_.replaced.erase(call.to.id);
     state.took_consumers = true;
   }
   if (call.stores_consumers) {

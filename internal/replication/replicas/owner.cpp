@@ -63,13 +63,14 @@ Task<void> Owner::stop() {
   log_->observe_writes(nullptr);
   leases_.observe(nullptr);
   if (has_led_) context_.note_complete(id_, own_state());
+  if (!current() && core_.handing() == Handing::no) context_.replaced.insert(id_);
   if (const std::optional<seglog::Position> tail = core_.stuck_tail()) {
     core_.end_epoch(context_.env.clock.mono());  // the tail's offsets will be used again
     co_return co_await withdraw(*tail);
   }
   // Followers may have a write that this node has not synced. If that fails, its numbers must not
   // be used again in this epoch.
-  const bool all_synced = !log_->writing_since() && !leases_.unsynced_entry();
+  const bool all_synced = !log_->writing_since() && !leases_.has_unsynced_entry();
   if (const Row row = current(); row && core_.may_resume(*row) && all_synced) {
     context_.suspend_writing(id_, own_state());
   }
@@ -86,8 +87,9 @@ OwnLog Owner::own_log() const {
   OwnLog own{log_->view()->end(), log_->hwm(), log_->accepts_commits()};
   if (!recent_.empty() && recent_.back().from == own.end) own.syncing_end = recent_.back().to();
   if (leases_.is_awaited()) {
-    own.leases = leases_.written_in(core_.epoch().value_or(RaftIndex(0)).value());
-    if (own.leases != 0U) own.syncing_leases = leases_.unsynced_entry();
+    const std::uint64_t epoch = core_.epoch().value_or(RaftIndex(0)).value();
+    own.leases = leases_.written_in(epoch);
+    own.syncing_leases = leases_.unsynced_in(epoch);
   }
   return own;
 }
@@ -406,6 +408,7 @@ Task<void> Owner::watch() {
 bool Owner::check_delays(Nanos awake_since) {
   const Nanos now = context_.env.clock.mono();
   if (core_.fail_overdue_calls(now, awake_since)) update();
+  if (leases_.offer_without_write()) news_.notify_all();
   std::optional<Nanos> writing_since = log_->writing_since();
   if (!writing_since) writing_since = leases_.writing_since();
   const bool hangs = writing_since &&

@@ -139,7 +139,7 @@ class Owner final : public storage::ReplicaRole,
   // Returns true once the core has a copy with all changes so far.
   Task<bool> capture_now(Deadline deadline);
   // Takes the consumer state that a follower has offered.
-  void take_offer(std::string_view bytes);
+  void take_offer(const PartitionReplica& from, std::string_view bytes);
   // Withholds leases until a follower has replaced the damaged consumer state, for a limited time.
   Task<void> await_acks();
   Task<void> merge_offers();

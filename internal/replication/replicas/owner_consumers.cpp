@@ -99,10 +99,16 @@ Task<void> Owner::await_acks() {
   context_.partitions.wake_topic(id_.topic);
 }
 
-void Owner::take_offer(std::string_view bytes) {
+void Owner::take_offer(const PartitionReplica& from, std::string_view bytes) {
   if (bytes.empty()) return;
+  // Those files must be replaced, or their counts would return with a change of owner.
+  if (capture_.include_empty_state()) delivery_->state_changed().notify_all();
   Result<ConsumerCopy> offer = decode_consumer_copy(bytes, incarnation_);
   if (!offer || reach_of(offer.value()) > own_log().end.offset) return;
+  // Any other replica may be a former owner, which has gone on counting after it was replaced.
+  const Row row = current();
+  if (!lacks_acks_ && (leases_.has_begun() || !row || !row->is_in_sync(from)))
+    forget_counts(offer.value());
   offers_.push_back(std::move(offer).value());
   core_.set_merging(true);
   if (offers_.size() == 1) tasks_.spawn("replica owner: merge consumer state", merge_offers());
@@ -142,9 +148,11 @@ Task<void> Owner::merge(ConsumerCopy offer) {
       news = true;
     }
   }
-  if (!news) co_return;
-  NARAD_LOG_INFO(context_.env.log, "took over consumer state that only a follower had",
-                 {"partition", to_string(id_)});
+  if (news) {
+    NARAD_LOG_INFO(context_.env.log, "took over consumer state that only a follower had",
+                   {"partition", to_string(id_)});
+  }
+  if (!news && !core_.consumers().empty()) co_return;
   (void)co_await capture_now(Deadline::after(context_.env, context_.options.silence));
 }
 

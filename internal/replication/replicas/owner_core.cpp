@@ -94,7 +94,8 @@ OwnerCore::Update OwnerCore::update(const Assignment& row, std::uint32_t min_in_
     todo.accept = all_confirmed && !log.accepts_commits;
   }
   const auto tail = todo.only_records ? end_of_full_members(row, committed) : std::nullopt;
-  if (!tail) stuck_.reset();
+  const bool still_inherited = stuck_ && stuck_->inherited && !confirmed && !todo.refusal.empty();
+  if (!tail && !still_inherited) stuck_.reset();
   if (tail && (!stuck_ || stuck_->from != *tail)) stuck_ = StuckTail{*tail, now};
   return todo;
 }
@@ -120,12 +121,22 @@ std::optional<seglog::Position> OwnerCore::end_of_full_members(const Assignment&
   return end;
 }
 
+bool OwnerCore::on_complete_but_full(std::size_t i, const Assignment& row, const OwnLog& log,
+                                     Nanos now) {
+  const std::optional<seglog::Position> end = end_of(i);
+  if (stuck_ || !end || !writes_in(row) || !row.is_in_sync(follower(i).replica) ||
+      follower(i).has_marker || end->offset < log.committed || end->offset >= log.end.offset)
+    return false;
+  stuck_ = StuckTail{*end, now, true};
+  return true;
+}
+
 std::optional<seglog::Position> OwnerCore::stuck_tail() const {
   return stuck_ && !failure_ ? std::optional(stuck_->from) : std::nullopt;
 }
 
 bool OwnerCore::must_withdraw(Nanos now) const {
-  return only_records_ && stuck_ && stuck_->shares_segment() && now - stuck_->since > 2 * silence_;
+  return awaits_withdrawal() && now - stuck_->since > 2 * silence_;
 }
 
 // ---- the in-sync set ---------------------------------------------------------------------------
@@ -362,8 +373,7 @@ bool OwnerCore::has_delays() const {
   for (std::size_t i = 0; i < followers(); ++i) {
     if (!follower(i).failing && current().links[i].called_at) return true;
   }
-  if (only_records_) return stuck_ && stuck_->shares_segment();
-  return refusal_.empty() && waiting_since_.has_value();
+  return awaits_withdrawal() || (refusal_.empty() && waiting_since_.has_value());
 }
 
 // ---- hand-overs --------------------------------------------------------------------------------
@@ -380,7 +390,7 @@ std::optional<std::size_t> OwnerCore::first_responsive(
 
 bool OwnerCore::has_everything(std::size_t i, const OwnLog& log) const {
   const Link& link = current().links[i];
-  return link.end == log.end && link.committed == log.end.offset &&
+  return link.end == log.end && link.committed == log.end.offset && link.has_offered && !merging_ &&
          link.consumers == consumers_version_;
 }
 

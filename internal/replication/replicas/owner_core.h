@@ -94,10 +94,14 @@ class OwnerCore {
 
   // ---- A tail that no in-sync follower has space for
 
-  // Returns where it begins. This owner has written it in its last epoch, and has not committed it.
+  // Call before on_call_failed(), if the follower has answered reasons::kCompleteButFull. Its log
+  // then proves that the tail from an earlier epoch was never committed. Returns whether that is
+  // news.
+  bool on_complete_but_full(std::size_t i, const Assignment& row, const OwnLog& log, Nanos now);
+  // Returns where it begins. It has not been committed.
   std::optional<seglog::Position> stuck_tail() const;
   // Whether it has lasted long enough to withdraw it, because it keeps committed records of its
-  // segment from being freed.
+  // segment from being freed, or the followers from reaching this epoch's marker.
   bool must_withdraw(Nanos now) const;
 
   // ---- The in-sync set. These two require leads(row).
@@ -233,10 +237,13 @@ class OwnerCore {
   struct StuckTail {
     seglog::Position from;
     Nanos since{0};
-
-    bool shares_segment() const { return from.offset > from.segment; }
+    bool inherited = false;  // from an earlier epoch
   };
 
+  bool awaits_withdrawal() const {
+    return stuck_ &&
+           (stuck_->inherited || (only_records_ && stuck_->from.offset > stuck_->from.segment));
+  }
   // Returns the end that the logs of all in-sync followers have, if they are all full.
   std::optional<seglog::Position> end_of_full_members(const Assignment& row,
                                                       Offset committed) const;

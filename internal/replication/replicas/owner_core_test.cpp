@@ -222,6 +222,26 @@ TEST_F(SteppedOwner, StuckTail_IsWithdrawnOnlyWhileNoMemberHasAPartOfIt) {
   EXPECT_EQ(core.stuck_tail(), std::nullopt);
 }
 
+TEST_F(SteppedOwner, TailOfAnEarlierEpoch_IsWithdrawnOnlyOnTheWordOfAnInSyncFollower) {
+  const auto refuse_tail = [&](std::size_t i) {
+    call(i);
+    ASSERT_TRUE(answer(i, {.last_epoch = RaftIndex(6), .end = at(2), .matched = true}));
+    core.on_complete_but_full(i, row, log, now);
+    core.on_call_failed(i);
+    update();
+  };
+  apply_in_sync({on("a"), on("c")});
+  write_up_to(5);
+  refuse_tail(kB);
+  EXPECT_EQ(core.stuck_tail(), std::nullopt);
+  refuse_tail(kC);
+  EXPECT_EQ(core.stuck_tail(), at(2));
+  EXPECT_TRUE(core.has_delays());
+  EXPECT_TRUE(core.must_withdraw(now + 3s));
+  confirm(kC, 5);
+  EXPECT_EQ(core.stuck_tail(), std::nullopt);
+}
+
 TEST_F(SteppedOwner, FollowerDroppedByTheLeader_MustAnswerBeforeItIsAdmittedAgain) {
   confirm_all(2);
   apply_in_sync({on("a"), on("b")});

@@ -8,6 +8,7 @@
 #include "internal/replication/replicas/owner.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 #include "pkg/seglog/read.h"
 
 namespace narad::replication {
@@ -56,6 +57,10 @@ Task<void> Owner::send_to(std::size_t follower) {
                       {"error", sent.error()});
     }
     if (move_) move_->last_error = cat(progress.replica.node, ": ", sent.error().text());
+    if (const Row row = current();
+        row && sent.error().has(reasons::kCompleteButFull) &&
+        core_.on_complete_but_full(follower, *row, own_log(), context_.env.clock.mono()))
+      activity_.notify_all();
     core_.on_call_failed(follower);
     update();
     co_await sleep_for(context_.env, retry);
@@ -138,7 +143,7 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
          context_.env.clock.mono() - began < ChunkWindow::kFastCall;
   const Result<void> taken = core_.on_answer(follower, state, current().assignment, own_log());
   if (!taken && taken.error().code() == Errc::data_loss) write_failed(taken.error());
-  if (taken && state.matched && state.consumers) take_offer(state.consumers->own);
+  if (taken && state.matched && state.consumers) take_offer(replica, state.consumers->own);
   if (taken && state.leases) take_lease_offer(replica, *state.leases);
   co_return taken;
 }

@@ -39,8 +39,11 @@ Task<void> Owner::close_to_withdraw() {
 Task<void> Owner::withdraw(seglog::Position from) {
   ReplicaState shorter = own_state();
   shorter.end = from;
-  // Proof: these records follow the marker of an epoch in which only this owner commits, and it has
-  // stopped without committing them. So their senders still have them.
+  for (const seglog::Marker& marker : *log_->view()->markers) {
+    if (marker.at < from) shorter.last_epoch = marker.epoch;
+  }
+  // Proof: this owner has stopped without committing these records. Those from before its epoch are
+  // missing in the complete log of an in-sync follower. So their senders still have them.
   Partition::LogJob job = [&fs = context_.env.fs, directory = log_->directory(),
                            from](seglog::SegmentedLog& log) {
     return seglog::withdraw_tail(fs, directory, log, from);

@@ -374,10 +374,13 @@ bool Delivery::adopt(const ConsumerPositions& positions, const DeliveryHistory& 
   DeliveryState& me = *state_;
   if (me.closing) return false;
   const bool takes_acks = me.adopt(positions);
-  const bool was_damaged =
-      me.counters.state_unreadable_total > 0 && me.counters.delivered_total == 0;
-  // The own file may also be missing or old, as after a revert to a snapshot.
-  const bool takes_counts = me.table.restore(me.now(), history, was_damaged);
+  const bool was_damaged = me.counters.state_unreadable_total > 0;
+  // The own file may also be missing or old, as after a revert to a snapshot. Once this owner has
+  // decided about a record, more receives no longer mean a later state.
+  const bool has_decided = (me.counters.delivered_total > 0 || me.changes_made > 0) &&
+                           !(was_damaged && me.table.is_untouched());
+  me.table.add_known_acks(history.acked);
+  const bool takes_counts = !has_decided && me.table.restore(me.now(), history, was_damaged);
   if (takes_counts) me.history.note_unsaved();
   if (!takes_acks && !takes_counts) return false;
   me.note_positions();

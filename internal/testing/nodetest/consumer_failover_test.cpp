@@ -109,6 +109,49 @@ TEST_F(ConsumerFailover, OwnersCountsAreOld_ThoseOfItsFollowersApply) {
   EXPECT_EQ(deliveries(), (Counts{{0, 3}, {1, 3}}));
 }
 
+TEST_F(ConsumerFailover, ReplacedOwnerSeesLeasesRunOut_ItsCountsAreNotTakenOver) {
+  produce(2);
+  c.sim.run_for(2s);
+  ASSERT_EQ(lease().size(), 2u);
+  c.machine(2).pause();
+  c.sim.run_for(2min);
+  c.machine(2).resume();
+  c.sim.run_for(10s);
+  ASSERT_EQ(row(parent).in_sync.size(), 3u);
+  EXPECT_EQ(deliveries(), (Counts{{0, 1}, {1, 1}}));
+}
+
+TEST_F(ConsumerFailover, ReplacedOwnerStaysInSync_ItsCountsAreNotTakenOver) {
+  metastore::TopicPatch patch;
+  patch.min_in_sync = 3;
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
+  produce(2);
+  c.sim.run_for(2s);
+  ASSERT_EQ(lease().size(), 2u);
+  c.machine(2).pause();
+  c.sim.run_for(2min);
+  ASSERT_NE(owner_of(c, parent), 2);
+  c.machine(2).resume();
+  c.sim.run_for(10s);
+  EXPECT_EQ(deliveries(), (Counts{{0, 1}, {1, 1}}));
+}
+
+TEST_F(ConsumerFailover, FirstJobRunsWhileItsOwnerHangs_ItsLeaseReturnsToThatOwner) {
+  produce(1);
+  const api::LeasedMessage job = lease().at(0);
+  c.sim.run_for(2s);
+  c.machine(2).pause();
+  c.sim.run_for(10s);
+  Settlement extend(SettleMode::extend);
+  extend.visibility = 1h;
+  settle(job, extend);
+  c.sim.run_for(2min);
+  c.machine(2).resume();
+  ASSERT_TRUE(c.sim.run_until([&] { return owner_of(c, parent) == 2; }, 10min));
+  c.sim.run_for(2s);
+  settle(job, SettleMode::ack);
+}
+
 TEST_F(ConsumerFailover, FollowerWasDownDuringTheAcks_GetsThemWhenItReturns) {
   produce(3);
   restart(3, false, [&] { EXPECT_EQ(consume_all(c, 2, parent).size(), 3u); });

@@ -140,6 +140,31 @@ TEST_F(FullReplicas, FollowersLackSpace_OwnerRestartsAndServes) {
   EXPECT_EQ(finish_all().size(), 20U);
 }
 
+TEST_F(FullReplicas, FollowersLackSpace_OwnerCrashesAndServes) {
+  leave_a_tail(kOrderedJobs);
+  restart(2, false);
+  c.sim.run_for(15s);
+  EXPECT_EQ(finish_all().size(), 20U);
+  c.sim.run_for(100s);
+  EXPECT_TRUE(commit(tail));
+  EXPECT_EQ(finish_all(), (std::set{20, 21, 22, 23, 24}));
+}
+
+// A follower's disk may have been restored to an earlier state while it was down.
+TEST_F(FullReplicas, FollowersRestartToo_OwnerKeepsItsTail) {
+  leave_a_tail({});
+  const std::size_t withdrawals = c.machine(2).log().count(kTailWithdrawn);
+  restart(2, false, [&] {
+    for (const int node : {1, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+    for (const int node : {1, 3}) c.machine(node).boot();
+  });
+  c.sim.run_for(30s);
+  EXPECT_LE(c.machine(2).log().count(kTailWithdrawn), withdrawals);
+  for (const int node : {1, 3}) ASSERT_TRUE(c.machine(node).disk().remove("/other"));
+  c.sim.run_for(30s);
+  EXPECT_EQ(finish_all().size(), 25U);
+}
+
 TEST_F(FullReplicas, FollowersLackSpace_AcksFreeTheSegmentAndTheTailIsCommitted) {
   leave_a_tail({});
   EXPECT_EQ(c.machine(2).log().count(kTailWithdrawn), 1U);

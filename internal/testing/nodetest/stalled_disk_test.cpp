@@ -122,6 +122,41 @@ TEST_P(StalledDisk, NodeThatMayHaveBeenReplaced_ConfirmsNoAckThatIsLost) {
   }
 }
 
+TEST_P(StalledDisk, LeasesGrantedDuringTheStall_ReachTheSuccessor) {
+  std::uint32_t p = 0;
+  const auto owner = [&] {
+    return c.broker(well).view()->assignment("used", PartitionId(p))->owner_node;
+  };
+  while (owner() != cat("n", sick)) ++p;
+  for (int i = 0; i < 60; ++i)
+    ASSERT_TRUE(c.on(well, c.broker(well).produce(message_for(used, PartitionId(p), cat(i)))));
+  c.sim.run_for(1s);
+  const auto take = [&](std::uint32_t max) {
+    const api::ConsumeRequest request{.topic = "used",
+                                      .incarnation = used.incarnation,
+                                      .partition = PartitionId(p),
+                                      .max = max,
+                                      .visibility = 1h};
+    const auto leased = c.on(well, c.broker(well).consume(request));
+    return leased ? leased.value() : std::vector<api::LeasedMessage>();
+  };
+  stall("/");
+  std::map<std::string, Nanos> leased_at;
+  Nanos last{0};
+  for (; owner() == cat("n", sick); c.sim.run_for(200ms)) {
+    for (const api::LeasedMessage& job : take(1))
+      last = leased_at[job.record.payload] = c.sim.now();
+  }
+  ASSERT_GT(leased_at.size(), 10U);
+  c.sim.run_for(5s);
+  const std::vector<api::LeasedMessage> rest = take(60);
+  EXPECT_GE(rest.size() + leased_at.size(), 60U);
+  for (const api::LeasedMessage& job : rest) {
+    if (const auto again = leased_at.find(job.record.payload); again != leased_at.end())
+      EXPECT_LT(last - again->second, 1500ms) << "job " << again->first;
+  }
+}
+
 TEST_P(StalledDisk, NoFreeThread_AcceptedMessagesAreDeliveredAndTheNodeReturnsByItself) {
   produce(sick, unused);
   c.machine(sick).blocking().latency_min = 30s;

@@ -12,6 +12,7 @@ namespace {
 constexpr std::size_t kLeaseEntryBytesMin = 256U << 10U;
 constexpr Nanos kLeaseGuardDelay = std::chrono::seconds(1);
 constexpr Nanos kLeaseWriteRetry = std::chrono::seconds(1);
+constexpr Nanos kSlowLeaseWrite = std::chrono::milliseconds(200);
 
 }  // namespace
 
@@ -105,17 +106,17 @@ Task<Result<void>> LeaseJournal::commit(Deadline deadline) {
 // This task is never cancelled while a job runs: close() asks it to end, and waits.
 Task<void> LeaseJournal::run() {
   for (bool last = false; !last;) {
-    while (!closing_ && !(dirty_ && begun_)) {
+    while (!closing_ && !has_work()) {
       if (!file_->is_padded()) {
         co_await work_.wait();
       } else if (!co_await work_.wait_for(kPaddingKept)) {
-        co_await remove_padding(env_, file_);
+        co_await trim();
       }
     }
     if (failure_ && !closing_) (void)co_await work_.wait_for(kLeaseWriteRetry);
     if (observer_ != nullptr && !closing_) co_await observer_->turn_to_write();
     last = closing_;
-    if (dirty_ && begun_) co_await write();
+    if (has_work()) co_await write();
     options_.on_readiness();
     // Damage in the last entry looks like a torn write, and no follower could show otherwise.
     const bool needs_guard = options_.ordered && !options_.replicated && ends_.size() > 1 &&
@@ -127,23 +128,40 @@ Task<void> LeaseJournal::run() {
   progress_.notify_all();
 }
 
-Task<void> LeaseJournal::write() {
+void LeaseJournal::end_entry() {
   const bool whole = std::exchange(must_rewrite_, false) ||
                      bytes_.size() - ends_.front() > std::max(ends_.front(), kLeaseEntryBytesMin);
   const LeaseVersion version{epoch_, last_begun_ + 1};
-  const auto update = std::make_shared<LeaseUpdate>(version, whole ? 0 : last_begun_);
-  if (whole)
-    update->bytes = to_text(encode_leases(options_.identity, version, options_.describe()));
-  const Bytes operations = entry_.take({options_.identity, version.sequence});
-  if (!whole) {
-    update->bytes = to_text(operations);
-    bytes_ += update->bytes;
-    ends_.push_back(bytes_.size());
-    unsynced_ = version.sequence;
+  if (whole) {
+    bytes_ = to_text(encode_leases(options_.identity, version, options_.describe()));
+    ends_.clear();
   }
-  dirty_ = false;
+  const Bytes operations = entry_.take({options_.identity, version.sequence});
+  if (!whole) bytes_ += as_chars(operations);
+  ends_.push_back(bytes_.size());
+  unsynced_ = version;
   last_begun_ = version.sequence;
+  dirty_ = false;
+}
 
+bool LeaseJournal::offer_without_write() {
+  if (!dirty_ || !begun_ || failure_ || !writing_since_ ||
+      env_.clock.mono() - *writing_since_ < kSlowLeaseWrite)
+    return false;
+  end_entry();
+  return true;
+}
+
+Task<void> LeaseJournal::trim() {
+  writing_since_ = env_.clock.mono();
+  if (observer_ != nullptr) observer_->leases_writing();
+  co_await remove_padding(env_, file_);
+  writing_since_.reset();
+}
+
+Task<void> LeaseJournal::write() {
+  if (dirty_) end_entry();
+  const auto update = std::make_shared<const LeaseUpdate>(since(version_.sequence));
   writing_since_ = env_.clock.mono();
   if (observer_ != nullptr) observer_->leases_writing();
   auto job = [file = file_, update, keeps = keeps_copy_]() -> Result<void> {
@@ -159,12 +177,9 @@ Task<void> LeaseJournal::write() {
     NARAD_LOG_INFO(env_.log, "leases are stored again",
                    {"partition", to_string(options_.partition)});
   }
-  if (whole) {
-    bytes_ = std::string(update->bytes);
-    ends_ = {bytes_.size()};
-  }
-  unsynced_.reset();
-  version_ = version;
+  version_ = update->version;
+  has_written_ = true;
+  if (unsynced_ == version_) unsynced_.reset();
   if (observer_ != nullptr) observer_->leases_written();
 }
 
@@ -222,11 +237,15 @@ void LeaseJournal::begin_epoch(LeaseVersion version) {
 }
 
 std::uint64_t LeaseJournal::written_in(std::uint64_t epoch) const {
-  return !ends_.empty() && version_.epoch == epoch ? version_.sequence : 0;
+  return has_written_ && version_.epoch == epoch ? version_.sequence : 0;
+}
+
+std::optional<std::uint64_t> LeaseJournal::unsynced_in(std::uint64_t epoch) const {
+  return unsynced_ && unsynced_->epoch == epoch ? std::optional(unsynced_->sequence) : std::nullopt;
 }
 
 LeaseUpdate LeaseJournal::since(std::uint64_t sequence) const {
-  const LeaseVersion sent{version_.epoch, unsynced_.value_or(version_.sequence)};
+  const LeaseVersion sent = unsynced_.value_or(version_);
   const std::uint64_t lacking = sent.sequence - sequence;
   if (lacking >= ends_.size()) return {sent, 0, bytes_};
   return {sent, sequence, bytes_.substr(ends_[ends_.size() - lacking - 1])};

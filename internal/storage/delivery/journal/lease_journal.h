@@ -83,11 +83,14 @@ class LeaseJournal {
   LeaseVersion version() const { return version_; }
   // Returns the last durable entry, if this object has written it in that epoch, or else 0.
   std::uint64_t written_in(std::uint64_t epoch) const;
-  // Returns the entry after that one while it is being synced, and after a failure until the file
-  // has been rewritten. Followers may be sent it. A rewrite is sent only once it is durable.
-  std::optional<std::uint64_t> unsynced_entry() const { return unsynced_; }
+  // Returns the last entry of that epoch, if it is not durable yet. Followers may be sent it.
+  std::optional<std::uint64_t> unsynced_in(std::uint64_t epoch) const;
+  bool has_unsynced_entry() const { return unsynced_.has_value(); }
+  // While a write is slow, makes the operations since its start an unsynced entry, so that a disk
+  // that hangs keeps no lease from the followers. Returns whether there is a new entry.
+  bool offer_without_write();
   // Returns what a follower lacks that has the entries up to `sequence`. REQUIRES: that is below
-  // written_in() its epoch, or below unsynced_entry().
+  // written_in() its epoch, or below unsynced_in() it.
   LeaseUpdate since(std::uint64_t sequence) const;
   // Returns whether that is news.
   bool confirm(std::uint64_t sequence);
@@ -99,7 +102,11 @@ class LeaseJournal {
   std::uint64_t committed() const { return options_.replicated ? confirmed_ : version_.sequence; }
   std::optional<Error> obstacle() const { return refusal_ ? refusal_ : failure_; }
   Error late() const;
+  bool has_work() const { return begun_ && (dirty_ || unsynced_); }
   Task<void> run();
+  // Adds the collected operations to bytes_, or replaces those with the whole state.
+  void end_entry();
+  Task<void> trim();
   Task<void> write();
   void note_failure(const Error& why);
 
@@ -110,11 +117,12 @@ class LeaseJournal {
   LeaseEntry entry_;
   LeaseVersion version_;
   std::uint64_t epoch_;       // of the next entry
-  std::uint64_t last_begun_;  // the last entry that was given to a job
+  std::uint64_t last_begun_;  // the last entry in bytes_
   std::uint64_t confirmed_;
-  std::optional<std::uint64_t> unsynced_;
-  std::string bytes_;              // of the file as written, with an unsynced entry
+  std::optional<LeaseVersion> unsynced_;
+  std::string bytes_;              // of the file as written, with the unsynced entries
   std::vector<std::size_t> ends_;  // of its entries
+  bool has_written_ = false;
   bool dirty_ = false;
   bool must_rewrite_ = true;
   bool keeps_copy_ = false;
