@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "internal/core/model/disk_fault.h"
+#include "internal/core/model/feature_level.h"
 #include "internal/core/model/holders.h"
 #include "pkg/base/assert.h"
 
@@ -76,6 +77,15 @@ class FailoverPlanner {
   bool is_usable(const PartitionReplica& replica) const {
     return presence(replica.node) <= Presence::lagging && !is_lost(replica) && !is_faulty(replica);
   }
+  bool is_only_full(const PartitionReplica& replica) const {
+    return presence(replica.node) <= Presence::lagging && !is_lost(replica) &&
+           state_.members.find(replica.node)->fault_of(replica.disk) == disk_fault::kFull;
+  }
+  // A full replica serves consumers, whose acks free its space.
+  bool may_take_over(const PartitionReplica& replica) const {
+    return is_usable(replica) || (is_only_full(replica) && !is_only_full(change_.owner) &&
+                                  state_.feature_level >= kFreeingFeatureLevel);
+  }
   bool may_shrink() const { return change_.in_sync.size() > min_in_sync_; }
   void note(ChangeReason reason, const std::string& node) {
     if (!reason_ || reason < reason_->first) reason_.emplace(reason, node);
@@ -128,18 +138,19 @@ class FailoverPlanner {
     return ChangeReason::owner_disk_faulty;
   }
 
-  // Prefers a member that has the store, is up to date and will stay, then the one that has been
-  // given the fewest partitions in this plan, and then the order of the replicas.
+  // Prefers a member that has space and the store, is up to date and will stay, then the one that
+  // has been given the fewest partitions in this plan, and then the order of the replicas.
   const PartitionReplica* successor() {
     const auto rank = [&](const PartitionReplica& r) {
       const metastore::Member& member = *state_.members.find(r.node);
-      return std::tuple(needs_store_ && member.lacks_store(), presence(r.node), !member.receives(),
-                        given_[r.node]);
+      return std::tuple(is_only_full(r), needs_store_ && member.lacks_store(), presence(r.node),
+                        !member.receives(), given_[r.node]);
     };
     const PartitionReplica* best = nullptr;
     for (const PartitionReplica& replica : change_.replicas) {
       if (!lists(change_.in_sync, replica)) continue;
-      if (is_usable(replica) && (best == nullptr || rank(replica) < rank(*best))) best = &replica;
+      if (may_take_over(replica) && (best == nullptr || rank(replica) < rank(*best)))
+        best = &replica;
     }
     return best;
   }

@@ -163,6 +163,18 @@ TEST(FailoverRules, OwnersDiskHasAFault_FailsOverUnlessItIsOnlyNearlyFull) {
   EXPECT_EQ(f.settled(), "n2 | n1d n2d n3d | n2d n3d");
 }
 
+TEST(FailoverRules, FullFollower_IsTheLastChoiceAndNeverReplacesAFullOwner) {
+  WithReplicas f;
+  f.state.feature_level = kFreeingFeatureLevel;
+  for (const char* node : {"n1", "n2", "n3"}) f.report(node, "d", disk_fault::kFull);
+  EXPECT_EQ(f.settle(), 0);
+  f.report("n3", "d");
+  f.seen.nodes["n1"] = Presence::down;
+  EXPECT_EQ(f.settled(), "n3 | n1d n2d n3d | n2d n3d");
+  f.seen.nodes["n3"] = Presence::down;
+  EXPECT_EQ(f.settled(), "n2 | n1d n2d n3d | n2d n3d");
+}
+
 TEST(FailoverRules, ManyPartitions_FailOverInOneEntryAndAreSpread) {
   WithReplicas f(60);
   f.topic("one-copy", "n1");

@@ -94,8 +94,7 @@ OwnerCore::Update OwnerCore::update(const Assignment& row, std::uint32_t min_in_
     todo.accept = all_confirmed && !log.accepts_commits;
   }
   const auto tail = todo.only_records ? end_of_full_members(row, committed) : std::nullopt;
-  const bool still_inherited = stuck_ && stuck_->inherited && !confirmed && !todo.refusal.empty();
-  if (!tail && !still_inherited) stuck_.reset();
+  if (!tail && (todo.refusal.empty() || !is_still_stuck(row, committed))) stuck_.reset();
   if (tail && (!stuck_ || stuck_->from != *tail)) stuck_ = StuckTail{*tail, now};
   return todo;
 }
@@ -119,6 +118,17 @@ std::optional<seglog::Position> OwnerCore::end_of_full_members(const Assignment&
     end = end_of(i);
   }
   return end;
+}
+
+// A full follower that stops answering has not stored the tail either.
+bool OwnerCore::is_still_stuck(const Assignment& row, Offset committed) const {
+  if (!stuck_ || committed > stuck_->from.offset || current().in_sync.admission_pending(row))
+    return false;
+  for (std::size_t i = 0; i < followers(); ++i) {
+    if (row.is_in_sync(follower(i).replica) && !stuck_->inherited && end_of(i) > stuck_->from)
+      return false;
+  }
+  return true;
 }
 
 bool OwnerCore::on_complete_but_full(std::size_t i, const Assignment& row, const OwnLog& log,

@@ -249,6 +249,7 @@ class OwnerCore {
                                                       Offset committed) const;
   Epoch& current();
   const Epoch& current() const;
+  bool is_still_stuck(const Assignment& row, Offset committed) const;
   bool lacks_consumers(const Link& link) const {
     return link.consumers != consumers_version_ && link.has_offered && !merging_;
   }

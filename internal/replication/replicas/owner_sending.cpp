@@ -143,8 +143,9 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
          context_.env.clock.mono() - began < ChunkWindow::kFastCall;
   const Result<void> taken = core_.on_answer(follower, state, current().assignment, own_log());
   if (!taken && taken.error().code() == Errc::data_loss) write_failed(taken.error());
-  if (taken && state.matched && state.consumers) take_offer(replica, state.consumers->own);
+  // The journal comes first: a lease that it ends would keep its record's count from being merged.
   if (taken && state.leases) take_lease_offer(replica, *state.leases);
+  if (taken && state.matched && state.consumers) take_offer(replica, state.consumers->own);
   co_return taken;
 }
 

@@ -109,6 +109,28 @@ TEST_F(ConsumerFailover, OwnersCountsAreOld_ThoseOfItsFollowersApply) {
   EXPECT_EQ(deliveries(), (Counts{{0, 3}, {1, 3}}));
 }
 
+TEST_F(ConsumerFailover, OwnerLostTheEndOfALeaseAndItsCounts_OneFollowerRestoresTheBackoff) {
+  const std::string path = "/data/topics/orders/p00000/consumer.leases";
+  produce(1);
+  const api::LeasedMessage job = lease().at(0);
+  Settlement extend(SettleMode::extend);
+  extend.visibility = 3h;
+  settle(job, extend);
+  c.sim.run_for(2s);
+  const Bytes old = c.machine(2).disk().seen_bytes(path).value();
+  settle(job, {SettleMode::nack, 5min});
+  c.sim.run_for(5s);
+  for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  ASSERT_TRUE(replace_file(c.machine(2).disk(), path, old));
+  damage(2, "consumer.deliveries");
+  for (const int node : {1, 2}) c.machine(node).boot();
+  c.sim.run_for(20s);
+  ASSERT_EQ(owner_of(c, parent), 2);
+  for (int i = 0; i < 3; ++i, c.sim.run_for(5s)) EXPECT_EQ(deliveries(), Counts{});
+  c.sim.run_for(5min);
+  EXPECT_EQ(deliveries(), (Counts{{0, 2}}));
+}
+
 TEST_F(ConsumerFailover, ReplacedOwnerSeesLeasesRunOut_ItsCountsAreNotTakenOver) {
   produce(2);
   c.sim.run_for(2s);

@@ -140,6 +140,29 @@ TEST_F(FullReplicas, FollowersLackSpace_OwnerRestartsAndServes) {
   EXPECT_EQ(finish_all().size(), 20U);
 }
 
+TEST_F(FullReplicas, FollowersLackSpace_AllStopWithTheOwnerLastAndServeAgain) {
+  leave_a_tail(kOrderedJobs);
+  for (const int node : {1, 3, 2}) {
+    c.running(node).tasks.spawn("stop", c.running(node).node.stop());
+    c.sim.run_for(15s);
+    c.machine(node).kill(sim::Machine::Kill::process_exit);
+  }
+  for (const int node : {1, 2, 3}) c.machine(node).boot();
+  c.sim.run_for(15s);
+  EXPECT_EQ(finish_all().size(), 20U);
+}
+
+TEST_F(FullReplicas, EveryDiskIsFull_AFollowerTakesOver) {
+  begin_with_reserves(kOrderedJobs);
+  ASSERT_TRUE(submit(10));
+  for (int node = 1; node <= 3; ++node) leave_free(node, 0);
+  c.sim.run_for(20s);
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(10s);
+  EXPECT_NE(owner_of(c, parent), 2);
+  EXPECT_EQ(finish_all().size(), 10U);
+}
+
 TEST_F(FullReplicas, FollowersLackSpace_OwnerCrashesAndServes) {
   leave_a_tail(kOrderedJobs);
   restart(2, false);
