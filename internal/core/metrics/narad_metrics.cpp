@@ -57,8 +57,8 @@ std::vector<Family> narad_families() {
   add("narad_fair_memory_limit_bytes", gauge,
       "The limit of narad_fair_memory_bytes, from storage.fair_memory_bytes.");
   add("narad_fair_unscanned_messages", gauge,
-      "Messages of fair topics that take no turns yet, because this node has not scanned their "
-      "keys. It stays above 0 while the memory is used up.");
+      "Messages of fair topics that take no turns until this node scans their keys. It stays above "
+      "0 without memory, or while tiered messages have no consumer.");
   add("narad_ordering_copied_ids_bytes", gauge,
       "The part of the memory for deduplication ids that copies to children use. They wait once it "
       "is half of the limit.");

@@ -309,6 +309,8 @@ SettleStatus Delivery::settle_late(SettleMode mode, Lease lease, Nanos visibilit
   const bool ack = mode == SettleMode::ack;
   // Its key may have another holder.
   if (me.config.ordered && (!ack || me.table.held(lease.offset))) return SettleStatus::stale;
+  if (!ack && me.fair_selector != nullptr && me.fair_selector->is_at_lease_limit(lease.offset))
+    return SettleStatus::stale;
   const SettleStatus status = ack ? me.table.ack_late(me.now(), lease.offset)
                                   : me.table.extend_late(me.now(), lease, visibility);
   if (status == SettleStatus::done) {

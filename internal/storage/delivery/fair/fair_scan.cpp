@@ -1,4 +1,5 @@
-// The part of FairSelector that reads keys and priorities from the log.
+// The part of FairSelector that reads keys and priorities from the log. The scan goes in the order
+// of the log and passes over no ready record, so no record overtakes an older one of its key.
 #include <algorithm>
 #include <utility>
 
@@ -11,6 +12,11 @@ namespace {
 // Consumers wait for a scan of the disk until it is this old, so that a small backlog is served
 // fairly from its first message on.
 constexpr Nanos kScanHeadStart = std::chrono::milliseconds(100);
+// The same for a scan that begins in the object store while nothing is ready.
+constexpr Nanos kStoreHeadStart = std::chrono::seconds(1);
+// The scan reads the object store, and repeats a failed read, for this long after a client's call.
+constexpr Nanos kKeysWantedTime = std::chrono::minutes(1);
+constexpr Nanos kScanRetryPause = std::chrono::milliseconds(100);
 // One consume prepares for this long. The next one goes on from there.
 constexpr Nanos kPrepareTime = std::chrono::seconds(1);
 // For this long, a new table leases nothing while the keys of resumed leases are being fetched.
@@ -18,9 +24,15 @@ constexpr Nanos kFetchWait = std::chrono::seconds(10);
 // A partition may use this much for ready records, and again for waiting ones and for buckets, even
 // if the node's memory for fair topics is used up.
 constexpr std::uint64_t kOwnMemoryBytes = 256U << 10U;
-// This many records count as unread after a failed scan, and are identified with one read.
-constexpr std::uint32_t kUnreadRecords = 1024;
-constexpr std::uint64_t kUnreadBytes = 1U << 20U;
+// The limits of one read of whole records.
+constexpr std::uint32_t kReadRecords = 1024;
+constexpr std::uint64_t kReadBytes = 1U << 20U;
+
+// Whether the record waits, and no consumer has had it.
+bool is_first_wait(const LeaseTable& table, Offset offset) {
+  const auto retry = table.retry_of(offset);
+  return retry && retry->due && retry->deliveries == 0 && table.uncounted(offset) == 0;
+}
 
 }  // namespace
 
@@ -41,19 +53,28 @@ std::uint64_t FairSelector::unscanned() const {
   return rules_.fair ? hwm.minus(std::min(hwm, std::max(scanned_, state_.table.frontier()))) : 0;
 }
 
-void FairSelector::follow_log() {
-  if (!rules_.fair || scanning_since_ || state_.closing) return;
+void FairSelector::want_keys() {
+  keys_wanted_until_ = state_.now() + kKeysWantedTime;
+  catch_up();
+}
+
+bool FairSelector::may_scan() {
   const LogBounds bounds = state_.source->bounds();
-  if (scanned_ >= bounds.hwm || !has_memory()) return;
+  if (!rules_.fair || state_.closing || scanned_ >= bounds.hwm) return false;
   scanned_ = std::min(state_.table.next_unsettled(std::max(scanned_, bounds.oldest)), bounds.hwm);
-  KeyScan scan(scanned_);
-  // Scanning the records in the object store would download them all, so they are one key.
-  scan.extend_to(std::min(bounds.local, bounds.hwm));
-  state_.source->scan_cached(scan);
-  accept(scan);
-  if (scanned_ >= bounds.hwm || !has_memory()) return;
-  scanning_since_ = state_.now();
-  state_.tasks.spawn("delivery: scan keys", scan_disk());
+  return scanned_ < bounds.hwm && has_memory() &&
+         ((scanned_ >= bounds.local && !scan_failure_) || state_.now() < keys_wanted_until_);
+}
+
+void FairSelector::follow_log() {
+  if (is_scanning_ || !may_scan()) return;
+  accept(scan_without_reading());
+  if (!may_scan()) return;
+  const bool begins_in_store = scanned_ < state_.source->bounds().local && !has_ready();
+  head_start_until_ = state_.now() + (begins_in_store ? kStoreHeadStart : kScanHeadStart);
+  is_scanning_ = true;
+  scan_failure_.reset();
+  state_.tasks.spawn("delivery: scan keys", scan_backlog());
 }
 
 void FairSelector::accept(const KeyScan& scan) {
@@ -68,34 +89,97 @@ void FairSelector::accept(const KeyScan& scan) {
   count_memory();
 }
 
-Task<void> FairSelector::scan_disk() {
-  for (;;) {
-    const LogBounds bounds = state_.source->bounds();
-    scanned_ = std::min(state_.table.next_unsettled(std::max(scanned_, bounds.oldest)), bounds.hwm);
-    if (!rules_.fair || state_.closing || scanned_ >= bounds.hwm || !has_memory()) break;
-    KeyScan scan(scanned_);
-    scan.extend_to(std::min(bounds.local, bounds.hwm));
-    if (scan.runs.empty()) state_.source->scan_cached(scan);
-    if (scan.runs.empty()) {
-      const std::uint64_t scans = scans_;
-      Result<KeyScan> read = co_await state_.source->scan(scanned_);
-      if (scans != scans_ || state_.closing) continue;
-      // The read for a consumer repairs the records, finds them in the store, or reports the error.
-      if (read) scan = std::move(read).value();
-      if (scan.runs.empty()) scan.extend_to(std::min(scanned_.plus(kUnreadRecords), bounds.hwm));
+KeyScan FairSelector::scan_without_reading() const {
+  const LeaseTable& table = state_.table;
+  const LogBounds bounds = state_.source->bounds();
+  const Offset local = std::min(bounds.local, bounds.hwm);
+  // Delayed records have no place in the order, so those in the object store stay unread until due.
+  Offset end = scanned_;
+  while (end < local && is_first_wait(table, end))
+    end = std::min(table.next_unsettled(end.next()), local);
+  KeyScan scan(scanned_);
+  scan.extend_to(end);
+  state_.source->scan_cached(scan);
+  return scan;
+}
+
+Task<Result<KeyScan>> FairSelector::scan_next() {
+  const Offset from = scanned_;
+  if (KeyScan scan = scan_without_reading(); !scan.runs.empty()) co_return scan;
+  if (from >= state_.source->bounds().local) {
+    if (Result<KeyScan> scan = co_await state_.source->scan(from)) {
+      // It ends before the first damaged record, which the read below may repair.
+      std::vector<KeyScan::Run>& runs = scan.value().runs;
+      runs.erase(std::ranges::find(runs, Tenant{Tenant::kUnread}, &KeyScan::Run::tenant),
+                 runs.end());
+      if (!runs.empty()) co_return scan;
     }
-    accept(scan);
+  }
+  NARAD_CO_TRY(co_await state_.source->prefetch(from, Deadline::after(state_.env, kPrepareTime)));
+  co_return co_await read_tenants(from, kReadRecords);
+}
+
+Task<void> FairSelector::scan_backlog() {
+  while (may_scan()) {
+    const std::uint64_t scans = scans_;
+    const Result<KeyScan> scan = co_await scan_next();
+    scan_failure_.reset();
+    if (scans != scans_ || state_.closing) continue;
+    if (scan) {
+      accept(scan.value());
+    } else if (scan.error().code() != Errc::busy && scanned_ >= state_.source->bounds().oldest) {
+      scan_failure_ = scan.error();
+    }
     state_.offer_and_arm();
     scan_advanced_.notify_all();
+    if (!scan) co_await sleep_for(state_.env, kScanRetryPause);
   }
-  scanning_since_.reset();
+  is_scanning_ = false;
   scan_advanced_.notify_all();
 }
 
+Task<Result<KeyScan>> FairSelector::read_tenants(Offset from, std::uint32_t records_max) {
+  const std::uint64_t scans = scans_;
+  NARAD_CO_TRY(const ReadBatch batch, co_await state_.source->read(from, records_max, kReadBytes));
+  if (state_.closing) co_return state_.closing_error();
+  KeyScan scan(from);
+  if (scans != scans_) co_return scan;
+  if (!batch.lost.empty()) state_.skip_lost({}, batch.lost);
+  for (const StoredRecord& record : batch.records) {
+    state_.note_due_time(record);
+    scan.extend_to(record.offset, Tenant());
+    scan.extend_to(record.offset.next(), tenant_of(record.key, record.attributes));
+  }
+  scan.extend_to(batch.next, Tenant());
+  co_return scan;
+}
+
+bool FairSelector::has_ready() const {
+  return keys_ ? keys_->ready() > 0 : state_.table.has_free(scanned_);
+}
+
 bool FairSelector::awaits_scan() const {
-  if (!scanning_since_) return false;
-  const bool has_ready = keys_ ? keys_->ready() > 0 : state_.table.has_free(scanned_);
-  return !has_ready || state_.now() < *scanning_since_ + kScanHeadStart;
+  return is_scanning_ && (!has_ready() || (state_.now() < head_start_until_ && !scan_failure_));
+}
+
+Task<Result<void>> FairSelector::await_scan(Deadline deadline) {
+  while (awaits_scan() && !deadline.passed(state_.env) && !state_.closing) {
+    Nanos wait = deadline.left(state_.env);
+    if (has_ready()) {
+      wait = std::min(wait, head_start_until_ - state_.now());
+    } else if (room() == 0 || next_to_identify()) {
+      break;
+    } else if (scan_failure_) {
+      co_return state_.read_error(*scan_failure_);
+    } else if (!keys_ || keys_->limits() == 0) {
+      // The consumer tries other partitions meanwhile. A long scan behind a limited key would look
+      // like a store that does not answer.
+      if (const auto fetched = state_.try_prefetch(scanned_); !fetched)
+        co_return state_.read_error(fetched.error());
+    }
+    (void)co_await scan_advanced_.wait_for(wait);
+  }
+  co_return ok();
 }
 
 std::optional<Offset> FairSelector::next_to_identify() const {
@@ -115,22 +199,11 @@ std::vector<Offset> FairSelector::unidentified_leases() const {
 
 Task<Result<void>> FairSelector::identify(Offset from, std::uint32_t records_max) {
   NARAD_CO_TRY(state_.try_prefetch(from));
-  const std::uint64_t scans = scans_;
-  const auto batch = co_await state_.source->read(from, records_max, kUnreadBytes);
-  if (state_.closing) co_return state_.closing_error();
-  if (!batch && state_.source->bounds().oldest <= from) co_return batch.error();
-  if (!batch || scans != scans_) co_return ok();
-  if (!batch.value().lost.empty()) state_.skip_lost({}, batch.value().lost);
-  KeyScan scan(from);
-  for (const StoredRecord& record : batch.value().records) {
-    state_.note_due_time(record);
-    scan.extend_to(record.offset, Tenant());
-    scan.extend_to(record.offset.next(), tenant_of(record.key, record.attributes));
-  }
-  scan.extend_to(batch.value().next, Tenant());
+  const Result<KeyScan> scan = co_await read_tenants(from, records_max);
+  if (!scan) co_return state_.source->bounds().oldest > from ? ok() : Result<void>(scan.error());
   state_.follow_changes();
   if (!keys_) co_return ok();
-  keys_->identify(scan);
+  keys_->identify(scan.value());
   count_memory();
   state_.offer_and_arm();
   co_return ok();
@@ -138,7 +211,7 @@ Task<Result<void>> FairSelector::identify(Offset from, std::uint32_t records_max
 
 bool FairSelector::needs_preparing() {
   if (!rules_.fair) return by_offset_.needs_preparing();
-  catch_up();
+  want_keys();
   return awaits_scan() || next_to_identify() || !unidentified_leases().empty() ||
          (keys_ ? !check_fetched() : by_offset_.needs_preparing());
 }
@@ -150,8 +223,7 @@ Task<Result<void>> FairSelector::prepare(std::size_t records_max) {
 
 Task<Result<void>> FairSelector::learn_keys(std::size_t records_max) {
   const Deadline deadline = Deadline::after(state_.env, kPrepareTime);
-  while (awaits_scan() && !deadline.passed(state_.env) && !state_.closing)
-    (void)co_await scan_advanced_.wait_for(deadline.left(state_.env));
+  NARAD_CO_TRY(co_await await_scan(deadline));
   if (!keys_) co_return co_await by_offset_.prepare(records_max);
   if (!next_to_identify() && unidentified_leases().empty()) co_return ok();
 
@@ -168,7 +240,7 @@ Task<Result<void>> FairSelector::learn_keys(std::size_t records_max) {
     catch_up();
     const std::optional<Offset> next = next_to_identify();
     if (!next || state_.closing) co_return ok();
-    const Result<void> read = co_await identify(*next, kUnreadRecords);
+    const Result<void> read = co_await identify(*next, kReadRecords);
     if (keys_ && keys_->ready() > 0) co_return ok();
     if (!read) co_return state_.read_error(read.error());
     if (deadline.passed(state_.env)) break;
@@ -181,9 +253,9 @@ Task<Result<void>> FairSelector::learn_keys(std::size_t records_max) {
 
 Task<Result<KeyList>> FairSelector::list_keys(std::uint32_t most, KeyOrder order,
                                               Deadline deadline) {
-  catch_up();
+  want_keys();
   const Deadline scanned = Deadline::after(state_.env, deadline.left(state_.env) / 2);
-  while (scanning_since_ && !scanned.passed(state_.env) && !state_.closing)
+  while (is_scanning_ && !scan_failure_ && !scanned.passed(state_.env) && !state_.closing)
     (void)co_await scan_advanced_.wait_for(scanned.left(state_.env));
   catch_up();
   KeyList out{.keys = {}, .unread = unscanned()};

@@ -101,6 +101,11 @@ void FairSelector::catch_up() {
   follow_log();
 }
 
+bool FairSelector::is_at_lease_limit(Offset offset) {
+  catch_up();
+  return keys_ && keys_->is_at_lease_limit(offset);
+}
+
 std::uint64_t FairSelector::room() const {
   const std::uint64_t most = state_.caps.in_flight_max;
   return most - std::min(most, state_.table.in_flight());
@@ -122,7 +127,7 @@ std::optional<ReserveOutcome> FairSelector::blockage() const {
 
 std::uint64_t FairSelector::ready() {
   if (!rules_.fair) return by_offset_.ready();
-  catch_up();
+  want_keys();
   if (!keys_) return state_.table.ready(state_.now(), scanned_bounds(), state_.caps);
   if (blockage()) return best_choice() ? std::min<std::uint64_t>(room(), 1) : 0;
   return std::min(room(), keys_->ready() + (next_to_identify() ? 1 : 0));

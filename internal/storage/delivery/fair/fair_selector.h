@@ -20,6 +20,8 @@ class FairSelector final : public Selector {
   void set_rules(const FairRules& rules);
   // Catches up with the clock and the log.
   void catch_up();
+  // Whether a lease of the record would exceed the limit of its key.
+  bool is_at_lease_limit(Offset offset);
 
   std::uint64_t ready() override;
   bool needs_preparing() override;
@@ -53,9 +55,20 @@ class FairSelector final : public Selector {
   // These are in fair_scan.cpp.
   bool has_memory() const;
   void count_memory();
+  // Notes that a client needs the keys, so that the scan reads the object store for a while.
+  void want_keys();
+  // Moves the scan past the settled records, and returns whether it may go on from there.
+  bool may_scan();
   void accept(const KeyScan& scan);
-  Task<void> scan_disk();
+  // Scans what takes no read. That may be nothing.
+  KeyScan scan_without_reading() const;
+  Task<Result<KeyScan>> scan_next();
+  Task<void> scan_backlog();
+  // Reads whole records, as a consumer does. Errors: those of the source.
+  Task<Result<KeyScan>> read_tenants(Offset from, std::uint32_t records_max);
+  bool has_ready() const;
   bool awaits_scan() const;
+  Task<Result<void>> await_scan(Deadline deadline);
   std::optional<Offset> next_to_identify() const;
   std::vector<Offset> unidentified_leases() const;
   // Fails if the next keys all wait for the object store. A selection would then lease nothing, but
@@ -79,7 +92,10 @@ class FairSelector final : public Selector {
 
   Offset scanned_{0};
   std::uint64_t scans_ = 0;  // counts forget_log(), which makes a read in progress outdated
-  std::optional<Nanos> scanning_since_;
+  bool is_scanning_ = false;
+  Nanos head_start_until_{0};
+  Nanos keys_wanted_until_{0};
+  std::optional<Error> scan_failure_;  // of its last read
   Event scan_advanced_;
   Mutex identifying_;
   Nanos table_began_at_{0};

@@ -34,6 +34,20 @@ class FairDelivery : public DeliveryTest {
   static MessageAttributes with_priority(std::string value) {
     return {{{"narad.PRIORITY", std::move(value)}}};
   }
+  MessageAttributes delayed_by(std::chrono::milliseconds delay, MessageAttributes given = {}) {
+    given.delay = {world.env.clock.wall_millis().plus(delay.count()), delay};
+    return given;
+  }
+  // Returns the offsets of the next deliveries, and acks each before the next.
+  std::vector<std::uint64_t> serve(int count) {
+    std::vector<std::uint64_t> served;
+    while (count-- > 0) {
+      const Lease lease = one();
+      served.push_back(lease.offset.value());
+      ack(lease);
+    }
+    return served;
+  }
   DeliveryLimits limits() { return try_consume().value().limits; }
   KeyList keys() {
     return world.run(delivery->list_keys(10, KeyOrder::waiting, Deadline::after(world.env, 1s)))
@@ -218,17 +232,67 @@ TEST_F(FairDelivery, TurnOfTheOldest_GoesToAKeyWithoutLeasesOrToNone) {
   EXPECT_EQ(offsets(1), Offsets{5});
 }
 
-TEST_F(FairDelivery, TieredBacklog_IsNotScannedAndHoldsUpNoLocalKey) {
+TEST_F(FairDelivery, TieredBacklog_KeepsTheOrderOfAKey) {
+  for (const auto& [of_key, of_partition] : {std::pair(0U, 100U), {0U, 1U}, {1U, 100U}}) {
+    const std::uint64_t at = data.payloads.size();
+    commit(3, "a");
+    data.bounds.local = data.bounds.hwm;
+    commit(2, "a");
+    options.caps.in_flight_max = of_partition;
+    begin({true, of_key});
+    EXPECT_EQ(serve(5), (Offsets{at, at + 1, at + 2, at + 3, at + 4}));
+    ASSERT_TRUE(close());
+  }
+}
+
+TEST_F(FairDelivery, StoreDoesNotAnswer_NewerRecordsWaitAndThenAllKeysTakeTurns) {
   commit(3'000, "old");
   commit(2, "new");
   data.bounds.local = Offset(3'000);
-  data.fetched_at = world.env.clock.mono() + 10s;
+  data.fetched_at = world.env.clock.mono() + 5s;
   begin();
-  EXPECT_EQ(offsets(5), (Offsets{3'000, 3'001}));
-  EXPECT_EQ(keys().unread, 3'000u);
-  EXPECT_EQ(try_consume().error().code(), Errc::busy);
-  world.advance(10s);
-  EXPECT_EQ(offsets(2), (Offsets{0, 1}));
+  const Result<ConsumeResult> early = try_consume();
+  ASSERT_FALSE(early);
+  EXPECT_EQ(early.error().code(), Errc::busy);
+  EXPECT_EQ(keys().unread, 3'002u);
+  world.advance(5s);
+  EXPECT_EQ(offsets(5), (Offsets{0, 3'000, 1, 3'001, 2}));
+}
+
+TEST_F(FairDelivery, StoreAnswersAgain_WakesAPoll) {
+  commit(2, "a");
+  data.bounds.local = data.bounds.hwm;
+  data.fetched_at = world.env.clock.mono() + 90s;
+  begin();
+  Poll poll;
+  start(poll, 100s);
+  world.advance(101s);
+  EXPECT_TRUE(poll.found);
+}
+
+TEST_F(FairDelivery, TieredBacklog_IsNotFetchedWithoutAConsumer) {
+  commit(3'000, "a");
+  data.bounds.local = data.bounds.hwm;
+  begin();
+  commit(1, "a");
+  world.advance(1h);
+  EXPECT_EQ(data.reads, 0);
+}
+
+TEST_F(FairDelivery, DelayedRecordInTheStore_HoldsUpNoOtherAndIsReadWhenDue) {
+  config.may_store_history = [] { return true; };
+  config.history_scope = [] { return HistoryScope::full; };
+  begin({true, 1});
+  commit(1, "a", delayed_by(1h));
+  data.bounds.local = data.bounds.hwm;
+  data.fetched_at = world.env.clock.mono() + 2h;
+  commit(2, "b");
+  reopen();
+  EXPECT_EQ(serve(1), Offsets{1});
+  world.advance(90min);
+  EXPECT_EQ(serve(1), Offsets{2});
+  world.advance(1h);
+  EXPECT_EQ(serve(1), Offsets{0});
 }
 
 TEST_F(FairDelivery, TieredBacklog_ObeysTheLimits) {
@@ -236,9 +300,49 @@ TEST_F(FairDelivery, TieredBacklog_ObeysTheLimits) {
   commit(2, "b");
   data.bounds.local = data.bounds.hwm;
   begin({true, 1});
-  EXPECT_EQ(offsets(5), Offsets{0});
-  EXPECT_EQ(offsets(5), Offsets{3'000});
+  EXPECT_EQ(offsets(5), (Offsets{0, 3'000}));
   EXPECT_EQ(offsets(5), Offsets());
+}
+
+TEST_F(FairDelivery, TieredFloodBelowItsLimit_HoldsUpNoQuietKey) {
+  commit(20'000, "flood");
+  commit(1, "quiet", with_priority("1"));
+  data.bounds.local = data.bounds.hwm;
+  data.latency = 20ms;
+  begin({true, 10});
+  EXPECT_EQ(serve(1), Offsets{20'000});
+}
+
+TEST_F(FairDelivery, FailedScan_KeepsTheOrderOfAKey) {
+  commit(2'000, "a");
+  data.fail_in = 1;
+  begin();
+  EXPECT_EQ(serve(3), (Offsets{0, 1, 2}));
+}
+
+TEST_F(FairDelivery, FailedReadOfTheStore_IsReportedAndRepeated) {
+  commit(2, "a");
+  data.bounds.local = Offset(1);
+  data.fail_in = 1;
+  begin();
+  const Result<ConsumeResult> failed = try_consume();
+  ASSERT_FALSE(failed);
+  EXPECT_EQ(failed.error().code(), Errc::unavailable);
+  world.advance(1s);
+  EXPECT_EQ(serve(2), (Offsets{0, 1}));
+}
+
+TEST_F(FairDelivery, LateExtend_IsRefusedWhileTheKeyIsAtItsLimit) {
+  begin({true, 1});
+  delivery->set_retry_rules({0, {10'000}});
+  commit(2, "a");
+  options.visibility = 1s;
+  const Lease overrun = one();
+  world.advance(2s);
+  const Lease next = one();
+  EXPECT_EQ(delivery->settle_late(SettleMode::extend, overrun, 1min), SettleStatus::stale);
+  ack(next);
+  EXPECT_EQ(delivery->settle_late(SettleMode::extend, overrun, 1min), SettleStatus::done);
 }
 
 TEST_F(FairDelivery, FailedScanAndDamage_KeepNoRecordFromConsumers) {
@@ -307,6 +411,14 @@ TEST_P(FairDeliveryWithoutMemory, DelayedRecordsOfManyKeys_HoldUpNoReadyOne) {
   later.delay = {world.env.clock.wall_millis().plus(3'600'000), 1h};
   for (std::uint64_t i = 0; i < kKeys; ++i) commit(1, cat(i), later);
   expect_ready_work_and_then_all_to_be_served();
+}
+
+TEST_P(FairDeliveryWithoutMemory, DueRecord_DoesNotWaitForAnOlderFlood) {
+  commit(100, "flood");
+  for (std::uint64_t i = 0; i < kKeys; ++i) commit(1, cat(i), delayed_by(1h));
+  commit(1, "quiet", delayed_by(2s, with_priority("1")));
+  world.advance(3s);
+  EXPECT_EQ(serve(1), Offsets{kKeys + 100});
 }
 
 TEST_P(FairDeliveryWithoutMemory, BackoffsOfManyKeys_HoldUpNoReadyOne) {

@@ -60,16 +60,12 @@ void FairTable::enqueue(Tenant tenant, OffsetRun run) {
   Key& key = key_of(tenant.key);
   Lane& lane = lane_of(key, tenant.priority);
   const bool keeps_place = !lane.queue.empty() && key.place && !is_limited(key);
-  push(lane, run);
-  if (!keeps_place) return refresh(key);
-  key.ready += run.count();
-  ready_ += run.count();
-}
-
-void FairTable::push(Lane& lane, OffsetRun run) {
   queue_bytes_ -= lane.queue.heap_bytes();
   lane.queue.push(run);
   queue_bytes_ += lane.queue.heap_bytes();
+  if (!keeps_place) return refresh(key);
+  key.ready += run.count();
+  ready_ += run.count();
 }
 
 void FairTable::dequeue_below(Lane& lane, Offset end) {
@@ -86,7 +82,8 @@ void FairTable::add(const KeyScan& scan) {
   Offset at = scan.from;
   for (const KeyScan::Run& run : scan.runs) {
     while (at < run.end) {
-      if (const Offset end = std::min(untouched.run_end(at), run.end); end > at) {
+      if (const Offset end = std::min(untouched.run_end(at), run.end);
+          end > at && run.tenant.key != Tenant::kUnread) {
         enqueue(run.tenant, {at, end});
         at = end;
       } else if (const Offset next = table_.next_unsettled(at); next > at) {
@@ -104,40 +101,30 @@ void FairTable::add(const KeyScan& scan) {
 }
 
 void FairTable::identify(const KeyScan& scan) {
-  Key& unread = key_of(Tenant::kUnread);
+  // Otherwise two keys would be indexed by the same record until the end of this call.
+  park(Tenant::kUnread, true);
   Offset at = scan.from;
   for (const KeyScan::Run& run : scan.runs) {
     Key& key = key_of(run.tenant.key);
     for (; at < run.end; at = at.next()) {
-      Lane& lane = lane_of(unread, kDefaultPriority);
-      const bool is_first = !lane.queue.empty() && lane.queue.front() == at;
-      if (is_first) dequeue_below(lane, at.next());
       if (const auto it = tracked_.find(at); it != tracked_.end()) {
-        if (it->second.key != &unread) continue;
+        if (it->second.key->hash != Tenant::kUnread) continue;
         untrack(it);
-      } else if (!is_first) {
+      } else {
         if (!table_.held(at)) continue;
         if (at < end_) changed_.insert(at);  // some queue has it too
-      } else if (Lane& own = lane_of(key, run.tenant.priority); own.queue.takes(at)) {
-        push(own, {at, at.next()});
-        continue;
       }
       track(key, run.tenant.priority, at);
     }
     refresh(key);
   }
-  refresh(unread);
+  park(Tenant::kUnread, false);
 }
 
-std::optional<Offset> FairTable::next_to_identify() {
-  const auto found = rules_.has_limits() ? keys_.find(Tenant::kUnread) : keys_.end();
-  if (found == keys_.end() || found->second.lanes.empty()) return std::nullopt;
-  Key& unread = found->second;
-  if (resolve_fronts(unread)) return next_to_identify();
-  const Lane& lane = unread.lanes.front();
-  const Offset next =
-      lane.returned > 0 ? first_returned(unread, lane).offset : choose(unread, lane).offset;
-  return by_age_.empty() || by_age_.begin()->first > next ? std::optional(next) : std::nullopt;
+std::optional<Offset> FairTable::next_to_identify() const {
+  const auto next = free_.lower_bound({Tenant::kUnread, 0, 0, Offset(0)});
+  if (next == free_.end() || next->key != Tenant::kUnread) return std::nullopt;
+  return next->offset;
 }
 
 std::vector<Offset> FairTable::unidentified_leases() const {
@@ -197,6 +184,7 @@ void FairTable::untrack(Tracks::iterator it) {
   Key& key = *entry.key;
   if (entry.state == State::leased) {
     --key.in_flight;
+    served_before_.erase(offset);
     if (key.hash != Tenant::kUnread) --identified_leases_;
   } else if (entry.state == State::waiting) {
     --key.delayed;
@@ -211,6 +199,10 @@ void FairTable::untrack(Tracks::iterator it) {
 void FairTable::retrack(Offset offset, bool unseen) {
   const auto it = tracked_.find(offset);
   const Track entry = it->second;
+  // The earliest time wins, because a key's leases may be revoked in any order.
+  if (const auto before = unseen ? served_before_.find(offset) : served_before_.end();
+      before != served_before_.end())
+    entry.key->served_at = std::min(entry.key->served_at, before->second);
   untrack(it);
   const bool was_leased = entry.state == State::leased;
   if (was_leased && unseen && entry.number > 0) entry.key->bucket.refund(rules_.interval);
@@ -279,7 +271,7 @@ bool FairTable::resolve_fronts(Key& key) {
 std::uint64_t FairTable::room_of(const Key& key, DeliveryLimits& limits) const {
   std::uint64_t room = 0;
   for (const Lane& lane : key.lanes) room += lane.size();
-  if (room == 0 || key.parked || (key.hash == Tenant::kUnread && rules_.has_limits())) return 0;
+  if (room == 0 || key.parked || (key.hash == Tenant::kUnread && holds_back_unread())) return 0;
   if (keeps_order_ && key.retrying > 0) return 0;
   if (!is_limited(key)) return room;
   if (const std::uint64_t most = rules_.in_flight_max; most != 0) {
@@ -483,12 +475,19 @@ void FairTable::lease(const Choice& choice, Nanos expiry, std::vector<Lease>& ou
     entry.number = 1;
   }
   insert_track(choice.offset, entry);
+  served_before_.emplace(choice.offset, key.served_at);
   key.served_at = last_served_at_ = std::max(now_, last_served_at_ + Nanos(1));
   refresh(key);
 }
 
 DeliveryLimits FairTable::limits() const {
   return (keys_at_lease_limit_ > 0 ? kLeaseLimit : 0) | (keys_at_rate_limit_ > 0 ? kRateLimit : 0);
+}
+
+bool FairTable::is_at_lease_limit(Offset offset) const {
+  const auto it = tracked_.find(offset);
+  return it != tracked_.end() && rules_.in_flight_max != 0 && is_limited(*it->second.key) &&
+         it->second.key->in_flight >= rules_.in_flight_max;
 }
 
 bool FairTable::has_tenants() const {
@@ -500,18 +499,19 @@ bool FairTable::has_tenants() const {
 }
 
 std::uint64_t FairTable::bytes() const {
-  return kKeyBytes * keys_.size() + queue_bytes_ + kTrackBytes * tracked_.size() +
-         kFreeBytes * free_.size() + 24 * changed_.run_count() + bucket_bytes();
+  return kKeyBytes * keys_.size() + queue_bytes_ +
+         kTrackBytes * (tracked_.size() + served_before_.size()) + kFreeBytes * free_.size() +
+         24 * changed_.run_count() + bucket_bytes();
 }
 
 std::uint64_t FairTable::active_bytes() const {
   std::uint64_t free = free_.size();
   if (const auto unread = keys_.find(Tenant::kUnread);
-      unread != keys_.end() && rules_.has_limits()) {
+      unread != keys_.end() && holds_back_unread()) {
     for (const Lane& lane : unread->second.lanes) free -= lane.unseen + lane.returned;
   }
   return kKeyBytes * (keys_.size() - dormant_keys_) + queue_bytes_ +
-         kTrackBytes * (free + identified_leases_) + kFreeBytes * free;
+         kTrackBytes * (free + identified_leases_ + served_before_.size()) + kFreeBytes * free;
 }
 
 }  // namespace narad::delivery

@@ -6,6 +6,9 @@
 // queue, which takes a few bytes for each and cannot be searched. A record that is leased, waits or
 // has come back is "tracked" by its offset instead. If a queued record changes, as when a user
 // deletes it, that is noted, and resolved when the record reaches the front of its queue.
+//
+// The records whose keys it does not know form the "unread" key, and are all tracked. Newer records
+// overtake them, so only records that wait should be added as unread.
 #include <absl/container/btree_map.h>
 #include <absl/container/btree_set.h>
 
@@ -43,12 +46,11 @@ class FairTable {
 
   // REQUIRES: the scan begins where the last one ended, or later.
   void add(const KeyScan& scan);
-  // Tells it the tenants of records that were added as unread, and of leased ones that it does not
-  // know yet. Other records are ignored. REQUIRES: the scan has no unread records.
+  // Tells it the tenants of unread records, and of leased ones that it does not know yet. Other
+  // records are ignored. REQUIRES: the scan has no unread records.
   void identify(const KeyScan& scan);
-  // Returns the first free record that is unread, unless an older record may be leased. Under a
-  // limit, no record is leased while it is unread.
-  std::optional<Offset> next_to_identify();
+  // Returns the next unread record that is free.
+  std::optional<Offset> next_to_identify() const;
   bool has_unread() const { return keys_.contains(Tenant::kUnread); }
   // Returns the leased records whose keys it does not know.
   std::vector<Offset> unidentified_leases() const;
@@ -77,6 +79,8 @@ class FairTable {
   std::uint64_t ready() const { return ready_; }
   // Returns the limits that hold back a key's free records.
   DeliveryLimits limits() const;
+  // Whether the record's key is known, and holds as many leases as it may.
+  bool is_at_lease_limit(Offset offset) const;
   // Whether some unsettled record has a key or a priority, or some key has used a token lately.
   bool has_tenants() const;
   std::uint64_t tracked() const { return tracked_.size(); }
@@ -109,7 +113,7 @@ class FairTable {
   static constexpr std::uint64_t kSpentBytes = 48, kTrackBytes = 32, kFreeBytes = 48;
 
   struct Lane {
-    MergedQueue queue;
+    OffsetQueue queue;
     std::uint32_t unseen = 0;    // tracked free records that no consumer has had
     std::uint32_t returned = 0;  // those that have come back
     std::uint8_t priority = kDefaultPriority;
@@ -166,8 +170,9 @@ class FairTable {
   bool is_limited(const Key& key) const {
     return rules_.has_limits() && key.hash > Tenant::kUnread;
   }
+  // Whether a record must be identified before it is leased.
+  bool holds_back_unread() const { return rules_.has_limits() || keeps_order_; }
   void enqueue(Tenant tenant, OffsetRun run);
-  void push(Lane& lane, OffsetRun run);
   void dequeue_below(Lane& lane, Offset end);
   // Tracks a record that is neither queued nor tracked, unless it is settled. These three leave
   // the key to be refreshed.
@@ -201,6 +206,8 @@ class FairTable {
   std::unordered_map<std::uint64_t, Key> keys_;
   Tracks tracked_;
   absl::btree_set<Free> free_;
+  // For each lease of lease(), when its key had been served before.
+  absl::btree_map<Offset, std::optional<Nanos>> served_before_;
   OffsetSet changed_;  // covers the queued records above the frontier that are not free and unseen
 
   absl::btree_map<Place, Key*> ranked_;

@@ -96,6 +96,7 @@ void FairTable::check_invariants() const {
     tracks += key.in_flight + key.delayed;
     for (const Lane& lane : key.lanes) {
       NARAD_ASSERT(lane.size() > 0);
+      NARAD_ASSERT(hash != Tenant::kUnread || lane.queue.empty(), "an unread record is queued");
       tracks += lane.unseen + lane.returned;
       bytes += lane.queue.heap_bytes();
       for (const OffsetRun& run : lane.queue.runs(SIZE_MAX)) {

@@ -207,6 +207,17 @@ TEST(FairTable, LeaseThatNoConsumerHasSeen_GivesItsTokenBack) {
   EXPECT_FALSE(b.lease());
 }
 
+TEST(FairTable, LeaseThatNoConsumerHasSeen_GivesItsTurnBack) {
+  FairBench b;
+  b.commit("aaaabbbbcccc");
+  (void)b.table.release(b.now, *b.lease());
+  ASSERT_EQ(b.serve(3), "abc");
+  const std::vector<Lease> batch{*b.lease(), *b.lease(), *b.lease(), *b.lease()};
+  b.ack(batch[1]);
+  for (const std::size_t n : {0U, 2U, 3U}) (void)b.table.release(b.now, batch[n]);
+  EXPECT_EQ(b.serve(3), "acb");
+}
+
 TEST(FairTable, HigherRate_EndsTheWaitOfALowerOne) {
   FairBench b({true, 0, 1h});
   b.commit("aa");

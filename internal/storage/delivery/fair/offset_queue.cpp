@@ -1,6 +1,5 @@
 #include "internal/storage/delivery/fair/offset_queue.h"
 
-#include <iterator>
 #include <span>
 
 #include "pkg/base/assert.h"
@@ -64,24 +63,6 @@ std::vector<OffsetRun> OffsetQueue::runs(std::size_t most) const {
   out.push_back(head_);
   for (std::size_t at = read_; out.size() < most && out.back().end != tail_.end;)
     out.push_back(run_after(out.back(), at));
-  return out;
-}
-
-void MergedQueue::push(OffsetRun run) {
-  if (main_.empty() || main_.back() < run.begin) return main_.push(run);
-  if (!late_) late_ = std::make_unique<OffsetQueue>();
-  late_->push(run);
-}
-
-void MergedQueue::pop_below(Offset end) {
-  main_.pop_below(end);
-  if (late_) late_->pop_below(end);
-  if (late_ && late_->empty()) late_.reset();
-}
-
-std::vector<OffsetRun> MergedQueue::runs(std::size_t most) const {
-  std::vector<OffsetRun> out = main_.runs(most);
-  if (late_) std::ranges::copy(late_->runs(most - out.size()), std::back_inserter(out));
   return out;
 }
 

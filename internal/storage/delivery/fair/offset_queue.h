@@ -2,10 +2,8 @@
 // OffsetQueue is a first-in, first-out queue of ascending offsets. Consecutive offsets form a run.
 // The first and the last run take no memory of their own, and each of the others takes a varint or
 // two. Pure.
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <vector>
 
 #include "internal/storage/delivery/lease_types.h"
@@ -41,31 +39,6 @@ class OffsetQueue {
   std::size_t read_ = 0;
   Offset encoded_end_{0};  // of the run before `tail_`
   std::uint64_t size_ = 0;
-};
-
-// Two queues that act as one. The second takes the runs that arrive after later ones.
-class MergedQueue {
- public:
-  bool empty() const { return size() == 0; }
-  std::uint64_t size() const { return main_.size() + (late_ ? late_->size() : 0); }
-  std::size_t heap_bytes() const {
-    return main_.heap_bytes() + (late_ ? sizeof(OffsetQueue) + late_->heap_bytes() : 0);
-  }
-  // REQUIRES of both: not empty.
-  Offset front() const { return late_ ? std::min(main_.front(), late_->front()) : main_.front(); }
-  Offset back() const { return main_.back(); }
-
-  // Whether push() can take a run that begins there.
-  bool takes(Offset begin) const { return !late_ || late_->back() < begin; }
-  // REQUIRES: takes(run.begin), and none of the offsets is here.
-  void push(OffsetRun run);
-  void pop_below(Offset end);
-  // Returns up to `most` runs, in no order.
-  std::vector<OffsetRun> runs(std::size_t most) const;
-
- private:
-  OffsetQueue main_;
-  std::unique_ptr<OffsetQueue> late_;  // null or not empty; it ends below main_.back()
 };
 
 }  // namespace narad::delivery
