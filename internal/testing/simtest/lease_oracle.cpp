@@ -30,9 +30,13 @@ void LeaseOracle::outage(Nanos now, bool faulty) {
   outages_.back().to = now;
 }
 
-void LeaseOracle::owner_lost(Log log, Nanos now) {
+void LeaseOracle::owner_lost(Log log, Nanos now, bool only_stalled) {
   outage(now, true);
-  losses_[log][outages_.back().from] = now + kTick;
+  std::map<Nanos, Nanos>& losses = losses_[log];
+  const auto known = losses.lower_bound(outages_.back().from);
+  const Nanos replaced_at = known != losses.end() ? known->first : now;
+  losses.erase(known, losses.end());
+  losses[only_stalled ? replaced_at : outages_.back().from] = now + kTick;
 }
 
 // One node writes a time and another reads it, so the error counts twice.

@@ -59,7 +59,8 @@ class LeaseOracle {
   // A planned change is under way, or the cluster has not yet recovered from a fault.
   void outage(Nanos now, bool faulty);
   // Because of a fault, the log's owner has lost its memory, or is being replaced.
-  void owner_lost(Log log, Nanos now);
+  // An owner that has `only_stalled` goes on sending its leases until it is replaced.
+  void owner_lost(Log log, Nanos now, bool only_stalled = false);
   // A node has ended without finishing its revocations. Its last calls are served by `until`.
   void forwarder_lost(Nanos until) { forwarder_lost_at_ = until; }
   // A serving node's time is wrong by this much.

@@ -61,6 +61,15 @@ TEST_F(OracleOfLeases, Crash_LosesOnlyWhatWasNotStored) {
   EXPECT_THAT(if_repeated(17s), says("during the lease"));
 }
 
+TEST_F(OracleOfLeases, Stall_LosesOnlyWhatWasNotStoredWhenTheOwnerIsReplaced) {
+  hold();
+  for (Nanos at = 1s; at <= 5s; at += LeaseOracle::kTick) oracle.outage(at, true);
+  oracle.owner_lost(log, 5s, true);
+  EXPECT_THAT(if_repeated(6s), says("during the lease"));
+  oracle.owner_lost(log, 5s);
+  EXPECT_EQ(if_repeated(6s), "");
+}
+
 TEST_F(OracleOfLeases, OrderedKey_KeepsItsHolderAndItsOrderAcrossACrash) {
   log.ordered = true;
   hold();

@@ -88,7 +88,8 @@ class LeaseWorld final : public LightWorld {
   Stage stage_ = Stage::setup;
   std::uint64_t ticks_ = 0;
   Nanos faulty_until_{0};
-  Nanos held_up_until_{0};  // a request between nodes may be delayed until then
+  Nanos held_up_until_{0};     // a request between nodes may be delayed until then
+  bool only_stalled_ = false;  // the last outage has no other cause
   std::set<int> stopping_;
   std::list<Worker> workers_;
   std::map<LeaseOracle::Log, Owner> owners_;
@@ -364,6 +365,7 @@ void LeaseWorld::apply(const sim::Fault& fault) {
   sim::Machine& machine = *machines_[static_cast<std::size_t>(fault.node) % machines_.size()];
   const Nanos length = std::chrono::milliseconds(fault.number);
   watch();
+  only_stalled_ = fault.kind == "stall_jobs" && oracle_.calm_since() + 1s < sim_.now();
   if (fault.kind == "move") {
     if (LightNode* at = any_node())
       at->clients.spawn("move", move(*at, machine.id(), static_cast<std::uint64_t>(fault.number)));
@@ -421,7 +423,7 @@ bool LeaseWorld::watch_owners(LightNode& at) {
           steady && !differs && !shown.moving() && shown.in_sync.size() == shown.replicas.size();
       // A stopping node shows no view, and may be a deposed owner.
       if (faulty() && shown.replicated() && (differs || !stopping_.empty()))
-        oracle_.owner_lost(log, sim_.now());
+        oracle_.owner_lost(log, sim_.now(), only_stalled_);
       const RaftIndex applied = at.node.broker().view()->applied;
       if (applied <= owner.seen_at) continue;
       owner.seen_at = applied;
