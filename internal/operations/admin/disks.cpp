@@ -40,11 +40,23 @@ void count_leftover(FileSystem& fs, const datadir::Disk& disk, const TopicPartit
   ++report.stale;
 }
 
+// Returns the space of the disk's own volume, or that of its `topics/` if that is fuller.
+Result<DiskSpace> space_of_fuller_volume(FileSystem& fs, const datadir::Disk& disk) {
+  NARAD_TRY(const DiskSpace own, fs.space(disk.path));
+  const auto topics = fs.space(join_path(disk.path, datadir::kTopicsName));
+  const auto free_share = [](const DiskSpace& space) {
+    return space.total == 0
+               ? 1
+               : static_cast<double>(space.available) / static_cast<double>(space.total);
+  };
+  return topics && free_share(topics.value()) < free_share(own) ? topics.value() : own;
+}
+
 // Fills in the space and the copies of a usable disk, and whether it is empty. Blocking.
 Result<void> measure(FileSystem& fs, const datadir::Disk& disk, const metastore::State& state,
                      const std::string& self, const storage::StuckCopies& stuck,
                      wire::DiskReport& report) {
-  NARAD_TRY(const DiskSpace space, fs.space(disk.path));
+  NARAD_TRY(const DiskSpace space, space_of_fuller_volume(fs, disk));
   NARAD_TRY(const datadir::DiskContents contents, datadir::read_disk_contents(fs, disk));
   // The mount point of a disk that was unmounted looks empty too.
   NARAD_TRY(const std::string id, datadir::read_disk_id(fs, disk.path));
