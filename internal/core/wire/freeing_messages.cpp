@@ -12,6 +12,7 @@ void describe_free_request(FreeRequest& m, json::Table& t) {
   t.hex("incarnation", m.incarnation);
   t("oldest", m.oldest);
   t("below", m.below);
+  t("available_bytes", m.available_bytes);
 }
 
 void describe_free_call(FreeCall& m, json::Table& t) {

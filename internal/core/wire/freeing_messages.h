@@ -1,6 +1,8 @@
 #pragma once
 // The body of POST /peer/v1/free, with which a node whose disk is nearly full asks the owner of its
 // replicas to free settled messages. It is JSON. The decoder returns invalid_argument. Pure.
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +19,7 @@ struct FreeRequest {
   Incarnation incarnation{0};
   Offset oldest{0};  // of the caller's replica
   Offset below{0};   // the owner is to free what it may below this, at any age
+  std::optional<std::uint64_t> available_bytes = {};  // on the replica's volume
   friend bool operator==(const FreeRequest&, const FreeRequest&) = default;
 };
 

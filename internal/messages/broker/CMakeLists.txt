@@ -3,4 +3,5 @@ narad_directory(
     internal/cluster/peer internal/cluster/membership internal/storage/datadir internal/storage/partitions
     internal/placement/planner internal/messages/interface internal/messages/ingress
     internal/messages/dispatch internal/storage/deduplication
+  EXT absl
   TEST_DEPS pkg/sim)

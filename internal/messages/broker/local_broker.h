@@ -143,7 +143,8 @@ class LocalBroker {
   };
   // Appends one batch of the oldest unsettled records below `end` again, and settles the originals.
   // It takes only those that were never delivered and are not due soon. REQUIRES: the topic has no
-  // window, and its children have those records.
+  // window, its children have those records, and no other carry of the partition is running. After
+  // a failure, run watch_failed_carry().
   Task<Result<Carried>> carry(TopicPartition id, Incarnation incarnation, Offset end);
 
   // ---- Dead letters. A record is "exhausted" once its topic has max_deliveries, the record has
@@ -226,12 +227,8 @@ class LocalBroker {
   struct Unsent;
 
   // These are in local_freeing.cpp.
-  // Keeps the messages at their offsets while the result exists. It holds nothing if the topic's
-  // messages are never carried.
-  Task<Result<Mutex::Guard>> hold_offsets(const Topic& topic, const storage::Pin& pin);
-  // Returns the unsettled records that are or were at the offsets, wherever a carry has put them.
-  Task<Result<PeekPage>> find_carried(const storage::Pin& pin, MessageId id,
-                                      std::vector<Offset> offsets);
+  // Commits the copies of CarryState::in_doubt, and settles those originals. A failure leaves them.
+  Task<Result<void>> commit_copies(const storage::Pin& pin, CommitBatch batch);
   // Settles the carried copies, from `end` on, of records below `end`. Returns their number.
   Task<Result<std::uint64_t>> purge_carried(const storage::Pin& pin, Offset end);
 

@@ -1,6 +1,7 @@
 // The part of LocalBroker that lists, finds, changes and purges the messages of a partition.
 #include "internal/core/model/attributes.h"
 #include "internal/messages/broker/carried_copies.h"
+#include "internal/messages/broker/failed_carry.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/partitions/carry_state.h"
@@ -67,7 +68,7 @@ Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
   delivery::StoredLeases& leases = (*pin)->delivery->stored_leases();
   if (call.forgets_ids && !leases.is_extended())
     co_return Error(Errc::not_owner, "the owner has not applied the new feature level yet");
-  NARAD_CO_TRY(Mutex::Guard offsets_held, co_await hold_offsets(topic->topic, *pin));
+  Mutex::Guard offsets_held = co_await hold_offsets(env_, topic->topic, *pin);
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   // Proof for settling messages that no consumer has had: a user has asked for that, and they were
   // committed under this ownership before the request was answered.
@@ -98,9 +99,9 @@ Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle
   auto page = co_await (*pin)->delivery->search(search, search_turns_);
   if (page && page.value().records.empty() && search.ids.size() == 1 &&
       search.end == search.from.next() && may_have_carried(topic->topic, *pin)) {
-    NARAD_CO_TRY(const Mutex::Guard offsets_held, co_await hold_offsets(topic->topic, *pin));
+    const Mutex::Guard offsets_held = co_await hold_offsets(env_, topic->topic, *pin);
     std::vector<Offset> named{search.from};
-    page = co_await find_carried(*pin, search.ids.front(), std::move(named));
+    page = co_await find_carried(env_, *pin, search.ids.front(), std::move(named), search_turns_);
   } else if (page && !page.value().next && carries() != carries_before && hwm < search.end) {
     page.value().next = hwm;  // a message may have moved from ahead of the search to beyond its end
   }
@@ -122,7 +123,7 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
       !journal.has_begun()) {
     NARAD_CO_TRY(co_await journal.ready(Deadline::after(env_, kShareTimeout)));
   }
-  NARAD_CO_TRY(Mutex::Guard offsets_held, co_await hold_offsets(topic->topic, *pin));
+  Mutex::Guard offsets_held = co_await hold_offsets(env_, topic->topic, *pin);
   std::vector<Offset>& offsets = call.change.offsets;
   std::vector<Offset> named = std::exchange(offsets, {});
   std::size_t never_carried = 0;
@@ -146,13 +147,15 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
   // A record that is settled or gone may have been carried since the caller has found it. One that
   // has waited may stand beside its copy or its original, if an owner has failed during a carry.
   if (never_carried < named.size() && may_have_carried(topic->topic, *pin)) {
-    NARAD_CO_TRY(const PeekPage same, co_await find_carried(*pin, call.change.id, named));
+    NARAD_CO_TRY(const PeekPage same,
+                 co_await find_carried(env_, *pin, call.change.id, named, search_turns_));
     for (const PeekedRecord& found : same.records) {
       if (std::ranges::count(offsets, found.record.offset) == 0)
         offsets.push_back(found.record.offset);
     }
   }
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
+  if (call.change.delay) note_rescheduled(*pin, offsets);
   NARAD_CO_TRY(const std::uint64_t changed, (*pin)->delivery->change(call.change));
   offsets_held.release();
   NARAD_CO_TRY(co_await store_changes_of(env_, *pin));

@@ -158,9 +158,7 @@ Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, cons
   const auto read = co_await pin->log->read(handle.offset, 1, 0);
   if (!read && read.error().code() == Errc::gone) co_return lease_lost();
   // A running carry would leave a copy of the acked record.
-  if (pin->carry && mode == SettleMode::ack) {
-    NARAD_CO_TRY(co_await hold_offsets(row.topic, pin));
-  }
+  if (pin->carry && mode == SettleMode::ack) (void)co_await hold_offsets(env_, row.topic, pin);
   NARAD_CO_TRY(check_settling(row, pin));
   if (!read) co_return read.error();
   // Proof for an ack without a lease: the handle was made for the record that has its offset now.
@@ -175,7 +173,7 @@ Task<Result<void>> LocalBroker::ack_carried(const metastore::TopicRow& row, cons
                                             ReceiptHandle handle, Deadline deadline) {
   if (deadline.passed(env_))
     co_return Error(Errc::unavailable, "the search for the message has not begun yet; try again");
-  NARAD_CO_TRY(const Mutex::Guard offsets_held, co_await hold_offsets(row.topic, pin));
+  const Mutex::Guard offsets_held = co_await hold_offsets(env_, row.topic, pin);
   auto read = co_await pin->log->read(handle.offset, 1, 0);
   if (!read && read.error().code() != Errc::gone) co_return read.error();
   std::optional<StoredRecord> record;
@@ -188,8 +186,8 @@ Task<Result<void>> LocalBroker::ack_carried(const metastore::TopicRow& row, cons
   const Offset first = first_offset(record->attributes, record->offset);
   std::vector<Offset> named{first};
   NARAD_CO_TRY(const PeekPage same,
-               co_await find_carried(pin, record->id_at(pin->incarnation, pin->id.partition),
-                                     std::move(named)));
+               co_await find_carried(env_, pin, record->id_at(pin->incarnation, pin->id.partition),
+                                     std::move(named), search_turns_));
   NARAD_CO_TRY(check_settling(row, pin));
   Result<void> result = lease_lost();
   for (const PeekedRecord& found : same.records) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/fanout_rules.h"
+#include "internal/messages/broker/failed_carry.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "internal/storage/tiering/tiering_service.h"
@@ -140,7 +141,7 @@ void Freer::start_visit(const TopicPartition& id, const EntryPtr& entry) {
   tasks_.spawn("freeing: visits", work());
 }
 
-Task<void> Freer::free_now(std::vector<wire::FreeRequest> requests) {
+Task<void> Freer::free_now(std::vector<wire::FreeRequest> requests, std::string follower) {
   const metastore::ViewPtr view = uses_.metastore.view();
   std::vector<EntryPtr> asked;
   for (const wire::FreeRequest& request : requests) {
@@ -153,6 +154,11 @@ Task<void> Freer::free_now(std::vector<wire::FreeRequest> requests) {
       entry = std::make_shared<Entry>(Entry{row->incarnation});
     entry->wanted = std::max(entry->wanted, request.below);
     entry->lagging = std::min(entry->lagging, request.oldest);
+    if (!follower.empty() && request.available_bytes) {
+      const Nanos now = env_.clock.mono();
+      Shortage& shortage = entry->shortages.try_emplace(follower, Shortage{0, now}).first->second;
+      shortage = {*request.available_bytes, shortage.first_reported, now};
+    }
     start_visit(request.partition, asked.emplace_back(entry));
   }
   const Deadline until = Deadline::after(env_, kRequestWait);
@@ -230,6 +236,22 @@ Terms Freer::terms_for(const Topic& topic, const Entry& entry, Offset wanted) co
   return terms;
 }
 
+std::uint64_t Freer::follow_shortages(const Topic& topic, const Assignment& row,
+                                      Entry& entry) const {
+  const Nanos now = env_.clock.mono();
+  std::erase_if(entry.shortages, [now](const auto& item) {
+    return now - item.second.last_reported >= kShortageReportTime;
+  });
+  std::vector<Shortage> in_sync;
+  for (const auto& [node, shortage] : entry.shortages) {
+    if (row.is_follower(node) && row.is_in_sync(*row.replica_on(node))) in_sync.push_back(shortage);
+    entry.due = std::min(entry.due, now + kFreeingRetry);
+  }
+  const std::size_t members = row.in_sync.size();
+  return room_on_followers(std::move(in_sync),
+                           members - std::min<std::size_t>(members, topic.min_in_sync), now);
+}
+
 Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& entry, Offset wanted) {
   metastore::ViewPtr view = uses_.metastore.view();
   const Assignment* row = view->assignment(id.topic, id.partition);
@@ -239,7 +261,7 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   const Topic& topic = view->topics.find(id.topic)->topic;
   Terms terms = terms_for(topic, entry, wanted);
   NARAD_CO_TRY(Survey found, co_await survey(env_, uses_.partitions, view, id, terms));
-  terms.room = found.available / 2;
+  terms.room = std::min(found.available, follow_shortages(topic, *row, entry)) / 2;
   terms.spare = found.spare;
   LogFacts& log = found.log;
   // A mark that is not stored is lost when the log closes, and only a check can find it again.
@@ -469,8 +491,13 @@ Task<Result<void>> Freer::seal(const Visit& visit) {
 
 Task<Result<void>> Freer::carry(const Visit& visit, Entry& entry) {
   entry.copies_end = kUnknownEnd;  // a commit that fails may take effect too
-  NARAD_CO_TRY(const broker::LocalBroker::Carried carried,
-               co_await uses_.local.carry(visit.id, entry.incarnation, visit.plan.carry_below));
+  const auto tried =
+      co_await uses_.local.carry(visit.id, entry.incarnation, visit.plan.carry_below);
+  if (auto open = uses_.partitions.find_open(visit.id); !tried && open && !tasks_.stopping()) {
+    tasks_.spawn("freeing: failed carry",
+                 broker::watch_failed_carry(env_, storage::Pin(std::move(open), env_.clock)));
+  }
+  NARAD_CO_TRY(const broker::LocalBroker::Carried carried, tried);
   if (carried.records > 0) {
     entry.carried_bytes = carried.bytes / carried.records;
     // A crash before this would leave the originals beside their copies.

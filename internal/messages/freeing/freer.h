@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 
 #include "internal/cluster/metastore/selection.h"
 #include "internal/core/wire/freeing_messages.h"
@@ -24,8 +25,9 @@ class Freer {
   Task<void> stop() { return tasks_.stop(); }
 
   // Frees what it may below each offset, whatever its age. Returns when that has been tried, or
-  // after a few seconds. Ignores the partitions that this node does not own.
-  Task<void> free_now(std::vector<wire::FreeRequest> requests);
+  // after a few seconds. Ignores the partitions that this node does not own. `follower` is the
+  // node that asks, unless it is this one.
+  Task<void> free_now(std::vector<wire::FreeRequest> requests, std::string follower = {});
 
   // Return the findings of the last visit to an owned partition (Plan).
   HeldSpace held(const TopicPartition& id) const;
@@ -53,9 +55,10 @@ class Freer {
     Progress seen = {};
     Offset wanted{0};              // Terms::wanted, for the next visit
     Offset lagging = kNoFollower;  // the oldest offset of a follower that has asked for space
-    std::optional<Offset> obstacle = {};   // of the last carry
-    std::uint64_t changes_made = 0;        // Delivery::changes_made() at the last visit
-    std::optional<Offset> first_due = {};  // when the partition was last open
+    std::map<std::string, Shortage> shortages = {};  // of those followers, by node
+    std::optional<Offset> obstacle = {};             // of the last carry
+    std::uint64_t changes_made = 0;                  // Delivery::changes_made() at the last visit
+    std::optional<Offset> first_due = {};            // when the partition was last open
     std::uint64_t carried_bytes = 0;
     // No carried copy lies beyond it. After a carry, and in a new period of ownership, it is
     // unknown until the open partition shows where its log ends.
@@ -88,6 +91,8 @@ class Freer {
   Task<Result<bool>> take_step(const TopicPartition& id, Entry& entry, Offset wanted);
   Task<Result<Visit>> make_plan(const TopicPartition& id, Entry& entry, Offset wanted);
   Terms terms_for(const Topic& topic, const Entry& entry, Offset wanted) const;
+  // Returns room_on_followers(), and has the partition visited again when that may have changed.
+  std::uint64_t follow_shortages(const Topic& topic, const Assignment& row, Entry& entry) const;
   Task<void> add_objects(TopicPartition id, LogFacts& log);
   // Measures some of the segments, and updates `found`. Returns whether it has.
   Task<bool> measure(std::vector<seglog::SegmentInfo> segments, Survey& found, Entry& entry);

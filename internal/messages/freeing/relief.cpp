@@ -34,10 +34,10 @@ bool is_behind(const Assignment& row, std::string_view node) {
   return row.is_follower(node) && !row.is_in_sync(*row.replica_on(node));
 }
 
-Task<http::Response> serve_free(Freer* freer, http::Request request) {
+Task<http::Response> serve_free(Freer* freer, std::string node, http::Request request) {
   auto call = wire::decode_free_call(request.body);
   if (!call) co_return http::json_response(400, wire::encode_error(call.error()));
-  co_await freer->free_now(std::move(call.value().requests));
+  co_await freer->free_now(std::move(call.value().requests), std::move(node));
   co_return http::json_response(200, "{}");
 }
 
@@ -61,7 +61,9 @@ Relief::Relief(Env& env, Uses uses, Freer& freer)
 
 void Relief::add_route(peer::Server& server) {
   server.route(cat("POST ", kFreePath), peer::Lane::data,
-               [this](peer::Sender, http::Request r) { return serve_free(&freer_, std::move(r)); });
+               [this](peer::Sender from, http::Request r) {
+                 return serve_free(&freer_, std::move(from.node_id), std::move(r));
+               });
 }
 
 bool Relief::any_topic_frees() {
@@ -218,7 +220,8 @@ void Relief::choose_requests(const metastore::State& view, const Volume& volume,
   for (const auto& [index, below] : wanted) {
     auto& [id, replica] = *replicas[index];
     const Assignment& row = *view.assignment(id.topic, id.partition);
-    by_owner[row.owner_node].push_back({id, row.incarnation, replica.oldest, below});
+    by_owner[row.owner_node].push_back(
+        {id, row.incarnation, replica.oldest, below, volume.space.available});
     replica.asked_at = replica.oldest;
     replica.valid_until = Nanos(0);
   }

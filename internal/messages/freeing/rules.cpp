@@ -246,6 +246,15 @@ std::vector<Offer> choose_offers(std::vector<Offer> offers, std::uint64_t bytes)
   return offers;
 }
 
+std::uint64_t room_on_followers(std::vector<Shortage> in_sync, std::size_t dispensable, Nanos now) {
+  std::ranges::sort(in_sync, {}, &Shortage::available);
+  const bool all_have_reported = std::ranges::any_of(in_sync, [now](const Shortage& shortage) {
+    return now - shortage.first_reported >= kShortageReportTime;
+  });
+  const std::size_t needed = all_have_reported ? dispensable : 0;
+  return needed < in_sync.size() ? in_sync[needed].available : UINT64_MAX;
+}
+
 bool may_gain_by_carry(const LogFacts& log) {
   const Offset limit = carry_limit_of(log);
   return settled_records(log.acks, {std::max(frontier_of(log), log.oldest()), limit}) > 0;

@@ -1,6 +1,7 @@
 #pragma once
 // Decides what a partition frees, seals and carries, and which segments a full disk gives up first.
 // See docs/internals/freeing.md. Pure.
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -56,7 +57,7 @@ struct Terms {
   bool may_carry = false;
   std::uint64_t gain_min = 0;        // bytes that are worth a seal or a carry
   std::uint64_t carried_bytes = 0;   // of each record of the last carry
-  std::uint64_t room = UINT64_MAX;   // by how many bytes a carry may fill the disk for a moment
+  std::uint64_t room = UINT64_MAX;   // by how many bytes a carry may fill a disk for a moment
   std::uint64_t limit = UINT64_MAX;  // the partition's share of the topic's size limit
   std::uint64_t spare = UINT64_MAX;  // the bytes that the disk takes before it refuses messages
 };
@@ -101,6 +102,17 @@ struct Offer {
 void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vector<Offer>& offers);
 // Returns the oldest offers that make up `bytes`, and uncertain ones only if the others do not.
 std::vector<Offer> choose_offers(std::vector<Offer> offers, std::uint64_t bytes);
+
+// An in-sync follower that is short of space repeats its request within this time.
+inline constexpr Nanos kShortageReportTime = std::chrono::seconds(15);
+struct Shortage {
+  std::uint64_t available = 0;  // bytes on the follower's volume
+  Nanos first_reported{0}, last_reported{0};
+};
+// Returns the bytes that the followers are known to have for a commit, or UINT64_MAX. A commit can
+// do without `dispensable` of them, which leave the in-sync set until freeing has made room. That
+// counts only once the others have had the time to report a shortage too.
+std::uint64_t room_on_followers(std::vector<Shortage> in_sync, std::size_t dispensable, Nanos now);
 
 // Whether a full topic may count fewer bytes against its size limit after a carry in this log.
 bool may_gain_by_carry(const LogFacts& log);

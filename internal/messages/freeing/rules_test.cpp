@@ -262,6 +262,16 @@ TEST(FreeingRules, FullDisk_TakesTheOldestCertainOffersFirst) {
   EXPECT_EQ(chosen(6001).size(), 8U);
 }
 
+TEST(FreeingRules, RoomOnFollowers_IsThatOfTheFullestWhichACommitNeeds) {
+  const Shortage fuller{10}, emptier{20};
+  const Nanos later = kShortageReportTime;
+  EXPECT_EQ(room_on_followers({}, 0, later), UINT64_MAX);
+  EXPECT_EQ(room_on_followers({fuller}, 1, later / 2), 10U);
+  EXPECT_EQ(room_on_followers({fuller}, 1, later), UINT64_MAX);
+  EXPECT_EQ(room_on_followers({emptier, fuller}, 0, later), 10U);
+  EXPECT_EQ(room_on_followers({emptier, fuller}, 1, later), 20U);
+}
+
 TEST(FreeingRules, Shortfall_BeginsBeforeTheWalRefuses) {
   EXPECT_EQ(shortfall(1000, 100), 0U);
   EXPECT_EQ(shortfall(1000, 99), 26U);

@@ -147,6 +147,7 @@ Task<Result<void>> Keeper::skip_forward(Place place) {
     co_return ok();
   // Proof: the store has every record of the local log, which has taken no commit since.
   NARAD_CO_TRY(co_await pin->log->skip_remote_records());
+  pin->end_at_open = pin->log->view()->hwm;
   if (const Offset acked = place.remote().acked; acked != Offset(0)) {
     // A purge would count the records before the log's start as expired without an ack.
     (void)pin->delivery->adopt({std::min(acked, place.remote().start), {}}, {});
