@@ -156,14 +156,16 @@ Task<void> wait_to_send(Env& env, std::shared_ptr<Channel> channel, const Call& 
   }
 }
 
-// Returns once the deadline has passed without any progress of the exchange.
+// Returns once the deadline has passed without any progress of the exchange. A response that is
+// arriving is reported at once, because the caller may have a shorter limit of its own.
 Task<void> until_silent(Env& env, const std::function<void()>& on_progress,
                         const http::Exchange& exchange, Timing& timing) {
   for (std::uint64_t steps = 0;;) {
-    co_await sleep_for(env, timing.until.left(env));
-    if (std::exchange(steps, exchange.steps) == exchange.steps ||
-        !timing.note_progress(env, on_progress))
-      co_return;
+    co_await sleep_for(env, std::min(timing.until.left(env), kReceiptInterval / 4));
+    if (!exchange.answered && !timing.until.passed(env)) continue;
+    if (std::exchange(steps, exchange.steps) != exchange.steps)
+      timing.note_progress(env, on_progress);
+    if (timing.until.passed(env)) co_return;
   }
 }
 

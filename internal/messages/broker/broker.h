@@ -186,8 +186,8 @@ class Broker final : public Interface, public dispatch::CommitTarget {
                           Messages& found);
   Task<void> probe_owners(const ConsumeRequest& request, std::vector<std::string> owners);
   Task<void> fill_up(const ConsumeRequest& request, Messages& found, bool from_here);
-  // Returns no messages if the owner fails or takes longer than `patience`.
-  Task<Messages> ask_briefly(std::string owner, ConsumeRequest request, Nanos patience);
+  // Returns no messages if the owner fails or takes longer than `wait` allows.
+  Task<Messages> ask_briefly(std::string owner, ConsumeRequest request, OwnerTurns::Wait wait);
   // Lets the abandoned calls to the owner revoke their messages, which a poll would otherwise
   // miss.
   Task<void> await_overdue(const std::string& owner, Nanos limit);

@@ -2,6 +2,7 @@
 // turns, and to fill up a batch. Neither may keep a consumer waiting for an owner that hangs.
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "internal/messages/broker/broker.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -44,7 +45,7 @@ Task<Broker::Messages> Broker::poll_in_turn(const ConsumeRequest& request) {
         turns.take_turn(topic.value()->assignments, node_id_, env_.clock.mono(), usable);
     if (!owner) break;
     Messages found = co_await ask_briefly(*owner, rest_of(request, {}).value_or(request),
-                                          turns.patience(*owner));
+                                          {turns.patience(*owner)});
     if (!found.empty()) co_return found;
   }
   co_return Messages();
@@ -56,7 +57,7 @@ Task<void> Broker::probe_owners(const ConsumeRequest& request, std::vector<std::
   probe.fair = FairTerms::probe();
   ConcurrentTasks calls(env_);
   for (const std::string& owner : owners)
-    calls.add(ask_briefly(owner, probe, turns_of(request).probe_patience(owner)));
+    calls.add(ask_briefly(owner, probe, {turns_of(request).probe_patience(owner)}));
   co_await calls.run();
 }
 
@@ -86,7 +87,10 @@ Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicR
   for (const std::string& owner : owners)
     sources.push_back(turns_of(request).source_of(owner, id_of(owner)));
   sources.push_back({id_of(node_id_), here.best});
+  // A slow owner keeps its turn, and the batch ends short. Others would fill it with worse ranks.
+  Deadline until = Deadline::after(env_, OwnerTurns::kRankedFillTime);
   for (std::size_t calls = 0; calls < 3 * sources.size(); ++calls) {
+    if (!found.empty() && until.passed(env_)) break;
     std::optional<ConsumeRequest> rest = rest_of(request, found);
     const auto turn =
         rest ? turns_of(request).fair.choose(sources, {{}, request.max, rest->max}) : std::nullopt;
@@ -99,17 +103,20 @@ Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicR
     if (source + 1 == sources.end()) {
       if (auto part = co_await poll_here(*rest, nullptr)) more = std::move(part).value();
       if (found.size() + more.size() < request.max) next = local_.offers_of(*topic).best;
-    } else if (const std::string& owner =
-                   owners[static_cast<std::size_t>(source - sources.begin())];
-               found.empty() || turns_of(request).is_quick(owner)) {
-      const Nanos wait = found.empty() ? turns_of(request).patience(owner) : OwnerTurns::kFillWait;
-      more = co_await ask_briefly(owner, std::move(*rest), wait);
-      if (answers_soon(owner)) next = turns_of(request).source_of(owner, turn->id).offer;
+    } else {
+      const std::string& owner = owners[static_cast<std::size_t>(source - sources.begin())];
+      more = co_await ask_briefly(owner, std::move(*rest), {turns_of(request).patience(owner)});
+      if (answers_soon(owner)) {
+        next = turns_of(request).source_of(owner, turn->id).offer;
+      } else if (!found.empty()) {
+        until = Deadline::after(env_, Nanos(0));
+      }
     }
     turns_of(request).fair.on_leased(*turn, static_cast<std::uint32_t>(more.size()));
     // A source that has refused what it still offers is frozen or failing.
     const bool refused = more.empty() && !turn->terms.oldest_first;
     source->offer = refused && next.next <= source->offer.next ? FairOffer() : next;
+    if (found.empty()) until = Deadline::after(env_, OwnerTurns::kRankedFillTime);
     std::ranges::move(more, std::back_inserter(found));
   }
   co_return true;
@@ -128,12 +135,12 @@ Task<void> Broker::fill_up(const ConsumeRequest& request, Messages& found, bool 
     rest = rest_of(request, found);
     if (!rest) break;
     if (!answers_soon(owner) || !turns_of(request).take_fill(owner, env_.clock.mono())) continue;
-    add(co_await ask_briefly(owner, std::move(*rest), OwnerTurns::kFillWait));
+    add(co_await ask_briefly(owner, std::move(*rest), {OwnerTurns::kFillWait, Nanos(0)}));
   }
 }
 
 Task<Broker::Messages> Broker::ask_briefly(std::string owner, ConsumeRequest request,
-                                           Nanos patience) {
+                                           OwnerTurns::Wait wait) {
   if (tasks_.stopping()) co_return Messages();
   const auto call = std::make_shared<BriefCall>(env_);
   struct Leave {  // also if the consume is cancelled
@@ -146,9 +153,14 @@ Task<Broker::Messages> Broker::ask_briefly(std::string owner, ConsumeRequest req
       if (call.abandoned && !env.parking.dead()) overdue.insert(owner);
     }
   } const leave{env_, overdue_, owner, *call};
+  std::uint64_t progress = remote_->progress_of(owner);
   tasks_.spawn("ask an owner", run_call(owner, request, call));
   try {
-    if (!call->found) (void)co_await call->ended.wait_for(patience);
+    for (Nanos time = wait.first; !call->found && time > Nanos(0); time = wait.extension) {
+      (void)co_await call->ended.wait_for(time);
+      const std::uint64_t before = std::exchange(progress, remote_->progress_of(owner));
+      if (progress == before) break;
+    }
   } catch (...) {
     if (call->found) revoker_.revoke(request.topic, request.incarnation, handles_of(*call->found));
     throw;

@@ -44,7 +44,7 @@ bool OwnerTurns::take_fill(const std::string& node, Time now) {
   return true;
 }
 
-// An empty answer says nothing about the time that large messages or a slow disk need.
+// An empty answer says nothing about the time that a slow disk needs to read messages.
 OwnerTurns::Time OwnerTurns::patience(const std::string& node) const {
   const auto owner = owners_.find(node);
   if (owner == owners_.end()) return kAskEvery;
@@ -111,11 +111,6 @@ FairTurns::Source OwnerTurns::source_of(const std::string& node, std::uint32_t i
   const auto owner = owners_.find(node);
   if (owner == owners_.end()) return {id, {}};
   return {id, owner->second.offer, owner->second.attended};
-}
-
-bool OwnerTurns::is_quick(const std::string& node) const {
-  const auto owner = owners_.find(node);
-  return owner == owners_.end() || owner->second.took <= kFillWait;
 }
 
 }  // namespace narad::broker

@@ -30,15 +30,26 @@ class OwnerTurns {
   static constexpr Time kAskEvery = std::chrono::milliseconds(100);
   // The longest that a batch with messages waits to be filled up.
   static constexpr Time kFillWait = std::chrono::milliseconds(10);
+  // A batch that is filled by rank begins no turn once its first lease is this old.
+  static constexpr Time kRankedFillTime = std::chrono::milliseconds(250);
+  // The longest pause within an answer. It covers one retransmission.
+  static constexpr Time kAnswerPauseMax = std::chrono::milliseconds(400);
   // While a fair topic has tenants, an owner's offer is asked for again after this time.
   static constexpr Time kProbeEvery = std::chrono::milliseconds(10);
+
+  // How long a consume waits for an owner: `first`, and then `extension` more as often as bytes
+  // have arrived from it meanwhile.
+  struct Wait {
+    Time first{0};
+    Time extension = kAnswerPauseMax;
+  };
 
   // Returns the other owner whose turn it is, or nullopt if it is this node's.
   std::optional<std::string> take_turn(const Rows& rows, const std::string& self, Time now,
                                        const Usable& usable);
   // Returns whether the owner is worth asking for the rest of a batch, and if so notes that it is.
   bool take_fill(const std::string& owner, Time now);
-  // Return how long a turn and a probe wait for the owner.
+  // Return how long a turn and a probe wait for the first bytes of the owner's answer.
   Time patience(const std::string& owner) const;
   Time probe_patience(const std::string& owner) const;
 
@@ -59,8 +70,6 @@ class OwnerTurns {
   void on_probed(const std::string& owner, const Answer& answer, Time now);
   bool knows_tenants(const std::vector<std::string>& owners) const;
   FairTurns::Source source_of(const std::string& owner, std::uint32_t id) const;
-  // Whether a batch that has messages may wait for the owner.
-  bool is_quick(const std::string& owner) const;
   FairTurns fair;
 
   // Where a poll of all other owners begins.

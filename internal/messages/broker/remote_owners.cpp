@@ -40,7 +40,8 @@ Task<Result<std::string>> RemoteOwners::ask(std::string node, peer::Lane lane, s
   if (lane == peer::Lane::quick && body.size() > kQuickBytes) lane = peer::Lane::data;
   peer::Call call(http::Method::post, std::move(target), std::move(body));
   if (call.target == "/peer/v1/wake") call.otherwise = peer::Lane::control;
-  call.on_progress = [] {};  // a response that is arriving is not late
+  // A response that is arriving is not late.
+  call.on_progress = [&progress = progress_[node]] { ++progress; };
   auto answer = co_await caller_.call(node, lane, std::move(call), deadline);
   if (!answer) {
     const bool not_sent = answer.error().code() == Errc::unavailable;

@@ -5,6 +5,8 @@
 // Every call fails with `unreachable` if no complete response arrived in time; the other node may
 // or may not have acted, unless the error has kNotSent. Otherwise an error is the one that
 // the node returned.
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -45,6 +47,8 @@ class RemoteOwners {
   Task<Result<void>> wake(std::string node, wire::WakeCall call);
   // Returns whether the node responds at all. The call does not wait behind commits.
   Task<bool> ping(std::string node, Nanos deadline);
+  // Returns a number that grows, about every 100 ms, while responses of the node are arriving.
+  std::uint64_t progress_of(const std::string& node) { return progress_[node]; }
 
  private:
   Task<Result<std::string>> ask(std::string node, peer::Lane lane, std::string target,
@@ -52,6 +56,7 @@ class RemoteOwners {
                                 std::uint32_t* unavailable = nullptr);
 
   peer::Caller& caller_;
+  std::map<std::string, std::uint64_t> progress_;
 };
 
 }  // namespace narad::broker

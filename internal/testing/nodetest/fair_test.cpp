@@ -51,6 +51,18 @@ class FairTopic : public QueueTest {
     }
     return served;
   }
+  void ack(const std::vector<api::LeasedMessage>& messages) {
+    std::vector<ReceiptHandle> handles;
+    handles.reserve(messages.size());
+    for (const api::LeasedMessage& message : messages) handles.push_back(message.handle);
+    for (const Result<void>& outcome :
+         c.on(1,
+              c.broker(1).settle_batch(parent.name, parent.incarnation, handles, SettleMode::ack)))
+      EXPECT_TRUE(outcome) << outcome.error().text();
+  }
+  bool is_here(std::uint32_t partition) {
+    return row_of(parent)->assignments.at(partition).owner_node == "n1";
+  }
   static std::string keys_of(const std::vector<api::LeasedMessage>& messages) {
     std::string keys;
     for (const api::LeasedMessage& message : messages) keys += message.record.key;
@@ -88,11 +100,89 @@ TEST_F(FairTopic, Priorities_HoldAcrossOwnersForSlowAndQuickWorkersAndNoneStarve
 TEST_F(FairTopic, Batch_IsFilledFromAllOwnersAndSharedBetweenTheKeys) {
   begin_fair(3);
   for (std::uint32_t p = 0; p < 3; ++p) publish(200, cat(p), p);
-  // A batch waits for no owner whose first answer was slow, and the next one makes up for that.
-  std::string keys = keys_of(take(parent, 90));
-  keys += keys_of(take(parent, 90));
-  ASSERT_EQ(keys.size(), 180u);
-  for (const char key : {'0', '1', '2'}) EXPECT_GE(std::ranges::count(keys, key), 45) << keys;
+  for (const Nanos one_way : {Nanos(100us), Nanos(12ms)}) {
+    c.net.link = {.latency_min = one_way, .latency_spread = 0ns};
+    const auto batch = take(parent, 90);
+    const std::string keys = keys_of(batch);
+    ASSERT_EQ(keys.size(), 90u);
+    for (const char key : {'0', '1', '2'}) EXPECT_GE(std::ranges::count(keys, key), 20) << keys;
+    ack(batch);
+  }
+}
+
+TEST_F(FairTopic, Batches_TakeTheBestPriorityHoweverFarAwayItIs) {
+  begin_fair(3);
+  for (std::uint32_t p = 0; p < 3; ++p) {
+    const int number = is_here(p) ? 5 : 1;
+    publish(900, cat(number), p, priority(number));
+  }
+  for (const Nanos one_way : {Nanos(6ms), Nanos(30ms), Nanos(60ms)}) {
+    c.net.link = {.latency_min = one_way, .latency_spread = 0ns};
+    ack(take(parent, 20));  // shows how far away the owners are
+    c.sim.run_for(2s);
+    std::string keys;
+    while (keys.size() < 300) {
+      const auto batch = take(parent, 20);
+      ASSERT_FALSE(batch.empty());
+      keys += keys_of(batch);
+      ack(batch);
+    }
+    EXPECT_LE(std::ranges::count(keys, '5'), 30) << keys;
+    EXPECT_GE(std::ranges::count(keys, '5'), 5) << keys;
+  }
+}
+
+TEST_F(FairTopic, LargeMessageOnASlowLink_IsAwaitedAndNotRevoked) {
+  begin_fair(3);
+  for (std::uint32_t p = 0; p < 3; ++p) publish(is_here(p) ? 500 : 1, "f", p);
+  // Small and large batches travel on different lanes. Each has an owner without a slow answer.
+  std::vector<std::uint32_t> sizes{1, 20};
+  for (std::uint32_t p = 0; p < 3; ++p) {
+    if (is_here(p)) continue;
+    c.net.link = {.latency_spread = 0ns};
+    ASSERT_EQ(work(parent, 10), std::string(10, 'f'));
+    Message large = *jobs(parent, 1, "q", p, priority(1)).at(0);
+    large.payload = std::string(900'000, 'x');
+    ASSERT_TRUE(c.on(1, c.broker(1).produce(std::make_shared<const Message>(std::move(large)))));
+    c.sim.run_for(2s);
+    c.net.link.bytes_per_second = 1'000'000;
+    std::string keys = keys_of(take(parent, sizes.back()));
+    // The turn of the oldest message may come first.
+    if (keys == "f") keys = keys_of(take(parent, 1));
+    EXPECT_THAT(keys, ::testing::HasSubstr("q")) << "in a batch of " << sizes.back();
+    sizes.pop_back();
+  }
+}
+
+TEST_F(FairTopic, OwnerThatHangs_DelaysOneBatchBriefly) {
+  begin_fair(3);
+  for (std::uint32_t p = 0; p < 3; ++p) publish(200, cat(p), p);
+  ack(take(parent, 20));
+  ack(take(parent, 20));
+  c.machine(2).pause();
+  const Nanos began = c.sim.now();
+  for (int n = 0; n < 5; ++n) {
+    const auto got = c.on(1, c.broker(1).consume({"orders", parent.incarnation, {}, 20}));
+    EXPECT_GE(got.value().size(), n == 0 ? 1u : 20u);
+  }
+  EXPECT_LT(c.sim.now() - began, 250ms);
+  c.machine(2).resume();
+}
+
+TEST_F(FairTopic, OwnerThatMissesItsTurn_EndsTheBatchInsteadOfAWorsePriority) {
+  begin_fair(3);
+  for (std::uint32_t p = 0; p < 3; ++p) {
+    if (is_here(p)) publish(100, "5", p, priority(5));
+  }
+  publish(100, "1", 0, priority(1));
+  ack(take(parent, 20));
+  ack(take(parent, 18));
+  // The offers are still fresh, and the turn of the oldest is due here.
+  const int owner = owner_of(c, parent);
+  c.machine(owner).pause();
+  const auto got = c.on(1, c.broker(1).consume({"orders", parent.incarnation, {}, 20}));
+  EXPECT_LE(std::ranges::count(keys_of(got.value()), '5'), 4) << keys_of(got.value());
+  c.machine(owner).resume();
 }
 
 TEST_F(FairTopic, LeaseLimitAndTurns_OutlastEveryChangeOfTheOwner) {

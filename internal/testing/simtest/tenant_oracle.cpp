@@ -68,6 +68,8 @@ void TenantOracle::responded(Time began, Time now, const std::vector<Delivered>&
     const Job& one = jobs_.at(message.number);
     response.has_backlog = response.has_backlog || one.key == kFlood || one.key == kSlow;
     response.best_priority = std::min(response.best_priority, one.priority);
+    ++response.messages;
+    if (one.priority != kFirstPriority) ++response.below_first;
     if (one.key == kFlood) ++window_.flood_deliveries;
     check_limits(one, now);
     if (message.deliveries > 1) continue;
@@ -114,16 +116,21 @@ void TenantOracle::check_priority(const Job& job, Time visible, Time now) {
     since_low_priority_ = 0;
   }
   if (job.priority != kFirstPriority) return;
-  std::uint64_t all = 0, worse = 0;
+  std::uint64_t all = 0, worse = 0, messages = 0, below_first = 0;
   for (const Response& earlier : responses_) {
     if (earlier.began < visible) continue;
     ++all;
     if (earlier.best_priority > job.priority) ++worse;
+    messages += earlier.messages;
+    below_first += earlier.below_first;
   }
   // A tenth is theirs. The rest allows for offers that are out of date.
   if (worse > 2 * all / kOldestEvery + setup_.workers + 2)
     fail(now,
          cat("lower priorities got ", worse, " of ", all, " responses ahead of job ", job.number));
+  if (below_first > 2 * messages / kOldestEvery + setup_.workers + 2 * std::uint64_t{setup_.batch})
+    fail(now, cat("lower priorities got ", below_first, " of ", messages,
+                  " deliveries ahead of job ", job.number));
   const bool low_waits = std::ranges::any_of(unfinished_, [this](std::uint64_t number) {
     return jobs_[number].priority == kLastPriority;
   });

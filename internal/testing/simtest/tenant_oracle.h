@@ -71,6 +71,8 @@ class TenantOracle {
     Time began;
     bool has_backlog;  // a message of one of the two standing backlogs
     std::uint8_t best_priority;
+    std::uint64_t messages = 0;
+    std::uint64_t below_first = 0;  // those of them that do not have the first priority
   };
   struct Window {  // five calm seconds with the standing backlogs
     std::uint64_t ticks = 0;

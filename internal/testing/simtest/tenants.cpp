@@ -67,9 +67,10 @@ metastore::TopicPatch TenantWorld::settings() const {
 TenantOracle::Setup TenantWorld::setup() const {
   Topic topic;
   metastore::copy_settings(settings(), topic);
-  // An owner counts as having workers of its own for 100 ms after their last poll.
+  // An owner counts as having workers of its own for 100 ms after their last poll. An offer is
+  // renewed after five round trips.
   return {topic.fair_rules(), option("workers"), option("batch"),
-          option("spread") != 0 ? 150ms : 50ms};
+          (option("spread") != 0 ? 150ms : 50ms) + 12ms * option("link_ms")};
 }
 
 Task<void> TenantWorld::serve(LightNode& at, sim::Machine& machine) {
@@ -233,6 +234,7 @@ void TenantWorld::run_until(Nanos limit, const std::function<bool()>& done) {
 RunResult TenantWorld::run() {
   const auto never = [] { return false; };
   const auto is_done = [this] { return oracle_.is_done(); };
+  net_.link.latency_min += 1ms * option("link_ms");
   for (const auto& machine : machines_) boot(*machine);
   if (!sim_.run_until([this] { return has_topic_; }, 2min)) return finish("there is no topic");
   flooding_ = true;
@@ -252,8 +254,9 @@ RunResult TenantWorld::run() {
   run_until(3min, is_done);
 
   std::vector<Job> burst;
-  for (int i = 0; i < 400; ++i) {
-    const std::uint8_t priority = i < 100 ? kLastPriority : kFirstPriority;
+  const std::int64_t low = plan_.option("burst_low", 100);
+  for (std::int64_t i = 0; i < low + 300; ++i) {
+    const std::uint8_t priority = i < low ? kLastPriority : kFirstPriority;
     const std::string key =
         option("burst_keys") == 0 ? "" : cat('p', int{priority}, i % option("burst_keys"));
     burst.push_back({.key = key, .priority = priority});
@@ -291,6 +294,13 @@ sim::Plan tenants_plan_of(std::uint64_t seed) {
     plan.faults.push_back({at_ms, kinds[random.below(kinds.size())],
                            static_cast<int>(random.below(3)),
                            200 + static_cast<std::int64_t>(random.below(5'000))});
+  }
+  // One worker fills its batches over slow links, and its node has enough of the last priority.
+  if (plan.options["batch"] > 1 && plan.options["nodes"] > 1 && random.below(2) == 0) {
+    plan.options["link_ms"] = 6;
+    plan.options["workers"] = 1;
+    plan.options["batch"] = 9;
+    plan.options["burst_low"] = 400;
   }
   return plan;
 }
