@@ -86,7 +86,7 @@ std::vector<std::string> OwnerTurns::take_probes(const std::vector<std::string>&
   for (const std::string& node : owners) {
     Owner& owner = owners_[node];
     // Probes take at most a fifth of a consumer's time, also over a slow link.
-    const Time pause = std::max(kProbeEvery, 5 * owner.took);
+    const Time pause = std::max(kProbeEvery, 5 * owner.round_trip);
     if (owner.offered_at && (!has_tenants || now - *owner.offered_at < pause)) continue;
     owner.offered_at = now;
     due.push_back(node);
@@ -98,6 +98,7 @@ void OwnerTurns::on_probed(const std::string& node, const Answer& answer, Time n
   Owner& owner = owners_[node];
   owner.attended = answer.attended;
   owner.took = answer.took;
+  if (!answer.oldest) owner.round_trip = answer.took;
   owner.offer = answer.offer;
   owner.offered_at = now;
 }

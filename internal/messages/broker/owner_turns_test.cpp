@@ -79,5 +79,13 @@ TEST(OwnerPatience, OutlastsTheAnswersWithMessages_HoweverQuickTheEmptyOnesAre) 
   EXPECT_EQ(turns.patience("b"), OwnerTurns::kAskEvery);
 }
 
+TEST(OwnerProbes, SlowAnswerWithMessages_PostponesNoProbe) {
+  OwnerTurns turns;
+  turns.on_probed("b", {.oldest = {}, .took = 4ms}, 1s);
+  turns.on_answer("b", {.oldest = UnixMillis(1), .took = 400ms}, 2s, UnixMillis(1));
+  EXPECT_TRUE(turns.take_probes({"b"}, true, 2019ms).empty());
+  EXPECT_FALSE(turns.take_probes({"b"}, true, 2020ms).empty());
+}
+
 }  // namespace
 }  // namespace narad::broker
