@@ -133,7 +133,7 @@ Task<void> Channel::read(std::shared_ptr<Channel> self) {
     self->heard_at_ = self->env_.clock.mono();
     if (!self->take_answers()) break;
     // A response is on its way, and the others follow it.
-    if (self->reader_.has_rest() && self->heard_at_ - self->noted_at_ >= kReceiptInterval) {
+    if (self->reader_.has_rest() && self->heard_at_ - self->noted_at_ >= kArrivalInterval) {
       self->noted_at_ = self->heard_at_;
       self->take_receipt(0);
     }

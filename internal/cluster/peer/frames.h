@@ -14,6 +14,8 @@ namespace narad::peer {
 
 // The shortest time between two receipts on a connection.
 inline constexpr Nanos kReceiptInterval = std::chrono::milliseconds(100);
+// A caller learns this often that a response is arriving. A consume waits only 100 ms for that.
+inline constexpr Nanos kArrivalInterval = std::chrono::milliseconds(25);
 
 class FrameReader {
  public:

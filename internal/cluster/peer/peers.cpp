@@ -161,7 +161,7 @@ Task<void> wait_to_send(Env& env, std::shared_ptr<Channel> channel, const Call& 
 Task<void> until_silent(Env& env, const std::function<void()>& on_progress,
                         const http::Exchange& exchange, Timing& timing) {
   for (std::uint64_t steps = 0;;) {
-    co_await sleep_for(env, std::min(timing.until.left(env), kReceiptInterval / 4));
+    co_await sleep_for(env, std::min(timing.until.left(env), kArrivalInterval));
     if (!exchange.answered && !timing.until.passed(env)) continue;
     if (std::exchange(steps, exchange.steps) != exchange.steps)
       timing.note_progress(env, on_progress);

@@ -47,7 +47,7 @@ class RemoteOwners {
   Task<Result<void>> wake(std::string node, wire::WakeCall call);
   // Returns whether the node responds at all. The call does not wait behind commits.
   Task<bool> ping(std::string node, Nanos deadline);
-  // Returns a number that grows, about every 100 ms, while responses of the node are arriving.
+  // Returns a number that grows while responses of the node are arriving.
   std::uint64_t progress_of(const std::string& node) { return progress_[node]; }
 
  private:
