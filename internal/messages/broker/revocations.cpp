@@ -5,10 +5,20 @@
 namespace narad::broker {
 namespace {
 
+constexpr Nanos kRevocationOverdue = std::chrono::seconds(2);
+
 // Returns an empty string for a partition that this node does not know yet.
 std::string owner_in(const metastore::TopicRow& row, PartitionId partition) {
   return partition.value() < row.assignments.size() ? row.assignments[partition.value()].owner_node
                                                     : "";
+}
+
+std::set<std::string> replicas_in(const metastore::TopicRow& row, PartitionId partition) {
+  std::set<std::string> nodes;
+  if (partition.value() >= row.assignments.size()) return nodes;
+  for (const PartitionReplica& replica : row.assignments[partition.value()].replicas)
+    nodes.insert(replica.node);
+  return nodes;
 }
 
 }  // namespace
@@ -76,7 +86,11 @@ std::set<std::string> Revocations::nodes(const metastore::TopicRow& row, bool is
     if (now - one.added_at > kCallDelayMax || (one.call == 0 && one.partitions.empty()))
       one.lessor.clear();
     nodes.insert(one.lessor);
-    for (const PartitionId partition : one.partitions) nodes.insert(owner_in(row, partition));
+    one.overdue = now - one.added_at > kRevocationOverdue;
+    for (const PartitionId partition : one.partitions) {
+      nodes.insert(owner_in(row, partition));
+      if (one.overdue) nodes.merge(replicas_in(row, partition));
+    }
     const auto visited = at++;
     if (one.lessor.empty() && one.partitions.empty()) confirmed_.insert(pending_.extract(visited));
   }
@@ -97,7 +111,10 @@ Revocations::Batch Revocations::batch_for(const metastore::TopicRow& row,
     bool concerns = one.lessor == node;
     is_callee = is_callee || (concerns && one.call != 0);
     for (const PartitionId partition : one.partitions) {
-      if (owner_in(row, partition) != node) continue;
+      if (owner_in(row, partition) != node) {
+        if (!one.overdue || !replicas_in(row, partition).contains(node)) continue;
+        batch.guessed.insert(partition);
+      }
       partitions.insert(partition);
       concerns = true;
     }
@@ -122,6 +139,7 @@ void Revocations::on_answer(const std::string& node, const Batch& batch,
     if (found == pending_.end()) continue;
     Pending& one = found->second;
     for (std::size_t i = 0; i < outcomes.size(); ++i) {
+      if (batch.guessed.contains(batch.call.partitions[i])) continue;
       if (outcomes[i]) {
         if (batch.changed_at == changed_at_) one.partitions.erase(batch.call.partitions[i]);
       } else if (one.lessor == node && one.call != 0) {

@@ -42,11 +42,15 @@ class Revocations {
                    Nanos now);
 
   // Returns the nodes that must be asked. Old revocations are forgotten only if `row` is current.
+  // A stalled disk may keep `row` from showing a new owner, so an overdue revocation goes to all
+  // replicas.
   std::set<std::string> nodes(const metastore::TopicRow& row, bool is_current, Nanos now);
   struct Batch {
     wire::RevokeCall call;
     RaftIndex changed_at{0};
     std::vector<std::uint64_t> numbers = {};  // of its revocations
+    // The partitions that the node is not known to own. Its answer confirms nothing about them.
+    std::set<PartitionId> guessed = {};
   };
   Batch batch_for(const metastore::TopicRow& row, const std::string& node) const;
   // `outcomes` are those of the batch's partitions.
@@ -64,6 +68,7 @@ class Revocations {
     std::uint64_t call = 0;
     std::vector<ReceiptHandle> handles = {};
     std::set<PartitionId> partitions = {};  // whose owners have not confirmed it
+    bool overdue = false;
   };
   void add(Pending revocation);
   void reopen_changed(const metastore::TopicRow& row);

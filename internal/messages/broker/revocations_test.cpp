@@ -49,6 +49,19 @@ TEST_F(RevocationsTest, ACallThatAReplacedOwnerConfirmedIsRevokedAtItsSuccessor)
   EXPECT_FALSE(revocations_.awaits("n1")) << "no consume waits for a repetition";
 }
 
+TEST_F(RevocationsTest, AnOverdueRevocationGoesToAllReplicasButOnlyTheOwnerConfirmsIt) {
+  row_.assignments[0].replicas = {{"n0", "d"}, {"n1", "d"}};
+  revocations_.add_handles(row_, {{PartitionId(0), Offset(3), 9}}, 0s);
+  EXPECT_THAT(revocations_.nodes(row_, true, 1s), ElementsAre("n0"));
+  EXPECT_THAT(revocations_.nodes(row_, true, 3s), ElementsAre("n0", "n1"));
+  const Revocations::Batch batch = revocations_.batch_for(row_, "n1");
+  EXPECT_THAT(batch.call.partitions, ElementsAre(PartitionId(0)));
+  confirm("n1", batch);
+  EXPECT_TRUE(revocations_.awaits_owners());
+  confirm("n0", revocations_.batch_for(row_, "n0"));
+  EXPECT_FALSE(revocations_.awaits_owners());
+}
+
 TEST_F(RevocationsTest, AHandleThatAReplacedOwnerConfirmedIsRevokedAtItsSuccessor) {
   revocations_.add_handles(row_, {{PartitionId(0), Offset(3), 9}}, 0s);
   EXPECT_THAT(ask_all(), ElementsAre("n0"));

@@ -112,7 +112,8 @@ Task<void> Revoker::ask(TopicId topic, std::string node) {
     if (outcomes && topics_.contains(topic))
       topics_.at(topic).on_answer(node, batch, outcomes.value());
     changed_.notify_all();
-    if (!outcomes || !std::ranges::all_of(outcomes.value(), &Result<void>::has_value))
+    if (!outcomes || !batch.guessed.empty() ||
+        !std::ranges::all_of(outcomes.value(), &Result<void>::has_value))
       co_await sleep_for(env_, kRevocationRetry);
   }
   asking_.erase({topic, node});

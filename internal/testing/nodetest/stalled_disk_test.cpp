@@ -157,6 +157,30 @@ TEST_P(StalledDisk, LeasesGrantedDuringTheStall_ReachTheSuccessor) {
   }
 }
 
+TEST_P(StalledDisk, OrderedConsumesThatItRefuses_LeaveNoLeaseAtTheSuccessor) {
+  metastore::TopicSpec spec = topic_spec("steps", kPartitions);
+  spec.replication_factor = 3;
+  spec.ordering = {.window_ms = 60'000, .ordered = true};
+  const Topic steps = c.on(well, c.broker(well).create_topic(spec)).value();
+  std::uint32_t p = 0;
+  while (c.broker(well).view()->assignment("steps", PartitionId(p))->owner_node != cat("n", sick))
+    ++p;
+  const auto job = std::make_shared<Message>(*message_for(steps, PartitionId(p), "job"));
+  job->key = "key";
+  job->id = MessageIdSource(3, 4).next(c.machine(well).clock().wall_millis());
+  ASSERT_TRUE(c.on(well, c.broker(well).send({job})));
+  c.sim.run_for(2s);
+  const api::ConsumeRequest request{.topic = "steps",
+                                    .incarnation = steps.incarnation,
+                                    .partition = PartitionId(p),
+                                    .visibility = 1h};
+  stall("/");
+  const auto refused = c.on(sick, c.broker(sick).consume(request));
+  ASSERT_TRUE(!refused || refused.value().empty());
+  c.sim.run_for(12s);
+  EXPECT_EQ(c.on(well, c.broker(well).consume(request)).value().size(), 1U);
+}
+
 TEST_P(StalledDisk, NoFreeThread_AcceptedMessagesAreDeliveredAndTheNodeReturnsByItself) {
   produce(sick, unused);
   c.machine(sick).blocking().latency_min = 30s;

@@ -90,6 +90,12 @@ class Replay {
       lease.holder.who = holders_[at_most(holders_.size() - 1, in)];
     }
     if (!in.ok() || lease.deliveries == 0 || flags >= 2 * kHasHolder) return false;
+    // A late extend takes back a receive that an earlier due time has counted.
+    if (const auto due = dues_.find(offset); due != dues_.end()) {
+      DeliveryCount& count = due->second.count;
+      count.deliveries = std::min(count.deliveries, lease.deliveries - 1);
+      count.uncounted = std::min(count.uncounted, lease.uncounted);
+    }
     leases_[offset] = lease;
     return true;
   }

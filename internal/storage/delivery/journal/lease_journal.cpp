@@ -144,8 +144,9 @@ void LeaseJournal::end_entry() {
   dirty_ = false;
 }
 
+// An ordered partition confirms nothing before its entry is committed, so it has nothing to lose.
 bool LeaseJournal::offer_without_write() {
-  if (!dirty_ || !begun_ || failure_ || !writing_since_ ||
+  if (options_.ordered || !dirty_ || !begun_ || failure_ || !writing_since_ ||
       env_.clock.mono() - *writing_since_ < kSlowLeaseWrite)
     return false;
   end_entry();

@@ -241,6 +241,17 @@ TEST_F(LastingLeases, ResumedLeaseRunsOutBeforeAnyCall_ItsBackoffApplies) {
   EXPECT_EQ(offsets(1), Numbers{0});
 }
 
+TEST_F(LastingLeases, LateExtendAfterAReschedule_SurvivesACrash) {
+  begin(2);
+  const Lease held = one();
+  world.advance(31s);
+  change(0, 0ms);
+  ASSERT_EQ(delivery->settle_late(SettleMode::extend, held, 1h), SettleStatus::done);
+  world.advance(5s);
+  crash();
+  EXPECT_EQ(ack(held), SettleStatus::done);
+}
+
 TEST_F(LastingLeases, LateExtendAfterAnExcusedExpiry_IsNoFurtherReceive) {
   begin(1);
   const Lease held = one();
