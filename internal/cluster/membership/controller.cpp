@@ -232,13 +232,16 @@ Task<void> Controller::raise_feature_level() {
   std::vector<std::string> configured;
   for (const raft::Member& member : raft.configuration.members()) configured.push_back(member.node);
   const auto members = metastore::member_support(*view, configured, leadership_.releases);
-  if (std::ranges::any_of(members, &metastore::MemberSupport::dead)) co_return;
-  if (!metastore::lacking(members, kSupportedFeatureLevel, false).empty()) co_return;
-  metastore::Command entry =
-      metastore::RaiseFeatureLevel{kSupportedFeatureLevel, view->versions.members};
+  std::uint64_t level = kSupportedFeatureLevel;
+  for (const metastore::MemberSupport& member : members) {
+    if (member.dead || !member.release) co_return;
+    level = std::min(level, member.release->feature_level);
+  }
+  if (level <= view->feature_level) co_return;
+  metastore::Command entry = metastore::RaiseFeatureLevel{level, view->versions.members};
   co_await propose(std::move(entry), "raise the feature level");
-  if (consensus_.view()->feature_level == kSupportedFeatureLevel) {
-    NARAD_LOG_INFO(env_.log, "feature level raised", {"level", kSupportedFeatureLevel});
+  if (consensus_.view()->feature_level == level) {
+    NARAD_LOG_INFO(env_.log, "feature level raised", {"level", level});
   }
 }
 

@@ -66,6 +66,15 @@ TEST_F(FeatureLevel, AMemberSupportsOnlyLevelTwo_TheLevelWaitsForItAndAResetIsNo
   EXPECT_EQ(level(1), kSupportedFeatureLevel);
 }
 
+TEST_F(FeatureLevel, MembersSupportDifferentLevels_ItRisesToTheLowest) {
+  NodeOptions previous = Running::options();
+  previous.release = {"0.13.0", kOrderingFeatureLevel};
+  restart(1, Running::options());
+  restart(2, previous);
+  restart(3, previous);
+  for (int node = 1; node <= 3; ++node) EXPECT_EQ(level(node), kOrderingFeatureLevel);
+}
+
 TEST_F(FeatureLevel, NodeIsDowngradedBeforeTheLastUpgrade_ItStays) {
   restart(1, Running::options());
   restart(2, Running::options());
