@@ -22,11 +22,12 @@ std::string Node::Impl::why_unfit() const {
   return storage ? storage->data_dir_lost() : std::string();
 }
 
-// Whether the node is starting, and other members may yet correct its time.
+// Whether the node is starting, and other members may yet correct its time. Below that level,
+// the leader may report no usable time.
 bool Node::Impl::awaits_time() {
   if (ready || !plane || envs.clock().is_confirmed()) return false;
   const metastore::ViewPtr view = metastore->view();
-  return view->members.size() > 1 && view->feature_level >= kMachineFaultsFeatureLevel;
+  return view->members.size() > 1 && view->feature_level >= kClientsFeatureLevel;
 }
 
 // Returns the node's time, unless it may differ from that of the other members.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/model/feature_level.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -10,6 +11,21 @@ namespace narad::cluster {
 
 using wire::MemberRefusal;
 using wire::Refused;
+
+namespace {
+
+// A leader before release 0.14.0 sends no bounds, but only the time that a majority of the clocks
+// have reached. One fast clock cannot advance that, so it is a lower bound. One slow clock can
+// delay it, so the machine's clock is the upper bound. Below kClientsFeatureLevel, the leader may
+// be so old that it sends its own clock's time, which proves nothing.
+TimeBounds time_bounds_of(const wire::HeartbeatAnswer& answer, UnixMillis machine,
+                          const metastore::State& state) {
+  if (answer.earliest != UnixMillis(0) || state.feature_level < kClientsFeatureLevel)
+    return {answer.earliest, answer.latest};
+  return {answer.wall, std::max(answer.wall, machine)};
+}
+
+}  // namespace
 
 Heartbeater::Heartbeater(Env& env, Consensus& consensus, peer::Caller& caller,
                          MembershipService& service, Info info, Drain drain, Others others,
@@ -133,7 +149,10 @@ Task<bool> Heartbeater::beat(std::string leader) {
   answered.wall = answer.wall;
   answered.latest = answer.latest;
   answered.received_boot = env_.clock.boot();
-  if (clock_ != nullptr) clock_->heard(answered.sent_boot, {answer.earliest, answer.latest});
+  if (clock_ != nullptr) {
+    clock_->heard(answered.sent_boot,
+                  time_bounds_of(answer, clock_->machine().wall_millis(), *consensus_.view()));
+  }
   last_ = answered;
   trouble_.clear();
   failures_ = 0;

@@ -120,6 +120,17 @@ TEST_F(WrongClock, OwnerStartsAYearAheadWhileAMemberIsDown_ReleasesNoDelayedMess
   EXPECT_THAT(take(parent), SizeIs(1));
 }
 
+TEST_F(WrongClock, OwnerStartsAYearAheadDuringAnUpgrade_ReleasesNoDelayedMessage) {
+  options.release = {"0.13.0", kMachineFaultsFeatureLevel - 1};
+  begin(3);
+  accept(parent, 1, delayed_by(2min));
+  c.sim.run_for(5s);
+  c.machine(3).kill(sim::Machine::Kill::power_cut);
+  restart(2, false, [&] { step(2, kYear); });
+  EXPECT_LT(c.running(2).node.clock().wall(), c.machine(1).clock().wall() + 3s);
+  EXPECT_THAT(take(parent), IsEmpty());
+}
+
 TEST_F(WrongClock, OneOfTwoClocksStoodStillWhileTheClusterWasOff_ExpiresNothing) {
   begin(3);
   keep_for(5min);
