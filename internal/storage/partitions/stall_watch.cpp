@@ -26,21 +26,36 @@ std::optional<std::uint64_t> touch_directory(FileSystem& fs, const std::string& 
   return stat.value().volume;
 }
 
-// Returns the entries of `topics` that are on other volumes. It looks only at those that are not in
-// `seen`, and replaces that list.
+// The topic directories that the node had begun to use when they were examined, with the
+// incarnation that had the name then. A volume may still be mounted on any other directory.
+using UsedDirectories = std::map<std::string, Incarnation>;
+
+// Returns the entries of `topics` that are on other volumes. It skips those in `used` unless their
+// topic has been created again, and replaces that list.
 std::vector<std::string> new_volumes_in(FileSystem& fs, const std::string& topics,
-                                        std::vector<std::string>& seen) {
+                                        const metastore::State& view, UsedDirectories& used) {
   std::vector<std::string> found;
   const Result<FileStat> own = fs.stat(topics);
   Result<std::vector<std::string>> names = fs.list(topics);
   if (!own || !names) return found;
   std::ranges::sort(names.value());
+  UsedDirectories before = std::exchange(used, {});
   for (const std::string& name : names.value()) {
-    if (std::ranges::binary_search(seen, name)) continue;
-    const Result<FileStat> stat = fs.stat(join_path(topics, name));
+    const metastore::TopicRow* row = view.topics.find(name);
+    const Incarnation incarnation = row != nullptr ? row->topic.incarnation : Incarnation(0);
+    if (auto known = before.extract(name); known && known.mapped() == incarnation) {
+      used.insert(std::move(known));
+      continue;
+    }
+    const std::string directory = join_path(topics, name);
+    Result<FileStat> stat = fs.stat(join_path(directory, datadir::kIncarnationName));
+    if (stat) {
+      used.emplace(name, incarnation);
+    } else {
+      stat = fs.stat(directory);
+    }
     if (stat && stat.value().volume != own.value().volume) found.push_back(name);
   }
-  seen = std::move(names).value();
   return found;
 }
 
@@ -67,14 +82,16 @@ void StallWatch::start() {
 }
 
 Task<void> StallWatch::find_topic_volumes() {
-  std::map<std::string, std::shared_ptr<std::vector<std::string>>> seen;  // by disk
+  std::map<std::string, std::shared_ptr<UsedDirectories>> used;  // by disk
   for (;; co_await sleep_for(env_, kVolumeSearchInterval)) {
     for (const datadir::Disk& disk : std::vector(partitions_.data().disks())) {
       if (!disk.missing.empty()) continue;
       const std::string topics = join_path(disk.path, datadir::kTopicsName);
-      auto& names = seen[disk.id];
-      if (!names) names = std::make_shared<std::vector<std::string>>();
-      auto job = [&fs = env_.fs, topics, names] { return new_volumes_in(fs, topics, *names); };
+      auto& names = used[disk.id];
+      if (!names) names = std::make_shared<UsedDirectories>();
+      auto job = [&fs = env_.fs, topics, view = metastore_.view(), names] {
+        return new_volumes_in(fs, topics, *view, *names);
+      };
       const auto found = co_await blocking(env_, "find volumes", std::move(job));
       for (const std::string& topic : found) {
         if (!topic_volumes_.try_emplace({disk.id, topic}, directories_.size()).second) continue;

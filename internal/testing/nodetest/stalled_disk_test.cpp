@@ -89,6 +89,17 @@ TEST_P(StalledDisk, VolumeOfOneTopic_IsWatchedToo) {
   expect_service(well, unused);
 }
 
+TEST_P(StalledDisk, VolumeMountedOnAKnownDirectory_IsWatchedToo) {
+  sim::SimFs& disk = c.machine(sick).disk();
+  ASSERT_TRUE(disk.mkdir("/data/topics/unused"));
+  c.sim.run_for(31s);
+  disk.make_mount_point("/data/topics/unused");
+  c.sim.run_for(31s);
+  stall("/data/topics/unused");
+  c.sim.run_for(10s);
+  EXPECT_EQ(fault(0), disk_fault::kFailing);
+}
+
 TEST_P(StalledDisk, NodeThatMayHaveBeenReplaced_ConfirmsNoAckThatIsLost) {
   produce(well, used);
   c.sim.run_for(1s);
