@@ -51,16 +51,22 @@ narad topic add orders
 for p in 0 1 2; do narad pub orders "order $p" --partition $p; done
 for p in 0 1 2; do until grep -rqs "order $p" n1/var/lib/narad/topics; do sleep 0.1; done; done
 narad cluster export >definitions.json
-kill ${pid[@]}; wait
-check=$PWD/backup; cp -a n1/var/lib/narad "$check"
+# The first node to stop lacks order 3.
+kill ${pid[1]}; wait ${pid[1]}
+url=https://127.0.0.3:7942
+until api /v1/topics/orders/produce?partition=0 -d "order 3"; do sleep 0.1; done
+until grep -rqs "order 3" n3/var/lib/narad/topics; do sleep 0.1; done
+kill ${pid[2]} ${pid[3]}; wait
+check=$PWD/backup; mkdir "$check"
+for n in 1 2 3; do cp -a n$n/var/lib/narad "$check/n$n"; done
 for n in 1 2 3; do start $n; done
 narad cluster safe-to-stop n1 --wait 2m  # begins before any node is ready
 narad topic rm orders --yes
 narad cluster import definitions.json
 )sh" + commands_of("docs/operate/backup.md", {"Restore one topic"}) +
-                             "narad sub orders --count 3");
+                             "narad sub orders --count 4");
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
-  for (const char* order : {"order 0", "order 1", "order 2"})
+  for (const char* order : {"order 0", "order 1", "order 2", "order 3"})
     EXPECT_THAT(ran.out, HasSubstr(order));
 }
 
