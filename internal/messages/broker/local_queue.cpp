@@ -14,6 +14,23 @@ namespace {
 
 // After that, a follower that lags gets the acks as it gets any others.
 constexpr Nanos kShareTimeout = std::chrono::seconds(4);
+constexpr Nanos kWatermarkWait = std::chrono::seconds(1);
+constexpr Nanos kWatermarkDoubtMax = std::chrono::seconds(15);  // from the opening
+
+// An owner opens its log with the stored high watermark, which may be below committed records until
+// its followers have answered. Waits briefly for them, and fails with not_owner if the caller
+// should ask again. A partition that takes no commits for longer shows what is known to be
+// committed.
+Task<Result<void>> await_watermark(Env& env, const storage::Pin& pin) {
+  const Deadline deadline = Deadline::after(env, kWatermarkWait);
+  while (pin->log->hwm() < pin->end_at_open &&
+         env.clock.mono() - pin->opened_at < kWatermarkDoubtMax) {
+    if (deadline.passed(env) || pin->log->closed())
+      co_return Error(Errc::not_owner, "its owner has not confirmed the newest messages yet");
+    (void)co_await pin->log->committed().wait_for(deadline.left(env));
+  }
+  co_return ok();
+}
 
 Task<Result<void>> store_acks_of(const storage::Pin& pin) {
   NARAD_CO_TRY(co_await pin->delivery->flush());
@@ -53,6 +70,9 @@ Task<Result<PeekPage>> LocalBroker::peek(TopicPartition id, Incarnation incarnat
   NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation, watermark));
   const auto& [topic, pin] = queue;
   if (!pin) co_return PeekPage();
+  if (!to_settle) {
+    NARAD_CO_TRY(co_await await_watermark(env_, *pin));
+  }
   NARAD_CO_TRY(check(to_settle ? Purpose::change : Purpose::inspect, *topic, *pin));
   if (range.is_search()) co_return co_await (*pin)->delivery->search(range, search_turns_);
   co_return co_await (*pin)->delivery->peek(range);

@@ -10,7 +10,7 @@ namespace narad::queue_admin {
 namespace {
 
 constexpr Nanos kPeekRetryTimeout = std::chrono::seconds(2);
-// A page begins no further partition after this time, unless it is empty and no search.
+// A page begins no further partition after this time, unless it lists nothing and is no search.
 constexpr Nanos kPageTime = std::chrono::seconds(5), kSearchPageTime = std::chrono::seconds(1);
 
 // Does the work of an owner that cannot search.
@@ -76,8 +76,8 @@ Task<Result<messages::PeekedMessages>> Service::peek(metastore::TopicRowPtr topi
                                                                         : kPageTime);
   for (std::uint32_t p = first; p < end && !out.next; ++p, range.from = Offset(0)) {
     const PartitionId partition(p);
-    const bool is_late =
-        p > first && short_page.passed(env_) && (!out.messages.empty() || range.is_search());
+    const bool is_late = p > first && short_page.passed(env_) &&
+                         (!out.messages.empty() || !out.unavailable.empty() || range.is_search());
     if (range.records_max == 0 || range.bytes_max == 0 || is_late) {
       out.next = {partition, Offset(0)};
       break;

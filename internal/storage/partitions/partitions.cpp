@@ -567,6 +567,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   }
 
   opened->end_at_open = opened->log->view()->hwm;
+  opened->opened_at = env_.clock.mono();
   delivery::DeliveryConfig config = delivery_config(*opened, row);
   config.topic_waiters = slot->waiters;
   config.ordered = ordering.ordered;

@@ -76,6 +76,7 @@ struct OpenPartition {
   std::shared_ptr<delivery::Delivery> delivery;  // null on a follower
   std::shared_ptr<ReplicaRole> role;             // null without replicas, and once closed
   Offset end_at_open{0};                         // of the log; set only on an owner
+  Nanos opened_at{0};                            // monotonic; likewise
   Nanos last_used{0};
   std::uint32_t pins = 0;
   // True while the metastore entry that marks its first use is pending. It is not usable until

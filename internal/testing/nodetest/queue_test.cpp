@@ -142,6 +142,40 @@ TEST_F(WorkQueue, Peek_PagesThroughAllPartitionsAndTakesNoLease) {
   EXPECT_EQ(peek(parent).unavailable.at(0).first, PartitionId(0));
 }
 
+TEST_F(WorkQueue, PeekAfterACrashOfAllNodes_IsCompleteOrNamesThePartition) {
+  begin(3);
+  replicate();
+  accept(parent, 5);
+  wait_until([&] { return peek(parent).messages.size() == 5; });
+  for (int node = 1; node <= 3; ++node) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  for (int node = 1; node <= 3; ++node) c.machine(node).boot();
+  wait_until([&] { return c.ready(2); });
+  messages::PeekedMessages page;
+  wait_until([&] {
+    page = c.on(2, queues(2).peek(row_of(parent, 2), {})).value();
+    return page.unavailable.empty();
+  });
+  EXPECT_EQ(page.messages.size(), 5u);
+}
+
+TEST_F(WorkQueue, PeekWhileARestartedOwnerCannotCommit_NamesThePartitionOnlyAtFirst) {
+  begin(3);
+  replicate();
+  set(parent, &metastore::TopicPatch::min_in_sync, 3u);
+  accept(parent, 2);
+  c.sim.run_for(10s);
+  accept(parent, 1);
+  wait_until([&] { return peek(parent).messages.size() == 3; });
+  for (int node = 1; node <= 3; ++node) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  for (int node = 1; node <= 2; ++node) c.machine(node).boot();
+  wait_until([&] { return c.ready(1) && c.ready(2); });
+  EXPECT_EQ(peek(parent).unavailable.size(), 1u);
+  c.sim.run_for(20s);
+  const messages::PeekedMessages page = peek(parent);
+  EXPECT_TRUE(page.unavailable.empty());
+  EXPECT_GE(page.messages.size(), 2u);
+}
+
 TEST_F(WorkQueue, Purge_SettlesWhatWasAcceptedEvenInAWalAndSurvivesACrash) {
   options.wrap_target = [this](dispatch::CommitTarget& inner) {
     return std::make_unique<ScriptedTarget>(inner, script);
